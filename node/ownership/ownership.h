@@ -59,7 +59,7 @@ struct ownership_part {
 
     /* Registering. */
     struct holder holder;
-    uint64_t joined, joins_seen; /* see storage/store.h, REGISTER and RENEW */
+    uint64_t joined, joins_seen; /* see storage/store_runs.h, REGISTER and RENEW */
     bool supersede;              /* the next registration may take over from the holder */
     bool former_gone;            /* the holder does not live any more */
 

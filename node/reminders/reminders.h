@@ -2,7 +2,7 @@
  * executed yet (node/entities/planning.h).
  *
  * An entity that is in memory sees to its plans by itself. For all others the store has a row that
- * says when they must wake (storage/store.h, struct store_wake). This part reads these rows a
+ * says when they must wake (storage/store_rows.h, store_wake). This part reads these rows a
  * little ahead of time, for the partitions that are this node's, and wakes the entities when they
  * are due. That is all: what is due then, and whether it still is, the entity finds in its own row.
  *
