@@ -37,6 +37,8 @@ struct store_tables_read {
     struct store_tables_state *states; /* in the arena */
     uint32_t revision;                 /* of the map; 0: there is none */
     bool reads;                        /* the map has an `in` */
+    bool writes;                       /* the map has an `out` */
+    bool takes;                        /* `-- changes: take`: a change takes the entity first */
 };
 
 /* CHANGES: notes of all kinds and partitions, by number. Notes become visible in the order of
@@ -114,6 +116,50 @@ struct store_behind {
     size_t rows_n;
     struct store_behind_kind *kinds; /* only kinds of which anything is behind */
     size_t kinds_n;
+};
+
+/* KEEPER: entities of one kind change their keeper, in one transaction, and are written as by SAVE,
+ * under its fence. Each is moved and written, or neither. The request waits for no transaction of
+ * the application, and runs no `out`, which could wait for a writer that waits for the keeper.
+ *
+ * To Troupe: the keeper's row is locked, and made if there is none. In a later statement the rows
+ * must still make `was`, the JSON that TABLES_READ has given. Notes would not do for that: a node
+ * that does not know yet that it is deposed may drop one. An entity whose row.tables is not NOTHING
+ * is noted as behind.
+ *
+ * To the tables: the row is a tombstone without plans. The store must have the entity at
+ * `saved_version`, or not at all if that is 0, and unless `discard` the tables must have that
+ * state: the map has an `out`, and the entity is not behind. It is not behind afterwards.
+ *
+ * An entity that the store has at this very (epoch, version), with that keeper, counts as moved: a
+ * retry after an unknown outcome is safe, also while the first attempt still runs, for which it
+ * waits or fails as a whole. */
+enum store_keeper_end {
+    STORE_KEEPER_MOVED,
+    STORE_KEEPER_BUSY,    /* somebody has locked its keeper or its row, or the map is changing */
+    STORE_KEEPER_CHANGED, /* its rows, its saved row or the map are not what the caller has seen */
+    STORE_KEEPER_BEHIND,  /* the tables lack its state */
+    STORE_KEEPER_FENCED,  /* its partition is not the caller's at that epoch */
+};
+
+struct store_keeper_move {
+    /* in */
+    struct troupe_bytes was; /* to Troupe; len 0: it had no rows */
+    uint64_t saved_version;  /* to the tables */
+    bool discard;            /* to the tables */
+    /* out */
+    uint8_t end; /* enum store_keeper_end */
+};
+
+struct store_keeper {
+    /* in */
+    const char *name;
+    uint64_t generation;
+    uint32_t revision; /* of the map, as the caller knows it */
+    bool to_troupe;
+    struct store_row *rows;          /* of one kind, as for SAVE; the caller's until done */
+    struct store_keeper_move *moves; /* moves[i] is of rows[i]; likewise the caller's */
+    size_t rows_n;
 };
 
 #endif
