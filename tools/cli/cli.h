@@ -12,7 +12,7 @@ enum exit_code {
     EXIT_ANSWERED = 1, /* a node answered, and not with OK; status: it is not healthy */
     EXIT_USAGE = 2,
     EXIT_UNREACHED = 3, /* no node answered, or not in time */
-    EXIT_DISAGREED = 4, /* status, check: the nodes do not agree on the members, or on the ring */
+    EXIT_DISAGREED = 4, /* status, check: the nodes do not agree; diff: rows and states differ */
 };
 
 /* The options that every command has. */
@@ -61,5 +61,9 @@ int command_types(int argc, char **argv);
 int command_view(int argc, char **argv);
 int command_watch(int argc, char **argv);
 int command_why(int argc, char **argv);
+
+/* Starts troupe-map in place of this program, for the command argv[0] with the words after it.
+ * Returns only if that fails. */
+int command_with_database(int argc, char **argv);
 
 #endif

@@ -155,9 +155,9 @@ int main(int argc, char **argv)
         return finish(EXIT_OK);
     }
     move_command_first(argv, options_before(argc, argv));
-    char help[] = "--help", *asked[] = {argv[0], help, NULL};
     bool help_on = strcmp(argv[1], "help") == 0; /* troupe help call */
-    const char *name = argv[help_on ? 2 : 1];
+    char *name = argv[help_on ? 2 : 1];
+    char help[] = "--help", *asked[] = {name, help, NULL};
     for (int i = 0; i < COMMANDS_N; i++)
         if (strcmp(name, commands[i].name) == 0)
             return finish(help_on ? commands[i].run(2, asked)

@@ -1,17 +1,20 @@
-/* troupe map: starts the program troupe-map, which has the libraries of the databases. */
+/* Commands that need the store's database: starts the program troupe-map, which has the libraries
+ * of the databases. */
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "tools/cli/cli.h"
 
-int command_map(int argc, char **argv)
+static char program[] = "troupe-map";
+
+/* Returns only if the program cannot be started, with the exit code. */
+static int start(const char *command, char **argv)
 {
-    static char program[] = "troupe-map";
     char path[PATH_MAX + sizeof program];
-    (void)argc;
     argv[0] = program;
     /* The one beside this program is of the same version. */
     ssize_t len = readlink("/proc/self/exe", path, PATH_MAX);
@@ -22,7 +25,28 @@ int command_map(int argc, char **argv)
         execv(path, argv);
     }
     execvp(program, argv);
-    fprintf(stderr, "troupe map: cannot run troupe-map: %s%s\n", strerror(errno),
+    fprintf(stderr, "troupe %s: cannot run troupe-map: %s%s\n", command, strerror(errno),
             errno == ENOENT ? ". On Debian: apt-get install troupe-node" : "");
     return EXIT_ANSWERED;
+}
+
+int command_map(int argc, char **argv)
+{
+    (void)argc;
+    return start("map", argv);
+}
+
+int command_with_database(int argc, char **argv)
+{
+    static char as[] = "--as";
+    char **words = calloc((size_t)argc + 3, sizeof *words);
+    if (words == NULL) {
+        perror("troupe");
+        return EXIT_ANSWERED;
+    }
+    words[1] = as;
+    memcpy(words + 2, argv, (size_t)argc * sizeof *argv);
+    int code = start(argv[0], words);
+    free(words);
+    return code;
 }

@@ -1,4 +1,6 @@
-/* troupe-map, which `troupe map` starts, as `troupe` links no database: finds the command. */
+/* troupe-map, which `troupe` starts, as that links no database: finds the command. `troupe map use`
+ * is `troupe-map use`, and `troupe take` is `troupe-map --as take`. */
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -8,10 +10,23 @@
 #include "tools/cli/terminal.h"
 #include "tools/map/map.h"
 
-static const struct {
+struct command {
     const char *name;
     int (*run)(int argc, char **argv);
-} commands[] = {
+};
+
+/* The commands of `troupe` itself; the last has no name. */
+static const struct command of_troupe[] = {
+    /* Keepers. */
+
+    /* Questions to all entities. */
+
+    /* Personal data. */
+
+    {NULL, NULL},
+};
+
+static const struct command commands[] = {
     {"check", map_check},     {"draft", map_draft}, {"drop", map_drop},
     {"rebuild", map_rebuild}, {"use", map_use},
 };
@@ -32,6 +47,24 @@ static int find_command(int argc, char **argv)
     return at < argc ? at : argc;
 }
 
+static const struct command *find_of_troupe(const char *name)
+{
+    const struct command *c = of_troupe;
+    while (c->name != NULL && strcmp(c->name, name) != 0)
+        c++;
+    return c->name == NULL ? NULL : c;
+}
+
+static int run_as(int argc, char **argv)
+{
+    const struct command *c = find_of_troupe(argv[0]);
+    if (c != NULL)
+        return c->run(argc, argv);
+    fprintf(stderr, "troupe %s: troupe-map " TROUPE_VERSION " lacks this command: update it\n",
+            argv[0]);
+    return EXIT_USAGE;
+}
+
 static int run(int argc, char **argv)
 {
     int at = find_command(argc, argv);
@@ -46,6 +79,9 @@ static int run(int argc, char **argv)
             return commands[i].run(argc - 1, argv + 1);
         names[i] = commands[i].name;
     }
+    if (find_of_troupe(name) != NULL)
+        return usage_error("map", "there is no command \"%s\"; did you mean `troupe %s`?", name,
+                           name);
     const char *meant = near_find(name, names, COMMANDS_N);
     if (meant != NULL)
         return usage_error("map", "there is no command \"%s\"; did you mean \"%s\"?", name, meant);
@@ -60,13 +96,15 @@ int main(int argc, char **argv)
         return EXIT_ANSWERED;
     }
     int code = EXIT_OK;
+    bool as = argc > 2 && strcmp(argv[1], "--as") == 0;
+    const char *command = as ? argv[2] : "map";
     if (argc == 2 && strcmp(argv[1], "--version") == 0)
         printf("troupe-map " TROUPE_VERSION "%s%s%s\n", revision[0] == '\0' ? "" : " (", revision,
                revision[0] == '\0' ? "" : ")");
     else
-        code = run(argc, argv);
+        code = as ? run_as(argc - 2, argv + 2) : run(argc, argv);
     if (fflush(stdout) == 0 && !ferror(stdout))
         return code;
-    perror("troupe map: standard output");
+    fprintf(stderr, "troupe %s: standard output: %s\n", command, strerror(errno));
     return code == EXIT_OK ? EXIT_ANSWERED : code;
 }

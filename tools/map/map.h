@@ -9,7 +9,7 @@
 #include "tools/map/sqlmap.h"
 
 struct map_session {
-    const char *command; /* "map use" */
+    const char *command; /* as typed: "map use", "take" */
     /* Set by MAP_OPTIONS; else by map_connect, as a node would. */
     const char *store, *cluster;
     const char *node_role; /* PostgreSQL: given by the user; NULL: it is looked for */
@@ -40,10 +40,17 @@ bool map_read(struct map_session *session, const char *path, struct sqlmap *map)
 int map_failed(struct map_session *session, const char *path);
 
 int map_check(int argc, char **argv);
+int map_data(int argc, char **argv);
+int map_diff(int argc, char **argv);
 int map_draft(int argc, char **argv);
 int map_drop(int argc, char **argv);
+int map_find(int argc, char **argv);
+int map_give_back(int argc, char **argv);
+int map_id(int argc, char **argv);
+int map_purge(int argc, char **argv);
 int map_rebuild(int argc, char **argv);
 int map_show(int argc, char **argv);
+int map_take(int argc, char **argv);
 int map_use(int argc, char **argv);
 
 #endif
