@@ -23,6 +23,8 @@ struct parser {
     unsigned section_line[SECTION_OUT + 1]; /* 0: the file has none so far */
     const char *begin, *end;                /* of the statement under way; begin NULL: none is */
     unsigned line;
+    unsigned changes_line; /* 0: the file has none so far */
+    bool is_stored;
 };
 
 static __attribute__((format(printf, 3, 4))) bool refuse(struct parser *p, unsigned line,
@@ -156,22 +158,32 @@ static bool take_code(struct parser *p, const struct sql_scan *s)
 
 /* ---- the lines that divide the file; `s` stands at the colon, or at the word ---- */
 
-static bool take_kind(struct parser *p, struct sql_scan *s)
+/* Returns the token as a kind's name, in small letters. NULL: refused. */
+static const char *kind_of(struct parser *p, const struct sql_scan *s, const char *example)
 {
     const char *why = "";
+    char *kind = arena_printf(p->arena, "%.*s", (int)s->len, s->at);
+    if (kind == NULL) {
+        refuse(p, 0, "out of memory");
+        return NULL;
+    }
+    for (char *c = kind; *c != '\0'; c++)
+        *c = *c >= 'A' && *c <= 'Z' ? (char)(*c - 'A' + 'a') : *c;
+    if (s->type == SQL_WORD && name_check_kind(troupe_bytes_of(kind), &why) == 0)
+        return kind;
+    refuse(p, s->line, "\"%.70s\" is no kind's name, as in `%s`. %s", kind, example, why);
+    return NULL;
+}
+
+static bool take_kind(struct parser *p, struct sql_scan *s)
+{
     if (p->map->kind != NULL)
         return refuse(p, s->line, "a map is of one kind: make a file for each");
     if (!sql_next_code(s))
         return refuse(p, s->line, "the kind's name is missing, as in `-- kind: venue`");
-    char *kind = arena_printf(p->arena, "%.*s", (int)s->len, s->at);
-    if (kind == NULL)
-        return refuse(p, 0, "out of memory");
-    for (char *c = kind; *c != '\0'; c++)
-        *c = *c >= 'A' && *c <= 'Z' ? (char)(*c - 'A' + 'a') : *c;
-    if (s->type != SQL_WORD || name_check_kind(troupe_bytes_of(kind), &why) != 0)
-        return refuse(p, s->line, "\"%.70s\" is no kind's name, as in `-- kind: venue`. %s", kind,
-                      why);
-    p->map->kind = kind;
+    p->map->kind = kind_of(p, s, "-- kind: venue");
+    if (p->map->kind == NULL)
+        return false;
     return !sql_next_code(s) || refuse(p, s->line, "only the kind's name follows `-- kind:`");
 }
 
@@ -180,16 +192,23 @@ static bool is_name(const struct sql_scan *s)
     return s->type == SQL_WORD || s->type == SQL_NAME;
 }
 
-/* Takes "TABLE [AS] ALIAS: ID", from its first token up to a semicolon or the end of the line. */
-static bool take_table(struct parser *p, struct sql_scan *s)
+/* Goes past a name with its dots, and returns its end; NULL: there is none. */
+static const char *skip_name(struct sql_scan *s)
 {
-    struct sqlmap_rows rows = {.line = s->line};
-    const char *begin = s->at, *end = NULL;
+    const char *end = NULL;
     while (end == NULL && is_name(s)) {
         end = s->at + s->len;
         if (sql_next_code(s) && sql_is(s, ".") && sql_next_code(s))
             end = NULL;
     }
+    return end;
+}
+
+/* Takes "TABLE [AS] ALIAS: ID", from its first token up to a semicolon or the end of the line. */
+static bool take_table(struct parser *p, struct sql_scan *s)
+{
+    struct sqlmap_rows rows = {.line = s->line};
+    const char *begin = s->at, *end = skip_name(s);
     if (sql_is(s, "as"))
         sql_next_code(s);
     struct sql_scan alias = *s;
@@ -223,6 +242,117 @@ static bool take_rows(struct parser *p, struct sql_scan *s)
     return true;
 }
 
+/* ---- settings; `s` stands at the first token after the colon ---- */
+
+static bool ends_here(struct sql_scan *s)
+{
+    while (sql_is(s, ";"))
+        sql_next_code(s);
+    return s->type == SQL_END;
+}
+
+static bool take_changes(struct parser *p, struct sql_scan *s)
+{
+    bool takes = sql_is(s, "take"), is_known = takes || sql_is(s, "refuse");
+    sql_next_code(s);
+    if (!is_known || !ends_here(s))
+        return refuse(p, s->line, "write `-- changes: refuse` or `-- changes: take`");
+    if (p->changes_line != 0)
+        return refuse(p, s->line, "line %u has set `changes` already", p->changes_line);
+    p->changes_line = s->line;
+    p->map->takes = takes;
+    return true;
+}
+
+static bool take_instead(struct parser *p, struct sql_scan *s)
+{
+    struct sqlmap_instead instead = {.line = s->line};
+    const char *begin = s->at, *end = skip_name(s);
+    const char *text = end != NULL && sql_is(s, ":") ? s->at + 1 + strspn(s->at + 1, " \t") : "";
+    size_t len = strlen(text);
+    while (len > 0 && (text[len - 1] == ' ' || text[len - 1] == '\t'))
+        len--;
+    if (len == 0)
+        return refuse(p, s->line,
+                      "write a table and the call to make, as in "
+                      "`-- instead: app.bookings: book, pay or cancel`");
+    if (len > SQLMAP_INSTEAD_BYTES_MAX || p->map->instead_n == SQLMAP_ROWS_MAX)
+        return refuse(p, s->line, "a map has at most %d lines `instead`, with texts of %d bytes",
+                      SQLMAP_ROWS_MAX, SQLMAP_INSTEAD_BYTES_MAX);
+    char *plain = arena_printf(p->arena, "%.*s", (int)len, text);
+    instead.table = copy(p, begin, end);
+    if (plain == NULL || instead.table == NULL)
+        return refuse(p, 0, "out of memory");
+    for (char *c = plain; *c != '\0'; c++)
+        if ((unsigned char)*c < ' ' || *c == 0x7F)
+            *c = ' ';
+    instead.text = plain;
+    p->map->instead[p->map->instead_n++] = instead;
+    return true;
+}
+
+static bool take_refers(struct parser *p, struct sql_scan *s)
+{
+    static const char example[] = "-- refers: user app.bookings.user_id";
+    struct sql_scan kind = *s, column = *s;
+    const char *table_end = NULL;
+    if (sql_next_code(s) && sql_is(s, ":"))
+        sql_next_code(s);
+    const char *begin = s->at, *end = skip_name(s);
+    struct sql_scan part = sql_scan(begin, s->line, p->map->dialect);
+    while (end != NULL && sql_next_code(&part) && part.at < end)
+        if (is_name(&part)) {
+            table_end = part.at == begin ? NULL : column.at + column.len;
+            column = part;
+        }
+    if (table_end == NULL || !ends_here(s))
+        return refuse(p, s->line, "write a kind and a column with its table, as in `%s`", example);
+    if (p->map->refers_n == SQLMAP_ROWS_MAX)
+        return refuse(p, s->line, "a map has at most %d lines `refers`", SQLMAP_ROWS_MAX);
+    struct sqlmap_refers refers = {.kind = kind_of(p, &kind, example), .line = s->line};
+    refers.table = copy(p, begin, table_end);
+    refers.column = copy(p, column.at, end);
+    if (refers.kind == NULL || refers.table == NULL || refers.column == NULL)
+        return false;
+    p->map->refers[p->map->refers_n++] = refers;
+    return true;
+}
+
+static bool take_forget(struct parser *p, struct sql_scan *s)
+{
+    struct sql_scan method = *s;
+    sql_next_code(s);
+    if (method.type != SQL_WORD || !ends_here(s))
+        return refuse(p, s->line, "write the name of one method, as in `-- forget: forget_user`");
+    if (p->map->forget != NULL)
+        return refuse(p, s->line, "a map has one line `forget`");
+    p->map->forget = copy(p, method.at, method.at + method.len);
+    return p->map->forget != NULL;
+}
+
+/* Returns whether a line goes on with three plain words, as a sentence does and no setting. */
+static bool is_prose(struct sql_scan s)
+{
+    for (int i = 0; i < 3; i++, sql_next_code(&s))
+        if (s.type != SQL_WORD && !(i > 0 && sql_is(&s, ",")))
+            return false;
+    return true;
+}
+
+/* Takes a line "WORD: ..." if it is a setting. Older maps may have comments that begin so. Hence a
+ * mistake counts only above the first section, and not in what reads as a sentence. */
+static bool take_setting(struct parser *p, const struct sql_scan *word, struct sql_scan s)
+{
+    sql_next_code(&s);
+    bool forgives = p->is_stored || p->section != SECTION_HEAD || is_prose(s);
+    bool ok = sql_is(word, "changes")   ? take_changes(p, &s)
+              : sql_is(word, "instead") ? take_instead(p, &s)
+              : sql_is(word, "refers")  ? take_refers(p, &s)
+              : sql_is(word, "forget")  ? take_forget(p, &s)
+                                        : true;
+    return ok || (forgives && p->mistake->line != 0);
+}
+
 static bool begin_section(struct parser *p, enum section section, const struct sql_scan *remark)
 {
     if (!end_statement(p, remark->depth))
@@ -251,6 +381,8 @@ static bool take_remark(struct parser *p, const struct sql_scan *remark)
         return take_kind(p, &s);
     if (has_colon && sql_is(&word, "rows"))
         return take_rows(p, &s);
+    if (has_colon && !take_setting(p, &word, s))
+        return false;
     if (has_colon)
         sql_next_code(&s);
     for (enum section one = SECTION_CREATE; one <= SECTION_OUT && s.type == SQL_END; one++)
@@ -276,6 +408,8 @@ static bool check_whole(struct parser *p)
     if (map->in.sql == NULL && map->rows_n > 0)
         return refuse(p, map->rows[0].line,
                       "`-- rows:` names the tables of `in`, and there is no `-- in`");
+    if (map->in.sql == NULL && map->takes && !p->is_stored)
+        return refuse(p, p->changes_line, "without `-- in` there is nothing to take");
     return true;
 }
 
@@ -301,10 +435,9 @@ static bool take_source(struct parser *p, struct troupe_bytes text)
     return true;
 }
 
-bool sqlmap_parse(struct sqlmap *map, struct troupe_bytes text, enum sql_dialect dialect,
-                  struct arena *arena, struct sqlmap_mistake *mistake)
+static bool parse(struct parser p, struct troupe_bytes text, enum sql_dialect dialect)
 {
-    struct parser p = {.map = map, .arena = arena, .mistake = mistake};
+    struct sqlmap *map = p.map;
     *map = (struct sqlmap){.dialect = dialect};
     if (!take_source(&p, text))
         return false;
@@ -316,4 +449,17 @@ bool sqlmap_parse(struct sqlmap *map, struct troupe_bytes text, enum sql_dialect
             return false;
     }
     return end_statement(&p, s.depth) && check_whole(&p);
+}
+
+bool sqlmap_parse(struct sqlmap *map, struct troupe_bytes text, enum sql_dialect dialect,
+                  struct arena *arena, struct sqlmap_mistake *mistake)
+{
+    return parse((struct parser){.map = map, .arena = arena, .mistake = mistake}, text, dialect);
+}
+
+bool sqlmap_parse_stored(struct sqlmap *map, struct troupe_bytes text, enum sql_dialect dialect,
+                         struct arena *arena, struct sqlmap_mistake *mistake)
+{
+    struct parser p = {.map = map, .arena = arena, .mistake = mistake, .is_stored = true};
+    return parse(p, text, dialect);
 }

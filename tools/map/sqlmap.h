@@ -2,6 +2,10 @@
  *
  *   -- kind: venue
  *   -- rows: app.venues r: r.id; app.bookings r: r.venue_id
+ *   -- changes: take
+ *   -- instead: app.bookings: book, pay or cancel
+ *   -- refers: user app.bookings.user_id
+ *   -- forget: forget_user
  *   -- in
  *   SELECT v.id, … FROM app.venues v
  *   -- out
@@ -19,12 +23,27 @@ enum {
     SQLMAP_BYTES_MAX = 256 << 10,
     SQLMAP_ROWS_MAX = 64,
     SQLMAP_STATEMENTS_MAX = 128, /* of a section */
+    SQLMAP_INSTEAD_BYTES_MAX = 200,
     SQLMAP_WHY_BYTES = 300,
 };
 
 /* The entity of a changed row of a table. All three are SQL, as the file has them. */
 struct sqlmap_rows {
     const char *table, *alias, *id;
+    unsigned line;
+};
+
+/* The call that the old application is to make instead of writing to a table. */
+struct sqlmap_instead {
+    const char *table; /* SQL */
+    const char *text;  /* for people: one line, without control characters */
+    unsigned line;
+};
+
+/* A column that holds ids of another kind, though no foreign key says so. */
+struct sqlmap_refers {
+    const char *kind;
+    const char *table, *column; /* SQL */
     unsigned line;
 };
 
@@ -41,6 +60,12 @@ struct sqlmap {
     const char *kind;
     struct sqlmap_rows rows[SQLMAP_ROWS_MAX];
     size_t rows_n;
+    bool takes; /* `-- changes: take` */
+    struct sqlmap_instead instead[SQLMAP_ROWS_MAX];
+    size_t instead_n;
+    struct sqlmap_refers refers[SQLMAP_ROWS_MAX];
+    size_t refers_n;
+    const char *forget;         /* the method that forgets a purged entity; NULL: there is none */
     struct sqlmap_statement in; /* sql NULL: there is none */
     struct sqlmap_statement out[SQLMAP_STATEMENTS_MAX];
     size_t out_n;
@@ -57,6 +82,10 @@ struct sqlmap_mistake {
 /* Takes a file's bytes apart; all that the map points to is in the arena. False: see mistake. */
 bool sqlmap_parse(struct sqlmap *map, struct troupe_bytes text, enum sql_dialect dialect,
                   struct arena *arena, struct sqlmap_mistake *mistake);
+/* Takes apart a map that is in use. An earlier program may have accepted it: so a line `changes`,
+ * `instead`, `refers` or `forget` that has a mistake is a comment. */
+bool sqlmap_parse_stored(struct sqlmap *map, struct troupe_bytes text, enum sql_dialect dialect,
+                         struct arena *arena, struct sqlmap_mistake *mistake);
 
 /* ---- sqlmap_needs.c ---- */
 

@@ -62,12 +62,54 @@ static void semicolons_in_strings_end_nothing(void **state)
     assert_true(map.out[0].has_rows && !map.out[1].has_rows && map.out[2].has_rows);
 }
 
+static void settings_are_read_in_any_letter_case(void **state)
+{
+    (void)state;
+    assert_true(
+        parse("-- Changes : TAKE; -- at last\r\n--INSTEAD: app.\"B:\":  don't;\tcall: 100% \r\n"
+              "-- instead: t: x\n-- Refers: User app.\"b.c\" . \"U\"\n-- refers: a: t.u\n"
+              "-- FORGET: forgetUser\n" HEAD "SELECT 1"));
+    assert_true(map.takes);
+    assert_int_equal(map.instead_n, 2);
+    assert_string_equal(map.instead[0].table, "app.\"B:\"");
+    assert_string_equal(map.instead[0].text, "don't; call: 100%");
+    assert_int_equal(map.refers_n, 2);
+    assert_string_equal(map.refers[0].kind, "user");
+    assert_string_equal(map.refers[0].table, "app.\"b.c\"");
+    assert_string_equal(map.refers[0].column, "\"U\"");
+    assert_string_equal(map.refers[1].table, "t");
+    assert_string_equal(map.forget, "forgetUser");
+}
+
+static void comments_that_begin_as_settings_stay_comments(void **state)
+{
+    static const char stored[] = "-- changes: none\n-- forget:\n" HEAD "SELECT 1";
+    (void)state;
+    assert_true(parse("-- changes: take the city, too\n-- instead: we use a view\n"
+                      "-- refers: to the old table\n-- forget: all, but this\n" HEAD
+                      "-- changes: none\nSELECT 1"));
+    assert_false(map.takes || map.instead_n > 0 || map.refers_n > 0 || map.forget != NULL);
+    assert_false(parse(stored));
+    assert_true(sqlmap_parse_stored(&map, troupe_bytes_of(stored), SQL_POSTGRES, &arena, &mistake));
+}
+
 static void mistakes_have_their_line(void **state)
 {
     static const struct {
         const char *text, *why;
         unsigned line;
     } cases[] = {
+        {"\n-- changes: tkae\n", "`-- changes: take`", 2},
+        {"-- changes:", "`-- changes: take`", 1},
+        {"-- changes: take\n-- changes: refuse\n", "line 1 has set", 2},
+        {"-- changes: take\n" OUT "SELECT 1", "nothing to take", 1},
+        {"-- instead: app.b book\n", "a table and the call", 1},
+        {"-- instead: app.b: \n", "a table and the call", 1},
+        {"-- refers: user user_id\n", "a column with its table", 1},
+        {"-- refers: app.b.user_id\n", "a column with its table", 1},
+        {"-- refers:", "a column with its table", 1},
+        {"-- forget: a b\n", "one method", 1},
+        {"-- forget: a\n-- forget: b\n", "one line", 2},
         {"", "begins with its kind", 0},
         {"-- kind: a\nSELECT 1", "SQL begins after", 2},
         {"-- kind: 9a\n", "no kind's name", 1},
@@ -124,6 +166,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_file_means_the_same_however_it_is_typed),
         cmocka_unit_test(semicolons_in_strings_end_nothing),
+        cmocka_unit_test(settings_are_read_in_any_letter_case),
+        cmocka_unit_test(comments_that_begin_as_settings_stay_comments),
         cmocka_unit_test(mistakes_have_their_line),
         cmocka_unit_test(statements_tell_the_rights_they_take),
     };
