@@ -295,24 +295,18 @@ static int check_row(struct store_request *r, const struct store_row *row)
     return check_wake(r, &row->wake);
 }
 
-static int check_save(struct store_request *r)
+static int check_rows(struct store_request *r, struct store_row *rows, size_t rows_n)
 {
-    struct store_save *save = &r->u.save;
-    int rc = check_run(r, save->name, save->generation);
-    save->locked_n = 0;
-    save->lock_holder = NULL;
-    if (rc != 0)
-        return rc;
-    if (save->rows_n > STORE_ROWS_MAX)
+    if (rows_n > STORE_ROWS_MAX)
         return store__fail(r, TROUPE_EINVAL, "a save is for at most %d rows", STORE_ROWS_MAX);
-    for (size_t i = 0; i < save->rows_n; i++) {
-        save->rows[i].locked_by = NULL;
-        rc = check_row(r, &save->rows[i]);
+    for (size_t i = 0; i < rows_n; i++) {
+        rows[i].locked_by = NULL;
+        int rc = check_row(r, &rows[i]);
         if (rc != 0)
             return rc;
     }
-    for (size_t i = 1; i < save->rows_n; i++) {
-        const struct store_row *a = &save->rows[i - 1], *b = &save->rows[i];
+    for (size_t i = 1; i < rows_n; i++) {
+        const struct store_row *a = &rows[i - 1], *b = &rows[i];
         int order = store_compare_rows(a, b);
         if (order > 0)
             return store__fail(r, TROUPE_EINVAL,
@@ -323,6 +317,24 @@ static int check_save(struct store_request *r)
             return store__fail(r, TROUPE_EINVAL, "two rows of one partition bear different epochs");
     }
     return 0;
+}
+
+static int check_save(struct store_request *r)
+{
+    struct store_save *save = &r->u.save;
+    int rc = check_run(r, save->name, save->generation);
+    save->locked_n = 0;
+    save->lock_holder = NULL;
+    return rc != 0 ? rc : check_rows(r, save->rows, save->rows_n);
+}
+
+static int check_keeper(struct store_request *r)
+{
+    const struct store_keeper *keeper = &r->u.keeper;
+    int rc = check_run(r, keeper->name, keeper->generation);
+    if (rc == 0)
+        rc = check_rows(r, keeper->rows, keeper->rows_n);
+    return rc != 0 ? rc : store__check_tables(r);
 }
 
 static int check_evict(struct store_request *r)
@@ -443,6 +455,8 @@ int store__check_request(struct store_request *r)
     case STORE_CHANGES_DROP:
     case STORE_BEHIND:
         return store__check_tables(r);
+    case STORE_KEEPER:
+        return check_keeper(r);
     }
     return store__fail(r, TROUPE_EINVAL, "there is no operation number %d", (int)r->op);
 }

@@ -79,8 +79,32 @@ static int check_behind(struct store_request *r)
     return 0;
 }
 
+/* Checks what KEEPER demands of its rows beyond SAVE. */
+static int check_moves(struct store_request *r)
+{
+    const struct store_keeper *keeper = &r->u.keeper;
+    if (keeper->rows_n > 0 && keeper->moves == NULL)
+        return store__fail(r, TROUPE_EINVAL, "each row that changes its keeper has a move");
+    for (size_t i = 0; i < keeper->rows_n; i++) {
+        const struct store_row *row = &keeper->rows[i];
+        if (!troupe_bytes_equal(row->key.kind, keeper->rows[0].key.kind))
+            return store__fail(r, TROUPE_EINVAL, "rows that change their keeper are of one kind");
+        if (row->tables > STORE_TABLES_BEHIND)
+            return store__fail(r, TROUPE_EINVAL, "there is no task number %d for the tables",
+                               row->tables);
+        if (keeper->moves[i].saved_version > INT64_MAX)
+            return store__fail(r, TROUPE_EINVAL, "epochs and versions are below 2^63");
+        if (!keeper->to_troupe && (!row->deleted || row->plans.len > 0 || row->wake.due_ms != 0))
+            return store__fail(r, TROUPE_EINVAL,
+                               "a row that goes to the tables is a tombstone without plans");
+    }
+    return 0;
+}
+
 int store__check_tables(struct store_request *r)
 {
+    if (r->op == STORE_KEEPER)
+        return check_moves(r);
     if (r->op == STORE_TABLES_READ)
         return check_read(r);
     if (r->op == STORE_TABLES_WRITE)

@@ -18,14 +18,63 @@ void store_memory_map(struct store *store, const char *kind, bool reads, bool wr
     database_leave(in);
 }
 
+void store_memory_map_taking(struct store *store, const char *kind, bool writes)
+{
+    struct entered in = store_memory__enter(store);
+    tables_use_map(in.cluster, kind, true, writes)->takes = true;
+    database_leave(in);
+}
+
+/* Decides as the triggers do, which only a map with `in` has. */
+static bool is_refused(const struct cluster *c, const struct store_key *key)
+{
+    const struct tables_map *map = tables_map_of(&c->tables, key->kind);
+    return map != NULL && map->reads && !tables_keep(c, key);
+}
+
 bool store_memory_set_rows(struct store *store, const char *kind, const char *id, const char *json,
                            uint64_t number)
 {
     struct entered in = store_memory__enter(store);
     struct store_key key = key_of(in.cluster, kind, id);
-    bool done = tables_set(in.cluster, in.now_ms, &key, json, number);
+    bool refused = is_refused(in.cluster, &key);
+    if (!refused)
+        tables_set(in.cluster, in.now_ms, &key, json, number);
     database_leave(in);
-    return done;
+    return !refused;
+}
+
+void store_memory_force_rows(struct store *store, const char *kind, const char *id,
+                             const char *json, uint64_t number)
+{
+    struct entered in = store_memory__enter(store);
+    struct store_key key = key_of(in.cluster, kind, id);
+    tables_set(in.cluster, in.now_ms, &key, json, number);
+    database_leave(in);
+}
+
+bool store_memory_tables_keep(struct store *store, const char *kind, const char *id)
+{
+    struct entered in = store_memory__enter(store);
+    struct store_key key = key_of(in.cluster, kind, id);
+    bool kept = tables_keep(in.cluster, &key);
+    database_leave(in);
+    return kept;
+}
+
+void store_memory_hold_keeper(struct store *store, const char *kind, const char *id, bool holds)
+{
+    struct entered in = store_memory__enter(store);
+    struct rows *held = &in.cluster->tables.held;
+    struct store_row name = {.key = {.kind = troupe_bytes_of(kind), .id = troupe_bytes_of(id)}};
+    const struct stored_row *was = rows_find(held, &name.key);
+    uint64_t holders = was == NULL ? 0 : was->version;
+    name.version = holds ? holders + 1 : holders - (holders > 0);
+    if (name.version == 0)
+        tables_remove(held, &name.key);
+    else
+        tables_put(held, &name, in.now_ms);
+    database_leave(in);
 }
 
 uint64_t store_memory_draw_note(struct store *store)

@@ -582,16 +582,19 @@ static int run_load(const struct cluster *c, uint64_t now_ms, struct store_reque
     return marks_load(c, now_ms, r) == 0 ? blames_load(c, now_ms, r) : r->error;
 }
 
-static bool is_newer(const struct stored_row *stored, const struct store_row *row)
-{
-    return stored != NULL && (stored->epoch != row->epoch ? stored->epoch > row->epoch
-                                                          : stored->version > row->version);
-}
-
 bool cluster_is_locked(const struct cluster *c, const struct store_key *key)
 {
     size_t len = strlen(c->locked);
     return c->has_locked && key->id.len >= len && memcmp(key->id.data, c->locked, len) == 0;
+}
+
+bool cluster_may_write(const struct cluster *c, const struct cluster_node *n, uint64_t generation,
+                       const struct store_row *row)
+{
+    if (row->key.pid >= c->partitions_n)
+        return false;
+    const struct cluster_partition *p = &c->partitions[row->key.pid];
+    return p->epoch == row->epoch && cluster_is_owned_by(c, p, n, generation);
 }
 
 /* Finds what each row of a save has to do: a copy to put, or NULL. Changes nothing yet. */
@@ -604,9 +607,7 @@ static int prepare_save(struct cluster *c, uint64_t now_ms, struct store_request
     for (size_t i = 0; i < save->rows_n; i++) {
         struct store_row *row = &save->rows[i];
         store_pid pid = row->key.pid;
-        const struct cluster_partition *p = pid < c->partitions_n ? &c->partitions[pid] : NULL;
-        if (p == NULL || p->epoch != row->epoch ||
-            !cluster_is_owned_by(c, p, own, save->generation)) {
+        if (!cluster_may_write(c, own, save->generation, row)) {
             if (save->fenced_n == 0 || save->fenced[save->fenced_n - 1] != pid)
                 save->fenced[save->fenced_n++] = pid;
             continue;
@@ -617,7 +618,7 @@ static int prepare_save(struct cluster *c, uint64_t now_ms, struct store_request
             save->locked_n++;
             continue;
         }
-        if (is_newer(stored, row)) {
+        if (stored_row_is_newer(stored, row)) {
             save->skipped++;
             continue;
         }
@@ -709,6 +710,8 @@ static int run(struct database *db, struct cluster *c, uint32_t partitions, stru
         return tables_drop_changes(&c->tables, r);
     case STORE_BEHIND:
         return tables_behind(c, now_ms(db), r);
+    case STORE_KEEPER:
+        return tables_move(c, now_ms(db), r);
     }
     return TROUPE_EINVAL;
 }

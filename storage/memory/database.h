@@ -97,6 +97,9 @@ struct cluster_node *cluster_find_run(struct cluster *c, const char *name, uint6
 struct cluster_node *cluster_find_node(struct cluster *c, const char *name);
 bool cluster_is_owned_by(const struct cluster *c, const struct cluster_partition *p,
                          const struct cluster_node *n, uint64_t generation);
+/* The fence of SAVE: returns whether that run owns the row's partition at the row's epoch. */
+bool cluster_may_write(const struct cluster *c, const struct cluster_node *n, uint64_t generation,
+                       const struct store_row *row);
 bool cluster_is_locked(const struct cluster *c, const struct store_key *key);
 /* Returns the floor of epochs, so that a failover never hands one out twice. */
 uint64_t cluster_epoch_floor(const struct cluster *c);

@@ -108,7 +108,7 @@ int inventory_purge(struct cluster *c, uint64_t now_ms, struct store_request *r)
         purge->wake = row->wake;
         rows_remove(&c->rows, &purge->key);
     }
-    tables_purged(&c->tables, now_ms, &purge->key);
+    tables_note_behind(&c->tables, now_ms, &purge->key);
     purge->blamed = blames_forget(c, &purge->key);
     return 0;
 }

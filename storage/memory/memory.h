@@ -56,10 +56,21 @@ bool store_memory_evict(struct store *store, const char *name);
 
 /* Puts a map to use, with `in`, `out` or both, at the next revision. Neither: drops it. */
 void store_memory_map(struct store *store, const char *kind, bool reads, bool writes);
+/* Puts a map to use that has `in` and says `-- changes: take`. */
+void store_memory_map_taking(struct store *store, const char *kind, bool writes);
 /* Writes an entity's rows as the application does; json NULL deletes them. number: of the note; 0:
  * the next one. False: refused, as Troupe keeps the entity. */
 bool store_memory_set_rows(struct store *store, const char *kind, const char *id, const char *json,
                            uint64_t number);
+/* Writes rows and their note whoever keeps the entity: the commit of a transaction whose trigger
+ * has looked earlier. */
+void store_memory_force_rows(struct store *store, const char *kind, const char *id,
+                             const char *json, uint64_t number);
+/* Returns whether the tables are the entity's keeper. */
+bool store_memory_tables_keep(struct store *store, const char *kind, const char *id);
+/* Takes or releases the trigger's shared lock on an entity's keeper, as an open transaction does:
+ * KEEPER is BUSY until each holder has released it. A failover releases all. */
+void store_memory_hold_keeper(struct store *store, const char *kind, const char *id, bool holds);
 /* Draws the number of a note, as a transaction does that commits later than others. */
 uint64_t store_memory_draw_note(struct store *store);
 /* Reads an entity's rows. False: it has none. */

@@ -47,6 +47,13 @@ int rows_compare_keys(const struct store_key *a, const struct store_key *b);
 bool stored_row_copy_key(struct arena *a, const struct stored_row *row, struct store_key *out);
 bool rows_has_pid(const store_pid *pids, size_t pids_n, store_pid pid);
 
+/* Returns whether there is a stored row, and its (epoch, version) is above that of `row`. */
+static inline bool stored_row_is_newer(const struct stored_row *stored, const struct store_row *row)
+{
+    return stored != NULL && (stored->epoch != row->epoch ? stored->epoch > row->epoch
+                                                          : stored->version > row->version);
+}
+
 /* Where the parts of a row are. */
 static inline struct store_key stored_row_key(const struct stored_row *row)
 {

@@ -8,6 +8,7 @@
 
 bool tables_clone(const struct tables *from, struct tables *to)
 {
+    to->held = (struct rows){0}; /* a standby has no locks */
     to->notes_max = from->notes_n + 1;
     to->notes = calloc(to->notes_max, sizeof *to->notes);
     bool good = to->notes != NULL;
@@ -22,6 +23,7 @@ void tables_close(struct tables *t)
 {
     rows_close(&t->states);
     rows_close(&t->keepers);
+    rows_close(&t->held);
     rows_close(&t->behind);
     free(t->notes);
 }
@@ -77,7 +79,7 @@ static void list_maps(struct cluster *c)
     snprintf(c->kinds_open, sizeof c->kinds_open, "%s", list + (used > 0));
 }
 
-void tables_use_map(struct cluster *c, const char *kind, bool reads, bool writes)
+struct tables_map *tables_use_map(struct cluster *c, const char *kind, bool reads, bool writes)
 {
     struct tables *t = &c->tables;
     uint32_t i = place_of(t, troupe_bytes_of(kind));
@@ -87,12 +89,14 @@ void tables_use_map(struct cluster *c, const char *kind, bool reads, bool writes
     t->maps[i].revision++;
     t->maps[i].reads = reads;
     t->maps[i].writes = writes;
+    t->maps[i].takes = false;
     list_maps(c);
+    return &t->maps[i];
 }
 
 /* ---- the application writes ---- */
 
-static bool keep_it(const struct cluster *c, const struct store_key *key)
+bool tables_keep(const struct cluster *c, const struct store_key *key)
 {
     const struct tables_map *map = tables_map_of(&c->tables, key->kind);
     const struct stored_row *row = rows_find(&c->rows, key);
@@ -120,22 +124,18 @@ static void note(struct tables *t, uint64_t now_ms, const struct store_key *key,
         memcpy(t->notes[at].id, key->id.data, key->id.len);
 }
 
-bool tables_set(struct cluster *c, uint64_t now_ms, const struct store_key *key, const char *json,
+void tables_set(struct cluster *c, uint64_t now_ms, const struct store_key *key, const char *json,
                 uint64_t number)
 {
     const struct tables_map *map = tables_map_of(&c->tables, key->kind);
     struct store_row row = {.key = {.kind = key->kind, .id = key->id},
                             .state = troupe_bytes_of(json)};
-    if (map != NULL && map->reads) {
-        if (!keep_it(c, key))
-            return false;
+    if (map != NULL && map->reads)
         note(&c->tables, now_ms, key, number);
-    }
     if (json == NULL)
         tables_remove(&c->tables.states, &row.key);
     else
         tables_put(&c->tables.states, &row, now_ms);
-    return true;
 }
 
 void tables_truncate(struct cluster *c, uint64_t now_ms, const char *kind)
@@ -168,26 +168,36 @@ static int fail_query(struct store_request *r)
     return store__fail(r, TROUPE_EUNAVAILABLE, "the table refuses");
 }
 
+int tables_in(const struct tables *t, const struct store_key *key, struct store_request *r,
+              struct troupe_bytes *json)
+{
+    struct store_key name = {.kind = key->kind, .id = key->id};
+    const struct stored_row *row = rows_find(&t->states, &name);
+    *json = row == NULL ? troupe_bytes(NULL, 0) : stored_row_state(row);
+    return tables_refuse(t, row == NULL ? troupe_bytes(NULL, 0) : key->id) ? fail_query(r) : 0;
+}
+
 int tables_read(const struct cluster *c, struct store_request *r)
 {
     struct store_tables_read *read = &r->u.tables_read;
     const struct tables_map *map = tables_map_of(&c->tables, read->kind);
     read->revision = map == NULL ? 0 : map->revision;
     read->reads = map != NULL && map->reads;
+    read->writes = map != NULL && map->writes;
+    read->takes = map != NULL && map->takes;
     read->states = arena_calloc(r->arena, read->keys_n + 1, sizeof *read->states);
     if (read->states == NULL)
         return store__fail_memory(r);
     if (read->reads && tables_refuse(&c->tables, troupe_bytes(NULL, 0)))
         return fail_query(r);
     for (size_t i = 0; i < read->keys_n; i++) {
-        struct store_key name = {.kind = read->kind, .id = read->keys[i].id};
-        const struct stored_row *row = rows_find(&c->tables.states, &name);
-        read->states[i].kept_by_tables = keep_it(c, &read->keys[i]);
-        if (!read->states[i].kept_by_tables || row == NULL)
+        struct troupe_bytes json = {0};
+        read->states[i].kept_by_tables = tables_keep(c, &read->keys[i]);
+        if (read->states[i].kept_by_tables && tables_in(&c->tables, &read->keys[i], r, &json) != 0)
+            return r->error;
+        if (json.data == NULL)
             continue;
-        if (tables_refuse(&c->tables, name.id))
-            return fail_query(r);
-        read->states[i].json = arena_copy(r->arena, stored_row_state(row));
+        read->states[i].json = arena_copy(r->arena, json);
         if (read->states[i].json.data == NULL)
             return store__fail_memory(r);
     }

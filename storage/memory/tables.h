@@ -14,6 +14,7 @@ struct tables_map {
     char kind[NAME_KIND_BYTES_MAX + 1];
     uint32_t revision;
     bool reads, writes; /* neither: it has been dropped */
+    bool takes;
 };
 
 struct tables_note {
@@ -27,6 +28,7 @@ struct tables {
     uint32_t maps_n;
     struct rows states;  /* the application's rows; pid 0 */
     struct rows keepers; /* names that Troupe keeps; pid 0 */
+    struct rows held;    /* names whose keeper is locked; version: by so many; pid 0 */
     /* state: why; version: refusals; epoch: when it is due; saved_at_ms: since when. */
     struct rows behind;
     struct tables_note *notes; /* by number */
@@ -44,15 +46,20 @@ bool tables_clone(const struct tables *from, struct tables *to);
 void tables_close(struct tables *t);
 /* Returns the map of that kind; NULL: none is in use. */
 const struct tables_map *tables_map_of(const struct tables *t, struct troupe_bytes kind);
+/* Returns whether the tables are the entity's keeper. */
+bool tables_keep(const struct cluster *c, const struct store_key *key);
+/* Sets *json to what `in` makes of the rows of a name, or fails the request as `refused`. */
+int tables_in(const struct tables *t, const struct store_key *key, struct store_request *r,
+              struct troupe_bytes *json);
 bool tables_refuse(const struct tables *t, struct troupe_bytes id);
 /* Puts a row into one of the sets above, or takes it out. Ends the process if there is no memory:
  * only tests have tables here. */
 void tables_put(struct rows *rows, const struct store_row *row, uint64_t at_ms);
 void tables_remove(struct rows *rows, const struct store_key *key);
 
-/* See store_memory_map, store_memory_set_rows and store_memory_truncate. */
-void tables_use_map(struct cluster *c, const char *kind, bool reads, bool writes);
-bool tables_set(struct cluster *c, uint64_t now_ms, const struct store_key *key, const char *json,
+/* See store_memory_map, store_memory_force_rows and store_memory_truncate. */
+struct tables_map *tables_use_map(struct cluster *c, const char *kind, bool reads, bool writes);
+void tables_set(struct cluster *c, uint64_t now_ms, const struct store_key *key, const char *json,
                 uint64_t number);
 void tables_truncate(struct cluster *c, uint64_t now_ms, const char *kind);
 
@@ -64,8 +71,12 @@ int tables_drop_changes(struct tables *t, struct store_request *r);
 
 /* Does what row.tables says, for each row that the store has at that very version. */
 void tables_write(struct cluster *c, uint64_t now_ms, const struct store_row *rows, size_t n);
-/* Notes a purged entity as behind, if its kind has a map with `out`. */
-void tables_purged(struct tables *t, uint64_t now_ms, const struct store_key *key);
+/* Notes an entity as behind and due, if its kind has a map with `out`. */
+void tables_note_behind(struct tables *t, uint64_t now_ms, const struct store_key *key);
 int tables_behind(const struct cluster *c, uint64_t now_ms, struct store_request *r);
+
+/* ---- tables_keeper.c ---- */
+
+int tables_move(struct cluster *c, uint64_t now_ms, struct store_request *r);
 
 #endif

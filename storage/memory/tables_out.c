@@ -61,7 +61,7 @@ void tables_write(struct cluster *c, uint64_t now_ms, const struct store_row *ro
     }
 }
 
-void tables_purged(struct tables *t, uint64_t now_ms, const struct store_key *key)
+void tables_note_behind(struct tables *t, uint64_t now_ms, const struct store_key *key)
 {
     const struct tables_map *map = tables_map_of(t, key->kind);
     if (map != NULL && map->writes)
