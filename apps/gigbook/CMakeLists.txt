@@ -2,7 +2,7 @@
 add_library(gigbook_kinds OBJECT
   calendar.c check.c gigs.c idset.c inbox.c plugin.c slot.c
   user.c user_follow.c user_gigs.c user_news.c user_state.c
-  venue.c venue_book.c venue_notice.c venue_show.c venue_slots.c venue_state.c venue_taken.c)
+  venue.c venue_book.c venue_forget.c venue_notice.c venue_show.c venue_slots.c venue_state.c venue_taken.c)
 target_include_directories(gigbook_kinds PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/include)
 target_link_libraries(gigbook_kinds PUBLIC PkgConfig::PROTOBUF_C)
 troupe_protobuf(gigbook_kinds gigbook.proto)

@@ -132,7 +132,20 @@ static enum troupe_outcome get(struct troupe_ctx *ctx, struct venue *v, struct t
 
 /* ---- the kind ---- */
 
-enum { CREATE, GET, OPEN_SLOTS, CLOSE_SLOT, SLOTS, BOOK, CANCEL, PAY, BOOKINGS, PRUNE, METHODS_N };
+enum {
+    CREATE,
+    GET,
+    OPEN_SLOTS,
+    CLOSE_SLOT,
+    SLOTS,
+    BOOK,
+    CANCEL,
+    PAY,
+    BOOKINGS,
+    PRUNE,
+    FORGET_USER,
+    METHODS_N
+};
 
 #define MESSAGES(name)                                                                             \
     .request = &gigbook__##name##_request__descriptor,                                             \
@@ -149,6 +162,7 @@ static const struct troupe_method methods[METHODS_N] = {
     [PAY] = {.name = "pay", MESSAGES(pay), .flags = TROUPE_METHOD_DURABLE},
     [BOOKINGS] = {.name = "bookings", MESSAGES(venue_bookings), .flags = TROUPE_METHOD_READ},
     [PRUNE] = {.name = "prune", MESSAGES(prune)},
+    [FORGET_USER] = {.name = "forget_user", MESSAGES(forget_user), .flags = TROUPE_METHOD_DURABLE},
 };
 
 static const handler handlers[METHODS_N] = {
@@ -162,6 +176,7 @@ static const handler handlers[METHODS_N] = {
     [PAY] = venue_pay,
     [BOOKINGS] = venue_bookings,
     [PRUNE] = venue_prune,
+    [FORGET_USER] = venue_forget_user,
 };
 
 static enum troupe_outcome call(struct troupe_ctx *ctx, void *state, size_t method,

@@ -72,6 +72,11 @@ enum troupe_outcome venue_cancel(struct troupe_ctx *ctx, struct venue *v,
                                  struct troupe_bytes payload);
 enum troupe_outcome venue_pay(struct troupe_ctx *ctx, struct venue *v, struct troupe_bytes payload);
 
+/* ---- venue_forget.c ---- */
+
+enum troupe_outcome venue_forget_user(struct troupe_ctx *ctx, struct venue *v,
+                                      struct troupe_bytes payload);
+
 /* ---- venue_show.c ---- */
 
 /* Sets the view: the calendar of the next days. Non-zero: no memory. */

@@ -1,5 +1,6 @@
 -- kind: venue
 -- rows: app.venues r: r.id; app.bookings r: r.venue_id
+-- forget: forget_user
 
 -- in
 SELECT v.id,

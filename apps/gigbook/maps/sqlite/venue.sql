@@ -1,5 +1,6 @@
 -- kind: venue
 -- rows: venues r: r.id; bookings r: r.venue_id
+-- forget: forget_user
 
 -- in
 SELECT v.id,
