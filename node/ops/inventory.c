@@ -6,6 +6,7 @@
  * packs it. */
 #include "inventory.pb-c.h"
 #include "node/entities/look.h"
+#include "node/entities/unsaved.h"
 #include "node/ops/ops_impl.h"
 #include "proto/unpack.h"
 
@@ -251,3 +252,23 @@ static struct troupe_bytes pack_sweep(struct ops *ops, const struct store_reques
 }
 
 const struct node_answer ops__sweep = {.op = STORE_SWEEP, .begin = begin_sweep, .pack = pack_sweep};
+
+/* ---- persist_all ---- */
+
+void ops__persist_all(struct ops *ops, struct message *m)
+{
+    const Troupe__Rpc__PersistAllRequest *in =
+        ops__read(ops, m, &troupe__rpc__persist_all_request__descriptor, "{}");
+    if (in == NULL)
+        return;
+    Troupe__Rpc__PersistAll out = TROUPE__RPC__PERSIST_ALL__INIT;
+    out.since = in->since != 0 ? in->since : ops->fx->now.mono_ns;
+    out.saved = !entities_hurry(ops->entities, out.since);
+    for (uint32_t pid = 0; pid < ops->self->config.partitions; pid++) {
+        if (!ownership_is_held(ops->ownership, pid))
+            continue;
+        out.partitions++;
+        out.epochs += ops->ownership->entries[pid].epoch;
+    }
+    request_finish_packed(ops->calls, m, pack_message(m->request->arena, &out.base));
+}

@@ -93,6 +93,8 @@ static const struct method {
      NULL, NULL, ops__log_level, true},
     {"settings", NULL, &troupe__rpc__settings__descriptor, NULL, NULL, ops__settings, false},
     {"reload", NULL, &troupe__rpc__reload__descriptor, NULL, NULL, reload, true},
+    {"persist_all", &troupe__rpc__persist_all_request__descriptor,
+     &troupe__rpc__persist_all__descriptor, NULL, NULL, ops__persist_all, false},
 };
 
 enum { METHODS_N = sizeof methods / sizeof methods[0] };

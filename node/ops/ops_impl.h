@@ -108,6 +108,7 @@ void ops__log(struct ops *ops, struct message *m);
 void ops__top(struct ops *ops, struct message *m);
 void ops__inspect(struct ops *ops, struct message *m);
 void ops__persist(struct ops *ops, struct message *m);
+void ops__persist_all(struct ops *ops, struct message *m);
 void ops__stop(struct ops *ops, struct message *m);
 struct troupe_bytes ops__rates(struct ops *ops, struct arena *arena);
 
