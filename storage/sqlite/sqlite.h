@@ -105,6 +105,17 @@ int sqlite__load_marks(struct sqlite_connection *c, struct store_request *r);
 int sqlite__leave_mark(struct sqlite_connection *c, struct store_request *r);
 int sqlite__read_deaths(struct sqlite_connection *c, struct store_request *r);
 
+/* The (epoch, version) at which the store has an entity; zeros if it has not. */
+struct sqlite_version {
+    bool found;
+    uint64_t epoch, version;
+};
+
+int sqlite__find_version(struct sqlite_connection *c, struct store_request *r,
+                         const struct store_key *key, struct sqlite_version *saved);
+/* Writes one row with its wake as SAVE does, behind a fence that the caller has checked. */
+int sqlite__save_row(struct sqlite_connection *c, struct store_request *r,
+                     const struct store_row *row);
 /* Copies the row at which SQL_LOAD_ENTITY stands into the request's arena. */
 int sqlite__read_entity(struct sqlite_connection *c, struct store_request *r, sqlite3_stmt *s,
                         const struct store_key *key, struct store_row *row);

@@ -109,7 +109,7 @@ const char *const sqlite__statements[SQL_STATEMENTS_N] = {
     [SQL_ALL_PARTITIONS] = "SELECT pid, epoch, owner, owner_generation FROM partition"
                            " WHERE cluster_id = ?1 ORDER BY pid",
 
-    [SQL_FIND_MAP] = "SELECT id, revision, in_sql, out_sql FROM troupe_map"
+    [SQL_FIND_MAP] = "SELECT id, revision, in_sql, out_sql, takes FROM troupe_map"
                      " WHERE cluster_id = ?1 AND kind = ?2",
     [SQL_TROUPE_KEEPS] = "SELECT 1 FROM entity WHERE cluster_id = ?1 AND pid = ?2 AND kind = ?3"
                          " AND id = ?4 AND NOT deleted UNION ALL SELECT 1 FROM troupe_keeper"

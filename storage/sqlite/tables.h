@@ -14,6 +14,7 @@ struct sqlite_used {
     char *kind;
     int64_t id;
     uint32_t revision;
+    bool takes;
     char *in_sql, *out_sql; /* NULL: it has no such part */
     struct sqlite_map map;  /* each part is prepared when it is first needed */
 };
@@ -43,6 +44,10 @@ struct sqlite_tables {
 int sqlite__find_map(struct sqlite_connection *c, struct store_request *r, struct troupe_bytes kind,
                      struct sqlite_used **used);
 void sqlite__tables_close(struct sqlite_connection *c);
+/* Runs the map's `in` for one id, as sqlite_map_read does. Returns 0, or the request's error. */
+int sqlite__read_rows(struct sqlite_connection *c, struct store_request *r,
+                      struct sqlite_used *used, struct troupe_bytes id, uint64_t until_ns,
+                      struct arena *arena, struct troupe_bytes *json);
 
 /* Operations, as those of sqlite.h. */
 int sqlite__tables_read(struct sqlite_connection *c, struct store_request *r);
@@ -50,6 +55,7 @@ int sqlite__tables_write(struct sqlite_connection *c, struct store_request *r);
 int sqlite__changes(struct sqlite_connection *c, struct store_request *r);
 int sqlite__changes_drop(struct sqlite_connection *c, struct store_request *r);
 int sqlite__behind(struct sqlite_connection *c, struct store_request *r);
+int sqlite__keeper(struct sqlite_connection *c, struct store_request *r);
 
 /* Parts of SAVE and of PURGE, after their own work. */
 int sqlite__write_rows(struct sqlite_connection *c, struct store_request *r,

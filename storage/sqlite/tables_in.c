@@ -50,6 +50,7 @@ static struct sqlite_used *remember(struct sqlite_connection *c, sqlite3_stmt *s
                                  .kind = strndup((const char *)kind.data, kind.len),
                                  .id = sqlite3_column_int64(s, 0),
                                  .revision = (uint32_t)sqlite3_column_int64(s, 1),
+                                 .takes = sqlite3_column_int(s, 4) != 0,
                                  .map = {.db = c->db, .guard = &c->tables.guard}};
     if (used->kind == NULL || !copy_column(s, 2, &used->in_sql) ||
         !copy_column(s, 3, &used->out_sql)) {
@@ -79,15 +80,16 @@ int sqlite__find_map(struct sqlite_connection *c, struct store_request *r, struc
 
 /* ---- TABLES_READ ---- */
 
-static int read_rows(struct sqlite_connection *c, struct store_request *r, struct sqlite_used *used,
-                     struct troupe_bytes id, uint64_t until_ns, struct troupe_bytes *json)
+int sqlite__read_rows(struct sqlite_connection *c, struct store_request *r,
+                      struct sqlite_used *used, struct troupe_bytes id, uint64_t until_ns,
+                      struct arena *arena, struct troupe_bytes *json)
 {
     struct sqlite_refusal refusal;
     enum sqlite_outcome outcome = used->map.in != NULL
                                       ? SQLITE_MAP_DONE
                                       : sqlite_map_prepare_in(&used->map, used->in_sql, &refusal);
     if (outcome == SQLITE_MAP_DONE)
-        outcome = sqlite_map_read(&used->map, id, until_ns, r->arena, json, &refusal);
+        outcome = sqlite_map_read(&used->map, id, until_ns, arena, json, &refusal);
     if (outcome == SQLITE_MAP_FAILED)
         return sqlite__fail(c, r);
     if (outcome == SQLITE_MAP_DONE)
@@ -104,14 +106,15 @@ static int read_states(struct sqlite_connection *c, struct store_request *r,
     uint64_t until_ns = uv_hrtime() + c->config->timeout_ms * UINT64_C(1000000);
     struct troupe_bytes none = troupe_bytes_of("");
     /* Without keys, the request asks whether the query works at all. */
-    int rc = read->keys_n == 0 ? read_rows(c, r, used, none, until_ns, &none) : 0;
+    int rc = read->keys_n == 0 ? sqlite__read_rows(c, r, used, none, until_ns, r->arena, &none) : 0;
     for (size_t i = 0; rc == 0 && i < read->keys_n; i++) {
         bool ours;
         rc = sqlite__run(c, r, SQL_TROUPE_KEEPS, SQLITE_VALUES(KEY(&read->keys[i])), &ours);
         if (rc != 0 || ours)
             continue;
         read->states[i].kept_by_tables = true;
-        rc = read_rows(c, r, used, read->keys[i].id, until_ns, &read->states[i].json);
+        rc = sqlite__read_rows(c, r, used, read->keys[i].id, until_ns, r->arena,
+                               &read->states[i].json);
     }
     return rc;
 }
@@ -121,7 +124,7 @@ int sqlite__tables_read(struct sqlite_connection *c, struct store_request *r)
     struct store_tables_read *read = &r->u.tables_read;
     struct sqlite_used *used = NULL;
     read->revision = 0;
-    read->reads = false;
+    read->reads = read->writes = read->takes = false;
     read->states = arena_calloc(r->arena, read->keys_n, sizeof *read->states);
     if (read->states == NULL)
         return store__fail_memory(r);
@@ -132,6 +135,8 @@ int sqlite__tables_read(struct sqlite_connection *c, struct store_request *r)
         return rc;
     read->revision = used->revision;
     read->reads = used->in_sql != NULL;
+    read->writes = used->out_sql != NULL;
+    read->takes = used->takes;
     return read->reads ? read_states(c, r, used) : 0;
 }
 

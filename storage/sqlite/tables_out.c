@@ -133,16 +133,11 @@ static int write_entity(struct sqlite_connection *c, struct store_request *r,
 static int is_current(struct sqlite_connection *c, struct store_request *r,
                       const struct store_row *row, bool *current)
 {
-    sqlite3_stmt *s = sqlite__bind(c, r, SQL_ENTITY_VERSION, SQLITE_VALUES(KEY(&row->key)));
-    if (s == NULL)
-        return r->error;
-    bool found = sqlite3_step(s) == SQLITE_ROW;
-    *current = found && (uint64_t)sqlite3_column_int64(s, 0) == row->epoch &&
-               (uint64_t)sqlite3_column_int64(s, 1) == row->version;
-    if (sqlite3_reset(s) != SQLITE_OK)
-        return sqlite__fail(c, r);
-    if (found || !is_purged(row))
-        return 0;
+    struct sqlite_version saved = {0};
+    int rc = sqlite__find_version(c, r, &row->key, &saved);
+    *current = saved.found && saved.epoch == row->epoch && saved.version == row->version;
+    if (rc != 0 || saved.found || !is_purged(row))
+        return rc;
     return sqlite__run(c, r, SQL_IS_BEHIND, SQLITE_VALUES(KEY(&row->key)), current);
 }
 

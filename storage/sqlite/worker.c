@@ -103,6 +103,8 @@ static int execute(struct sqlite_connection *c, struct store_request *r)
         return sqlite__changes_drop(c, r);
     case STORE_BEHIND:
         return sqlite__behind(c, r);
+    case STORE_KEEPER:
+        return sqlite__keeper(c, r);
     }
     return store__fail(r, TROUPE_EINVAL, "there is no operation number %d", (int)r->op);
 }

@@ -13,7 +13,6 @@ enum {
     TRY_MS = 2000,
 };
 
-#define NOW_MS  "CAST((julianday() - 2440587.5) * 86400000 AS INTEGER)"
 #define OF_KIND " WHERE cluster_id = $1 AND kind = $2"
 #define MAP_ID  "(SELECT id FROM troupe_map" OF_KIND ")"
 #define LOST_OF(map)                                                                               \
@@ -132,6 +131,7 @@ static bool take_off(struct map_session *s, const char *kind)
 static bool forget_keepers(struct map_session *s, const char *kind)
 {
     return run_for(s, kind, "DELETE FROM troupe_keeper" OF_KIND) &&
+           run_for(s, kind, "DELETE FROM troupe_writer" OF_KIND) &&
            run_for(s, kind, "DELETE FROM troupe_changed" OF_KIND);
 }
 
@@ -143,6 +143,9 @@ static bool install(struct map_session *s, const struct sqlmap *map, uint32_t re
                                    " SELECT $1, $2, '', " NOW_MS LOST_OF(MAP_ID) " LIMIT 1";
     static const char keep[] = "REPLACE INTO troupe_keeper SELECT cluster_id, kind, id, 'troupe'"
                                " FROM entity" OF_KIND " AND NOT deleted";
+    static const char forget_writers[] =
+        "DELETE FROM troupe_writer" OF_KIND " AND table_name NOT IN"
+        " (SELECT table_name FROM troupe_trigger WHERE map = " MAP_ID ")";
     struct db *db = &s->db;
     struct statements made = {0};
     *installed = (struct maps_installed){0};
@@ -151,17 +154,18 @@ static bool install(struct map_session *s, const struct sqlmap *map, uint32_t re
         return false;
     const char *id = db_value(
         db,
-        "INSERT INTO troupe_map (cluster_id, kind, revision, source, in_sql, out_sql, used_at)"
-        " VALUES ($1, $2, $3, $4, $5, $6, " NOW_MS ") RETURNING id",
+        "INSERT INTO troupe_map (cluster_id, kind, revision, source, in_sql, out_sql, takes,"
+        " used_at) VALUES ($1, $2, $3, $4, $5, $6, $7, " NOW_MS ") RETURNING id",
         DB_PARAMS(s->cluster_id, map->kind, db_printf(db, "%u", revision), map->source, made.in,
-                  made.out));
+                  made.out, map->takes ? "1" : "0"));
     installed->advice = made.advice;
     if (id == NULL ||
         (made.out == NULL && !run_for(s, map->kind, "DELETE FROM troupe_behind" OF_KIND)))
         return false;
     if (made.in == NULL)
         return forget_keepers(s, map->kind);
-    return run_for(s, map->kind, keep) && maps__sqlite_triggers(s, map, id, &installed->tables_n);
+    return run_for(s, map->kind, keep) && maps__sqlite_triggers(s, map, id, &installed->tables_n) &&
+           run_for(s, map->kind, forget_writers);
 }
 
 static bool remove_map(struct map_session *s, const char *kind)

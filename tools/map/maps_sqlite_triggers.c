@@ -2,7 +2,8 @@
  *
  * After each change of a row, a trigger refuses it if Troupe keeps the row's entity, and else
  * leaves a note. A node's own writes are not refused: troupe_writes has a row meanwhile. No lock is
- * needed, as a file has one writer at a time.
+ * needed, as a file has one writer at a time. The time of the application's last write to each
+ * table is kept in troupe_writer.
  *
  * REPLACE removes the rows that are in the way of a new one without running their triggers, and
  * they may be another entity's. So before an INSERT or UPDATE, a trigger looks by each unique key
@@ -153,6 +154,45 @@ static const char *find_in_the_way(const struct table *t)
 
 /* ---- the triggers ---- */
 
+/* Returns whether a line `-- instead:` is about the table of that name. */
+static bool is_about(struct db *db, const struct sqlmap_instead *instead, const char *table)
+{
+    struct sql_scan s = sql_scan(instead->table, 1, SQL_SQLITE);
+    sql_next_code(&s);
+    return sqlite3_stricmp(name_of(db, &s), table) == 0 && !sql_next_code(&s);
+}
+
+/* Returns the application's error. RAISE takes only a literal before 3.47, so it has no id. */
+static const char *refusal_of(const struct table *t)
+{
+    const struct sqlmap *map = t->map;
+    const char *how = "change it by a call";
+    for (size_t i = map->instead_n; i-- > 0;)
+        if (is_about(t->db, &map->instead[i], t->name))
+            how = db_printf(t->db, "call %s instead", map->instead[i].text);
+    return db_printf(t->db, "Troupe keeps the %s of this row of %s: %s, troupe call %s/ID METHOD",
+                     map->kind, t->name, how, map->kind);
+}
+
+/* Returns the statements that note the time of a write of the application, once a second. */
+static const char *note_writer(const struct table *t)
+{
+    struct db *db = t->db;
+    const char *cluster = t->session->cluster_id, *kind = db_literal(db, t->map->kind);
+    const char *table = db_literal(db, t->name);
+    const char *row =
+        db_printf(db, "troupe_writer WHERE cluster_id = %s AND kind = %s AND table_name = %s",
+                  cluster, kind, table);
+    const char *theirs =
+        db_printf(db, "NOT EXISTS (SELECT 1 FROM troupe_writes WHERE cluster_id = %s)", cluster);
+    return db_printf(db,
+                     " DELETE FROM %s\n  AND abs(" NOW_MS " - last_at) >= 1000 AND %s;\n"
+                     " INSERT INTO troupe_writer (cluster_id, kind, table_name, last_at)\n"
+                     "  SELECT %s, %s, %s, " NOW_MS "\n"
+                     "  WHERE NOT EXISTS (SELECT 1 FROM %s) AND %s;\n",
+                     row, theirs, cluster, kind, table, row, theirs);
+}
+
 /* Returns the statements that refuse or note a change of the entities that `ids` selects. */
 static const char *refuse_or_note(const struct table *t, const char *ids)
 {
@@ -162,19 +202,15 @@ static const char *refuse_or_note(const struct table *t, const char *ids)
                                  "EXISTS (SELECT 1 FROM troupe_keeper k WHERE k.cluster_id = %s AND"
                                  " k.kind = %s AND k.id = e.id AND k.keeper = 'troupe')",
                                  cluster, kind);
-    /* RAISE takes only a literal before 3.47, so the message cannot have the id. */
-    const char *why = db_printf(db,
-                                "Troupe keeps the %s of this row of %s: change it by a call, "
-                                "troupe call %s/ID METHOD",
-                                t->map->kind, t->name, t->map->kind);
     return db_printf(
         db,
         " SELECT RAISE(ABORT, %s) FROM (%s) AS e WHERE %s\n"
         "  AND NOT EXISTS (SELECT 1 FROM troupe_writes WHERE cluster_id = %s);\n"
         " INSERT INTO troupe_changed (cluster_id, kind, id, at)\n"
-        "  SELECT %s, %s, e.id, CAST((julianday('now') - 2440587.5) * 86400000 AS INTEGER)\n"
-        "  FROM (%s) AS e WHERE length(CAST(e.id AS BLOB)) BETWEEN 1 AND 255 AND NOT %s;\n",
-        db_literal(db, why), ids, kept, cluster, cluster, kind, ids, kept);
+        "  SELECT %s, %s, e.id, " NOW_MS "\n"
+        "  FROM (%s) AS e WHERE length(CAST(e.id AS BLOB)) BETWEEN 1 AND 255 AND NOT %s;\n%s",
+        db_literal(db, refusal_of(t)), ids, kept, cluster, cluster, kind, ids, kept,
+        note_writer(t));
 }
 
 static bool add_trigger(const struct table *t, const char *when, const char *what, const char *body)
@@ -266,6 +302,7 @@ bool maps__sqlite_triggers(struct map_session *session, const struct sqlmap *map
                            size_t *tables_n)
 {
     struct db *db = &session->db;
+    bool used[SQLMAP_ROWS_MAX] = {false};
     for (size_t i = 0; i < map->rows_n; i++) {
         struct table t = {.session = session,
                           .db = db,
@@ -275,7 +312,13 @@ bool maps__sqlite_triggers(struct map_session *session, const struct sqlmap *map
                           .prefix = db_printf(db, "troupe_map_%s_%zu", id, i + 1)};
         if (!watch_table(&t))
             return db_fail(db, "line %u: %s", t.rows->line, db->error);
+        for (size_t k = 0; k < map->instead_n; k++)
+            used[k] |= is_about(db, &map->instead[k], t.name);
     }
+    for (size_t k = 0; k < map->instead_n; k++)
+        if (!used[k])
+            return db_fail(db, "line %u: %s is no table of `-- rows:`", map->instead[k].line,
+                           map->instead[k].table);
     struct db_rows n;
     if (!db_query(db, "SELECT count(DISTINCT table_name) FROM troupe_trigger WHERE map = $1",
                   DB_PARAMS(id), &n))

@@ -10,6 +10,7 @@ static char said[DB_ERROR_BYTES];
 
 const char *sqlite_maps_use(const char *url, const char *text)
 {
+    static uint32_t revision;
     struct map_session s = {.cluster_id = "1", .schema = ""};
     struct sqlmap map;
     struct sqlmap_mistake mistake;
@@ -17,7 +18,7 @@ const char *sqlite_maps_use(const char *url, const char *text)
     assert_true(db_open(&s.db, url) && db_begin(&s.db, true));
     if (!sqlmap_parse(&map, troupe_bytes_of(text), SQL_SQLITE, &s.db.arena, &mistake))
         snprintf(said, sizeof said, "%s", mistake.why);
-    else if (maps_sqlite.install(&s, &map, 1, &installed) && db_commit(&s.db))
+    else if (maps_sqlite.install(&s, &map, ++revision, &installed) && db_commit(&s.db))
         snprintf(said, sizeof said, "%s", installed.advice == NULL ? "" : installed.advice);
     else
         snprintf(said, sizeof said, "%s", s.db.error);

@@ -44,9 +44,23 @@ static int get(const struct store_fixture *fixture, const char *url, const char 
     return (int)strtol(json + strlen("{\"n\":"), NULL, 10);
 }
 
+static void use_taking_map(const struct store_fixture *fixture, const char *url)
+{
+    (void)fixture, (void)url;
+    store_memory_map_taking(application.store, "k", false);
+}
+
+static void hold(const struct store_fixture *fixture, const char *url, const char *id)
+{
+    static const char *held;
+    (void)fixture, (void)url;
+    store_memory_hold_keeper(application.store, "k", id != NULL ? id : held, id != NULL);
+    held = id;
+}
+
 int main(void)
 {
     const struct store_fixture store = {.name = "memory", .create = create, .destroy = destroy};
-    const struct store_tables_fixture tables = {&store, use_map, set, get};
+    const struct store_tables_fixture tables = {&store, use_map, set, get, use_taking_map, hold};
     return store_contract_tables_run(&tables) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -1,6 +1,7 @@
 /* Maps in SQLite beyond the contract: what its tables can do to a save, and what its statements can
  * do to triggers. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "tests/unit/storage/sqlite_maps.h"
@@ -230,6 +231,8 @@ static void what_a_map_cannot_do_is_refused_by_name(void **state)
         {HEAD "-- rows: f r: r.id\n-- in\nSELECT id FROM f", "f is a virtual table"},
         {HEAD "-- rows: app.t r: r.id\n-- in\nSELECT id FROM t", "no schemas"},
         {HEAD "-- rows: t r: r.key\n-- in\nSELECT id FROM t", "line 2: no such column: r.key"},
+        {HEAD "-- instead: v: pay\n-- rows: t r: r.id\n-- in\nSELECT id FROM t",
+         "line 2: v is no table of"},
         {HEAD "-- rows: t r: r.n\n-- in\nSELECT n AS id FROM t", "add an index"},
     };
     (void)state;
@@ -344,6 +347,76 @@ static void rows_of_a_save_are_noted_for_another_kind(void **state)
     assert_string_equal(IDS("SELECT kind || id AS id FROM troupe_changed"), "other7");
 }
 
+static void the_error_names_the_call_to_make(void **state)
+{
+    (void)state;
+    save((const int[]){1}, 1);
+    use(T_WITH("") "CREATE TABLE \"Line Items\" (of)",
+        HEAD "-- rows: t r: r.id; \"line items\" r: r.of\n"
+             "-- instead: [LINE ITEMS]: add or 'drop' 100%s\n-- in\nSELECT id, n FROM t");
+    assert_string_equal(sqlite_maps_write(url, "INSERT INTO \"line items\" VALUES (1)"),
+                        "Troupe keeps the k of this row of Line Items: call add or 'drop' 100%s "
+                        "instead, troupe call k/ID METHOD");
+    assert_has(sqlite_maps_write(url, "INSERT INTO t VALUES (1, 1)"), "t: change it by a call");
+}
+
+#define WRITERS "SELECT kind || '.' || table_name || (last_at > 5) AS id FROM troupe_writer"
+
+static void only_the_application_is_a_writer(void **state)
+{
+    (void)state;
+    use(T_WITH("") "CREATE TABLE u (id)",
+        HEAD "-- rows: u r: r.id; t r: r.id\n-- in\nSELECT id, n FROM t;\n" OUT_TO_T);
+    save((const int[]){1}, 1);
+    assert_string_equal(IDS(WRITERS), "");
+    sqlite_fixture_exec(url, "REPLACE INTO t VALUES (7, 1), (8, 1); INSERT INTO u VALUES (7)");
+    assert_string_equal(IDS(WRITERS), "k.t1,k.u1");
+    sqlite_fixture_exec(url, "UPDATE troupe_writer SET last_at = 5");
+    save((const int[]){1, 2}, 2);
+    assert_string_equal(IDS(WRITERS), "k.t0,k.u0");
+    sqlite_fixture_exec(url, "DELETE FROM t WHERE id = 7");
+    assert_string_equal(IDS(WRITERS), "k.t1,k.u0");
+    use("", IN_OF_T);
+    assert_string_equal(IDS(WRITERS), "k.t1");
+    use("", HEAD OUT_TO_T);
+    assert_string_equal(IDS(WRITERS), "");
+}
+
+/* ---- KEEPER ---- */
+
+/* Each entity's `in` counts for some 50 ms, so all of them would keep the lock for seconds. */
+static void a_slow_take_lets_go_of_the_lock_and_goes_on_when_repeated(void **state)
+{
+    enum { SLOW_N = 400 };
+    static struct store_row rows[SLOW_N];
+    static struct store_keeper_move moves[SLOW_N];
+    static char ids[SLOW_N][12];
+    (void)state;
+    use(T_WITH("") ROWS_2000("i, 200000"),
+        HEAD "-- rows: t r: r.id\n-- in\nSELECT id, (WITH c (i) AS (SELECT 1 UNION ALL"
+             " SELECT i + 1 FROM c WHERE i < t.n) SELECT min(i) FROM c) AS n FROM t");
+    assert_string_equal(read_state("1000"), "{\"n\":1}");
+    uint32_t revision = q.r.u.tables_read.revision;
+    for (int i = 0; i < SLOW_N; i++) {
+        snprintf(ids[i], sizeof ids[i], "%d", 1000 + i);
+        rows[i] = contract_row(PID, ids[i], 1, 1, "state");
+        moves[i].was = troupe_bytes_of("{\"n\":1}");
+    }
+    size_t before = 0;
+    for (int round = 0; round < 2; round++) {
+        begin(STORE_KEEPER)->u.keeper =
+            (struct store_keeper){"a", 1, revision, true, rows, moves, SLOW_N};
+        assert_int_equal(contract_do(&s, &q), 0);
+        size_t moved = 0;
+        while (moved < SLOW_N && moves[moved].end == STORE_KEEPER_MOVED)
+            moved++;
+        assert_true(moved > before);
+        assert_int_equal(moves[SLOW_N - 1].end, STORE_KEEPER_BUSY);
+        assert_int_equal(strtoul(value_of("SELECT count(*) FROM troupe_keeper"), NULL, 10), moved);
+        before = moved;
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -361,6 +434,9 @@ int main(void)
         TEST(text_that_looks_like_json_stays_text),
         TEST(every_way_to_change_a_row_is_refused_or_noted),
         TEST(rows_of_a_save_are_noted_for_another_kind),
+        TEST(the_error_names_the_call_to_make),
+        TEST(only_the_application_is_a_writer),
+        TEST(a_slow_take_lets_go_of_the_lock_and_goes_on_when_repeated),
     };
     return cmocka_run_group_tests_name("sqlite maps", tests, NULL, NULL);
 }

@@ -45,8 +45,15 @@ static int get(const struct store_fixture *fixture, const char *url, const char 
     return (int)strtol(n, NULL, 10);
 }
 
+static void use_taking_map(const struct store_fixture *fixture, const char *url)
+{
+    (void)fixture;
+    assert_string_equal(sqlite_maps_use(url, "-- kind: k\n-- changes: take\n" IN), "");
+}
+
 int main(void)
 {
-    const struct store_tables_fixture tables = {&sqlite_fixture, use_map, set, get};
+    const struct store_tables_fixture tables = {&sqlite_fixture, use_map, set, get,
+                                                use_taking_map,  NULL};
     return store_contract_tables_run(&tables) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
