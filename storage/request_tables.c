@@ -94,9 +94,9 @@ static int check_moves(struct store_request *r)
                                row->tables);
         if (keeper->moves[i].saved_version > INT64_MAX)
             return store__fail(r, TROUPE_EINVAL, "epochs and versions are below 2^63");
-        if (!keeper->to_troupe && (!row->deleted || row->plans.len > 0 || row->wake.due_ms != 0))
+        if (!keeper->to_troupe && (!row->deleted || row->wake.due_ms != 0))
             return store__fail(r, TROUPE_EINVAL,
-                               "a row that goes to the tables is a tombstone without plans");
+                               "a row that goes to the tables is a tombstone that never wakes");
     }
     return 0;
 }

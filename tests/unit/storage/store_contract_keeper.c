@@ -177,6 +177,11 @@ static void a_name_without_rows_can_be_taken(void **state)
     start(state);
     assert_int_equal(take("new", 1), STORE_KEEPER_MOVED);
     assert_troupe_keeps("new", 1);
+    struct seen seen = look("empty");
+    for (int attempt = 0; attempt < 2; attempt++)
+        assert_int_equal(take_row(tombstone("empty", 1), &seen), STORE_KEEPER_MOVED);
+    assert_true(load("empty")->deleted);
+    assert_troupe_keeps("empty", 1);
 }
 
 /* The notes are dropped, as a deposed owner may do: the rows alone decide. */
@@ -245,12 +250,13 @@ static void a_give_back_leaves_the_rows_and_a_tombstone(void **state)
     row.plans = troupe_bytes_of("plans");
     row.wake = (struct store_wake){.changed = true, .due_ms = 5000, .reminders_n = 1};
     last.dedup = troupe_bytes_of("request ids");
+    last.plans = troupe_bytes_of("receipts");
     last.tables = STORE_TABLES_STATE; /* for SAVE that would mean: gone */
     assert_int_equal(take("x", 1), STORE_KEEPER_MOVED);
     rig_save_one(row);
     assert_int_equal(give_row(last, 2, false), STORE_KEEPER_MOVED);
     const struct store_row *saved = load("x");
-    assert_true(saved->deleted && saved->plans.len == 0);
+    assert_true(saved->deleted && troupe_bytes_equal(saved->plans, last.plans));
     assert_true(troupe_bytes_equal(saved->dedup, last.dedup));
     assert_int_equal(wakes_n("x"), 0);
     assert_int_equal(rig_behind(NULL, 0)->kinds_n, 0);
@@ -518,7 +524,7 @@ static void moves_that_break_the_specification_are_refused(void **state)
     begin_move(1, false, rows, moves, 1);
     assert_int_equal(rig_run(), TROUPE_EINVAL);
     rows[0] = tombstone("x", 1);
-    rows[0].plans = troupe_bytes_of("plans");
+    rows[0].wake.due_ms = 5000;
     begin_move(1, false, rows, moves, 1);
     assert_int_equal(rig_run(), TROUPE_EINVAL);
     assert_tables_keep("x", 0);
