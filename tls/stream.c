@@ -3,9 +3,14 @@
  * The receiver's life: SNIFF (a server that takes both looks at the first byte), SHAKE, OPEN, and
  * OVER, when what the other side has to be told still leaves. Each receive of the caller's is one
  * operation of nng's: bytes come in, or the handshake's go out; or none, when there are decrypted
- * bytes already, or when others' handshakes go first. */
+ * bytes already, or when others' handshakes go first.
+ *
+ * A refusal must arrive. Under TLS 1.3 a client talks before it hears that its certificate is
+ * refused, and a close with its bytes unread becomes a reset, which can cost it the alert. So a
+ * server lingers after an alert: it reads and drops until the client hangs up, within limits. */
 #include "tls/stream.h"
 
+#include <nng/supplemental/util/platform.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,6 +25,8 @@ enum {
     SEND_BYTES = 64 << 10,   /* encrypted at once */
     KEPT_BYTES = 2048,       /* of an idle connection's buffer for sending; not the handshake's */
     UNSENT_BYTES_MAX = 64 << 10, /* answers that TLS itself owes to who asks and does not read */
+    LINGER_MS = 500,
+    LINGER_BYTES_MAX = 64 << 10,
 };
 
 enum phase { SNIFF, SHAKE, OPEN, OVER };
@@ -34,7 +41,10 @@ struct tls_side {
     /* The receiver's. */
     enum phase phase;
     enum doing doing;
-    int error; /* OVER */
+    int error;                /* OVER */
+    nng_time linger_until_ms; /* OVER: from when the alert has left; 0 before */
+    size_t dropped_bytes;
+    bool reads_again; /* after a hang-up; only once, and before the first plain byte */
     bool heard, met_plain, waits, more;
     uint8_t *to;
     size_t room;
@@ -73,6 +83,7 @@ bool tls_stream_open(struct tls_stream *s, nng_stream *nng, struct tls_context *
         t->server = server;
         t->phase = server ? SNIFF : SHAKE;
         t->sniffs = tls_context_policy(context) == TLS_ACCEPT;
+        t->reads_again = true;
         t->in.wanted = IN_HANDSHAKE_BYTES;
         atomic_init(&t->ready, false);
         pthread_mutex_init(&t->mu, NULL);
@@ -239,6 +250,19 @@ static bool has_to_give(struct tls_side *t)
     return (t->phase == SHAKE || t->phase == OVER) && (t->sending.len > 0 || take_output(t));
 }
 
+/* Reads what a refused client still sends, to drop it, or ends with the refusal's error. */
+static void linger(struct tls_stream *s, nng_aio *aio)
+{
+    struct tls_side *t = s->side;
+    nng_time now_ms = nng_clock();
+    if (now_ms >= t->linger_until_ms || t->dropped_bytes >= LINGER_BYTES_MAX || !reserve(t)) {
+        finish(aio, t->error);
+        return;
+    }
+    nng_aio_set_timeout(aio, (nng_duration)(t->linger_until_ms - now_ms));
+    recv_into(s, aio, t->in.data, t->in.capacity);
+}
+
 void tls__recv(struct tls_stream *s, nng_aio *aio, void *to, size_t room)
 {
     struct tls_side *t = s->side;
@@ -251,7 +275,7 @@ void tls__recv(struct tls_stream *s, nng_aio *aio, void *to, size_t room)
         t->doing = GIVES;
         send_rest(s, aio);
     } else if (t->phase == OVER) {
-        finish(aio, t->error);
+        linger(s, aio);
     } else if (t->waits) {
         nng_sleep_aio(HANDSHAKE_REST_MS, aio);
     } else if (t->more) {
@@ -311,6 +335,7 @@ static int decrypt(struct tls_side *t, size_t *n)
               (tls_session_unread(t->session) > 0 || tls_session_pending(t->session) > 0);
     bool unread = tls_session_output(t->session)->len > UNSENT_BYTES_MAX;
     pthread_mutex_unlock(&t->mu);
+    t->reads_again = t->reads_again && *n == 0;
     if (state == TLS_OPEN && !unread)
         return 0;
     if (*n > 0) { /* these first; the rest will fail again */
@@ -355,6 +380,28 @@ static int sniff(struct tls_stream *s, size_t got, size_t *n)
     return shake(t);
 }
 
+/* Returns the error of a receive that has failed, or 0 to try once more. At a reset nng fails a
+ * waiting receive without reading what has arrived before, which may be the alert that says why. */
+static int hung_up(struct tls_side *t, int rc)
+{
+    if (t->phase == OVER)
+        return t->error;
+    if (rc != NNG_ECONNSHUT || t->phase == SNIFF || t->doing != TAKES || !t->reads_again)
+        return rc;
+    t->reads_again = false;
+    return 0;
+}
+
+/* Goes on after the alert has left, or after bytes that are dropped. A client does not linger. */
+static int after_alert(struct tls_side *t, size_t got)
+{
+    if (t->doing == TAKES)
+        t->dropped_bytes += got;
+    else
+        t->linger_until_ms = nng_clock() + LINGER_MS;
+    return t->server ? 0 : t->error;
+}
+
 int tls__received(struct tls_stream *s, nng_aio *aio, size_t *n)
 {
     struct tls_side *t = s->side;
@@ -362,13 +409,13 @@ int tls__received(struct tls_stream *s, nng_aio *aio, size_t *n)
     int rc = nng_aio_result(aio);
     *n = 0;
     if (rc != 0)
-        return t->phase == OVER ? t->error : rc;
+        return hung_up(t, rc);
     if (t->phase == SNIFF)
         return sniff(s, got, n);
     if (t->doing == GIVES && !has_left(t, got))
         return 0;
     if (t->phase == OVER)
-        return t->error;
+        return after_alert(t, got);
     if (t->doing == TAKES) {
         t->met_plain = !t->server && !t->heard && t->in.data[0] == 0;
         t->heard = true;

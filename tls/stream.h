@@ -6,7 +6,8 @@
  * callback comes, tls_stream_received or tls_stream_sent tells what has been done. That can be
  * nothing: 0 and no bytes. Then the caller begins the same operation again, which is what it does
  * after a part, too. In this way the receiver leads the handshake: it receives until the stream is
- * ready, and nobody sends before.
+ * ready, and nobody sends before. While a server lingers after a refusal, for half a second at
+ * most, the stream sets the timeout of the receiver's aio.
  *
  *     tls_stream_recv(&s, aio, buffer, room);       … callback:
  *     rc = tls_stream_received(&s, aio, &n);        0, or nng's error; tls_stream_why has a text

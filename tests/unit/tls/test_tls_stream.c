@@ -1,6 +1,7 @@
 /* Streams over TCP on this machine: TLS and plain, both ways at once, who meets whom. */
 #include "tls/stream.h"
 
+#include <netinet/in.h>
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 
 #include "tls_fixture.h"
 
@@ -27,6 +29,7 @@ struct wire {
     nng_stream_dialer *dialer;
     struct tls_context *contexts[2];
     struct end client, server;
+    int port;
 };
 
 static int open_all(void **state)
@@ -35,6 +38,7 @@ static int open_all(void **state)
     tls_fixture_open();
     tls_make("ca", "n1", "troupe://one/node/n1", -60, 3600);
     tls_make("ca", "n2", "troupe://one/node/n2", -60, 3600);
+    tls_make("ca", "user", "troupe://one/user/ann", -60, 3600);
     return 0;
 }
 
@@ -71,16 +75,16 @@ static struct tls_context *context_of(const char *node, enum tls_policy policy)
     return policy == TLS_OFF ? NULL : tls_context_of(&o);
 }
 
-static void wire_open(struct wire *w, enum tls_policy client, enum tls_policy server)
+static void wire_open_as(struct wire *w, const char *who, enum tls_policy client,
+                         enum tls_policy server)
 {
     char url[64];
-    int port;
     nng_aio *dial, *accept;
-    *w = (struct wire){.contexts = {context_of("n1", client), context_of("n2", server)}};
+    *w = (struct wire){.contexts = {context_of(who, client), context_of("n2", server)}};
     assert_int_equal(nng_stream_listener_alloc(&w->listener, "tcp://127.0.0.1:0"), 0);
     assert_int_equal(nng_stream_listener_listen(w->listener), 0);
-    assert_int_equal(nng_stream_listener_get_int(w->listener, NNG_OPT_TCP_BOUND_PORT, &port), 0);
-    snprintf(url, sizeof url, "tcp://127.0.0.1:%d", port);
+    assert_int_equal(nng_stream_listener_get_int(w->listener, NNG_OPT_TCP_BOUND_PORT, &w->port), 0);
+    snprintf(url, sizeof url, "tcp://127.0.0.1:%d", w->port);
     assert_int_equal(nng_stream_dialer_alloc(&w->dialer, url), 0);
     assert_int_equal(nng_aio_alloc(&dial, NULL, NULL), 0);
     assert_int_equal(nng_aio_alloc(&accept, NULL, NULL), 0);
@@ -94,6 +98,11 @@ static void wire_open(struct wire *w, enum tls_policy client, enum tls_policy se
     end_open(&w->server, nng_aio_get_output(accept, 0), w->contexts[1], true);
     nng_aio_free(dial);
     nng_aio_free(accept);
+}
+
+static void wire_open(struct wire *w, enum tls_policy client, enum tls_policy server)
+{
+    wire_open_as(w, "n1", client, server);
 }
 
 static void wire_close(struct wire *w)
@@ -247,6 +256,116 @@ static void test_silence(void **state)
     wire_close(&w);
 }
 
+/* ---- a refused certificate: under TLS 1.3 the client is ready, and talks, before it hears ---- */
+
+static uint8_t scrap[4096];
+
+/* Ends the receive that is under way. */
+static int end_step(struct end *e)
+{
+    size_t n;
+    nng_aio_wait(e->recv);
+    return tls_stream_received(&e->stream, e->recv, &n);
+}
+
+static int step(struct end *e)
+{
+    tls_stream_recv(&e->stream, e->recv, scrap, sizeof scrap);
+    return end_step(e);
+}
+
+/* Leads a user's handshake on a port for nodes until the server has its alert to send. */
+static void shake_until_refused(struct wire *w)
+{
+    size_t n;
+    wire_open_as(w, "user", TLS_REQUIRE, TLS_REQUIRE);
+    assert_int_equal(step(&w->client), 0);
+    assert_int_equal(step(&w->server), 0);
+    assert_int_equal(step(&w->server), 0);
+    assert_int_equal(receive(&w->client, scrap, sizeof scrap, &n, true), 0);
+    while (tls_stream_why(&w->server.stream) == NULL)
+        assert_int_equal(step(&w->server), 0);
+}
+
+/* Returns the socket of one end of the wire, which nng does not tell. */
+static int socket_of(const struct wire *w, bool server)
+{
+    for (int fd = 0; fd < 1024; fd++) {
+        struct sockaddr_in own = {0}, other = {0};
+        socklen_t own_len = sizeof own, other_len = sizeof other;
+        if (getsockname(fd, (struct sockaddr *)&own, &own_len) == 0 && own.sin_family == AF_INET &&
+            getpeername(fd, (struct sockaddr *)&other, &other_len) == 0 &&
+            ntohs(server ? own.sin_port : other.sin_port) == w->port)
+            return fd;
+    }
+    fail_msg("the wire has no socket");
+    return -1;
+}
+
+static void assert_told(const struct end *e, int rc, const char *words)
+{
+    const char *why = tls_stream_why(&e->stream);
+    if (rc != NNG_EPEERAUTH || why == NULL || strstr(why, words) == NULL)
+        fail_msg("%s: %s", nng_strerror(rc), why == NULL ? "no reason" : why);
+}
+
+/* The alert and the reset of a server that does not linger arrive while nng's poller is off the
+ * CPU. A low-water mark plays that: the alert alone does not wake the poller. */
+static void test_an_alert_is_read_though_a_reset_follows(void **state)
+{
+    (void)state;
+    struct wire w;
+    int much = sizeof scrap;
+    shake_until_refused(&w);
+    int client = socket_of(&w, false), server = socket_of(&w, true);
+    assert_int_equal(setsockopt(client, SOL_SOCKET, SO_RCVLOWAT, &much, sizeof much), 0);
+    tls_stream_recv(&w.client.stream, w.client.recv, scrap, sizeof scrap);
+    step(&w.server);
+    struct sockaddr reset = {.sa_family = AF_UNSPEC};
+    assert_int_equal(connect(server, &reset, sizeof reset), 0);
+    int rc = end_step(&w.client);
+    while (rc == 0)
+        rc = step(&w.client);
+    assert_told(&w.client, rc, "does not take our certificate");
+    wire_close(&w);
+}
+
+/* A close with these bytes unread, or before they come, would be answered by a reset. */
+static void test_a_server_reads_on_after_its_alert(void **state)
+{
+    (void)state;
+    struct wire w;
+    size_t n;
+    shake_until_refused(&w);
+    assert_int_equal(step(&w.server), 0);
+    assert_int_equal(send_all(&w.client, scrap, 8), 0);
+    assert_int_equal(step(&w.server), 0);
+    assert_int_equal(recv(socket_of(&w, true), scrap, 1, MSG_DONTWAIT | MSG_PEEK), -1);
+    assert_told(&w.client, receive(&w.client, scrap, 8, &n, false), "does not take our");
+    tls_stream_close(&w.client.stream);
+    assert_told(&w.server, step(&w.server), "only nodes");
+    wire_close(&w);
+}
+
+static void test_lingering_ends_for_the_silent_and_the_talkative(void **state)
+{
+    (void)state;
+    for (int talks = 0; talks < 2; talks++) {
+        struct wire w;
+        int rc;
+        size_t sent = 0;
+        shake_until_refused(&w);
+        nng_aio_set_timeout(w.server.recv, NNG_DURATION_INFINITE);
+        while ((rc = step(&w.server)) == 0 && talks) {
+            assert_int_equal(send_all(&w.client, scrap, sizeof scrap / 2), 0);
+            sent += sizeof scrap / 2;
+            assert_true(sent < 128 << 10);
+        }
+        assert_told(&w.server, rc != 0 ? rc : step(&w.server), "only nodes");
+        wire_close(&w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -254,6 +373,9 @@ int main(void)
         cmocka_unit_test(test_plain_client_of_tls),
         cmocka_unit_test(test_tls_client_of_plain),
         cmocka_unit_test(test_silence),
+        cmocka_unit_test(test_an_alert_is_read_though_a_reset_follows),
+        cmocka_unit_test(test_a_server_reads_on_after_its_alert),
+        cmocka_unit_test(test_lingering_ends_for_the_silent_and_the_talkative),
     };
     return cmocka_run_group_tests(tests, open_all, close_all);
 }
