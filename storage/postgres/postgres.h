@@ -14,7 +14,7 @@
  *   settings.c   what each transaction sets
  *   ops.c        which statement belongs to which operation
  *   save.c save_sql.c   the statements of a save
- *   tables.c tables_out.c   the requests of store_tables.h
+ *   tables.c tables_out.c keeper.c   the requests of store_tables.h
  *   held.c       which partitions a save need not look at
  *   send.c       a request as the messages of one transaction
  *   verdict.c    what an error of the server means
@@ -355,6 +355,8 @@ void pg_save_fenced_params(const struct pg_store *s, const struct store_request 
                            struct pg_params *p);
 int pg_save_fenced_result(const struct pg_store *s, struct store_request *r,
                           const PGresult *result);
+/* Adds the arrays that the function troupe.save_rows takes. */
+void pg_save_rows_params(const struct store_save *save, struct pg_params *p);
 void pg_save_own_params(const struct pg_store *s, const struct store_request *r,
                         struct pg_params *p);
 int pg_save_own_result(const struct pg_store *s, struct store_request *r, const PGresult *result);

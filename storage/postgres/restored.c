@@ -80,7 +80,7 @@ int pg_restored_check(const struct pg_store *s, struct store_request *r, uint64_
 {
     if (s->restored.tables == 0 || tables == s->restored.tables)
         return 0;
-    return store__fail(r, r->op == STORE_SAVE ? TROUPE_EOUTCOME : TROUPE_EUNAVAILABLE,
+    return store__fail(r, store_op_writes(r->op) ? TROUPE_EOUTCOME : TROUPE_EUNAVAILABLE,
                        "the database's tables are not those that this node's lease is in: they "
                        "have been restored");
 }

@@ -124,6 +124,15 @@ static void add_plans(const struct store_save *save, size_t n, struct pg_params 
     }
 }
 
+void pg_save_rows_params(const struct store_save *save, struct pg_params *p)
+{
+    struct pg_array stored = pg_add_array(p, PG_BOOL_ARRAY, PG_BOOL, save->rows_n, save->rows_n);
+    for (size_t i = 0; i < save->rows_n; i++)
+        pg_put_bool(&stored, save->rows[i].stored);
+    add_rows(save, p);
+    add_plans(save, pg_save_has_plans(save) ? save->rows_n : 0, p);
+}
+
 void pg_save_own_params(const struct pg_store *s, const struct store_request *r,
                         struct pg_params *p)
 {
@@ -131,11 +140,7 @@ void pg_save_own_params(const struct pg_store *s, const struct store_request *r,
     add_run(s, save, p);
     pg_add_int8(p, s->held->takeovers);
     pg_add_int8(p, s->restored.tables);
-    struct pg_array stored = pg_add_array(p, PG_BOOL_ARRAY, PG_BOOL, save->rows_n, save->rows_n);
-    for (size_t i = 0; i < save->rows_n; i++)
-        pg_put_bool(&stored, save->rows[i].stored);
-    add_rows(save, p);
-    add_plans(save, pg_save_has_plans(save) ? save->rows_n : 0, p);
+    pg_save_rows_params(save, p);
 }
 
 /* The last column of the answer's first row tells who has kept the run's lock from the save. */

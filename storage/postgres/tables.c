@@ -32,6 +32,8 @@ static int read_result(const struct pg_store *s, struct store_request *r, const 
     struct store_tables_read *read = &r->u.tables_read;
     read->revision = (uint32_t)pg_get_int(result, 0, 1);
     read->reads = pg_get_bool(result, 0, 2);
+    read->writes = (pg_get_int(result, 0, 4) & 1) != 0;
+    read->takes = (pg_get_int(result, 0, 4) & 2) != 0;
     read->states = arena_calloc(r->arena, read->keys_n, sizeof *read->states);
     if (read->states == NULL)
         return store__fail_memory(r);
@@ -90,10 +92,12 @@ static void drop_params(const struct pg_store *s, const struct store_request *r,
         pg_put_int8(&numbers, drop->numbers[i]);
 }
 
-static const struct pg_op READ = {.name = "troupe_tables_read",
-                                  .sql = "SELECT * FROM troupe.read_tables($1, $2, $3, $4)",
-                                  .params = read_params,
-                                  .result = read_result};
+static const struct pg_op READ = {
+    .name = "troupe_tables_read",
+    .sql = "SELECT r.*, CASE r.o_ord WHEN 0 THEN troupe.map_modes($1, $2) END"
+           " FROM troupe.read_tables($1, $2, $3, $4) r",
+    .params = read_params,
+    .result = read_result};
 
 static const struct pg_op CHANGES = {
     .name = "troupe_changes",
@@ -112,13 +116,10 @@ static const struct pg_op DROP = {.name = "troupe_changes_drop",
 const struct pg_op *pg_tables_op(unsigned statement)
 {
     static const struct pg_op *const ops[PG_OPS] = {
-        [STORE_TABLES_READ] = &READ,
-        [STORE_CHANGES] = &CHANGES,
-        [STORE_CHANGES_DROP] = &DROP,
-        [STORE_TABLES_WRITE] = &PG_OP_TABLES_WRITE,
-        [STORE_BEHIND] = &PG_OP_BEHIND,
-        [PG_TABLES_OPEN] = &PG_OP_TABLES_OPEN,
-        [PG_TABLES_LIMIT] = &PG_OP_TABLES_LIMIT,
+        [STORE_TABLES_READ] = &READ,           [STORE_CHANGES] = &CHANGES,
+        [STORE_CHANGES_DROP] = &DROP,          [STORE_TABLES_WRITE] = &PG_OP_TABLES_WRITE,
+        [STORE_BEHIND] = &PG_OP_BEHIND,        [STORE_KEEPER] = &PG_OP_KEEPER,
+        [PG_TABLES_OPEN] = &PG_OP_TABLES_OPEN, [PG_TABLES_LIMIT] = &PG_OP_TABLES_LIMIT,
         [PG_TABLES] = &PG_OP_TABLES,
     };
     return ops[statement];

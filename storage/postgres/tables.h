@@ -1,5 +1,5 @@
 /* The requests of storage/store_tables.h. Their work is done by functions of the database:
- * functions_maps.sql and functions_maps_out.sql in storage/migrations/postgres. */
+ * functions_maps*.sql in storage/migrations/postgres. */
 #ifndef TROUPE_POSTGRES_TABLES_H
 #define TROUPE_POSTGRES_TABLES_H
 
@@ -14,6 +14,9 @@
 /* ---- tables.c ---- */
 /* As pg_op; NULL: the statement is none of these. */
 const struct pg_op *pg_tables_op(unsigned statement);
+
+/* ---- keeper.c ---- */
+extern const struct pg_op PG_OP_KEEPER;
 
 /* ---- tables_out.c ---- */
 extern const struct pg_op PG_OP_TABLES_OPEN, PG_OP_TABLES_LIMIT, PG_OP_TABLES, PG_OP_TABLES_WRITE,

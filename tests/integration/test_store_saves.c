@@ -283,11 +283,11 @@ static const struct {
     {save_waits_for_transfer, "lock and check in one statement",
      "o_holder := troupe.run_share(troupe.run_key(p_cluster, p_name, p_generation), true);",
      "SELECT troupe.run_share(troupe.run_key(p_cluster, p_name, p_generation), true),"
-     " troupe.run_takeovers(c.id, p_name, p_generation) INTO o_holder, v_updated"
-     " FROM troupe.cluster_meta c WHERE c.name = p_cluster; IF v_updated = p_takeovers THEN"
+     " troupe.run_takeovers(c.id, p_name, p_generation) INTO o_holder, o_applied"
+     " FROM troupe.cluster_meta c WHERE c.name = p_cluster; IF o_applied = p_takeovers THEN"
      " SELECT takeovers INTO p_takeovers FROM troupe.node_lease l JOIN troupe.cluster_meta c"
-     " ON c.id = l.cluster_id WHERE c.name = p_cluster AND l.name = p_name; END IF; v_updated := "
-     "0;"},
+     " ON c.id = l.cluster_id WHERE c.name = p_cluster AND l.name = p_name; END IF; o_applied := "
+     "NULL;"},
     {save_waits_for_claim, "an evicted run keeps its number",
      "generation = p_generation AND state = 0);\nEND",
      "generation = p_generation AND (state = 0 OR current_query() LIKE '%save_own%'));\nEND"},

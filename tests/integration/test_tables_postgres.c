@@ -25,6 +25,10 @@ static const char TABLE[] =
     " VALUES (1, 'k', 1, '', false, true);"
     "CREATE FUNCTION guard() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN"
     " IF current_setting('troupe.writes', true) = 'k' THEN RETURN NULL; END IF;"
+    " INSERT INTO troupe.keeper SELECT 1, 'k', convert_to(coalesce(NEW.id, OLD.id), 'UTF8'), "
+    "'tables'"
+    " ON CONFLICT DO NOTHING; PERFORM FROM troupe.keeper"
+    " WHERE id = convert_to(coalesce(NEW.id, OLD.id), 'UTF8') FOR SHARE;"
     " IF NOT (SELECT reads FROM troupe.map) OR coalesce(NEW.id, OLD.id) IN"
     " (SELECT convert_from(id, 'UTF8') FROM troupe.keeper WHERE keeper = 'troupe')"
     " THEN RAISE 'kept by Troupe'; END IF;"
@@ -55,7 +59,7 @@ static void destroy(const struct store_fixture *fixture, const char *url)
         "SET client_min_messages = warning; DROP SCHEMA public CASCADE;"
         "CREATE SCHEMA public; DROP FUNCTION IF EXISTS troupe.map_in_1, troupe.map_out_1;"
         "TRUNCATE troupe.cluster_meta, troupe.entity, troupe.keeper, troupe.changed,"
-        " troupe.behind, troupe.purge_mark RESTART IDENTITY CASCADE");
+        " troupe.behind, troupe.wrote, troupe.wake, troupe.purge_mark RESTART IDENTITY CASCADE");
 }
 
 static void use_map(const struct store_fixture *fixture, const char *url, bool reads)
@@ -65,6 +69,30 @@ static void use_map(const struct store_fixture *fixture, const char *url, bool r
     pg_fixture_sql(&server, "postgres", TABLE);
     if (reads)
         pg_fixture_sql(&server, "postgres", READS);
+}
+
+static void use_taking_map(const struct store_fixture *fixture, const char *url)
+{
+    (void)fixture;
+    (void)url;
+    pg_fixture_sql(&server, "postgres",
+                   "UPDATE troupe.map SET revision = revision + 1, takes = true, writes = false");
+}
+
+static void hold(const struct store_fixture *fixture, const char *url, const char *id)
+{
+    static PGconn *pg;
+    char sql[512] = "COMMIT";
+    (void)fixture;
+    if (id != NULL) {
+        pg = PQconnectdb(url);
+        snprintf(sql, sizeof sql, "BEGIN; UPDATE t SET n = n WHERE id = $id$%s$id$", id);
+    }
+    PGresult *result = PQexec(pg, sql);
+    assert_int_equal(PQresultStatus(result), PGRES_COMMAND_OK);
+    PQclear(result);
+    if (id == NULL)
+        PQfinish(pg);
 }
 
 static bool set(const struct store_fixture *fixture, const char *url, const char *id, int n)
@@ -97,8 +125,13 @@ int main(void)
         .name = "postgres", .create = create, .destroy = destroy};
     if (!pg_fixture_open(&server))
         return 77;
-    int failed = store_contract_tables_run(&(struct store_tables_fixture){
-        .store = &store, .use_map = use_map, .set = set, .get = get});
+    int failed =
+        store_contract_tables_run(&(struct store_tables_fixture){.store = &store,
+                                                                 .use_map = use_map,
+                                                                 .set = set,
+                                                                 .get = get,
+                                                                 .use_taking_map = use_taking_map,
+                                                                 .hold = hold});
     pg_fixture_close(&server);
     return failed;
 }

@@ -108,6 +108,14 @@ BEGIN
     END;
 END $$;
 
+-- 1 if the map has an `out`, plus 2 if it takes. VOLATILE: after read_tables, it sees the map that has been read.
+CREATE OR REPLACE FUNCTION troupe.map_modes(p_cluster text, p_kind text) RETURNS int
+LANGUAGE plpgsql VOLATILE AS $$
+BEGIN
+    RETURN (SELECT m.writes::int + 2 * m.takes::int FROM troupe.map m JOIN troupe.cluster_meta c ON c.id = m.cluster_id
+            WHERE c.name = p_cluster AND m.kind = p_kind);
+END $$;
+
 -- Which of these entities the tables keep; an id that no text can hold is NULL. The setting: see wake_drop.
 CREATE OR REPLACE FUNCTION troupe.kept_by_tables(
     p_cluster_id int, p_kind text, p_pids int[], p_ids bytea[], OUT o_ords int[], OUT o_ids text[])
@@ -122,13 +130,32 @@ BEGIN
                       AND q.id = k.id AND q.keeper = 'troupe' OFFSET 0);
 END $$;
 
--- CHANGES_DROP. Notes that somebody has locked stay, and are seen again.
+-- CHANGES_DROP. Notes that somebody has locked stay, and are seen again. Their writers go to `wrote`, each at most
+-- once a second, and in the order of the key: so nodes seldom wait for each other, and never in a circle.
 CREATE OR REPLACE FUNCTION troupe.changes_drop(p_cluster text, p_numbers bigint[]) RETURNS void
 LANGUAGE plpgsql SET enable_seqscan = off SET jit = off AS $$
 DECLARE
     v_cluster int := (SELECT id FROM troupe.cluster_meta WHERE name = p_cluster);
 BEGIN
-    DELETE FROM troupe.changed WHERE ctid = ANY (ARRAY(
-        SELECT ctid FROM troupe.changed WHERE cluster_id = v_cluster AND number = ANY (p_numbers)
-        FOR UPDATE SKIP LOCKED));
+    WITH gone AS (
+        DELETE FROM troupe.changed WHERE ctid = ANY (ARRAY(
+            SELECT ctid FROM troupe.changed WHERE cluster_id = v_cluster AND number = ANY (p_numbers)
+            FOR UPDATE SKIP LOCKED)) RETURNING *)
+    INSERT INTO troupe.wrote AS w (cluster_id, kind, table_name, application, role, last_at)
+    SELECT v_cluster, g.* FROM (
+        SELECT kind, table_name, application, role, max(at) AS at FROM gone
+        WHERE role IS NOT NULL AND (id <> '' OR table_name <> '') GROUP BY 1, 2, 3, 4) g
+    WHERE NOT EXISTS (SELECT FROM troupe.wrote q WHERE (q.cluster_id, q.kind, q.table_name, q.application, q.role)
+                      = (v_cluster, g.kind, g.table_name, g.application, g.role)
+                      AND q.last_at > g.at - interval '1 s' OFFSET 0)
+    ORDER BY 2, 3, 4, 5
+    ON CONFLICT (cluster_id, kind, table_name, application, role)
+    DO UPDATE SET last_at = greatest(w.last_at, excluded.last_at);
+    IF FOUND THEN
+        DELETE FROM troupe.wrote WHERE ctid = ANY (ARRAY(
+            SELECT ctid FROM troupe.wrote WHERE ctid = ANY (ARRAY(
+                SELECT o.ctid FROM (SELECT ctid, row_number() OVER (PARTITION BY kind ORDER BY last_at DESC) AS place
+                                    FROM troupe.wrote WHERE cluster_id = v_cluster) o WHERE o.place > 100))
+            FOR UPDATE SKIP LOCKED));
+    END IF;
 END $$;

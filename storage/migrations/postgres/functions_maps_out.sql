@@ -294,6 +294,11 @@ BEGIN
     IF true = ANY (p_deleted) THEN
         v_all := ARRAY(SELECT unnest(v_all) EXCEPT SELECT unnest(
             troupe.out_foreign(v_cluster, v_notes, p_pids, p_kinds, p_ids, p_versions, p_deleted)));
+        -- An entity that had no row may have been taken since: then the note was the take's, and must stay.
+        INSERT INTO troupe.behind (cluster_id, pid, kind, id)
+        SELECT v_cluster, n.pid, n.kind, n.id FROM unnest(v_notes) n WHERE p_versions[n.number] = 0 AND EXISTS (
+            SELECT FROM troupe.entity e WHERE e.cluster_id = v_cluster AND e.pid = n.pid AND e.kind = n.kind
+            AND e.id = n.id OFFSET 0);
     END IF;
     SELECT * INTO v_queue, v_later, v_unsaid FROM troupe.out_groups(
         v_all, v_notes, v_busy, p_search_ms > 0, v_changing, v_mapped, v_writing, p_kinds, p_said);

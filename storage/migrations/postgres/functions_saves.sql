@@ -65,37 +65,24 @@ BEGIN
     END;
 END $$;
 
--- Writes rows of partitions that the run has owned at p_takeovers. o_applied NULL: nothing was written, because the number
--- is another, the tables are not p_tables (0: any), or o_holder has the lock. The arrays are the rows' columns; those
+-- Writes rows whose partitions the caller has fenced; o_applied: how many. The arrays are the rows' columns; those
 -- from p_plans on are empty if no row has plans, and a due_ms of -1 leaves a wake as it is.
---
--- The lock is taken here, and not by a message of the node before this one: no timeout runs between two messages, so a
--- node that died while its rows were on the wire would keep the lock from its successor.
 --
 -- The settings hold until the function returns. With them a row can be reached by its key only, and then by its ctid,
 -- whatever the planner believes: a plan that was made while the table was small would read all of it.
-CREATE OR REPLACE FUNCTION troupe.save_own(
-    p_cluster text, p_name text, p_generation bigint, p_takeovers bigint, p_tables bigint, p_stored boolean[],
+CREATE OR REPLACE FUNCTION troupe.save_rows(
+    p_cluster_id int, p_stored boolean[],
     p_pids int[], p_kinds text[], p_ids bytea[], p_epochs bigint[], p_versions bigint[], p_deleted boolean[],
     p_states bytea[], p_dedups bytea[], p_plans bytea[], p_due_ms bigint[], p_reminders int[], p_sends int[],
-    p_parked int[], OUT o_applied bigint, OUT o_holder text)
+    p_parked int[], OUT o_applied bigint)
 LANGUAGE plpgsql
 SET enable_seqscan = off SET enable_hashjoin = off SET enable_mergejoin = off SET enable_nestloop = on
 SET enable_indexscan = on SET enable_tidscan = on SET plan_cache_mode = force_generic_plan SET jit = off AS $$
 DECLARE
-    v_cluster int;
     v_rows int := cardinality(p_pids);
     v_stored int := cardinality(array_positions(p_stored, true));
     v_updated bigint := 0;
 BEGIN
-    o_holder := troupe.run_share(troupe.run_key(p_cluster, p_name, p_generation), true);
-    -- A statement of its own, which sees what was committed while the one before waited.
-    SELECT c.id INTO v_cluster FROM troupe.cluster_meta c
-    WHERE c.name = p_cluster AND p_tables IN (0, c.tableoid::bigint)
-      AND troupe.run_takeovers(c.id, p_name, p_generation) = p_takeovers;
-    IF NOT FOUND OR o_holder IS NOT NULL THEN
-        RETURN;
-    END IF;
     -- ON CONFLICT would lock each row before it changes it, and log that.
     IF v_stored > 0 THEN
         UPDATE troupe.entity e
@@ -106,7 +93,7 @@ BEGIN
              r (stored, pid, kind, id, epoch, version, deleted, state, dedup, plans)
         CROSS JOIN LATERAL (
             SELECT q.ctid, q.tableoid FROM troupe.entity q
-            WHERE q.cluster_id = v_cluster AND q.pid = r.pid AND q.kind = r.kind AND q.id = r.id OFFSET 0) t (place, heap)
+            WHERE q.cluster_id = p_cluster_id AND q.pid = r.pid AND q.kind = r.kind AND q.id = r.id OFFSET 0) t (place, heap)
         WHERE r.stored AND e.ctid = t.place AND e.tableoid = t.heap AND (e.epoch, e.version) <= (r.epoch, r.version);
         GET DIAGNOSTICS v_updated = ROW_COUNT;
     END IF;
@@ -114,7 +101,7 @@ BEGIN
     -- New rows; or all once more, if one was missing, newer, or changed meanwhile.
     IF v_updated < v_rows THEN
         INSERT INTO troupe.entity AS e (cluster_id, pid, kind, id, epoch, version, deleted, state, dedup, plans, saved_at)
-        SELECT v_cluster, r.pid, r.kind, r.id, r.epoch, r.version, r.deleted, r.state, r.dedup, coalesce(r.plans, ''), now()
+        SELECT p_cluster_id, r.pid, r.kind, r.id, r.epoch, r.version, r.deleted, r.state, r.dedup, coalesce(r.plans, ''), now()
         FROM (SELECT unnest(p_stored), unnest(p_pids), unnest(p_kinds), unnest(p_ids), unnest(p_epochs), unnest(p_versions),
                      unnest(p_deleted), unnest(p_states), unnest(p_dedups), unnest(p_plans))
              r (stored, pid, kind, id, epoch, version, deleted, state, dedup, plans)
@@ -133,15 +120,41 @@ BEGIN
                  r (pid, kind, id, epoch, version, due_ms, reminders_n, sends_n, parked_n)
             WHERE r.due_ms >= 0 AND (o_applied = v_rows OR EXISTS (
                 SELECT FROM troupe.entity q
-                WHERE q.cluster_id = v_cluster AND q.pid = r.pid AND q.kind = r.kind AND q.id = r.id
+                WHERE q.cluster_id = p_cluster_id AND q.pid = r.pid AND q.kind = r.kind AND q.id = r.id
                   AND q.epoch = r.epoch AND q.version = r.version OFFSET 0))),
         put AS (
             INSERT INTO troupe.wake (cluster_id, pid, kind, id, due_ms, reminders_n, sends_n, parked_n)
-            SELECT v_cluster, t.pid, t.kind, t.id, t.due_ms, t.reminders_n, t.sends_n, t.parked_n FROM told t WHERE t.due_ms > 0
+            SELECT p_cluster_id, t.pid, t.kind, t.id, t.due_ms, t.reminders_n, t.sends_n, t.parked_n FROM told t WHERE t.due_ms > 0
             ON CONFLICT (cluster_id, pid, kind, id) DO UPDATE
             SET due_ms = excluded.due_ms, reminders_n = excluded.reminders_n, sends_n = excluded.sends_n,
                 parked_n = excluded.parked_n)
-        SELECT troupe.wake_drop(v_cluster, array_agg(t.pid), array_agg(t.kind), array_agg(t.id)) INTO v_updated
+        SELECT troupe.wake_drop(p_cluster_id, array_agg(t.pid), array_agg(t.kind), array_agg(t.id)) INTO v_updated
         FROM told t WHERE t.due_ms = 0 HAVING count(*) > 0;
     END IF;
+END $$;
+
+-- Writes rows of partitions that the run has owned at p_takeovers. o_applied NULL: nothing was written, because the number
+-- is another, the tables are not p_tables (0: any), or o_holder has the lock. The arrays are those of save_rows.
+--
+-- The lock is taken here, and not by a message of the node before this one: no timeout runs between two messages, so a
+-- node that died while its rows were on the wire would keep the lock from its successor.
+CREATE OR REPLACE FUNCTION troupe.save_own(
+    p_cluster text, p_name text, p_generation bigint, p_takeovers bigint, p_tables bigint, p_stored boolean[],
+    p_pids int[], p_kinds text[], p_ids bytea[], p_epochs bigint[], p_versions bigint[], p_deleted boolean[],
+    p_states bytea[], p_dedups bytea[], p_plans bytea[], p_due_ms bigint[], p_reminders int[], p_sends int[],
+    p_parked int[], OUT o_applied bigint, OUT o_holder text)
+LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan SET jit = off AS $$
+DECLARE
+    v_cluster int;
+BEGIN
+    o_holder := troupe.run_share(troupe.run_key(p_cluster, p_name, p_generation), true);
+    -- A statement of its own, which sees what was committed while the one before waited.
+    SELECT c.id INTO v_cluster FROM troupe.cluster_meta c
+    WHERE c.name = p_cluster AND p_tables IN (0, c.tableoid::bigint)
+      AND troupe.run_takeovers(c.id, p_name, p_generation) = p_takeovers;
+    IF NOT FOUND OR o_holder IS NOT NULL THEN
+        RETURN;
+    END IF;
+    o_applied := troupe.save_rows(v_cluster, p_stored, p_pids, p_kinds, p_ids, p_epochs, p_versions, p_deleted, p_states,
+                                  p_dedups, p_plans, p_due_ms, p_reminders, p_sends, p_parked);
 END $$;
