@@ -159,7 +159,9 @@ static bool drop_functions(struct db *db, const char *id)
 static bool forget_keepers(struct map_session *s, const char *kind)
 {
     return run(s, "DELETE FROM troupe.keeper" OF_KIND, kind) &&
-           run(s, "DELETE FROM troupe.changed" OF_KIND, kind);
+           run(s, "DELETE FROM troupe.changed" OF_KIND, kind) &&
+           run(s, "DELETE FROM troupe.gate" OF_KIND, kind) &&
+           run(s, "DELETE FROM troupe.wrote" OF_KIND, kind);
 }
 
 static bool fill_keepers(struct map_session *s, const char *kind)
@@ -174,21 +176,65 @@ static bool fill_keepers(struct map_session *s, const char *kind)
                " AND keeper = 'troupe') e"
                " ON CONFLICT (cluster_id, kind, id) DO UPDATE SET keeper = 'troupe'",
                kind) &&
+           run(s,
+               "INSERT INTO troupe.gate (cluster_id, kind) VALUES ($1, $2) ON CONFLICT DO NOTHING",
+               kind) &&
            run(s, "INSERT INTO troupe.changed (cluster_id, kind, id) VALUES ($1, $2, '')", kind);
 }
 
-/* Returns the id of the map's row. */
+/* Returns the id of the map's row. Until note_behind, nothing tells which rows a new revision
+ * lacks, and so nothing may be given back: that is what `noted` is for. */
 static const char *write_row(struct map_session *s, const struct sqlmap *map, uint32_t revision)
 {
     return db_value(
         &s->db,
-        "INSERT INTO troupe.map (cluster_id, kind, revision, source, reads, writes, search_path)"
-        " VALUES ($1, $2, $3, $4, $5, $6, current_setting('search_path')) ON CONFLICT (cluster_id, "
-        "kind)"
-        " DO UPDATE SET revision = $3, source = $4, reads = $5, writes = $6, search_path ="
-        " excluded.search_path, used_at = DEFAULT, used_by = DEFAULT RETURNING id",
+        "INSERT INTO troupe.map AS m (cluster_id, kind, revision, source, reads, writes, takes,"
+        " noted, search_path) VALUES ($1, $2, $3, $4, $5, $6, $7, false,"
+        " current_setting('search_path')) ON CONFLICT (cluster_id, kind) DO UPDATE SET"
+        " revision = $3, source = $4, reads = $5, writes = $6, takes = $7,"
+        " noted = m.noted AND m.revision = $3, search_path = excluded.search_path,"
+        " used_at = DEFAULT, used_by = DEFAULT RETURNING id",
         DB_PARAMS(s->cluster_id, map->kind, db_printf(&s->db, "%u", revision), map->source,
-                  map->in.sql != NULL ? "true" : "false", map->out_n > 0 ? "true" : "false"));
+                  map->in.sql != NULL ? "true" : "false", map->out_n > 0 ? "true" : "false",
+                  map->takes ? "true" : "false"));
+}
+
+/* Refuses a map without `in` while the tables keep an entity of which the store has a tombstone, as
+ * after a give-back. Troupe would keep everything, and `out` would remove that entity's rows. */
+static bool check_given_back(struct map_session *s, const struct sqlmap *map)
+{
+    if (map->in.sql != NULL)
+        return true;
+    const char *id =
+        db_value(&s->db,
+                 "SELECT encode(id, 'escape') FROM (SELECT id FROM troupe.entity" OF_KIND
+                 " AND deleted INTERSECT SELECT id FROM troupe.keeper" OF_KIND
+                 " AND keeper = 'tables') e LIMIT 1",
+                 DB_PARAMS(s->cluster_id, map->kind));
+    return id != NULL &&
+           (id[0] == '\0' ||
+            db_fail(&s->db,
+                    "the tables keep %s/%s, and without `-- in` it would count as gone. First: "
+                    "troupe take %s",
+                    map->kind, id, map->kind));
+}
+
+/* Adds a line for each `-- instead:` that no error will show. */
+static bool advise_on_calls(struct db *db, const struct sqlmap *map, const char *tables,
+                            struct maps_installed *installed)
+{
+    for (size_t i = 0; i < map->instead_n; i++) {
+        const struct sqlmap_instead *instead = &map->instead[i];
+        const char *found = db_value(db, "SELECT 1 WHERE to_regclass($1) = ANY ($2::regclass[])",
+                                     DB_PARAMS(instead->table, tables));
+        if (found == NULL)
+            return db_fail(db, "line %u: %s", instead->line, db->error);
+        if (found[0] == '\0')
+            installed->advice =
+                db_printf(db, "%sLine %u has no effect: `-- rows:` does not name %s.\n",
+                          installed->advice, instead->line, instead->table);
+    }
+    return true;
 }
 
 static bool advise(struct map_session *s, const struct sqlmap *map,
@@ -217,7 +263,7 @@ static bool advise(struct map_session *s, const struct sqlmap *map,
             db, "%sRow security is on for %s: nodes see only what a policy gives to their role.\n",
             installed->advice, db_cell(&rows, 0, 1));
     db_rows_free(&rows);
-    return true;
+    return advise_on_calls(db, map, db_kept_list(db, tables, map->rows_n), installed);
 }
 
 static bool install(struct map_session *s, const struct sqlmap *map, uint32_t revision,
@@ -226,7 +272,7 @@ static bool install(struct map_session *s, const struct sqlmap *map, uint32_t re
     struct db *db = &s->db;
     struct query_in in;
     if (fix_path(db) == NULL || !check_rights(s, map) || !check_statements(db, map, &in) ||
-        !advise(s, map, installed))
+        !check_given_back(s, map) || !advise(s, map, installed))
         return false;
     const char *id = write_row(s, map, revision);
     if (id == NULL || !drop_functions(db, id) || (map->out_n > 0 && !make_out(db, map, id)))
@@ -304,7 +350,8 @@ static bool note_behind(struct map_session *s, const char *kind, uint32_t from, 
         return false;
     *n += db_number(&rows, 0, 0);
     db_rows_free(&rows);
-    return run(s,
+    return run(s, "UPDATE troupe.map SET noted = true" OF_KIND " AND NOT noted", kind) &&
+           run(s,
                "UPDATE troupe.behind SET tries = 0 WHERE ctid = ANY (ARRAY(SELECT ctid FROM"
                " troupe.behind" OF_KIND " AND tries > 0 FOR UPDATE SKIP LOCKED))",
                kind);

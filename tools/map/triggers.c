@@ -2,6 +2,10 @@
  * of the old and of the new row, locks the keeper's row FOR SHARE, and refuses the change or leaves
  * a note. The lock orders the application's transaction and a change of the keeper: without it, a
  * write that has been let through could commit after Troupe has read the rows for the last time.
+ * Where the entity is not known, the kind's row in troupe.gate stands for all keepers.
+ *
+ * The note tells who has written. A refusal is rolled back with its transaction, so that is told by
+ * a sequence, which has the function's name: see the view troupe.writer.
  *
  * The function has the rights of whoever made it, so the application needs none in the store's
  * schema; hence its search path is the catalog alone. Neither it nor a trigger depends on a column
@@ -19,8 +23,16 @@
     " NOT c.relispartition FROM tree t JOIN pg_inherits i ON i.inhparent = t.oid"                  \
     " JOIN pg_class c ON c.oid = i.inhrelid)"
 
+/* The argument is the sequence. */
+#define TELL_REFUSAL                                                                               \
+    "PERFORM setval('%s', greatest(0, extract(epoch FROM clock_timestamp())::int8 - 1767225600) "  \
+    "<< 32"                                                                                        \
+    " | quote_ident(coalesce(nullif(current_setting('role'), 'none'), "                            \
+    "session_user))::regrole::oid::int8);"
+
 /* Arguments: 1 the cluster's id, 2 the kind as a literal, 3 the row's alias, 4 the id's expression,
- * 5 that as a query, in a literal, 6 the refusal's hint, in a literal.
+ * 5 that as a query, in a literal, and as literals 6 the refusal's hint, 7 the call to make, 8 the
+ * table. 9 is TELL_REFUSAL.
  *
  * A session's plan for the expression fails once a column has changed its type; a fresh one does
  * not. If that fails, too, a column is gone: then the row may be of any entity, as after TRUNCATE.
@@ -43,19 +55,23 @@
     "  END; END; END IF;\n"                                                                        \
     "  IF troupe_any THEN\n"                                                                       \
     "    IF coalesce(current_setting('troupe.writes', true), '') = '' THEN\n"                      \
+    "      INSERT INTO troupe.gate (cluster_id, kind) VALUES (%1$s, %2$s) ON CONFLICT DO "         \
+    "NOTHING;\n"                                                                                   \
+    "      PERFORM FROM troupe.gate g WHERE g.cluster_id = %1$s AND g.kind = %2$s FOR SHARE;\n"    \
     "      SELECT encode(k.id, 'escape') INTO troupe_id FROM troupe.keeper k\n"                    \
     "      WHERE k.cluster_id = %1$s AND k.kind = %2$s AND k.keeper = 'troupe' LIMIT 1;\n"         \
-    "      IF FOUND THEN RAISE EXCEPTION USING ERRCODE = 'TM100', SCHEMA = TG_TABLE_SCHEMA, "      \
+    "      IF FOUND THEN %9$s RAISE EXCEPTION USING ERRCODE = 'TM100', SCHEMA = TG_TABLE_SCHEMA, " \
     "TABLE = TG_TABLE_NAME,\n"                                                                     \
     "        MESSAGE = format('%%s/%%s is kept by Troupe, and %%s', %2$s, troupe_id, CASE TG_OP "  \
     "WHEN 'TRUNCATE'\n"                                                                            \
     "          THEN 'TRUNCATE would remove its rows' ELSE 'the map no longer tells whose this "    \
     "row is' END),\n"                                                                              \
-    "        HINT = CASE TG_OP WHEN 'TRUNCATE' THEN 'First type: troupe map drop ' || %2$s\n"      \
+    "        HINT = CASE TG_OP WHEN 'TRUNCATE' THEN 'First type: troupe give-back ' || %2$s\n"     \
     "          ELSE 'Mend the line \"-- rows:\" of the map, and type: troupe map use FILE' END;\n" \
     "      END IF;\n"                                                                              \
     "    END IF;\n"                                                                                \
-    "    INSERT INTO troupe.changed (cluster_id, kind, id) VALUES (%1$s, %2$s, '');\n"             \
+    "    INSERT INTO troupe.changed (cluster_id, kind, id, table_name) VALUES (%1$s, %2$s, '', "   \
+    "%8$s);\n"                                                                                     \
     "    RETURN NULL;\n"                                                                           \
     "  END IF;\n"                                                                                  \
     "  FOREACH troupe_id IN ARRAY ARRAY[troupe_new, nullif(troupe_old, troupe_new)] LOOP\n"        \
@@ -70,13 +86,15 @@
     "      EXIT WHEN FOUND;\n"                                                                     \
     "    END LOOP;\n"                                                                              \
     "    IF troupe_keeper IS DISTINCT FROM 'troupe' THEN\n"                                        \
-    "      INSERT INTO troupe.changed (cluster_id, kind, id) VALUES (%1$s, %2$s, troupe_id);\n"    \
+    "      INSERT INTO troupe.changed (cluster_id, kind, id, table_name) VALUES (%1$s, %2$s, "     \
+    "troupe_id, %8$s);\n"                                                                          \
     "    ELSIF coalesce(current_setting('troupe.writes', true), '') = '' THEN\n"                   \
+    "      %9$s\n"                                                                                 \
     "      RAISE EXCEPTION USING ERRCODE = 'TM100', SCHEMA = TG_TABLE_SCHEMA, TABLE = "            \
     "TG_TABLE_NAME, HINT = %6$s,\n"                                                                \
-    "        MESSAGE = format('%%s/%%s is kept by Troupe: call it, instead of changing its rows "  \
+    "        MESSAGE = format('%%s/%%s is kept by Troupe: call %%s, instead of changing its rows " \
     "in %%I.%%I',\n"                                                                               \
-    "          %2$s, troupe_id, TG_TABLE_SCHEMA, TG_TABLE_NAME);\n"                                \
+    "          %2$s, troupe_id, %7$s, TG_TABLE_SCHEMA, TG_TABLE_NAME);\n"                          \
     "    END IF;\n"                                                                                \
     "  END LOOP;\n"                                                                                \
     "  RETURN NULL;\n"                                                                             \
@@ -160,6 +178,40 @@ static bool restrict_function(struct db *db, const char *function, const char *t
                   DB_NO_PARAMS);
 }
 
+/* Makes the sequence by which the function tells of refusals; its comment is the table. */
+static bool make_sequence(struct db *db, const char *sequence, const char *table)
+{
+    const char *owner =
+        db_value(db, "SELECT proowner::regrole::text FROM pg_proc WHERE oid = $1::regproc",
+                 DB_PARAMS(sequence));
+    return owner != NULL &&
+           db_run(db, db_printf(db, "CREATE SEQUENCE IF NOT EXISTS %s MINVALUE 0", sequence),
+                  DB_NO_PARAMS) &&
+           db_run(db, db_printf(db, "ALTER SEQUENCE %s OWNER TO %s", sequence, owner),
+                  DB_NO_PARAMS) &&
+           db_run(db, db_printf(db, "GRANT SELECT ON SEQUENCE %s TO PUBLIC", sequence),
+                  DB_NO_PARAMS) &&
+           db_run(db,
+                  db_printf(db, "COMMENT ON SEQUENCE %s IS %s", sequence, db_literal(db, table)),
+                  DB_NO_PARAMS);
+}
+
+/* Returns what the lines `-- instead:` say of a table, or "it". */
+static const char *find_call(struct db *db, const struct sqlmap *map, const char *table)
+{
+    const char *call = NULL;
+    for (size_t i = 0; i < map->instead_n; i++) {
+        const char *same = db_value(db, "SELECT 1 WHERE to_regclass($1) = $2::regclass",
+                                    DB_PARAMS(map->instead[i].table, table));
+        if (same == NULL)
+            return NULL;
+        if (same[0] != '\0')
+            call = call == NULL ? map->instead[i].text
+                                : db_printf(db, "%s, or %s", call, map->instead[i].text);
+    }
+    return call == NULL ? "it" : call;
+}
+
 static bool make_function(struct map_session *s, const struct sqlmap *map, const char *id,
                           size_t place)
 {
@@ -168,8 +220,15 @@ static bool make_function(struct map_session *s, const struct sqlmap *map, const
     const char *query =
         db_printf(db, "SELECT (%s)::text FROM (SELECT ($1).*) %s", rows->id, rows->alias);
     const char *hint = db_printf(db, "`troupe methods %s` shows what it can be asked.", map->kind);
-    const char *body = db_printf(db, BODY, s->cluster_id, db_literal(db, map->kind), rows->alias,
-                                 rows->id, db_literal(db, query), db_literal(db, hint));
+    const char *sequence = db_printf(db, "troupe.map_row_%s_%zu", id, place + 1);
+    const char *table = find_table(db, rows);
+    const char *call = table == NULL ? NULL : find_call(db, map, table);
+    if (call == NULL)
+        return false;
+    const char *body =
+        db_printf(db, BODY, s->cluster_id, db_literal(db, map->kind), rows->alias, rows->id,
+                  db_literal(db, query), db_literal(db, hint), db_literal(db, call),
+                  db_literal(db, table), db_printf(db, TELL_REFUSAL, sequence));
     /* While the keepers are few, a plan that reads them all would be chosen, and kept. */
     return db_run(db,
                   db_printf(db,
@@ -179,7 +238,8 @@ static bool make_function(struct map_session *s, const struct sqlmap *map, const
                             " SET DateStyle = 'ISO, YMD' AS %s",
                             function_of(db, id, place), db_literal(db, body)),
                   DB_NO_PARAMS) &&
-           restrict_function(db, function_of(db, id, place), rows->table);
+           restrict_function(db, function_of(db, id, place), rows->table) &&
+           make_sequence(db, sequence, table);
 }
 
 /* Returns "1" if the function has a trigger that is disabled or on another table, else "". */
@@ -246,15 +306,16 @@ bool triggers_install(struct map_session *s, const struct sqlmap *map, const cha
 bool triggers_remove(struct db *db, const char *id, size_t from)
 {
     /* DROP TRIGGER is for the owner of the table; this way is for the owner of the function. */
-    const char *functions =
+    const char *names =
         db_value(db,
-                 "SELECT string_agg(format('troupe.%I()', proname), ', ') FROM pg_proc"
+                 "SELECT string_agg(format('troupe.%I', proname), ', ') FROM pg_proc"
                  " WHERE pronamespace = 'troupe'::regnamespace"
                  " AND substring(proname FROM '^map_row_' || $1 || '_([0-9]+)$')::int > $2::int",
                  DB_PARAMS(id, db_printf(db, "%zu", from)));
-    return functions != NULL &&
-           (functions[0] == '\0' ||
-            db_run(db, db_printf(db, "DROP FUNCTION %s CASCADE", functions), DB_NO_PARAMS));
+    return names != NULL &&
+           (names[0] == '\0' ||
+            (db_run(db, db_printf(db, "DROP FUNCTION %s CASCADE", names), DB_NO_PARAMS) &&
+             db_run(db, db_printf(db, "DROP SEQUENCE IF EXISTS %s", names), DB_NO_PARAMS)));
 }
 
 bool triggers_inspect(struct db *db, const struct sqlmap *map, const char *id)
