@@ -14,7 +14,8 @@ const struct config_option CONFIG_OPTIONS[] = {
      "where states are kept: sqlite:FILE, postgres://USER@HOST/DATABASE, or memory: (nothing "
      "survives)"},
     {"kinds", CONFIG_LIST, AT(kinds), "", 0, 1000, NULL,
-     "shared objects that export kinds of entities, separated by commas; the flag may be repeated"},
+     "shared objects that export kinds of entities, separated by commas; the flag may be repeated. "
+     "NAME=FILE gives the only kind of a file another name"},
     {"worker", CONFIG_COMMANDS, AT(worker), "", 0, 1000, NULL,
      "a command that runs kinds, such as 'python3 -m troupe app.py'; the node starts it, and ends "
      "it. The flag may be repeated"},

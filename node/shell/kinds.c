@@ -98,6 +98,43 @@ static int load_one(struct kinds *kinds, const char *name, char errmsg[KINDS_ERR
     return 0;
 }
 
+/* Loads an item of the list: FILE, or NAME=FILE. A file may have "=" in its own name. */
+static int load_item(struct kinds *kinds, char *item, char errmsg[KINDS_ERRMSG_BYTES])
+{
+    char path[PATH_MAX];
+    char *equals = item + strcspn(item, "=/");
+    locate(item, path);
+    if (*equals != '=' || access(path, R_OK) == 0)
+        return load_one(kinds, item, errmsg);
+    const char *file = equals + 1 + strspn(equals + 1, " "), *why = "";
+    while (equals > item && equals[-1] == ' ')
+        equals--;
+    *equals = '\0';
+    if (name_check_kind(troupe_bytes_of(item), &why) != 0 || item[0] == '$') {
+        snprintf(errmsg, KINDS_ERRMSG_BYTES,
+                 "'%.100s' is no name for the kind of %.200s: take up to 63 of a-z, 0-9 and _, "
+                 "beginning with a letter",
+                 item, file);
+        return TROUPE_EINVAL;
+    }
+    size_t at = kinds->n;
+    int rc = load_one(kinds, file, errmsg);
+    if (rc != 0)
+        return rc;
+    if (kinds->n != at + 1 || kinds->all[at] == NULL) {
+        snprintf(errmsg, KINDS_ERRMSG_BYTES,
+                 "%.300s has %zu kinds, and only a single one can get a name: leave out '%.63s='",
+                 file, kinds->n - at, item);
+        return TROUPE_EINVAL;
+    }
+    struct troupe_kind named = *kinds->all[at];
+    snprintf(kinds->names[at], sizeof kinds->names[at], "%s", item);
+    named.name = kinds->names[at];
+    kinds->converted[at] = named;
+    kinds->all[at] = &kinds->converted[at];
+    return 0;
+}
+
 int kinds_load(struct kinds *kinds, const char *files, char errmsg[KINDS_ERRMSG_BYTES])
 {
     char list[4096], *rest = list;
@@ -109,7 +146,7 @@ int kinds_load(struct kinds *kinds, const char *files, char errmsg[KINDS_ERRMSG_
     memcpy(list, files, strlen(files) + 1);
     for (char *name; (name = strsep(&rest, ",")) != NULL;) {
         name += strspn(name, " ");
-        int rc = *name == '\0' ? 0 : load_one(kinds, name, errmsg);
+        int rc = *name == '\0' ? 0 : load_item(kinds, name, errmsg);
         if (rc != 0)
             return rc;
     }

@@ -1,1 +1,0 @@
-troupe_plugin(nickname PROTO nickname.proto SOURCES nickname.c)
