@@ -3,11 +3,13 @@ a move, and the mutants that must be caught. The application has the role `old`,
 
     keeper_sql.py BUILD [--measure]      --measure: prints what a trigger and a move cost, instead"""
 import contextlib
+import glob
+import os
 import subprocess
 import sys
 import time
 
-from tables_fixture import expect, read, tables, wait, write
+from tables_fixture import MAPS, expect, read, tables, wait, write
 
 MOVED, BUSY, CHANGED, BEHIND, FENCED = "01234"
 RR = "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; SELECT count(*) FROM app.venues;"
@@ -157,7 +159,7 @@ def old_snapshots_are_never_let_through():
         with transaction(RR) as commit:
             same(t.sql(move), MOVED)
             has(commit(change), "could not serialize")
-    with transaction(RR) as commit:  # what was left alone fails nobody
+    with transaction(RR) as commit:  # a keeper that has not moved fails nobody
         same(t.sql("UPDATE seen SET was = '' WHERE id = 3;" + taking(3, 4)), CHANGED + MOVED)
         same(commit(BOOK % 3), "")
 
@@ -224,6 +226,16 @@ def writers_are_known():
     same(t.sql("SELECT count(*), count(*) FILTER (WHERE application = 'worker 119') FROM troupe.wrote"), "100|1")
 
 
+def an_upgrade_keeps_rights_and_triggers():
+    steps = [read(name) for name in sorted(glob.glob(os.path.join(MAPS, "../../../storage/migrations/postgres/0*.sql")))]
+    note = "INSERT INTO troupe.changed (cluster_id, kind, id) VALUES (1, 'k', '1');"  # as earlier triggers leave it
+    t.sql("CREATE DATABASE earlier")
+    same(t.sql("CREATE SCHEMA troupe;" + "".join(steps[:14]) + f"""
+        GRANT USAGE ON SCHEMA troupe TO old; GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA troupe TO old;
+        {note} {steps[14]} SET ROLE old; {note} DELETE FROM troupe.gate; DELETE FROM troupe.wrote;
+        SELECT table_name, application, role FROM troupe.writer""", database="earlier"), "|psql|old")
+
+
 def a_map_is_not_dropped_unawares():
     has(use("-- instead: app.users: x\n" + MAP), "Line 1 has no effect")
     t.sql(taking(1))
@@ -264,7 +276,7 @@ with tables(sys.argv[1], "postgres") as t:
             keepers_that_are_being_made_are_skipped, old_snapshots_are_never_let_through,
             a_change_of_any_entity_and_a_take_exclude_each_other, a_retry_waits_for_the_first_attempt,
             late_writes_leave_what_is_given_back, nothing_moves_while_the_map_changes, writers_are_known,
-            a_map_is_not_dropped_unawares):
+            an_upgrade_keeps_rights_and_triggers, a_map_is_not_dropped_unawares):
         print(test.__name__, flush=True)
         t.sql(RESET)
         test()
