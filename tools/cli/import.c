@@ -192,7 +192,8 @@ static int send_all(struct import *im)
 static int run(struct import *im)
 {
     FILE *errors = im->run.report.errors;
-    im->run.report.listener = (struct load_listener){count_outcome, keep_error, im};
+    im->run.report.listener =
+        (struct load_listener){.ok = count_outcome, .error = keep_error, .data = im};
     int rc = load_run_begin(&im->run);
     if (rc != 0)
         return rc;

@@ -76,7 +76,11 @@ void load_report_result(struct load_report *r, uint64_t line,
     pthread_mutex_lock(&r->mu);
     unsigned status = (unsigned)result->status;
     r->counts.by_status[status < TROUPE_STATUS_COUNT ? status : TROUPE_UNKNOWN]++;
-    if (result->status == TROUPE_OK) {
+    if (r->listener.result != NULL) {
+        if (r->listener.result(r->listener.data, line, result))
+            ++*(result->status == TROUPE_OK ? &r->counts.ok : &r->counts.failed);
+        r->counts.unanswered += !result->answered;
+    } else if (result->status == TROUPE_OK) {
         r->counts.ok++;
         if (r->listener.ok != NULL)
             r->listener.ok(r->listener.data, result->payload);

@@ -24,6 +24,9 @@ struct load_listener {
     void (*ok)(void *data, struct troupe_bytes reply);
     /* Takes the errors in place of their file, if there is one. */
     void (*error)(void *data, uint64_t line, const char *status, struct troupe_bytes message);
+    /* Takes every result in place of the two above. False: the call will be made again, and does
+     * not count yet. */
+    bool (*result)(void *data, uint64_t line, const struct troupe_call_result *result);
     void *data;
 };
 

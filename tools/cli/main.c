@@ -20,12 +20,14 @@ static const struct {
     {"cert", command_cert, "make certificates for a cluster's nodes and clients"},
     {"check", command_check, "compare what the nodes and the store know of the partitions"},
     {"dev", command_dev, "run the kinds of a file while it is written"},
+    {"diff", command_with_database, "show where rows of tables and states of entities differ"},
     {"drain", command_drain, "have a node give its partitions away, and stay"},
     {"evict", command_evict, "say that a node is gone for good"},
     {"explain", command_explain, "tell what a line of a node's log means, and what to do"},
     {"export", command_export, "print the saved states of a kind, as lines of JSON"},
     {"forget", command_forget, "forget the name of a node that will not come back"},
     {"get", command_get, "show the state of an entity"},
+    {"give-back", command_with_database, "have their tables keep entities again"},
     {"import", command_import, "give entities the states that a file has: CSV, or an export"},
     {"kinds", command_kinds, "show which kinds there are, and who lacks one"},
     {"list", command_list, "list the saved entities of a kind"},
@@ -46,6 +48,7 @@ static const struct {
     {"report", command_report, "write what all nodes tell into one file, without secrets"},
     {"ring", command_ring, "show who owns the partitions, and who should"},
     {"status", command_status, "show how the cluster is doing"},
+    {"take", command_with_database, "have Troupe keep entities that their tables keep"},
     {"token", command_token, "make, sign and check tokens, by which nodes know a client"},
     {"top", command_top, "show which entities and methods cost most"},
     {"topics", command_topics, "show how much is watched, by node"},
@@ -75,7 +78,7 @@ static void print_help(FILE *file)
         "`troupe --version` shows the version.\n\n"
         "Exit codes: 0 OK; 1 the answer was an error (status: the cluster is degraded); 2 wrong\n"
         "usage; 3 no answer: nobody there, or not in time; 4 status, check: the\n"
-        "nodes do not agree.\n");
+        "nodes do not agree; diff: there are differences.\n");
 }
 
 /* An option where a command should be: one of a single command, or a mistyped one of all. */

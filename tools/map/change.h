@@ -46,5 +46,8 @@ bool nodes_have_kind(struct map_session *session, const char *kind, const char *
  * *n: how many run. */
 bool nodes_wait(struct map_session *session, const char *kind, uint32_t revision,
                 uint32_t timeout_ms, size_t *n);
+/* Waits likewise, before a command changes anything. */
+bool nodes_confirmed(struct map_session *session, const char *kind, uint32_t revision,
+                     uint32_t timeout_ms);
 
 #endif

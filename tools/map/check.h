@@ -1,6 +1,7 @@
 /* troupe map check: what its files share. check_look.c holds the map against the catalog and the
  * plan of `in`; check_trip.c takes entities from the tables to the kind and back, check_diff.c
- * compares their rows; check_report.c gathers and prints what all of them find. */
+ * compares their rows; check_report.c gathers and prints what all of them find. `troupe diff`
+ * makes the same trips, see diff.h. */
 #ifndef TROUPE_MAP_CHECK_H
 #define TROUPE_MAP_CHECK_H
 
@@ -13,7 +14,7 @@
 #include "tools/map/map.h"
 #include "tools/map/query.h"
 
-enum { CHECK_SAMPLES = 3 };
+enum { CHECK_SAMPLES = 3, CHECK_PAGE_ENTITIES = 200 };
 
 /* In the order of the report. From TOPIC_NOTES on, a finding leaves the map ready. */
 enum topic {
@@ -42,6 +43,16 @@ struct check_table {
     struct check_table *next;
 };
 
+struct finding {
+    enum topic topic;
+    const char *id;    /* of an entity; NULL: it is about the map */
+    const char *table; /* if it is about one row; or NULL */
+    const char *group; /* findings of the same group are counted as one line; NULL: by the text */
+    const char *text;
+    /* For `diff`, of a row: the columns that differ, as {name: {"row": …, "state": …}}. Or NULL. */
+    json_t *columns;
+};
+
 struct check {
     struct map_session session;
     struct db *db;
@@ -58,6 +69,10 @@ struct check {
     struct check_table *tables;
     struct check_table *rows[SQLMAP_ROWS_MAX]; /* the tables of map.rows */
 
+    /* Set by `diff`, which takes the findings itself. The states are then those that Troupe has
+     * saved, and the map is in use. */
+    void (*diff)(struct check *c, const struct finding *finding);
+
     FILE *errors;
     json_t *findings[TOPICS_N]; /* by what they have in common */
     uint64_t counts[TOPICS_N], entities_n;
@@ -72,14 +87,8 @@ struct check {
 
 /* ---- check_report.c ---- */
 
-struct finding {
-    enum topic topic;
-    const char *id;    /* of an entity; NULL: it is about the map */
-    const char *table; /* if it is about one row; or NULL */
-    const char *group; /* findings of the same group are counted as one line; NULL: by the text */
-    const char *text;
-};
-
+/* Returns the word for a topic in JSON. */
+const char *check__topic_name(enum topic topic);
 void check__note(struct check *c, struct finding finding);
 /* Prints the report, and returns the exit code. */
 int check__report(struct check *c);
@@ -89,6 +98,8 @@ int check__report(struct check *c);
 /* All three run in a transaction of check__begin. False, here and below: see db->error. */
 bool check__find_tables(struct check *c);
 bool check__look(struct check *c);
+/* Returns whether `in` reads all that `out` may change in a row, as far as their words tell. */
+bool check__reads_all_written(struct check *c);
 bool check__plan(struct check *c);
 
 /* ---- check_trip.c ---- */
@@ -96,8 +107,26 @@ bool check__plan(struct check *c);
 /* Begins a transaction of one snapshot, in which `create` has run and the triggers of maps let
  * writes pass. The caller rolls it back in any case. */
 bool check__begin(struct check *c);
-/* Runs `out` for states; both are db_lists. */
-bool check__write(struct check *c, const char *ids, const char *states);
+/* Runs `out`; all three are db_lists. */
+bool check__write(struct check *c, const char *ids, const char *states, const char *gone);
+
+struct check_entity {
+    const char *id;
+    const char *read;   /* the state as `in` makes it; NULL: it has no rows any more */
+    const char *judged; /* as the kind would save it; NULL: nothing is to be written */
+    bool gone;          /* `out` is to see it as deleted */
+    bool again;
+};
+
+/* The steps of a trip, for CHECK_PAGE_ENTITIES at most. Each returns an exit code, after saying
+ * what is wrong; texts are in the page's arena. */
+
+/* Sets `read` and `judged` by the rows. */
+int check__read_and_judge(struct check *c, struct check_entity *all, size_t n);
+/* Notes what `out` would change, and changes nothing. Sets `again` if rows are locked. */
+int check__write_back(struct check *c, struct check_entity *all, size_t n);
+/* Prints db->error. */
+int check__fail(struct check *c);
 /* Tries all entities. Returns an exit code, after saying what is wrong. */
 int check__try_all(struct check *c);
 
@@ -105,6 +134,8 @@ int check__try_all(struct check *c);
 
 /* Reads the rows that these entities have in a table of `rows`: the id, then the columns. */
 bool check__rows(struct check *c, size_t table, const char *ids, struct db_rows *rows);
+/* Returns whether a column changes with each write, or each new row, whatever the state says. */
+bool check__is_incidental(const struct column *column, bool is_new);
 void check__compare(struct check *c, const struct table *table, const struct db_rows *before,
                     const struct db_rows *after);
 

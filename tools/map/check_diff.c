@@ -2,6 +2,7 @@
  * primary key, or without one by all that it has. */
 #include <string.h>
 
+#include "tools/cli/view.h"
 #include "tools/map/check.h"
 
 enum {
@@ -26,6 +27,8 @@ bool check__rows(struct check *c, size_t table, const char *ids, struct db_rows 
     return db_query(c->db, sql, DB_PARAMS(ids), rows) ||
            db_fail(c->db, "line %u: %s", r->line, c->db->error);
 }
+
+#define NO_ROW SIZE_MAX
 
 struct sides {
     struct check *c;
@@ -78,17 +81,53 @@ static void note(const struct sides *s, const char *id, const char *group, const
 {
     struct check *c = s->c;
     check__note(c, (struct finding){TOPIC_DIFFERENT, id != NULL ? id : "", s->table->sql,
-                                    PAGE_TEXT("%s %s", s->table->sql, group), text});
+                                    PAGE_TEXT("%s %s", s->table->sql, group), text, NULL});
 }
 
-/* Returns whether a column changes with each write, or each new row, whatever the state says. */
-static bool is_incidental(const struct column *column, bool is_new)
+bool check__is_incidental(const struct column *column, bool is_new)
 {
     if (is_new && column->has_default &&
         (column->sort == COLUMN_INTEGER || column->sort == COLUMN_OTHER))
         return true;
     return strcmp(column->name, "updated_at") == 0 || strcmp(column->name, "lock_version") == 0 ||
            (is_new && strcmp(column->name, "created_at") == 0);
+}
+
+static json_t *cell_json(const char *cell)
+{
+    return cell == NULL ? json_null() : view_text_json(cell);
+}
+
+/* Tells `diff` of a row as it is, and as the state has it. Either may be NO_ROW. */
+static void tell_diff(const struct sides *s, size_t old, size_t new)
+{
+    struct check *c = s->c;
+    json_t *columns = db__must(json_object());
+    const char *text = "";
+    for (size_t i = 0; i < s->table->columns_n; i++) {
+        const struct column *column = &s->table->columns[i];
+        const char *a = old == NO_ROW ? NULL : db_cell(s->before, old, i + 1);
+        const char *b = new == NO_ROW ? NULL : db_cell(s->after, new, i + 1);
+        if (is_same(a, b) || check__is_incidental(column, old == NO_ROW))
+            continue;
+        json_object_set_new(columns, column->name,
+                            json_pack("{s:o, s:o}", "row", cell_json(a), "state", cell_json(b)));
+        text = old == NO_ROW || new == NO_ROW
+                   ? catalog_join(&c->page, text, ", ",
+                                  PAGE_TEXT("%s %s", column->sql, shown(c, a != NULL ? a : b)))
+                   : catalog_join(&c->page, text, "; ",
+                                  PAGE_TEXT("%s is %s, by the state %s", column->sql, shown(c, a),
+                                            shown(c, b)));
+    }
+    struct finding f = {.topic = TOPIC_DIFFERENT, .table = s->table->sql, .columns = columns};
+    f.id = old == NO_ROW ? db_cell(s->after, new, 0) : db_cell(s->before, old, 0);
+    f.text = old == NO_ROW     ? PAGE_TEXT("a row is missing: %s", text)
+             : new == NO_ROW   ? PAGE_TEXT("a row is left over: %s", text)
+             : text[0] != '\0' ? PAGE_TEXT("%s%s", text, name_of(s, old))
+                               : NULL;
+    if (f.id != NULL && f.text != NULL)
+        check__note(c, f);
+    json_decref(columns);
 }
 
 static void compare_row(const struct sides *s, size_t old, size_t new)
@@ -99,7 +138,7 @@ static void compare_row(const struct sides *s, size_t old, size_t new)
         for (size_t i = 0; i < s->table->columns_n; i++) {
             const struct column *column = &s->table->columns[i];
             const char *a = db_cell(s->before, old, i + 1), *b = db_cell(s->after, new, i + 1);
-            if (is_same(a, b) || is_incidental(column, false) != incidental)
+            if (is_same(a, b) || check__is_incidental(column, false) != incidental)
                 continue;
             text = catalog_join(
                 &c->page, text, "; ",
@@ -119,7 +158,7 @@ static size_t distance(const struct sides *s, size_t old, size_t new, size_t *fi
     size_t sum = 0;
     for (size_t i = s->table->columns_n; i-- > 0;) {
         const char *a = db_cell(s->before, old, i + 1), *b = db_cell(s->after, new, i + 1);
-        if (is_same(a, b) || is_incidental(&s->table->columns[i], true))
+        if (is_same(a, b) || check__is_incidental(&s->table->columns[i], true))
             continue;
         size_t alike = 0;
         while (a != NULL && b != NULL && a[alike] == b[alike] && alike < COLUMN / 2)
@@ -172,19 +211,25 @@ void check__compare(struct check *c, const struct table *table, const struct db_
     for (size_t new = 0; new < after->n; new ++) {
         rows = json_object_get(unseen, key_of(&s, after, new));
         size_t n = json_array_size(rows);
-        if (n == 0) {
+        size_t old = n == 0 ? NO_ROW : (size_t)json_integer_value(json_array_get(rows, n - 1));
+        if (c->diff != NULL)
+            tell_diff(&s, old, new);
+        else if (old == NO_ROW)
             note_new_row(&s, new);
-            continue;
-        }
-        compare_row(&s, (size_t)json_integer_value(json_array_get(rows, n - 1)), new);
-        json_array_remove(rows, n - 1);
+        else
+            compare_row(&s, old, new);
+        if (n > 0)
+            json_array_remove(rows, n - 1);
     }
     json_object_foreach(unseen, key, rows)
     {
         for (size_t i = 0; i < json_array_size(rows); i++) {
             size_t old = (size_t)json_integer_value(json_array_get(rows, i));
-            note(&s, db_cell(before, old, 0), "-",
-                 PAGE_TEXT("the row%s would be deleted", name_of(&s, old)));
+            if (c->diff != NULL)
+                tell_diff(&s, old, NO_ROW);
+            else
+                note(&s, db_cell(before, old, 0), "-",
+                     PAGE_TEXT("the row%s would be deleted", name_of(&s, old)));
         }
     }
     json_decref(unseen);

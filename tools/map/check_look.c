@@ -89,6 +89,24 @@ static void look_at_columns(struct check *c, const struct check_table *t, const 
         note(c, TOPIC_COLUMNS, TEXT("%s: %s", t->table->sql, text));
 }
 
+bool check__reads_all_written(struct check *c)
+{
+    struct words in = words_of(&c->arena, c->map.in.sql, c->sqlite);
+    for (const struct check_table *t = c->tables; t != NULL; t = t->next) {
+        bool is_read = false;
+        for (size_t i = 0; i < c->map.rows_n; i++)
+            is_read |= c->rows[i] == t;
+        for (size_t i = 0; i < t->table->columns_n; i++) {
+            const struct column *column = &t->table->columns[i];
+            is_read &= !t->set[i] || check__is_incidental(column, false) ||
+                       words_use(&in, t->table, column);
+        }
+        if (!is_read)
+            return false;
+    }
+    return true;
+}
+
 /* ---- fields ---- */
 
 static bool names(const struct word *word, const char *name)
@@ -173,7 +191,7 @@ static void look_at_other(struct check *c, const char *source)
     struct sqlmap *other = catalog_alloc(&c->arena, 1, sizeof *other);
     struct sqlmap_mistake mistake;
     struct check_table *theirs = NULL;
-    if (sqlmap_parse(other, troupe_bytes_of(source), c->db->dialect, &c->arena, &mistake))
+    if (sqlmap_parse_stored(other, troupe_bytes_of(source), c->db->dialect, &c->arena, &mistake))
         add_written(c, other, &theirs);
     for (; theirs != NULL; theirs = theirs->next) {
         const char *both = "";

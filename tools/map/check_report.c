@@ -46,8 +46,17 @@ static json_t *json_of(struct finding f)
                      view_text_json(f.text));
 }
 
+const char *check__topic_name(enum topic topic)
+{
+    return TOPICS[topic].name;
+}
+
 void check__note(struct check *c, struct finding f)
 {
+    if (c->diff != NULL) {
+        c->diff(c, &f);
+        return;
+    }
     if (c->errors != NULL && f.id != NULL)
         view_print_json(c->errors, json_of(f));
     if (c->findings[f.topic] == NULL)

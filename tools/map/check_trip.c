@@ -15,22 +15,15 @@
 #include "tools/cli/now.h"
 #include "tools/cli/output.h"
 #include "tools/map/check.h"
+#include "tools/map/keepers.h"
 
 enum {
-    PAGE_ENTITIES = 200,
     BATCH_BYTES = 256 << 10,
     TRIPS_MAX = 3,
     SQLITE_LOCK_MS_MAX = 4000 /* nodes and application wait meanwhile */
 };
 
-struct entity {
-    const char *id;
-    const char *read;   /* the state as `in` makes it; NULL: it has no rows any more */
-    const char *judged; /* as the kind would save it; NULL: nothing is to be written */
-    bool again;
-};
-
-static const char *list_of(struct check *c, const struct entity *all, size_t n, bool states)
+static const char *list_of(struct check *c, const struct check_entity *all, size_t n, bool states)
 {
     const char **texts = catalog_alloc(&c->page, n, sizeof *texts);
     for (size_t i = 0; i < n; i++)
@@ -47,6 +40,12 @@ static void refuse(struct check *c, enum topic topic, const char *id, const char
 }
 
 /* ---- transactions ---- */
+
+/* A map in use has the search path of whoever typed `use`. */
+static bool use_path(struct check *c)
+{
+    return c->diff == NULL || keepers_set_path(&c->session, c->map.kind);
+}
 
 bool check__begin(struct check *c)
 {
@@ -66,11 +65,11 @@ bool check__begin(struct check *c)
                "SELECT set_config('TimeZone', 'UTC', true), set_config('jit', 'off', true),"
                " set_config('DateStyle', 'ISO, YMD', true), set_config('troupe.writes', $1, true),"
                " set_config('standard_conforming_strings', 'on', true),"
-               " set_config('lock_timeout', '400ms', true),"
+               " set_config('lock_timeout', $2, true),"
                " set_config('statement_timeout', '20s', true),"
                " set_config('idle_in_transaction_session_timeout', '10s', true)",
-               DB_PARAMS(c->map.kind)) &&
-           query_create(db, &c->map);
+               DB_PARAMS(c->map.kind, c->diff != NULL ? "20ms" : "400ms")) &&
+           use_path(c) && query_create(db, &c->map);
 }
 
 static int is_over(void *until_ms)
@@ -78,22 +77,22 @@ static int is_over(void *until_ms)
     return now_ms() > *(const uint64_t *)until_ms;
 }
 
-static bool run_out(struct check *c, const char *ids, const char *states)
+static bool run_out(struct check *c, const char *ids, const char *states, const char *gone)
 {
     for (size_t i = 0; i < c->map.out_n; i++)
-        if (!db_run(c->db, c->out[i], DB_PARAMS(ids, states, c->sqlite ? "[]" : "{}")))
+        if (!db_run(c->db, c->out[i], DB_PARAMS(ids, states, gone)))
             return query_blame(c->db, &c->map.out[i], c->out[i]);
     return true;
 }
 
-bool check__write(struct check *c, const char *ids, const char *states)
+bool check__write(struct check *c, const char *ids, const char *states, const char *gone)
 {
     if (!c->sqlite)
-        return run_out(c, ids, states) &&
+        return run_out(c, ids, states, gone) &&
                db_run(c->db, "SET CONSTRAINTS ALL IMMEDIATE", DB_NO_PARAMS);
     uint64_t until_ms = now_ms() + SQLITE_LOCK_MS_MAX;
     sqlite3_progress_handler(c->db->sqlite, 100, is_over, &until_ms);
-    bool ok = run_out(c, ids, states);
+    bool ok = run_out(c, ids, states, gone);
     sqlite3_progress_handler(c->db->sqlite, 0, NULL, NULL);
     if (!ok && !c->db->busy && is_over(&until_ms))
         return db_fail(c->db, "%s after %d s: make the statement faster", c->db->error,
@@ -117,7 +116,7 @@ static bool is_fatal(struct check *c)
 /* ---- from the tables ---- */
 
 /* Gives states[i] for all[i], in the page's arena. */
-static bool ask_in(struct check *c, const struct entity *all, size_t n, const char **states)
+static bool ask_in(struct check *c, const struct check_entity *all, size_t n, const char **states)
 {
     struct db_rows rows;
     if (!db_query(c->db, c->in.some, DB_PARAMS(list_of(c, all, n, false)), &rows))
@@ -130,15 +129,15 @@ static bool ask_in(struct check *c, const struct entity *all, size_t n, const ch
     return true;
 }
 
-static bool read_states(struct check *c, struct entity *all, size_t n)
+static bool read_states(struct check *c, struct check_entity *all, size_t n)
 {
     const char **states = catalog_alloc(&c->page, n, sizeof *states);
-    bool ok = (c->map.create_n > 0 ? check__begin(c) : db_begin(c->db, false)) &&
+    bool ok = (c->map.create_n > 0 ? check__begin(c) : db_begin(c->db, false)) && use_path(c) &&
               ask_in(c, all, n, states);
     db_rollback(c->db);
     for (size_t i = 0; i < n; i++)
-        all[i] =
-            (struct entity){.id = all[i].id, .read = states[i], .again = ok && states[i] == NULL};
+        all[i] = (struct check_entity){
+            .id = all[i].id, .read = states[i], .again = ok && states[i] == NULL};
     if (ok || is_fatal(c))
         return ok;
     if (n > 1)
@@ -149,7 +148,7 @@ static bool read_states(struct check *c, struct entity *all, size_t n)
 
 /* ---- to the kind ---- */
 
-static bool add_call(struct check *c, struct troupe_batch *batch, const struct entity *e)
+static bool add_call(struct check *c, struct troupe_batch *batch, const struct check_entity *e)
 {
     Troupe__Rpc__ImportRequest request = TROUPE__RPC__IMPORT_REQUEST__INIT;
     request.state_json = (char *)(uintptr_t)e->read;
@@ -167,7 +166,8 @@ static bool add_call(struct check *c, struct troupe_batch *batch, const struct e
 }
 
 /* Returns an exit code: the cluster may be unable to judge anything. */
-static int take_verdict(struct check *c, struct entity *e, const struct troupe_call_result *result)
+static int take_verdict(struct check *c, struct check_entity *e,
+                        const struct troupe_call_result *result)
 {
     enum troupe_status status = result->status;
     if (status == TROUPE_OK) {
@@ -188,10 +188,10 @@ static int take_verdict(struct check *c, struct entity *e, const struct troupe_c
     return EXIT_OK;
 }
 
-static int judge(struct check *c, struct entity *all, size_t n)
+static int judge(struct check *c, struct check_entity *all, size_t n)
 {
     struct troupe_batch *batch = db__must(troupe_batch_new(c->connection->client));
-    struct entity *sent[PAGE_ENTITIES];
+    struct check_entity *sent[CHECK_PAGE_ENTITIES];
     int code = EXIT_OK;
     for (size_t i = 0; i < n && code == EXIT_OK; troupe_batch_reset(batch)) {
         size_t sent_n = 0;
@@ -214,11 +214,11 @@ static int judge(struct check *c, struct entity *all, size_t n)
 /* ---- back to the tables ---- */
 
 /* Copies those that are to be written, and whose rows have not changed since they were read. */
-static bool choose(struct check *c, struct entity *all, size_t n, struct entity *chosen,
+static bool choose(struct check *c, struct check_entity *all, size_t n, struct check_entity *chosen,
                    size_t *chosen_n)
 {
     const char **now = catalog_alloc(&c->page, n, sizeof *now);
-    if (c->map.in.sql != NULL && !ask_in(c, all, n, now))
+    if (c->map.in.sql != NULL && c->diff == NULL && !ask_in(c, all, n, now))
         return false;
     for (size_t i = 0; i < n; i++) {
         if (all[i].judged == NULL)
@@ -238,16 +238,21 @@ static bool read_rows(struct check *c, const char *ids, struct db_rows *rows, si
     return true;
 }
 
-static bool write_and_compare(struct check *c, struct entity *all, size_t n)
+static bool write_and_compare(struct check *c, struct check_entity *all, size_t n)
 {
     struct db_rows *before = catalog_alloc(&c->page, c->map.rows_n, sizeof *before);
     struct db_rows *after = catalog_alloc(&c->page, c->map.rows_n, sizeof *after);
-    struct entity *chosen = catalog_alloc(&c->page, n, sizeof *chosen);
+    struct check_entity *chosen = catalog_alloc(&c->page, n, sizeof *chosen);
     size_t chosen_n = 0, before_n = 0, after_n = 0;
     bool ok = check__begin(c) && choose(c, all, n, chosen, &chosen_n);
+    size_t alive_n = chosen_n;
+    for (size_t i = 0; i < n; i++)
+        if (all[i].gone)
+            chosen[chosen_n++] = all[i];
     const char *ids = list_of(c, chosen, chosen_n, false);
     ok = ok && read_rows(c, ids, before, &before_n) &&
-         check__write(c, ids, list_of(c, chosen, chosen_n, true)) &&
+         check__write(c, list_of(c, chosen, alive_n, false), list_of(c, chosen, alive_n, true),
+                      list_of(c, chosen + alive_n, chosen_n - alive_n, false)) &&
          read_rows(c, ids, after, &after_n);
     db_rollback(c->db);
     for (size_t i = 0; i < before_n; i++) {
@@ -260,9 +265,9 @@ static bool write_and_compare(struct check *c, struct entity *all, size_t n)
     return ok;
 }
 
-static bool write_back(struct check *c, struct entity *all, size_t n)
+static bool write_back(struct check *c, struct check_entity *all, size_t n)
 {
-    if (c->map.out_n == 0 || n == 0 || (n == 1 && all->judged == NULL) ||
+    if (c->map.out_n == 0 || n == 0 || (n == 1 && all->judged == NULL && !all->gone) ||
         write_and_compare(c, all, n))
         return true;
     if (is_fatal(c) || (c->sqlite && c->db->busy))
@@ -277,7 +282,7 @@ static bool write_back(struct check *c, struct entity *all, size_t n)
 
 /* ---- pages ---- */
 
-static void keep_samples(struct check *c, const struct entity *all, size_t n)
+static void keep_samples(struct check *c, const struct check_entity *all, size_t n)
 {
     for (size_t i = 0; i < n && c->samples_n < CHECK_SAMPLES; i++) {
         const char *state = all[i].read != NULL ? all[i].read : all[i].judged;
@@ -286,25 +291,33 @@ static void keep_samples(struct check *c, const struct entity *all, size_t n)
     }
 }
 
-static int fail(struct check *c)
+int check__fail(struct check *c)
 {
     progress_wipe(&c->progress);
     map_failed(&c->session, c->path);
     return is_fatal(c) ? EXIT_UNREACHED : EXIT_ANSWERED;
 }
 
-static int try_page(struct check *c, struct entity *all, size_t n)
+int check__read_and_judge(struct check *c, struct check_entity *all, size_t n)
+{
+    return read_states(c, all, n) ? judge(c, all, n) : check__fail(c);
+}
+
+int check__write_back(struct check *c, struct check_entity *all, size_t n)
+{
+    return write_back(c, all, n) ? EXIT_OK : check__fail(c);
+}
+
+static int try_page(struct check *c, struct check_entity *all, size_t n)
 {
     for (int trip = 0; trip < TRIPS_MAX && n > 0; trip++) {
-        int code = c->map.in.sql == NULL    ? EXIT_OK
-                   : read_states(c, all, n) ? judge(c, all, n)
-                                            : fail(c);
+        int code = c->map.in.sql == NULL ? EXIT_OK : check__read_and_judge(c, all, n);
         if (code != EXIT_OK)
             return code;
         if (trip == 0)
             keep_samples(c, all, n);
         if (!write_back(c, all, n))
-            return fail(c);
+            return check__fail(c);
         size_t left = 0;
         for (size_t i = 0; i < n; i++)
             if (all[i].again)
@@ -342,17 +355,17 @@ static int try_rows(struct check *c)
               (db_query(c->db, sql, DB_NO_PARAMS, &ids) || query_blame(c->db, &c->map.in, sql));
     db_rollback(c->db);
     if (!ok)
-        return fail(c);
+        return check__fail(c);
     int code = EXIT_OK;
     for (size_t row = 0; row < ids.n && code == EXIT_OK; end_page(c, row, ids.n)) {
-        struct entity page[PAGE_ENTITIES];
+        struct check_entity page[CHECK_PAGE_ENTITIES];
         size_t n = 0;
-        for (; row < ids.n && n < PAGE_ENTITIES; row++, c->entities_n++) {
+        for (; row < ids.n && n < CHECK_PAGE_ENTITIES; row++, c->entities_n++) {
             const char *id = db_cell(&ids, row, 0), *fault = fault_of(&ids, row);
             if (fault != NULL)
                 refuse(c, TOPIC_UNREAD, id != NULL ? id : "", fault);
             else
-                page[n++] = (struct entity){.id = id};
+                page[n++] = (struct check_entity){.id = id};
         }
         code = try_page(c, page, n);
     }
@@ -366,11 +379,11 @@ static int try_rows(struct check *c)
 static int try_exported(struct check *c, struct inventory *all, const Troupe__Rpc__List *list,
                         size_t *at)
 {
-    ProtobufCBinaryData ids[PAGE_ENTITIES];
+    ProtobufCBinaryData ids[CHECK_PAGE_ENTITIES];
     Troupe__Rpc__ExportRequest request = TROUPE__RPC__EXPORT_REQUEST__INIT;
     request.kind = (char *)(uintptr_t)c->map.kind;
     request.ids = ids;
-    for (size_t i = *at; i < list->n_entities && request.n_ids < PAGE_ENTITIES; i++)
+    for (size_t i = *at; i < list->n_entities && request.n_ids < CHECK_PAGE_ENTITIES; i++)
         ids[request.n_ids++] = list->entities[i]->id;
     int code = EXIT_OK;
     ProtobufCMessage *message =
@@ -378,15 +391,15 @@ static int try_exported(struct check *c, struct inventory *all, const Troupe__Rp
     if (message == NULL)
         return code;
     const Troupe__Rpc__Export *states = (const void *)message;
-    struct entity page[PAGE_ENTITIES];
+    struct check_entity page[CHECK_PAGE_ENTITIES];
     size_t n = 0;
-    for (size_t i = 0; i < states->n_entities && n < PAGE_ENTITIES; i++, c->entities_n++) {
+    for (size_t i = 0; i < states->n_entities && n < CHECK_PAGE_ENTITIES; i++, c->entities_n++) {
         const Troupe__Rpc__ExportedEntity *e = states->entities[i];
         const char *id = PAGE_TEXT("%.*s", (int)e->id.len, (const char *)e->id.data);
         if (e->json[0] == '\0')
             refuse(c, TOPIC_UNREAD, id, e->why);
         else
-            page[n++] = (struct entity){.id = id, .judged = e->json};
+            page[n++] = (struct check_entity){.id = id, .judged = e->json};
     }
     *at += states->answered > 0 ? states->answered : 1;
     code = try_page(c, page, n);

@@ -18,6 +18,9 @@ struct command {
 /* The commands of `troupe` itself; the last has no name. */
 static const struct command of_troupe[] = {
     /* Keepers. */
+    {"diff", map_diff},
+    {"give-back", map_give_back},
+    {"take", map_take},
 
     /* Questions to all entities. */
 
@@ -27,8 +30,8 @@ static const struct command of_troupe[] = {
 };
 
 static const struct command commands[] = {
-    {"check", map_check},     {"draft", map_draft}, {"drop", map_drop},
-    {"rebuild", map_rebuild}, {"use", map_use},
+    {"check", map_check}, {"draft", map_draft},     {"drop", map_drop},
+    {"id", map_id},       {"rebuild", map_rebuild}, {"use", map_use},
 };
 
 enum { COMMANDS_N = sizeof commands / sizeof commands[0] };
@@ -85,7 +88,7 @@ static int run(int argc, char **argv)
     const char *meant = near_find(name, names, COMMANDS_N);
     if (meant != NULL)
         return usage_error("map", "there is no command \"%s\"; did you mean \"%s\"?", name, meant);
-    return usage_error("map", "\"%s\" is none of draft, check, use, rebuild and drop", name);
+    return usage_error("map", "\"%s\" is none of draft, check, use, rebuild, drop and id", name);
 }
 
 int main(int argc, char **argv)

@@ -144,8 +144,9 @@ static bool is_awaited(const struct db_rows *rows, size_t i, const char *kind, u
     return revision != 0 && db_number(rows, i, NODE_OWNS) > 0;
 }
 
-bool nodes_wait(struct map_session *s, const char *kind, uint32_t revision, uint32_t timeout_ms,
-                size_t *n)
+/* before, what: the words around the name of a node that is late. */
+static bool await_all(struct map_session *s, const char *kind, uint32_t revision,
+                      uint32_t timeout_ms, size_t *n, const char *before, const char *what)
 {
     for (uint64_t until_ms = now_ms() + timeout_ms;; pause_ms(LOOK_EVERY_MS)) {
         struct db_rows rows;
@@ -158,11 +159,24 @@ bool nodes_wait(struct map_session *s, const char *kind, uint32_t revision, uint
         *n = rows.n;
         if (!all)
             db_fail(&s->db,
-                    "the change is made, but node %s has not confirmed it in time (--timeout): see "
-                    "`troupe status`",
-                    db_cell(&rows, i, NODE_NAME));
+                    "%s node %s has not confirmed %s in time (--timeout): see `troupe status`",
+                    before, db_cell(&rows, i, NODE_NAME), what);
         db_rows_free(&rows);
         if (all || now_ms() >= until_ms)
             return all;
     }
+}
+
+bool nodes_wait(struct map_session *s, const char *kind, uint32_t revision, uint32_t timeout_ms,
+                size_t *n)
+{
+    return await_all(s, kind, revision, timeout_ms, n, "the change is made, but", "it");
+}
+
+bool nodes_confirmed(struct map_session *s, const char *kind, uint32_t revision,
+                     uint32_t timeout_ms)
+{
+    size_t n;
+    return await_all(s, kind, revision, timeout_ms, &n, "nothing was done, as",
+                     db_printf(&s->db, "the map of %s", kind));
 }

@@ -6,6 +6,8 @@
 #include "tools/cli/output.h"
 #include "tools/cli/table.h"
 #include "tools/map/change.h"
+#include "tools/map/keepers.h"
+#include "tools/map/writers.h"
 
 static const char about[] =
     "A map is a file of SQL that says how rows of an application's tables are the state\n"
@@ -17,9 +19,13 @@ static const char about[] =
     "  troupe map use FILE       put it in use\n"
     "  troupe map rebuild KIND   write all rows again\n"
     "  troupe map drop KIND      end its use\n"
+    "  troupe map id KIND        take a new id from the table's sequence\n"
     "\n"
     "Each has a --help of its own. Without one, shows the maps in use: changes of rows\n"
-    "that the nodes have not read yet, and entities whose rows are behind, with reasons.";
+    "that the nodes have not read yet, entities whose rows are behind, with reasons, how\n"
+    "many the tables keep and how many Troupe, and who still writes by SQL.\n"
+    "\n"
+    "`troupe take` and `troupe give-back` change the keeper; `troupe diff` compares.";
 
 static const char epilogue[] =
     "The exit code is 1 if a table refuses rows, or a map no longer fits the tables.";
@@ -35,19 +41,44 @@ static const char *find_misfit(struct map_session *s, const struct map_facts *fa
     struct db *db = &s->db;
     struct sqlmap map;
     struct sqlmap_mistake mistake;
-    if (change_ops(s)->inspect == NULL ||
-        !sqlmap_parse(&map, troupe_bytes_of(facts->source), db->dialect, &db->arena, &mistake))
+    if (change_ops(s)->inspect == NULL || !sqlmap_parse_stored(&map, troupe_bytes_of(facts->source),
+                                                               db->dialect, &db->arena, &mistake))
         return NULL;
     bool fits = db_begin(db, false) && change_ops(s)->inspect(s, &map);
     db_rollback(db);
     return fits ? NULL : db_printf(db, "%s", db->error);
 }
 
-static void print_table(const struct db_rows *rows)
+struct kept_counts {
+    uint64_t tables_n, troupe_n;
+};
+
+static struct kept_counts count_kept(struct map_session *s, const struct map_facts *facts)
+{
+    struct kept_counts counts = {KEEPERS_UNKNOWN, KEEPERS_UNKNOWN};
+    struct sqlmap map;
+    struct sqlmap_mistake mistake;
+    if (sqlmap_parse_stored(&map, troupe_bytes_of(facts->source), s->db.dialect, &s->db.arena,
+                            &mistake))
+        keepers_count(s, &map, &counts.tables_n, &counts.troupe_n);
+    return counts;
+}
+
+static const char *count_text(struct map_session *s, uint64_t n, bool json)
+{
+    char number[OUTPUT_NUMBER_BYTES];
+    if (n == KEEPERS_UNKNOWN)
+        return json ? "null" : "?";
+    return json ? db_printf(&s->db, "%" PRIu64, n)
+                : db_printf(&s->db, "%s", output_number(n, number));
+}
+
+static void print_table(struct map_session *s, const struct db_rows *rows)
 {
     static const struct table_column columns[] = {
-        {"KIND", false},  {"REVISION", true}, {"WAYS", false},   {"UNREAD", true},
-        {"OLDEST", true}, {"BEHIND", true},   {"REFUSED", true},
+        {"KIND", false},   {"REVISION", true},    {"WAYS", false},
+        {"UNREAD", true},  {"OLDEST", true},      {"BEHIND", true},
+        {"REFUSED", true}, {"TABLES KEEP", true}, {"TROUPE KEEPS", true},
     };
     struct table table;
     table_init(&table, columns, sizeof columns / sizeof columns[0]);
@@ -61,9 +92,30 @@ static void print_table(const struct db_rows *rows)
         table_cell(&table, "%s", f.notes_n == 0 ? "-" : duration_short(f.notes_age_ms, age));
         table_number(&table, f.behind_n);
         table_number(&table, f.refused_n);
+        struct kept_counts kept = count_kept(s, &f);
+        table_cell(&table, "%s", count_text(s, kept.tables_n, false));
+        table_cell(&table, "%s", count_text(s, kept.troupe_n, false));
     }
     table_print(&table, stdout);
     table_close(&table);
+}
+
+static bool print_writers(struct map_session *s, const struct db_rows *rows)
+{
+    json_t *all = db__must(json_array());
+    bool ok = true;
+    for (size_t i = 0; ok && i < rows->n; i++) {
+        json_t *writers = writers_of(s, db_cell(rows, i, MAPS_KIND));
+        ok = json_array_extend(all, writers) == 0;
+        json_decref(writers);
+        writers_tell_if_unknown(s, db_cell(rows, i, MAPS_KIND), stdout);
+    }
+    if (ok && json_array_size(all) > 0) {
+        printf("\nWho still writes by SQL:\n");
+        writers_print(all, stdout);
+    }
+    json_decref(all);
+    return ok;
 }
 
 static bool print_troubles(struct map_session *s, const struct map_facts *f, const char *misfit)
@@ -89,8 +141,12 @@ static void print_member(const char *before, const char *name, const char *text)
 static bool print_json(struct map_session *s, const struct map_facts *f, const char *misfit)
 {
     struct db_rows rows;
-    if (!change_ops(s)->refusals(s, f->kind, &rows))
+    struct kept_counts kept = count_kept(s, f);
+    json_t *writers = writers_of(s, f->kind);
+    if (writers == NULL || !change_ops(s)->refusals(s, f->kind, &rows)) {
+        json_decref(writers);
         return false;
+    }
     print_member("{", "kind", f->kind);
     printf(",\"revision\":%u,\"in\":%s,\"out\":%s,\"unread\":%" PRIu64 ",\"unread_ms\":%" PRIu64
            ",\"behind\":%" PRIu64 ",\"refused\":%" PRIu64,
@@ -104,7 +160,11 @@ static bool print_json(struct map_session *s, const struct map_facts *f, const c
         print_member(",", "id", db_cell(&rows, i, REFUSAL_ID));
         printf(",\"entities\":%" PRIu64 "}", db_number(&rows, i, REFUSAL_ENTITIES));
     }
-    printf("]}");
+    printf("],\"kept_by_tables\":%s,\"kept_by_troupe\":%s,\"writers\":",
+           count_text(s, kept.tables_n, true), count_text(s, kept.troupe_n, true));
+    json_dumpf(writers, stdout, JSON_COMPACT);
+    putchar('}');
+    json_decref(writers);
     db_rows_free(&rows);
     return true;
 }
@@ -117,7 +177,7 @@ static int print_all(struct map_session *s, const struct db_rows *rows, bool jso
     else if (rows->n == 0)
         printf("No map is in use; `troupe map --help` tells how to make one.\n");
     else
-        print_table(rows);
+        print_table(s, rows);
     for (size_t i = 0; i < rows->n; i++) {
         struct map_facts facts = change_facts_of(rows, i);
         const char *misfit = db_cell(rows, i, MAPS_TROUBLE);
@@ -132,6 +192,8 @@ static int print_all(struct map_session *s, const struct db_rows *rows, bool jso
     }
     if (json)
         printf("]}\n");
+    else if (!print_writers(s, rows))
+        return map_failed(s, NULL);
     return code;
 }
 
@@ -171,8 +233,8 @@ int map_show(int argc, char **argv)
         FLAG_OPTION("json", &show.json, "print one line of JSON, for programs"),
         {0},
     };
-    const struct usage usage =
-        USAGE(session.command, "[draft|check|use|rebuild|drop [KIND|FILE]]", 0, 0, NULL, options);
+    const struct usage usage = USAGE(
+        session.command, "[draft|check|use|rebuild|drop|id [KIND|FILE]]", 0, 0, NULL, options);
     int n, code = options_parse(&usage, argc, argv, NULL, &n);
     return code != OPTIONS_GO_ON ? code : map_connect(&session, run, &show);
 }
