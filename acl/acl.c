@@ -11,9 +11,9 @@
 
 /* `$node status` is for whoever has a role: by it clients know that they have come to the right
  * node. `$plans` can drop what an entity has planned, and is for those who may write; `$purge`
- * removes it for good and `$import` overwrites it: they are for those to whom a rule gives it by
- * name. Who observes may ask a node for all that it tells, and have it do nothing: so each method
- * is named. */
+ * removes it for good, `$import` overwrites it and `$keeper` says who may change it: they are for
+ * those to whom a rule gives it by name. Who observes may ask a node for all that it tells, and
+ * have it do nothing: so each method is named. */
 static const char READY_MADE[] = "allow * $node status\n"
                                  "allow view * $view\n"
                                  "allow view $topic poll\n"
@@ -44,6 +44,7 @@ static const char READY_MADE[] = "allow * $node status\n"
                                  "allow operate * *\n"
                                  "allow operate * $purge\n"
                                  "allow operate * $import\n"
+                                 "allow operate * $keeper\n"
                                  "allow operate $* *\n";
 
 int acl_open(struct acl **out, struct troupe_bytes file, char errmsg[ACL_ERRMSG_BYTES])

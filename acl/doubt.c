@@ -125,7 +125,8 @@ static bool is_for_no_kind(const struct doubt *d, const struct acl_rule *r)
 
 static bool is_for_all_kinds(const char *method)
 {
-    static const char *const built_in[] = {"@read", "$get", "$view", "$plans", "$purge", "$import"};
+    static const char *const built_in[] = {"@read",  "$get",    "$view",  "$plans",
+                                           "$purge", "$import", "$keeper"};
     for (size_t i = 0; i < sizeof built_in / sizeof built_in[0]; i++)
         if (acl__glob(method, NULL, troupe_bytes_of(built_in[i])))
             return true;

@@ -69,7 +69,8 @@ static bool is_too_much(const struct acl_rule *r, struct troupe_bytes method)
 {
     return !r->denies && r->method[0] != '$' &&
            (troupe_bytes_equal(method, troupe_bytes_of("$purge")) ||
-            troupe_bytes_equal(method, troupe_bytes_of("$import")));
+            troupe_bytes_equal(method, troupe_bytes_of("$import")) ||
+            troupe_bytes_equal(method, troupe_bytes_of("$keeper")));
 }
 
 bool acl__is_for(const struct acl_rule *r, struct troupe_bytes kind, struct troupe_bytes method)

@@ -2,8 +2,8 @@
  * in their name. They may have chosen their names themselves, so a name that the file has for
  * somebody else must not bring his power:
  *
- * - A mighty role, which reaches `$node`, `$purge` or `$import`, or impersonates, comes only by a
- * bind that says `jwt:NAME` or `role:NAME`, or by a claim; and never to somebody who is
+ * - A mighty role, which reaches `$node`, `$purge`, `$import` or `$keeper`, or impersonates, comes
+ * only by a bind that says `jwt:NAME` or `role:NAME`, or by a claim; and never to somebody who is
  * impersonated.
  * - A name that has a mighty role is taken, and for signed tokens so is the owner of a `token`
  *   line. Its namesake gets only what every user gets.
@@ -54,7 +54,8 @@ static bool is_mighty(const struct acl_rule *r)
         return false;
     if (r->kind[0] != '$')
         return r->method[0] == '$' && (acl__glob(r->method, NULL, troupe_bytes_of("$purge")) ||
-                                       acl__glob(r->method, NULL, troupe_bytes_of("$import")));
+                                       acl__glob(r->method, NULL, troupe_bytes_of("$import")) ||
+                                       acl__glob(r->method, NULL, troupe_bytes_of("$keeper")));
     for (size_t i = 0; i < sizeof harmless / sizeof harmless[0]; i++)
         if (strcmp(r->method, harmless[i]) == 0)
             return false;

@@ -55,7 +55,7 @@ static struct troupe_bytes append(struct letter *l, size_t *at, struct troupe_by
 }
 
 struct letter *letter_new_for(struct calls *calls, enum message_type type, uint8_t kind,
-                              uint8_t method, uint64_t hash, struct troupe_bytes id,
+                              uint16_t method, uint64_t hash, struct troupe_bytes id,
                               struct troupe_bytes payload, struct troupe_bytes caller_id,
                               struct troupe_bytes behalf)
 {
@@ -80,9 +80,9 @@ struct letter *letter_new_for(struct calls *calls, enum message_type type, uint8
     return l;
 }
 
-struct letter *letter_new(struct calls *calls, enum message_type type, uint8_t kind, uint8_t method,
-                          uint64_t hash, struct troupe_bytes id, struct troupe_bytes payload,
-                          struct troupe_bytes caller_id)
+struct letter *letter_new(struct calls *calls, enum message_type type, uint8_t kind,
+                          uint16_t method, uint64_t hash, struct troupe_bytes id,
+                          struct troupe_bytes payload, struct troupe_bytes caller_id)
 {
     return letter_new_for(calls, type, kind, method, hash, id, payload, caller_id,
                           troupe_bytes(NULL, 0));

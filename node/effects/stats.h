@@ -48,6 +48,7 @@ struct runtime_stats {
     uint64_t
         loss_window_ms; /* age of the oldest change that was acknowledged, and is in memory only */
     uint64_t tables_given; /* states that were saved with their JSON, so far */
+    uint64_t entities_taken, entities_given_back; /* from tables and to them, so far */
     /* Of the whole cluster: entities whose rows are not written, those of them that a table has
      * refused, and since when. */
     uint64_t tables_behind, tables_refused, tables_refused_ms;

@@ -50,7 +50,9 @@ void entities_write_again(struct entities *es)
         const struct table *t = &es->partitions[pid];
         for (uint32_t i = 0; i < table_slots(t); i++) {
             struct entity *e = t->slots[i];
-            if (e != NULL && (e->phase == ENTITY_ACTIVE || e->phase == ENTITY_STOPPING))
+            /* An entity that is on its way to the tables is written if it stays: see keeper.h. */
+            if (e != NULL && !e->loading &&
+                (e->phase == ENTITY_ACTIVE || e->phase == ENTITY_STOPPING))
                 write_again(es, e);
         }
     }

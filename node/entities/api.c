@@ -144,7 +144,7 @@ static int send(struct troupe_ctx *ctx, enum message_type type, const char *kind
     bool call = type == MESSAGE_CALL;
     struct troupe_bytes from = call ? troupe_self_id(ctx) : troupe_bytes(NULL, 0);
     struct letter *l =
-        letter_new_for(ctx->es->calls, type, to, (uint8_t)method, name_hash(k->name, id), id,
+        letter_new_for(ctx->es->calls, type, to, (uint16_t)method, name_hash(k->name, id), id,
                        payload, from, context__behalf(ctx));
     if (l == NULL)
         return TROUPE_ENOMEM;

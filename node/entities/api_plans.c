@@ -57,7 +57,7 @@ void troupe_remind_cancel(struct troupe_ctx *ctx, const char *name)
 static const char *check_send(int method, struct troupe_bytes id, uint64_t delay_ms)
 {
     const char *why;
-    if (method < 0 || method_is_built_in((uint8_t)method))
+    if (method < 0 || method_is_built_in(method))
         return API_NO_METHOD;
     if (name_check_id(id, &why) != 0)
         return why;

@@ -12,13 +12,12 @@
 
 enum {
     PAGE_ROWS = 500,
-    LOOK_MS = 1000,      /* between two looks that find nothing */
-    SOON_MS = 20,        /* after one that has found something, at least */
-    SAVES_FIRST = 3,     /* a rest is so many times longer while saves are under way */
-    COUNTS_SHARE = 20,   /* counting takes one part of the time in so many, at most */
-    TOLD_MS = 60000,     /* between two lines in the log about one kind */
-    REFUSED_MS = 60000,  /* then a refusal is a trouble */
-    REFUSAL_BYTES = 800, /* of its text */
+    LOOK_MS = 1000,     /* between two looks that find nothing */
+    SOON_MS = 20,       /* after one that has found something, at least */
+    SAVES_FIRST = 3,    /* a rest is so many times longer while saves are under way */
+    COUNTS_SHARE = 20,  /* counting takes one part of the time in so many, at most */
+    TOLD_MS = 60000,    /* between two lines in the log about one kind */
+    REFUSED_MS = 60000, /* then a refusal is a trouble */
 };
 
 struct behind_kind {
@@ -36,7 +35,7 @@ struct behind {
 
 /* ---- what is behind, for people ---- */
 
-static void write_refusal(const struct store_behind_kind *from, char text[REFUSAL_BYTES])
+void behind__write_refusal(const struct store_behind_kind *from, char text[REFUSAL_BYTES])
 {
     char id[4 * NAME_ID_BYTES_MAX + 1], whole[3 * REFUSAL_BYTES];
     name_escape(from->id, id, sizeof id);
@@ -68,7 +67,7 @@ static void take_counts(struct entities *es, const struct store_behind *answer)
         uint32_t pid = name_partition(name_hash(k->name, from->id), es->self->partition_bits);
         if (to->refused_n == 0 || !ownership_is_owned(es->ownership, pid))
             continue;
-        write_refusal(from, to->refusal);
+        behind__write_refusal(from, to->refusal);
         if (to->told_ns != 0 && now_ns - to->told_ns < TOLD_MS * NS_PER_MS)
             continue;
         to->told_ns = now_ns;

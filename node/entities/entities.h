@@ -299,6 +299,7 @@ struct entities {
     struct warm *warm;
     struct tables_in *tables_in; /* see tables_in.h */
     struct behind *behind;       /* see tables_out.h */
+    struct keepers *keepers;     /* see keeper.h */
     struct purge *purges;        /* see purge.h */
     uint64_t doubt_ns;   /* when the store last did not say what became of a change; 0: never */
     uint64_t doubted_ns; /* when replies from before a failover were given up: see again.c */

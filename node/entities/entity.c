@@ -27,6 +27,7 @@
 
 #include "node/entities/later.h"
 #include "node/entities/planning.h"
+#include "node/entities/tables_in.h"
 
 /* ---- making and freeing ---- */
 
@@ -93,7 +94,8 @@ void entity__forget_state(struct entities *es, struct entity *e, enum troupe_sto
     e->version = e->saved = e->durable = 0;
     e->given = 0;
     e->dirty_ns = 0;
-    e->tombstone = e->stop_idle = e->unsure = e->transient = false;
+    e->tombstone = e->stop_idle = e->unsure = e->transient = e->moving = false;
+    tables_in__forget_fresh(e);
     dedup_free(e->dedup);
     e->dedup = NULL;
     entity__set_bytes(es, e, 0);
@@ -111,8 +113,9 @@ static const struct sm_state phases[] = {
                                        SM_TO(ENTITY_DROPPED)},
     [ENTITY_ACTIVE] = {"active", SM_TO(ENTITY_STOPPING) | SM_TO(ENTITY_LOADING) |
                                      SM_TO(ENTITY_CRASHED) | SM_TO(ENTITY_DROPPED)},
-    [ENTITY_STOPPING] = {"stopping",
-                         SM_TO(ENTITY_LOADING) | SM_TO(ENTITY_CRASHED) | SM_TO(ENTITY_DROPPED)},
+    [ENTITY_STOPPING] = {"stopping", SM_TO(ENTITY_LOADING) | SM_TO(ENTITY_CRASHED) |
+                                         SM_TO(ENTITY_DROPPED) |
+                                         SM_TO(ENTITY_ACTIVE) /* not given back: see keeper.h */},
     [ENTITY_CRASHED] = {"crashed",
                         SM_TO(ENTITY_LOADING) | SM_TO(ENTITY_QUARANTINED) | SM_TO(ENTITY_DROPPED)},
     [ENTITY_QUARANTINED] = {"quarantined", SM_TO(ENTITY_LOADING) | SM_TO(ENTITY_DROPPED)},
@@ -157,6 +160,7 @@ void entity__free(struct entities *es, struct entity *e)
     INVARIANT(list_is_empty(&e->mailbox) && list_is_empty(&e->gate));
     entity__forget_state(es, e, TROUPE_STOP_SHUTDOWN);
     entity__forget_blame(e);
+    tables_in__forget_buried(e);
     turns__forget(es, e);
     planning__free(e);
     es->woken_n -= e->woken;

@@ -226,7 +226,7 @@ static void take_reply(struct entities *es, struct question *q)
     const struct kind *k = kinds_named(es->kinds, q->call.kind);
     int at = k == NULL ? -1 : kind_method(k, q->call.method);
     const ProtobufCMessageDescriptor *type =
-        at < 0 || method_is_built_in((uint8_t)at) ? NULL : k->def->methods[at].response;
+        at < 0 || method_is_built_in(at) ? NULL : k->def->methods[at].response;
     if (type == NULL) /* opaque bytes, which are no JSON */
         answer(es, q, TROUPE_OK, troupe_bytes_of("null"));
     else if (json_from_message(&q->arena, type, reply, true, &reply, why) == 0)

@@ -83,7 +83,7 @@ int errands__convert(const struct entities *es, struct arena *arena, struct trou
                  kind.len < 64 ? (int)kind.len : 64, (const char *)kind.data);
         return TROUPE_EINVAL;
     }
-    if (at < 0 || method_is_built_in((uint8_t)at)) {
+    if (at < 0 || method_is_built_in(at)) {
         snprintf(why, WORKER_WHY_BYTES, "there is no method %.*s of kind %.*s on this node",
                  method.len < 64 ? (int)method.len : 64, (const char *)method.data,
                  kind.len < 64 ? (int)kind.len : 64, (const char *)kind.data);

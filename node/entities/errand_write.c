@@ -1,6 +1,7 @@
 /* Writes one errand of the message `do` (docs/workers.md): what the worker is asked. */
 #include "base/utf8.h"
 #include "node/entities/errand.h"
+#include "node/entities/tables_in.h"
 
 enum { ERRAND_BYTES = 256 << 10 /* no call is added to an errand that has so many */ };
 
@@ -238,7 +239,7 @@ static void put_messages(struct writer *w)
         struct message *m = LIST_ENTRY(l, struct message, link);
         struct troupe_bytes payload = message_payload(m), request = payload;
         if (w->n >= w->max || (w->n > 0 && w->t->len > ERRAND_BYTES) || !is_for_worker(m) ||
-            !joins_chain(w, m))
+            (w->a->e->tabled && !tables_in__lets_run(w->es, w->a->e, m)) || !joins_chain(w, m))
             return;
         if (payload.len > 0 && !is_json(payload, &request)) {
             m->errand = ERRAND_STRANGE;

@@ -27,7 +27,7 @@ static struct entity *entity_for(struct entities *es, struct message *m)
     if (e == NULL)
         message_shed(es->calls, m, "the node is out of memory: retry later");
     else
-        e->stop_idle = m->method == METHOD_IMPORT; /* see import.c */
+        e->stop_idle = m->method == METHOD_IMPORT || m->method == METHOD_KEEPER; /* see import.c */
     return e;
 }
 
@@ -107,6 +107,8 @@ static void enqueue(struct entities *es, struct entity *e, struct message *m)
 
 static inline bool is_refused(struct entities *es, struct entity *e, struct message *m)
 {
+    if (e->tabled && e->phase == ENTITY_ACTIVE && !list_is_empty(&e->mailbox))
+        return false; /* is judged in its turn: a message before it may take the entity */
     return (e->purged && purge__refuses(es, e, m)) || (e->tabled && tables_in__refuses(es, e, m));
 }
 

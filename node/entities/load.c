@@ -194,7 +194,7 @@ static void load_again(struct entities *es, struct entity *e)
 
 /* blame: what is held against it, or NULL. */
 static void loaded(struct entities *es, struct entity *e, const struct store_row *row,
-                   const struct store_blame *blame, bool marked)
+                   const struct store_blame *blame, const struct store_mark *mark)
 {
     bool good = !e->warm || warm__loaded(es, e, row);
     if (blame != NULL && e->warm) /* not for nobody */
@@ -204,8 +204,8 @@ static void loaded(struct entities *es, struct entity *e, const struct store_row
         return;
     }
     entity__forget_blame(e);
-    if ((!good && entity__abandon(es, e)) || tables_in__takes(es, e, row, blame) ||
-        purge__keeps_away(es, e, row, marked))
+    if ((!good && entity__abandon(es, e)) || tables_in__takes(es, e, row, blame, mark) ||
+        purge__keeps_away(es, e, row, mark != NULL))
         return;
     if (blame == NULL || !blame__holds(es, e, blame))
         entity__start(es, e, row);
@@ -260,7 +260,7 @@ static void start_some(struct entities *es, struct load_batch *b)
         else
             loaded(es, e, load->found[i] ? &load->rows[i] : NULL,
                    load->blames == NULL ? NULL : load->blames[i],
-                   load->marks != NULL && load->marks[i] != NULL);
+                   load->marks == NULL ? NULL : load->marks[i]);
     }
     if (b->done_n < end)
         return;

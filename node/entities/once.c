@@ -75,6 +75,16 @@ static void refuse_id(struct troupe_ctx *ctx, const struct dedup_found *found, b
                          (unsigned long long)(found->ahead_ms % 1000));
 }
 
+bool once__knows(const struct entities *es, const struct entity *e, const struct dedup *window,
+                 const struct message *m)
+{
+    struct dedup_id id = request_id(m);
+    struct dedup_time time = dedup_time(es, e);
+    struct dedup_found found;
+    enum dedup_verdict verdict = dedup_look(window, &id, &time, &found);
+    return verdict == DEDUP_DONE || verdict == DEDUP_OLD;
+}
+
 bool once__answer(struct troupe_ctx *ctx)
 {
     struct dedup_id id = request_id(ctx->m);

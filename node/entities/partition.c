@@ -94,8 +94,8 @@ void partition_drop_stateless(struct entities *es, uint32_t pid)
         found = false;
         for (uint32_t i = 0; i < table_slots(t); i++) {
             struct entity *e = t->slots[i];
-            bool stateless =
-                e != NULL && (e->phase == ENTITY_LOADING || e->phase == ENTITY_QUARANTINED);
+            bool stateless = e != NULL && !e->moving &&
+                             (e->phase == ENTITY_LOADING || e->phase == ENTITY_QUARANTINED);
             found |= stateless;
             if (stateless)
                 entity__drop(es, e, false);

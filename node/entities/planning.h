@@ -128,6 +128,8 @@ int plans_call__run(struct troupe_ctx *ctx);
 
 /* Looks a durable send up that has come. True: it is not to be executed, and ctx has the answer. */
 bool receiving__knows(struct troupe_ctx *ctx);
+/* Returns whether receiving__knows would answer the durable send by the receipts in p. */
+bool receiving__has_answer(const struct entities *es, struct plans *p, const struct message *m);
 /* Notes a durable send that has changed the entity. */
 void receiving__note(struct troupe_ctx *ctx);
 /* Forgets a durable send: the sender asks about it no more. */

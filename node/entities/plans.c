@@ -43,6 +43,14 @@ bool plans_are_empty(const struct plans *p)
            p->receipts_from == 0;
 }
 
+void plans_drop_planned(struct plans *p)
+{
+    plans__free_reminders(&p->reminders);
+    free_sends(&p->sends);
+    p->reminders_n = p->sends_n = 0;
+    p->sends_bytes = 0;
+}
+
 uint64_t plans__pause_ms(uint32_t attempts, uint64_t least)
 {
     INVARIANT(attempts > 0);

@@ -117,6 +117,9 @@ void plans_free(struct plans *p); /* may be NULL */
 /* Returns whether nothing is planned, and nothing has to be remembered. */
 bool plans_are_empty(const struct plans *p);
 
+/* Drops all reminders and sends, of which none is under way. Receipts stay. */
+void plans_drop_planned(struct plans *p);
+
 /* ---- reminders ---- */
 
 /* Sets or replaces a reminder; the name is well-formed. TROUPE_ELIMIT, TROUPE_ENOMEM: nothing has

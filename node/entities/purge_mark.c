@@ -1,21 +1,10 @@
 /* A purged name stays away, whatever other entities send to it: see purge.h. */
 #include "node/entities/purge.h"
 
-/* Returns whether the request brings calls of entities: of a worker's handler, or by another node.
- */
-static bool is_of_entities(const struct runtime_request *r)
-{
-    return r->from_entity || (r->from_peer && (r->rpc->letters || r->rpc->chain != 0));
-}
-
 /* Built-in methods make no entity, and replies and receipts run no handler of one that is new. */
 static bool would_bring_back(const struct message *m)
 {
-    if (method_is_built_in(m->method))
-        return false;
-    if (m->type == MESSAGE_REQUEST)
-        return m->sent || is_of_entities(m->request);
-    return m->type == MESSAGE_CALL || (m->type == MESSAGE_CAST && !m->sent);
+    return !method_is_built_in(m->method) && message_is_of_entity(m);
 }
 
 static void refuse(struct entities *es, const struct entity *e, struct message *m)

@@ -70,6 +70,15 @@ bool receiving__knows(struct troupe_ctx *ctx)
     return true;
 }
 
+bool receiving__has_answer(const struct entities *es, struct plans *p, const struct message *m)
+{
+    struct origin from = origin_of(m);
+    uint8_t status;
+    uint64_t above;
+    return p != NULL && plans_look(p, from.sender, from.sequence, from.again, es->fx->now.wall_ms,
+                                   &status, &above) != PLANS_NEW;
+}
+
 /* With a status that means "not now" it is to be executed again. */
 void receiving__note(struct troupe_ctx *ctx)
 {

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/entities/keeper.h"
 #include "node/entities/planning.h"
 #include "node/entities/tables_out.h"
 
@@ -36,9 +37,8 @@ void save__close(struct entities *es)
 
 /* ---- capturing ---- */
 
-/* Copies of what must not change while the row is on its way. */
-static int capture_row(struct entities *es, struct entity *e, struct save_batch *b,
-                       struct store_row *row, char *why, size_t why_bytes)
+int save__capture(struct entities *es, struct entity *e, struct arena *arena, struct store_row *row,
+                  char *why, size_t why_bytes)
 {
     const struct kind *k = &es->kinds->all[e->kind];
     uint32_t pid = entity__pid(es, e);
@@ -50,14 +50,15 @@ static int capture_row(struct entities *es, struct entity *e, struct save_batch 
         .stored = e->saved > 0,
         .deleted = e->tombstone || e->absent, /* it may have plans to be seen to all the same */
     };
-    int rc = row->deleted ? 0 : context__capture(es, e, &b->arena, &row->state, why, why_bytes);
+    int rc = row->deleted ? 0 : context__capture(es, e, arena, &row->state, why, why_bytes);
     if (rc != 0)
         return rc;
-    row->dedup = dedup_write(e->dedup, &b->arena);
+    row->dedup = dedup_write(e->dedup, arena);
     if (!row->deleted) /* of which nothing is read but the window */
-        row->dedup = state_version__seal(&b->arena, errands__state_version(es, e), row->dedup);
+        row->dedup = state_version__seal(arena, errands__state_version(es, e), row->dedup);
     if ((row->dedup.data == NULL && row->dedup.len > 0) ||
-        planning__write(e, &b->arena, row) != 0) {
+        (k->map == 0 ? planning__write(e, arena, row) : keeper__write_plans(es, e, arena, row)) !=
+            0) {
         snprintf(why, why_bytes, "out of memory while it was persisted");
         return TROUPE_ENOMEM;
     }
@@ -100,7 +101,7 @@ static void save_fill(struct entities *es, struct save_batch *b)
             continue; /* waits, in no queue, for its partition to be won again or dropped */
         char why[160];
         struct store_row *row = &b->rows[b->rows_n];
-        int rc = capture_row(es, e, b, row, why, sizeof why);
+        int rc = save__capture(es, e, &b->arena, row, why, sizeof why);
         if (rc != 0) {
             if (rc == TROUPE_ELIMIT)
                 entity__outgrown(es, e);

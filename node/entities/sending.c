@@ -9,7 +9,7 @@ bool sending__has_method(const struct entities *es, const struct plan_send *s)
 {
     const struct kind *k = kinds_named(es->kinds, s->kind);
     int method = k == NULL ? -1 : kind_method(k, s->method);
-    return method >= 0 && !method_is_built_in((uint8_t)method);
+    return method >= 0 && !method_is_built_in(method);
 }
 
 static struct letter *make_letter(struct entities *es, const struct entity *e,

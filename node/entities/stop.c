@@ -1,5 +1,17 @@
 /* An entity stops: persisted first, always. */
 #include "node/entities/entities_impl.h"
+#include "node/entities/keeper.h"
+
+/* The entity keeps its memory until its keeper is settled: see keeper.h. */
+static void stop_to_give_back(struct entities *es, struct entity *e)
+{
+    INVARIANT(!e->loading);
+    if (e->phase == ENTITY_ACTIVE)
+        entity__move(es, e, ENTITY_STOPPING);
+    e->moving = true;
+    list_remove(&e->ready);
+    list_push(&es->keepers->stopped, &e->ready);
+}
 
 bool entity__try_stop(struct entities *es, struct entity *e, enum troupe_stop_reason reason)
 {
@@ -8,6 +20,11 @@ bool entity__try_stop(struct entities *es, struct entity *e, enum troupe_stop_re
         return false;
     if (entity__quarantine_stopped(es, e))
         return false;
+    if (e->moving || (list_is_empty(&e->mailbox) && es->self->phase == RUNTIME_SERVING &&
+                      keeper__is_loose(es, e))) {
+        stop_to_give_back(es, e);
+        return false;
+    }
     if (list_is_empty(&e->mailbox)) {
         entity__end_state(es, e, reason);
         entity__remove(es, e);
@@ -29,6 +46,12 @@ void entity__stop_soon(struct entities *es, struct entity *e)
     }
     list_remove(&e->ready); /* the entity may wait for a read of its tables */
     list_push(&es->stop_queue, &e->ready);
+}
+
+void entity__end_visit(struct entities *es, struct entity *e)
+{
+    if (e->stop_idle && list_is_empty(&e->mailbox))
+        entity__stop_soon(es, e);
 }
 
 void entities_reap(struct entities *es)

@@ -6,6 +6,7 @@
 
 #include "node/entities/errand.h"
 #include "node/entities/form.h"
+#include "node/entities/planning.h"
 #include "node/entities/purge.h"
 #include "node/entities/replace.h"
 
@@ -60,7 +61,7 @@ static void run_purges(struct entities *es, struct entity *e)
 }
 
 bool tables_in__takes(struct entities *es, struct entity *e, const struct store_row *row,
-                      const struct store_blame *blame)
+                      const struct store_blame *blame, const struct store_mark *mark)
 {
     bool ours = e->ours || !tables_in__applies(es, e->kind) || !is_nothing(row);
     e->ours = false;
@@ -68,7 +69,10 @@ bool tables_in__takes(struct entities *es, struct entity *e, const struct store_
         run_purges(es, e);
     if (ours || e->loading)
         return e->loading;
-    if (blame == NULL || !blame__holds(es, e, blame))
+    e->looked = tables_in__note_buried(e, row, mark);
+    if (!e->looked)
+        tables_in__fail(es, e, true, "the node is out of memory");
+    else if (blame == NULL || !blame__holds(es, e, blame))
         tables_in__want(es, e, false);
     return true;
 }
@@ -120,9 +124,13 @@ static void judged(struct entities *es, struct entity *e, enum troupe_status sta
 static void start(struct entities *es, struct entity *e, const struct troupe_bytes *saved,
                   struct arena *arena)
 {
-    struct store_row row = {.dedup = state_version__seal(arena,
-                                                         es->kinds->all[e->kind].def->state_version,
-                                                         troupe_bytes(NULL, 0))};
+    static const struct buried nothing;
+    const struct buried *b =
+        e->extra == NULL || e->extra->buried == NULL ? &nothing : e->extra->buried;
+    struct store_row row = {
+        .deleted = saved == NULL,
+        .dedup = state_version__seal(arena, es->kinds->all[e->kind].def->state_version, b->window),
+        .plans = b->receipts};
     if (row.dedup.len > 0 && row.dedup.data == NULL) {
         tables_in__fail(es, e, true, "the node is out of memory");
         return;
@@ -130,13 +138,14 @@ static void start(struct entities *es, struct entity *e, const struct troupe_byt
     if (saved != NULL)
         row.state = *saved;
     e->tabled = true;
-    e->purged = false;
+    e->purged = b->marked;
     e->absent = saved == NULL;
-    tables_in__sift_mailbox(es, e);
+    if (e->extra != NULL && e->extra->planning != NULL)
+        planning__try(e, 0); /* what has crashed while Troupe kept it is not planned any more */
     /* A worker's `start` takes states as the class has saved them; rows have NULLs, say. */
     const struct worker_kind *worker = es->kinds->all[e->kind].worker;
     bool judges = saved != NULL && worker != NULL && (worker->handles & (1U << WORKER_JUDGE)) != 0;
-    entity__start(es, e, saved == NULL ? NULL : &row);
+    entity__start(es, e, &row);
     if (judges && e->phase == ENTITY_ACTIVE)
         replace__judge_first(es, e, *saved, judged);
 }
@@ -184,12 +193,28 @@ static void reread_done(struct entities *es, struct entity *e, enum troupe_statu
         timers__rearm(es, e);
 }
 
-static void give(struct entities *es, struct entity *e, const struct troupe_bytes *saved,
-                 struct arena *arena)
+/* Notes the rows if a message waits that will take the entity. False: out of memory. */
+static bool note_fresh(struct entities *es, struct entity *e, struct troupe_bytes json,
+                       const struct troupe_bytes *saved)
 {
+    tables_in__forget_fresh(e);
+    return !e->looked || !tables_in__has_taker(es, e) ||
+           tables_in__note_fresh(e, es->tables_in->kinds[e->kind].revision, json,
+                                 saved == NULL ? troupe_bytes(NULL, 0) : *saved);
+}
+
+static void give(struct entities *es, struct entity *e, struct troupe_bytes json,
+                 const struct troupe_bytes *saved, struct arena *arena)
+{
+    if (!note_fresh(es, e, json, saved)) {
+        tables_in__fail(es, e, true, "the node is out of memory");
+        return;
+    }
     if (e->phase == ENTITY_QUARANTINED) {
         tell_topic(es, e, TOPIC_PURGED);
         entity__load(es, e);
+        if (!e->looked) /* has come from another node, and lost its request ids with its state */
+            return;
         list_remove(&e->ready);
     } else if (tables_in__is_judge(e)) {
         free(e->extra->rows_error);
@@ -220,9 +245,9 @@ void tables_in__settle(struct entities *es, struct entity *e, const struct store
     }
     arena_init(&arena, 0, 0);
     if (s->json.len == 0)
-        give(es, e, NULL, &arena);
+        give(es, e, s->json, NULL, &arena);
     else if (convert(es, e, s->json, &arena, &saved, why))
-        give(es, e, &saved, &arena);
+        give(es, e, s->json, &saved, &arena);
     else
         tables_in__fail(es, e, false, why);
     arena_close(&arena);

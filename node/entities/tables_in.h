@@ -2,7 +2,8 @@
  *
  * An entity of a kind with a map, of which the store has no row, is made from what the map's `in`
  * says of it. Its version stays 0, so nothing of it is ever saved. It is read again when a note
- * says that its rows have changed, and whenever notes may have been missed.
+ * says that its rows have changed, and whenever notes may have been missed. It knows the request
+ * ids and receipts of its tombstone, and answers late retries from those.
  *
  * Each kind has two readers, each with a queue (by `ready`) and one batch under way: for entities
  * that are to start, and for those that have. A batch knows names, not entities. It counts for an
@@ -33,12 +34,27 @@ struct tables_reader {
 
 struct tables_kind {
     struct tables_reader first, again;
-    uint32_t map;     /* the revision that its entities in memory were checked for */
-    uint32_t no_in;   /* a revision that has been found to have no `in` */
-    bool asks;        /* nobody knows yet whether the map has one */
-    uint32_t notes_n; /* held notes: see tables_follow.c */
+    uint32_t map;       /* the revision that its entities in memory were checked for */
+    uint32_t no_in;     /* a revision that has been found to have no `in` */
+    bool asks;          /* nobody knows yet whether the map has one */
+    uint32_t revision;  /* of the map by which the store has last answered; 0: it has not */
+    bool writes, takes; /* that map has an `out`; it says `changes: take` */
+    uint32_t notes_n;   /* held notes: see tables_follow.c */
     uint64_t failed_told_ns, refused_told_ns, plans_told_ns, slow_told_ns;
 };
+
+/* What the store has of an entity that its tables keep: a tombstone, or a mark. On the heap. */
+struct buried {
+    uint64_t version;
+    bool stored, marked;                  /* there is a tombstone; there is a mark */
+    struct troupe_bytes window, receipts; /* in data: see dedup.h and plans.h */
+    uint8_t data[];
+};
+
+static inline bool tables_in__knows_map(const struct tables_kind *k)
+{
+    return k->revision != 0 && !k->asks;
+}
 
 struct tables_in {
     struct tables_kind *kinds;
@@ -73,7 +89,7 @@ static inline bool tables_in__is_judge(const struct entity *e)
 /* Takes an entity whose load has come (row NULL: the store has none) to be read from the tables, or
  * to be purged. False: it starts as ever. */
 bool tables_in__takes(struct entities *es, struct entity *e, const struct store_row *row,
-                      const struct store_blame *blame);
+                      const struct store_blame *blame, const struct store_mark *mark);
 /* Gives an entity that was waiting for it what the tables say. */
 void tables_in__settle(struct entities *es, struct entity *e, const struct store_tables_state *s);
 /* Leaves an entity without a state for a moment, as the query fails for it. */
@@ -99,14 +115,31 @@ void tables_in__tell_topic(struct entities *es, uint8_t kind, struct troupe_byte
 
 /* Refuses a message that an entity with the mark cannot take. Returns whether it did. */
 bool tables_in__refuses(struct entities *es, struct entity *e, struct message *m);
-/* Does so with all that waits for an entity that is about to start. */
-void tables_in__sift_mailbox(struct entities *es, struct entity *e);
+/* Returns whether a message that is not refused has to take the entity first: see keeper.h. */
+bool tables_in__is_taken_by(const struct entities *es, const struct entity *e,
+                            const struct message *m);
+/* Returns whether a message in the mailbox may take the entity. */
+bool tables_in__has_taker(const struct entities *es, const struct entity *e);
+/* Returns whether the handler of one of the kind's own methods may run for the message. */
+bool tables_in__lets_run(const struct entities *es, const struct entity *e,
+                         const struct message *m);
 /* Returns whether a $purge has to wait until it is known who keeps the entity. */
 bool tables_in__guards(const struct entities *es, const struct message *m);
 /* Takes back what a callback has planned. Returns its outcome as one that saves nothing. */
 int tables_in__conclude(struct troupe_ctx *ctx, int outcome);
 /* Returns whether the log may tell again what it has told at *told_ns, which is now then. */
 bool tables_in__may_tell(const struct entities *es, uint64_t *told_ns);
+
+/* ---- tables_in_keep.c; false: out of memory ---- */
+
+/* Notes what a load has brought; row and mark may be NULL. */
+bool tables_in__note_buried(struct entity *e, const struct store_row *row,
+                            const struct store_mark *mark);
+void tables_in__forget_buried(struct entity *e);
+/* Notes the rows for a message that will take the entity: see struct fresh_rows. */
+bool tables_in__note_fresh(struct entity *e, uint32_t revision, struct troupe_bytes json,
+                           struct troupe_bytes saved);
+void tables_in__forget_fresh(struct entity *e);
 
 /* ---- tables_in_read.c: batches ---- */
 

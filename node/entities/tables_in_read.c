@@ -240,6 +240,9 @@ static void done(void *owner, struct store_slot *slot)
     window__grow(es, slot->sent_ns, &r->keys_max, es->self->config.load_keys_max);
     kind_of(es, r)->asks = false;
     kind_of(es, r)->no_in = read->reads ? 0 : read->revision;
+    kind_of(es, r)->revision = read->revision;
+    kind_of(es, r)->writes = read->writes;
+    kind_of(es, r)->takes = read->takes;
     r->sound = r->came = true;
     es->loads_came_n++;
     settle_some(es, r);

@@ -80,7 +80,7 @@ void tables_out__fill(struct entities *es, struct save_batch *b, bool again)
         if (!again && e->given == hash_of(es, e, row))
             continue;
         e->given = 0;
-        tables_out__say(es, k, e->phase == ENTITY_ACTIVE ? e : NULL, &b->arena, row);
+        tables_out__say(es, k, e->phase == ENTITY_ACTIVE || e->moving ? e : NULL, &b->arena, row);
         es->tables_given_n++;
     }
 }

@@ -27,11 +27,15 @@ int tables_out__say(struct entities *es, const struct kind *k, struct entity *e,
 
 /* ---- behind.c ---- */
 
+enum { REFUSAL_BYTES = 800 /* of the text that says why a table refuses */ };
+
 /* TROUPE_ENOMEM; behind__close is due all the same. */
 int behind__init(struct entities *es);
 void behind__close(struct entities *es);
 /* Asks the store what is behind, if it is time. */
 void behind__tick(struct entities *es);
+/* Writes for people which entity of a kind has been refused for longest, by what, and why. */
+void behind__write_refusal(const struct store_behind_kind *from, char text[REFUSAL_BYTES]);
 uint64_t behind__next_ns(const struct entities *es);
 void behind__stats(const struct entities *es, struct runtime_stats *stats);
 

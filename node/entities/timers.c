@@ -2,6 +2,7 @@
  * idle. One timer of the node's wheel stands for the earliest. */
 #include <stdlib.h>
 
+#include "node/entities/keeper.h"
 #include "node/entities/planning.h"
 
 static void free_outcall(struct entities *es, struct outcall *call)
@@ -98,6 +99,8 @@ uint64_t timers__idle_ns(const struct entities *es, const struct entity *e)
     uint64_t ms = es->kinds->all[e->kind].options.idle_timeout_ms;
     if (e->version == 0 && !e->transient && (!e->tabled || e->absent) && ms > BLANK_IDLE_MS)
         ms = BLANK_IDLE_MS; /* somebody asked for what does not exist */
+    if (entity__plans(e) != NULL && keeper__is_loose(es, e))
+        ms = LOOSE_IDLE_MS;
     if (e->used_ns == 0)
         return 0; /* nobody has */
     return e->used_ns + ms * NS_PER_MS;

@@ -38,6 +38,8 @@ void entity__wake(struct entities *es, struct entity *e)
             entity__remove(es, e);
         return;
     }
+    if (e->phase == ENTITY_LOADING && !e->loading && !e->reading && list_is_empty(&e->ready))
+        entity__load(es, e); /* has paused, as it could not be taken: see keeper.h */
     if (e->phase != ENTITY_ACTIVE)
         return;
     uint32_t pid = entity__pid(es, e);

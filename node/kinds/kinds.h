@@ -37,13 +37,15 @@ enum {
     METHOD_PLANS = 253,         /* $plans */
     METHOD_LATER = 254,         /* $later, by which nodes ask for an answer that is owed */
     METHOD_GET = 255,           /* $get */
+    METHOD_KEEPER = 256,        /* $keeper */
+    METHODS_END = 257,          /* behind the last number */
     RESTARTS_REMEMBERED = 16,   /* crash times of one entity */
     REQUEST_WINDOW_MS = 600000, /* for how long an entity remembers request ids, by default */
     KINDS_WHY_BYTES = 400,
 };
 
 _Static_assert((int)KINDS_MAX < (int)KIND_TOPIC && (int)METHODS_MAX <= (int)METHOD_IMPORT,
-               "kinds and methods are bytes");
+               "kinds are bytes, as are their own methods");
 
 struct borrowed_layout;
 struct kinds;
@@ -112,9 +114,9 @@ struct kind *kinds_named(const struct kinds *kinds, struct troupe_bytes name);
 /* Returns the index of a method, the number of one that every kind has, or -1. */
 int kind_method(const struct kind *kind, struct troupe_bytes name);
 /* Returns the name of the method with that index. "": METHOD_LATER, whose name is routing's own. */
-const char *kind_method_name(const struct kind *kind, uint8_t method);
+const char *kind_method_name(const struct kind *kind, uint16_t method);
 /* Returns whether the method is $get, $view and so on: no handler runs. */
-static inline bool method_is_built_in(uint8_t method)
+static inline bool method_is_built_in(int method)
 {
     return method >= METHOD_IMPORT;
 }

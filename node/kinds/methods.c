@@ -15,10 +15,12 @@ int kind_method(const struct kind *kind, struct troupe_bytes name)
         return METHOD_PURGE;
     if (troupe_bytes_equal(name, troupe_bytes_of("$import")))
         return METHOD_IMPORT;
+    if (troupe_bytes_equal(name, troupe_bytes_of("$keeper")))
+        return METHOD_KEEPER;
     return troupe_bytes_equal(name, troupe_bytes_of("$plans")) ? METHOD_PLANS : -1;
 }
 
-const char *kind_method_name(const struct kind *kind, uint8_t method)
+const char *kind_method_name(const struct kind *kind, uint16_t method)
 {
     switch (method) {
     case METHOD_GET:
@@ -27,6 +29,8 @@ const char *kind_method_name(const struct kind *kind, uint8_t method)
         return "$plans";
     case METHOD_IMPORT:
         return "$import";
+    case METHOD_KEEPER:
+        return "$keeper";
     case METHOD_PURGE:
         return "$purge";
     case METHOD_VIEW:

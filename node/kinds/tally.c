@@ -8,15 +8,14 @@ size_t tally_methods(const struct kind *kind)
     return kind->def->methods_n + TALLY_BUILT_IN;
 }
 
-/* 250 to 255 are 0 to 5, and 0 is 6. */
-static inline uint8_t row_of(uint8_t method)
+static inline int row_of(int method)
 {
-    return (uint8_t)(method + TALLY_BUILT_IN);
+    return method_is_built_in(method) ? method - METHOD_IMPORT : method + TALLY_BUILT_IN;
 }
 
 const char *tally_method(const struct kind *kind, size_t i)
 {
-    uint8_t method = (uint8_t)(i - TALLY_BUILT_IN);
+    uint16_t method = (uint16_t)(i < TALLY_BUILT_IN ? i + METHOD_IMPORT : i - TALLY_BUILT_IN);
     return method == METHOD_LATER ? "$later" : kind_method_name(kind, method);
 }
 

@@ -100,6 +100,10 @@ static void answer(struct router *router, const struct forward *f, struct messag
         message_refuse(router->calls, m, TROUPE_UNIMPLEMENTED,
                        "not executed: the entity's node is too old to import states. Upgrade all "
                        "nodes, and import again");
+    } else if (m->method == METHOD_KEEPER && result->status == TROUPE_UNIMPLEMENTED) {
+        message_refuse(router->calls, m, TROUPE_UNIMPLEMENTED,
+                       "not executed: the entity's node is too old to take entities or give them "
+                       "back. Upgrade all nodes, and try again");
     } else if (m->unsure && rpc_result_is_refusal(result)) { /* of this attempt: says nothing */
         message_refuse(router->calls, m, (enum troupe_status)result->status, "%.*s",
                        (int)result->message.len, (const char *)result->message.data);
@@ -125,9 +129,9 @@ static void answer(struct router *router, const struct forward *f, struct messag
 /* The other node may have executed the message, or not. */
 static void answer_unknown(struct router *router, struct message *m, const char *node)
 {
-    bool safe =
-        m->method == METHOD_LATER || (m->type == MESSAGE_REQUEST && m->request->rpc->client != 0 &&
-                                      m->request->rpc->calls[m->index].sequence != 0);
+    bool safe = m->method == METHOD_LATER || m->method == METHOD_KEEPER ||
+                (m->type == MESSAGE_REQUEST && m->request->rpc->client != 0 &&
+                 m->request->rpc->calls[m->index].sequence != 0);
     m->unsure = true;
     if (safe)
         forward__retry_later(router, m);

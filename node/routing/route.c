@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "inventory.pb-c.h"
+#include "keeper.pb-c.h"
 #include "node/routing/routing_impl.h"
 #include "status.pb-c.h"
 #include "topic.pb-c.h"
@@ -59,6 +60,11 @@ bool route_method(const struct router *router, struct troupe_bytes kind, struct 
     if (at == METHOD_IMPORT) {
         *request = &troupe__rpc__import_request__descriptor;
         *response = &troupe__rpc__import__descriptor;
+        return true;
+    }
+    if (at == METHOD_KEEPER) {
+        *request = &troupe__rpc__keeper_request__descriptor;
+        *response = &troupe__rpc__keeper__descriptor;
         return true;
     }
     if (at == METHOD_PURGE) {
@@ -183,10 +189,13 @@ static void deliver_topic(struct router *router, struct message *m, bool ready)
 /* Refuses an entity's letter for a method of operators: at the owner it would be a node's call. */
 static bool refuse_from_entity(struct router *router, struct message *m)
 {
-    if (m->type == MESSAGE_REPLY || (m->method != METHOD_IMPORT && m->method != METHOD_PURGE))
+    if (m->type == MESSAGE_REPLY ||
+        (m->method != METHOD_IMPORT && m->method != METHOD_PURGE && m->method != METHOD_KEEPER))
         return false;
     message_refuse(router->calls, m, TROUPE_PERMISSION_DENIED, "only operators %s entities",
-                   m->method == METHOD_IMPORT ? "import" : "purge");
+                   m->method == METHOD_IMPORT  ? "import"
+                   : m->method == METHOD_PURGE ? "purge"
+                                               : "take and give back");
     return true;
 }
 
@@ -284,7 +293,7 @@ static bool resolve(struct router *router, struct message *m)
         return false;
     }
     m->kind = (uint8_t)(k == NULL ? router->kinds->n : (size_t)(k - router->kinds->all));
-    m->method = (uint8_t)method;
+    m->method = (uint16_t)method;
     m->hash = name_hash(call->kind, call->id);
     m->pid = name_partition(m->hash, router->self->partition_bits);
     if (call->sender != 0)

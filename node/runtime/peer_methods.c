@@ -22,7 +22,7 @@ static struct letter *read_cast(struct runtime *rt, const Troupe__Peer__Cast *ca
     const struct kind *k = kinds_named(&rt->kinds, kind);
     const char *why = NULL;
     int method = k == NULL ? -1 : kind_method(k, troupe_bytes(cast->method.data, cast->method.len));
-    if (method < 0 || method_is_built_in((uint8_t)method) || name_check_id(id, &why) != 0)
+    if (method < 0 || method_is_built_in(method) || name_check_id(id, &why) != 0)
         return NULL;
     return letter_new_for(
         &rt->calls, MESSAGE_CAST, (uint8_t)(k - rt->kinds.all), (uint8_t)method,

@@ -184,7 +184,7 @@ static bool declares_reading(const struct audit *a, const struct rpc_call *call)
 static enum audit_level level_of(const struct audit *a, const struct rpc_call *call)
 {
     static const char *const reads[] = {"$get", "$view", "poll", NULL};
-    static const char *const operates[] = {"$purge", "$import", NULL};
+    static const char *const operates[] = {"$purge", "$import", "$keeper", NULL};
     if (troupe_bytes_equal(call->kind, troupe_bytes_of("$node")))
         return gateway_node_reads(call->method) ? AUDIT_NONE : AUDIT_OPERATE;
     if (is_one_of(call->method, operates))

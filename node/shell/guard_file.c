@@ -53,7 +53,7 @@ int guard_compile(struct acl *acl, const struct kinds *kinds, char doubts[GUARD_
         n++;
     n += 2; /* of $topic */
     for (size_t i = 0; i < kinds->n; i++)
-        n += kinds->all[i]->methods_n + 3;
+        n += kinds->all[i]->methods_n + 4;
     struct acl_method *methods = calloc(n, sizeof *methods);
     if (methods == NULL)
         return TROUPE_ENOMEM;
@@ -66,6 +66,7 @@ int guard_compile(struct acl *acl, const struct kinds *kinds, char doubts[GUARD_
         methods[at++] = (struct acl_method){k->name, "$plans", false};
         methods[at++] = (struct acl_method){k->name, "$purge", false};
         methods[at++] = (struct acl_method){k->name, "$import", false};
+        methods[at++] = (struct acl_method){k->name, "$keeper", false};
         for (size_t m = 0; m < k->methods_n; m++)
             methods[at++] = (struct acl_method){k->name, k->methods[m].name,
                                                 (k->methods[m].flags & TROUPE_METHOD_READ) != 0};

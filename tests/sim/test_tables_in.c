@@ -208,7 +208,7 @@ static void nothing_of_it_is_changed_or_saved(void **state)
     forget_counts();
     for (int in_memory = 0; in_memory < 2; in_memory++) {
         assert_refused("x", "$purge", TROUPE_FAILED_PRECONDITION, "Delete its rows");
-        assert_refused("none", "set", TROUPE_FAILED_PRECONDITION, "troupe map drop leaf");
+        assert_refused("none", "set", TROUPE_FAILED_PRECONDITION, "troupe take leaf");
         assert_refused("y", "$import", TROUPE_FAILED_PRECONDITION, "kept by its tables");
     }
     assert_int_equal(ask(0, "x", "scheme").status, TROUPE_OK);

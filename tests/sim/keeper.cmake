@@ -1,0 +1,2 @@
+troupe_test(test_keeper LABELS sim TIMEOUT 60 SOURCES test_keeper.c
+  LIBS sim_nodes troupe_test_sample)
