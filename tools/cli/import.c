@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -12,6 +13,7 @@
 #include "inventory.pb-c.h"
 #include "proto/pack.h"
 #include "tools/cli/import_errors.h"
+#include "tools/cli/import_folder.h"
 #include "tools/cli/import_input.h"
 #include "tools/cli/import_line.h"
 #include "tools/cli/import_seen.h"
@@ -30,6 +32,7 @@ static const char about[] =
     "a column `id`, and columns that are named as the fields of the state. Lists are JSON.\n"
     "\n"
     "  troupe import venues.jsonl\n"
+    "  troupe import DIR                 all that `troupe export --all DIR` has written\n"
     "  troupe import venue venues.csv --id no --set place.name=title --skip notes --dry-run\n"
     "  psql --csv -c 'SELECT id, name AS \"place.name\" FROM venue' | troupe import venue -\n"
     "\n"
@@ -56,7 +59,9 @@ struct import {
     struct option_texts sets, skips;
     int marks, orders;
     struct csv_wishes wishes;
+    bool is_of_folder; /* the summary names the kind */
 
+    bool read_all, stopped;
     struct import_input input;
     struct csv_sheet *sheet; /* NULL: the input has lines of JSON */
     struct arena arena;      /* of one call */
@@ -85,7 +90,8 @@ static void keep_error(void *data, uint64_t line, const char *status, struct tro
 static void show_json(const struct import *im, const struct load_counts *c)
 {
     view_print_json(
-        stdout, json_pack("{s:I, s:I, s:I, s:I, s:I, s:b, s:f, s:o}", "created",
+        stdout, json_pack("{s:s*, s:I, s:I, s:I, s:I, s:I, s:b, s:f, s:o}", "kind",
+                          im->is_of_folder ? im->kind : NULL, "created",
                           (json_int_t)im->outcomes[TROUPE__RPC__IMPORT__OUTCOME__CREATED], "same",
                           (json_int_t)im->outcomes[TROUPE__RPC__IMPORT__OUTCOME__SAME], "replaced",
                           (json_int_t)im->outcomes[TROUPE__RPC__IMPORT__OUTCOME__REPLACED],
@@ -99,6 +105,8 @@ static void show_text(const struct import *im, const struct load_counts *c)
     static const char *const words[OUTCOMES_N] = {"created", "the same", "replaced"};
     char number[OUTPUT_NUMBER_BYTES];
     uint64_t refused = c->failed + c->malformed, all = c->ok + refused;
+    if (im->is_of_folder)
+        fprintf(stderr, "%s: ", im->kind);
     fprintf(stderr, "%s%s state%s: ", im->dry_run ? "A dry run, nothing is changed. " : "",
             output_number(all, number), output_s(all));
     for (int i = 0; i < (im->replace ? OUTCOMES_N : OUTCOMES_N - 1); i++)
@@ -186,6 +194,9 @@ static int send_all(struct import *im)
         rc = *why != '\0' ? refuse(im, why) : send_state(im, &state);
         arena_rewind(&im->arena);
     }
+    uint64_t last = im->run.line;
+    im->read_all = rc == 0 && !read_next(im, &at, &state, why);
+    im->run.line = last;
     return rc;
 }
 
@@ -204,8 +215,13 @@ static int run(struct import *im)
         import_errors_write_lines(&im->errors, lines_of(im), errors);
     struct load_counts counts = load_report_counts(&im->run.report);
     (im->run.common.json ? show_json : show_text)(im, &counts);
+    im->stopped = streams_have_stopped(&im->run.streams);
+    /* A signal that came while the last answers were awaited has cut nothing short. */
+    if (rc == 0 && im->read_all && counts.ok == counts.calls &&
+        counts.failed + counts.malformed == 0)
+        return EXIT_OK;
     rc = load_run_exit_code(&im->run, rc);
-    if (im->errors.lost || streams_have_stopped(&im->run.streams))
+    if (im->errors.lost || (im->stopped && (!im->read_all || counts.failed > 0)))
         fprintf(stderr, "Not all is imported, nor reported: import the whole file again.\n");
     return rc;
 }
@@ -295,6 +311,54 @@ static int run_file(struct import *im)
     return rc;
 }
 
+/* ---- a folder ---- */
+
+/* Goes on after a kind of which some states were refused. */
+static int run_kinds(const struct import *options, const struct manifest *manifest)
+{
+    char path[PATH_MAX];
+    int worst = EXIT_OK;
+    if (manifest->kinds_n == 0)
+        fprintf(stderr, "%s has nothing to import.\n", manifest->folder);
+    for (size_t i = 0; i < manifest->kinds_n; i++) {
+        struct import im = *options;
+        im.kind = manifest->kinds[i].kind;
+        im.path = manifest_path(manifest, im.kind, path);
+        im.is_of_folder = true;
+        im.run.appends = i > 0;
+        int rc = run_file(&im);
+        worst = rc > worst ? rc : worst;
+        if ((im.stopped || rc > EXIT_ANSWERED) && i + 1 < manifest->kinds_n) {
+            fprintf(stderr, "The kinds after %s are not imported: import the folder again.\n",
+                    im.kind);
+            return worst == EXIT_OK ? EXIT_ANSWERED : worst;
+        }
+    }
+    return worst;
+}
+
+static int run_folder(struct import *im, const struct usage *usage)
+{
+    struct import_folder folder = {.manifest.folder = im->path,
+                                   .kind = im->kind,
+                                   .skips = &im->skips,
+                                   .errors_path = im->run.errors_path};
+    im->wishes.skips_n = 0;
+    if (has_wishes(im) || im->encoding != NULL)
+        return refuse_file(im, "this is a folder, and options for CSV do nothing to it");
+    int rc = import_folder_check(&folder, usage);
+    if (rc == EXIT_OK)
+        rc = run_kinds(im, &folder.manifest);
+    manifest_close(&folder.manifest);
+    return rc;
+}
+
+static bool is_folder(const char *path)
+{
+    struct stat file;
+    return strcmp(path, "-") != 0 && stat(path, &file) == 0 && S_ISDIR(file.st_mode);
+}
+
 /* ---- options ---- */
 
 /* The C library takes a zone that it does not know for UTC, without a word. */
@@ -355,7 +419,8 @@ int command_import(int argc, char **argv)
         TEXT_OPTION("id", &im.wishes.id, "COLUMN", "the column that has the ids (default id)"),
         TEXTS_OPTION("set", &im.sets, "FIELD=COLUMN",
                      "fill the field from that column; may be repeated"),
-        TEXTS_OPTION("skip", &im.skips, "COLUMN", "pass over the column; may be repeated"),
+        TEXTS_OPTION("skip", &im.skips, "COLUMN",
+                     "pass over the column, or a folder's kind; may be repeated"),
         FLAG_OPTION("skip-unknown", &im.wishes.skip_unknown,
                     "pass over all columns that name no field"),
         CHOICE_OPTION("decimal", &im.marks, decimals, "MARK", "what begins a number's fraction"),
@@ -371,9 +436,11 @@ int command_import(int argc, char **argv)
         {0},
     };
     const struct usage usage =
-        USAGE("import", "[OPTION]... [KIND] FILE", 1, 2, &im.run.common, options);
+        USAGE("import", "[OPTION]... [KIND] FILE|DIR", 1, 2, &im.run.common, options);
     int rc = options_parse(&usage, argc, argv, arguments, &n);
     if (rc == OPTIONS_GO_ON)
         rc = take_arguments(&im, arguments, n);
-    return rc != OPTIONS_GO_ON ? rc : run_file(&im);
+    if (rc != OPTIONS_GO_ON)
+        return rc;
+    return is_folder(im.path) ? run_folder(&im, &usage) : run_file(&im);
 }

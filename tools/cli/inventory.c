@@ -78,3 +78,14 @@ Troupe__Rpc__List *inventory_next(struct inventory *all, int *rc)
         move_on(all, page);
     return page;
 }
+
+bool inventory_has_kind(const Troupe__Rpc__Kinds *kinds, const char *name)
+{
+    for (size_t i = 0; i < kinds->n_kinds; i++) {
+        const Troupe__Rpc__Kind *kind = kinds->kinds[i];
+        for (size_t k = 0; strcmp(kind->name, name) == 0 && k < kind->n_nodes; k++)
+            if (kind->nodes[k]->has || kind->nodes[k]->untold)
+                return true;
+    }
+    return false;
+}

@@ -38,5 +38,7 @@ Troupe__Rpc__List *inventory_next(struct inventory *all, int *rc);
 ProtobufCMessage *inventory_ask(struct inventory *all, const char *method,
                                 const ProtobufCMessage *payload,
                                 const ProtobufCMessageDescriptor *answer, int *rc);
+/* Returns whether some node has the kind, or has not told yet. */
+bool inventory_has_kind(const Troupe__Rpc__Kinds *kinds, const char *name);
 
 #endif

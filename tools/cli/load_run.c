@@ -45,7 +45,7 @@ static bool open_output(const struct load_run *r, FILE **file, const char *optio
                 command, option, path, r->contents);
         return false;
     }
-    *file = path == NULL ? NULL : fopen(path, "we");
+    *file = path == NULL ? NULL : fopen(path, r->appends ? "ae" : "we");
     if (path == NULL || *file != NULL)
         return true;
     fprintf(stderr, "troupe %s: --%s %s: %s\n", command, option, path, strerror(errno));

@@ -17,6 +17,7 @@ struct load_run {
     uint32_t batch_calls, in_flight;
     unsigned flags; /* of the calls: enum troupe_call_flags */
     const char *errors_path, *replies_path;
+    bool appends; /* to these two, which an earlier run has begun */
 
     /* Kept up by the reader: the last line, and how far that is. whole_bytes 0: not known. */
     uint64_t line, read_bytes, whole_bytes;
