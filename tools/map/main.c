@@ -25,6 +25,8 @@ static const struct command of_troupe[] = {
     /* Questions to all entities. */
 
     /* Personal data. */
+    {"data", map_data},
+    {"purge", map_purge},
 
     {NULL, NULL},
 };

@@ -15,18 +15,23 @@ static const char *chosen(const char *given, const char *variable, const char *s
     return given == NULL ? standard : given;
 }
 
-int map_connect(struct map_session *s, int (*run)(struct map_session *session, void *data),
-                void *data)
+bool map_open(struct map_session *s)
 {
     s->store = chosen(s->store, "TROUPE_STORE", "sqlite:troupe.db");
     s->cluster = chosen(s->cluster, "TROUPE_CLUSTER", "troupe");
+    bool ok = db_open(&s->db, s->store);
+    s->schema = s->db.dialect == SQL_POSTGRES ? "troupe." : "";
+    return ok;
+}
+
+int map_connect(struct map_session *s, int (*run)(struct map_session *session, void *data),
+                void *data)
+{
     int code = EXIT_UNREACHED;
-    if (db_open(&s->db, s->store)) {
-        s->schema = s->db.dialect == SQL_POSTGRES ? "troupe." : "";
+    if (map_open(s))
         code = run(s, data);
-    } else {
+    else
         map_failed(s, NULL);
-    }
     db_close(&s->db);
     return code;
 }

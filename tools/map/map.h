@@ -30,6 +30,9 @@ struct map_session {
  * one after everything has been said. */
 int map_connect(struct map_session *session, int (*run)(struct map_session *session, void *data),
                 void *data);
+/* Only connects, for a command that can do without. Call db_close in any case. False: see db.error.
+ */
+bool map_open(struct map_session *session);
 /* Finds the cluster in the store. False: see db.error. */
 bool map_find_cluster(struct map_session *session);
 /* Reads a map in the database's dialect; "-" is standard input. False after saying what is wrong:
