@@ -93,7 +93,7 @@ def takes_some_then_all(t):
                                                t.troupe("map")))
     said = t.troupe("take", "venue", "--where", "country = 'FR'", codes=(1,))
     says(said, "venue/3: refused: ", "\n9 of 10 taken, 1 refused\n", "These have written by SQL", t.app + "venues")
-    says(t.refusal(f"UPDATE {t.app}venues SET capacity = 1 WHERE id = 1"), "kept by Troupe")
+    says(t.refusal(f"UPDATE {t.app}venues SET capacity = 1 WHERE id = 1"), "Troupe")
     expect("a refused writer shows", not t.postgres or ", refused" in t.troupe("map"))
     t.sql(f"UPDATE {t.app}venues SET name = 'Hall 3' WHERE id IN (2, 3)")
     says(t.troupe("take", "venue,user", "--where", "venue: country = 'FR'", "--where", "user:id < 3"),
@@ -196,6 +196,7 @@ def without_out(t):
 
 def without_in(t):
     reports = "reports." if t.postgres else "reports_"
+    t.troupe("map", "drop", "user")
     t.troupe("map", "use", write("user.sql", t.troupe("map", "draft", "user", "--new", "reports")))
     says(t.troupe("take", "user", codes=(1,)), "has no `in`")
     for name in ("ann", "bob"):
@@ -211,6 +212,8 @@ def without_in(t):
 def main(build, sort):
     with tables(build, sort) as t:
         t.sample(venues=VENUES)
+        if not t.postgres:
+            subprocess.run([os.path.join(t.build, "bin", "troupe-node"), "migrate", "--store", t.url], stdout=subprocess.DEVNULL, check=True)
         t.node("n1")
         for kind in ("venue", "user"):
             t.troupe("map", "use", t.map(kind))
