@@ -4,6 +4,7 @@
 -- kind: email
 -- changes: take
 -- forget: forget
+-- refers: user app.users.id
 -- rows: app.users r: lower(r.email)
 
 -- in

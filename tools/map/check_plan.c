@@ -3,24 +3,9 @@
 #include <string.h>
 
 #include "tools/map/check.h"
+#include "tools/map/indexes.h"
 
 enum { SMALL_TABLE_ROWS = 1000 };
-
-/* Returns the columns of `rows` without their alias, as CREATE INDEX takes them. */
-static const char *index_of(struct check *c, const struct sqlmap_rows *rows)
-{
-    struct words all = words_of(&c->arena, rows->id, c->sqlite);
-    const char *text = "", *from = rows->id;
-    for (size_t i = 0; i + 2 < all.n; i++) {
-        if (words_is(&all, i, "select"))
-            return NULL;
-        if (!words_is(&all, i + 1, "."))
-            continue;
-        text = TEXT("%s%.*s", text, (int)(all.at[i].at - from), from);
-        from = all.at[i + 2].at;
-    }
-    return TEXT(all.n <= 3 ? "%s%s" : "(%s%s)", text, from);
-}
 
 /* Returns the columns by which a table refers to another one of the map; or NULL. */
 static const char *index_of_link(struct check *c, const struct table *table)
@@ -43,7 +28,7 @@ static bool note_whole(struct check *c, const struct table *table, const struct 
         DB_NO_PARAMS);
     if (many == NULL)
         return false;
-    const char *index = rows == NULL ? NULL : index_of(c, rows);
+    const char *index = rows == NULL ? NULL : indexes_of_id(&c->arena, rows->id, c->sqlite);
     if (rows != NULL && table != c->rows[0]->table && (index == NULL || index[0] == '('))
         index = index_of_link(c, table);
     const char *name = c->sqlite
@@ -81,34 +66,12 @@ static bool note_table(struct check *c, const struct db_rows *read, size_t row)
     return db_number(read, row, 1) == 0 || note_whole(c, table, rows);
 }
 
-/* With all other ways made dear, the planner reads a whole table only if it has to: directly, or by
- * an index of whose first column it knows nothing. */
 static bool plan_in_postgres(struct check *c, struct db_rows *read)
 {
-    static const char scans[] =
-        "SELECT coalesce(pg_partition_root(t), t)::text, max(is_whole::int) FROM (SELECT"
-        " to_regclass(format('%I.%I', n->>'Schema', n->>'Relation Name')) AS t,"
-        " n->>'Node Type' = 'Seq Scan' OR EXISTS (SELECT FROM jsonb_path_query(CASE WHEN"
-        " n ? 'Index Name' THEN n - 'Plans' ELSE jsonb_path_query_array(n,"
-        " '$.Plans[*] ? (@.\"Node Type\" like_regex \"^Bitmap\")') END,"
-        " 'strict $.** ? (exists (@.\"Index Name\"))') x JOIN pg_index i ON i.indexrelid ="
-        " to_regclass(format('%I.%I', n->>'Schema', x->>'Index Name')) LEFT JOIN pg_attribute a ON"
-        " a.attrelid = i.indrelid AND a.attnum = i.indkey[0] WHERE NOT x ? 'Index Cond' OR"
-        " strpos(x->>'Index Cond', '.' || quote_ident(a.attname)) = 0) AS is_whole"
-        " FROM jsonb_path_query($1::jsonb, 'strict $.** ? (exists (@.\"Relation Name\"))') n) s"
-        " GROUP BY 1 ORDER BY 1";
-    struct db *db = c->db;
     /* The subquery hides the id from the planner, which then leaves out no partition. */
-    const char *sql = TEXT("EXPLAIN (FORMAT JSON, VERBOSE) SELECT q.* FROM (%s) q WHERE q.id = "
-                           "ANY ((SELECT '{}'::%s[])::%s[])",
+    const char *sql = TEXT("SELECT q.* FROM (%s) q WHERE q.id = ANY ((SELECT '{}'::%s[])::%s[])",
                            c->map.in.sql, c->in.id_type, c->in.id_type);
-    const char *plan = NULL;
-    if (db_run(db,
-               "SELECT set_config('enable_' || way, 'off', true) FROM "
-               "unnest('{seqscan,hashjoin,mergejoin}'::text[]) way",
-               DB_NO_PARAMS))
-        plan = db_value(db, sql, DB_NO_PARAMS);
-    return plan != NULL && db_query(db, scans, DB_PARAMS(plan), read);
+    return indexes_plan_in_postgres(c->db, sql, DB_NO_PARAMS, read);
 }
 
 /* The plan for people has only aliases. The program has the page at which each table or index

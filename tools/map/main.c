@@ -23,6 +23,7 @@ static const struct command of_troupe[] = {
     {"take", map_take},
 
     /* Questions to all entities. */
+    {"find", map_find},
 
     /* Personal data. */
     {"data", map_data},
