@@ -26,7 +26,6 @@ static const struct {
     {"evict", command_evict, "say that a node is gone for good"},
     {"explain", command_explain, "tell what a line of a node's log means, and what to do"},
     {"export", command_export, "write the saved states of a kind, or of all, as lines of JSON"},
-    {"export", command_export, "print the saved states of a kind, as lines of JSON"},
     {"find", command_with_database, "list the entities whose rows meet some conditions"},
     {"forget", command_forget, "forget the name of a node that will not come back"},
     {"get", command_get, "show the state of an entity"},
