@@ -105,11 +105,11 @@ enum troupe_info_type {
      * troupe_send_tagged). See troupe_send. Since interface 4. */
     TROUPE_INFO_SENT,
     TROUPE_INFO_EVENT, /* an event of a topic (troupe_subscribe): name, payload, missed */
-    /* The entity has got its state from outside (troupe import), and `start` has made it. Reminders
-     * and timers of a state that it had before are gone, and payload is that state as it was saved,
-     * or empty. The callback can plan reminders, set the view and change the state, all in the
-     * import's commit; it cannot send or publish. troupe_fail or a crash refuses the state, and
-     * nothing has changed. The node also calls it for dry runs and comparisons, and then takes
+    /* The entity has got its state from outside (troupe import, troupe take), and `start` has made
+     * it. Reminders and timers of a state that it had before are gone, and payload is that state as
+     * it was saved, or empty. The callback can plan reminders, set the view and change the state,
+     * all in the same commit; it cannot send or publish. troupe_fail or a crash refuses the state,
+     * and nothing has changed. The node also calls it for dry runs and comparisons, and then takes
      * everything back. Since interface 6. */
     TROUPE_INFO_TAKEN,
     /* Tables keep the entity, its rows have changed, and `start` has made the state anew: as a new

@@ -109,7 +109,8 @@ static inline bool is_refused(struct entities *es, struct entity *e, struct mess
 {
     if (e->tabled && e->phase == ENTITY_ACTIVE && !list_is_empty(&e->mailbox))
         return false; /* is judged in its turn: a message before it may take the entity */
-    return (e->purged && purge__refuses(es, e, m)) || (e->tabled && tables_in__refuses(es, e, m));
+    return (e->purged && purge__refuses(es, e, m)) ||
+           (e->tabled && (tables_in__start_judge(es, e, m) || tables_in__refuses(es, e, m)));
 }
 
 void entities_deliver(struct entities *es, struct message *m)

@@ -1,6 +1,8 @@
-/* See keeper.h. Here it is decided what a call of $keeper comes to. */
+/* See keeper.h. Here it is decided what a call of $keeper comes to, and which messages take their
+ * entity. */
 #include "node/entities/keeper.h"
 
+#include "node/entities/purge.h"
 #include "node/entities/tables_in.h"
 
 enum {
@@ -35,7 +37,8 @@ static bool is_unsettled(const struct entities *es, const struct entity *e)
 {
     const struct tables_kind *k = &es->tables_in->kinds[e->kind];
     return e->absent && entity__is_clean(e) &&
-           (k->asks || k->map != es->kinds->all[e->kind].map || tables_in__is_behind(es, e));
+           (k->asks || k->map != es->kinds->all[e->kind].map || e->reading ||
+            !list_is_empty(&e->ready));
 }
 
 /* Answers a take of what Troupe keeps. */
@@ -82,15 +85,8 @@ static void give_back(struct entities *es, struct entity *e, struct message *m, 
     entity__end_visit(es, e);
 }
 
-void keeper__run(struct entities *es, struct entity *e, struct message *m)
+static void run(struct entities *es, struct entity *e, struct message *m)
 {
-    INVARIANT(e->phase == ENTITY_ACTIVE && entity__may_run(es, m->pid));
-    breaker__not_tried(es, e);
-    if (m->method != METHOD_KEEPER) {
-        keeper__take(es, e, m);
-        return;
-    }
-    INVARIANT(m->type == MESSAGE_REQUEST); /* node/routing has refused letters */
     bool discard;
     Troupe__Rpc__KeeperRequest__Side side = keeper__side(m, &discard);
     bool takes = side == TROUPE__RPC__KEEPER_REQUEST__SIDE__TROUPE;
@@ -112,4 +108,22 @@ void keeper__run(struct entities *es, struct entity *e, struct message *m)
         keep(es, e, m);
     else
         give_back(es, e, m, discard);
+}
+
+bool keeper__meets(struct entities *es, struct entity *e, struct message *m)
+{
+    INVARIANT(e->phase == ENTITY_ACTIVE && !m->waiting);
+    /* Letters that ask for $keeper have been refused by node/routing. */
+    bool asked = m->method == METHOD_KEEPER && m->type == MESSAGE_REQUEST;
+    if (e->tabled && ((e->purged && purge__refuses(es, e, m)) || tables_in__refuses(es, e, m)))
+        return true;
+    if (!asked && !(e->tabled && tables_in__is_taken_by(es, e, m)))
+        return false;
+    INVARIANT(entity__may_run(es, m->pid));
+    breaker__not_tried(es, e);
+    if (asked)
+        run(es, e, m);
+    else
+        keeper__take(es, e, m);
+    return true;
 }

@@ -21,11 +21,12 @@
 #include "node/entities/entities_impl.h"
 
 enum {
-    KEEPER_FLIGHTS = 4, /* requests under way */
-    LOOSE_IDLE_MS = 50, /* a loose entity goes back when nobody has used it for so long */
+    KEEPER_FLIGHTS = 4,  /* requests under way */
+    LOOSE_IDLE_MS = 50,  /* a loose entity goes back when nobody has used it for so long */
+    LOOSE_MS_MAX = 1000, /* after its commit it goes back in any case */
 };
 
-/* What the tables have said of an entity that a waiting message will take; on the heap. */
+/* The rows of an entity that a waiting message will take; on the heap. */
 struct fresh_rows {
     uint32_t revision;
     struct troupe_bytes json, saved; /* in data; json.len 0: it has no rows */
@@ -58,8 +59,8 @@ struct keeper_flight {
 
 struct keepers {
     struct list stopped; /* entities, by `ready`: saved, and to be given back */
-    struct list queue;   /* moves to be sent … */
-    struct list again;   /* … and those that have to be repeated, at again_ns */
+    struct list queue;   /* moves to be sent */
+    struct list again;   /* moves to be repeated, at again_ns */
     uint64_t again_ns;
     uint32_t failures; /* in a row */
     uint32_t window;   /* rows of one request */
@@ -72,11 +73,6 @@ struct keepers {
     store_pid why_pid;
     uint64_t taken_n, given_back_n;
 };
-
-/* ---- keeper.c: the messages ---- */
-
-/* Runs a call of $keeper, or a message that has to take its entity first, on an active entity. */
-void keeper__run(struct entities *es, struct entity *e, struct message *m);
 
 /* ---- keeper_call.c: what $keeper is asked, and answers ---- */
 

@@ -16,7 +16,7 @@ const char *keeper__under_way(const struct entity *e)
     for (struct list *l = p->sends.next; l != &p->sends; l = l->next) {
         const struct plan_send *s = LIST_ENTRY(l, struct plan_send, link);
         if (s->sequence != 0 && !s->parked)
-            return "its messages are under way: see `troupe planned`";
+            return "its messages are under way: see `troupe outbox`";
     }
     return NULL;
 }
@@ -105,7 +105,7 @@ void keeper__give_back(struct entities *es, struct entity *e)
     INVARIANT(e->phase == ENTITY_STOPPING && e->moving && entity__is_clean(e));
     bool discard = false;
     struct message *m = keeper__under_way(e) == NULL ? take_call(es, e, &discard) : NULL;
-    if (m != NULL || (list_is_empty(&e->mailbox) && keeper__is_loose(es, e))) {
+    if (m != NULL || keeper__is_loose(es, e)) {
         if (entity__plans(e) != NULL)
             sending__settle(es, e);
         if (begin_move(es, e, m, m != NULL && discard))

@@ -84,7 +84,7 @@ static void taken(struct entities *es, struct entity *e, const struct keeper_mov
     es->keepers->taken_n++;
     tables_in__forget_buried(e);
     if (!stands || !is_wanted(e, mv)) {
-        if (row->wake.due_ms != 0 && stands)
+        if (row->wake.due_ms != 0 && stands) /* the next look at the store may be a minute away */
             UPCALL(es->fx->upcalls, must_wake, &row->key, row->wake.due_ms);
         start_over(es, e, mv);
         return;
@@ -107,7 +107,7 @@ static void given_back(struct entities *es, struct entity *e, const struct keepe
                 "delayed or parked messages of an entity are dropped: it is given back", "entity",
                 entity__name(es, e), NULL);
     es->keepers->given_back_n++;
-    tell_topic(es, mv, TOPIC_PURGED); /* its rows may make another view */
+    tell_topic(es, mv, TOPIC_PURGED); /* the rows may make another view */
     if (p != NULL) {                  /* so that nobody is asked to wake it */
         plans_drop_planned(entity__plans(e));
         planning__try(e, 0);
@@ -162,7 +162,7 @@ static void go_on(struct entities *es, struct entity *e, const struct keeper_mov
 {
     bool saves = mv->doubt_until_ns != 0 ||
                  (es->self->timeline_ns != 0 && mv->made_ns <= es->self->timeline_ns);
-    if (!mv->asked && !saves) { /* it is loose: the store wakes it for another attempt */
+    if (!mv->asked && !saves) { /* the store wakes a loose entity for another attempt */
         start_over(es, e, mv);
         return;
     }

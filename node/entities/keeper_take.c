@@ -23,7 +23,7 @@ static void refuse(struct troupe_ctx *ctx, struct message *m)
 {
     struct entities *es = ctx->es;
     enum troupe_status status = TROUPE_FAILED_PRECONDITION;
-    if (ctx->status == TROUPE_RESOURCE_EXHAUSTED || m->sent) /* its sender keeps it, and retries */
+    if (ctx->status == TROUPE_RESOURCE_EXHAUSTED || m->sent) /* a durable send is retried */
         status = m->sent ? TROUPE_UNAVAILABLE : ctx->status;
     message_refuse(
         es->calls, m, status,

@@ -3,7 +3,6 @@
  */
 #include <stdlib.h>
 
-#include "node/entities/keeper.h"
 #include "node/entities/planning.h"
 
 /* ---- waking ---- */
@@ -18,9 +17,6 @@ enum entity_woken entities_wake(struct entities *es, const struct store_key *key
     struct entity *e = table_find(&es->partitions[key->pid], hash, kind, key->id);
     if (e != NULL && e->phase == ENTITY_ACTIVE) /* the clock may have been set since it looked */
         timers__rearm(es, e);
-    if (e != NULL && e->phase == ENTITY_ACTIVE && list_is_empty(&e->mailbox) &&
-        keeper__is_loose(es, e)) /* is read all the time, say, and never idle */
-        entity__stop_soon(es, e);
     if (e != NULL && e->phase != ENTITY_QUARANTINED)
         return ENTITY_AWAKE;
     if (e != NULL && es->fx->now.mono_ns < e->extra->quarantined_until_ns)

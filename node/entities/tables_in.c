@@ -141,7 +141,7 @@ static void start(struct entities *es, struct entity *e, const struct troupe_byt
     e->purged = b->marked;
     e->absent = saved == NULL;
     if (e->extra != NULL && e->extra->planning != NULL)
-        planning__try(e, 0); /* what has crashed while Troupe kept it is not planned any more */
+        planning__try(e, 0); /* a plan that has crashed under Troupe is gone */
     /* A worker's `start` takes states as the class has saved them; rows have NULLs, say. */
     const struct worker_kind *worker = es->kinds->all[e->kind].worker;
     bool judges = saved != NULL && worker != NULL && (worker->handles & (1U << WORKER_JUDGE)) != 0;
@@ -152,7 +152,8 @@ static void start(struct entities *es, struct entity *e, const struct troupe_byt
 
 bool tables_in__start_judge(struct entities *es, struct entity *e, struct message *m)
 {
-    if (!e->extra->damaged || !tables_in__stands(es, m->pid))
+    if (!tables_in__has_failed(es, e) || !import__only_judges(m) || !e->extra->damaged ||
+        !tables_in__stands(es, m->pid))
         return false;
     if (!mailbox__push(es, e, m))
         return true;

@@ -11,6 +11,8 @@
 #ifndef TROUPE_NODE_ENTITIES_TABLES_IN_H
 #define TROUPE_NODE_ENTITIES_TABLES_IN_H
 
+#include <stdlib.h>
+
 #include "node/entities/entities_impl.h"
 
 struct tables_reader {
@@ -38,12 +40,12 @@ struct tables_kind {
     uint32_t no_in;     /* a revision that has been found to have no `in` */
     bool asks;          /* nobody knows yet whether the map has one */
     uint32_t revision;  /* of the map by which the store has last answered; 0: it has not */
-    bool writes, takes; /* that map has an `out`; it says `changes: take` */
+    bool writes, takes; /* the map has an `out`; the map says `changes: take` */
     uint32_t notes_n;   /* held notes: see tables_follow.c */
     uint64_t failed_told_ns, refused_told_ns, plans_told_ns, slow_told_ns;
 };
 
-/* What the store has of an entity that its tables keep: a tombstone, or a mark. On the heap. */
+/* The tombstone, or the mark, of an entity that its tables keep. On the heap. */
 struct buried {
     uint64_t version;
     bool stored, marked;                  /* there is a tombstone; there is a mark */
@@ -77,6 +79,13 @@ static inline bool tables_in__stands(const struct entities *es, uint32_t pid)
            ownership_is_owned(es->ownership, pid);
 }
 
+/* Returns whether an entity with the mark refuses calls at present, as its rows make no state. */
+static inline bool tables_in__has_failed(const struct entities *es, const struct entity *e)
+{
+    return e->phase == ENTITY_QUARANTINED && e->extra->rows_error != NULL &&
+           es->fx->now.mono_ns < e->extra->quarantined_until_ns;
+}
+
 /* Returns whether the entity runs only for the kind to judge a state: see tables_in__start_judge.
  */
 static inline bool tables_in__is_judge(const struct entity *e)
@@ -99,7 +108,7 @@ void tables_in__fail(struct entities *es, struct entity *e, bool unread, const c
 /* Takes the crash of an entity with the mark, if it is that the kind refuses its state. */
 bool tables_in__takes_crash(struct entities *es, struct entity *e, const char *why);
 /* Starts an entity whose rows make no state as a new one, for an $import that only judges: `troupe
- * map check` tries the mended map so. All other calls are refused as before. False: it cannot. */
+ * map check` tries the mended map so. All other calls are refused as before. False: it does not. */
 bool tables_in__start_judge(struct entities *es, struct entity *e, struct message *m);
 /* Has all entities of a kind read anew that the tables keep, or may keep now. */
 void tables_in__reread_all(struct entities *es, uint8_t kind);
@@ -135,11 +144,25 @@ bool tables_in__may_tell(const struct entities *es, uint64_t *told_ns);
 /* Notes what a load has brought; row and mark may be NULL. */
 bool tables_in__note_buried(struct entity *e, const struct store_row *row,
                             const struct store_mark *mark);
-void tables_in__forget_buried(struct entity *e);
 /* Notes the rows for a message that will take the entity: see struct fresh_rows. */
 bool tables_in__note_fresh(struct entity *e, uint32_t revision, struct troupe_bytes json,
                            struct troupe_bytes saved);
-void tables_in__forget_fresh(struct entity *e);
+
+static inline void tables_in__forget_buried(struct entity *e)
+{
+    if (e->extra == NULL)
+        return;
+    free(e->extra->buried);
+    e->extra->buried = NULL;
+}
+
+static inline void tables_in__forget_fresh(struct entity *e)
+{
+    if (e->extra == NULL)
+        return;
+    free(e->extra->fresh);
+    e->extra->fresh = NULL;
+}
 
 /* ---- tables_in_read.c: batches ---- */
 

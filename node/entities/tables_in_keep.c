@@ -15,14 +15,6 @@ static struct troupe_bytes put(uint8_t *to, struct troupe_bytes bytes)
 
 /* ---- the tombstone ---- */
 
-void tables_in__forget_buried(struct entity *e)
-{
-    if (e->extra == NULL)
-        return;
-    free(e->extra->buried);
-    e->extra->buried = NULL;
-}
-
 /* Returns the receipts in the plans of a tombstone, in the arena; none if they cannot be read. */
 static struct troupe_bytes receipts_of(struct troupe_bytes plans, struct arena *arena)
 {
@@ -64,14 +56,6 @@ bool tables_in__note_buried(struct entity *e, const struct store_row *row,
 }
 
 /* ---- the rows ---- */
-
-void tables_in__forget_fresh(struct entity *e)
-{
-    if (e->extra == NULL)
-        return;
-    free(e->extra->fresh);
-    e->extra->fresh = NULL;
-}
 
 bool tables_in__note_fresh(struct entity *e, uint32_t revision, struct troupe_bytes json,
                            struct troupe_bytes saved)

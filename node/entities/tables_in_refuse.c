@@ -150,14 +150,10 @@ static void answer_failed(struct entities *es, const struct entity *e, struct me
 
 bool tables_in__refuses(struct entities *es, struct entity *e, struct message *m)
 {
-    bool failed = e->phase == ENTITY_QUARANTINED && e->extra->rows_error != NULL &&
-                  es->fx->now.mono_ns < e->extra->quarantined_until_ns;
+    bool failed = tables_in__has_failed(es, e);
     if (!failed && e->phase != ENTITY_ACTIVE)
         return false; /* the message is judged when the entity has started again */
-    if (!import__only_judges(m))
-        failed |= tables_in__is_judge(e);
-    else if (failed && tables_in__start_judge(es, e, m))
-        return true;
+    failed |= tables_in__is_judge(e) && !import__only_judges(m);
     bool changes = is_new_change(es, e, m) && !may_take(es, m);
     bool missing =
         m->method == METHOD_GET && m->type != MESSAGE_REPLY && e->absent && !e->transient;

@@ -2,6 +2,7 @@
  * while it owes answers, of a look at who still waits for them. */
 #include <stdlib.h>
 
+#include "node/entities/keeper.h"
 #include "node/entities/later.h"
 #include "node/entities/planning.h"
 
@@ -46,6 +47,12 @@ void entity__wake(struct entities *es, struct entity *e)
     if (!entity__may_run(es, pid) || !ownership_is_owned(es->ownership, pid)) {
         /* The lease is in doubt, or the partition is, or it is moving. */
         wheel_set(&es->fx->wheel, &e->wake, es->fx->now.mono_ns + 100 * NS_PER_MS);
+        return;
+    }
+    if (keeper__is_loose(es, e) && es->fx->now.mono_ns >= timers__idle_ns(es, e) &&
+        list_is_empty(&e->mailbox)) { /* whatever timers and subscriptions it has */
+        e->moving = true;
+        entity__stop_soon(es, e);
         return;
     }
     if (e->owes && e->extra->laters_tidy_ns <= es->fx->now.mono_ns)

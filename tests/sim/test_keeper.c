@@ -14,7 +14,7 @@ enum { MOVED, ALREADY, BUSY, NO_ROWS }; /* as in keeper.proto */
 enum { TO_TROUPE = 1, TO_TABLES = 2, DISCARD = 4 };
 
 static uint32_t asked[STORE_OPS], reminded, ticks, sends_refused, rows_max;
-static uint64_t row_ns; /* what KEEPER takes for each row */
+static uint64_t row_ns; /* the time of KEEPER for each row */
 static void (*meddle)(const struct store_request *request, struct troop_fate *fate);
 
 static int leaf_start(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is_new, void **state)
@@ -388,7 +388,7 @@ static void tables_that_lack_the_state_refuse(void **state)
     ask("x", "tick");
     assert_refused(move("x", TO_TABLES), TROUPE_FAILED_PRECONDITION, "the table refuses");
     troop_run(&t, 3100);
-    assert_true(ticks == 1 && ask("x", "add") == 3); /* it has kept even its timer */
+    assert_true(ticks == 1 && ask("x", "add") == 3); /* even the timer has been kept */
     assert_int_equal(moved("x", TO_TABLES | DISCARD), MOVED);
     store_memory_refuse(t.store, NULL);
     troop_run(&t, 5000);
@@ -505,6 +505,18 @@ static void a_change_takes_the_name_and_nothing_else_does(void **state)
     assert_true(tables_keep("other") && !tables_keep("firm"));
 }
 
+static void a_name_goes_back_though_it_is_read(void **state)
+{
+    (void)state;
+    begin(1, false, true);
+    assert_refused(ask_as("x", "decline", 0), TROUPE_ALREADY_EXISTS, "declined");
+    for (int ms = 0; !tables_keep("x"); ms += 20) {
+        assert_in_range(ms, 0, 1100);
+        assert_int_equal(ask("x", "price"), 0);
+        troop_run(&t, 20);
+    }
+}
+
 static void a_name_goes_back_after_a_crash(void **state)
 {
     (void)state;
@@ -521,6 +533,28 @@ static void a_name_goes_back_after_a_crash(void **state)
     uint64_t wakes = stats_of(0).wakes;
     troop_run(&t, 60000);
     assert_int_equal(stats_of(0).wakes, wakes);
+}
+
+static void a_kind_may_have_250_methods(void **state)
+{
+    static struct troupe_method methods[250];
+    static char names[250][8];
+    static struct troupe_kind wide;
+    static const struct troupe_kind *const kinds[] = {&wide};
+    (void)state;
+    for (size_t i = 0; i < 250; i++) {
+        snprintf(names[i], sizeof names[i], "m%zu", i % 250);
+        methods[i] = i < 7 ? leaf_methods[i] : (struct troupe_method){.name = names[i]};
+    }
+    wide = leaf_kind;
+    wide.methods = methods;
+    wide.methods_n = 250;
+    t.nodes[0].kinds = kinds;
+    t.nodes[0].kinds_n = 1;
+    begin(1, true, false);
+    set("x", "a", 3);
+    assert_int_equal(moved("x", TO_TROUPE), MOVED);
+    assert_int_equal(ask("x", "m249"), 3);
 }
 
 /* ---- mishaps ---- */
@@ -623,7 +657,9 @@ int main(void)
         STORY(a_message_that_comes_again_is_known),
         STORY(watchers_go_on),
         STORY(a_change_takes_the_name_and_nothing_else_does),
+        STORY(a_name_goes_back_though_it_is_read),
         STORY(a_name_goes_back_after_a_crash),
+        STORY(a_kind_may_have_250_methods),
         STORY(any_step_may_go_wrong),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
