@@ -155,7 +155,7 @@ def main() -> None:
                f"env PYTHONPATH={ROOT}/sdk/python/src {sys.executable} -B -m troupe members.py", kinds=None)
         t.troupe("map", "use", t.map("venue"))
         t.troupe("map", "use", write("email.sql", read(os.path.join(ROOT, "apps", "unique", "email.sql")).replace("app.", t.app)))
-        for step in (conditions, answers, mistakes, new_tables, large_tables):
+        for step in (conditions, answers, mistakes, new_tables, large_tables, old_addresses, from_an_entity):
             step(t)
         if not t.postgres:
             bad_names(t)

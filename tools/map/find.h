@@ -43,7 +43,7 @@ struct find {
     struct sqlmap map;
     struct find_part parts[FIND_PARTS_MAX]; /* the first has the entity's own row */
     size_t parts_n;
-    struct find_condition conditions[FIND_CONDITIONS_MAX + 1]; /* and that of --after */
+    struct find_condition conditions[FIND_CONDITIONS_MAX + 1]; /* --after is one more */
     size_t conditions_n;
     bool is_mistyped; /* the failure is the question's, not the database's */
 };
