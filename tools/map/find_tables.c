@@ -272,8 +272,9 @@ static void fail_unknown(struct find *f, const char *name)
 const struct column *find__column(struct find *f, const char *name, struct find_part **part)
 {
     *part = &f->parts[0];
-    const struct column *found =
-        strcasecmp(name, "id") == 0 ? &f->parts[0].key : column_named(f->parts[0].table, name);
+    if (strcasecmp(name, "id") == 0)
+        return &f->parts[0].key;
+    const struct column *found = column_named(f->parts[0].table, name);
     if (found != NULL)
         return found;
     for (size_t i = 0; i < f->parts_n; i++) {
