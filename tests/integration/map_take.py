@@ -78,7 +78,9 @@ def mistakes_move_nothing(t):
             (["take", "venue,user", "--where", "country = 'FR'"], "on %susers r for the kind user" % t.app)]:
         says(t.troupe(*words, codes=(2,)), why)
     says(t.troupe("take", "venue,guest", codes=(1,)), "troupe take: guest has no map")
-    says(t.troupe("take", "venue", "--node", "ipc://%s/none" % t.work, "--timeout", "100ms", codes=(3,)))
+    t.troupe("take", "venue", "--node", "ipc://%s/none" % t.work, "--timeout", "100ms", codes=(3,))
+    says(t.troupe("take", "venue", "--node", t.node("other", "--store", "memory"), codes=(2,)), "not of this store's cluster")
+    t.stop("other", signal.SIGKILL)
     if t.postgres:
         says(t.troupe("take", "venue", "--where", "nextval('app.venues_id_seq') > 0", codes=(1,)), "read-only")
     says(t.troupe("take", "venue", "--where", "country = 'FR' -- of France", "--dry-run"), "10 of 10 would be taken")
@@ -214,7 +216,7 @@ def main(build, sort):
         t.sample(venues=VENUES)
         if not t.postgres:
             subprocess.run([os.path.join(t.build, "bin", "troupe-node"), "migrate", "--store", t.url], stdout=subprocess.DEVNULL, check=True)
-        t.node("n1")
+        t.node("n1", "--lease-renew", "200ms")
         for kind in ("venue", "user"):
             t.troupe("map", "use", t.map(kind))
         mistakes_move_nothing(t)

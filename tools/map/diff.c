@@ -239,7 +239,7 @@ static void print_kind(struct diff *d, const struct kept_list *list, uint64_t tr
     if (troupe_n > 0 && c->map.out_n == 0)
         printf("%s: Troupe's entities are not compared, as the map has no `out`\n", c->map.kind);
     if (left_out[0] != '\0')
-        printf("%s: %s: not compared, as no key tells a row's entity\n", c->map.kind, left_out);
+        printf("%s: %s: not compared, as nothing tells a row's entity\n", c->map.kind, left_out);
     printf("%s: %s kept by tables, %s by Troupe: ", c->map.kind,
            output_number(list->n - troupe_n, a), output_number(troupe_n, b));
     if (differing_n == 0)

@@ -27,7 +27,7 @@ struct diff_seen {
     bool exists;
     uint64_t epoch, version;
     const char *state; /* NULL: it is gone, or cannot be read */
-    bool unsure;       /* its rows were locked, or being changed */
+    bool unsure;       /* rows of it were locked, or being changed */
 };
 
 /* All three return an exit code, after saying what is wrong. n: CHECK_PAGE_ENTITIES at most. */

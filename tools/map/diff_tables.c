@@ -1,8 +1,8 @@
-/* Finds the tables whose rows `diff` compares: those of `-- rows:`, and of the others that `out`
- * writes those whose keys tell a row's entity. */
+/* Finds the tables whose rows `diff` compares: those of `-- rows:`, and those that `out` writes. */
 #include <string.h>
 
 #include "tools/map/diff.h"
+#include "tools/map/find.h"
 
 static bool is_compared(const struct check *c, const struct check_table *t)
 {
@@ -12,45 +12,22 @@ static bool is_compared(const struct check *c, const struct check_table *t)
     return false;
 }
 
-/* Returns whether a foreign key leads to the column that names the entity in the first table. */
-static bool leads_to_entity(struct check *c, const struct link *link)
-{
-    const struct table *first = c->rows[0]->table;
-    if (link->from.n != 1 || strcmp(link->table, first->sql) != 0)
-        return false;
-    const struct column *to = link->to[0] != NULL     ? catalog_column(first, link->to[0])
-                              : first->primary.n == 1 ? first->primary.columns[0]
-                                                      : NULL;
-    return to != NULL &&
-           strcmp(c->map.rows[0].id, TEXT("%s.%s", c->map.rows[0].alias, to->sql)) == 0;
-}
-
-/* Returns the column that has the id of a row's entity, as drafts name it; NULL: none is known. */
-static const struct column *entity_column(struct check *c, const struct table *table)
-{
-    const struct column *column = catalog_column(table, TEXT("%s_id", c->map.kind));
-    if (column != NULL)
-        return column;
-    if (c->map.rows_n == 0)
-        return table->primary.n == 1 ? table->primary.columns[0] : NULL;
-    for (size_t i = 0; i < table->links_n; i++)
-        if (leads_to_entity(c, &table->links[i]))
-            return table->links[i].from.columns[0];
-    return NULL;
-}
-
+/* Adds the tables that only `out` names, as far as `troupe find` can tell their rows' entities. */
 static void add_written(struct check *c)
 {
-    for (struct check_table *t = c->tables; t != NULL && c->map.rows_n < SQLMAP_ROWS_MAX;
-         t = t->next) {
-        const struct column *column = is_compared(c, t) ? NULL : entity_column(c, t->table);
-        if (column == NULL)
+    struct find *f = catalog_alloc(&c->arena, 1, sizeof *f);
+    *f = (struct find){.db = c->db, .arena = &c->arena, .sqlite = c->sqlite, .map = c->map};
+    size_t parts_n = find__tables(f) ? f->parts_n : 0;
+    for (size_t i = 0; i < parts_n && c->map.rows_n < SQLMAP_ROWS_MAX; i++) {
+        const struct find_part *part = &f->parts[i];
+        struct check_table *t = c->tables;
+        while (t != NULL && strcmp(t->table->sql, part->table->sql) != 0)
+            t = t->next;
+        if (t == NULL || is_compared(c, t))
             continue;
         c->rows[c->map.rows_n] = t;
-        c->map.rows[c->map.rows_n++] = (struct sqlmap_rows){.table = t->table->sql,
-                                                            .alias = "r",
-                                                            .id = TEXT("r.%s", column->sql),
-                                                            .line = c->map.out[0].line};
+        c->map.rows[c->map.rows_n++] = (struct sqlmap_rows){
+            .table = t->table->sql, .alias = "r", .id = part->id, .line = c->map.out[0].line};
     }
 }
 
@@ -76,10 +53,9 @@ int diff__prepare(struct diff *d, const struct chosen *kind)
     bool reads = c->map.in.sql != NULL;
     bool ok = db_begin(c->db, false) && keepers_set_path(&c->session, kind->kind) &&
               (!reads || query_in(c->db, &c->map, &c->in)) && check__find_tables(c);
+    d->rows_tell = ok && reads && check__reads_all_written(c);
+    if (ok)
+        add_written(c);
     db_rollback(c->db);
-    if (!ok)
-        return map_failed(&c->session, c->path);
-    d->rows_tell = reads && check__reads_all_written(c);
-    add_written(c);
-    return EXIT_OK;
+    return ok ? EXIT_OK : map_failed(&c->session, c->path);
 }

@@ -5,11 +5,12 @@
 #include "tools/map/catalog.h"
 #include "tools/map/change.h"
 #include "tools/map/check_words.h"
+#include "tools/map/find.h"
 #include "tools/map/keepers.h"
 
 static const char about[] =
-    "Prints an id for a new entity. It is taken from the sequence of the kind's table,\n"
-    "the first of `-- rows:` or else of `out`, so no row of the application will get it.\n"
+    "Prints an id for a new entity. It is taken from the sequence of the kind's own\n"
+    "table, so no row of the application will get it.\n"
     "\n"
     "  troupe call venue/$(troupe map id venue) create '{\"name\": \"Hall\"}'\n"
     "\n"
@@ -25,17 +26,6 @@ struct key_column {
     const struct column *column;
 };
 
-static const char *first_written(struct db *db, const struct sqlmap *map)
-{
-    for (size_t i = 0; i < map->out_n; i++) {
-        struct words words = words_of(&db->arena, map->out[i].sql, db->dialect == SQL_SQLITE);
-        struct words_change change;
-        if (words_next_change(&db->arena, &words, &(size_t){0}, &change))
-            return change.table;
-    }
-    return "";
-}
-
 /* Returns the column of `r.id`, also with a cast; NULL: the expression is another. */
 static const struct column *column_of(struct db *db, const struct table *table, const char *id)
 {
@@ -48,13 +38,13 @@ static const struct column *column_of(struct db *db, const struct table *table, 
 
 static bool find_key(struct db *db, const struct sqlmap *map, struct key_column *key)
 {
-    const struct table *table = key->table = catalog_table(
-        &db->arena, db, map->rows_n > 0 ? map->rows[0].table : first_written(db, map));
-    if (table == NULL)
+    struct find *f = catalog_alloc(&db->arena, 1, sizeof *f);
+    *f = (struct find){
+        .db = db, .arena = &db->arena, .sqlite = db->dialect == SQL_SQLITE, .map = *map};
+    if (!find__tables(f))
         return false;
-    key->column = map->rows_n > 0         ? column_of(db, table, map->rows[0].id)
-                  : table->primary.n == 1 ? table->primary.columns[0]
-                                          : NULL;
+    const struct table *table = key->table = f->parts[0].table;
+    key->column = column_of(db, table, f->parts[0].id);
     if (key->column == NULL)
         db_fail(db, "the id of %s is no single column of %s, so no sequence makes one", map->kind,
                 table->sql);

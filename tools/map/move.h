@@ -10,11 +10,11 @@
 #include "tools/cli/load_run.h"
 #include "tools/map/keepers.h"
 
-/* What has come of an entity: kept.end. */
+/* The outcome for an entity, in kept.end. */
 enum move_end {
     MOVE_WAITS,  /* not asked yet, or without an answer */
     MOVE_MOVED,  /* by this command; in a dry run, it would be */
-    MOVE_BEFORE, /* that side kept it already */
+    MOVE_BEFORE, /* the wanted side kept it already */
     MOVE_BUSY,
     MOVE_REFUSED,
     MOVE_NO_ROWS, /* found by the command, and not named: it does not count */

@@ -1,4 +1,4 @@
-/* Who still writes a kind's tables by SQL, as the triggers have noted. */
+/* The programs that still write a kind's tables by SQL, as the triggers have noted them. */
 #ifndef TROUPE_MAP_WRITERS_H
 #define TROUPE_MAP_WRITERS_H
 
