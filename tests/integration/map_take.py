@@ -79,7 +79,9 @@ def mistakes_move_nothing(t):
         says(t.troupe(*words, codes=(2,)), why)
     says(t.troupe("take", "venue,guest", codes=(1,)), "troupe take: guest has no map")
     t.troupe("take", "venue", "--node", "ipc://%s/none" % t.work, "--timeout", "100ms", codes=(3,))
-    says(t.troupe("take", "venue", "--node", t.node("other", "--store", "memory"), codes=(2,)), "not of this store's cluster")
+    url, t.url = t.url, "sqlite:other.db"
+    other, t.url = t.node("other"), url
+    says(t.troupe("take", "venue", "--node", other, codes=(2,)), "not of this store's cluster")
     t.stop("other", signal.SIGKILL)
     if t.postgres:
         says(t.troupe("take", "venue", "--where", "nextval('app.venues_id_seq') > 0", codes=(1,)), "read-only")

@@ -123,6 +123,19 @@ static uint64_t count_open(const struct move *m)
     return counts[MOVE_WAITS] + counts[MOVE_BUSY];
 }
 
+/* Moves the bar by the entities that have come to an end, and returns whether to stop. */
+static bool must_stop(struct move *m)
+{
+    struct load_counts counts = load_report_counts(&m->run.report);
+    m->run.read_bytes = counts.ok + counts.failed;
+    return load_run_must_stop(&m->run);
+}
+
+static void while_waiting(void *data)
+{
+    must_stop(data);
+}
+
 /* Asks each entity of a kind that waits or was busy, and awaits the answers. */
 static int ask_kind(struct move *m, size_t place)
 {
@@ -144,11 +157,10 @@ static int ask_kind(struct move *m, size_t place)
     for (size_t i = 0; i < list->n && code == EXIT_OK; i++) {
         if (list->all[i].end != MOVE_WAITS && list->all[i].end != MOVE_BUSY)
             continue;
-        if (load_run_must_stop(run))
+        if (must_stop(m))
             break;
         call.id = troupe_bytes_of(list->all[i].id);
         run->line = i;
-        run->read_bytes++;
         code = load_run_add(run, &call);
     }
     code = load_run_end(run, code);
@@ -159,13 +171,10 @@ static int ask_kind(struct move *m, size_t place)
 static int ask_all(struct move *m)
 {
     int code = EXIT_OK;
-    uint64_t open_n = count_open(m);
-    if (m->run.whole_bytes < open_n)
-        m->run.whole_bytes = open_n;
-    m->run.read_bytes = m->run.whole_bytes - open_n;
+    m->run.whole_bytes = m->run.read_bytes + count_open(m);
     for (size_t k = 0; k < m->choice.kinds_n && code == EXIT_OK; k++)
         code = ask_kind(m, k);
-    m->stopped = load_run_must_stop(&m->run);
+    m->stopped = must_stop(m);
     progress_wipe(&m->run.progress);
     return code;
 }
@@ -175,6 +184,8 @@ int move__all(struct move *m)
     m->run.report.listener = (struct load_listener){.result = take_result, .data = m};
     int code = load_run_begin(&m->run);
     m->run.progress.what = "entities";
+    m->run.streams.waiting = while_waiting;
+    m->run.streams.waiting_data = m;
     uint64_t until_ms = 0, pause = PAUSE_MS_MIN;
     while (code == EXIT_OK && (code = ask_all(m)) == EXIT_OK && !m->stopped) {
         if (until_ms == 0)
