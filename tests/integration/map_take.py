@@ -182,8 +182,8 @@ def takes_new_ids(t):
 
 
 def finds_ids_in_pages(t):
-    t.sql(f"WITH RECURSIVE g (n) AS (SELECT 6 UNION ALL SELECT n + 1 FROM g WHERE n < {MANY + 2})"
-          f" INSERT INTO {t.app}halls SELECT n, 'Hall' FROM g")
+    around_triggers(t, f"WITH RECURSIVE g (n) AS (SELECT 6 UNION ALL SELECT n + 1 FROM g WHERE n < {MANY + 2})"
+                    f" INSERT INTO {t.app}halls SELECT n, 'Hall' FROM g")
     for where in ([], ["--where", "name = 'Hall' OR id = 1"]):
         expect("each id once", as_json(t, "take", "hall", *where, "--dry-run", "--one-way")["moved"] == MANY)
     t.troupe("map", "drop", "hall")
