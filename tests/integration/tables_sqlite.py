@@ -4,6 +4,7 @@
     tables_sqlite.py BUILD
 """
 import contextlib
+import itertools
 import json
 import os
 import signal
@@ -11,7 +12,7 @@ import subprocess
 import sys
 import threading
 
-from tables_fixture import expect, read, tables, wait
+from tables_fixture import Refused, expect, read, tables, wait, write
 
 OURS = range(101, 105)  # venues that were made before there was a map, so that Troupe keeps them
 
@@ -96,6 +97,86 @@ def rows_and_states_agree_after_a_kill(t):
     expect("what the application did meanwhile", name_of(t, 7) == "Meanwhile")
 
 
+def kept_by_troupe(t):
+    return {int(one) for one in t.sql("SELECT id FROM troupe_keeper WHERE keeper = 'troupe'").split()} - set(OURS)
+
+
+def takes_and_gives_back(t):
+    rows = t.sql("SELECT * FROM bookings WHERE venue_id = 11")
+    t.troupe("take", "venue", "11")
+    expect("only that one is taken", kept_by_troupe(t) == {11})
+    expect("the application is refused", "troupe call venue/" in t.refusal("UPDATE venues SET name = 'No' WHERE id = 11"))
+    expect("its rows are as they were", t.sql("SELECT * FROM bookings WHERE venue_id = 11") == rows)
+    book(t, 11, 1)
+    t.troupe("give-back", "venue", "11")
+    expect("the tables keep it", kept_by_troupe(t) == set())
+    expect("a call is refused", "FAILED_PRECONDITION" in book(t, 11, 2, codes=range(1, 5)))
+    t.sql("UPDATE venues SET name = 'Back' WHERE id = 11")
+    wait("it follows its rows again", lambda: name_of(t, 11) == "Back")
+    expect("with what was booked here", len(t.get("venue/11")["slots"]) == 3)
+
+
+def refused_rows_are_given_back_only_to_discard_them(t):
+    t.troupe("take", "venue", "11")
+    book(t, 11, 3, user=998)
+    t.troupe("give-back", "venue", "11", codes=range(1, 5))
+    expect("Troupe still keeps it", kept_by_troupe(t) == {11})
+    t.troupe("give-back", "venue", "11", "--discard")
+    expect("the state is that of the rows", len(t.get("venue/11")["slots"]) == 3)
+    expect("nothing is behind", t.sql("SELECT count(*) FROM troupe_behind") == "0")
+
+
+def no_booking_is_lost_while_keepers_change(t):
+    venues, booked, errors, done = range(12, 20), [], set(), threading.Event()
+    where = ("venue", "--where", "id BETWEEN 12 AND 19")
+
+    def application():
+        for n in itertools.takewhile(lambda _: not done.wait(0.005), itertools.count()):
+            try:
+                booked.append(t.sql("INSERT INTO bookings (venue_id, user_id, starts_at) VALUES (%d, 1, datetime('2099-06-01', '+%d hours'))"
+                                    " RETURNING id" % (venues[n % len(venues)], n)))
+            except Refused as error:
+                errors.add(str(error))
+
+    def let_it_book():
+        before = len(booked)
+        wait("the application books", lambda: len(booked) >= before + len(venues))
+
+    def move(command, keeps):
+        wait(command, lambda: t.troupe(command, *where, codes=range(5)) and kept_by_troupe(t) == keeps)
+
+    writer = threading.Thread(target=application)
+    writer.start()
+    try:
+        for hour in range(2):
+            let_it_book()
+            move("take", set(venues))
+            if hour == 1:
+                t.stop("n1", signal.SIGKILL)
+                t.node("n1")
+            for venue in venues:  # `out` cancels each row that the state has missed
+                book(t, venue, hour)
+            wait("the application is refused", lambda: errors)
+            move("give-back", set())
+        let_it_book()
+    finally:
+        done.set()
+        writer.join()
+    rows = t.sql("SELECT id FROM bookings WHERE status = 'booked' AND starts_at >= '2099-06-01'").split()
+    expect("all that the application has booked", sorted(rows) == sorted(booked))
+    expect("all that was booked by calls",
+           t.sql("SELECT count(*) FROM bookings WHERE venue_id BETWEEN 12 AND 19 AND status = 'booked' AND starts_at LIKE '2099-02-01%'") == "16")
+    expect("no error but the named one: %s" % errors, all("Troupe keeps the venue" in one for one in errors))
+
+
+def a_change_takes_where_the_map_says_so(t):
+    lines = [one for one in read(t.map("venue")).splitlines(True) if not one.startswith(("-- changes:", "-- instead:"))]
+    t.troupe("map", "use", write("taking.sql", "".join([lines[0], "-- changes: take\n-- instead: bookings: book or cancel\n", *lines[1:]])))
+    book(t, 20, 1)
+    expect("taken", kept_by_troupe(t) == {20})
+    expect("the error names the call", "call book or cancel instead" in t.refusal("DELETE FROM bookings WHERE venue_id = 20"))
+
+
 def drops(t):
     t.troupe("purge", "venue/101", "--yes")
     wait("gone", lambda: t.sql("SELECT deleted_at NOT NULL FROM venues WHERE id = 101") == "1")
@@ -108,6 +189,7 @@ def drops(t):
 
 with tables(sys.argv[1], "sqlite") as bed:
     for step in (moves_in, reads_and_follows, writes_in_the_commit, a_refused_row_stops_nothing, a_table_that_is_made_anew_is_noticed,
-                 rows_and_states_agree_after_a_kill, drops):
+                 rows_and_states_agree_after_a_kill, takes_and_gives_back, refused_rows_are_given_back_only_to_discard_them,
+                 no_booking_is_lost_while_keepers_change, a_change_takes_where_the_map_says_so, drops):
         print(step.__name__, flush=True)
         step(bed)
