@@ -1,4 +1,4 @@
-/* Who owns which partition: part of the specification in store.h, which includes this file. */
+/* The owners of partitions: part of the specification in store.h, which includes this file. */
 #ifndef TROUPE_STORAGE_STORE_PARTITIONS_H
 #define TROUPE_STORAGE_STORE_PARTITIONS_H
 

@@ -127,9 +127,14 @@ struct store_behind {
  * that does not know yet that it is deposed may drop one. An entity whose row.tables is not NOTHING
  * is noted as behind.
  *
- * To the tables: the row is a tombstone without plans. The store must have the entity at
- * `saved_version`, or not at all if that is 0, and unless `discard` the tables must have that
- * state: the map has an `out`, and the entity is not behind. It is not behind afterwards.
+ * To the tables: the row is a tombstone with nothing planned (its wake is 0); its `plans` may have
+ * receipts. The store must have the entity at `saved_version`, or not at all if that is 0, and
+ * unless `discard` the tables must have that state: the map has an `out`, and the entity is not
+ * behind. It is not behind afterwards.
+ *
+ * Either way the row is newer than what the store has, also than a tombstone; else it is CHANGED.
+ * If `in` fails, the request is `refused`. SQLite has one writer at a time, so there the request
+ * does wait for the application, as a save does.
  *
  * An entity that the store has at this very (epoch, version), with that keeper, counts as moved: a
  * retry after an unknown outcome is safe, also while the first attempt still runs, for which it
@@ -137,9 +142,9 @@ struct store_behind {
 enum store_keeper_end {
     STORE_KEEPER_MOVED,
     STORE_KEEPER_BUSY,    /* somebody has locked its keeper or its row, or the map is changing */
-    STORE_KEEPER_CHANGED, /* its rows, its saved row or the map are not what the caller has seen */
+    STORE_KEEPER_CHANGED, /* the rows, the saved row or the map are not what the caller has seen */
     STORE_KEEPER_BEHIND,  /* the tables lack its state */
-    STORE_KEEPER_FENCED,  /* its partition is not the caller's at that epoch */
+    STORE_KEEPER_FENCED,  /* the partition is not the caller's at that epoch */
 };
 
 struct store_keeper_move {

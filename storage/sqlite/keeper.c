@@ -20,6 +20,7 @@ struct moving {
     struct sqlite_used *used; /* NULL: the map is not what the caller knows, or has no `in` */
     struct arena rows;        /* for the state that `in` makes of one entity's rows */
     bool begun;               /* with an entity that is no retry */
+    bool has_taken;
 };
 
 static int ask(struct moving *m, enum sqlite_statement which, const struct store_row *row,
@@ -40,6 +41,9 @@ static int take(struct moving *m, const struct store_row *row, struct store_keep
     if (row->tables != STORE_TABLES_NOTHING && m->used->out_sql != NULL)
         rc = sqlite__run(m->c, m->r, SQL_NOTE_DUE,
                          SQLITE_VALUES(KEY(&row->key), VALUE(sqlite__now_ms())), NULL);
+    if (rc == 0 && !m->has_taken)
+        rc = sqlite__run(m->c, m->r, SQL_HAS_TAKEN, SQLITE_VALUES(VALUE(m->used->id)), NULL);
+    m->has_taken = true;
     return rc == 0 ? ask(m, SQL_KEEP, row, NULL) : rc;
 }
 
@@ -47,14 +51,14 @@ static int give_back(struct moving *m, const struct store_row *row, struct store
 {
     bool behind = false;
     int rc = ask(m, SQL_IS_BEHIND, row, &behind);
-    if (rc != 0 || (!move->discard && (behind || m->used->out_sql == NULL))) {
+    if (rc != 0 || (!move->discard && (behind || m->used->out_sql == NULL || !m->used->noted))) {
         move->end = STORE_KEEPER_BEHIND;
         return rc;
     }
     move->end = STORE_KEEPER_MOVED;
     if (behind)
         rc = ask(m, SQL_DROP_BEHIND, row, NULL);
-    return rc == 0 ? ask(m, SQL_DROP_KEEPER, row, NULL) : rc;
+    return rc == 0 ? ask(m, SQL_GIVE_BACK, row, NULL) : rc;
 }
 
 /* Moves an entity of a partition that is the caller's, or says why not; move->end is CHANGED so

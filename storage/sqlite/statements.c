@@ -109,13 +109,16 @@ const char *const sqlite__statements[SQL_STATEMENTS_N] = {
     [SQL_ALL_PARTITIONS] = "SELECT pid, epoch, owner, owner_generation FROM partition"
                            " WHERE cluster_id = ?1 ORDER BY pid",
 
-    [SQL_FIND_MAP] = "SELECT id, revision, in_sql, out_sql, takes FROM troupe_map"
+    [SQL_FIND_MAP] = "SELECT id, revision, in_sql, out_sql, takes, noted FROM troupe_map"
                      " WHERE cluster_id = ?1 AND kind = ?2",
     [SQL_TROUPE_KEEPS] = "SELECT 1 FROM entity WHERE cluster_id = ?1 AND pid = ?2 AND kind = ?3"
                          " AND id = ?4 AND NOT deleted UNION ALL SELECT 1 FROM troupe_keeper"
                          " WHERE cluster_id = ?1 AND kind = ?3 AND id = ?4 AND keeper = 'troupe'",
     [SQL_KEEP] = "INSERT INTO troupe_keeper VALUES (?1, ?3, ?4, 'troupe') ON CONFLICT"
                  " DO UPDATE SET keeper = 'troupe' WHERE keeper <> 'troupe'",
+    [SQL_GIVE_BACK] = "REPLACE INTO troupe_keeper VALUES (?1, ?3, ?4, 'tables')",
+    [SQL_HAS_TAKEN] = "UPDATE troupe_map SET has_taken = 1 WHERE cluster_id = ?1 AND id = ?2"
+                      " AND NOT has_taken",
     [SQL_DROP_KEEPER] = "DELETE FROM troupe_keeper WHERE cluster_id = ?1 AND kind = ?3 AND id = ?4",
     [SQL_ENTITY_VERSION] = "SELECT epoch, version FROM entity"
                            " WHERE cluster_id = ?1 AND pid = ?2 AND kind = ?3 AND id = ?4",

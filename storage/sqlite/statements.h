@@ -38,6 +38,8 @@ enum sqlite_statement {
     SQL_FIND_MAP,
     SQL_TROUPE_KEEPS,
     SQL_KEEP,
+    SQL_GIVE_BACK,
+    SQL_HAS_TAKEN,
     SQL_DROP_KEEPER,
     SQL_ENTITY_VERSION,
     SQL_CHANGES,

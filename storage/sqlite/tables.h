@@ -15,6 +15,7 @@ struct sqlite_used {
     int64_t id;
     uint32_t revision;
     bool takes;
+    bool noted;             /* the tables have every state that is not behind */
     char *in_sql, *out_sql; /* NULL: it has no such part */
     struct sqlite_map map;  /* each part is prepared when it is first needed */
 };

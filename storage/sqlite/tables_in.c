@@ -73,6 +73,8 @@ int sqlite__find_map(struct sqlite_connection *c, struct store_request *r, struc
     bool found = sqlite3_step(s) == SQLITE_ROW;
     if (found)
         *used = remember(c, s, kind);
+    if (*used != NULL) /* changes while a map is in use */
+        (*used)->noted = sqlite3_column_int(s, 5) != 0;
     if (sqlite3_reset(s) != SQLITE_OK)
         return sqlite__fail(c, r);
     return found && *used == NULL ? store__fail_memory(r) : 0;

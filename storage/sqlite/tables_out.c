@@ -199,9 +199,9 @@ int sqlite__note_purged(struct sqlite_connection *c, struct store_request *r)
     const struct store_key *key = &r->u.purge.key;
     struct sqlite_used *used = NULL;
     int rc = r->u.purge.fenced ? 0 : sqlite__find_map(c, r, key->kind, &used);
-    if (used == NULL)
+    if (rc != 0 || r->u.purge.fenced)
         return rc;
-    if (used->out_sql == NULL)
+    if (used == NULL || used->out_sql == NULL)
         return sqlite__run(c, r, SQL_DROP_KEEPER, SQLITE_VALUES(KEY(key)), NULL);
     return sqlite__run(c, r, SQL_NOTE_DUE, SQLITE_VALUES(KEY(key), VALUE(sqlite__now_ms())), NULL);
 }

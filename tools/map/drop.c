@@ -23,15 +23,15 @@ struct drop {
     uint64_t kept_n; /* entities whose rows the triggers have guarded */
 };
 
-/* Counts what Troupe keeps, and refuses if any entity has been taken, which only PostgreSQL tells.
- */
+/* Counts what Troupe keeps, and refuses if any entity has been taken. */
 static bool check_kept(struct map_session *s, struct drop *drop)
 {
     struct db *db = &s->db;
     struct db_rows rows;
     char number[OUTPUT_NUMBER_BYTES];
-    const char *takes =
-        db->dialect == SQL_POSTGRES ? "(SELECT takes FROM troupe.gate" OF_KIND ")" : "0";
+    const char *takes = db->dialect == SQL_POSTGRES ? "(SELECT takes FROM troupe.gate" OF_KIND ")"
+                                                    : "(SELECT has_taken FROM troupe_map" OF_KIND
+                                                      ")";
     drop->kept_n = 0;
     if (!drop->facts.reads)
         return true;

@@ -128,11 +128,53 @@ static bool take_off(struct map_session *s, const char *kind)
     return ok && run_for(s, kind, "DELETE FROM troupe_map" OF_KIND);
 }
 
+/* Names that were given back stay, for check_given_back. */
 static bool forget_keepers(struct map_session *s, const char *kind)
 {
-    return run_for(s, kind, "DELETE FROM troupe_keeper" OF_KIND) &&
+    return run_for(s, kind, "DELETE FROM troupe_keeper" OF_KIND " AND keeper = 'troupe'") &&
            run_for(s, kind, "DELETE FROM troupe_writer" OF_KIND) &&
            run_for(s, kind, "DELETE FROM troupe_changed" OF_KIND);
+}
+
+/* Refuses a map without `in` while the store has the tombstone of an entity that was given back.
+ * Troupe would keep everything, and `out` would remove that entity's rows. */
+static bool check_given_back(struct map_session *s, const struct sqlmap *map)
+{
+    if (map->in.sql != NULL)
+        return true;
+    const char *id = db_value(&s->db,
+                              "SELECT id FROM entity" OF_KIND " AND deleted AND id IN (SELECT id"
+                              " FROM troupe_keeper" OF_KIND " AND keeper = 'tables') LIMIT 1",
+                              DB_PARAMS(s->cluster_id, map->kind));
+    return id != NULL &&
+           (id[0] == '\0' ||
+            db_fail(&s->db,
+                    "%s/%s was given back to the tables, and without `-- in` it would count as "
+                    "gone. First, with a map that has `-- in`: troupe take %s. Or: troupe purge "
+                    "--tombstones",
+                    map->kind, id, map->kind));
+}
+
+/* Replaces the map's row, and takes the former triggers off. Returns the new id, or NULL. */
+static const char *replace_row(struct map_session *s, const struct sqlmap *map, uint32_t revision,
+                               struct statements *made)
+{
+    struct db *db = &s->db;
+    const char *number = db_printf(db, "%u", revision);
+    const char *noted =
+        db_value(db, "SELECT count(*) FROM troupe_map" OF_KIND " AND noted AND revision = $3",
+                 DB_PARAMS(s->cluster_id, map->kind, number));
+    const char *has_taken = db_value(db, "SELECT count(*) FROM troupe_map" OF_KIND " AND has_taken",
+                                     DB_PARAMS(s->cluster_id, map->kind));
+    if (noted == NULL || has_taken == NULL || !take_off(s, map->kind) ||
+        !make_statements(db, map, made))
+        return NULL;
+    return db_value(db,
+                    "INSERT INTO troupe_map (cluster_id, kind, revision, source, in_sql, out_sql,"
+                    " takes, noted, has_taken, used_at)"
+                    " VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, " NOW_MS ") RETURNING id",
+                    DB_PARAMS(s->cluster_id, map->kind, number, map->source, made->in, made->out,
+                              map->takes ? "1" : "0", noted, has_taken));
 }
 
 static bool install(struct map_session *s, const struct sqlmap *map, uint32_t revision,
@@ -146,25 +188,18 @@ static bool install(struct map_session *s, const struct sqlmap *map, uint32_t re
     static const char forget_writers[] =
         "DELETE FROM troupe_writer" OF_KIND " AND table_name NOT IN"
         " (SELECT table_name FROM troupe_trigger WHERE map = " MAP_ID ")";
-    struct db *db = &s->db;
     struct statements made = {0};
     *installed = (struct maps_installed){0};
-    if (!run_for(s, map->kind, note_all) || !take_off(s, map->kind) ||
-        !make_statements(db, map, &made))
+    if (!check_given_back(s, map) || !run_for(s, map->kind, note_all))
         return false;
-    const char *id = db_value(
-        db,
-        "INSERT INTO troupe_map (cluster_id, kind, revision, source, in_sql, out_sql, takes,"
-        " used_at) VALUES ($1, $2, $3, $4, $5, $6, $7, " NOW_MS ") RETURNING id",
-        DB_PARAMS(s->cluster_id, map->kind, db_printf(db, "%u", revision), map->source, made.in,
-                  made.out, map->takes ? "1" : "0"));
+    const char *id = replace_row(s, map, revision, &made);
     installed->advice = made.advice;
     if (id == NULL ||
         (made.out == NULL && !run_for(s, map->kind, "DELETE FROM troupe_behind" OF_KIND)))
         return false;
     if (made.in == NULL)
         return forget_keepers(s, map->kind);
-    return run_for(s, map->kind, keep) && maps__sqlite_triggers(s, map, id, &installed->tables_n) &&
+    return run_for(s, map->kind, keep) && maps__sqlite_triggers(s, map, id, installed) &&
            run_for(s, map->kind, forget_writers);
 }
 
@@ -197,7 +232,10 @@ static bool note_behind(struct map_session *s, const char *kind, uint32_t from, 
         return false;
     *n += rows.changed;
     db_rows_free(&rows);
-    return true;
+    return db_run(db,
+                  "UPDATE troupe_map SET noted = 1" OF_KIND " AND NOT noted"
+                  " AND (SELECT partitions <= $3 FROM cluster_meta WHERE id = $1)",
+                  DB_PARAMS(s->cluster_id, kind, db_printf(db, "%u", to)));
 }
 
 #define OF_MAP " WHERE cluster_id = m.cluster_id AND kind = m.kind"

@@ -7,8 +7,9 @@
 #define NOW_MS "CAST((julianday('now') - 2440587.5) * 86400000 AS INTEGER)"
 
 /* Puts the triggers of the map with this id on the tables of its `-- rows:`, and notes them in
- * troupe_trigger. Fails as maps_ops.install does. */
+ * troupe_trigger. Sets installed->tables_n, and adds to its advice. Fails as maps_ops.install does.
+ */
 bool maps__sqlite_triggers(struct map_session *session, const struct sqlmap *map, const char *id,
-                           size_t *tables_n);
+                           struct maps_installed *installed);
 
 #endif

@@ -166,10 +166,13 @@ static bool is_about(struct db *db, const struct sqlmap_instead *instead, const 
 static const char *refusal_of(const struct table *t)
 {
     const struct sqlmap *map = t->map;
-    const char *how = "change it by a call";
-    for (size_t i = map->instead_n; i-- > 0;)
+    const char *calls = NULL;
+    for (size_t i = 0; i < map->instead_n; i++)
         if (is_about(t->db, &map->instead[i], t->name))
-            how = db_printf(t->db, "call %s instead", map->instead[i].text);
+            calls = calls == NULL ? map->instead[i].text
+                                  : db_printf(t->db, "%s, or %s", calls, map->instead[i].text);
+    const char *how =
+        calls == NULL ? "change it by a call" : db_printf(t->db, "call %s instead", calls);
     return db_printf(t->db, "Troupe keeps the %s of this row of %s: %s, troupe call %s/ID METHOD",
                      map->kind, t->name, how, map->kind);
 }
@@ -299,7 +302,7 @@ static bool watch_table(struct table *t)
 }
 
 bool maps__sqlite_triggers(struct map_session *session, const struct sqlmap *map, const char *id,
-                           size_t *tables_n)
+                           struct maps_installed *installed)
 {
     struct db *db = &session->db;
     bool used[SQLMAP_ROWS_MAX] = {false};
@@ -317,13 +320,15 @@ bool maps__sqlite_triggers(struct map_session *session, const struct sqlmap *map
     }
     for (size_t k = 0; k < map->instead_n; k++)
         if (!used[k])
-            return db_fail(db, "line %u: %s is no table of `-- rows:`", map->instead[k].line,
-                           map->instead[k].table);
+            installed->advice =
+                db_printf(db, "%sLine %u has no effect: `-- rows:` does not name %s.\n",
+                          installed->advice == NULL ? "" : installed->advice, map->instead[k].line,
+                          map->instead[k].table);
     struct db_rows n;
     if (!db_query(db, "SELECT count(DISTINCT table_name) FROM troupe_trigger WHERE map = $1",
                   DB_PARAMS(id), &n))
         return false;
-    *tables_n = db_number(&n, 0, 0);
+    installed->tables_n = db_number(&n, 0, 0);
     db_rows_free(&n);
     return true;
 }

@@ -15,10 +15,14 @@ const char *sqlite_maps_use(const char *url, const char *text)
     struct sqlmap map;
     struct sqlmap_mistake mistake;
     struct maps_installed installed;
+    uint64_t behind_n = 0; /* of an empty last page: tests say themselves what is behind */
     assert_true(db_open(&s.db, url) && db_begin(&s.db, true));
     if (!sqlmap_parse(&map, troupe_bytes_of(text), SQL_SQLITE, &s.db.arena, &mistake))
         snprintf(said, sizeof said, "%s", mistake.why);
-    else if (maps_sqlite.install(&s, &map, ++revision, &installed) && db_commit(&s.db))
+    else if (maps_sqlite.install(&s, &map, ++revision, &installed) &&
+             maps_sqlite.note_behind(&s, map.kind, CONTRACT_PARTITIONS, CONTRACT_PARTITIONS,
+                                     &behind_n) &&
+             db_commit(&s.db))
         snprintf(said, sizeof said, "%s", installed.advice == NULL ? "" : installed.advice);
     else
         snprintf(said, sizeof said, "%s", s.db.error);

@@ -5,7 +5,7 @@
 
 enum { JSON_BYTES = 64, BATCH = 6 };
 
-/* What a node remembers of a TABLES_READ. */
+/* The part of a TABLES_READ that a node remembers. */
 struct seen {
     char json[JSON_BYTES];
     uint32_t revision;

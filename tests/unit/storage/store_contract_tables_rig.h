@@ -1,4 +1,4 @@
-/* What the parts of the contract for tables share: one node, "a", that owns all partitions at one
+/* The rig of the contract for tables: one node, "a", that owns all partitions at one
  * epoch, and a verb for each request. The answer to the last request is in rig.q. */
 #ifndef TROUPE_TESTS_STORE_CONTRACT_TABLES_RIG_H
 #define TROUPE_TESTS_STORE_CONTRACT_TABLES_RIG_H

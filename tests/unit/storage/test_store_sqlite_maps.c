@@ -231,8 +231,6 @@ static void what_a_map_cannot_do_is_refused_by_name(void **state)
         {HEAD "-- rows: f r: r.id\n-- in\nSELECT id FROM f", "f is a virtual table"},
         {HEAD "-- rows: app.t r: r.id\n-- in\nSELECT id FROM t", "no schemas"},
         {HEAD "-- rows: t r: r.key\n-- in\nSELECT id FROM t", "line 2: no such column: r.key"},
-        {HEAD "-- instead: v: pay\n-- rows: t r: r.id\n-- in\nSELECT id FROM t",
-         "line 2: v is no table of"},
         {HEAD "-- rows: t r: r.n\n-- in\nSELECT n AS id FROM t", "add an index"},
     };
     (void)state;
@@ -358,6 +356,9 @@ static void the_error_names_the_call_to_make(void **state)
                         "Troupe keeps the k of this row of Line Items: call add or 'drop' 100%s "
                         "instead, troupe call k/ID METHOD");
     assert_has(sqlite_maps_write(url, "INSERT INTO t VALUES (1, 1)"), "t: change it by a call");
+    assert_has(sqlite_maps_use(url, HEAD
+                               "-- instead: v: pay\n-- rows: t r: r.id\n-- in\nSELECT id FROM t"),
+               "Line 2 has no effect");
 }
 
 #define WRITERS "SELECT kind || '.' || table_name || (last_at > 5) AS id FROM troupe_writer"
@@ -383,6 +384,30 @@ static void only_the_application_is_a_writer(void **state)
 }
 
 /* ---- KEEPER ---- */
+
+/* Gives back the entity "1", which `save` has written. Returns the end of the move. */
+static int give_back(void)
+{
+    struct store_row row = contract_row(PID, "1", 1, INT64_MAX, "");
+    struct store_keeper_move move = {
+        .saved_version = strtoull(value_of("SELECT version FROM entity"), NULL, 10)};
+    uint32_t revision = (uint32_t)strtoul(value_of("SELECT revision FROM troupe_map"), NULL, 10);
+    row.deleted = true;
+    begin(STORE_KEEPER)->u.keeper = (struct store_keeper){"a", 1, revision, false, &row, &move, 1};
+    assert_int_equal(contract_do(&s, &q), 0);
+    return move.end;
+}
+
+static void nothing_is_given_back_before_use_has_noted_what_is_behind(void **state)
+{
+    (void)state;
+    use(T_WITH(""), IN_OF_T OUT_TO_T);
+    save((const int[]){1}, 1);
+    sqlite_fixture_exec(url, "UPDATE troupe_map SET noted = 0");
+    assert_int_equal(give_back(), STORE_KEEPER_BEHIND);
+    sqlite_fixture_exec(url, "UPDATE troupe_map SET noted = 1");
+    assert_int_equal(give_back(), STORE_KEEPER_MOVED);
+}
 
 /* Each entity's `in` counts for some 50 ms, so all of them would keep the lock for seconds. */
 static void a_slow_take_lets_go_of_the_lock_and_goes_on_when_repeated(void **state)
@@ -436,6 +461,7 @@ int main(void)
         TEST(rows_of_a_save_are_noted_for_another_kind),
         TEST(the_error_names_the_call_to_make),
         TEST(only_the_application_is_a_writer),
+        TEST(nothing_is_given_back_before_use_has_noted_what_is_behind),
         TEST(a_slow_take_lets_go_of_the_lock_and_goes_on_when_repeated),
     };
     return cmocka_run_group_tests_name("sqlite maps", tests, NULL, NULL);
