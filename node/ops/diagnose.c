@@ -144,7 +144,9 @@ static void diagnose_entities(const Troupe__Rpc__NodeStatus *s, struct troubles 
                      s->crowded, s->mailbox_highest);
     if (s->entities_quarantined != 0)
         troubles_add(list, CAUSE_ENTITIES_QUARANTINED, "",
-                     "%" PRIu64 " %s in quarantine after crashes", s->entities_quarantined,
+                     "%" PRIu64 " %s in quarantine, after crashes or for rows that make no state: "
+                     "see `troupe quarantine`",
+                     s->entities_quarantined,
                      s->entities_quarantined == 1 ? "entity is" : "entities are");
 }
 

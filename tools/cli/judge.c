@@ -343,7 +343,10 @@ static void judge_earlier_version(struct review *c, const struct cluster_node *n
     if (s->security[0] != '\0')
         note(c, "%s: %s", n->name, s->security);
     if (s->entities_quarantined != 0)
-        note(c, "%s: %" PRIu64 " %s in quarantine after crashes", n->name, s->entities_quarantined,
+        note(c,
+             "%s: %" PRIu64 " %s in quarantine, after crashes or for rows that make no state: see "
+             "`troupe quarantine`",
+             n->name, s->entities_quarantined,
              s->entities_quarantined == 1 ? "entity is" : "entities are");
 }
 
