@@ -62,6 +62,7 @@ struct hands {
     uint32_t deadly_n;         /* callbacks that end the worker, and are no calls */
     uint64_t restart_ns;       /* after a death */
     bool starts, upgrades;     /* the kind handles these … */
+    bool is_told_taken;        /* the kind handles `taken`, which puts in 0 */
     uint32_t state_version;
     uint64_t ran_n, deaths_n, ended_n, again_n;
     uint64_t helped_n;   /* workers that were started since others were held up */

@@ -24,6 +24,8 @@ json_t *jar_hello(const struct hands *hs)
                                              methods[i][1], "timeout_ms", 1000));
     if (hs->starts)
         json_array_append_new(handles, json_string("start"));
+    if (hs->is_told_taken)
+        json_array_append_new(handles, json_string("taken"));
     if (hs->upgrades)
         json_array_append_new(handles, json_string("upgrade"));
     return json_pack("{s:i,s:s,s:[{s:s,s:i,s:o,s:o}]}", "protocol", 1, "program", "hand", "kinds",

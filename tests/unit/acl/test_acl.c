@@ -63,6 +63,7 @@ static void ready_made_roles(void **state)
         {"w", "venue", "$purge", ACL_DENIED},    {"w", "elsewhere", "$purge", ACL_DENIED},
         {"o", "venue", "$purge", ACL_ALLOWED},   {"o", "elsewhere", "$purge", ACL_ALLOWED},
         {"w", "venue", "$import", ACL_DENIED},   {"w", "elsewhere", "$import", ACL_DENIED},
+        {"w", "venue", "$keeper", ACL_DENIED},   {"o", "venue", "$keeper", ACL_ALLOWED},
         {"o", "venue", "$import", ACL_ALLOWED},  {"o", "elsewhere", "$import", ACL_ALLOWED},
         {"b", "$node", "list", ACL_ALLOWED},     {"b", "$node", "export", ACL_DENIED},
         {"o", "$node", "export", ACL_ALLOWED},   {"r", "venue", "$purge", ACL_DENIED}};
