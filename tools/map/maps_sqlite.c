@@ -128,7 +128,7 @@ static bool take_off(struct map_session *s, const char *kind)
     return ok && run_for(s, kind, "DELETE FROM troupe_map" OF_KIND);
 }
 
-/* Names that were given back stay, for check_given_back. */
+/* Names that were given back stay, so that no later map takes their tombstones for `gone`. */
 static bool forget_keepers(struct map_session *s, const char *kind)
 {
     return run_for(s, kind, "DELETE FROM troupe_keeper" OF_KIND " AND keeper = 'troupe'") &&
@@ -136,22 +136,21 @@ static bool forget_keepers(struct map_session *s, const char *kind)
            run_for(s, kind, "DELETE FROM troupe_changed" OF_KIND);
 }
 
-/* Refuses a map without `in` while the store has the tombstone of an entity that was given back.
- * Troupe would keep everything, and `out` would remove that entity's rows. */
+/* Refuses to replace a map with `in` by one without, while the tables keep an entity that was given
+ * back: Troupe would keep everything, and have only a tombstone of that one. */
 static bool check_given_back(struct map_session *s, const struct sqlmap *map)
 {
+    static const char sql[] = "SELECT id FROM entity" OF_KIND " AND deleted AND id IN"
+                              " (SELECT id FROM troupe_keeper" OF_KIND " AND keeper = 'tables')"
+                              " AND (SELECT in_sql NOT NULL FROM troupe_map" OF_KIND ") LIMIT 1";
     if (map->in.sql != NULL)
         return true;
-    const char *id = db_value(&s->db,
-                              "SELECT id FROM entity" OF_KIND " AND deleted AND id IN (SELECT id"
-                              " FROM troupe_keeper" OF_KIND " AND keeper = 'tables') LIMIT 1",
-                              DB_PARAMS(s->cluster_id, map->kind));
+    const char *id = db_value(&s->db, sql, DB_PARAMS(s->cluster_id, map->kind));
     return id != NULL &&
            (id[0] == '\0' ||
             db_fail(&s->db,
-                    "%s/%s was given back to the tables, and without `-- in` it would count as "
-                    "gone. First, with a map that has `-- in`: troupe take %s. Or: troupe purge "
-                    "--tombstones",
+                    "the tables keep %s/%s, and without `-- in` it would count as gone. First: "
+                    "troupe take %s",
                     map->kind, id, map->kind));
 }
 
@@ -216,13 +215,14 @@ static bool note_behind(struct map_session *s, const char *kind, uint32_t from, 
 {
     struct db *db = &s->db;
     struct db_rows rows;
-    /* The rows of an entity that was deleted before the map came are the application's. */
+    /* The rows of an entity that was given back are the application's, and so are those of one
+     * that was deleted before a map with `in` came. */
     static const char sql[] =
         "REPLACE INTO troupe_behind (cluster_id, kind, id, pid, due_at)"
         " SELECT cluster_id, kind, id, pid, " NOW_MS " FROM entity e" OF_KIND
-        " AND pid >= $3 AND pid < $4 AND (NOT deleted OR EXISTS (SELECT 1 FROM troupe_map" OF_KIND
-        " AND in_sql IS NULL) OR EXISTS (SELECT 1 FROM troupe_keeper" OF_KIND
-        " AND id = e.id AND keeper = 'troupe'))"
+        " AND pid >= $3 AND pid < $4 AND (NOT deleted OR coalesce("
+        "(SELECT keeper = 'troupe' FROM troupe_keeper" OF_KIND " AND id = e.id),"
+        " (SELECT in_sql IS NULL FROM troupe_map" OF_KIND ")))"
         " UNION SELECT cluster_id, kind, id, pid, " NOW_MS " FROM troupe_behind" OF_KIND
         " AND pid >= $3 AND pid < $4";
     if (!db_query(
