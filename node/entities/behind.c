@@ -64,7 +64,9 @@ static void take_counts(struct entities *es, const struct store_behind *answer)
         to->entities_n = from->entities_n;
         to->refused_n = from->refused_n;
         to->age_ms = from->age_ms;
-        uint32_t pid = name_partition(name_hash(k->name, from->id), es->self->partition_bits);
+        uint32_t pid =
+            name_partition(name_hash(k->name, from->id.len == 0 ? troupe_bytes_of("") : from->id),
+                           es->self->partition_bits);
         if (to->refused_n == 0 || !ownership_is_owned(es->ownership, pid))
             continue;
         behind__write_refusal(from, to->refusal);
