@@ -8,6 +8,7 @@
 #include "tests/sim/cluster/deposed.h"
 #include "tests/sim/cluster/disk.h"
 #include "tests/sim/cluster/doubts.h"
+#include "tests/sim/cluster/keepers.h"
 #include "tests/sim/cluster/traps.h"
 
 enum {
@@ -116,18 +117,27 @@ static const struct store_death *copy_death(struct arena *a, const struct store_
     return to;
 }
 
-static void copy_save(struct arena *a, struct store_save *save)
+static struct store_row *copy_rows(struct arena *a, const struct store_row *from, size_t n)
 {
-    save->name = copy_text(a, save->name);
-    save->rows = copy_array(a, save->rows, save->rows_n * sizeof *save->rows);
-    for (size_t i = 0; i < save->rows_n; i++) {
-        struct store_row *row = &save->rows[i];
+    struct store_row *rows = copy_array(a, from, n * sizeof *rows);
+    for (struct store_row *row = rows; row < rows + n; row++) {
         row->key.kind = arena_copy(a, row->key.kind);
         row->key.id = arena_copy(a, row->key.id);
         row->state = arena_copy(a, row->state);
         row->dedup = arena_copy(a, row->dedup);
         row->plans = arena_copy(a, row->plans);
+        row->json = arena_copy(a, row->json);
     }
+    return rows;
+}
+
+static void copy_keeper(struct arena *a, struct store_keeper *keeper)
+{
+    keeper->name = copy_text(a, keeper->name);
+    keeper->rows = copy_rows(a, keeper->rows, keeper->rows_n);
+    keeper->moves = copy_array(a, keeper->moves, keeper->rows_n * sizeof *keeper->moves);
+    for (size_t i = 0; i < keeper->rows_n; i++)
+        keeper->moves[i].was = arena_copy(a, keeper->moves[i].was);
 }
 
 void disk_copy_request(struct arena *a, struct store_request *to, const struct store_request *from)
@@ -136,7 +146,19 @@ void disk_copy_request(struct arena *a, struct store_request *to, const struct s
     to->arena = a;
     switch (from->op) {
     case STORE_SAVE:
-        copy_save(a, &to->u.save);
+        to->u.save.name = copy_text(a, from->u.save.name);
+        to->u.save.rows = copy_rows(a, from->u.save.rows, from->u.save.rows_n);
+        break;
+    case STORE_KEEPER:
+        copy_keeper(a, &to->u.keeper);
+        break;
+    case STORE_TABLES_WRITE:
+        to->u.tables_write.rows =
+            copy_rows(a, from->u.tables_write.rows, from->u.tables_write.rows_n);
+        break;
+    case STORE_CHANGES_DROP:
+        to->u.changes_drop.numbers = copy_array(a, from->u.changes_drop.numbers,
+                                                from->u.changes_drop.numbers_n * sizeof(uint64_t));
         break;
     case STORE_REGISTER:
         to->u.reg.name = copy_text(a, from->u.reg.name);
@@ -182,7 +204,8 @@ static bool can_be_copied(const struct store_request *r)
 {
     return r->op == STORE_KINDS || r->op == STORE_SAVE || r->op == STORE_REGISTER ||
            r->op == STORE_RENEW || r->op == STORE_LEAVE || r->op == STORE_CLAIM ||
-           r->op == STORE_EVICT || r->op == STORE_TRANSFER;
+           r->op == STORE_EVICT || r->op == STORE_TRANSFER || r->op == STORE_KEEPER ||
+           r->op == STORE_TABLES_WRITE || r->op == STORE_CHANGES_DROP;
 }
 
 /* ---- flights ---- */
@@ -226,6 +249,7 @@ static void execute(struct flight *f)
         disk_run(w, r);
     judge_after(w, f->run, r);
     traps_after(w, r);
+    keepers_judge(w, f->run, r);
     if (r->op == STORE_CLAIM && r->error == 0 && f->fault != 0)
         failover_unheard(w, f->run, &r->u.claim);
     world_note(w, (uint64_t)r->op * 1000 + (uint64_t)-r->error);
@@ -413,6 +437,7 @@ static void take_off(struct run *run, struct store_request *request)
         uint64_t late_ns = doubts_delay_ns(w, request->op);
         execute_ns += late_ns * dice_below(&w->dice, 2); /* or the answer alone is late */
         answer_ns += late_ns;
+        execute_ns += doubts_strand_ns(run, request->op);
     }
     world_at(w, execute_ns, reaches_store, f);
     world_at(w, answer_ns, answer, f);
@@ -514,6 +539,7 @@ void disk_fail_over(struct world *w, uint64_t ns)
     else
         store_memory_fail_over(w->store);
     failover_ends(w);
+    keepers_fail_over(w);
 }
 
 void disk_close(struct world *w)

@@ -7,6 +7,7 @@ enum {
     DOUBTS_MS_MAX = 10000,
     LATE_MS_MAX = 15000, /* the lease, an eviction, and the next claim fit in */
     LATE_PER_MILLE = 40,
+    STRANDED_PER_MILLE = 100,
 };
 
 /* Renewals and registrations are rare among what is in doubt: without a lease nothing goes on. */
@@ -37,13 +38,26 @@ void doubts_begin(struct world *w)
 
 bool doubts_about(struct world *w, enum store_op op)
 {
+    if (op == STORE_KEEPER) /* is in doubt together with saves */
+        op = STORE_SAVE;
     return (w->doubts >> op & 1) != 0 && world_chance(w, w->doubt_per_mille);
 }
 
 uint64_t doubts_delay_ns(struct world *w, enum store_op op)
 {
-    bool reads = op == STORE_LOAD || op == STORE_OWNERS || op == STORE_RECENT || op == STORE_WAKES;
+    bool reads = op == STORE_LOAD || op == STORE_OWNERS || op == STORE_RECENT ||
+                 op == STORE_WAKES || op == STORE_TABLES_READ;
     if (!reads || w->quiet || !group_is_on(w, GROUP_SLOW_LOADS) || !world_chance(w, LATE_PER_MILLE))
         return 0;
     return world_while(w, LATE_MS_MAX * WORLD_MS);
+}
+
+uint64_t doubts_strand_ns(struct run *run, enum store_op op)
+{
+    struct world *w = run->node->w;
+    if (op != STORE_KEEPER || w->quiet || !group_is_on(w, GROUP_STORE_DOUBTS) ||
+        !world_chance(w, STRANDED_PER_MILLE))
+        return 0;
+    node_interrupt(run->node, STAGE_AFTER_SAVE, UINT64_MAX);
+    return dice_below(&w->dice, LATE_MS_MAX * WORLD_MS);
 }

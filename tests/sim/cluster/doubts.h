@@ -13,5 +13,8 @@ void doubts_end(struct world *w, void *data);
 bool doubts_about(struct world *w, enum store_op op);
 /* How much longer than usual its answer takes. */
 uint64_t doubts_delay_ns(struct world *w, enum store_op op);
+/* Now and then has a run die as it sends a change of keepers. Returns how much later that takes
+ * effect: the partition may have another owner by then. */
+uint64_t doubts_strand_ns(struct run *run, enum store_op op);
 
 #endif

@@ -16,6 +16,7 @@ const struct group_info group_infos[GROUPS] = {
     [GROUP_TRAPS] = {"traps", "entities whose callbacks end the process"},
     [GROUP_PLANS] = {"plans", "entities with reminders and durable messages"},
     [GROUP_TOPICS] = {"topics", "entities that are watched, and views that are read"},
+    [GROUP_KEEPERS] = {"keepers", "entities that an old application writes, too"},
     [GROUP_DEPOSED] = {"deposed-servers", "old servers that live on after a failover of the store"},
     [GROUP_UNTOLD] = {"untold-nodes", "nodes none of whose connections to such a server breaks"},
 };
@@ -23,7 +24,8 @@ const struct group_info group_infos[GROUPS] = {
 /* Three in four, so that many stories have several together, and many lack each. */
 void groups_draw(struct world *w, uint64_t on, uint64_t off)
 {
-    w->groups = (dice_throw(&w->dice) | dice_throw(&w->dice) | on) & ~off;
+    uint64_t drawn = dice_throw(&w->dice) | dice_throw(&w->dice);
+    w->groups = ((drawn & ~GROUPS_ON_REQUEST) | on) & ~off;
 }
 
 bool group_is_on(const struct world *w, enum group group)

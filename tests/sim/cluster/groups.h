@@ -21,6 +21,7 @@ enum group {
     GROUP_TRAPS,        /* entities whose callbacks end the process */
     GROUP_PLANS,        /* entities with reminders, and durable messages to each other */
     GROUP_TOPICS,       /* entities that are watched, and views */
+    GROUP_KEEPERS,      /* entities with a map, which are taken and given back */
     GROUPS,
 };
 
@@ -34,7 +35,11 @@ struct group_info {
 #define GROUPS_OF_OWN_KINDS                                                                        \
     (GROUP_BIT(GROUP_LETTERS) | GROUP_BIT(GROUP_BATCHES) | GROUP_BIT(GROUP_KINDS) |                \
      GROUP_BIT(GROUP_STOPS) | GROUP_BIT(GROUP_WIPES) | GROUP_BIT(GROUP_TRAPS) |                    \
-     GROUP_BIT(GROUP_PLANS) | GROUP_BIT(GROUP_TOPICS))
+     GROUP_BIT(GROUP_PLANS) | GROUP_BIT(GROUP_TOPICS) | GROUP_BIT(GROUP_KEEPERS))
+
+/* Groups that a story has only if they are asked for. A map has every node look for changes ten
+ * times a second, which makes stories slower. */
+#define GROUPS_ON_REQUEST GROUP_BIT(GROUP_KEEPERS)
 
 extern const struct group_info group_infos[GROUPS];
 

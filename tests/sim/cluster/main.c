@@ -55,9 +55,12 @@ static void help(FILE *out)
         "  --store-failovers  on (default) or off: to a standby that lacks the last commits, in\n"
         "                   some of the stories\n",
         out);
-    for (int g = 0; g < GROUPS; g++)
-        fprintf(out, "  --%-15s on (default) or off: %s, in most\n", group_infos[g].name,
-                group_infos[g].what);
+    for (int g = 0; g < GROUPS; g++) {
+        bool asked = (GROUP_BIT(g) & GROUPS_ON_REQUEST) != 0;
+        fprintf(out, "  --%-15s %s: %s, in %s\n", group_infos[g].name,
+                asked ? "off (default) or on" : "on (default) or off", group_infos[g].what,
+                asked ? "all" : "most");
+    }
     fputs("  --mutant NAME    without a safety check, see below\n"
           "  --trace          the end of each story's trace, not only of one that fails\n"
           "  --trace-all      everything that happens, on stderr\n"
@@ -115,6 +118,7 @@ static bool read_group(unsigned group, struct request *r)
     uint64_t bit = GROUP_BIT(group);
     bool off = strcmp(optarg, "off") == 0;
     r->options.groups_off = off ? r->options.groups_off | bit : r->options.groups_off & ~bit;
+    r->options.groups_on |= bit & GROUPS_ON_REQUEST; /* groups_off counts for more */
     return off || strcmp(optarg, "on") == 0 || bad(group_infos[group].name, optarg, "on or off");
 }
 
@@ -189,6 +193,10 @@ static void print_story(const struct world *w, uint64_t seed)
            s->undecided, s->starts, s->crashes, s->pauses, s->evictions, s->claims, s->transfers,
            s->failovers, s->strays, s->behind, s->guarded, s->commits_lost, s->overlaps,
            s->calm_ms);
+    if (group_is_on(w, GROUP_KEEPERS))
+        printf("           shelves: %" PRIu64 " writes by SQL, %" PRIu64 " by calls; %" PRIu64
+               " taken, %" PRIu64 " given back; %" PRIu64 " writes overwritten after a failover\n",
+               s->written, s->shelved, s->taken, s->given_back, s->overwritten);
 }
 
 /* Tells it once more, with its trace. */

@@ -4,6 +4,7 @@
 
 #include "base/invariant.h"
 #include "tests/sim/cluster/disk.h"
+#include "tests/sim/cluster/mutant_keeper.h"
 #include "tests/sim/cluster/mutant_product.h"
 #include "tests/sim/cluster/peek.h"
 #include "tests/sim/cluster/traps.h"
@@ -408,6 +409,11 @@ bool mutant_executes(struct world *w, struct run *run, struct store_request *r)
         if (r->op == STORE_RENEW)
             renew_and_evict(w, r);
         return r->op == STORE_RENEW;
+    case MUTANT_TAKE_UNCHECKED:
+    case MUTANT_TAKE_UNFENCED:
+    case MUTANT_BACK_UNSAVED:
+    case MUTANT_BACK_BEHIND:
+        return mutant_keeper_executes(w, r);
     default:
         return false;
     }

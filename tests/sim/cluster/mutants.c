@@ -46,4 +46,9 @@ const char *const mutant_names[MUTANTS] = {
     [MUTANT_RING_ACROSS] = "ring-across",
     [MUTANT_INTEREST_LOST] = "interest-lost",
     [MUTANT_VIEW_STALE] = "view-stale",
+    [MUTANT_TRIGGER_UNLOCKED] = "trigger-unlocked",
+    [MUTANT_TAKE_UNCHECKED] = "take-unchecked",
+    [MUTANT_TAKE_UNFENCED] = "take-unfenced",
+    [MUTANT_BACK_UNSAVED] = "back-unsaved",
+    [MUTANT_BACK_BEHIND] = "back-behind",
 };

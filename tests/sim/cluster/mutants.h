@@ -1,8 +1,8 @@
 /* Safety checks that can be taken away, one at a time, to see that the simulator notices. The
  * product is not touched: what a store without that check would do is done at the store's edge
- * (disk.c, mutant_store.c), what a careless driver would do in the driver (nodes.c), what a node
- * without it would make of a message at the wire (mutant_wire.c), and the rest where functions of
- * the runtime call each other (mutant_product.c). */
+ * (disk.c, mutant_store.c, mutant_keeper.c), what a careless driver would do in the driver
+ * (nodes.c), what a node without it would make of a message at the wire (mutant_wire.c), and the
+ * rest where functions of the runtime call each other (mutant_product.c). */
 #ifndef TROUPE_SIM_CLUSTER_MUTANTS_H
 #define TROUPE_SIM_CLUSTER_MUTANTS_H
 
@@ -55,6 +55,11 @@ enum mutant {
     MUTANT_RING_ACROSS,    /* who takes a topic over goes on from what it has heard of it */
     MUTANT_INTEREST_LOST,  /* a topic's new owner is not told who follows it */
     MUTANT_VIEW_STALE,     /* copies of views are told, whether or not news may be missing */
+    MUTANT_TRIGGER_UNLOCKED, /* the trigger looks at the keeper without a lock */
+    MUTANT_TAKE_UNCHECKED,   /* a take does not look at the rows again */
+    MUTANT_TAKE_UNFENCED,    /* a take with a former owner's epoch is applied */
+    MUTANT_BACK_UNSAVED,     /* an entity is given back without the save before it */
+    MUTANT_BACK_BEHIND,      /* an entity is given back while the tables lack its state */
     MUTANTS,
 };
 

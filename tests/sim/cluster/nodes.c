@@ -162,6 +162,7 @@ void node_start(struct node *n)
         config.kinds = sim_kinds_few[dice_below(&w->dice, 2)];
         config.kinds_n = SIM_KINDS_FEW;
     }
+    config.kinds_n += group_is_on(w, GROUP_KEEPERS);
     int rc = runtime_open(&run->rt, &config, errmsg);
     INVARIANT(rc == 0);
     n->run = run;
@@ -286,7 +287,7 @@ static void perform(struct run *run)
     struct world *w = n->w;
     bool saves = false, renews = false, forwards = run->fx.peers != NULL, answers = false;
     for (const struct store_request *r = run->fx.store; r != NULL; r = r->next) {
-        saves |= r->op == STORE_SAVE || r->op == STORE_TRANSFER;
+        saves |= r->op == STORE_SAVE || r->op == STORE_TRANSFER || r->op == STORE_KEEPER;
         renews |= r->op == STORE_RENEW;
     }
     for (const struct runtime_request *r = run->fx.replies; r != NULL; r = r->next)

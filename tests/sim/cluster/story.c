@@ -3,6 +3,7 @@
 #include "tests/sim/cluster/accounts.h"
 #include "tests/sim/cluster/audience.h"
 #include "tests/sim/cluster/ending.h"
+#include "tests/sim/cluster/keepers.h"
 #include "tests/sim/cluster/peek.h"
 #include "tests/sim/cluster/planners.h"
 #include "tests/sim/cluster/poison.h"
@@ -118,6 +119,7 @@ bool story_tell(struct world *w, const struct world_options *options)
     audience_settle(w);
     accounts_settle(w);
     planners_settle(w);
+    keepers_settle(w);
     clients_judge(w);
     return !w->failed;
 }

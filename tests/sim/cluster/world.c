@@ -11,6 +11,7 @@
 #include "tests/sim/cluster/audience.h"
 #include "tests/sim/cluster/batches.h"
 #include "tests/sim/cluster/callers.h"
+#include "tests/sim/cluster/keepers.h"
 #include "tests/sim/cluster/planners.h"
 #include "tests/sim/cluster/scribes.h"
 #include "tests/sim/cluster/traps.h"
@@ -126,6 +127,7 @@ void world_open(struct world *w, const struct world_options *options)
     planners_open(w);
     audience_open(w);
     traps_open(w);
+    keepers_open(w);
 }
 
 void world_close(struct world *w)
@@ -136,6 +138,7 @@ void world_close(struct world *w)
     planners_close(w);
     audience_close(w);
     traps_close(w);
+    keepers_close(w);
     clients_close(w);
     callers_close(w);
     accounts_close(w);

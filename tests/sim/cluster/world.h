@@ -23,6 +23,7 @@
  *     payments between entities that write to each other (accounts.c).
  *   - audience.c watches topics and reads views;
  *   - traps.c has entities that end the process.
+ *   - keepers.h has entities that an old application writes, too, and an operator who moves them.
  *   - plugin.h runs an author's kinds in place of all these.
  *   - faults.c draws what goes wrong, doubts.c what does with one kind of the store's requests;
  *     groups.h has what a story may do without; story.c tells a whole story and ends it in calm.
@@ -42,6 +43,8 @@
  *   - what entities have planned happens exactly once, and in its order (planners.c);
  *   - who watches a topic sees every event, or a view that is not older, and no view is older than
  *     its reader allows (audience.c);
+ *   - never may both the tables and Troupe change an entity, and no write of either is lost
+ *     (keepers.h);
  *   - no slot is booked twice, no booking that was acknowledged is gone;
  *   - what a failover has lost, and a node has in memory and may write, it writes again before it
  *     tells anybody of it (failover.c);
@@ -252,6 +255,9 @@ struct world_stats {
     uint64_t events, calm_ms, payments, batches, scribbled, wiped, spoilt;
     uint64_t watched, resyncs, views; /* events seen, and views in their place; views read */
     uint64_t sprung, withheld;        /* traps, and calls to them that were refused */
+    uint64_t written, shelved;        /* writes of shelves that were acknowledged: SQL, calls */
+    uint64_t taken, given_back;
+    uint64_t overwritten; /* writes by SQL, since a failover had lost the take */
 };
 
 struct world {
@@ -307,6 +313,7 @@ struct world {
     struct planners *planners;
     struct audience *audience;
     struct traps *traps;
+    struct keepers *keepers; /* NULL: the story has none */
     struct callers *callers; /* of an author's kinds; NULL: the nodes run the simulator's own */
 
     /* clients */
