@@ -1,0 +1,1 @@
+"""The back office of the shop: a Django application on the old tables."""

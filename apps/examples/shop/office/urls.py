@@ -1,0 +1,6 @@
+"""The back office has Django's admin pages, and no others."""
+
+from django.contrib import admin
+from django.urls import path
+
+urlpatterns = [path("admin/", admin.site.urls)]
