@@ -437,7 +437,7 @@ static void take_off(struct run *run, struct store_request *request)
         uint64_t late_ns = doubts_delay_ns(w, request->op);
         execute_ns += late_ns * dice_below(&w->dice, 2); /* or the answer alone is late */
         answer_ns += late_ns;
-        execute_ns += doubts_strand_ns(run, request->op);
+        execute_ns += doubts_strand_ns(run, request);
     }
     world_at(w, execute_ns, reaches_store, f);
     world_at(w, answer_ns, answer, f);

@@ -2,12 +2,13 @@
 #include "tests/sim/cluster/doubts.h"
 
 #include "tests/sim/cluster/groups.h"
+#include "tests/sim/cluster/keepers.h"
 
 enum {
     DOUBTS_MS_MAX = 10000,
     LATE_MS_MAX = 15000, /* the lease, an eviction, and the next claim fit in */
     LATE_PER_MILLE = 40,
-    STRANDED_PER_MILLE = 100,
+    STRANDED_PER_MILLE = 60,
 };
 
 /* Renewals and registrations are rare among what is in doubt: without a lease nothing goes on. */
@@ -52,12 +53,13 @@ uint64_t doubts_delay_ns(struct world *w, enum store_op op)
     return world_while(w, LATE_MS_MAX * WORLD_MS);
 }
 
-uint64_t doubts_strand_ns(struct run *run, enum store_op op)
+uint64_t doubts_strand_ns(struct run *run, const struct store_request *request)
 {
     struct world *w = run->node->w;
-    if (op != STORE_KEEPER || w->quiet || !group_is_on(w, GROUP_STORE_DOUBTS) ||
+    if (request->op != STORE_KEEPER || w->quiet || !group_is_on(w, GROUP_STORE_DOUBTS) ||
         !world_chance(w, STRANDED_PER_MILLE))
         return 0;
     node_interrupt(run->node, STAGE_AFTER_SAVE, UINT64_MAX);
-    return dice_below(&w->dice, LATE_MS_MAX * WORLD_MS);
+    keepers_retire(w, &request->u.keeper.rows[0].key);
+    return (LATE_MS_MAX / 2 + dice_below(&w->dice, LATE_MS_MAX / 2)) * WORLD_MS;
 }

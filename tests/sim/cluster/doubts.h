@@ -15,6 +15,6 @@ bool doubts_about(struct world *w, enum store_op op);
 uint64_t doubts_delay_ns(struct world *w, enum store_op op);
 /* Now and then has a run die as it sends a change of keepers. Returns how much later that takes
  * effect: the partition may have another owner by then. */
-uint64_t doubts_strand_ns(struct run *run, enum store_op op);
+uint64_t doubts_strand_ns(struct run *run, const struct store_request *request);
 
 #endif

@@ -23,6 +23,7 @@
 #define TROUPE_SIM_CLUSTER_KEEPERS_H
 
 struct run;
+struct store_key;
 struct store_request;
 struct world;
 
@@ -30,6 +31,8 @@ void keepers_open(struct world *w);
 void keepers_close(struct world *w);
 /* Judges a request that has taken effect in the store. */
 void keepers_judge(struct world *w, const struct run *run, const struct store_request *request);
+/* Takes a shelf out of use, so that a late request finds it as it was. */
+void keepers_retire(struct world *w, const struct store_key *key);
 /* Forgets what a failover of the store has just lost. */
 void keepers_fail_over(struct world *w);
 /* Ends the story, after the last fault. */

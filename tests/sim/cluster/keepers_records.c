@@ -57,6 +57,13 @@ struct record *keepers__find(const struct world *w, const struct store_key *key)
     return w->keepers->records[number];
 }
 
+void keepers_retire(struct world *w, const struct store_key *key)
+{
+    struct record *r = keepers__find(w, key);
+    if (r != NULL)
+        r->writes = KEEPERS_WRITES_MAX;
+}
+
 /* ---- the truth ---- */
 
 bool keepers__rows(struct world *w, const struct record *r, struct shelf *rows)
