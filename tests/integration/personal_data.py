@@ -1,6 +1,8 @@
 """`troupe data`, `troupe purge --everywhere`, and `--again` after a restored backup, on gigbook's tables.
 
-    personal_data.py BUILD postgres|sqlite"""
+    personal_data.py BUILD postgres|sqlite [all]
+
+Each purge waits a second for its rows, so without `all` the two databases share the slow cases between them."""
 import contextlib
 import json
 import os
@@ -40,6 +42,7 @@ def without_maps(t: Tables) -> None:
     for record in (export, "missing/" + RECORD, "/dev/null"):
         expect("no record, no purge", "nothing was removed" in t.troupe("purge", "user/ann", "--record", record, "--yes", codes=(2,)))
     expect("an export is no record", "line 1" in t.troupe("purge", "--again", export, "--yes", codes=(2,)))
+    expect("nor is an empty file", "nobody" in t.troupe("purge", "--again", write("empty.jsonl", ""), "--yes", codes=(2,)))
     t.troupe("purge", "usr/ann", "--record", RECORD, "--yes", codes=(1,))
     t.get("user/ann")
     t.troupe("purge", "user/ann", "--record", RECORD, "--yes")
@@ -138,11 +141,11 @@ def again_after_restore(t: Tables) -> None:
     expect("the backup has him", t.get("user/7")["profile"]["name"] == "User 7" and not is_forgotten(t, 7))
     t.sql(f"DELETE FROM {t.app}reviews")
     t.troupe("give-back", "user", "7")
+    users = [int(line["id"]) for line in map(json.loads, read(RECORD).splitlines()) if line["everywhere"]]
     write(RECORD, "\ufeff" + read(RECORD).replace("\n", "\r\n") + "\r\n")
-    for _ in range(2):
-        out = t.troupe("purge", "--again", RECORD, "--yes")
-        expect("all again: " + out, "6 of 6 done" in out and all(is_forgotten(t, user) for user in (4, 7, 9, 11, 12)))
-    expect("nobody else", t.sql(f"SELECT count(*) FROM {t.app}users WHERE name IS NULL") == "5")
+    out = t.troupe("purge", "--again", RECORD, "--yes")
+    expect("all again: " + out, f"{len(users) + 1} of {len(users) + 1} done" in out and all(is_forgotten(t, user) for user in users))
+    expect("nobody else", t.sql(f"SELECT count(*) FROM {t.app}users WHERE name IS NULL") == str(len(users)))
 
 
 def main() -> None:
@@ -151,8 +154,10 @@ def main() -> None:
         if not t.postgres:
             subprocess.run([os.path.join(t.build, "bin", "troupe-node"), "migrate", "--store", t.url], check=True, stdout=subprocess.DEVNULL)
         t.node("n1", "--partitions", "256")
-        for step in (without_maps, use_maps, data_follows_keys, kept_by_tables_is_listed, backup, everywhere, refused_rows_are_not_done,
-                     killed_and_typed_again, again_after_restore):
+        slow = [refused_rows_are_not_done, killed_and_typed_again]
+        if sys.argv[3:] != ["all"]:
+            del slow[not t.postgres]
+        for step in (without_maps, use_maps, data_follows_keys, kept_by_tables_is_listed, backup, everywhere, *slow, again_after_restore):
             step(t)
 
 

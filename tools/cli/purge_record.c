@@ -121,6 +121,8 @@ int purge_record_read(const char *path, struct purge_record *r)
     *r = (struct purge_record){0};
     int fd = open(strcmp(path, "-") == 0 ? "/dev/stdin" : path, O_RDONLY | O_CLOEXEC);
     bool ok = fd >= 0 ? read_entries(fd, r, why) : csv_refuse(why, "%s", strerror(errno));
+    if (ok && r->n == 0) /* a failed copy must not pass for success */
+        ok = csv_refuse(why, "the file names nobody: is it the one of --record?");
     return finish(path, fd, ok, why);
 }
 
