@@ -33,7 +33,12 @@ bool purge__keeps_away(struct entities *es, struct entity *e, const struct store
 
 bool purge__refuses(struct entities *es, const struct entity *e, struct message *m)
 {
-    if (e->phase != ENTITY_ACTIVE || !e->absent || e->transient || !would_bring_back(m))
+    if (e->phase != ENTITY_ACTIVE || !would_bring_back(m))
+        return false;
+    /* Rows may outlive a purge. They can be read, but a message must not take them. */
+    bool takes = e->tabled &&
+                 (es->kinds->all[e->kind].def->methods[m->method].flags & TROUPE_METHOD_READ) == 0;
+    if (!takes && (!e->absent || e->transient))
         return false;
     refuse(es, e, m);
     return true;
