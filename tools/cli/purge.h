@@ -1,4 +1,4 @@
-/* What `troupe purge` shares with troupe-map, which runs it for --everywhere and --again. */
+/* The parts of `troupe purge` that troupe-map uses, which runs it for --everywhere and --again. */
 #ifndef TROUPE_CLI_PURGE_H
 #define TROUPE_CLI_PURGE_H
 

@@ -26,9 +26,9 @@ struct refers_map {
 
 /* The rows of one table that have to do with an entity. */
 struct refers_place {
-    const struct refers_map *map; /* that has the table; NULL: none has */
+    const struct refers_map *map; /* NULL: no map has the table */
     const struct refers_table *of;
-    const char *column; /* that refers to the entity; NULL: the rows are its own */
+    const char *column; /* the referring one; NULL: the rows are its own */
     const char *where;
     struct refers_place *next;
 };
