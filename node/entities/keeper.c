@@ -117,7 +117,13 @@ bool keeper__meets(struct entities *es, struct entity *e, struct message *m)
     bool asked = m->method == METHOD_KEEPER && m->type == MESSAGE_REQUEST;
     if (e->tabled && ((e->purged && purge__refuses(es, e, m)) || tables_in__refuses(es, e, m)))
         return true;
-    if (!asked && !(e->tabled && tables_in__is_taken_by(es, e, m)))
+    bool takes =
+        e->tabled && (asked ? keeper__side(m, NULL) == TROUPE__RPC__KEEPER_REQUEST__SIDE__TROUPE
+                            : tables_in__is_taken_by(es, e, m));
+    /* Rows that were noted for a give-back or a late retry would be stale for the next take. */
+    if (e->tabled && !takes && (asked || !tables_in__lets_run(es, e, m)))
+        tables_in__forget_fresh(e);
+    if (!asked && !takes)
         return false;
     INVARIANT(entity__may_run(es, m->pid));
     breaker__not_tried(es, e);
