@@ -9,7 +9,7 @@ static const struct troupe_kind leaf_kind;
 #include "tests/sim/watching.h"
 
 typedef Sample__Leaf Leaf;
-enum { PRICE, ADD, DECLINE, DROP, PASS_ON, PLAN, TICK };
+enum { PRICE, ADD, DECLINE, DROP, PASS_ON, PLAN, TICK, CALL_ON, METHODS_N };
 enum { MOVED, ALREADY, BUSY, NO_ROWS }; /* as in keeper.proto */
 enum { TO_TROUPE = 1, TO_TABLES = 2, DISCARD = 4 };
 
@@ -40,6 +40,8 @@ static enum troupe_outcome leaf_call(struct troupe_ctx *ctx, void *state, size_t
     }
     if (method == PASS_ON)
         TROUPE_ENSURE(ctx, troupe_send(ctx, "leaf", payload, "add", payload, 0) == 0);
+    if (method == CALL_ON)
+        TROUPE_ENSURE(ctx, troupe_call(ctx, "leaf", payload, "add", payload, 20000, 1) == 0);
     if (method == PLAN)
         TROUPE_ENSURE(ctx, troupe_remind(ctx, "pay", troupe_now_ms(ctx) + 7200000, 0,
                                          TROUPE_CATCH_UP_SKIP, payload) == 0);
@@ -74,10 +76,11 @@ static const struct troupe_method leaf_methods[] = {{.name = "price", .flags = T
                                                     {.name = "drop"},
                                                     {.name = "pass_on"},
                                                     {.name = "plan"},
-                                                    {.name = "tick"}};
+                                                    {.name = "tick"},
+                                                    {.name = "call_on"}};
 static const struct troupe_kind leaf_kind = {.name = "leaf",
                                              .methods = leaf_methods,
-                                             .methods_n = 7,
+                                             .methods_n = METHODS_N,
                                              .state = &sample__leaf__descriptor,
                                              .state_is_message = true,
                                              .options = {.idle_timeout_ms = 30000},
@@ -230,6 +233,16 @@ static const struct rpc_result *results_of(struct troop_peer *p)
     return troop_answered(p)->results;
 }
 
+static uint64_t version_after(const char *id, const char *method)
+{
+    struct rpc_call call = call_of(id, method, troupe_bytes_of(""));
+    struct troop_peer *p = troop_begin(&t, 0, &call, 1, 5000);
+    assert_int_equal(results_of(p)->status, TROUPE_OK);
+    uint64_t version = results_of(p)->version;
+    troop_end(p);
+    return version;
+}
+
 /* ---- taking ---- */
 
 static void there_and_back(void **state)
@@ -375,7 +388,152 @@ static void many_go_in_short_requests_and_leave_memory(void **state)
     assert_int_equal(move_many(TO_TROUPE), 999);
 }
 
+static void read_slowly(const struct store_request *request, struct troop_fate *fate)
+{
+    if (request->op == STORE_TABLES_READ)
+        fate->back_ns = 300 * TROOP_MS;
+}
+
+static void a_take_waits_until_a_new_map_is_read(void **state)
+{
+    (void)state;
+    begin(1, true, false);
+    store_memory_map(t.store, "leaf", false, false);
+    troop_run(&t, 1100);
+    store_memory_map(t.store, "leaf", true, true);
+    set("x", "a", 4);
+    meddle = read_slowly;
+    struct troop_answer a;
+    for (int ms = 0; (a = move("x", TO_TROUPE)).status != TROUPE_OK; ms += 10) {
+        assert_in_range(ms, 0, 2000);
+        assert_int_equal(ask("x", "price"), 0); /* keeps it in memory, as a new one */
+        troop_run(&t, 10);
+    }
+    assert_int_equal(outcome_in(a.payload), MOVED);
+    assert_false(tables_keep("x"));
+}
+
+static void a_take_finds_rows_that_are_new(void **state)
+{
+    (void)state;
+    struct rpc_call calls[] = {call_of("x", "price", troupe_bytes_of("")),
+                               call_of("x", "$keeper", request_for(TO_TABLES))};
+    begin(1, true, false);
+    struct troop_peer *p = troop_begin(&t, 0, calls, 2, 5000);
+    assert_int_equal(outcome_in(results_of(p)[1].payload), ALREADY);
+    troop_end(p);
+    set("x", "a", 1); /* the entity has not heard of it yet */
+    assert_int_equal(moved("x", TO_TROUPE), MOVED);
+}
+
+static void a_take_finds_rows_that_are_newer_than_a_retry(void **state)
+{
+    (void)state;
+    begin(1, true, true);
+    uint64_t id = new_id();
+    assert_int_equal(ask_as("x", "drop", id).status, TROUPE_OK);
+    assert_int_equal(moved("x", TO_TABLES), MOVED);
+    troop_run(&t, 1000);
+    assert_int_equal(ask_as("x", "drop", id).status, TROUPE_OK);
+    set("x", "a", 1);
+    assert_int_equal(moved("x", TO_TROUPE), MOVED);
+}
+
+static void a_plan_of_the_take_is_on_time(void **state)
+{
+    (void)state;
+    begin(1, true, false);
+    troop_run(&t, 5000);
+    set("p", "plans", 1);
+    assert_int_equal(moved("p", TO_TROUPE), MOVED);
+    troop_run(&t, 200);
+    assert_int_equal(reminded, 1);
+}
+
+static void a_purged_name_is_taken_above_its_mark(void **state)
+{
+    (void)state;
+    begin(1, true, true);
+    for (int i = 0; i < 5; i++)
+        ask("x", "add");
+    assert_int_equal(ask_as("x", "$purge", 0).status, TROUPE_OK);
+    troop_run(&t, 3000);
+    assert_true(version_after("x", "add") > 6);
+}
+
+static void a_message_waits_for_rows_to_be_mended(void **state)
+{
+    (void)state;
+    for (int refuses = 0; refuses < 2; refuses++) {
+        begin(1, true, false);
+        set("x", "a", 1), set("y", refuses ? "refuses" : "a", refuses ? 1 : -1);
+        assert_int_equal(moved("x", TO_TROUPE), MOVED);
+        ask("x", "pass_on");
+        troop_run(&t, 1000);
+        set("y", "a", 10);
+        troop_run(&t, 10000);
+        assert_true(sends_refused == 0 && price_in_rows("y") == 11);
+        begin_anew();
+    }
+}
+
 /* ---- giving back ---- */
+
+static void a_give_back_writes_the_rows_anew(void **state)
+{
+    (void)state;
+    begin(1, true, true);
+    assert_int_equal(ask("x", "add"), 1);
+    store_memory_force_rows(t.store, "leaf", "x", "{\"price\":50}", 0);
+    assert_int_equal(moved("x", TO_TABLES), MOVED);
+    assert_int_equal(price_in_rows("x"), 1);
+}
+
+static void a_dropped_plan_stays_dropped_without_the_map(void **state)
+{
+    (void)state;
+    begin(1, true, false);
+    set("p", "plans", 1);
+    assert_true(moved("p", TO_TROUPE) == MOVED && moved("p", TO_TABLES) == MOVED);
+    assert_non_null(strstr(said, "reminder r"));
+    store_memory_map(t.store, "leaf", false, false);
+    troop_run(&t, 1100);
+    ask("p", "price");
+    troop_run(&t, 1000);
+    assert_int_equal(reminded, 0);
+}
+
+static void a_give_back_waits_for_answers(void **state)
+{
+    (void)state;
+    begin(1, true, true);
+    store_memory_hold_keeper(t.store, "leaf", "y", true);
+    ask("x", "call_on");
+    assert_int_equal(moved("x", TO_TABLES), BUSY);
+    assert_non_null(strstr(said, "waits for the answer"));
+    store_memory_hold_keeper(t.store, "leaf", "y", false);
+    assert_true(moved("x", TO_TABLES) == MOVED && price_in_rows("y") == 1);
+}
+
+static void both_ways_at_once(void **state)
+{
+    (void)state;
+    struct rpc_call calls[] = {call_of("first", "$keeper", request_for(TO_TROUPE)),
+                               call_of("x", "$keeper", request_for(TO_TABLES)),
+                               call_of("y", "$keeper", request_for(TO_TROUPE))};
+    begin(1, true, true);
+    set("first", "a", 1), set("y", "a", 1);
+    ask("x", "add");
+    row_ns = 100 * TROOP_MS; /* so that the other two wait together */
+    struct troop_peer *first = troop_begin(&t, 0, calls, 1, 5000);
+    troop_run(&t, 20);
+    struct troop_peer *p = troop_begin(&t, 0, calls + 1, 2, 5000);
+    const struct rpc_result *r = results_of(p);
+    assert_true(outcome_in(r[0].payload) == MOVED && outcome_in(r[1].payload) == MOVED);
+    troop_end(p);
+    troop_end(first);
+    assert_true(tables_keep("x") && !tables_keep("y") && rows_max == 1);
+}
 
 static void tables_that_lack_the_state_refuse(void **state)
 {
@@ -517,6 +675,17 @@ static void a_name_goes_back_though_it_is_read(void **state)
     }
 }
 
+static void a_change_makes_a_name_firm_before_it_is_saved(void **state)
+{
+    (void)state;
+    struct rpc_call calls[] = {call_of("x", "add", troupe_bytes_of("")),
+                               call_of("x", "$keeper", request_for(TO_TROUPE))};
+    begin(1, false, true);
+    struct troop_peer *p = troop_begin(&t, 0, calls, 2, 5000);
+    assert_int_equal(outcome_in(results_of(p)[1].payload), ALREADY);
+    troop_end(p);
+}
+
 static void a_name_goes_back_after_a_crash(void **state)
 {
     (void)state;
@@ -544,7 +713,7 @@ static void a_kind_may_have_250_methods(void **state)
     (void)state;
     for (size_t i = 0; i < 250; i++) {
         snprintf(names[i], sizeof names[i], "m%zu", i % 250);
-        methods[i] = i < 7 ? leaf_methods[i] : (struct troupe_method){.name = names[i]};
+        methods[i] = i < METHODS_N ? leaf_methods[i] : (struct troupe_method){.name = names[i]};
     }
     wide = leaf_kind;
     wide.methods = methods;
@@ -643,6 +812,57 @@ static void any_step_may_go_wrong(void **state)
     }
 }
 
+/* Has the next KEEPER get lost. For all the node knows, it may still be executed. */
+static void lose_keeper(void)
+{
+    t.fault.op = STORE_KEEPER, t.fault.n = 1;
+    t.fault.fate = (struct troop_fate){.lost = true, .error = TROUPE_EOUTCOME};
+}
+
+static void a_lock_does_not_end_a_doubt(void **state)
+{
+    (void)state;
+    struct rpc_call call = call_of("x", "$keeper", request_for(TO_TROUPE));
+    begin(1, true, false);
+    set("x", "a", 1);
+    store_memory_hold_keeper(t.store, "leaf", "x", true);
+    lose_keeper();
+    struct troop_peer *p = troop_begin(&t, 0, &call, 1, 20000);
+    troop_run(&t, 1900);
+    store_memory_hold_keeper(t.store, "leaf", "x", false);
+    assert_int_equal(outcome_in(results_of(p)->payload), MOVED);
+    troop_end(p);
+}
+
+static void a_give_back_in_doubt_is_outdated_by_a_save(void **state)
+{
+    (void)state;
+    begin(1, true, true);
+    uint64_t tombstone = version_after("x", "add") + 2; /* above the last save */
+    store_memory_hold_keeper(t.store, "leaf", "x", true);
+    lose_keeper();
+    assert_int_equal(moved("x", TO_TABLES), BUSY);
+    assert_false(tables_keep("x"));
+    assert_true(version_after("x", "price") > tombstone);
+}
+
+static void an_answer_from_before_a_failover_does_not_count(void **state)
+{
+    (void)state;
+    struct rpc_call call = call_of("x", "$keeper", request_for(TO_TROUPE));
+    begin(1, true, false);
+    set("x", "a", 1);
+    assert_true(store_memory_keep(t.store));
+    row_ns = 3000 * TROOP_MS;
+    struct troop_peer *p = troop_begin(&t, 0, &call, 1, 20000);
+    troop_run(&t, 50);
+    assert_false(tables_keep("x"));
+    store_memory_fail_over(t.store);
+    assert_int_equal(results_of(p)->status, TROUPE_OK);
+    troop_end(p);
+    assert_false(tables_keep("x"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -651,6 +871,16 @@ int main(void)
         STORY(rows_that_change_are_read_again),
         STORY(calls_keep_their_order),
         STORY(many_go_in_short_requests_and_leave_memory),
+        STORY(a_take_waits_until_a_new_map_is_read),
+        STORY(a_take_finds_rows_that_are_new),
+        STORY(a_take_finds_rows_that_are_newer_than_a_retry),
+        STORY(a_plan_of_the_take_is_on_time),
+        STORY(a_purged_name_is_taken_above_its_mark),
+        STORY(a_message_waits_for_rows_to_be_mended),
+        STORY(a_give_back_writes_the_rows_anew),
+        STORY(a_dropped_plan_stays_dropped_without_the_map),
+        STORY(a_give_back_waits_for_answers),
+        STORY(both_ways_at_once),
         STORY(tables_that_lack_the_state_refuse),
         STORY(a_late_retry_is_not_executed_again),
         STORY(messages_take_their_receiver_and_are_waited_for),
@@ -658,9 +888,13 @@ int main(void)
         STORY(watchers_go_on),
         STORY(a_change_takes_the_name_and_nothing_else_does),
         STORY(a_name_goes_back_though_it_is_read),
+        STORY(a_change_makes_a_name_firm_before_it_is_saved),
         STORY(a_name_goes_back_after_a_crash),
         STORY(a_kind_may_have_250_methods),
         STORY(any_step_may_go_wrong),
+        STORY(a_lock_does_not_end_a_doubt),
+        STORY(a_give_back_in_doubt_is_outdated_by_a_save),
+        STORY(an_answer_from_before_a_failover_does_not_count),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
