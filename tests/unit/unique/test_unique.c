@@ -111,12 +111,24 @@ static void an_imported_claim_lapses_too(void **state)
     assert_null(world_state(w, ANN));
 }
 
+static void a_claim_lapses_before_its_reminder_comes(void **state)
+{
+    static const char lapsed[] = "\n\6user/7\20\1"; /* packed: lapses_at_ms is 1 */
+    struct world *w = *state;
+    world_put_state(w, ANN, 0, troupe_bytes_of(lapsed));
+    assert_string_equal(owner(w), "");
+    EXPECT(TROUPE_OK, "confirm", BY_8);
+    world_advance(w, MINUTE_MS);
+    assert_string_equal(owner(w), "user/8");
+}
+
 static void only_the_purged_owner_is_forgotten(void **state)
 {
     struct world *w = *state;
     EXPECT(TROUPE_OK, "confirm", BY_7);
     EXPECT(TROUPE_OK, "forget", "{\"kind\": \"user\", \"id\": \"77\"}");
     EXPECT(TROUPE_OK, "forget", "{\"kind\": \"user/7 and more\", \"id\": \"7\"}");
+    EXPECT(TROUPE_OK, "forget", "{\"kind\": \"use\", \"id\": \"/7\"}");
     assert_string_equal(owner(w), "user/7");
     EXPECT(TROUPE_OK, "forget", "{\"kind\": \"user\", \"id\": \"7\"}");
     assert_null(world_state(w, ANN));
@@ -171,6 +183,7 @@ int main(void)
         IN_WORLD(a_confirmed_value_stays_until_it_is_released),
         IN_WORLD(a_late_confirmation_gets_the_value_if_it_is_free),
         IN_WORLD(an_imported_claim_lapses_too),
+        IN_WORLD(a_claim_lapses_before_its_reminder_comes),
         IN_WORLD(only_the_purged_owner_is_forgotten),
         IN_WORLD(mistakes_are_refused),
         cmocka_unit_test(spellings_become_one),
