@@ -74,9 +74,9 @@ struct store_changes_drop {
  * deferred constraint or a lock, is noted as *behind*, with table and reason; the others' rows are
  * written. A success ends its being behind. Troupe becomes its keeper. Without a map: nothing.
  *
- * If the map has `in`, a deleted row is `gone` only if `keeper` gives the name to Troupe: an old
- * tombstone must not delete rows that the tables keep. Version 0 is written only while the entity
- * is behind, and removes its keeper, so that no purged name is left. */
+ * An old tombstone must not delete rows that the tables keep: with `in`, a deleted row is `gone`
+ * only if `keeper` gives the name to Troupe; without, unless an earlier map has given it back and
+ * no rows were written since. Version 0 is written only while behind, and removes the keeper. */
 enum store_tables_what {
     STORE_TABLES_NOTHING, /* the kind has no map, or the tables have been given this state */
     STORE_TABLES_STATE,   /* `json` is the state; of a row that is deleted: the entity is gone */

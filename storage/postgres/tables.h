@@ -5,11 +5,16 @@
 
 #include "storage/postgres/postgres.h"
 
-/* SQL: a part of the WITH of a purge, which notes an entity of a kind with a map as behind. */
+/* SQL: a part of the WITH of a purge, which notes an entity of a kind with a map as behind. Of one
+ * that was given back under an earlier map, only the name goes: its rows are the application's. */
 #define PG_PURGE_BEHIND                                                                            \
-    "behind AS (INSERT INTO troupe.behind (cluster_id, pid, kind, id)"                             \
+    "given_back AS (DELETE FROM troupe.keeper k WHERE k.cluster_id = (SELECT id FROM c)"           \
+    " AND k.kind = $6 AND k.id = $7 AND EXISTS (SELECT FROM fence) AND NOT EXISTS (SELECT FROM"    \
+    " troupe.map m WHERE m.cluster_id = k.cluster_id AND m.kind = $6 AND m.reads) RETURNING 1),"   \
+    " behind AS (INSERT INTO troupe.behind (cluster_id, pid, kind, id)"                            \
     " SELECT m.cluster_id, $5, $6, $7 FROM troupe.map m"                                           \
-    " WHERE m.cluster_id = (SELECT id FROM c) AND m.kind = $6 AND EXISTS (SELECT FROM fence))"
+    " WHERE m.cluster_id = (SELECT id FROM c) AND m.kind = $6 AND EXISTS (SELECT FROM fence)"      \
+    " AND NOT EXISTS (SELECT FROM given_back))"
 
 /* ---- tables.c ---- */
 /* As pg_op; NULL: the statement is none of these. */

@@ -114,6 +114,8 @@ const char *const sqlite__statements[SQL_STATEMENTS_N] = {
     [SQL_TROUPE_KEEPS] = "SELECT 1 FROM entity WHERE cluster_id = ?1 AND pid = ?2 AND kind = ?3"
                          " AND id = ?4 AND NOT deleted UNION ALL SELECT 1 FROM troupe_keeper"
                          " WHERE cluster_id = ?1 AND kind = ?3 AND id = ?4 AND keeper = 'troupe'",
+    [SQL_IS_GIVEN_BACK] = "SELECT 1 FROM troupe_keeper"
+                          " WHERE cluster_id = ?1 AND kind = ?3 AND id = ?4 AND keeper = 'tables'",
     [SQL_KEEP] = "INSERT INTO troupe_keeper VALUES (?1, ?3, ?4, 'troupe') ON CONFLICT"
                  " DO UPDATE SET keeper = 'troupe' WHERE keeper <> 'troupe'",
     [SQL_GIVE_BACK] = "REPLACE INTO troupe_keeper VALUES (?1, ?3, ?4, 'tables')",

@@ -37,6 +37,7 @@ enum sqlite_statement {
     SQL_ALL_PARTITIONS,
     SQL_FIND_MAP,
     SQL_TROUPE_KEEPS,
+    SQL_IS_GIVEN_BACK,
     SQL_KEEP,
     SQL_GIVE_BACK,
     SQL_HAS_TAKEN,

@@ -68,11 +68,13 @@ static bool is_purged(const struct store_row *row)
     return row->deleted && row->version == 0;
 }
 
-/* Ends an entity's being behind. Of a purged one, the name goes, too. */
-static int settle(struct sqlite_connection *c, struct store_request *r, const struct store_row *row)
+/* Ends an entity's being behind. The name goes, too, of a purged one, and of one that lives again
+ * under a map without `in` after a give-back. */
+static int settle(struct sqlite_connection *c, struct store_request *r,
+                  const struct sqlite_used *used, const struct store_row *row)
 {
     int rc = sqlite__run(c, r, SQL_DROP_BEHIND, SQLITE_VALUES(KEY(&row->key)), NULL);
-    if (rc != 0 || !is_purged(row))
+    if (rc != 0 || (row->deleted ? !is_purged(row) : used->in_sql != NULL))
         return rc;
     return sqlite__run(c, r, SQL_DROP_KEEPER, SQLITE_VALUES(KEY(&row->key)), NULL);
 }
@@ -122,7 +124,7 @@ static int write_entity(struct sqlite_connection *c, struct store_request *r,
     if (rc != 0)
         return rc;
     if (written)
-        return settle(c, r, row);
+        return settle(c, r, used, row);
     if (later == NULL || !refusal.foreign_key)
         return note_refused(c, r, row, refusal.table, troupe_bytes_of(refusal.why));
     *later = true;
@@ -151,14 +153,17 @@ static int write_row(struct sqlite_connection *c, struct store_request *r,
         rc = is_current(c, r, row, &current);
     if (rc != 0 || !current)
         return rc;
-    /* The rows of a deleted name that Troupe has not kept under this map are the application's. */
-    bool ours = true;
+    /* The rows of a deleted name are the application's if Troupe has not kept it under this map
+     * with `in`, or has given it back under an earlier one. */
+    bool ours = true, given_back = false;
     if (used->in_sql != NULL)
         rc = sqlite__run(c, r, row->deleted ? SQL_TROUPE_KEEPS : SQL_KEEP,
                          SQLITE_VALUES(KEY(&row->key)), row->deleted ? &ours : NULL);
+    else if (row->deleted)
+        rc = sqlite__run(c, r, SQL_IS_GIVEN_BACK, SQLITE_VALUES(KEY(&row->key)), &given_back);
     if (rc != 0 || used->out_sql == NULL)
         return rc;
-    return ours ? write_entity(c, r, used, row, later) : settle(c, r, row);
+    return ours && !given_back ? write_entity(c, r, used, row, later) : settle(c, r, used, row);
 }
 
 /* ---- a request ---- */

@@ -15,6 +15,7 @@ MOVED, BUSY, CHANGED, BEHIND, FENCED = "01234"
 RR = "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; SELECT count(*) FROM app.venues;"
 BOOK = "INSERT INTO app.bookings (venue_id, user_id, starts_at) VALUES (%d, 1, clock_timestamp());"
 NEW = "INSERT INTO app.venues (id, name, city, country) VALUES (%d, '', '', '');"
+ONLY_OUT = "-- kind: venue\n-- out\nUPDATE app.venues SET city = 'gone' WHERE id::text IN (SELECT id FROM gone)"
 
 # The run n/1 owns partition 0 at epoch 5. `seen` has what it has read, and `move` is its request.
 SCHEMA = """
@@ -245,6 +246,37 @@ def a_map_is_not_dropped_unawares():
     same(t.sql("SELECT FROM troupe.gate UNION ALL SELECT FROM troupe.writer; SELECT count(*) FROM pg_class WHERE relname ~ '^map_row'"), "0")
 
 
+def a_later_map_spares_what_was_given_back():
+    write_row = "SELECT troupe.write_tables('troupe', 60000, 100, '{0}', '{venue}', '{%d}', '{5}', '{%d}', '{%s}', '{t}', '{null}');"
+    left = "SELECT string_agg(id::text, '' ORDER BY id) FROM app.venues WHERE id < 5 AND city <> 'gone'"
+    use(MAP)
+    t.sql(RESET + ";" + taking(1, 2, 3))
+    same(t.sql(giving(1, 2)), MOVED + MOVED)
+    t.sql("UPDATE troupe.entity SET deleted = true, version = 2 WHERE id = '3'")  # as when it deletes itself
+    t.troupe("map", "drop", "venue")
+    use(ONLY_OUT)
+    same(t.sql("SELECT encode(id, 'escape') FROM troupe.behind"), "3")
+    t.sql("".join(write_row % (venue, 2, "t") for venue in (1, 2, 3)))
+    same(t.sql(left), "124")
+    for version, deleted in (3, "f"), (4, "t"):  # once it has lived under this map, it can go
+        t.sql(f"UPDATE troupe.entity SET deleted = '{deleted}', version = {version} WHERE id = '2';" + write_row % (2, version, deleted))
+    same(t.sql(left), "14")
+
+
+def a_purge_spares_it_too():
+    t.sql("INSERT INTO app.venues (id, name, city, country) VALUES (301, 'A', 'Bonn', 'DE'), (302, 'B', 'Bonn', 'DE')")
+    t.node("n1")
+    use(MAP)
+    t.troupe("take", "venue", "301", "302")
+    t.troupe("give-back", "venue")
+    t.troupe("map", "drop", "venue")
+    t.troupe("purge", "venue/301", "--yes")
+    use(ONLY_OUT)
+    t.troupe("purge", "venue/302", "--yes")
+    same(t.sql("SELECT count(*) FROM troupe.keeper UNION ALL SELECT count(*) FROM troupe.behind"), "0\n0")
+    same(t.sql("SELECT count(*) FROM app.venues WHERE id > 300 AND city = 'Bonn'"), "2")
+
+
 def seconds(statements):
     """Return the least time of five, each rolled back."""
     def once():
@@ -276,7 +308,8 @@ with tables(sys.argv[1], "postgres") as t:
             keepers_that_are_being_made_are_skipped, old_snapshots_are_never_let_through,
             a_change_of_any_entity_and_a_take_exclude_each_other, a_retry_waits_for_the_first_attempt,
             late_writes_leave_what_is_given_back, nothing_moves_while_the_map_changes, writers_are_known,
-            an_upgrade_keeps_rights_and_triggers, a_map_is_not_dropped_unawares):
+            an_upgrade_keeps_rights_and_triggers, a_map_is_not_dropped_unawares, a_later_map_spares_what_was_given_back,
+            a_purge_spares_it_too):
         print(test.__name__, flush=True)
         t.sql(RESET)
         test()

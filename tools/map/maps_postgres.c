@@ -10,6 +10,11 @@
 
 #define OF_KIND " WHERE cluster_id = $1 AND kind = $2"
 
+/* A query: the ids that the tables keep, and of which the store has a tombstone. */
+#define GIVEN_BACK                                                                                 \
+    "SELECT id FROM troupe.entity" OF_KIND " AND deleted"                                          \
+    " INTERSECT SELECT id FROM troupe.keeper" OF_KIND " AND keeper = 'tables'"
+
 /* The settings of a map's functions, as db_begin has them. */
 #define SETTINGS                                                                                   \
     " SET search_path FROM CURRENT SET TimeZone = 'UTC' SET DateStyle = 'ISO, YMD' SET jit = off"  \
@@ -156,9 +161,22 @@ static bool drop_functions(struct db *db, const char *id)
                     db->error));
 }
 
-static bool forget_keepers(struct map_session *s, const char *kind)
+/* Returns the ids of GIVEN_BACK as an array, or NULL. */
+static const char *find_given_back(struct map_session *s, const char *kind)
 {
-    return run(s, "DELETE FROM troupe.keeper" OF_KIND, kind) &&
+    return db_value(&s->db, "SELECT ARRAY(" GIVEN_BACK ")", DB_PARAMS(s->cluster_id, kind));
+}
+
+/* Names that were given back stay, so that no later map takes their tombstones for `gone`. */
+static bool forget_keepers(struct map_session *s, const char *kind, const char *given_back)
+{
+    return given_back != NULL &&
+           db_run(&s->db,
+                  "DELETE FROM troupe.keeper WHERE ctid = ANY (ARRAY(SELECT k.ctid FROM (SELECT "
+                  "ctid, id"
+                  " FROM troupe.keeper" OF_KIND ") k FULL JOIN unnest($3::bytea[]) g ON g = k.id"
+                  " WHERE g IS NULL))", /* FULL: by hash, whatever the planner believes */
+                  DB_PARAMS(s->cluster_id, kind, given_back)) &&
            run(s, "DELETE FROM troupe.changed" OF_KIND, kind) &&
            run(s, "DELETE FROM troupe.gate" OF_KIND, kind) &&
            run(s, "DELETE FROM troupe.wrote" OF_KIND, kind);
@@ -199,18 +217,15 @@ static const char *write_row(struct map_session *s, const struct sqlmap *map, ui
                   map->takes ? "true" : "false"));
 }
 
-/* Refuses a map without `in` while the tables keep an entity of which the store has a tombstone, as
- * after a give-back. Troupe would keep everything, and `out` would remove that entity's rows. */
+/* Refuses to replace a map with `in` by one without, while the tables keep an entity that was given
+ * back: Troupe would keep everything, and have only a tombstone of that one. */
 static bool check_given_back(struct map_session *s, const struct sqlmap *map)
 {
+    static const char sql[] = "SELECT encode(id, 'escape') FROM (" GIVEN_BACK ") e"
+                              " WHERE (SELECT reads FROM troupe.map" OF_KIND ") LIMIT 1";
     if (map->in.sql != NULL)
         return true;
-    const char *id =
-        db_value(&s->db,
-                 "SELECT encode(id, 'escape') FROM (SELECT id FROM troupe.entity" OF_KIND
-                 " AND deleted INTERSECT SELECT id FROM troupe.keeper" OF_KIND
-                 " AND keeper = 'tables') e LIMIT 1",
-                 DB_PARAMS(s->cluster_id, map->kind));
+    const char *id = db_value(&s->db, sql, DB_PARAMS(s->cluster_id, map->kind));
     return id != NULL &&
            (id[0] == '\0' ||
             db_fail(&s->db,
@@ -277,7 +292,7 @@ static bool install(struct map_session *s, const struct sqlmap *map, uint32_t re
     const char *id = write_row(s, map, revision);
     if (id == NULL || !drop_functions(db, id) || (map->out_n > 0 && !make_out(db, map, id)))
         return false;
-    if (map->in.sql == NULL ? !forget_keepers(s, map->kind)
+    if (map->in.sql == NULL ? !forget_keepers(s, map->kind, find_given_back(s, map->kind))
                             : !make_in(db, &in, id) || !fill_keepers(s, map->kind))
         return false;
     return triggers_install(s, map, id);
@@ -330,11 +345,12 @@ static bool remove_map(struct map_session *s, const char *kind)
     struct db *db = &s->db;
     const char *id = db_value(db, "DELETE FROM troupe.map" OF_KIND " RETURNING id",
                               DB_PARAMS(s->cluster_id, kind));
+    const char *given_back = id == NULL ? NULL : find_given_back(s, kind);
     /* Once more with the tables locked, for what the triggers have added meanwhile. */
-    return id != NULL && run(s, "DELETE FROM troupe.behind" OF_KIND, kind) &&
-           forget_keepers(s, kind) &&
+    return given_back != NULL && run(s, "DELETE FROM troupe.behind" OF_KIND, kind) &&
+           forget_keepers(s, kind, given_back) &&
            (id[0] == '\0' || (drop_functions(db, id) && triggers_remove(db, id, 0))) &&
-           forget_keepers(s, kind);
+           forget_keepers(s, kind, given_back);
 }
 
 /* ---- maps in use ---- */

@@ -7,7 +7,15 @@ LANGUAGE sql AS $$
     SELECT pg_advisory_xact_lock(hashtext('troupe.map'), hashtext(p_cluster_id || '/' || p_kind))
 $$;
 
--- Notes all saved entities of a kind as behind, and makes those due that are. Returns how many there are.
+-- What the table `keeper` says of a name; NULL: nothing. The setting: see wake_drop.
+CREATE OR REPLACE FUNCTION troupe.keeper_of(p_cluster_id int, p_kind text, p_id bytea) RETURNS text
+LANGUAGE plpgsql STABLE SET enable_seqscan = off AS $$
+BEGIN
+    RETURN (SELECT keeper FROM troupe.keeper WHERE cluster_id = p_cluster_id AND kind = p_kind AND id = p_id);
+END $$;
+
+-- Notes all saved entities of a kind as behind, and makes those due that are. Returns how many there are. Tombstones
+-- of names that the tables keep are left out: no rows are written for them.
 CREATE OR REPLACE FUNCTION troupe.map_rebuild(p_cluster_id int, p_kind text) RETURNS bigint
 LANGUAGE plpgsql AS $$
 BEGIN
@@ -16,7 +24,8 @@ BEGIN
         FOR UPDATE SKIP LOCKED));
     INSERT INTO troupe.behind (cluster_id, pid, kind, id)
     SELECT p_cluster_id, n.pid, p_kind, n.id FROM (
-        SELECT pid, id FROM troupe.entity WHERE cluster_id = p_cluster_id AND kind = p_kind
+        SELECT pid, id FROM troupe.entity e WHERE cluster_id = p_cluster_id AND kind = p_kind
+          AND NOT (deleted AND troupe.keeper_of(p_cluster_id, p_kind, e.id) IS NOT DISTINCT FROM 'tables')
         EXCEPT SELECT pid, id FROM troupe.behind WHERE cluster_id = p_cluster_id AND kind = p_kind) n;
     RETURN (SELECT count(DISTINCT id) FROM troupe.behind WHERE cluster_id = p_cluster_id AND kind = p_kind);
 END $$;

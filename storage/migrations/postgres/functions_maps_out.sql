@@ -54,7 +54,8 @@ BEGIN
 END $$;
 
 -- Those of a group whose rows are not Troupe's to write, though the store's row is as the caller says:
--- - The entity is deleted, and the tables keep it. A tombstone from before the map must not delete their rows.
+-- - The entity is deleted, and the tables keep it. A tombstone from before the map, or of a give-back under
+--   an earlier map, must not delete their rows.
 -- - The store had no row, but has one by now, or the entity's note is not ours. Either way a save may be writing.
 CREATE OR REPLACE FUNCTION troupe.out_foreign(
     p_cluster_id int, p_notes troupe.behind[], p_pids int[], p_kinds text[], p_ids bytea[], p_versions bigint[],
@@ -65,16 +66,15 @@ BEGIN
         SELECT k.ord FROM unnest(p_pids, p_kinds, p_ids, p_versions, p_deleted)
             WITH ORDINALITY k (pid, kind, id, version, deleted, ord)
         WHERE k.deleted AND (
-            k.kind IN (SELECT m.kind FROM troupe.map m WHERE m.cluster_id = p_cluster_id AND m.reads)
-            AND NOT EXISTS (SELECT FROM troupe.keeper q WHERE q.cluster_id = p_cluster_id AND q.kind = k.kind
-                            AND q.id = k.id AND q.keeper = 'troupe' OFFSET 0)
+            coalesce(troupe.keeper_of(p_cluster_id, k.kind, k.id) = 'tables',
+                     k.kind IN (SELECT m.kind FROM troupe.map m WHERE m.cluster_id = p_cluster_id AND m.reads))
             OR k.version = 0 AND (
                 k.ord NOT IN (SELECT n.number FROM unnest(p_notes) n)
                 OR EXISTS (SELECT FROM troupe.entity e WHERE e.cluster_id = p_cluster_id AND e.pid = k.pid
                            AND e.kind = k.kind AND e.id = k.id OFFSET 0))));
 END $$;
 
--- Makes Troupe the keeper of these entities, and forgets the names of those that were purged.
+-- Makes Troupe the keeper of these entities, and forgets the names of p_purged.
 CREATE OR REPLACE FUNCTION troupe.out_keep(p_cluster_id int, p_kind text, p_ids bytea[], p_purged bytea[])
 RETURNS void
 LANGUAGE plpgsql SET enable_seqscan = off AS $$
@@ -119,7 +119,7 @@ BEGIN
                array_agg(convert_from(k.id, 'UTF8'))
                    FILTER (WHERE m.writes AND k.deleted AND position(decode('00', 'hex') IN k.id) = 0),
                array_agg(k.id) FILTER (WHERE m.reads AND k.version > 0),
-               array_agg(k.id) FILTER (WHERE m.reads AND k.version = 0)
+               array_agg(k.id) FILTER (WHERE NOT m.reads OR k.version = 0)  -- without `in`, this ends a give-back
         INTO v_ids, v_states, v_gone, v_kept, v_purged
         FROM unnest(p_kinds, p_ids, p_versions, p_deleted, p_json)
             WITH ORDINALITY k (kind, id, version, deleted, json, ord)
@@ -130,9 +130,7 @@ BEGIN
             USING coalesce(v_ids, '{}'), coalesce(v_states, '{}'), coalesce(v_gone, '{}');
             PERFORM set_config('plan_cache_mode', 'force_generic_plan', true);  -- as write_tables has it
         END IF;
-        IF m.reads THEN
-            PERFORM troupe.out_keep(p_cluster_id, m.kind, v_kept, v_purged);
-        END IF;
+        PERFORM troupe.out_keep(p_cluster_id, m.kind, v_kept, v_purged);
     END LOOP;
     PERFORM set_config('search_path', coalesce(v_path, ''), true);
     SET CONSTRAINTS ALL IMMEDIATE;

@@ -1,0 +1,1 @@
+-- Only the functions change: a map without `in` spares the rows of entities that were given back under an earlier map.
