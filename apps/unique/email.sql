@@ -8,4 +8,4 @@
 -- rows: app.users r: lower(r.email)
 
 -- in
-SELECT lower(email) AS id, 'user/' || id AS owner FROM app.users;
+SELECT lower(email) AS id, 'user/' || id AS owner FROM app.users WHERE email <> '';

@@ -67,6 +67,18 @@ def mistakes(t: Tables) -> None:
         has(t.troupe("find", "venue", typed, codes=(2,)), said)
     has(t.troupe("find", "venue", "--after", "abc", codes=(2,)), "--after abc: ")
     has(t.troupe("find", "band", codes=(1,)), "troupe map draft band --new")
+    has(t.troupe("find", "venue", "country='FR'", "city=NULL"), "a value needs none", "for NULL, leave the value out")
+
+
+def checks_the_map_of_addresses(t: Tables) -> None:
+    """On a table so small that the planner would not use its index, with users who have no address."""
+    t.sql(f"""CREATE TABLE {t.app}few (id integer PRIMARY KEY, email text);
+              INSERT INTO {t.app}few VALUES (1, 'Ann@example.org'), (2, NULL), (3, ''); ANALYZE""")
+    text = read("email.sql").replace(t.app + "users", t.app + "few")
+    has(t.troupe("map", "check", write("few.sql", text)), "1 entity", "CREATE INDEX")
+    t.sql(f"CREATE INDEX few_by_address ON {t.app}few (lower(email)); ANALYZE")
+    expect("an index that exists is not advised", "CREATE INDEX" not in t.troupe("map", "check", "few.sql"))
+    has(t.troupe("map", "check", write("few.sql", text.replace("WHERE email <> ''", "")), codes=(4,)), "NULL or empty")
 
 
 def new_tables(t: Tables) -> None:
@@ -155,7 +167,8 @@ def main() -> None:
                f"env PYTHONPATH={ROOT}/sdk/python/src {sys.executable} -B -m troupe members.py", kinds=None)
         t.troupe("map", "use", t.map("venue"))
         t.troupe("map", "use", write("email.sql", read(os.path.join(ROOT, "apps", "unique", "email.sql")).replace("app.", t.app)))
-        for step in (conditions, answers, mistakes, new_tables, large_tables, old_addresses, from_an_entity):
+        for step in (conditions, answers, mistakes, checks_the_map_of_addresses, new_tables, large_tables, old_addresses,
+                     from_an_entity):
             step(t)
         if not t.postgres:
             bad_names(t)

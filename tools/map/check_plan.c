@@ -21,6 +21,24 @@ static const char *index_of_link(struct check *c, const struct table *table)
     return NULL;
 }
 
+/* After ANALYZE, SQLite reads a small table whole for a list of ids, index or not. Its plan for a
+ * single id shows whether there is an index, which it will use once the table has grown. */
+static bool has_index_in_sqlite(struct check *c, const struct sqlmap_rows *rows)
+{
+    enum { DETAIL = 3 };
+    struct db_rows plan;
+    if (!db_query(c->db,
+                  TEXT("EXPLAIN QUERY PLAN SELECT * FROM %s %s WHERE (%s) = $1", rows->table,
+                       rows->alias, rows->id),
+                  DB_PARAMS(""), &plan))
+        return false;
+    bool has = plan.n > 0;
+    for (size_t i = 0; i < plan.n; i++)
+        has &= strncmp(db_cell(&plan, i, DETAIL), "SCAN ", strlen("SCAN ")) != 0;
+    db_rows_free(&plan);
+    return has;
+}
+
 static bool note_whole(struct check *c, const struct table *table, const struct sqlmap_rows *rows)
 {
     const char *many = db_value(
@@ -28,6 +46,8 @@ static bool note_whole(struct check *c, const struct table *table, const struct 
         DB_NO_PARAMS);
     if (many == NULL)
         return false;
+    if (c->sqlite && many[0] == '\0' && rows != NULL && has_index_in_sqlite(c, rows))
+        return true;
     const char *index = rows == NULL ? NULL : indexes_of_id(&c->arena, rows->id, c->sqlite);
     if (rows != NULL && table != c->rows[0]->table && (index == NULL || index[0] == '('))
         index = index_of_link(c, table);

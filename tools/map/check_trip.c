@@ -340,8 +340,10 @@ static void end_page(struct check *c, uint64_t part, uint64_t whole)
 static const char *fault_of(const struct db_rows *ids, size_t row)
 {
     const char *id = db_cell(ids, row, 0);
-    if (id == NULL || id[0] == '\0' || strlen(id) > NAME_ID_BYTES_MAX)
-        return "an id has 1 to 255 bytes, and is not NULL";
+    if (id == NULL || id[0] == '\0')
+        return "`in` has rows whose id is NULL or empty: leave them out with a WHERE";
+    if (strlen(id) > NAME_ID_BYTES_MAX)
+        return "an id has 1 to 255 bytes";
     return db_number(ids, row, 1) > 1 ? "`in` has several rows with this id" : NULL;
 }
 

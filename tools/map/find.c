@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/utf8.h"
 #include "tools/cli/connect.h"
@@ -239,12 +240,29 @@ static void print_table(const struct asking *a, const struct db_rows *rows, size
     find__grid(cells, right, a->shown_n + 1, n);
 }
 
+/* Tells of values that are written as in SQL, and so were looked for letter by letter. */
+static void print_habits(const struct find *f)
+{
+    for (size_t i = 0; i < f->conditions_n; i++) {
+        const char *value = f->conditions[i].value;
+        size_t len = value == NULL ? 0 : strlen(value);
+        if (len < 2)
+            continue;
+        const char *typed = catalog_harmless(f->arena, f->conditions[i].typed, CELL_BYTES_MAX);
+        if (strcasecmp(value, "null") == 0)
+            fprintf(stderr, "%s asks for that text; for NULL, leave the value out.\n", typed);
+        else if ((value[0] == '\'' || value[0] == '"') && value[len - 1] == value[0])
+            fprintf(stderr, "%s asks for a text with these quotes; a value needs none.\n", typed);
+    }
+}
+
 static void print_notes(const struct asking *a, const struct db_rows *rows, size_t n)
 {
     char number[OUTPUT_NUMBER_BYTES];
     fflush(stdout);
     if (n == 0)
         fprintf(stderr, "No %s was found.\n", a->facts.kind);
+    print_habits(&a->find);
     if (rows->n > n) {
         fputs("There are more: --after '", stderr);
         const char *id = catalog_harmless(a->find.arena, db_cell(rows, n - 1, 0), SIZE_MAX);
