@@ -87,6 +87,13 @@ def mistakes_move_nothing(t):
         says(t.troupe("take", "venue", "--where", "nextval('app.venues_id_seq') > 0", codes=(1,)), "read-only")
     says(t.troupe("take", "venue", "--where", "country = 'FR' -- of France", "--dry-run"), "10 of 10 would be taken")
     says(t.troupe("take", "venue", "1", "abc", "999", "--dry-run", codes=(1,)), "1 of 3 would be taken, 2 refused")
+    says(t.troupe("take", "venue,", "user", "--dry-run"), "40 of 40 would be taken")
+    says(t.troupe("take", "venues", codes=(1,)), 'did you mean "venue"?')
+    for command in ("take", "give-back", "diff"):
+        for word, hint in (("user", "write venue,user"), ("7\r", "did you mean venue/7?"), ("country=FR", "--where")):
+            says(t.troupe(command, "venue", word, codes=(1,)), "the tables have no rows of it; ", hint)
+    says(t.troupe("give-back", "venue/7"), "1 of 1 given back, 1 of them before")
+    says(t.troupe("purge", "user/7 ", "--everywhere", "--yes"), "had nothing of it", "did you mean user/7?")
     expect("all is with the tables", kept(t, "venue") == kept(t, "user") == (VENUES, 0))
 
 
@@ -121,6 +128,13 @@ def busy_ones_come_again(t):
         wait("the free one is taken", lambda: kept(t, "user")[1] == 6)
     says(patient.communicate(timeout=DEADLINE_S)[0], "2 of 2 taken")
     expect("the late write is in the state", t.get("user/10")["profile"]["bio"] == "late")
+
+
+def loses_the_database(t):
+    with open_transaction(t, "LOCK app.users"), start(t, "take", "user") as take:
+        wait("its connection is ended", lambda: t.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
+                                                      " WHERE application_name LIKE 'troupe-map%' AND wait_event_type = 'Lock'"))
+        expect("no answer: " + take.communicate(timeout=DEADLINE_S)[0], take.returncode == 3)
 
 
 def finds_differences(t):
@@ -225,6 +239,7 @@ def main(build, sort):
         takes_some_then_all(t)
         if t.postgres:
             busy_ones_come_again(t)
+            loses_the_database(t)
         finds_differences(t)
         saves_are_no_differences(t)
         gives_back(t)

@@ -61,6 +61,16 @@ static bool add_kinds(struct parsing *p, const char *list)
     }
 }
 
+/* Returns the list of kinds, which the shell has split if it was typed as "venue, user"; sets how
+ * many words it takes. */
+static const char *join_list(struct parsing *p, char **words, size_t *n)
+{
+    const char *list = words[0];
+    for (*n = 1; *n < p->words_n && list[0] != '\0' && list[strlen(list) - 1] == ','; ++*n)
+        list = catalog_printf(&p->choice->arena, "%s%s", list, words[*n]);
+    return list;
+}
+
 static bool add_id(struct parsing *p, struct chosen *kind, const char *id)
 {
     const char *why = "";
@@ -108,15 +118,16 @@ static void sort_ids(struct chosen *kind)
 static bool add_words(struct parsing *p, char **words)
 {
     bool has_list = strchr(words[0], '/') == NULL;
-    if (has_list && !add_kinds(p, words[0]))
+    size_t list_n = 0;
+    if (has_list && !add_kinds(p, join_list(p, words, &list_n)))
         return false;
-    for (size_t i = has_list; i < p->words_n; i++)
+    for (size_t i = list_n; i < p->words_n; i++)
         if (!add_entity(p, words[i], has_list))
             return false;
     for (size_t i = 0; i < p->choice->kinds_n; i++) {
         struct chosen *kind = &p->choice->kinds[i];
         sort_ids(kind);
-        if (p->words_n > 1 && kind->ids_n == 0) {
+        if (p->words_n > list_n && kind->ids_n == 0) {
             usage_error(p->command, "ids are named, but none of %s: name some, or leave it out",
                         kind->kind);
             return false;

@@ -215,7 +215,13 @@ static int list_all(struct diff *d, const struct chosen *kind, struct kept_list 
                    : check__fail(c);
     for (size_t i = 0; code == EXIT_OK && i < list->n; i++) {
         struct kept *e = &list->all[i];
-        const char *why = "";
+        const char *why =
+            kind->ids_n > 0 && !e->by_troupe ? keepers_missing(&c->session, kind, e->id) : NULL;
+        if (why != NULL) {
+            db_fail(c->db, "%s/%s: %s", kind->kind, catalog_harmless(&c->page, e->id, TEXT_BYTES),
+                    why);
+            return map_failed(&c->session, NULL);
+        }
         e->end = SUSPECT;
         if (name_check_id(troupe_bytes_of(e->id), &why) == 0)
             continue;

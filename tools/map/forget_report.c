@@ -3,6 +3,7 @@
 
 #include "tools/cli/output.h"
 #include "tools/map/forget.h"
+#include "tools/map/keepers.h"
 
 enum { FAILURES_SHOWN = 20 };
 
@@ -135,14 +136,30 @@ static size_t count_done(const struct forget_subject *s)
     return n;
 }
 
-static void show(const struct forget *f, const struct forget_subject *s)
+/* A purge of a misspelt id finds nothing, and must not pass for that of the one who was meant. */
+static void show_meant(struct forget *f, const struct purge_entry *entry)
+{
+    const struct refers_map *m = refers_map_of(&f->refers, entry->kind);
+    if (m == NULL || m->map.in.sql == NULL)
+        return;
+    struct sqlmap map = m->map;
+    const char *why =
+        keepers_missing(&f->session, &(struct chosen){.kind = entry->kind, .map = &map}, entry->id);
+    if (why != NULL)
+        printf("  %s\n", why);
+}
+
+static void show(struct forget *f, const struct forget_subject *s)
 {
     char number[OUTPUT_NUMBER_BYTES];
     size_t done = f->unreached ? 0 : count_done(s);
+    bool was_known = s->was_there || done > 0 || json_array_size(s->left) > 0;
     printf("%s/%s %s\n", s->entry->kind, s->entry->id,
-           !s->purged     ? "is not purged yet"
-           : s->was_there ? "is purged"
-                          : "is purged: the cluster had nothing of it");
+           !s->purged  ? "is not purged yet"
+           : was_known ? "is purged"
+                       : "is purged: the cluster had nothing of it");
+    if (s->purged && !was_known)
+        show_meant(f, s->entry);
     if (done > 0)
         printf("  forgotten by    %s entit%s\n", output_number(done, number),
                done == 1 ? "y" : "ies");

@@ -2,11 +2,13 @@
  * the index serves by which `in` finds an entity. */
 #include "tools/map/keepers.h"
 
+#include <ctype.h>
 #include <sqlite3.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "tools/map/catalog.h"
+#include "tools/map/change.h"
 #include "tools/map/maps.h"
 #include "tools/map/query.h"
 
@@ -32,6 +34,16 @@ static const char *as_key(struct map_session *s, const char *id)
                      id);
 }
 
+static bool fail_without_map(struct map_session *s, const char *kind)
+{
+    const char *meant = NULL;
+    if (!nodes_have_kind(s, kind, &meant) && meant != NULL)
+        return db_fail(&s->db, "%s has no map; did you mean \"%s\"?", kind, meant);
+    return db_fail(
+        &s->db,
+        "%s has no map; `troupe map` lists those in use, and `troupe map use FILE` adds one", kind);
+}
+
 bool keepers_find_map(struct map_session *s, const char *kind, struct sqlmap *map,
                       uint32_t *revision)
 {
@@ -41,7 +53,7 @@ bool keepers_find_map(struct map_session *s, const char *kind, struct sqlmap *ma
     if (!db_query(db, db_printf(db, "SELECT source, revision FROM %smap" OF_KIND, own_prefix(s)),
                   DB_PARAMS(s->cluster_id, kind), &rows))
         return false;
-    bool ok = rows.n > 0 || db_fail(db, "%s has no map; `troupe map` lists those in use", kind);
+    bool ok = rows.n > 0 || fail_without_map(s, kind);
     if (ok) {
         *revision = (uint32_t)db_number(&rows, 0, 1);
         ok = sqlmap_parse_stored(map, troupe_bytes_of(db_cell(&rows, 0, 0)), db->dialect,
@@ -301,6 +313,36 @@ bool keepers_has_rows(struct map_session *s, const struct chosen *kind, const ch
     db_rollback(db);
     *has = first != NULL && first[0] != '\0';
     return first != NULL || strncmp(db->code, "22", 2) == 0; /* the column cannot hold the id */
+}
+
+/* Returns an id without the capitals, blanks and line ends that other programs give to UUIDs. */
+static const char *plain_id(struct db *db, const char *id)
+{
+    char *plain = db_printf(db, "%s", id + strspn(id, " \t"));
+    for (size_t len = strlen(plain); len > 0 && isspace((unsigned char)plain[len - 1]);)
+        plain[--len] = '\0';
+    for (char *at = plain; *at != '\0'; at++)
+        *at = (char)tolower((unsigned char)*at);
+    return plain;
+}
+
+const char *keepers_missing(struct map_session *s, const struct chosen *kind, const char *id)
+{
+    struct db *db = &s->db;
+    const char *plain = plain_id(db, id);
+    bool has;
+    if (!keepers_has_rows(s, kind, id, &has) || has)
+        return NULL;
+    if (strcmp(plain, id) != 0 && keepers_has_rows(s, kind, plain, &has) && has)
+        return db_printf(db, KEEPERS_NO_ROWS "; did you mean %s/%s?", kind->kind,
+                         catalog_harmless(&db->arena, plain, SIZE_MAX));
+    const char *other = db_value(db, db_printf(db, "SELECT kind FROM %smap" OF_KIND, own_prefix(s)),
+                                 DB_PARAMS(s->cluster_id, id));
+    if (other != NULL && other[0] != '\0')
+        return db_printf(db, KEEPERS_NO_ROWS "; for both kinds, write %s,%s", kind->kind, other);
+    if (strchr(id, '=') != NULL)
+        return KEEPERS_NO_ROWS "; a condition needs --where";
+    return KEEPERS_NO_ROWS;
 }
 
 /* ---- counting ---- */

@@ -52,6 +52,12 @@ bool keepers_try_where(struct map_session *session, const struct chosen *kind);
 bool keepers_has_rows(struct map_session *session, const struct chosen *kind, const char *id,
                       bool *has);
 
+#define KEEPERS_NO_ROWS "the tables have no rows of it"
+
+/* Returns KEEPERS_NO_ROWS and what may have been meant, for a typed id without rows. NULL: it has
+ * rows, or they cannot be read. */
+const char *keepers_missing(struct map_session *session, const struct chosen *kind, const char *id);
+
 #define KEEPERS_UNKNOWN UINT64_MAX
 
 /* Counts the entities that tables keep and have rows of, and Troupe's. KEEPERS_UNKNOWN: the tables

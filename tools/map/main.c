@@ -109,8 +109,10 @@ int main(int argc, char **argv)
                revision[0] == '\0' ? "" : ")");
     else
         code = as ? run_as(argc - 2, argv + 2) : run(argc, argv);
+    errno = 0; /* an earlier write may have failed, whose reason is gone */
     if (fflush(stdout) == 0 && !ferror(stdout))
         return code;
-    fprintf(stderr, "troupe %s: standard output: %s\n", command, strerror(errno));
+    fprintf(stderr, "troupe %s: standard output: %s\n", command,
+            errno != 0 ? strerror(errno) : "not all could be written");
     return code == EXIT_OK ? EXIT_ANSWERED : code;
 }

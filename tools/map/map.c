@@ -1,6 +1,7 @@
 /* See map.h. */
 #include "tools/map/map.h"
 
+#include <libpq-fe.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,6 +33,9 @@ int map_connect(struct map_session *s, int (*run)(struct map_session *session, v
         code = run(s, data);
     else
         map_failed(s, NULL);
+    if (code == EXIT_ANSWERED && s->db.dialect == SQL_POSTGRES &&
+        PQstatus(s->db.pg) == CONNECTION_BAD)
+        code = EXIT_UNREACHED;
     db_close(&s->db);
     return code;
 }

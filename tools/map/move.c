@@ -2,6 +2,7 @@
 #include "tools/map/move.h"
 
 #include <limits.h>
+#include <string.h>
 
 #include "tools/map/change.h"
 #include "tools/map/writers.h"
@@ -108,10 +109,30 @@ static bool pretend(struct move *m)
                 !keepers_has_rows(&m->session, kind, e->id, &has_rows))
                 return false;
             e->end = has_rows ? MOVE_MOVED : MOVE_REFUSED;
-            e->why = MOVE_WHY_NO_ROWS;
+            e->why = KEEPERS_NO_ROWS;
         }
     }
     return true;
+}
+
+/* Tells what typed ids without rows may have meant. The tables keep every name that Troupe does
+ * not, so a mistyped one would count as given back before. */
+static void refuse_missing(struct move *m)
+{
+    for (size_t k = 0; k < m->choice.kinds_n; k++) {
+        const struct chosen *kind = &m->choice.kinds[k];
+        for (size_t i = 0; kind->ids_n > 0 && i < m->lists[k].n; i++) {
+            struct kept *e = &m->lists[k].all[i];
+            bool is_suspect = m->to_troupe
+                                  ? e->end == MOVE_REFUSED && strcmp(e->why, KEEPERS_NO_ROWS) == 0
+                                  : e->end == MOVE_BEFORE;
+            const char *why = is_suspect ? keepers_missing(&m->session, kind, e->id) : NULL;
+            if (why != NULL) {
+                e->end = MOVE_REFUSED;
+                e->why = why;
+            }
+        }
+    }
 }
 
 static int run(struct map_session *s, void *data)
@@ -124,6 +145,7 @@ static int run(struct map_session *s, void *data)
         return map_failed(s, NULL);
     if (!m->dry_run)
         code = move__all(m);
+    refuse_missing(m);
     int outcome = move__report(m);
     return code != EXIT_OK ? code : outcome;
 }

@@ -21,8 +21,6 @@ enum move_end {
     MOVE_ENDS_N,
 };
 
-#define MOVE_WHY_NO_ROWS "the tables have no rows of it"
-
 struct move {
     bool to_troupe, dry_run, discard, one_way;
     struct common common;

@@ -69,7 +69,7 @@ static void take_reply(struct move *m, struct kept *e, const Troupe__Rpc__Keeper
         break;
     case TROUPE__RPC__KEEPER__OUTCOME__NO_ROWS:
         e->end = kind->ids_n > 0 ? MOVE_REFUSED : MOVE_NO_ROWS;
-        e->why = MOVE_WHY_NO_ROWS;
+        e->why = KEEPERS_NO_ROWS;
         break;
     default:
         e->end = MOVE_BUSY;
@@ -191,8 +191,11 @@ int move__all(struct move *m)
         if (until_ms == 0)
             until_ms = now_ms() + m->common.timeout_ms;
         bool is_over = now_ms() >= until_ms;
-        if (!m->to_troupe && (is_over || count_open(m) == 0) && !move__find(m))
+        if (!m->to_troupe && (is_over || count_open(m) == 0) && !move__find(m)) {
+            db_fail(&m->session.db, "%s. Type it again: some may have been taken once more",
+                    m->session.db.error);
             return map_failed(&m->session, NULL);
+        }
         if (is_over || count_open(m) == 0)
             break;
         pause_ms(pause);
