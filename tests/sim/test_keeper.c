@@ -48,7 +48,9 @@ static enum troupe_outcome leaf_call(struct troupe_ctx *ctx, void *state, size_t
     if (method == TICK)
         TROUPE_ENSURE(ctx, troupe_timer_set(ctx, 3000, 1) == 0);
     troupe_reply(ctx, troupe_bytes(&leaf->price, sizeof leaf->price));
-    return method == PRICE ? TROUPE_UNCHANGED : method == DROP ? TROUPE_DELETE : TROUPE_DURABLE;
+    if (method == PRICE || method == TICK)
+        return TROUPE_UNCHANGED;
+    return method == DROP ? TROUPE_DELETE : TROUPE_DURABLE;
 }
 
 static enum troupe_outcome leaf_info(struct troupe_ctx *ctx, void *state,
@@ -400,13 +402,13 @@ static void a_take_waits_until_a_new_map_is_read(void **state)
     begin(1, true, false);
     store_memory_map(t.store, "leaf", false, false);
     troop_run(&t, 1100);
+    ask("x", "tick"); /* a timer keeps it in memory, as a new one */
     store_memory_map(t.store, "leaf", true, true);
     set("x", "a", 4);
     meddle = read_slowly;
     struct troop_answer a;
     for (int ms = 0; (a = move("x", TO_TROUPE)).status != TROUPE_OK; ms += 10) {
         assert_in_range(ms, 0, 2000);
-        assert_int_equal(ask("x", "price"), 0); /* keeps it in memory, as a new one */
         troop_run(&t, 10);
     }
     assert_int_equal(outcome_in(a.payload), MOVED);
@@ -443,11 +445,13 @@ static void a_plan_of_the_take_is_on_time(void **state)
 {
     (void)state;
     begin(1, true, false);
-    troop_run(&t, 5000);
-    set("p", "plans", 1);
-    assert_int_equal(moved("p", TO_TROUPE), MOVED);
-    troop_run(&t, 200);
-    assert_int_equal(reminded, 1);
+    row_ns = 200 * TROOP_MS;                       /* the plan is due before the take is done */
+    for (char id[] = "1"; id[0] <= '5'; id[0]++) { /* a look at the store may find one in time */
+        set(id, "plans", 1);
+        assert_int_equal(moved(id, TO_TROUPE), MOVED);
+        troop_run(&t, 30);
+        assert_int_equal(reminded, id[0] - '0');
+    }
 }
 
 static void a_purged_name_is_taken_above_its_mark(void **state)
