@@ -115,6 +115,9 @@ def everywhere(t: Tables) -> None:
 
 
 def refused_rows_are_not_done(t: Tables) -> None:
+    t.sql("ALTER TABLE app.bookings ADD CONSTRAINT unwritten CHECK (user_id <> 4 OR venue_id <> 10)" if t.postgres else
+          "CREATE TRIGGER unwritten BEFORE INSERT ON bookings WHEN new.user_id = 4 AND new.venue_id = 10 BEGIN SELECT RAISE(ABORT, 'no'); END")
+    t.troupe("call", "venue/10", "book", '{"slot": "2099-02-01T20:00Z", "user": "4"}')  # no row tells of this booking
     if t.postgres:
         t.sql("ALTER TABLE app.bookings ADD CONSTRAINT stays CHECK (user_id <> 4 OR status <> 'cancelled')")
     else:
