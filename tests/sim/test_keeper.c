@@ -46,7 +46,7 @@ static enum troupe_outcome leaf_call(struct troupe_ctx *ctx, void *state, size_t
         TROUPE_ENSURE(ctx, troupe_remind(ctx, "pay", troupe_now_ms(ctx) + 7200000, 0,
                                          TROUPE_CATCH_UP_SKIP, payload) == 0);
     if (method == TICK)
-        TROUPE_ENSURE(ctx, troupe_timer_set(ctx, 3000, 1) == 0);
+        TROUPE_ENSURE(ctx, troupe_timer_set(ctx, 1, 3000) == 0);
     troupe_reply(ctx, troupe_bytes(&leaf->price, sizeof leaf->price));
     if (method == PRICE || method == TICK)
         return TROUPE_UNCHANGED;
