@@ -178,6 +178,8 @@ def gives_back(t):
     expect("none is left", kept(t, "venue") == kept(t, "user") == (VENUES, 0))
     expect("the booking is in the tables", t.sql(f"SELECT count(*) FROM {t.app}bookings WHERE venue_id = 3 AND user_id = 19") == "1")
     says(t.troupe("give-back", "venue"), "0 of 0 given back")
+    said = t.troupe("map", "use", t.map("venue"))
+    expect("those given back are not called Troupe's: " + said, "Troupe keeps" not in said)
 
 
 def takes_new_ids(t):

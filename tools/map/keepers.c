@@ -358,18 +358,23 @@ static uint64_t count(struct map_session *s, const char *kind, const char *from)
     return n == NULL ? KEEPERS_UNKNOWN : strtoull(n, NULL, 10);
 }
 
+uint64_t keepers_count_troupe(struct map_session *s, const struct sqlmap *map)
+{
+    return count(s, map->kind,
+                 map->in.sql == NULL
+                     ? db_printf(&s->db, "%sentity" OF_KIND " AND NOT deleted", s->schema)
+                     : db_printf(&s->db, "%skeeper WHERE " KEPT, own_prefix(s)));
+}
+
 void keepers_count(struct map_session *s, const struct sqlmap *map, uint64_t *tables_n,
                    uint64_t *troupe_n)
 {
     struct db *db = &s->db;
-    if (map->in.sql == NULL) {
-        *tables_n = 0;
-        *troupe_n =
-            count(s, map->kind, db_printf(db, "%sentity" OF_KIND " AND NOT deleted", s->schema));
+    *tables_n = 0;
+    *troupe_n = keepers_count_troupe(s, map);
+    if (map->in.sql == NULL)
         return;
-    }
     const char *kept = db_printf(db, "%skeeper WHERE " KEPT, own_prefix(s));
-    *troupe_n = count(s, map->kind, kept);
     *tables_n = count(s, map->kind,
                       db_printf(db, "(SELECT %s FROM (%s) q EXCEPT SELECT id FROM %s) t",
                                 as_key(s, "q.id"), map->in.sql, kept));

@@ -64,5 +64,7 @@ const char *keepers_missing(struct map_session *session, const struct chosen *ki
  * are locked, too large, or not the user's to read. */
 void keepers_count(struct map_session *session, const struct sqlmap *map, uint64_t *tables_n,
                    uint64_t *troupe_n);
+/* Counts only Troupe's. */
+uint64_t keepers_count_troupe(struct map_session *session, const struct sqlmap *map);
 
 #endif

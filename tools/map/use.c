@@ -7,6 +7,7 @@
 
 #include "tools/cli/output.h"
 #include "tools/map/change.h"
+#include "tools/map/keepers.h"
 #include "tools/map/query.h"
 
 static const char about[] =
@@ -59,16 +60,16 @@ static void tell_installed(struct map_session *s, const struct use *use)
     fflush(stdout);
 }
 
-static void tell_confirmed(const struct use *use, size_t nodes_n, uint64_t behind_n)
+static void tell_confirmed(const struct use *use, size_t nodes_n, uint64_t kept_n)
 {
     char number[OUTPUT_NUMBER_BYTES];
     if (nodes_n == 0)
         printf("No node runs now.\n");
     else
         printf("%zu node%s confirmed it.\n", nodes_n, nodes_n == 1 ? " has" : "s have");
-    if (behind_n > 0)
-        printf("Troupe keeps what the store has: %s entit%s%s.\n", output_number(behind_n, number),
-               behind_n == 1 ? "y" : "ies",
+    if (kept_n > 0 && kept_n != KEEPERS_UNKNOWN)
+        printf("Troupe keeps what the store has: %s entit%s%s.\n", output_number(kept_n, number),
+               kept_n == 1 ? "y" : "ies",
                use->map.out_n > 0 ? ", whose rows are being written (`troupe map` shows how far)"
                                   : "");
 }
@@ -93,7 +94,8 @@ static int run(struct map_session *s, void *data)
     if (!change_note_behind(s, use->map.kind, use->timeout_ms, &behind_n) ||
         (ops->settle != NULL && !ops->settle(s, &use->map)))
         return map_failed(s, NULL);
-    tell_confirmed(use, nodes_n, behind_n);
+    /* The tombstones of entities that were given back are noted as behind, too. */
+    tell_confirmed(use, nodes_n, behind_n > 0 ? keepers_count_troupe(s, &use->map) : 0);
     return EXIT_OK;
 }
 
