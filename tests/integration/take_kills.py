@@ -27,11 +27,12 @@ TAKE, GIVE_BACK = "take", "give-back"
 READ, LOCKED, COMMIT, SAVE = 1, 2, 3, 4  # gates, as the keys of advisory locks
 STEPS = {READ: "its rows are read", LOCKED: "its keepers are locked", COMMIT: "it commits", SAVE: "a save commits"}
 
-# A gate polls, as the store does not wait for locks. The deferred triggers run when the node has said all: a commit that is
+# A gate holds only the node, and polls, as the store does not wait for locks. Deferred triggers run last: a commit that is
 # held there takes effect even if the node is dead by then.
 GATES = f"""
 CREATE FUNCTION public.gate(step int) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
+    IF current_setting('application_name') <> 'node' THEN RETURN true; END IF;
     WHILE NOT pg_try_advisory_lock_shared(step) LOOP PERFORM pg_sleep(0.005); END LOOP;
     RETURN pg_advisory_unlock_shared(step);
 END $$;
@@ -60,11 +61,14 @@ class Stage:
     def __init__(self, t: Tables) -> None:
         self.t, self.sql, self.numbers, self.own = t, Session(t.url), itertools.count(), itertools.count(10 ** 6)
         t.sample(venues=VENUES)
-        self.address = t.node("n1")
+        self.address = self.start_node()
         t.sql(GATES)
         gated = read(t.map("venue")).replace(" WHERE v.deleted_at IS NULL;", f" WHERE v.deleted_at IS NULL AND public.gate({READ});")
         t.troupe("map", "use", write("venue.sql", gated))
         self.client = b.Client(self.address, timeout=DEADLINE_S)
+
+    def start_node(self, *options: str) -> str:
+        return self.t.node("n1", "--store", self.t.url + "&application_name=node", *options)
 
     def choose(self) -> Booking:
         """Return a booking of one of the few slots that all clients are after just now."""
@@ -111,7 +115,7 @@ def end_sessions(s: Stage, condition: str) -> None:
 
 
 def kill_connections(s: Stage, _: subprocess.Popen[bytes]) -> None:
-    end_sessions(s, "application_name NOT IN ('test', 'old-app')")
+    end_sessions(s, "application_name = 'node'")
 
 
 def kill_old_transactions(s: Stage, _: subprocess.Popen[bytes]) -> None:
@@ -152,7 +156,7 @@ def nothing_is_amiss(s: Stage, told: Told) -> None:
 
 def type_it_again(s: Stage, told: Told, what: str, command: subprocess.Popen[bytes]) -> None:
     if "n1" not in s.t.nodes:
-        s.t.node("n1", "--listen", s.address)
+        s.start_node("--listen", s.address)
     side = "troupe" if what == TAKE else "tables"
     expect(f"one side keeps each: {s.sides()}", set(s.sides()) <= {"troupe", "tables"})
     if command.wait(2 * DEADLINE_S) == 0:
@@ -181,7 +185,8 @@ def killed_at_a_gate(s: Stage, told: Told, what: str, step: int, victim: Victim)
 
 
 def has_looked(s: Stage) -> bool:
-    return bool(s.sql.run("SELECT 1 FROM pg_stat_activity WHERE application_name LIKE 'troupe%map%' AND state = 'idle'"))
+    return bool(s.sql.run("""SELECT 1 FROM pg_stat_activity WHERE application_name NOT IN ('node', 'test', 'old-app')
+                                AND state = 'idle' AND query <> ''"""))
 
 
 def killed_at_random(s: Stage, told: Told, what: str, victim: Victim) -> None:
