@@ -108,6 +108,8 @@ static bool judge_move(struct asker *a, struct troupe_bytes payload)
     if (outcome == TROUPE__RPC__KEEPER__OUTCOME__BUSY)
         return false;
     a->agreed = outcome != TROUPE__RPC__KEEPER__OUTCOME__NO_ROWS;
+    if (!a->agreed && r->truth.n == 0) /* Troupe may hold an empty name for a moment */
+        return true;
     bool troupe = a->agreed && a->now.ask == ASK_TAKE;
     if (r->troupe != troupe && r->changed_ns < a->attempt_ns && is_reliable(a))
         world_fail(a->w, "shelf/%s: the operator is told (outcome %d) that %s it, and %s all along",
