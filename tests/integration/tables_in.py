@@ -50,7 +50,7 @@ def story(t):
     t.troupe("call", "venue/2", "get", "{}")
     failing = range(1, 256)
     expect("no rows", "no rows" in t.troupe("get", "venue/abc", codes=failing))
-    expect("a change says what to type", "troupe map drop venue" in t.troupe("call", "venue/1", "book", "{}", codes=failing))
+    expect("a change says what to type", "troupe take venue" in t.troupe("call", "venue/1", "book", "{}", codes=failing))
     report = t.troupe("map", "check", t.map("venue"), codes=(0, 4))
     expect("a map in use can be checked: " + report, "refused by the kind      0" in report)
     for venue in range(2, 9):
