@@ -153,11 +153,11 @@ static const struct sent *write_down(struct world *w, struct entities *es,
 
 static void hold(struct world *w, uint32_t node, struct letter *letter, uint64_t delay_ns)
 {
-    struct held *h = world__allocate(sizeof *h), **at = &w->p->held;
-    *h = (struct held){.letter = letter,
-                       .due_ns = w->p->t.now.mono_ns + delay_ns,
-                       .node = node,
-                       .run = w->p->t.nodes[node].run};
+    struct late_letter *h = world__allocate(sizeof *h), **at = &w->p->held;
+    *h = (struct late_letter){.letter = letter,
+                              .due_ns = w->p->t.now.mono_ns + delay_ns,
+                              .node = node,
+                              .run = w->p->t.nodes[node].run};
     while (*at != NULL && (*at)->due_ns <= h->due_ns)
         at = &(*at)->next;
     h->next = *at;
@@ -204,7 +204,7 @@ uint64_t messages__next_ns(const struct world *w)
 
 void messages__deliver(struct world *w)
 {
-    struct held *h = w->p->held;
+    struct late_letter *h = w->p->held;
     struct troop_node *node = &w->p->t.nodes[h->node];
     w->p->held = h->next;
     if (node->rt != NULL && node->run == h->run) {
@@ -218,7 +218,7 @@ void messages__deliver(struct world *w)
 
 void messages__close(struct world *w)
 {
-    for (struct held *h = w->p->held, *next; h != NULL; h = next) {
+    for (struct late_letter *h = w->p->held, *next; h != NULL; h = next) {
         next = h->next;
         free(h->letter);
         free(h);

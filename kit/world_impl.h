@@ -56,8 +56,8 @@ struct rule {
 };
 
 /* A message that is late. */
-struct held {
-    struct held *next;
+struct late_letter {
+    struct late_letter *next;
     struct letter *letter;
     uint64_t due_ns;
     uint32_t node, run;
@@ -149,7 +149,7 @@ struct world_private {
     size_t published_n, published_cap;
     struct line *lines;
     struct rule *rules; /* in the order in which they were made */
-    struct held *held;
+    struct late_letter *held;
 };
 
 /* ---- report.c ---- */
