@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/histogram.h"
+#include "node/effects/copies.h"
 #include "node/effects/outside.h"
 #include "node/effects/self.h"
 
@@ -65,6 +66,9 @@ struct runtime_stats {
     uint64_t suspicions, deaths, probes, probe_failures;
 
     uint64_t topics, topics_watched, polls, published, topic_lag_ms, topic_bytes;
+
+    struct trail_figures trail;
+    struct copies_figures copies;
 
     struct outside_figures outside;
 };
