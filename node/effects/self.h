@@ -89,6 +89,11 @@ struct runtime_config {
     /* The history of the runs before, to which this one's is added; must outlive the runtime. NULL:
      * the history ends with the run. */
     struct history_kept *history;
+    /* Where records of unsaved changes outlive the process (base/trail.h): all zeros, or an empty
+     * trail; aligned to 16, and it must outlive the runtime. NULL: there is no trail. */
+    void *trail;
+    size_t trail_bytes;
+    uint64_t copies_bytes_max;  /* [256 MiB] of records that it keeps as the backup of others */
     uint64_t warm_entities_max; /* [100,000] after a failover: loaded before they are called */
     bool warm_off;              /* after a failover nothing is loaded before it is called */
 };

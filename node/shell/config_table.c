@@ -148,6 +148,12 @@ const struct config_option CONFIG_OPTIONS[] = {
     {"warm-entities", CONFIG_COUNT, AT(warm_entities), "100000", 0, UINT64_MAX / 2, NULL,
      "after a failover: entities that were in use lately and are loaded before they are called, at "
      "most (0: none)"},
+    {"trail-max", CONFIG_SIZE, AT(trail_max), "256MiB", 0, UINT64_C(16) << 30, NULL,
+     "memory for changes that are not saved yet, which the guardian writes to the store when the "
+     "node dies; beyond it they are saved at once (0: no trail, a death loses them)"},
+    {"copies-max", CONFIG_SIZE, AT(copies_max), "256MiB", 1 << 20, UINT64_MAX / 2, NULL,
+     "memory for the unsaved changes of nodes whose backup this one is; beyond it their calls at "
+     "level replica wait for the store"},
     {"rpc-inflight-max", CONFIG_COUNT, AT(rpc_inflight_max), "4096", 1, 65536, NULL,
      "requests that may be under way at once; more wait in their connections"},
     {"rpc-connections-max", CONFIG_COUNT, AT(rpc_connections_max), "4096", 1, 1000000, NULL,
