@@ -1,0 +1,72 @@
+/* A rescue writes records (base/record.h) into the store in the name of the run that made them,
+ * which may be dead. The burial does so with a trail, and a backup with its copies.
+ *
+ * The caller opens a rescue, adds all records, and then submits what rescue_next returns and hands
+ * each answer to rescue_answer, until rescue_is_done. Records that come later need another rescue.
+ *
+ * Rows go sorted and in batches, several at once. A batch that fails is sent again for as long as
+ * the store is away: the same write twice does no harm. A batch that the store refuses is halved
+ * until the row at fault stands alone. After a failover of the store everything is written again.
+ */
+#ifndef TROUPE_NODE_RESCUE_H
+#define TROUPE_NODE_RESCUE_H
+
+#include "storage/store.h"
+
+struct rescue_options {
+    const char *name; /* of the run whose records these are; copied */
+    uint64_t generation;
+    uint64_t mark_secret; /* see store_mark_hash */
+    bool borrows;         /* records stay the caller's, unchanged until rescue_close; else copied */
+    /* 0 = the default in brackets. */
+    uint32_t rows_max;    /* [1,000] of one save */
+    uint32_t bytes_max;   /* [4 MiB] of one save, reached by the row that exceeds it */
+    uint32_t flights_max; /* [3] saves under way, at most 8 */
+    uint32_t patience_ms; /* [10,000] with rows that are locked or refused; then they have failed */
+};
+
+enum rescue_outcome {
+    RESCUE_PENDING,
+    RESCUE_WRITTEN, /* the store has each record, something newer, or a reason to leave it out */
+    RESCUE_FENCED,  /* the partition is not that run's at that epoch any more */
+    RESCUE_FAILED,  /* the store does not take some of its rows; the others are written */
+};
+
+struct rescue_partition {
+    store_pid pid;
+    uint64_t epoch; /* the highest of its records; those of earlier epochs are dropped */
+    enum rescue_outcome outcome;
+    uint32_t rows_n;    /* entities */
+    uint32_t written_n; /* of these, so far */
+};
+
+struct rescue;
+
+/* Returns a new rescue, or NULL without memory. */
+struct rescue *rescue_open(const struct rescue_options *options);
+/* Frees the rescue, of which no request may be under way. NULL is fine. */
+void rescue_close(struct rescue *r);
+
+/* Adds a record, before the first rescue_next. Of several for one entity the newest counts.
+ * Returns 0, TROUPE_EINVAL if the bytes are no whole record, or TROUPE_ENOMEM. */
+int rescue_add(struct rescue *r, struct troupe_bytes record);
+
+/* Returns a save to submit now, or NULL; call it until then. The request is the rescue's memory,
+ * and its `data`, `done`, `next` and `driver` are the caller's to set. */
+struct store_request *rescue_next(struct rescue *r, uint64_t now_ns);
+/* Takes a request back that the store has answered. */
+void rescue_answer(struct rescue *r, struct store_request *request, uint64_t now_ns);
+/* Returns when rescue_next has something without a further answer; UINT64_MAX: never. */
+uint64_t rescue_deadline(const struct rescue *r);
+
+/* Returns how many requests are under way. */
+size_t rescue_flights(const struct rescue *r);
+/* Returns whether no partition is pending, and no request is under way. */
+bool rescue_is_done(const struct rescue *r);
+/* Returns the partitions that have records, ascending, from the first rescue_next on. An outcome
+ * can go back to pending, by a failover of the store, as long as the rescue is not done. */
+const struct rescue_partition *rescue_partitions(const struct rescue *r, size_t *n);
+/* Returns why rows have failed, or else the store's last error; "": there was none. */
+const char *rescue_errmsg(const struct rescue *r);
+
+#endif
