@@ -246,7 +246,7 @@ static int check_purge(struct store_request *r)
 {
     const struct store_purge *purge = &r->u.purge;
     int rc = check_run(r, purge->name, purge->generation);
-    if (rc == 0 && purge->epoch > INT64_MAX)
+    if (rc == 0 && (purge->epoch > INT64_MAX || purge->version > INT64_MAX))
         rc = store__fail(r, TROUPE_EINVAL, "epochs and versions are below 2^63");
     return rc == 0 ? check_key(r, &purge->key) : rc;
 }
@@ -325,6 +325,11 @@ static int check_save(struct store_request *r)
     int rc = check_run(r, save->name, save->generation);
     save->locked_n = 0;
     save->lock_holder = NULL;
+    for (size_t i = 0; rc == 0 && save->rescue && i < save->rows_n; i++) {
+        save->rows[i].wake.changed = true;
+        if (save->rows[i].tables != STORE_TABLES_NOTHING)
+            rc = store__fail(r, TROUPE_EINVAL, "a rescue writes none of the application's tables");
+    }
     return rc != 0 ? rc : check_rows(r, save->rows, save->rows_n);
 }
 
@@ -378,6 +383,38 @@ static int check_transfer(struct store_request *r)
             return store__fail(r, TROUPE_EINVAL, "epochs and versions are below 2^63");
     }
     return 0;
+}
+
+static int check_pair(struct store_request *r)
+{
+    const struct store_backup *b = &r->u.backup;
+    int rc = check_run(r, b->backup, b->backup_generation);
+    if (rc == 0 && strcmp(b->name, b->backup) == 0)
+        rc = store__fail(r, TROUPE_EINVAL, "a backup is a run of another name");
+    if (rc == 0 && b->number == STORE_BACKUP_LAST)
+        rc = store__fail(r, TROUPE_EINVAL, "the last number is for clearing only");
+    return rc;
+}
+
+static int check_backup(struct store_request *r)
+{
+    const struct store_backup *b = &r->u.backup;
+    int rc = check_run(r, b->name, b->generation);
+    if (rc != 0)
+        return rc;
+    if (b->what < STORE_BACKUP_PAIR || b->what > STORE_BACKUP_RELEASE)
+        return store__fail(r, TROUPE_EINVAL, "a backup is paired, cleared or released");
+    if (b->what != STORE_BACKUP_RELEASE && (b->number == 0 || b->number > STORE_BACKUP_LAST))
+        return store__fail(r, TROUPE_EINVAL, "a request's number is below 2^63, and not 0");
+    if (b->partitions_n > STORE_PIDS_MAX)
+        return store__fail(r, TROUPE_EINVAL, "at most %d partitions at once", STORE_PIDS_MAX);
+    for (size_t i = 0; i < b->partitions_n; i++) {
+        if (i > 0 && b->partitions[i].pid <= b->partitions[i - 1].pid)
+            return store__fail(r, TROUPE_EINVAL, "the partitions must ascend");
+        if (b->partitions[i].epoch > INT64_MAX)
+            return store__fail(r, TROUPE_EINVAL, "epochs and versions are below 2^63");
+    }
+    return b->what == STORE_BACKUP_PAIR ? check_pair(r) : 0;
 }
 
 static int check_kinds(struct store_request *r, const char *kinds)
@@ -457,6 +494,8 @@ int store__check_request(struct store_request *r)
         return store__check_tables(r);
     case STORE_KEEPER:
         return check_keeper(r);
+    case STORE_BACKUP:
+        return check_backup(r);
     }
     return store__fail(r, TROUPE_EINVAL, "there is no operation number %d", (int)r->op);
 }

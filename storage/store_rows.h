@@ -80,8 +80,9 @@ static inline void store_sort_rows(struct store_row *rows, size_t n)
 /* The rest that PURGE leaves of a name, for STORE_MARK_DAYS by the store's clock. The store has not
  * the name itself, but store_mark_hash of it. Later purges remove marks that are older. */
 struct store_mark {
-    uint64_t epoch,
-        version; /* of the purge, and of the row that it has removed; 0: there was none */
+    uint64_t epoch; /* of the purge */
+    /* The highest of the removed row's, store_purge.version, and that of an earlier mark. */
+    uint64_t version;
 };
 
 /* Returns the hash by which a mark is found. secret: name_text_hash of the cluster's uid. */
@@ -127,12 +128,23 @@ struct store_release {
  *
  * Somebody may have locked a row and forgotten it. After a moment the save goes around such rows:
  * nothing of them is changed, and row.locked_by says so; all others are written as ever. A row of a
- * partition whose own row is locked may be such a row, too. */
+ * partition whose own row is locked may be such a row, too.
+ *
+ * With `rescue` the rows are copies that somebody writes in the name of another run, which may be
+ * dead, or may live and have gone on. The fence is the same, and whether that run is active does
+ * not matter. Besides older rows, these are skipped: a row whose name has a mark at or above its
+ * (epoch, version); and a row that is not deleted while the tables keep its name (store_tables.h),
+ * which would undo a give-back. A purge or a change of keeper waits for the rescue, or the rescue
+ * sees it. Every row's wake is written, as if `changed` were set. row.tables is
+ * STORE_TABLES_NOTHING: if the kind has a map with `out`, a row that is newer than the store's is
+ * noted as behind, due at once and not refused. */
 struct store_save {
     /* in */
     const char *name;
     uint64_t generation;
-    bool around;            /* do not wait for locked rows at all */
+    bool around; /* do not wait for locked rows at all */
+    bool rescue;
+    uint64_t mark_secret;   /* with rescue */
     struct store_row *rows; /* the caller's until done */
     size_t rows_n;
     /* out */
@@ -160,7 +172,8 @@ struct store_listed {
 /* PURGE: an entity is removed with all that the store has of it: row, wake and blame. Nothing is
  * left that could keep an older write from bringing it back, so only the run may do it that owns
  * the partition at that epoch, which is checked as by SAVE, and only while no save of the entity is
- * under way, or may be. */
+ * under way, or may be. A rescue is kept out by the mark; so the owner gives an entity that has
+ * this name later only versions above the mark's. */
 struct store_purge {
     /* in */
     const char *name;
@@ -168,6 +181,7 @@ struct store_purge {
     uint64_t epoch;
     struct store_key key;
     uint64_t mark_secret; /* a mark is left, whether or not there was a row */
+    uint64_t version; /* the highest of which a copy may exist outside the owner's memory; or 0 */
     /* out */
     bool fenced; /* the partition is not ours: nothing was removed */
     bool found;  /* there was a row … */

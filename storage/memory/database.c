@@ -326,7 +326,7 @@ static int create_cluster(struct database *db, struct cluster *c, uint32_t parti
     if (c->partitions == NULL)
         return TROUPE_ENOMEM;
     for (uint32_t pid = 0; pid < partitions; pid++)
-        c->partitions[pid].node = UINT32_MAX;
+        c->partitions[pid].node = c->partitions[pid].backup = UINT32_MAX;
     c->partitions_n = partitions;
     return 0;
 }
@@ -538,8 +538,11 @@ static int run_owners(struct database *db, struct cluster *c, struct store_reque
     map->nodes_n = c->nodes_n;
     for (uint32_t pid = 0; pid < c->partitions_n; pid++) {
         const struct cluster_partition *p = &c->partitions[pid];
-        map->owners[pid] =
-            (struct store_owner){.epoch = p->epoch, .generation = p->generation, .node = p->node};
+        map->owners[pid] = (struct store_owner){.epoch = p->epoch,
+                                                .generation = p->generation,
+                                                .node = p->node,
+                                                .backup = p->backup,
+                                                .backup_generation = p->backup_generation};
     }
     for (uint32_t i = 0; i < c->nodes_n; i++) {
         const struct cluster_node *n = &c->nodes[i];
@@ -597,6 +600,14 @@ bool cluster_may_write(const struct cluster *c, const struct cluster_node *n, ui
     return p->epoch == row->epoch && cluster_is_owned_by(c, p, n, generation);
 }
 
+/* Returns whether a rescued row would undo a purge or a give-back. */
+static bool undoes(const struct cluster *c, uint64_t now_ms, const struct store_save *save,
+                   const struct store_row *row)
+{
+    return marks_cover(c, now_ms, save->mark_secret, row) ||
+           (!row->deleted && tables_keep(c, &row->key));
+}
+
 /* Finds what each row of a save has to do: a copy to put, or NULL. Changes nothing yet. */
 static int prepare_save(struct cluster *c, uint64_t now_ms, struct store_request *r,
                         struct stored_row **copies)
@@ -618,7 +629,7 @@ static int prepare_save(struct cluster *c, uint64_t now_ms, struct store_request
             save->locked_n++;
             continue;
         }
-        if (stored_row_is_newer(stored, row)) {
+        if (stored_row_is_newer(stored, row) || (save->rescue && undoes(c, now_ms, save, row))) {
             save->skipped++;
             continue;
         }
@@ -641,12 +652,15 @@ static int run_save(struct cluster *c, uint64_t now_ms, struct store_request *r)
         return store__fail_memory(r);
     int rc = prepare_save(c, now_ms, r, copies);
     for (size_t i = 0; i < save->rows_n; i++) {
-        if (rc != 0)
+        const struct store_row *row = &save->rows[i];
+        if (rc != 0 || copies[i] == NULL) {
             free(copies[i]);
-        else if (copies[i] != NULL)
-            rows_put(&c->rows, &save->rows[i].key, copies[i]);
-        if (rc == 0 && copies[i] != NULL)
-            tables_write(c, now_ms, &save->rows[i], 1);
+            continue;
+        }
+        if (save->rescue && !stored_row_is_same(rows_find(&c->rows, &row->key), row))
+            tables_note_behind(&c->tables, now_ms, &row->key);
+        rows_put(&c->rows, &row->key, copies[i]);
+        tables_write(c, now_ms, row, 1);
     }
     return rc == 0 ? 0 : store__fail_memory(r);
 }
@@ -674,6 +688,8 @@ static int run(struct database *db, struct cluster *c, uint32_t partitions, stru
         return run_evict(db, c, r);
     case STORE_TRANSFER:
         return partitions_transfer(c, now_ms(db), r);
+    case STORE_BACKUP:
+        return partitions_backup(c, r);
     case STORE_HISTORY:
         return partitions_history(c, r);
     case STORE_RECENT:

@@ -43,11 +43,13 @@ struct cluster_change {
     uint64_t epoch, at_ms;
     uint32_t node, previous;
     enum store_cause cause;
+    bool lost;
 };
 
 struct cluster_partition {
     uint64_t epoch, generation;
-    uint32_t node;
+    uint64_t backup_generation, backup_number; /* generation 0: there is no backup */
+    uint32_t node, backup;
     uint32_t changes_n; /* that there have been; the last ones are kept, as a ring */
     struct cluster_change changes[STORE_HISTORY_MAX];
 };
@@ -108,6 +110,7 @@ int cluster_fail_fenced(struct store_request *r, const char *name, uint64_t gene
 /* ---- partitions.c ---- */
 int partitions_claim(struct cluster *c, uint64_t now_ms, struct store_request *r);
 int partitions_transfer(struct cluster *c, uint64_t now_ms, struct store_request *r);
+int partitions_backup(struct cluster *c, struct store_request *r);
 int partitions_history(const struct cluster *c, struct store_request *r);
 
 /* ---- blames.c ---- */
@@ -126,6 +129,9 @@ bool blames_forget(struct cluster *c, const struct store_key *key);
 /* Both return 0, or the request's error. */
 int marks_leave(struct cluster *c, uint64_t now_ms, struct store_request *r);
 int marks_load(const struct cluster *c, uint64_t now_ms, struct store_request *r);
+/* Returns whether the row's name has a mark at or above its (epoch, version). */
+bool marks_cover(const struct cluster *c, uint64_t now_ms, uint64_t secret,
+                 const struct store_row *row);
 
 /* ---- recent.c ---- */
 int recent_find(const struct cluster *c, uint64_t now_ms, struct store_request *r);

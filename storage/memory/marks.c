@@ -16,13 +16,17 @@ int marks_leave(struct cluster *c, uint64_t now_ms, struct store_request *r)
     struct cluster_mark *marks = realloc(c->marks, (c->marks_n + 1) * sizeof *marks);
     if (marks == NULL)
         return store__fail_memory(r);
+    uint64_t version = purge->version;
+    if (purge->found && purge->was.version > version)
+        version = purge->was.version;
     size_t n = 0;
     for (size_t i = 0; i < c->marks_n; i++) {
+        if (marks[i].hash == hash && marks[i].mark.version > version)
+            version = marks[i].mark.version;
         if (marks[i].hash != hash && counts(&marks[i], now_ms))
             marks[n++] = marks[i];
     }
-    marks[n] =
-        (struct cluster_mark){hash, now_ms, {purge->epoch, purge->found ? purge->was.version : 0}};
+    marks[n] = (struct cluster_mark){hash, now_ms, {purge->epoch, version}};
     c->marks = marks;
     c->marks_n = n + 1;
     return 0;
@@ -40,4 +44,17 @@ int marks_load(const struct cluster *c, uint64_t now_ms, struct store_request *r
         }
     }
     return 0;
+}
+
+bool marks_cover(const struct cluster *c, uint64_t now_ms, uint64_t secret,
+                 const struct store_row *row)
+{
+    uint64_t hash = store_mark_hash(secret, &row->key);
+    for (size_t i = 0; i < c->marks_n; i++) {
+        const struct store_mark *mark = &c->marks[i].mark;
+        if (c->marks[i].hash == hash && counts(&c->marks[i], now_ms))
+            return mark->epoch != row->epoch ? mark->epoch > row->epoch
+                                             : mark->version >= row->version;
+    }
+    return false;
 }

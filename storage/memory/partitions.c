@@ -1,5 +1,6 @@
-/* Who owns a partition, how that changes, and how it has changed: claim, transfer, history. Each is
- * one turn under the database's lock, so there is nothing to wait for and nothing to undo. */
+/* Who owns a partition, how that changes, and how it has changed: claim, transfer, backup, history.
+ * Each is one turn under the database's lock, so there is nothing to wait for and nothing to undo.
+ */
 #include "storage/memory/database.h"
 #include "storage/request.h"
 
@@ -16,16 +17,66 @@ static int cause_to_take(const struct cluster *c, const struct cluster_partition
     return n->state == STORE_NODE_LEFT ? STORE_CAUSE_LEFT : STORE_CAUSE_DEAD;
 }
 
+static void set_backup(struct cluster_partition *p, uint32_t node, uint64_t generation,
+                       uint64_t number)
+{
+    p->backup = node;
+    p->backup_generation = generation;
+    p->backup_number = number;
+}
+
+static bool has_active_backup(const struct cluster *c, const struct cluster_partition *p)
+{
+    return p->backup != UINT32_MAX && c->nodes[p->backup].state == STORE_NODE_ACTIVE &&
+           c->nodes[p->backup].generation == p->backup_generation;
+}
+
+static bool copy_name(const struct cluster *c, struct arena *a, uint32_t node, const char **name)
+{
+    const char *text = node == UINT32_MAX ? "" : c->nodes[node].name;
+    *name = (const char *)arena_copy(a, troupe_bytes_of(text)).data;
+    return *name != NULL;
+}
+
 static void give(const struct cluster *c, struct cluster_partition *p,
                  const struct cluster_node *to, enum store_cause cause, uint64_t now_ms)
 {
     uint32_t node = (uint32_t)(to - c->nodes);
     uint64_t floor = cluster_epoch_floor(c);
     p->epoch = (p->epoch > floor ? p->epoch : floor) + 1;
-    p->changes[p->changes_n++ % STORE_HISTORY_MAX] = (struct cluster_change){
-        .epoch = p->epoch, .at_ms = now_ms, .node = node, .previous = p->node, .cause = cause};
+    p->changes[p->changes_n++ % STORE_HISTORY_MAX] =
+        (struct cluster_change){.epoch = p->epoch,
+                                .at_ms = now_ms,
+                                .node = node,
+                                .previous = p->node,
+                                .cause = cause,
+                                .lost = cause < STORE_CAUSE_JOIN && p->backup != UINT32_MAX};
+    set_backup(p, UINT32_MAX, 0, 0);
     p->node = node;
     p->generation = to->generation;
+}
+
+/* Tells the partitions that the claim has to leave to their backups. False: the arena is full. */
+static bool find_awaited(const struct cluster *c, struct store_request *r)
+{
+    struct store_claim *claim = &r->u.claim;
+    claim->awaited = NULL;
+    claim->awaited_n = 0;
+    for (size_t i = 0; i < claim->pids_n && claim->pids[i] < c->partitions_n; i++) {
+        const struct cluster_partition *p = &c->partitions[claim->pids[i]];
+        if (claim->impatient || cause_to_take(c, p) == 0 || !has_active_backup(c, p))
+            continue;
+        if (claim->awaited == NULL)
+            claim->awaited = arena_calloc(r->arena, claim->pids_n - i, sizeof *claim->awaited);
+        if (claim->awaited == NULL)
+            return false;
+        struct store_awaited *a = &claim->awaited[claim->awaited_n++];
+        *a = (struct store_awaited){
+            .pid = claim->pids[i], .epoch = p->epoch, .backup_generation = p->backup_generation};
+        if (!copy_name(c, r->arena, p->backup, &a->backup))
+            return false;
+    }
+    return true;
 }
 
 int partitions_claim(struct cluster *c, uint64_t now_ms, struct store_request *r)
@@ -35,20 +86,21 @@ int partitions_claim(struct cluster *c, uint64_t now_ms, struct store_request *r
     if (own == NULL)
         return cluster_fail_fenced(r, claim->name, claim->generation);
     claim->claimed = arena_calloc(r->arena, claim->pids_n, sizeof *claim->claimed);
-    if (claim->claimed == NULL)
+    if (claim->claimed == NULL || !find_awaited(c, r))
         return store__fail_memory(r);
     claim->claimed_n = 0;
     for (size_t i = 0; i < claim->pids_n && claim->pids[i] < c->partitions_n; i++) {
         struct cluster_partition *p = &c->partitions[claim->pids[i]];
         bool ours = cluster_is_owned_by(c, p, own, claim->generation);
         int cause = cause_to_take(c, p);
-        if (!ours && cause == 0)
+        if (!ours && (cause == 0 || (!claim->impatient && has_active_backup(c, p))))
             continue;
         struct store_claimed *won = &claim->claimed[claim->claimed_n++];
         *won = (struct store_claimed){.pid = claim->pids[i], .epoch_prev = p->epoch};
         if (!ours)
             give(c, p, own, (enum store_cause)cause, now_ms);
         won->epoch = p->epoch;
+        won->lost = p->changes[(p->changes_n - 1) % STORE_HISTORY_MAX].lost;
     }
     return 0;
 }
@@ -79,11 +131,38 @@ int partitions_transfer(struct cluster *c, uint64_t now_ms, struct store_request
     return 0;
 }
 
-static bool copy_name(const struct cluster *c, struct arena *a, uint32_t node, const char **name)
+int partitions_backup(struct cluster *c, struct store_request *r)
 {
-    const char *text = node == UINT32_MAX ? "" : c->nodes[node].name;
-    *name = (const char *)arena_copy(a, troupe_bytes_of(text)).data;
-    return *name != NULL;
+    struct store_backup *b = &r->u.backup;
+    bool pair = b->what == STORE_BACKUP_PAIR, release = b->what == STORE_BACKUP_RELEASE;
+    if (pair && cluster_find_run(c, b->name, b->generation) == NULL)
+        return cluster_fail_fenced(r, b->name, b->generation);
+    b->done = arena_calloc(r->arena, b->partitions_n, sizeof *b->done);
+    if (b->done == NULL)
+        return store__fail_memory(r);
+    const struct cluster_node *own = cluster_find_node(c, b->name);
+    const struct cluster_node *to =
+        pair ? cluster_find_run(c, b->backup, b->backup_generation) : NULL;
+    for (size_t i = 0; i < b->partitions_n; i++) {
+        store_pid pid = b->partitions[i].pid;
+        b->done[i] = release;
+        if (own == NULL || pid >= c->partitions_n ||
+            c->partitions[pid].epoch != b->partitions[i].epoch)
+            continue;
+        struct cluster_partition *p = &c->partitions[pid];
+        if (release && p->backup == (uint32_t)(own - c->nodes) &&
+            p->backup_generation == b->generation)
+            set_backup(p, UINT32_MAX, 0, p->backup_number + 1);
+        if (release || !cluster_is_owned_by(c, p, own, b->generation) ||
+            b->number < p->backup_number)
+            continue;
+        if (!pair)
+            set_backup(p, UINT32_MAX, 0, b->number);
+        else if (to != NULL)
+            set_backup(p, (uint32_t)(to - c->nodes), to->generation, b->number);
+        b->done[i] = !pair || to != NULL;
+    }
+    return 0;
 }
 
 int partitions_history(const struct cluster *c, struct store_request *r)
@@ -100,8 +179,8 @@ int partitions_history(const struct cluster *c, struct store_request *r)
         uint32_t slot = (p->changes_n - 1 - (uint32_t)h->changes_n) % STORE_HISTORY_MAX;
         const struct cluster_change *from = &p->changes[slot];
         struct store_change *to = &h->changes[h->changes_n++];
-        *to =
-            (struct store_change){.epoch = from->epoch, .cause = from->cause, .at_ms = from->at_ms};
+        *to = (struct store_change){
+            .epoch = from->epoch, .cause = from->cause, .at_ms = from->at_ms, .lost = from->lost};
         if (!copy_name(c, r->arena, from->node, &to->owner) ||
             !copy_name(c, r->arena, from->previous, &to->previous))
             return store__fail_memory(r);

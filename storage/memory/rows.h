@@ -54,6 +54,12 @@ static inline bool stored_row_is_newer(const struct stored_row *stored, const st
                                                           : stored->version > row->version);
 }
 
+/* Returns whether there is a stored row, and it has the (epoch, version) of `row`. */
+static inline bool stored_row_is_same(const struct stored_row *stored, const struct store_row *row)
+{
+    return stored != NULL && stored->epoch == row->epoch && stored->version == row->version;
+}
+
 /* Where the parts of a row are. */
 static inline struct store_key stored_row_key(const struct stored_row *row)
 {

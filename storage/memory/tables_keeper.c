@@ -8,11 +8,6 @@ static struct store_key name_of(const struct store_row *row)
     return (struct store_key){.kind = row->key.kind, .id = row->key.id};
 }
 
-static bool is_written(const struct stored_row *stored, const struct store_row *row)
-{
-    return stored != NULL && stored->epoch == row->epoch && stored->version == row->version;
-}
-
 static enum store_keeper_end judge_take(const struct cluster *c, struct store_request *r, size_t i)
 {
     const struct store_key *key = &r->u.keeper.rows[i].key;
@@ -44,7 +39,7 @@ static enum store_keeper_end judge(struct cluster *c, struct store_request *r, s
     struct store_key name = name_of(row);
     if (!cluster_may_write(c, cluster_find_node(c, k->name), k->generation, row))
         return STORE_KEEPER_FENCED;
-    if (is_written(stored, row)) {
+    if (stored_row_is_same(stored, row)) {
         bool by_troupe = !stored->deleted || rows_find(&c->tables.keepers, &name) != NULL;
         return by_troupe == k->to_troupe ? STORE_KEEPER_MOVED : STORE_KEEPER_CHANGED;
     }
@@ -60,7 +55,7 @@ static void move(struct cluster *c, uint64_t now_ms, const struct store_row *row
 {
     const struct stored_row *stored = rows_find(&c->rows, &row->key);
     struct store_row name = {.key = name_of(row)}, written = *row;
-    if (is_written(stored, row))
+    if (stored_row_is_same(stored, row))
         return;
     if (!row->wake.changed)
         written.wake = stored == NULL ? (struct store_wake){0} : stored->wake;

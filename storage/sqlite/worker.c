@@ -105,6 +105,8 @@ static int execute(struct sqlite_connection *c, struct store_request *r)
         return sqlite__behind(c, r);
     case STORE_KEEPER:
         return sqlite__keeper(c, r);
+    case STORE_BACKUP:
+        break;
     }
     return store__fail(r, TROUPE_EINVAL, "there is no operation number %d", (int)r->op);
 }
