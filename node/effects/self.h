@@ -93,6 +93,10 @@ struct runtime_config {
      * trail; aligned to 16, and it must outlive the runtime. NULL: there is no trail. */
     void *trail;
     size_t trail_bytes;
+    /* Makes sure that the first `bytes` of the trail can be touched, and returns whether they can:
+     * a file system may be full. NULL: all of it can. */
+    bool (*trail_reserve)(void *data, size_t bytes);
+    void *trail_data;
     uint64_t copies_bytes_max;  /* [256 MiB] of records that it keeps as the backup of others */
     uint64_t warm_entities_max; /* [100,000] after a failover: loaded before they are called */
     bool warm_off;              /* after a failover nothing is loaded before it is called */
