@@ -1,0 +1,154 @@
+#include "base/places.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/invariant.h"
+#include "troupe/error.h"
+
+enum {
+    SLAB_BITS_MIN = 9,
+    SLAB_BITS_MAX = 16,
+    SLABS_WANTED = 256, /* smaller regions have smaller slabs, so that each size finds one */
+    WORDS = (1 << SLAB_BITS_MAX) / PLACE_BYTES_MIN / 64,
+};
+
+struct places_slab {
+    struct list link;     /* in `open`, while it has a free place */
+    uint32_t place_bytes; /* 0: the slab is free, or part of a run */
+    uint32_t run_n;       /* of the first slab of a run: how many it has */
+    uint16_t places_n, used_n;
+    uint8_t size;
+    uint64_t used[WORDS]; /* a bit for each place */
+};
+
+int places_init(struct places *p, size_t region_bytes)
+{
+    *p = (struct places){.slab_bits = SLAB_BITS_MAX};
+    while (p->slab_bits > SLAB_BITS_MIN && region_bytes >> p->slab_bits < SLABS_WANTED)
+        p->slab_bits--;
+    p->slabs_n = p->free_n = (uint32_t)(region_bytes >> p->slab_bits);
+    for (size_t i = 0; i < PLACES_SIZES; i++)
+        list_init(&p->open[i]);
+    p->slabs = calloc((size_t)p->slabs_n + 1, sizeof *p->slabs);
+    p->taken = calloc((size_t)p->slabs_n + 1, 1);
+    return p->slabs == NULL || p->taken == NULL ? TROUPE_ENOMEM : 0;
+}
+
+void places_close(struct places *p)
+{
+    free(p->slabs);
+    free(p->taken);
+    p->slabs = NULL;
+    p->taken = NULL;
+}
+
+/* Takes the lowest n free slabs in a row. Returns the first; slabs_n: there are none. */
+static uint32_t take_slabs(struct places *p, size_t n)
+{
+    uint32_t first = p->lowest;
+    while (n <= p->free_n && first + n <= p->slabs_n) {
+        const uint8_t *in_the_way = memchr(p->taken + first, 1, n);
+        if (in_the_way == NULL) {
+            memset(p->taken + first, 1, n);
+            p->free_n -= (uint32_t)n;
+            if (n == 1 || first == p->lowest)
+                p->lowest = first + (uint32_t)n;
+            return first;
+        }
+        const uint8_t *end = p->taken + p->slabs_n;
+        const uint8_t *next = memchr(in_the_way, 0, (size_t)(end - in_the_way));
+        first = next == NULL ? p->slabs_n : (uint32_t)(next - p->taken);
+    }
+    return p->slabs_n;
+}
+
+static void give_slabs(struct places *p, uint32_t first, uint32_t n)
+{
+    memset(p->taken + first, 0, n);
+    p->slabs[first].place_bytes = p->slabs[first].run_n = 0;
+    p->free_n += n;
+    p->lowest = first < p->lowest ? first : p->lowest;
+}
+
+static size_t take_run(struct places *p, size_t bytes)
+{
+    size_t n = ((bytes - 1) >> p->slab_bits) + 1;
+    uint32_t first = take_slabs(p, n);
+    if (first == p->slabs_n)
+        return PLACE_NONE;
+    p->slabs[first].run_n = (uint32_t)n;
+    p->used_bytes += (uint64_t)n << p->slab_bits;
+    return (size_t)first << p->slab_bits;
+}
+
+/* Rounds *bytes up to 128, 192 … 512, 640, 768 …, and returns the number of that size. */
+static uint8_t round_up(uint32_t *bytes)
+{
+    uint32_t last = (*bytes < PLACE_BYTES_MIN ? PLACE_BYTES_MIN : *bytes) - 1;
+    uint32_t step_bits = last < 512 ? 6 : 29 - (uint32_t)__builtin_clz(last);
+    *bytes = ((last >> step_bits) + 1) << step_bits;
+    return (uint8_t)((step_bits - 6) * 4 + (last >> step_bits));
+}
+
+static bool open_slab(struct places *p, uint8_t size, uint32_t place_bytes)
+{
+    INVARIANT(size < PLACES_SIZES);
+    uint32_t i = take_slabs(p, 1);
+    if (i == p->slabs_n)
+        return false;
+    struct places_slab *s = &p->slabs[i];
+    s->place_bytes = place_bytes;
+    s->places_n = (uint16_t)((UINT32_C(1) << p->slab_bits) / place_bytes);
+    s->size = size;
+    list_push(&p->open[size], &s->link);
+    return true;
+}
+
+size_t places_take(struct places *p, size_t bytes)
+{
+    if (bytes > (size_t)1 << (p->slab_bits - 1))
+        return take_run(p, bytes);
+    uint32_t place_bytes = (uint32_t)bytes;
+    uint8_t size = round_up(&place_bytes);
+    if (list_is_empty(&p->open[size]) && !open_slab(p, size, place_bytes))
+        return PLACE_NONE;
+    struct places_slab *s = LIST_ENTRY(p->open[size].prev, struct places_slab, link);
+    size_t word = 0;
+    while (s->used[word] == UINT64_MAX)
+        word++;
+    size_t bit = (size_t)__builtin_ctzll(~s->used[word]);
+    s->used[word] |= UINT64_C(1) << bit;
+    if (++s->used_n == s->places_n)
+        list_remove(&s->link);
+    p->used_bytes += place_bytes;
+    return ((size_t)(s - p->slabs) << p->slab_bits) + (word * 64 + bit) * place_bytes;
+}
+
+void places_give(struct places *p, size_t offset)
+{
+    if (offset >> p->slab_bits >= p->slabs_n)
+        return;
+    uint32_t i = (uint32_t)(offset >> p->slab_bits);
+    uint32_t within = (uint32_t)(offset - ((size_t)i << p->slab_bits));
+    struct places_slab *s = &p->slabs[i];
+    if (s->place_bytes == 0) {
+        if (s->run_n > 0 && within == 0) {
+            p->used_bytes -= (uint64_t)s->run_n << p->slab_bits;
+            give_slabs(p, i, s->run_n);
+        }
+        return;
+    }
+    uint32_t place = within / s->place_bytes;
+    uint64_t bit = UINT64_C(1) << place % 64;
+    if (place * s->place_bytes != within || (s->used[place / 64] & bit) == 0)
+        return;
+    s->used[place / 64] &= ~bit;
+    p->used_bytes -= s->place_bytes;
+    if (s->used_n-- == s->places_n)
+        list_push(&p->open[s->size], &s->link);
+    if (s->used_n == 0) {
+        list_remove(&s->link);
+        give_slabs(p, i, 1);
+    }
+}

@@ -1,0 +1,316 @@
+#include "base/trail.h"
+
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/crc32c.h"
+#include "base/invariant.h"
+#include "troupe/error.h"
+
+enum { FORMAT = 1, HEAD_BYTES = 256, BYTES_PER_SLOT = 128, SPARE_FIRST = 256 };
+
+/* What a slot holds instead of a place. */
+#define NO_PLACE UINT32_MAX
+
+/* Whose the trail is. Later formats keep this struct, so that this one can tell them from damage.
+ */
+struct label {
+    uint32_t crc; /* of the rest */
+    uint32_t format;
+    uint64_t bytes, generation;
+    char uid[TRAIL_UID_BYTES];
+};
+
+/* A word holds 32 bits and their check, and changes with one store. */
+typedef _Atomic uint64_t word;
+
+struct head {
+    struct label first;
+    word slots_n, missing;
+    uint8_t unused[HEAD_BYTES - 2 * sizeof(struct label) - 2 * sizeof(word)];
+    struct label second; /* is whole while the first is being written */
+};
+
+_Static_assert(sizeof(struct head) == HEAD_BYTES, "the directory follows");
+_Static_assert(TRAIL_BYTES_MAX / PLACE_ALIGN < NO_PLACE, "a slot can name every place");
+
+/* ---- words ---- */
+
+/* Returns a word that is never 0, and fits only at this distance from the head. */
+static uint64_t word_of(const void *memory, const word *at, uint32_t value)
+{
+    uint64_t where = (uint64_t)((const uint8_t *)at - (const uint8_t *)memory);
+    uint64_t mixed = (value ^ where << 29) * UINT64_C(0x9e3779b97f4a7c15);
+    return ((mixed >> 32 | 1) << 32) | value;
+}
+
+/* Stores a word behind all earlier stores, and before all later ones. A process that dies has made
+ * its stores in the order of its instructions, so only the compiler has to be held back. */
+static void word_store(word *at, uint64_t bits)
+{
+    atomic_signal_fence(memory_order_seq_cst);
+    atomic_store_explicit(at, bits, memory_order_relaxed);
+    atomic_signal_fence(memory_order_seq_cst);
+}
+
+static void word_set(const void *memory, word *at, uint32_t value)
+{
+    word_store(at, word_of(memory, at, value));
+}
+
+/* False: the word is damaged, or was never set. */
+static bool word_get(const void *memory, const word *at, uint32_t *value)
+{
+    uint64_t bits = atomic_load_explicit(at, memory_order_relaxed);
+    *value = (uint32_t)bits;
+    return bits == word_of(memory, at, *value);
+}
+
+/* ---- what lies where ---- */
+
+static size_t usable(size_t bytes)
+{
+    return bytes < TRAIL_BYTES_MAX ? bytes : (size_t)TRAIL_BYTES_MAX;
+}
+
+/* The directory ends where a place may begin. */
+static uint32_t slots_max(size_t bytes)
+{
+    uint32_t in_a_line = PLACE_ALIGN / sizeof(word);
+    return (uint32_t)(bytes / BYTES_PER_SLOT) / in_a_line * in_a_line;
+}
+
+static size_t places_at(size_t bytes)
+{
+    return HEAD_BYTES + slots_max(bytes) * sizeof(word);
+}
+
+static struct head *head_of(const struct trail *t)
+{
+    return (struct head *)(void *)t->memory;
+}
+
+static word *slot_of(const struct trail *t, trail_slot slot)
+{
+    return (word *)(void *)(t->memory + HEAD_BYTES) + (slot - 1);
+}
+
+static uint32_t label_crc(const struct label *l)
+{
+    return crc32c(&l->format, sizeof *l - offsetof(struct label, format));
+}
+
+/* Reads the record at a place. Returns its bytes; none: it is damaged. */
+static struct troupe_bytes read_place(const uint8_t *memory, size_t bytes, uint32_t place,
+                                      struct record *record)
+{
+    uint64_t at = places_at(bytes) + (uint64_t)place * PLACE_ALIGN;
+    if (at >= bytes)
+        return troupe_bytes(NULL, 0);
+    struct troupe_bytes rest = troupe_bytes(memory + at, bytes - (size_t)at);
+    return troupe_bytes(rest.data, record_read(rest, record));
+}
+
+/* ---- the node ---- */
+
+int trail_init(struct trail *t, void *memory, size_t bytes)
+{
+    *t = (struct trail){.memory = memory, .bytes = usable(bytes)};
+    if (bytes < TRAIL_BYTES_MIN)
+        return TROUPE_EINVAL;
+    t->slots_max = slots_max(t->bytes);
+    t->places_at = places_at(t->bytes);
+    return places_init(&t->places, t->bytes - t->places_at);
+}
+
+void trail_close(struct trail *t)
+{
+    places_close(&t->places);
+    free(t->spare);
+    t->spare = NULL;
+}
+
+void trail_begin(struct trail *t, const char *uid, uint64_t generation)
+{
+    struct head *head = head_of(t);
+    struct label label = {.format = FORMAT, .bytes = t->bytes, .generation = generation};
+    snprintf(label.uid, sizeof label.uid, "%s", uid);
+    label.crc = label_crc(&label);
+    if (!t->begun) {
+        trail_erase(t->memory, t->bytes);
+        word_set(head, &head->slots_n, 0);
+        word_set(head, &head->missing, false);
+    }
+    t->begun = true;
+    head->second = label;
+    atomic_signal_fence(memory_order_seq_cst);
+    head->first = label;
+    atomic_signal_fence(memory_order_seq_cst);
+}
+
+/* Adds a free slot. `spare` has room for all slots, so that trail_drop cannot fail. */
+static bool add_slot(struct trail *t)
+{
+    if (t->slots_n == t->slots_max)
+        return false;
+    if (t->slots_n == t->spare_cap) {
+        uint32_t cap = t->spare_cap == 0 ? SPARE_FIRST : t->spare_cap * 2;
+        trail_slot *spare = realloc(t->spare, cap * sizeof *spare);
+        if (spare == NULL)
+            return false;
+        t->spare = spare;
+        t->spare_cap = cap;
+    }
+    t->spare[t->spare_n++] = ++t->slots_n;
+    word_set(t->memory, slot_of(t, t->slots_n), NO_PLACE);
+    word_set(t->memory, &head_of(t)->slots_n, t->slots_n);
+    return true;
+}
+
+/* Turns a slot to another place, and frees the one before. The place of a damaged slot is lost. */
+static void turn(struct trail *t, trail_slot slot, uint32_t place)
+{
+    INVARIANT(slot > 0 && slot <= t->slots_n);
+    uint32_t before;
+    bool had = word_get(t->memory, slot_of(t, slot), &before) && before != NO_PLACE;
+    word_set(t->memory, slot_of(t, slot), place);
+    if (had)
+        places_give(&t->places, (size_t)before * PLACE_ALIGN);
+}
+
+bool trail_put(struct trail *t, trail_slot *slot, const struct record *record)
+{
+    INVARIANT(t->begun);
+    size_t bytes = record_bytes(record);
+    if (bytes > RECORD_BYTES_MAX || (*slot == 0 && t->spare_n == 0 && !add_slot(t)))
+        return false;
+    size_t offset = places_take(&t->places, bytes);
+    if (offset == PLACE_NONE)
+        return false;
+    if (*slot == 0)
+        *slot = t->spare[--t->spare_n];
+    record_write(record, t->memory + t->places_at + offset);
+    turn(t, *slot, (uint32_t)(offset / PLACE_ALIGN));
+    return true;
+}
+
+void trail_drop(struct trail *t, trail_slot *slot)
+{
+    if (*slot == 0)
+        return;
+    turn(t, *slot, NO_PLACE);
+    t->spare[t->spare_n++] = *slot;
+    *slot = 0;
+}
+
+void trail_set_missing(struct trail *t, bool missing)
+{
+    INVARIANT(t->begun);
+    word_set(t->memory, &head_of(t)->missing, missing);
+}
+
+struct troupe_bytes trail_get(const struct trail *t, trail_slot slot)
+{
+    uint32_t place;
+    struct record record;
+    if (slot == 0 || !word_get(t->memory, slot_of(t, slot), &place))
+        return troupe_bytes(NULL, 0);
+    return read_place(t->memory, t->bytes, place, &record);
+}
+
+void trail_prefetch(const struct trail *t, trail_slot slot)
+{
+    if (slot != 0)
+        __builtin_prefetch(slot_of(t, slot), 1);
+}
+
+/* ---- who reads it ---- */
+
+static bool is_zero(const uint8_t *at, size_t len)
+{
+    return at[0] == 0 && memcmp(at, at + 1, len - 1) == 0;
+}
+
+static enum trail_state read_label(struct trail_reader *r, const struct head *head)
+{
+    const struct label *l =
+        head->first.crc == label_crc(&head->first) ? &head->first : &head->second;
+    if (l->crc != label_crc(l))
+        return TRAIL_NAMELESS;
+    if (l->format != FORMAT || l->bytes != r->bytes)
+        return TRAIL_FOREIGN;
+    memcpy(r->uid, l->uid, sizeof r->uid - 1);
+    r->generation = l->generation;
+    return TRAIL_KNOWN;
+}
+
+void trail_read(struct trail_reader *r, const void *memory, size_t bytes)
+{
+    const struct head *head = memory;
+    *r = (struct trail_reader){.memory = memory, .bytes = usable(bytes)};
+    if (bytes < TRAIL_BYTES_MIN) {
+        r->state = bytes == 0 || is_zero(memory, bytes) ? TRAIL_EMPTY : TRAIL_FOREIGN;
+        return;
+    }
+    if (is_zero(memory, HEAD_BYTES))
+        return;
+    r->state = read_label(r, head);
+    if (r->state == TRAIL_FOREIGN)
+        return;
+    uint32_t missing;
+    r->missing = !word_get(head, &head->missing, &missing) || missing != 0;
+    r->counted = word_get(head, &head->slots_n, &r->slots_n) && r->slots_n <= slots_max(r->bytes);
+    if (!r->counted) {
+        r->slots_n = slots_max(r->bytes);
+        r->missing = true; /* a slot that is wiped looks like one that was never used */
+    } else if (r->state == TRAIL_NAMELESS && r->slots_n == 0) {
+        r->state = TRAIL_EMPTY; /* a death within the first trail_begin, or within trail_erase */
+    }
+}
+
+bool trail_next(struct trail_reader *r, struct record *record, struct troupe_bytes *bytes)
+{
+    while (r->slot < r->slots_n) {
+        const word *slot = (const word *)(const void *)(r->memory + HEAD_BYTES) + r->slot++;
+        uint32_t place;
+        if (!word_get(r->memory, slot, &place)) {
+            r->damaged_n += r->counted || atomic_load_explicit(slot, memory_order_relaxed) != 0;
+            continue;
+        }
+        if (place == NO_PLACE)
+            continue;
+        struct troupe_bytes found = read_place(r->memory, r->bytes, place, record);
+        if (found.len == 0) {
+            r->damaged_n++;
+            continue;
+        }
+        if (bytes != NULL)
+            *bytes = found;
+        return true;
+    }
+    return false;
+}
+
+void trail_erase(void *memory, size_t bytes)
+{
+    struct head *head = memory;
+    if (bytes < TRAIL_BYTES_MIN) {
+        memset(memory, 0, bytes);
+        return;
+    }
+    /* Slots go, too: a later run's reader looks at all of them if its head is damaged. */
+    uint32_t used_n, most = slots_max(usable(bytes));
+    if (is_zero(memory, HEAD_BYTES))
+        return;
+    if (!word_get(head, &head->slots_n, &used_n) || used_n > most)
+        used_n = most;
+    word_set(head, &head->slots_n, 0);
+    memset(head + 1, 0, used_n * sizeof(word));
+    memset(&head->first, 0, sizeof head->first);
+    memset(head->unused, 0, sizeof head->unused);
+    memset(&head->second, 0, sizeof head->second);
+    word_store(&head->missing, 0);
+    word_store(&head->slots_n, 0);
+}
