@@ -8,6 +8,8 @@
 #include "node/handoff/handoff.h"
 #include "node/ops/ops.h"
 #include "node/reminders/reminders.h"
+#include "node/replicas/held.h"
+#include "node/replicas/replicas.h"
 #include "node/routing/routing.h"
 #include "node/runtime/runtime.h"
 
@@ -33,6 +35,8 @@ struct runtime {
     struct router router;
     struct handoffs handoffs;
     struct reminders reminders;
+    struct replicas replicas;
+    struct held held;
     struct ops ops;
 
     /* Its life. */
