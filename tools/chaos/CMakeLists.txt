@@ -9,7 +9,7 @@ set_target_properties(chaos PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAK
 
 # What the runner in Python starts: the network, and the clients.
 add_executable(troupe-chaos-net net.c)
-add_executable(troupe-chaos-clients clients.c json_form.c pulses.c say.c counters.c registers.c sends.c watches.c bookings.c own.c)
+add_executable(troupe-chaos-clients clients.c json_form.c pulses.c say.c counters.c acks.c registers.c sends.c watches.c bookings.c own.c)
 # An author's plug-ins find troupe_reply and its like in the executable, as in troupe-node.
 target_link_libraries(troupe-chaos-clients PRIVATE troupe_chaos_history troupe_chaos_calls troupe_client troupe_shell
   PkgConfig::JANSSON Threads::Threads ${CMAKE_DL_LIBS} -Wl,--whole-archive troupe_node_entities -Wl,--no-whole-archive)

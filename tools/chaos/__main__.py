@@ -9,9 +9,10 @@ import sys
 import tempfile
 import time
 
+import kills
 import scenes
 import story
-from cluster import LOADS
+from cluster import ALL_LOADS, LOADS
 from external import WrongHook
 from play import Play
 from record import Record
@@ -21,6 +22,7 @@ REST_S = 300  # for the last look at everything
 WRONG_USAGE = 2
 NOTHING_TRIED = 77  # the exit code by which tests are skipped
 WAVE_S = 10  # of a storm
+KILLS_LONG = 200  # of each scene `kills` in a run with --hours
 ALONE_S = 60  # of calls without any fault of ours
 
 
@@ -32,6 +34,9 @@ def usage_errors(options):
         (options.hook and not options.cluster, "--hook is for a cluster that runs elsewhere: --cluster says where"),
         (options.cluster is not None and not all(options.cluster.split(",")), "--cluster takes addresses: HOST:PORT,…"),
         (not 0 <= options.hours < float("inf"), "--hours takes a number that is not negative"),
+        (options.kills is not None and options.kills < 1, "--kills takes a number from 1 on"),
+        (options.kills and (options.cluster or "kills" not in (options.scenes or "kills").split(",")),
+         "--kills is for the scene `kills`: leave --scenes and --cluster out"),
         (options.old and not os.access(os.path.join(options.old, "troupe-node"), os.X_OK),
          "--old: there is no troupe-node in %s" % options.old),
         (options.report and (os.path.isdir(options.report) or not os.access(report, os.W_OK)),
@@ -47,8 +52,10 @@ def parse(argv):
     add("--seed", type=int, default=None, help="which faults, and when (default: another one each time)")
     add("--hours", type=float, default=0, help="go on for so long; default: the short matrix, about three minutes")
     add("--scenes", default="", help="only these, separated by commas: " + ", ".join(scenes.all_scenes()))
+    add("--kills", type=int, default=None, metavar="N", help="the scene `kills` alone, until N processes and machines have died")
     add("--faults", default="", help="only faults whose name contains this text")
-    add("--loads", default="", help="what clients do (default: " + ",".join(LOADS) + "; or own, with --calls)")
+    add("--loads", default="", help="what clients do (default: " + ",".join(LOADS) + "; own with --calls; "
+        "counters,acks in the scene `kills`)")
     add("--cluster", default=None, metavar="HOST:PORT,…", help="call this cluster, and make none")
     add("--hook", default="", metavar="PROGRAM", help="does faults to that cluster; without it, do them yourself meanwhile")
     add("--kinds", default="", help="your own plug-in, for nodes and clients …")
@@ -61,7 +68,7 @@ def parse(argv):
     for wrong, why in usage_errors(options):
         if wrong:
             parser.error(why)
-    known = LOADS + ["own"] * bool(options.calls)
+    known = ALL_LOADS + ["own"] * bool(options.calls)
     for load in options.loads.split(",") if options.loads else []:
         if load not in known:
             parser.error("there is no load '%s', but: %s" % (load, ", ".join(known)))
@@ -86,6 +93,8 @@ def choose_scenes(options):
             print("troupe-chaos: %s" % error, file=sys.stderr)
             sys.exit(WRONG_USAGE)
     known = scenes.all_scenes()
+    if options.kills and not options.scenes:
+        return [known["kills"]]
     names = options.scenes.split(",") if options.scenes else [s.name for s in known.values() if options.hours or not s.is_long]
     for name in names:
         if name not in known:
@@ -116,13 +125,21 @@ class Run:
         for name in ("cluster", "hook", "kinds", "calls", "loads", "faults", "old"):
             if getattr(self.options, name):
                 words += ["--" + name, "'%s'" % getattr(self.options, name)]
-        if self.options.hours and not self.options.cluster:
+        if scene.kills:
+            words += ["--kills", str(self.kills(scene))]
+        elif self.options.hours and not self.options.cluster:
             words += ["--hours", "0.01"]  # once, but with the storms of a long run
         return " ".join(words)
 
-    def suffer(self, play, faults, scene):
+    def kills(self, scene):
+        return self.options.kills or (KILLS_LONG if self.options.hours else scene.kills)
+
+    def suffer(self, play, faults, scene, loads):
         """One by one, then all at once. Where there is nothing to be done, others do it, or nobody."""
         play.served(play.mark())
+        if scene.kills:
+            kills.kill_many(play, faults, self.kills(scene), "acks" in loads)
+            return
         until = time.monotonic() + self.options.hours * 3600
         while not play.is_broken():
             for fault in faults:
@@ -150,6 +167,7 @@ class Run:
         if not cluster.wait(None, lambda: clients.process.poll() is not None, REST_S):
             play.fail("the clients have not come to an end in %d s" % REST_S)
         clients.close()
+        play.judge_losses()
         if clients.process.returncode not in (0, 1):
             play.fail("the clients have ended with %d, see %s" % (clients.process.returncode, clients.log))
 
@@ -175,7 +193,7 @@ class Run:
             return
         self.say("%s (%s)" % (scene.about, self.command(scene, seed)))
         play = Play(cluster, self.record, dice, self.say)
-        loads = self.options.loads.split(",") if self.options.loads else ["own"] if self.options.calls else LOADS
+        loads = self.options.loads.split(",") if self.options.loads else ["own"] if self.options.calls else scene.loads
         try:
             cluster.own = [os.path.abspath(path) for path in (self.options.kinds, self.options.calls) if path]
             cluster.start(loads, seed)
@@ -186,7 +204,7 @@ class Run:
             self.record.say("run", seed=seed, command=self.command(scene, seed), scene=scene.name, about=scene.about,
                             nodes=[n.name for n in cluster.nodes], store=cluster.store.name, loads=loads,
                             began=time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()))
-            self.suffer(play, chosen, scene)
+            self.suffer(play, chosen, scene, loads)
             self.rest(cluster, play)
         except SystemExit as error:
             if not isinstance(error.code, str):
@@ -194,6 +212,7 @@ class Run:
             play.fail(error.code)  # something has not come to pass
         finally:
             cluster.stop()
+            self.record.listeners.remove(play.judge.note)
         self.finish(scene, seed, play, cluster)
 
     def finish(self, scene, seed, play, cluster):
@@ -201,6 +220,9 @@ class Run:
         play.failures += cluster.crashes()
         self.totals.add(play, clients)
         violations = clients.violations if clients else []
+        for verdict in clients.verdicts if clients else []:
+            if verdict["load"] == "acks":
+                self.say("   %s\n   %s" % (verdict["text"], play.judge.summary()))
         if cluster.workers:
             self.say("   %d workers were killed meanwhile" % cluster.workers.killed)
         wrong = len(play.failures) + len(violations)
@@ -236,7 +258,7 @@ class Run:
         for line in story.table(totals.survived):
             self.say(line)
         self.say()
-        for line in story.verdicts(totals.verdicts):
+        for line in story.verdicts(totals.verdicts, totals.violations):
             self.say(line)
         for what, why in [(f.name, f.skip) for f in totals.skipped] + [(s.about, why) for s, why in totals.skipped_scenes]:
             self.say("skipped: %s: %s" % (what, why))

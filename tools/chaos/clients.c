@@ -13,10 +13,10 @@
 #include "tools/chaos/json_form.h"
 #include "tools/chaos/own.h"
 
-enum { LOADS_N = 6, THREADS_MAX = 128, FLUSH_MS = 200 };
+enum { LOADS_N = 7, THREADS_MAX = 128, FLUSH_MS = 200 };
 
 static const struct load *const loads[LOADS_N] = {&registers_load, &counters_load, &sends_load,
-                                                  &watches_load,   &bookings_load, &own_load};
+                                                  &watches_load,   &bookings_load, &acks_load, &own_load};
 
 /* ---- chance and time ---- */
 
@@ -60,7 +60,7 @@ bool clients_call(struct clients *c, const struct call *call, struct reply *repl
         .id = call->id,
         .method = call->method,
         .payload = changes_form ? troupe_bytes_of(json) : call->payload,
-        .ack = call->hasty ? TROUPE_ACK_MEMORY : TROUPE_ACK_DURABLE,
+        .ack = call->hasty ? call->least : TROUPE_ACK_DURABLE,
         .flags = call->json || changes_form ? TROUPE_CALL_JSON : 0,
         .timeout_ms = CALL_MS};
     reply->len = 0;

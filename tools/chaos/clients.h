@@ -43,7 +43,7 @@ struct load {
 };
 
 extern const struct load registers_load, counters_load, sends_load, watches_load, bookings_load,
-    own_load;
+    acks_load, own_load;
 
 /* ---- chance and time ---- */
 
@@ -63,7 +63,8 @@ struct call {
     const char *kind, *id, *method;
     struct troupe_bytes payload;
     bool json;
-    bool hasty; /* an answer from memory will do */
+    bool hasty;            /* the answer need not be durable */
+    enum troupe_ack least; /* of a hasty one */
 };
 
 struct reply {

@@ -14,6 +14,7 @@ from workers import Workers
 READY_S = 60
 KINDS = ["chaos.so", "gigbook.so"]
 LOADS = ["counters", "registers", "sends", "watches", "bookings"]
+ALL_LOADS = LOADS + ["acks"]
 
 
 class Clients:
@@ -23,6 +24,7 @@ class Clients:
                  own=()):
         """form: of requests and replies; "json" is that of kinds.py."""
         self.record, self.violations, self.verdicts, self.served, self.failed, self.calls = record, [], [], {}, 0, 0
+        self.copied = 0  # replies at `replica`
         self.process = machine.spawn(
             [os.path.join(programs, "troupe-chaos-clients"), ",".join(addresses), ",".join(loads),
              "%x" % time.time_ns(), str(seed), str(think_ms), str(patience_s * 1000), str(record.epoch_ns), form, *own],
@@ -39,6 +41,7 @@ class Clients:
                 continue
             if line["what"] == "calls":
                 self.failed += line["failed"]
+                self.copied += line["replica"]
                 self.calls += line["ok"] + line["refused"] + line["failed"]
             if line["what"] == "violation":
                 self.violations.append(line)

@@ -1,4 +1,5 @@
 """What can go wrong. A fault begins, lasts for a while, and ends; both return a line for the story."""
+from losses import PROCESS
 
 RESTART_S = 90
 
@@ -12,11 +13,13 @@ class Fault:
               from its beginning, if it has no end or `lasting` is set: then it ends when that is so
     group     two faults of the same group never overlap
     alone     no other fault at the same time
+    deaths    once it has begun: what it has killed, by node (losses.py); empty: it is no death
     """
 
     def __init__(self, name, begin, end=None, seconds=(0.5, 3), skip="", heals_s=None, lasting=False, group=None, alone=False):
         self.name, self.how, self.undo, self.seconds, self.skip = name, begin, end, seconds, skip
         self.heals_s, self.lasting, self.group, self.alone, self.on = heals_s, lasting, group, alone, []
+        self.deaths = {}
 
     def is_possible(self):
         return True
@@ -29,11 +32,12 @@ class Fault:
 
 
 class NodeFault(Fault):
-    """Befalls one node at a time, which the dice choose of those that nothing befalls yet: begin(node, dice), end(node)."""
+    """Befalls one node at a time, which the dice choose of those that nothing befalls yet: begin(node, dice), end(node).
+    kills: what of the node."""
 
-    def __init__(self, name, cluster, begin, end=None, **options):
+    def __init__(self, name, cluster, begin, end=None, kills=None, **options):
         super().__init__(name, begin, end, **options)
-        self.cluster, self.node = cluster, None
+        self.cluster, self.node, self.kills = cluster, None, kills
 
     def is_possible(self):
         return any(not node.busy for node in self.cluster.nodes)
@@ -41,6 +45,7 @@ class NodeFault(Fault):
     def begin(self, dice):
         self.node = dice.choice([node for node in self.cluster.nodes if not node.busy])
         self.node.busy, self.on = self.undo is not None, [self.node.name]
+        self.deaths = {self.node.name: self.kills} if self.kills else {}
         return self.how(self.node, dice)
 
     def end(self):
@@ -67,7 +72,7 @@ def node_faults(cluster, ttl_s):
     # Who is paused while it writes to a SQLite file keeps the file's lock: the others wait until it goes on.
     others_can_take_over = bool(cluster.store.machines)
     return [
-        one("node killed", lambda n, _: n.kill(), heals_s=1.5),
+        one("node killed", lambda n, _: n.kill(), heals_s=1.5, kills=PROCESS),
         one("guardian killed", lambda n, _: n.kill_guardian()),
         one("node and guardian killed", lambda n, _: n.kill_all(), lambda n: n.start(), seconds=(0.05, 2)),
         one("node paused, shorter than its lease", lambda n, _: n.pause(), lambda n: n.go_on(), seconds=(0.1, ttl_s * 0.5)),

@@ -6,6 +6,7 @@ import resource
 import signal
 
 PORT = 7700
+RUN_FOLDER = "run"  # in the machine's folder, for scenes that give nodes one
 BROKEN = (b"invariant broken", b"==")  # the latter: a sanitizer
 
 
@@ -95,6 +96,19 @@ class Node:
         self.wanted = False
         self.signal(signal.SIGKILL, *self.machine.processes())
         return "%s and its guardian are killed" % self.name
+
+    def kill_at_once(self, guardian):
+        """Takes no time to look for other processes, so that two nodes can die together. The guardian goes first, or it
+        would bury the node."""
+        self.wanted = not guardian
+        self.signal(signal.SIGKILL, self.process.pid if guardian else None, self.inner())
+
+    def await_end(self):
+        self.process.wait()
+        while left := self.machine.processes():
+            self.signal(signal.SIGKILL, *left)
+        with contextlib.suppress(FileNotFoundError):
+            os.unlink(os.path.join(self.machine.folder, "ready"))
 
     def pause(self):
         self.signal(signal.SIGSTOP, *self.machine.processes())

@@ -1,6 +1,8 @@
 """Lets a cluster suffer, one fault after the other or many at once, and notes how soon it serves again."""
 import copy
 
+from losses import Judge
+
 SERVED_S = 60  # longer than anything that is promised; a cluster that needs more has a fault of its own
 
 
@@ -11,6 +13,7 @@ class Play:
     def __init__(self, cluster, record, dice, say):
         self.cluster, self.record, self.dice, self.tell = cluster, record, dice, say
         self.survived, self.skipped, self.failures = [], [], []
+        self.judge = Judge.of(record)
 
     # ---- pieces ----
 
@@ -34,13 +37,21 @@ class Play:
         return served.get(mark)
 
     def is_broken(self):
+        self.judge_losses()
         return self.failures or self.cluster.clients.violations or self.cluster.clients.process.poll() is not None
+
+    def judge_losses(self):
+        clients = self.cluster.clients
+        for text in self.judge.verdicts():
+            clients.violations.append({"load": "acks", "text": text})
+            self.record.say("violation", load="acks", text=text)
 
     def begin(self, fault):
         Play.number += 1
         at = self.record.now()
         fault.id, fault.text = Play.number, fault.begin(self.dice)
-        self.record.say("fault", t=at, id=fault.id, name=fault.name, text=fault.text, on=fault.on, skipped="")
+        self.record.say("fault", t=at, id=fault.id, name=fault.name, text=fault.text, on=fault.on, skipped="",
+                        deaths=fault.deaths, done=round(self.record.now(), 4))
         self.say(fault.text)
 
     def end(self, fault):
@@ -60,8 +71,8 @@ class Play:
 
     # ---- one after the other ----
 
-    def one(self, fault):
-        """One fault alone: its figures mean something."""
+    def one(self, fault, settle_s=0.25):
+        """One fault alone: its figures mean something. settle_s: for the figures of its calls to come in."""
         if fault.skip:
             self.skip(fault)
             return
@@ -82,7 +93,7 @@ class Play:
             if not self.is_broken():
                 self.fail("%s: not everything is served again after %d s" % (fault.name, SERVED_S))
             return
-        self.hold(0.25)  # the figures of these calls come in
+        self.hold(settle_s)
         fault.healed, fault.failed = seconds, self.cluster.clients.failed - failed
         self.record.say("healed", id=fault.id, seconds=seconds, promise=fault.heals_s, failed=fault.failed)
         self.say("   served again after %.2f s%s" % (seconds, ", %d calls failed" % fault.failed if fault.failed else ""))

@@ -3,23 +3,26 @@ import os
 
 import clocks
 import faults
+import kills
 import machines
 import stores
-from cluster import Cluster
+from cluster import LOADS, Cluster
 from external import External, read_faults
+from nodes import RUN_FOLDER
 
 TTL_S = 5  # of a lease, as nodes have it by default
 
 
 class Scene:
     """storm_s: how long its storm lasts in the short matrix. choose(cluster, options): its faults. workers: its kinds are in
-    Python. is_long: it takes some minutes, so it is no part of that matrix, only of runs with --hours."""
+    Python. is_long: it takes some minutes, so it is no part of that matrix, only of runs with --hours. kills: so many
+    in that matrix, instead of a storm."""
 
     def __init__(self, name, about, store, nodes, storm_s, choose, missing=lambda: "", clocks=False, options=(), workers=False,
-                 is_long=False):
+                 is_long=False, loads=LOADS, kills=0):
         self.name, self.about, self.store, self.nodes, self.storm_s = name, about, store, nodes, storm_s
         self.choose, self.missing, self.clocks, self.options = choose, missing, clocks, options
-        self.workers, self.is_long = workers, is_long
+        self.workers, self.is_long, self.loads, self.kills = workers, is_long, loads, kills
 
     def build(self, folder, programs, record, dice):
         """The cluster, not started yet; or why there can be none here."""
@@ -35,7 +38,7 @@ class Scene:
 
 class Elsewhere:
     """The cluster of an operator, whose own program does the faults: one after the other, and never many at once."""
-    name, storm_s = "elsewhere", 0
+    name, storm_s, loads, kills = "elsewhere", 0, LOADS, 0
 
     def __init__(self, addresses, hook):
         self.addresses, self.about = addresses.split(","), "the cluster at " + addresses
@@ -51,6 +54,10 @@ class Elsewhere:
 def everything(cluster, options):
     return (faults.node_faults(cluster, TTL_S) + faults.network_faults(cluster, TTL_S) + cluster.store.faults() +
             [faults.rolling_restart(cluster)] + faults.version_faults(cluster, options.old))
+
+
+def of_kills(cluster, _options):
+    return kills.kill_faults(cluster, TTL_S)
 
 
 def of_clocks(cluster, _options):
@@ -76,7 +83,9 @@ def of_failovers(cluster, _options):
 
 def all_scenes():
     scenes = [
-        Scene("postgres", "three nodes on PostgreSQL", stores.Postgres, 3, 40, everything),
+        Scene("postgres", "three nodes on PostgreSQL", stores.Postgres, 3, 30, everything),
+        Scene("kills", "three nodes that are killed, with changes that are not saved", stores.Postgres, 3, 0, of_kills,
+              options=["--run-folder", RUN_FOLDER], loads=["counters", "acks"], kills=6),
         Scene("clocks", "three nodes whose clocks are wrong", stores.Postgres, 3, 10, of_clocks, clocks.missing, clocks=True),
         Scene("sqlite", "two nodes on one machine, with SQLite", stores.Sqlite, 2, 15, of_one_machine),
         Scene("workers", "three nodes with kinds in Python, of which a worker is killed each second", stores.Postgres, 3, 10,

@@ -42,11 +42,11 @@ def table(survived):
             sum(f.failed for f in alone) if alone else "")
 
 
-def verdicts(lines):
+def verdicts(lines, violations):
     """One line for each load, over all clusters."""
     by_load = collections.OrderedDict()
     for line in lines:
         by_load.setdefault(line["load"], []).append(line)
     for load, ones in by_load.items():
-        wrong = [one for one in ones if not one["ok"]]
+        wrong = any(violation["load"] == load for violation in violations)
         yield "%-10s %8d checks: %s" % (load, sum(one["checked"] for one in ones), "VIOLATED" if wrong else "as promised")
