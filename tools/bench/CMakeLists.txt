@@ -10,6 +10,7 @@ add_executable(troupe-bench
   main.c say.c options.c machine.c report.c sandbox.c echo.c load.c node.c host.c places.c tally.c upsert.c
   upsert_postgres.c upsert_sqlite.c postgres_server.c
   bench_single.c bench_batch.c bench_memory.c bench_durable.c bench_cold.c bench_runtime.c bench_join.c bench_warm.c pace.c redis.c bench_forward.c bench_tell.c bench_tls.c bench_acl.c bench_jwt.c newcomers.c proof.c bench_remember.c bench_http.c http_load.c bench_workers.c
+  bench_replica.c deaths.c
   ${gen}/gigbook.pb-c.c)
 target_include_directories(troupe-bench SYSTEM PRIVATE ${gen})
 target_compile_definitions(troupe-bench PRIVATE

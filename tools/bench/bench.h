@@ -21,6 +21,10 @@ struct bench {
     bool tls;         /* nodes that are started have certificates, and so have their clients */
     bool http;        /* nodes that are started have a web port */
     bool no_ring;     /* clients of nodes that are started go by that node alone */
+    bool no_trail;    /* nodes and runtimes that are started have none */
+    /* Nodes that are started renew their leases ten times as often, so that the time until an
+     * eviction does not depend on when the last renewal was. */
+    bool quick_renewals;
     const char *const *workers; /* commands for all nodes that are started, up to NULL; or NULL */
     char errmsg[BENCH_ERRMSG_BYTES];
 };
@@ -39,6 +43,7 @@ int bench_single(struct bench *b);
 int bench_batch(struct bench *b);
 int bench_memory(struct bench *b);
 int bench_durable(struct bench *b);
+int bench_replica(struct bench *b);
 int bench_cold(struct bench *b);
 int bench_join(struct bench *b);
 int bench_warm(struct bench *b);
@@ -51,6 +56,8 @@ int bench_jwt(struct bench *b);
 int bench_remember(struct bench *b);
 int bench_http(struct bench *b);
 int bench_workers(struct bench *b);
+/* The part of `replica` that has the runtime alone: the processor time of a record. */
+int bench_runtime_trail(struct bench *b);
 
 /* What troupe-bench does when it is started by itself: as the echo server, and as the process that
  * has nothing but a runtime in it. Both return the exit code. */

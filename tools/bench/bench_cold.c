@@ -47,8 +47,8 @@ static int call_all(struct bench *b, struct node *node, const struct places *pla
 
 static int stop_and_persist(struct bench *b, struct node *node)
 {
-    int status = sandbox_end(&b->sandbox, node->pid, SIGTERM, STOP_TIMEOUT_MS);
-    node->pid = 0;
+    int status = sandbox_end(&b->sandbox, node->guardian, SIGTERM, STOP_TIMEOUT_MS);
+    node->guardian = 0;
     node_stop(b, node);
     return status == 0 ? 0 : bench_fail(b, "the node did not stop cleanly (status %d)", status);
 }

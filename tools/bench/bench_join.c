@@ -14,7 +14,6 @@ enum {
     CALLS_PER_S = 10000,
     CALL_MS = 10000,
     LATENCIES_MAX = 4000000,
-    BALANCE_S_MAX = 120,
     PERSIST_S_MAX = 600,
     S_MAX = 10,
     P99_MS_MAX = 25,
@@ -30,36 +29,6 @@ struct join {
 };
 
 /* Each of the first n nodes owns what the ring proposes for it, and that is all there is. */
-static int is_balanced(struct join *j, unsigned n, bool *balanced)
-{
-    uint64_t owned = 0, partitions = 1;
-    *balanced = true;
-    for (unsigned i = 0; i < n; i++) {
-        struct node_figures f = {0};
-        if (node_look(j->b, &j->nodes[i], &f) != 0)
-            return -1;
-        *balanced &= f.members == n && f.partitions_owned == f.partitions_proposed;
-        owned += f.partitions_owned;
-        partitions = f.partitions;
-    }
-    *balanced &= owned == partitions;
-    return 0;
-}
-
-static int await_balance(struct join *j, unsigned n)
-{
-    double until_s = now_s() + BALANCE_S_MAX;
-    bool balanced = false;
-    while (now_s() < until_s) {
-        if (is_balanced(j, n, &balanced) != 0)
-            return -1;
-        if (balanced)
-            return 0;
-        sleep_s(0.02);
-    }
-    return bench_fail(j->b, "%u nodes are not balanced after %d s", n, BALANCE_S_MAX);
-}
-
 static int prepare(struct join *j, const char *url)
 {
     struct bench *b = j->b;
@@ -68,7 +37,7 @@ static int prepare(struct join *j, const char *url)
         if (node_start(b, &j->nodes[i], url, "counter") != 0)
             return -1;
     }
-    if (await_balance(j, NODES - 1) != 0 ||
+    if (node_await_balance(b, j->nodes, NODES - 1) != 0 ||
         node_populate(b, &j->nodes[0], b->options->resident, TROUPE_CALL_NO_ID) != 0)
         return -1;
     for (unsigned i = 0; i < NODES - 1; i++) {
@@ -110,7 +79,8 @@ static int measure_join(struct join *j, const char *url)
     sleep_s(b->options->seconds);
     pace_note(j->pace, &j->meanwhile);
     double begun_s = now_s();
-    if (node_start(b, &j->nodes[NODES - 1], url, "counter") != 0 || await_balance(j, NODES) != 0)
+    if (node_start(b, &j->nodes[NODES - 1], url, "counter") != 0 ||
+        node_await_balance(b, j->nodes, NODES) != 0)
         return -1;
     double took_s = now_s() - begun_s;
     pace_note(j->pace, &j->before); /* whatever comes now is not part of it */

@@ -1,8 +1,10 @@
 /* The runtime alone, in this process: what a call costs when no socket, no thread and no database
  * takes part. Requests are made beforehand; a turn steps some of them and collects, as a node's
  * turn does, with a reading of the clock before each step and each collect. */
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "base/black_box.h"
 #include "tools/bench/bench.h"
@@ -257,5 +259,81 @@ int bench_runtime(struct bench *b)
         host_close(&h);
     for (size_t i = 0; i < SHAPES_N; i++)
         script_close(scripts[i]);
+    return rc;
+}
+
+/* ---- the trail ---- */
+
+static const double RECORD_US_MAX = 0.6;
+
+static double thread_cpu_s(void)
+{
+    struct timespec t;
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
+    return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
+}
+
+/* Adds the processor time of a turn, for each entity that the turn changes. */
+static int measure_turns(struct bench *b, struct script *s, struct series *us)
+{
+    double entities = b->options->entities, from_s = thread_cpu_s();
+    double changed = entities * (1 - pow(1 - 1 / entities, s->shape->calls));
+    uint64_t turns = 0;
+    for (double until_s = now_s() + b->options->seconds / 4; turns == 0 || now_s() < until_s;) {
+        for (int i = 0; i < 64; i++, turns++) {
+            if (!turn(s, s->host))
+                return bench_fail(b, "%s: a call failed", s->shape->what);
+        }
+    }
+    series_add(us, (thread_cpu_s() - from_s) * 1e6 / (double)turns / changed);
+    return 0;
+}
+
+/* Opens a script with a runtime of its own, in which all counters are. */
+static int open_alone(struct bench *b, const struct shape *shape, bool trail, struct script **s)
+{
+    *s = script_open(shape, b->options->entities);
+    if (*s == NULL)
+        return bench_fail(b, "out of memory");
+    b->no_trail = !trail;
+    int rc = host_open(b, &(*s)->own, true, NULL);
+    b->no_trail = false;
+    if (rc == 0)
+        rc = host_populate(b, &(*s)->own, b->options->entities, 0);
+    return rc == 0 ? warm_up(b, &(*s)->own, *s) : rc;
+}
+
+static int measure_records(struct bench *b, struct script *with, struct script *without)
+{
+    struct runtime_stats stats;
+    struct series all = {0}, bare = {0};
+    runtime_stats(with->own.rt, with->own.now, &stats);
+    if (stats.trail.records == 0)
+        return bench_fail(b, "the runtime writes no records into its trail");
+    struct figure *f = report_add(&b->report, "us", "trail: time for each entity and turn, %s ids",
+                                  with->shape->with_ids ? "request" : "no");
+    figure_target(f, TARGET_AT_MOST, RECORD_US_MAX);
+    for (uint32_t round = 0; round < b->options->rounds; round++) {
+        if (measure_turns(b, without, &bare) != 0 || measure_turns(b, with, &all) != 0)
+            return -1;
+        series_add(&f->measured, all.values[round] - bare.values[round]);
+    }
+    return 0;
+}
+
+int bench_runtime_trail(struct bench *b)
+{
+    int rc = 0;
+    bench_say("replica: the trail of the runtime alone");
+    for (size_t i = 0; i < 2 && rc == 0; i++) { /* writes without and with request ids */
+        struct script *with = NULL, *without = NULL;
+        rc = open_alone(b, &SHAPES[i], true, &with);
+        if (rc == 0)
+            rc = open_alone(b, &SHAPES[i], false, &without);
+        if (rc == 0 && with != NULL && without != NULL)
+            rc = measure_records(b, with, without);
+        script_close(with);
+        script_close(without);
+    }
     return rc;
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <time.h>
 
 #include "base/name.h"
@@ -13,6 +14,7 @@
 #define MS UINT64_C(1000000)
 
 enum {
+    TRAIL_BYTES = 256 << 20, /* the default of trail-max */
     TICK_MS = 250,
     TICKS_MAX = 2000,
     POPULATE_BATCH = 512,
@@ -164,6 +166,13 @@ int host_open(struct bench *b, struct host *h, bool real_time, const struct trou
     *h = (struct host){.real_time = true};
     h->now = host_now(h);
     h->real_time = real_time;
+    if (!b->no_trail) {
+        void *trail =
+            mmap(NULL, TRAIL_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+        if (trail == MAP_FAILED)
+            return bench_fail(b, "no memory for a trail");
+        h->trail = trail;
+    }
     struct runtime_config config = {
         .name = SELF.name,
         .cluster = "bench",
@@ -175,6 +184,8 @@ int host_open(struct bench *b, struct host *h, bool real_time, const struct trou
         .seed = 1,
         .kinds = kinds,
         .kinds_n = 1,
+        .trail = h->trail,
+        .trail_bytes = h->trail != NULL ? TRAIL_BYTES : 0,
     };
     char errmsg[STORE_ERRMSG_BYTES];
     if (runtime_open(&h->rt, &config, errmsg) != 0)
@@ -187,7 +198,10 @@ int host_open(struct bench *b, struct host *h, bool real_time, const struct trou
 void host_close(struct host *h)
 {
     runtime_close(h->rt);
+    if (h->trail != NULL)
+        munmap(h->trail, TRAIL_BYTES);
     h->rt = NULL;
+    h->trail = NULL;
 }
 
 int host_wait_persisted(struct bench *b, struct host *h)

@@ -12,6 +12,7 @@ struct bench;
 struct host {
     struct runtime *rt;
     struct runtime_time now;
+    void *trail;    /* NULL: none */
     bool real_time; /* now is read from the clock; otherwise it stands until host_wait_persisted */
     uint64_t renew_seq;
     char kinds_open[STORE_KINDS_BYTES_MAX + 1];
@@ -19,7 +20,8 @@ struct host {
     enum runtime_phase phase;
 };
 
-/* Opens a runtime with one kind (NULL: the counter) and brings it to where it serves. */
+/* Opens a runtime with one kind (NULL: the counter) and brings it to where it serves. It has a
+ * trail as a node has, unless b->no_trail. */
 int host_open(struct bench *b, struct host *h, bool real_time, const struct troupe_kind *kind);
 void host_close(struct host *h);
 /* Steps a request in. */

@@ -93,6 +93,15 @@ static void refill(struct load *l, struct slot *slot)
     }
 }
 
+/* Under the lock. */
+static void note_answer(struct load_answers *a, const struct troupe_call_result *r)
+{
+    if (r->status != TROUPE_OK || r->ack > TROUPE_ACK_DURABLE)
+        return;
+    a->at[r->ack]++;
+    a->unexpected += a->expected.len > 0 && !troupe_bytes_equal(a->expected, r->payload);
+}
+
 static void on_answer(struct troupe_batch *batch, void *data)
 {
     struct slot *slot = data;
@@ -109,6 +118,8 @@ static void on_answer(struct troupe_batch *batch, void *data)
         if (r->status != TROUPE_OK)
             note_failure(l, troupe_status_name(r->status), r->message);
     }
+    for (size_t i = 0; i < n && l->options.answers != NULL; i++)
+        note_answer(l->options.answers, troupe_batch_result(batch, i));
     refill(l, slot);
     if (l->under_way == 0)
         pthread_cond_signal(&l->ended);
@@ -221,12 +232,12 @@ size_t write_decimal(char out[24], uint64_t value)
 }
 
 static void add_call(struct troupe_batch *batch, const char *kind, uint64_t entity,
-                     struct troupe_bytes method, struct troupe_bytes payload, unsigned flags)
+                     struct troupe_bytes method, struct troupe_bytes payload, enum troupe_ack ack,
+                     unsigned flags)
 {
     char id[24];
     troupe_batch_add(batch, troupe_bytes_of(kind != NULL ? kind : "counter"),
-                     troupe_bytes(id, write_decimal(id, entity)), method, payload,
-                     TROUPE_ACK_MEMORY, flags);
+                     troupe_bytes(id, write_decimal(id, entity)), method, payload, ack, flags);
 }
 
 bool random_calls_fill(void *data, struct troupe_batch *batch)
@@ -234,7 +245,7 @@ bool random_calls_fill(void *data, struct troupe_batch *batch)
     struct random_calls *c = data;
     for (uint32_t i = 0; i < c->batch; i++)
         add_call(batch, c->kind, random_next(&c->random) % c->entities, c->method, c->payload,
-                 c->flags);
+                 c->ack, c->flags);
     return true;
 }
 
@@ -242,7 +253,7 @@ bool every_call_fill(void *data, struct troupe_batch *batch)
 {
     struct every_call *c = data;
     for (uint32_t i = 0; i < c->batch && c->next < c->entities; i++)
-        add_call(batch, c->kind, c->next++, c->method, c->payload, c->flags);
+        add_call(batch, c->kind, c->next++, c->method, c->payload, c->ack, c->flags);
     return troupe_batch_count(batch) > 0;
 }
 

@@ -25,13 +25,21 @@ double latencies_quantile_us(struct latencies *l, double quantile);
 /* Fills an empty batch; false: there is nothing more to send. Called by one thread at a time. */
 typedef bool (*load_fill_cb)(void *data, struct troupe_batch *batch);
 
+/* What the answers with OK have said. To be read when the load has ended. */
+struct load_answers {
+    uint64_t at[TROUPE_ACK_DURABLE + 1]; /* by the level that was reached */
+    struct troupe_bytes expected;        /* as their payload; empty: anything */
+    uint64_t unexpected;
+};
+
 struct load_options {
     struct troupe_client *client;
     unsigned in_flight;
     load_fill_cb fill;
     void *data;
-    struct latencies *latencies; /* NULL: not wanted; otherwise in_flight must be 1 */
-    uint32_t timeout_ms;         /* 0 = 30,000 */
+    struct latencies *latencies;  /* NULL: not wanted; otherwise in_flight must be 1 */
+    struct load_answers *answers; /* NULL: not wanted */
+    uint32_t timeout_ms;          /* 0 = 30,000 */
 };
 
 struct load;
@@ -58,6 +66,7 @@ struct random_calls {
     uint32_t entities, batch;
     struct troupe_bytes method, payload;
     unsigned flags;
+    enum troupe_ack ack;
 };
 bool random_calls_fill(void *random_calls, struct troupe_batch *batch);
 /* The same entities one after the other, each once. */
@@ -66,6 +75,7 @@ struct every_call {
     uint32_t next, entities, batch;
     struct troupe_bytes method, payload;
     unsigned flags;
+    enum troupe_ack ack;
 };
 bool every_call_fill(void *every_call, struct troupe_batch *batch);
 

@@ -25,6 +25,9 @@ enum {
     POPULATE_BATCH = 512,
     POPULATE_IN_FLIGHT = 8,
     GATHER_TIMEOUT_S = 60,
+    BALANCE_TIMEOUT_S = 120,
+    PAIRS_TIMEOUT_S = 30,
+    PAIRS_CALLS = 1000,
     PARTITIONS = 4096,
 };
 
@@ -42,9 +45,10 @@ static int await_serving(struct bench *b, struct node *n)
     double until_s = now_s() + START_TIMEOUT_S;
     struct node_figures figures = {0};
     while (now_s() < until_s) {
-        if (sandbox_has_exited(n->pid))
+        if (sandbox_has_exited(n->guardian))
             return bench_fail_with_log(b, n->log, "the node did not start");
-        if (node_look(b, n, &figures) == 0 && figures.serving)
+        if (node_look(b, n, &figures) == 0 && figures.serving &&
+            (n->pid = process_child(n->guardian)) > 0)
             return 0;
         sleep_s(0.01);
     }
@@ -99,7 +103,10 @@ static int make_command(struct bench *b, struct node *n, const char *store_url, 
     add(c, "--cluster=%s", b->cluster[0] == '\0' ? "bench" : b->cluster);
     add(c, "--peer-listen=127.0.0.1:0");
     add(c, "--gossip-listen=127.0.0.1:0");
-    add(c, "--guardian=off"); /* the node's memory and time count, not a guardian's */
+    if (b->no_trail)
+        add(c, "--trail-max=0");
+    if (b->quick_renewals)
+        add(c, "--lease-renew=100ms");
     if (n->http_port != 0)
         add(c, "--http-listen=127.0.0.1:%u", n->http_port);
     for (const char *const *worker = b->workers; worker != NULL && *worker != NULL; worker++)
@@ -118,14 +125,14 @@ int node_start(struct bench *b, struct node *n, const char *store_url, const cha
         return bench_fail(b, "out of memory");
     int rc = make_command(b, n, store_url, kinds, command);
     if (rc == 0)
-        n->pid = sandbox_spawn(&b->sandbox, &(struct sandbox_child){.argv = command->argv,
-                                                                    .output = n->log,
-                                                                    .stdout_fd = -1,
-                                                                    .end_signal = SIGKILL});
+        n->guardian = sandbox_spawn(&b->sandbox, &(struct sandbox_child){.argv = command->argv,
+                                                                         .output = n->log,
+                                                                         .stdout_fd = -1,
+                                                                         .end_signal = SIGKILL});
     free(command);
     if (rc != 0)
         return rc;
-    if (n->pid < 0)
+    if (n->guardian < 0)
         return bench_fail(b, "the node could not be started: %s", strerror(errno));
     struct troupe_client_options options = {
         .addresses = n->address, .no_ring = b->no_ring, .tls = b->tls ? &n->proof->tls : NULL};
@@ -138,8 +145,8 @@ int node_start(struct bench *b, struct node *n, const char *store_url, const cha
 void node_stop(struct bench *b, struct node *n)
 {
     troupe_client_close(n->client);
-    if (n->pid > 0)
-        sandbox_end(&b->sandbox, n->pid, SIGKILL, 1000);
+    if (n->guardian > 0) /* the node goes with it */
+        sandbox_end(&b->sandbox, n->guardian, SIGKILL, 1000);
     free(n->proof);
     *n = (struct node){0};
 }
@@ -221,6 +228,58 @@ int node_own_all(struct bench *b, struct node *n, struct node *other)
     return 0;
 }
 
+static int is_balanced(struct bench *b, struct node *nodes, unsigned n, bool *balanced)
+{
+    uint64_t owned = 0, partitions = 1;
+    *balanced = true;
+    for (unsigned i = 0; i < n; i++) {
+        struct node_figures f = {0};
+        if (node_look(b, &nodes[i], &f) != 0)
+            return -1;
+        *balanced &= f.members == n && f.partitions_owned == f.partitions_proposed;
+        owned += f.partitions_owned;
+        partitions = f.partitions;
+    }
+    *balanced &= owned == partitions;
+    return 0;
+}
+
+int node_await_balance(struct bench *b, struct node *nodes, unsigned n)
+{
+    double until_s = now_s() + BALANCE_TIMEOUT_S;
+    bool balanced = false;
+    while (now_s() < until_s) {
+        if (is_balanced(b, nodes, n, &balanced) != 0)
+            return -1;
+        if (balanced)
+            return 0;
+        sleep_s(0.02);
+    }
+    return bench_fail(b, "%u nodes are not balanced after %d s", n, BALANCE_TIMEOUT_S);
+}
+
+int node_await_pairs(struct bench *b, struct node *n, uint32_t entities)
+{
+    for (double until_s = now_s() + PAIRS_TIMEOUT_S; now_s() < until_s; sleep_s(0.02)) {
+        struct load_answers answers = {0};
+        struct every_call calls = {.entities = entities < PAIRS_CALLS ? entities : PAIRS_CALLS,
+                                   .batch = POPULATE_BATCH,
+                                   .method = troupe_bytes_of("set"),
+                                   .payload = SET_64,
+                                   .ack = TROUPE_ACK_REPLICA};
+        struct load *load = load_start(b, &(struct load_options){.client = n->client,
+                                                                 .in_flight = 1,
+                                                                 .fill = every_call_fill,
+                                                                 .data = &calls,
+                                                                 .answers = &answers});
+        if (load == NULL || load_finish(b, load) != 0)
+            return -1;
+        if (answers.at[TROUPE_ACK_REPLICA] == calls.entities)
+            return 0;
+    }
+    return bench_fail_with_log(b, n->log, "calls at level `replica` are still served as `durable`");
+}
+
 int node_wait_persisted(struct bench *b, struct node *n, double timeout_s)
 {
     double until_s = now_s() + timeout_s;
@@ -274,9 +333,8 @@ int node_migrate(struct bench *b, const char *store_url)
     return 0;
 }
 
-static int measure_own_postgres(struct bench *b,
-                                int (*measure)(struct bench *b, const char *database,
-                                               const char *url))
+int node_own_postgres(struct bench *b,
+                      int (*measure)(struct bench *b, const char *database, const char *url))
 {
     struct postgres_server server = {0};
     int rc = postgres_server_start(b, &server);
@@ -296,6 +354,6 @@ int node_each_database(struct bench *b,
         return measure(b, strncmp(url, "postgres", 8) == 0 ? "Postgres" : "SQLite", url);
     int rc = measure(b, "SQLite", NULL);
     if (rc == 0 && postgres_server_exists())
-        rc = measure_own_postgres(b, measure);
+        rc = node_own_postgres(b, measure);
     return rc;
 }

@@ -12,7 +12,7 @@ struct bench;
 struct proof;
 
 struct node {
-    pid_t pid;
+    pid_t guardian, pid; /* the child of ours, and its child, whose time and memory count */
     char address[64], log[PATH_MAX];
     struct troupe_client *client;
     struct proof *proof; /* with TLS */
@@ -35,6 +35,10 @@ int node_start(struct bench *b, struct node *n, const char *store_url, const cha
 int node_look(struct bench *b, struct node *n, struct node_figures *figures);
 /* Drains the other node, so that n owns everything. */
 int node_own_all(struct bench *b, struct node *n, struct node *other);
+/* Waits until each of the nodes knows all others, and owns what the ring proposes. */
+int node_await_balance(struct bench *b, struct node *nodes, unsigned n);
+/* Calls `set` on counters at level `replica` until a thousand replies in a row say that level. */
+int node_await_pairs(struct bench *b, struct node *n, uint32_t entities);
 /* Waits until everything is persisted and nothing is on its way to the store. */
 int node_wait_persisted(struct bench *b, struct node *n, double timeout_s);
 /* Calls `set` on every counter from 0 on, so that all are resident. flags: as troupe_batch_add. */
@@ -43,6 +47,9 @@ int node_populate(struct bench *b, struct node *n, uint32_t entities, unsigned f
 void node_stop(struct bench *b, struct node *n);
 /* Runs `troupe-node migrate`. */
 int node_migrate(struct bench *b, const char *store_url);
+/* Measures on a Postgres server of our own. */
+int node_own_postgres(struct bench *b,
+                      int (*measure)(struct bench *b, const char *database, const char *url));
 /* Measures on the store that the command line names, or on SQLite (url NULL: one for each round)
  * and on a Postgres of our own, where there is one. */
 int node_each_database(struct bench *b,

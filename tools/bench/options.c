@@ -14,6 +14,7 @@ const struct benchmark BENCHMARKS[BENCHMARKS_N] = {
     {"batch", bench_batch, "64 calls per message, against an echo of messages as large"},
     {"memory", bench_memory, "bytes of an idle resident entity"},
     {"durable", bench_durable, "committed calls, against the bare database"},
+    {"replica", bench_replica, "the trail against none, level replica against memory; kills"},
     {"cold", bench_cold, "real places as venues, into an empty node"},
     {"join", bench_join, "a third node joins two under load"},
     {"warm", bench_warm, "after a node's death: what was in use is loaded in the background"},

@@ -74,6 +74,8 @@ static bool is_reached(const struct figure *f)
         return series_median(&f->measured) <= f->target;
     case TARGET_RATIO:
         return figure_ratio(f) >= f->target;
+    case TARGET_RATIO_AT_MOST:
+        return figure_ratio(f) <= f->target;
     case TARGET_NONE:
         break;
     }
@@ -150,11 +152,11 @@ static void fill_row(struct row *row, const struct figure *f)
         snprintf(row->cells[4], CELL_BYTES, ratio < 0.1 ? "%.2g" : "%.2f", ratio);
     }
     if (f->target_type != TARGET_NONE) {
+        bool at_most = f->target_type == TARGET_AT_MOST || f->target_type == TARGET_RATIO_AT_MOST;
+        bool of_ratio = f->target_type == TARGET_RATIO || f->target_type == TARGET_RATIO_AT_MOST;
         format_number(median, f->target);
-        snprintf(row->cells[5], CELL_BYTES, "%s %s %s: %s",
-                 f->target_type == TARGET_RATIO ? "ratio" : "",
-                 f->target_type == TARGET_AT_MOST ? "<=" : ">=", median,
-                 is_reached(f) ? "reached" : "MISSED");
+        snprintf(row->cells[5], CELL_BYTES, "%s %s %s: %s", of_ratio ? "ratio" : "",
+                 at_most ? "<=" : ">=", median, is_reached(f) ? "reached" : "MISSED");
     }
 }
 
@@ -205,8 +207,10 @@ static json_t *series_json(const struct series *s)
 
 static json_t *figure_json(const struct figure *f)
 {
-    static const char *const targets[] = {
-        [TARGET_AT_LEAST] = "at_least", [TARGET_AT_MOST] = "at_most", [TARGET_RATIO] = "ratio"};
+    static const char *const targets[] = {[TARGET_AT_LEAST] = "at_least",
+                                          [TARGET_AT_MOST] = "at_most",
+                                          [TARGET_RATIO] = "ratio",
+                                          [TARGET_RATIO_AT_MOST] = "ratio_at_most"};
     json_t *object = json_pack("{s:s, s:s, s:o}", "what", f->what, "unit", f->unit, "measured",
                                series_json(&f->measured));
     if (f->limit_what[0] != '\0') {

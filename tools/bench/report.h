@@ -8,7 +8,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-enum { SERIES_MAX = 64, FIGURES_MAX = 160, FIGURE_TEXT_BYTES = 96 };
+enum { SERIES_MAX = 64, FIGURES_MAX = 192, FIGURE_TEXT_BYTES = 96 };
 
 struct series {
     double values[SERIES_MAX];
@@ -27,6 +27,7 @@ enum target_type {
     TARGET_AT_LEAST, /* of the figure itself */
     TARGET_AT_MOST,
     TARGET_RATIO, /* of the figure to its limit, at least */
+    TARGET_RATIO_AT_MOST,
 };
 
 struct figure {

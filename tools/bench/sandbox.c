@@ -205,7 +205,7 @@ uint16_t sandbox_free_port(void)
 /* A short file of /proc/PID, as a string. */
 static bool read_proc(pid_t pid, const char *name, char *text, size_t bytes)
 {
-    char path[64];
+    char path[96];
     snprintf(path, sizeof path, "/proc/%d/%s", (int)pid, name);
     FILE *f = fopen(path, "re");
     if (f == NULL)
@@ -214,6 +214,13 @@ static bool read_proc(pid_t pid, const char *name, char *text, size_t bytes)
     text[n] = '\0';
     fclose(f);
     return n > 0;
+}
+
+pid_t process_child(pid_t pid)
+{
+    char name[48], text[64];
+    snprintf(name, sizeof name, "task/%d/children", (int)pid);
+    return read_proc(pid, name, text, sizeof text) ? (pid_t)strtol(text, NULL, 10) : 0;
 }
 
 double process_rss_bytes(pid_t pid)

@@ -47,6 +47,8 @@ bool sandbox_has_exited(pid_t pid);
 /* A TCP port of 127.0.0.1 that is free now; 0 when there is none. */
 uint16_t sandbox_free_port(void);
 
+/* The oldest child of a process's first thread; 0 when it has none. */
+pid_t process_child(pid_t pid);
 /* Resident memory of a process; 0 when it cannot be read. */
 double process_rss_bytes(pid_t pid);
 /* Time on a processor so far, all threads. */
