@@ -16,7 +16,8 @@
 enum { LOADS_N = 7, THREADS_MAX = 128, FLUSH_MS = 200 };
 
 static const struct load *const loads[LOADS_N] = {&registers_load, &counters_load, &sends_load,
-                                                  &watches_load,   &bookings_load, &acks_load, &own_load};
+                                                  &watches_load,   &bookings_load, &acks_load,
+                                                  &own_load};
 
 /* ---- chance and time ---- */
 

@@ -24,6 +24,7 @@ LOADS = {
     "sends": "messages between entities: each is executed once, in order",
     "watches": "news of topics: in order, and none is missing",
     "bookings": "seats that many want: none is given away twice",
+    "acks": "changes that are not saved yet: none is lost with a process, none at replica with one machine",
 }
 LEGEND = [("--hue-2", "a fault, until all clients are served again"), ("--hue-4", "… later than promised"),
           ("--bad", "a call that failed, a node that is down, a fault that was not survived, a broken promise"),
@@ -179,7 +180,7 @@ def faults(totals):
 def checks(totals):
     rows = []
     for load, ones in totals.verdicts.items():
-        held = all(one["ok"] for one in ones)
+        held = all(one["ok"] for one in ones) and not any(v.get("load") == load for v in totals.violations)
         state = '<span class="tag %s">%s</span>' % (("ok", "as promised") if held else ("bad", "broken"))
         rows.append([esc(load), esc(LOADS.get(load, "")), "{:,}".format(sum(one["checked"] for one in ones)), state])
     return card("What was checked", table(["load", "what has to hold", "checks", ""], rows, (2,))) if rows else ""
