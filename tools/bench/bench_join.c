@@ -28,7 +28,6 @@ struct join {
     struct figure *balanced, *p99, *longest, *failed, *loaded, *moved;
 };
 
-/* Each of the first n nodes owns what the ring proposes for it, and that is all there is. */
 static int prepare(struct join *j, const char *url)
 {
     struct bench *b = j->b;

@@ -228,6 +228,7 @@ int node_own_all(struct bench *b, struct node *n, struct node *other)
     return 0;
 }
 
+/* Tells whether each node owns what the ring proposes for it, and that is all there is. */
 static int is_balanced(struct bench *b, struct node *nodes, unsigned n, bool *balanced)
 {
     uint64_t owned = 0, partitions = 1;
