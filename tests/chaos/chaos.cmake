@@ -10,6 +10,8 @@ set_target_properties(chaos_planted PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTOR
 add_test(NAME chaos_planted COMMAND ${TROUPE_PYTHON3} ${chaos_dir}/test_planted.py ${chaos_tool}
   $<TARGET_FILE_DIR:troupe-node> $<TARGET_FILE_DIR:chaos> $<TARGET_FILE:chaos_planted>)
 set_tests_properties(chaos_planted PROPERTIES LABELS integration TIMEOUT 400 SKIP_RETURN_CODE 77)
+add_test(NAME chaos_losses COMMAND ${TROUPE_PYTHON3} ${chaos_dir}/test_losses.py ${chaos_tool})
+set_tests_properties(chaos_losses PROPERTIES LABELS unit)
 add_test(NAME chaos_matrix COMMAND ${TROUPE_PYTHON3} ${chaos_tool} --programs $<TARGET_FILE_DIR:troupe-node>)
 set_tests_properties(chaos_matrix PROPERTIES LABELS integration TIMEOUT 900 SKIP_RETURN_CODE 77)
 add_test(NAME chaos_workers COMMAND ${TROUPE_PYTHON3} ${chaos_tool} --programs $<TARGET_FILE_DIR:troupe-node> --scenes workers)
@@ -19,6 +21,7 @@ add_test(NAME chaos_command COMMAND ${TROUPE_PYTHON3} ${chaos_dir}/test_command.
 set_tests_properties(chaos_command PROPERTIES LABELS integration TIMEOUT 600)
 # tools/test builds what has the name of the test.
 add_dependencies(chaos_planted troupe-chaos)
+add_custom_target(chaos_losses)
 add_custom_target(chaos_matrix DEPENDS troupe-chaos)
 add_custom_target(chaos_workers DEPENDS troupe-chaos)
 add_custom_target(chaos_command DEPENDS troupe-chaos faulty_kind)

@@ -1,7 +1,8 @@
 /* The kinds of troupe-chaos with a fault in them, which its clients must find. PLANTED says which:
  *     twice   a call is now and then executed twice
  *     stale   a read tells now and then what was there before the last change
- *     gap     an event is now and then not published */
+ *     gap     an event is now and then not published
+ *     short   a ledger starts without the last change that it is given */
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,11 +11,24 @@
 
 enum { NOW_AND_THEN = 60 };
 
+static bool is_chosen(const char *what)
+{
+    const char *planted = getenv("PLANTED");
+    return planted != NULL && strcmp(planted, what) == 0;
+}
+
 static bool is_planted(const char *what)
 {
     static unsigned n;
-    const char *planted = getenv("PLANTED");
-    return planted != NULL && strcmp(planted, what) == 0 && ++n % NOW_AND_THEN == 0;
+    return is_chosen(what) && ++n % NOW_AND_THEN == 0;
+}
+
+static int start_ledger(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is_new,
+                        void **state)
+{
+    if (is_chosen("short") && saved.len >= sizeof(uint64_t))
+        saved.len -= sizeof(uint64_t);
+    return ledger_kind.start(ctx, saved, is_new, state);
 }
 
 static enum troupe_outcome call_desk(struct troupe_ctx *ctx, void *state, size_t method,
@@ -55,6 +69,7 @@ const struct troupe_plugin *troupe_plugin(void)
     desk = desk_kind;
     desk.call = call_desk;
     ledger = ledger_kind;
+    ledger.start = start_ledger;
     ledger.call = call_ledger;
     return &plugin;
 }

@@ -82,6 +82,7 @@ def test_elsewhere():
 
 def test_usage():
     for options, text in ((["--scenes", "nothing"], "there is no scene 'nothing'"),
+                          (["--kills", "0"], "--kills takes"), (["--kills", "9", "--scenes", "sqlite"], "--kills is for the scene"),
                           (["--hours", "-1"], "--hours takes"), (["--hook", "x"], "--cluster says where"),
                           (["--cluster", ""], "--cluster takes addresses"), (["--old", "/nowhere"], "no troupe-node in /nowhere"),
                           (["--report", "/nowhere/x.html"], "/nowhere/x.html cannot be written")):

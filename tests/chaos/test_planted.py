@@ -1,17 +1,22 @@
 #!/usr/bin/env python3
-"""Whether the clients of troupe-chaos find what is wrong: kinds with a fault in them, and a store that keeps nothing.
+"""Whether the clients of troupe-chaos find what is wrong: kinds with a fault in them, a store that keeps nothing, and
+nodes without a trail.
 
     test_planted.py TOOLS_CHAOS PROGRAMS KINDS PLANTED.so
 """
 import os
 import random
+import re
 import sys
 import tempfile
 
 sys.path.insert(0, sys.argv[1])
 
+import kills  # noqa: E402
 import machines  # noqa: E402
+import stores  # noqa: E402
 from cluster import Cluster  # noqa: E402
+from play import Play  # noqa: E402
 from record import Record  # noqa: E402
 
 PROGRAMS, KINDS, PLANTED = sys.argv[2:5]
@@ -23,6 +28,11 @@ ALL = [
     ("gap", False, {"watches"}),
     ("forgets", False, {"counters", "registers", "sends", "watches", "bookings"}),
     ("forgets", True, {"counters", "registers", "sends", "watches", "bookings"}),
+]
+# What is planted in the kinds, settings of two nodes, the kill, and what the judge of losses must say.
+LOSSES = [
+    ("", ["--trail-max", "0"], "process killed", r"acknowledged at memory, .* has not died since, but the process of n\d$"),
+    ("short", [], "machine killed, and back at once", r"acknowledged at replica, .*: its backup has not died since"),
 ]
 
 
@@ -70,6 +80,29 @@ def find(planted, in_python, loads, folder):
         record.close()
 
 
+def find_loss(planted, options, kill, verdict, folder):
+    os.mkdir(folder)
+    record, dice = Record(os.path.join(folder, "record.jsonl")), random.Random(1)
+    cluster = Cluster(folder, PROGRAMS, KINDS, stores.Sqlite, record, dice, nodes=2, options=options)
+    cluster.kinds[0] = PLANTED
+    os.environ["PLANTED"] = planted
+    play = Play(cluster, record, dice, lambda _text: None)
+    try:
+        cluster.start(["acks"])
+        clients = cluster.clients
+        cluster.wait("replies say replica", lambda: clients.copied > 100, FOUND_S)
+        fault = next(f for f in kills.kill_faults(cluster, 5) if f.name == kill)
+        play.begin(fault)
+        play.end(fault)
+        found = lambda: [v["text"] for v in clients.violations if re.search(verdict, v["text"])]
+        if not cluster.wait(None, lambda: play.is_broken() and found(), FOUND_S):
+            sys.exit("%s %s: expected '%s', got %s" % (planted, options, verdict, clients.violations))
+        print("%s: %s" % (planted or " ".join(options), found()[0]), flush=True)
+    finally:
+        cluster.stop()
+        record.close()
+
+
 def main():
     if machines.missing():
         print("skipped: " + machines.missing())
@@ -77,6 +110,8 @@ def main():
     with tempfile.TemporaryDirectory() as folder:
         for number, case in enumerate(ALL):
             find(*case, os.path.join(folder, str(number)))
+        for number, case in enumerate(LOSSES):
+            find_loss(*case, os.path.join(folder, "loss-%d" % number))
 
 
 main()
