@@ -43,6 +43,16 @@ void places_close(struct places *p)
     p->taken = NULL;
 }
 
+void places_exclude(struct places *p, size_t offset, size_t bytes)
+{
+    size_t last = (offset + bytes - 1) >> p->slab_bits;
+    for (size_t i = offset >> p->slab_bits; i <= last && i < p->slabs_n; i++) {
+        p->free_n -= !p->taken[i];
+        p->excluded_n += !p->taken[i];
+        p->taken[i] = 1;
+    }
+}
+
 /* Takes the lowest n free slabs in a row. Returns the first; slabs_n: there are none. */
 static uint32_t take_slabs(struct places *p, size_t n)
 {

@@ -17,7 +17,7 @@ enum { PLACE_ALIGN = 64, PLACE_BYTES_MIN = 128, PLACES_SIZES = 32 };
 struct places {
     struct places_slab *slabs;
     uint8_t *taken; /* by slab */
-    uint32_t slabs_n, free_n;
+    uint32_t slabs_n, free_n, excluded_n;
     uint32_t lowest;                /* no slab below is free */
     uint8_t slab_bits;              /* a slab has 2 ^ slab_bits bytes */
     struct list open[PLACES_SIZES]; /* slabs with a free place, by size */
@@ -27,16 +27,18 @@ struct places {
 /* TROUPE_ENOMEM; places_close is due all the same. */
 int places_init(struct places *p, size_t region_bytes);
 void places_close(struct places *p);
+/* Keeps the slabs that these bytes lie in from ever being taken. Only before places_take. */
+void places_exclude(struct places *p, size_t offset, size_t bytes);
 /* Returns the offset of a place for so many bytes, a multiple of PLACE_ALIGN; PLACE_NONE: there is
  * no room. */
 size_t places_take(struct places *p, size_t bytes);
 /* Frees a place. An offset that is not that of a taken place is ignored. */
 void places_give(struct places *p, size_t offset);
 
-/* Returns the bytes of all slabs. */
-static inline uint64_t places_bytes(const struct places *p)
+/* Returns the bytes of the slabs that hold places. */
+static inline uint64_t places_taken_bytes(const struct places *p)
 {
-    return (uint64_t)p->slabs_n << p->slab_bits;
+    return (uint64_t)(p->slabs_n - p->excluded_n - p->free_n) << p->slab_bits;
 }
 
 /* Returns the bytes of the slabs that are free for any size. */

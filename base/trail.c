@@ -9,7 +9,14 @@
 #include "base/invariant.h"
 #include "troupe/error.h"
 
-enum { FORMAT = 1, HEAD_BYTES = 256, BYTES_PER_SLOT = 128, SPARE_FIRST = 256 };
+enum {
+    FORMAT = 1,
+    HEAD_BYTES = 256,
+    BLOCK_SLOTS_FIRST = 8, /* each further block of the directory has twice as many */
+    SPARE_FIRST = 256,
+    MARGIN_SLABS =
+        16, /* for sizes that have no slab yet, and records that outgrow their estimate */
+};
 
 /* What a slot holds instead of a place. */
 #define NO_PLACE UINT32_MAX
@@ -19,7 +26,7 @@ enum { FORMAT = 1, HEAD_BYTES = 256, BYTES_PER_SLOT = 128, SPARE_FIRST = 256 };
 struct label {
     uint32_t crc; /* of the rest */
     uint32_t format;
-    uint64_t bytes, generation;
+    uint64_t generation;
     char uid[TRAIL_UID_BYTES];
 };
 
@@ -33,7 +40,7 @@ struct head {
     struct label second; /* is whole while the first is being written */
 };
 
-_Static_assert(sizeof(struct head) == HEAD_BYTES, "the directory follows");
+_Static_assert(sizeof(struct head) == HEAD_BYTES, "all of it is looked at for zeros");
 _Static_assert(TRAIL_BYTES_MAX / PLACE_ALIGN < NO_PLACE, "a slot can name every place");
 
 /* ---- words ---- */
@@ -41,7 +48,7 @@ _Static_assert(TRAIL_BYTES_MAX / PLACE_ALIGN < NO_PLACE, "a slot can name every 
 /* Returns a word that is never 0, and fits only at this distance from the head. */
 static uint64_t word_of(const void *memory, const word *at, uint32_t value)
 {
-    uint64_t where = (uint64_t)((const uint8_t *)at - (const uint8_t *)memory);
+    uint64_t where = (uintptr_t)at - (uintptr_t)memory;
     uint64_t mixed = (value ^ where << 29) * UINT64_C(0x9e3779b97f4a7c15);
     return ((mixed >> 32 | 1) << 32) | value;
 }
@@ -75,16 +82,23 @@ static size_t usable(size_t bytes)
     return bytes < TRAIL_BYTES_MAX ? bytes : (size_t)TRAIL_BYTES_MAX;
 }
 
-/* The directory ends where a place may begin. */
-static uint32_t slots_max(size_t bytes)
+/* Returns where a slot lies. A block of n slots begins where n places of the least size would end.
+ */
+static size_t slot_at(trail_slot slot)
 {
-    uint32_t in_a_line = PLACE_ALIGN / sizeof(word);
-    return (uint32_t)(bytes / BYTES_PER_SLOT) / in_a_line * in_a_line;
+    uint32_t i = slot - 1 + BLOCK_SLOTS_FIRST, n = UINT32_C(1) << (31 - __builtin_clz(i));
+    return (size_t)n * PLACE_BYTES_MIN + (i - n) * sizeof(word);
 }
 
-static size_t places_at(size_t bytes)
+/* Returns how many slots lie within so many bytes. */
+static uint32_t slots_max(size_t bytes)
 {
-    return HEAD_BYTES + slots_max(bytes) * sizeof(word);
+    size_t all = 0;
+    for (size_t n = BLOCK_SLOTS_FIRST; n * PLACE_BYTES_MIN < bytes; n *= 2) {
+        size_t fit = (bytes - n * PLACE_BYTES_MIN) / sizeof(word);
+        all += fit < n ? fit : n;
+    }
+    return (uint32_t)all;
 }
 
 static struct head *head_of(const struct trail *t)
@@ -94,7 +108,7 @@ static struct head *head_of(const struct trail *t)
 
 static word *slot_of(const struct trail *t, trail_slot slot)
 {
-    return (word *)(void *)(t->memory + HEAD_BYTES) + (slot - 1);
+    return (word *)(void *)(t->memory + slot_at(slot));
 }
 
 static uint32_t label_crc(const struct label *l)
@@ -106,7 +120,7 @@ static uint32_t label_crc(const struct label *l)
 static struct troupe_bytes read_place(const uint8_t *memory, size_t bytes, uint32_t place,
                                       struct record *record)
 {
-    uint64_t at = places_at(bytes) + (uint64_t)place * PLACE_ALIGN;
+    uint64_t at = (uint64_t)place * PLACE_ALIGN;
     if (at >= bytes)
         return troupe_bytes(NULL, 0);
     struct troupe_bytes rest = troupe_bytes(memory + at, bytes - (size_t)at);
@@ -121,8 +135,12 @@ int trail_init(struct trail *t, void *memory, size_t bytes)
     if (bytes < TRAIL_BYTES_MIN)
         return TROUPE_EINVAL;
     t->slots_max = slots_max(t->bytes);
-    t->places_at = places_at(t->bytes);
-    return places_init(&t->places, t->bytes - t->places_at);
+    if (places_init(&t->places, t->bytes) != 0)
+        return TROUPE_ENOMEM;
+    places_exclude(&t->places, 0, HEAD_BYTES);
+    for (size_t n = BLOCK_SLOTS_FIRST; n * PLACE_BYTES_MIN < t->bytes; n *= 2)
+        places_exclude(&t->places, n * PLACE_BYTES_MIN, n * sizeof(word));
+    return 0;
 }
 
 void trail_close(struct trail *t)
@@ -132,14 +150,36 @@ void trail_close(struct trail *t)
     t->spare = NULL;
 }
 
-void trail_begin(struct trail *t, const char *uid, uint64_t generation)
+static bool reserve(struct trail *t, size_t bytes)
 {
+    if (bytes <= t->reserved)
+        return true;
+    if (t->reserve != NULL && !t->reserve(t->reserve_data, bytes))
+        return false;
+    t->reserved = t->reserve == NULL ? t->bytes : bytes;
+    return true;
+}
+
+bool trail_has_room(struct trail *t, uint64_t bytes)
+{
+    uint64_t wanted = bytes + bytes / 4 + ((uint64_t)MARGIN_SLABS << t->places.slab_bits);
+    if (!t->begun || wanted + t->bytes / 16 > places_free_bytes(&t->places))
+        return false;
+    uint64_t end = places_taken_bytes(&t->places) + wanted;
+    end += end / 8; /* the directory lies in between */
+    return reserve(t, end < t->bytes ? (size_t)end : t->bytes);
+}
+
+bool trail_begin(struct trail *t, const char *uid, uint64_t generation)
+{
+    if (!reserve(t, TRAIL_BYTES_MIN))
+        return false;
     struct head *head = head_of(t);
-    struct label label = {.format = FORMAT, .bytes = t->bytes, .generation = generation};
+    struct label label = {.format = FORMAT, .generation = generation};
     snprintf(label.uid, sizeof label.uid, "%s", uid);
     label.crc = label_crc(&label);
     if (!t->begun) {
-        trail_erase(t->memory, t->bytes);
+        trail_erase(t->memory, t->reserved);
         word_set(head, &head->slots_n, 0);
         word_set(head, &head->missing, false);
     }
@@ -148,12 +188,13 @@ void trail_begin(struct trail *t, const char *uid, uint64_t generation)
     atomic_signal_fence(memory_order_seq_cst);
     head->first = label;
     atomic_signal_fence(memory_order_seq_cst);
+    return true;
 }
 
 /* Adds a free slot. `spare` has room for all slots, so that trail_drop cannot fail. */
 static bool add_slot(struct trail *t)
 {
-    if (t->slots_n == t->slots_max)
+    if (t->slots_n == t->slots_max || !reserve(t, slot_at(t->slots_n + 1) + sizeof(word)))
         return false;
     if (t->slots_n == t->spare_cap) {
         uint32_t cap = t->spare_cap == 0 ? SPARE_FIRST : t->spare_cap * 2;
@@ -189,9 +230,13 @@ bool trail_put(struct trail *t, trail_slot *slot, const struct record *record)
     size_t offset = places_take(&t->places, bytes);
     if (offset == PLACE_NONE)
         return false;
+    if (!reserve(t, offset + bytes)) {
+        places_give(&t->places, offset);
+        return false;
+    }
     if (*slot == 0)
         *slot = t->spare[--t->spare_n];
-    record_write(record, t->memory + t->places_at + offset);
+    record_write(record, t->memory + offset);
     turn(t, *slot, (uint32_t)(offset / PLACE_ALIGN));
     return true;
 }
@@ -211,13 +256,12 @@ void trail_set_missing(struct trail *t, bool missing)
     word_set(t->memory, &head_of(t)->missing, missing);
 }
 
-struct troupe_bytes trail_get(const struct trail *t, trail_slot slot)
+struct troupe_bytes trail_get(const struct trail *t, trail_slot slot, struct record *record)
 {
     uint32_t place;
-    struct record record;
     if (slot == 0 || !word_get(t->memory, slot_of(t, slot), &place))
         return troupe_bytes(NULL, 0);
-    return read_place(t->memory, t->bytes, place, &record);
+    return read_place(t->memory, t->reserved, place, record);
 }
 
 void trail_prefetch(const struct trail *t, trail_slot slot)
@@ -239,7 +283,7 @@ static enum trail_state read_label(struct trail_reader *r, const struct head *he
         head->first.crc == label_crc(&head->first) ? &head->first : &head->second;
     if (l->crc != label_crc(l))
         return TRAIL_NAMELESS;
-    if (l->format != FORMAT || l->bytes != r->bytes)
+    if (l->format != FORMAT)
         return TRAIL_FOREIGN;
     memcpy(r->uid, l->uid, sizeof r->uid - 1);
     r->generation = l->generation;
@@ -273,7 +317,7 @@ void trail_read(struct trail_reader *r, const void *memory, size_t bytes)
 bool trail_next(struct trail_reader *r, struct record *record, struct troupe_bytes *bytes)
 {
     while (r->slot < r->slots_n) {
-        const word *slot = (const word *)(const void *)(r->memory + HEAD_BYTES) + r->slot++;
+        const word *slot = (const word *)(const void *)(r->memory + slot_at(++r->slot));
         uint32_t place;
         if (!word_get(r->memory, slot, &place)) {
             r->damaged_n += r->counted || atomic_load_explicit(slot, memory_order_relaxed) != 0;
@@ -307,7 +351,8 @@ void trail_erase(void *memory, size_t bytes)
     if (!word_get(head, &head->slots_n, &used_n) || used_n > most)
         used_n = most;
     word_set(head, &head->slots_n, 0);
-    memset(head + 1, 0, used_n * sizeof(word));
+    for (trail_slot slot = 1; slot <= used_n; slot++)
+        memset((uint8_t *)memory + slot_at(slot), 0, sizeof(word));
     memset(&head->first, 0, sizeof head->first);
     memset(head->unused, 0, sizeof head->unused);
     memset(&head->second, 0, sizeof head->second);

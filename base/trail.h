@@ -6,6 +6,9 @@
  *   directory   a slot of 8 bytes for each entity: where its record lies, with a check
  *   places      the records
  *
+ * The directory lies in blocks between the places: a sixteenth of 1 KiB at 1 KiB, of 2 KiB at
+ * 2 KiB, and so on. So the memory is used from the front, and can be a file that grows.
+ *
  * A new record goes into a free place. When it is whole, one store of 8 bytes turns the entity's
  * slot to it, and only then is the old place free. So the process may die at any instruction, and
  * an entity never has two records. Records are found by their slots alone: nothing in a state can
@@ -13,7 +16,8 @@
  * keeps in memory of its own (base/places.h).
  *
  * All zeros is an empty trail. The memory is aligned to 8 bytes, and is read on the machine that
- * wrote it, with the size that the writer had, when the writer is dead or stands still. */
+ * wrote it, when the writer is dead or stands still. Its front is enough, as far as it was
+ * reserved. */
 #ifndef TROUPE_BASE_TRAIL_H
 #define TROUPE_BASE_TRAIL_H
 
@@ -33,7 +37,11 @@ typedef uint32_t trail_slot;
 
 struct trail {
     uint8_t *memory;
-    size_t bytes, places_at;
+    size_t bytes, reserved;
+    /* May be set before trail_begin. Makes sure that so many bytes from the front can be touched,
+     * and returns whether they can. NULL: all can. */
+    bool (*reserve)(void *data, size_t bytes);
+    void *reserve_data;
     struct places places;
     uint32_t slots_max, slots_n; /* that there is room for; that have been used */
     trail_slot *spare;           /* used slots that are free */
@@ -48,8 +56,10 @@ int trail_init(struct trail *t, void *memory, size_t bytes);
 void trail_close(struct trail *t);
 
 /* Says whose the records are. The first call drops what an earlier run has left; later ones, of a
- * run that has registered anew, keep the records. */
-void trail_begin(struct trail *t, const char *uid, uint64_t generation);
+ * run that has registered anew, keep the records. False: not even the head can be reserved. */
+bool trail_begin(struct trail *t, const char *uid, uint64_t generation);
+/* Returns whether further records of so many bytes in all will find room, with a margin. */
+bool trail_has_room(struct trail *t, uint64_t bytes);
 /* Makes this the entity's record, and gives it a slot if it has none. False: there is no room, and
  * the record before stays. */
 bool trail_put(struct trail *t, trail_slot *slot, const struct record *record);
@@ -58,8 +68,9 @@ void trail_drop(struct trail *t, trail_slot *slot);
 /* Says whether changes were acknowledged that are neither here nor in the store. */
 void trail_set_missing(struct trail *t, bool missing);
 
-/* Returns a record's bytes, until the next trail_put or trail_drop; none: it is damaged. */
-struct troupe_bytes trail_get(const struct trail *t, trail_slot slot);
+/* Reads a record, and returns its bytes, valid until the next trail_put or trail_drop; none: there
+ * is no record, or it is damaged. */
+struct troupe_bytes trail_get(const struct trail *t, trail_slot slot, struct record *record);
 /* Has the processor fetch a slot that will be put soon. */
 void trail_prefetch(const struct trail *t, trail_slot slot);
 
@@ -80,7 +91,7 @@ enum trail_state {
     TRAIL_EMPTY,    /* no run has written to it, or it has been erased */
     TRAIL_KNOWN,    /* uid and generation tell whose it is */
     TRAIL_NAMELESS, /* its head is damaged; records may be found all the same */
-    TRAIL_FOREIGN,  /* of another format or size: nothing is read */
+    TRAIL_FOREIGN,  /* of another format: nothing is read */
 };
 
 struct trail_reader {

@@ -4,6 +4,7 @@
  * written what is recent. The rest is written when nobody waits for anything else, or when somebody
  * asks for it, who is answered after its commit. */
 #include "node/entities/planning.h"
+#include "node/entities/trail.h"
 
 enum { AGAIN_S = 60 }; /* what was committed so lately may be missing after a failover */
 
@@ -33,6 +34,8 @@ static void write_again(struct entities *es, struct entity *e)
     planning__unsave(e);
     e->durable = e->version; /* who sees it now waits until it is safe again */
     e->late = !recent;
+    if (recent)
+        trail__renew(es, e);
     save__enqueue(es, e);
 }
 

@@ -19,6 +19,7 @@
 
 #include "node/entities/planning.h"
 #include "node/entities/tables_out.h"
+#include "node/entities/trail.h"
 
 /* The entity's row is no longer on its way: what is next for it. */
 static void settle(struct entities *es, struct entity *e)
@@ -68,6 +69,7 @@ static void row_applied(struct entities *es, struct store_row *row)
         }
         if (row->tables == STORE_TABLES_STATE)
             tables_out__given(es, e, row);
+        trail__saved(es, e);
         save__not_again(es, e);
         locked__saved(es, e);
         e->unsure = false;

@@ -1,6 +1,6 @@
 /* Entities with changes that are not persisted yet, and when it is their turn: those that somebody
  * waits for, those whose change is old enough, and, oldest first, the others. */
-#include "node/entities/entities_impl.h"
+#include "node/entities/trail.h"
 
 uint32_t dirty__low_ms(const struct entities *es)
 {
@@ -40,6 +40,8 @@ void save__changed(struct entities *es, struct entity *e, bool durable)
 {
     bool was_clean = entity__is_clean(e), was_waited_for = e->durable > e->saved;
     e->version++;
+    if (!durable && es->trailing != NULL)
+        durable = !trail__changed(es, e);
     if (was_clean)
         es->dirty_n++;
     if (was_clean || e->version == e->saving + 1)
@@ -66,6 +68,15 @@ void save__want_soon(struct entities *es, struct entity *e)
         return;
     list_remove(&e->ready);
     list_push(&es->due_queue, &e->ready);
+}
+
+void save__want_first(struct entities *es, struct entity *e)
+{
+    INVARIANT(!entity__is_clean(e));
+    if (e->saving != 0 || (e->durable > e->saved && !e->late) || e->locked)
+        return;
+    list_remove(&e->ready);
+    list_push(es->due_queue.next, &e->ready);
 }
 
 void entities_persist_all(struct entities *es)

@@ -70,6 +70,9 @@ enum { ENTITIES_WAKING_MAX = 256 };
 /* Asks the store to save what is due and to load what is wanted; stops the coldest entities when
  * there are too many. */
 void entities_collect(struct entities *es);
+/* Writes the records of what has changed since entities_collect. Behind the last callback of a
+ * collect, and before its replies are taken. */
+void entities_before_replies(struct entities *es);
 /* Returns when the next collect has something to do; UINT64_MAX: not before something else happens.
  */
 uint64_t entities_next_ns(const struct entities *es);
@@ -85,6 +88,10 @@ void partition_resume(struct entities *es, uint32_t pid);
  * under way. Entities that have waited for an answer since waited_ns, or longer, get none any more;
  * 0: all go on waiting. */
 bool partition_rest(struct entities *es, uint32_t pid, uint64_t waited_ns);
+/* Saves those changes of a frozen partition that must not move unsaved: a record counts only under
+ * the epoch that it was made in, which a move ends. Returns whether none is left; to be repeated
+ * until then. */
+bool partition_save(struct entities *es, uint32_t pid);
 /* Returns whether the partition cannot move now because one of its rows is locked in the database,
  * or cannot be written, and somebody waits for that commit. */
 bool partition_is_held(const struct entities *es, uint32_t pid);
@@ -293,6 +300,7 @@ struct entities {
     uint32_t load_window;     /* keys of one request at most: see window.c */
     struct save_batch *saves; /* saves_in_flight_max of them */
     uint32_t saves_used;
+    bool hurried;         /* saves have become due behind entities_collect */
     uint8_t kinds_held_n; /* kinds with a tripped breaker */
     bool breaker_stops;   /* entities of some kind are to be stopped */
     uint32_t save_window; /* rows of one request at most: see window.c */
@@ -301,6 +309,9 @@ struct entities {
     struct behind *behind;       /* see tables_out.h */
     struct keepers *keepers;     /* see keeper.h */
     struct purge *purges;        /* see purge.h */
+    struct trailing *trailing;   /* see trail.h; NULL: the node has no trail */
+    struct copies *copies;       /* see copies.h */
+    struct arena record_arena;   /* of the last record that was made */
     uint64_t doubt_ns;   /* when the store last did not say what became of a change; 0: never */
     uint64_t doubted_ns; /* when replies from before a failover were given up: see again.c */
 

@@ -28,6 +28,7 @@
 #include "node/entities/later.h"
 #include "node/entities/planning.h"
 #include "node/entities/tables_in.h"
+#include "node/entities/trail.h"
 
 /* ---- making and freeing ---- */
 
@@ -82,6 +83,7 @@ void entity__set_bytes(struct entities *es, struct entity *e, size_t bytes)
 /* Drops what the entity has in memory, as if it had never been loaded. */
 void entity__forget_state(struct entities *es, struct entity *e, enum troupe_stop_reason reason)
 {
+    trail__forget(es, e, e->has_copy && reason == TROUPE_STOP_CRASH);
     entity__end_state(es, e, reason);
     if (!entity__is_clean(e)) {
         INVARIANT(es->dirty_n > 0);

@@ -2,6 +2,7 @@
  */
 #include "node/entities/errand.h"
 #include "node/entities/later.h"
+#include "node/entities/trail.h"
 
 /* Entities that were set aside while the partition was in doubt go on. */
 void partition_resume(struct entities *es, uint32_t pid)
@@ -17,6 +18,7 @@ void partition_resume(struct entities *es, uint32_t pid)
             errands__want(es, e);
         if (e->phase == ENTITY_LOADING || entity__is_clean(e))
             continue;
+        trail__renew(es, e); /* the epoch may be new */
         save__enqueue(es, e);
         save__want_soon(es, e); /* its change may be older than those that wait in the dirty list */
     }
@@ -136,6 +138,27 @@ bool partition_is_held(const struct entities *es, uint32_t pid)
             return true;
     }
     return false;
+}
+
+/* A locked row would keep its partition here for good, so it moves unsaved. */
+static bool must_be_saved(const struct entities *es, const struct entity *e)
+{
+    return e->phase == ENTITY_ACTIVE && !entity__is_clean(e) && es->trailing != NULL && !e->locked;
+}
+
+bool partition_save(struct entities *es, uint32_t pid)
+{
+    const struct table *t = &es->partitions[pid];
+    bool saved = true;
+    for (uint32_t s = 0; es->dirty_n > 0 && s < table_slots(t); s++) {
+        struct entity *e = t->slots[s];
+        if (e == NULL || !must_be_saved(es, e))
+            continue;
+        save__want_first(es, e);
+        saved = false;
+    }
+    es->hurried |= !saved;
+    return saved;
 }
 
 bool partition_rest(struct entities *es, uint32_t pid, uint64_t waited_ns)

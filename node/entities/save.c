@@ -37,8 +37,8 @@ void save__close(struct entities *es)
 
 /* ---- capturing ---- */
 
-int save__capture(struct entities *es, struct entity *e, struct arena *arena, struct store_row *row,
-                  char *why, size_t why_bytes)
+int save__make_row(struct entities *es, struct entity *e, struct arena *arena,
+                   struct store_row *row, char *why, size_t why_bytes)
 {
     const struct kind *k = &es->kinds->all[e->kind];
     uint32_t pid = entity__pid(es, e);
@@ -62,6 +62,15 @@ int save__capture(struct entities *es, struct entity *e, struct arena *arena, st
         snprintf(why, why_bytes, "out of memory while it was persisted");
         return TROUPE_ENOMEM;
     }
+    return 0;
+}
+
+int save__capture(struct entities *es, struct entity *e, struct arena *arena, struct store_row *row,
+                  char *why, size_t why_bytes)
+{
+    int rc = save__make_row(es, e, arena, row, why, why_bytes);
+    if (rc != 0)
+        return rc;
     if (!row->deleted) {
         e->transient = false; /* that is in the row, too */
         entity__measure(es, e, row->state.len);
