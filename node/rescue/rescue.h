@@ -34,17 +34,19 @@ enum rescue_outcome {
 
 struct rescue_partition {
     store_pid pid;
-    uint64_t epoch; /* the highest of its records; those of earlier epochs are dropped */
+    uint64_t epoch; /* the highest of its records */
     enum rescue_outcome outcome;
     uint32_t rows_n;    /* entities */
     uint32_t written_n; /* of these, so far */
+    uint32_t fenced_n;  /* of these, so far */
+    uint32_t dropped_n; /* records of earlier epochs */
 };
 
 struct rescue;
 
 /* Returns a new rescue, or NULL without memory. */
 struct rescue *rescue_open(const struct rescue_options *options);
-/* Frees the rescue, of which no request may be under way. NULL is fine. */
+/* Frees the rescue, whose requests the store must not touch any more. NULL is fine. */
 void rescue_close(struct rescue *r);
 
 /* Adds a record, before the first rescue_next. Of several for one entity the newest counts.
