@@ -506,3 +506,15 @@ bool store__is_listed(const struct store_list *list, const struct store_listed *
         return !deleted;
     return deleted && row->plans_bytes == 0 && row->age_ms >= list->older_ms;
 }
+
+bool store__await(struct store_request *r, struct store_awaited awaited, struct troupe_bytes backup)
+{
+    struct store_claim *claim = &r->u.claim;
+    if (claim->awaited_n == 0)
+        claim->awaited = arena_calloc(r->arena, claim->pids_n, sizeof *claim->awaited);
+    awaited.backup = (const char *)arena_copy(r->arena, backup).data;
+    if (claim->awaited == NULL || awaited.backup == NULL)
+        return false;
+    claim->awaited[claim->awaited_n++] = awaited;
+    return true;
+}

@@ -33,6 +33,11 @@ int store__check_tables(struct store_request *request);
  * something. */
 bool store__is_listed(const struct store_list *list, const struct store_listed *row, bool deleted);
 
+/* Adds a partition to those that a claim awaits, with a copy of its backup's name. awaited_n is 0
+ * before the first. False: the arena is full. */
+bool store__await(struct store_request *r, struct store_awaited awaited,
+                  struct troupe_bytes backup);
+
 /* Gives key i of a load its mark. Returns 0, or the request's error. */
 int store__found_mark(struct store_request *r, size_t i, struct store_mark mark);
 

@@ -134,8 +134,9 @@ struct store_change {
     uint64_t epoch;
     const char *owner, *previous; /* previous: "" = none */
     enum store_cause cause;
-    uint64_t at_ms; /* since 1970, by the store's clock */
-    bool lost;      /* see store_claimed */
+    uint64_t at_ms;     /* since 1970, by the store's clock */
+    bool lost;          /* see store_claimed */
+    const char *backup; /* with lost: whom the row named; else "" */
 };
 
 struct store_history {
@@ -155,8 +156,10 @@ struct store_owner {
         backup_generation; /* of the backup's run, which may have ended; 0 when there is none */
 };
 
-/* OWNERS: the whole map at one moment, and every node row there is (whatever its state). */
+/* OWNERS: the whole map at one moment, and every node row there is (whatever its state). If
+ * there is no such cluster, there are no owners and no nodes, and the uid is "". */
 struct store_owners {
+    char cluster_uid[STORE_UID_BYTES + 1];
     struct store_owner *owners; /* one per pid, in the arena */
     size_t owners_n;
     struct store_node *nodes; /* in the arena */

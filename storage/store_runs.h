@@ -122,6 +122,9 @@ struct store_renew {
     const char
         *kinds;    /* what other nodes are told of its kinds from now on; NULL or "": as before */
     uint64_t seen; /* `joins` of the last renewal whose answer this run has read; or 0 */
+    /* The caller is not the run, but writes what that has left. Until the caller's store is closed,
+     * the store tells nobody that the run is STORE_FATE_BURIED. */
+    bool adopts;
     /* out */
     /* With TROUPE_EVERSION: another database has been put in the place of this one under the store,
      * which is of no use any more. errmsg says what to do. */

@@ -534,6 +534,7 @@ static int run_owners(struct database *db, struct cluster *c, struct store_reque
     map->nodes = arena_calloc(r->arena, c->nodes_n, sizeof *map->nodes);
     if (map->owners == NULL || map->nodes == NULL)
         return store__fail_memory(r);
+    memcpy(map->cluster_uid, c->uid, sizeof map->cluster_uid);
     map->owners_n = c->partitions_n;
     map->nodes_n = c->nodes_n;
     for (uint32_t pid = 0; pid < c->partitions_n; pid++) {

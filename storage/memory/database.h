@@ -41,9 +41,8 @@ struct cluster_mark {
 /* Nodes are indexes into cluster.nodes, from which nothing is ever removed; UINT32_MAX: none. */
 struct cluster_change {
     uint64_t epoch, at_ms;
-    uint32_t node, previous;
+    uint32_t node, previous, lost_backup;
     enum store_cause cause;
-    bool lost;
 };
 
 struct cluster_partition {

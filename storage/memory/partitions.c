@@ -50,7 +50,7 @@ static void give(const struct cluster *c, struct cluster_partition *p,
                                 .node = node,
                                 .previous = p->node,
                                 .cause = cause,
-                                .lost = cause < STORE_CAUSE_JOIN && p->backup != UINT32_MAX};
+                                .lost_backup = cause < STORE_CAUSE_JOIN ? p->backup : UINT32_MAX};
     set_backup(p, UINT32_MAX, 0, 0);
     p->node = node;
     p->generation = to->generation;
@@ -60,20 +60,14 @@ static void give(const struct cluster *c, struct cluster_partition *p,
 static bool find_awaited(const struct cluster *c, struct store_request *r)
 {
     struct store_claim *claim = &r->u.claim;
-    claim->awaited = NULL;
     claim->awaited_n = 0;
     for (size_t i = 0; i < claim->pids_n && claim->pids[i] < c->partitions_n; i++) {
         const struct cluster_partition *p = &c->partitions[claim->pids[i]];
         if (claim->impatient || cause_to_take(c, p) == 0 || !has_active_backup(c, p))
             continue;
-        if (claim->awaited == NULL)
-            claim->awaited = arena_calloc(r->arena, claim->pids_n - i, sizeof *claim->awaited);
-        if (claim->awaited == NULL)
-            return false;
-        struct store_awaited *a = &claim->awaited[claim->awaited_n++];
-        *a = (struct store_awaited){
+        struct store_awaited awaited = {
             .pid = claim->pids[i], .epoch = p->epoch, .backup_generation = p->backup_generation};
-        if (!copy_name(c, r->arena, p->backup, &a->backup))
+        if (!store__await(r, awaited, troupe_bytes_of(c->nodes[p->backup].name)))
             return false;
     }
     return true;
@@ -100,7 +94,7 @@ int partitions_claim(struct cluster *c, uint64_t now_ms, struct store_request *r
         if (!ours)
             give(c, p, own, (enum store_cause)cause, now_ms);
         won->epoch = p->epoch;
-        won->lost = p->changes[(p->changes_n - 1) % STORE_HISTORY_MAX].lost;
+        won->lost = p->changes[(p->changes_n - 1) % STORE_HISTORY_MAX].lost_backup != UINT32_MAX;
     }
     return 0;
 }
@@ -179,10 +173,13 @@ int partitions_history(const struct cluster *c, struct store_request *r)
         uint32_t slot = (p->changes_n - 1 - (uint32_t)h->changes_n) % STORE_HISTORY_MAX;
         const struct cluster_change *from = &p->changes[slot];
         struct store_change *to = &h->changes[h->changes_n++];
-        *to = (struct store_change){
-            .epoch = from->epoch, .cause = from->cause, .at_ms = from->at_ms, .lost = from->lost};
+        *to = (struct store_change){.epoch = from->epoch,
+                                    .cause = from->cause,
+                                    .at_ms = from->at_ms,
+                                    .lost = from->lost_backup != UINT32_MAX};
         if (!copy_name(c, r->arena, from->node, &to->owner) ||
-            !copy_name(c, r->arena, from->previous, &to->previous))
+            !copy_name(c, r->arena, from->previous, &to->previous) ||
+            !copy_name(c, r->arena, from->lost_backup, &to->backup))
             return store__fail_memory(r);
     }
     return 0;

@@ -69,17 +69,24 @@ int pg_list_result(const struct pg_store *s, struct store_request *r, const PGre
 
 /* ---- PURGE ---- */
 
+void pg_before_purge_params(const struct pg_store *s, const struct store_request *r,
+                            struct pg_params *p)
+{
+    pg_add_text(p, s->cluster);
+    pg_add_text(p, r->u.purge.name);
+    pg_add_int8(p, r->u.purge.generation);
+}
+
 void pg_purge_params(const struct pg_store *s, const struct store_request *r, struct pg_params *p)
 {
     const struct store_purge *purge = &r->u.purge;
-    pg_add_text(p, s->cluster);
-    pg_add_text(p, purge->name);
-    pg_add_int8(p, purge->generation);
+    pg_before_purge_params(s, r, p);
     pg_add_int8(p, purge->epoch);
     pg_add_int8(p, purge->key.pid);
     pg_add_bytes(p, PG_TEXT, purge->key.kind);
     pg_add_bytes(p, PG_BYTEA, purge->key.id);
     pg_add_int8(p, store_mark_hash(purge->mark_secret, &purge->key));
+    pg_add_int8(p, purge->version);
 }
 
 /* One row: whether the fence let us through, what was held against the entity, its wake, or NULL,

@@ -45,7 +45,8 @@ static const struct maintenance_sql SQL = {
     .recover = "UPDATE troupe.cluster_meta SET incarnation = greatest(" EPOCH_OF_NOW
                ", ((" EPOCH_KNOWN " >> 32) + 1) << 32) - troupe.epoch_floor()"
                " WHERE name = $cluster;"
-               "UPDATE troupe.partition SET epoch = (SELECT troupe.epoch_floor(" ID "))"
+               "UPDATE troupe.partition SET epoch = (SELECT troupe.epoch_floor(" ID ")),"
+               " backup = NULL, backup_generation = NULL, backup_number = 0"
                " WHERE cluster_id = " ID ";"
                "UPDATE troupe.node_lease SET state = 2 WHERE cluster_id = " ID " AND state = 0;"
                "SELECT troupe.epoch_floor(" ID ")",

@@ -49,7 +49,8 @@ static const struct pg_op OPS[PG_OPS] = {
                 " FROM troupe.node_register($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, "
                 "$12, $13, $14, $15, $16, $17) r LEFT JOIN troupe.wake ON false"
                 " LEFT JOIN troupe.purge_mark ON false"
-                " LEFT JOIN (SELECT takeovers FROM troupe.node_lease) l ON false",
+                " LEFT JOIN (SELECT takeovers FROM troupe.node_lease) l ON false"
+                " LEFT JOIN (SELECT backup_number FROM troupe.partition) p ON false",
          .params = pg_register_params,
          .result = pg_register_result},
     /* Our own row first, with what restored.c wants to know; then everybody else who is active. */
@@ -118,7 +119,7 @@ static const struct pg_op OPS[PG_OPS] = {
          .params = pg_kinds_params,
          .result = pg_kinds_result},
     [STORE_CLAIM] = {.name = "troupe_claim",
-                     .sql = "SELECT * FROM troupe.partition_claim($1, $2, $3, $4)",
+                     .sql = "SELECT * FROM troupe.partition_claim($1, $2, $3, $4, $5)",
                      .params = pg_claim_params,
                      .result = pg_claim_result},
     [STORE_TRANSFER] =
@@ -126,10 +127,17 @@ static const struct pg_op OPS[PG_OPS] = {
          .sql = "SELECT * FROM troupe.partition_transfer($1, $2, $3, $4, $5, $6, $7, $8)",
          .params = pg_transfer_params,
          .result = pg_transfer_result},
+    [STORE_BACKUP] =
+        {.name = "troupe_backup",
+         .sql = "SELECT unnest(true || done) FROM troupe.partition_backup($1, $2, $3, $4, $5, $6,"
+                " $7, $8, $9) done WHERE done IS NOT NULL",
+         .params = pg_backup_params,
+         .result = pg_backup_result},
     [STORE_HISTORY] =
         {.name = "troupe_history",
          .sql = "SELECT epoch, owner, coalesce(previous, ''), cause,"
-                " floor(extract(epoch FROM at) * 1000)::int8 FROM troupe.partition_history"
+                " floor(extract(epoch FROM at) * 1000)::int8, lost_backup"
+                " FROM troupe.partition_history"
                 " WHERE cluster_id = (SELECT id FROM troupe.cluster_meta WHERE name = $1)"
                 " AND pid = $2 ORDER BY epoch DESC LIMIT 8", /* STORE_HISTORY_MAX */
          .params = pg_history_params,
@@ -214,9 +222,11 @@ static const struct pg_op OPS[PG_OPS] = {
          .result = pg_planned_result},
     [STORE_OWNERS] =
         {.name = "troupe_owners",
-         .sql = "WITH c AS MATERIALIZED (SELECT id FROM troupe.cluster_meta WHERE name = $1) "
-                "SELECT 0, p.pid::int8, p.epoch, p.owner_generation, p.owner, NULL::text, 0::int8, "
-                "0, false, 0::int8, NULL::text, NULL::text, NULL::int8, NULL::boolean"
+         .sql = "WITH c AS MATERIALIZED (SELECT id, uid FROM troupe.cluster_meta WHERE name = $1) "
+                "SELECT 0, p.pid::int8, p.epoch, p.owner_generation, p.owner, p.backup,"
+                " p.backup_generation, 0, false, 0::int8,"
+                " CASE p.pid WHEN 0 THEN (SELECT uid FROM c) END, NULL::text, NULL::int8, "
+                "NULL::boolean"
                 " FROM troupe.partition p WHERE p.cluster_id = (SELECT id FROM c) "
                 "UNION ALL "
                 "SELECT 1, l.generation, l.incarnation, l.renew_seq, l.name, l.addr, "
@@ -280,26 +290,32 @@ static const struct pg_op OPS[PG_OPS] = {
                 " ORDER BY q.kind, q.id LIMIT $8) e ORDER BY p.pid, e.kind, e.id LIMIT $8",
          .params = pg_list_params,
          .result = pg_list_result},
+    /* A statement of its own, so that the purge sees a row that a rescue has made meanwhile. */
+    [PG_BEFORE_PURGE] = {.name = "troupe_before_purge",
+                         .sql = "SELECT troupe.rescue_lock($1, $2, $3, false)",
+                         .params = pg_before_purge_params},
     /* The fence as with a save. */
     [STORE_PURGE] =
         {.name = "troupe_purge",
-         .sql = "WITH c AS MATERIALIZED (SELECT id FROM troupe.cluster_meta WHERE name = $1), "
-                "fence AS MATERIALIZED (SELECT 1 FROM troupe.partition q"
-                " WHERE q.cluster_id = (SELECT id FROM c) AND q.pid = $5 AND q.epoch = $4"
-                " AND q.owner = $2 AND q.owner_generation = $3 FOR SHARE OF q), "
-                "e AS (DELETE FROM troupe.entity q" OF_THE_KEY " RETURNING " LIST_COLUMNS "), "
-                "w AS (DELETE FROM troupe.wake q" OF_THE_KEY " RETURNING q.due_ms, q.reminders_n,"
-                " q.sends_n, q.parked_n), "
-                "old AS (DELETE FROM troupe.purge_mark WHERE ctid = ANY (ARRAY("
-                "SELECT ctid FROM troupe.purge_mark WHERE cluster_id = (SELECT id FROM c)"
-                " AND at <= " MARKS_SINCE " AND hash <> $8 LIMIT 1000 FOR UPDATE SKIP LOCKED))), "
-                "mark AS (INSERT INTO troupe.purge_mark SELECT (SELECT id FROM c), $8, $4,"
-                " coalesce((SELECT version FROM e), 0), now() FROM fence"
-                " ON CONFLICT (cluster_id, hash) DO UPDATE SET epoch = excluded.epoch,"
-                " version = excluded.version, at = excluded.at), " PG_PURGE_BEHIND ", "
-                "b AS (DELETE FROM troupe.blame q" OF_THE_KEY " RETURNING 1) "
-                "SELECT $5::int4, e.*, EXISTS (SELECT FROM fence), (SELECT count(*) FROM b), w.*"
-                " FROM (SELECT 1) one LEFT JOIN e ON true LEFT JOIN w ON true",
+         .sql =
+             "WITH c AS MATERIALIZED (SELECT id FROM troupe.cluster_meta WHERE name = $1), "
+             "fence AS MATERIALIZED (SELECT 1 FROM troupe.partition q"
+             " WHERE q.cluster_id = (SELECT id FROM c) AND q.pid = $5 AND q.epoch = $4"
+             " AND q.owner = $2 AND q.owner_generation = $3 FOR SHARE OF q), "
+             "e AS (DELETE FROM troupe.entity q" OF_THE_KEY " RETURNING " LIST_COLUMNS "), "
+             "w AS (DELETE FROM troupe.wake q" OF_THE_KEY " RETURNING q.due_ms, q.reminders_n,"
+             " q.sends_n, q.parked_n), "
+             "old AS (DELETE FROM troupe.purge_mark WHERE ctid = ANY (ARRAY("
+             "SELECT ctid FROM troupe.purge_mark WHERE cluster_id = (SELECT id FROM c)"
+             " AND at <= " MARKS_SINCE " AND hash <> $8 LIMIT 1000 FOR UPDATE SKIP LOCKED))), "
+             "mark AS (INSERT INTO troupe.purge_mark AS m SELECT (SELECT id FROM c), $8, $4,"
+             " greatest((SELECT version FROM e), $9), now() FROM fence"
+             " ON CONFLICT (cluster_id, hash) DO UPDATE SET epoch = excluded.epoch,"
+             " version = greatest(m.version, excluded.version), at = excluded.at), " PG_PURGE_BEHIND
+             ", "
+             "b AS (DELETE FROM troupe.blame q" OF_THE_KEY " RETURNING 1) "
+             "SELECT $5::int4, e.*, EXISTS (SELECT FROM fence), (SELECT count(*) FROM b), w.*"
+             " FROM (SELECT 1) one LEFT JOIN e ON true LEFT JOIN w ON true",
          .params = pg_purge_params,
          .result = pg_purge_result},
     [STORE_SWEEP] =
@@ -328,9 +344,9 @@ unsigned pg_statements(const struct pg_store *s, const struct store_request *r,
         return pg_save_statements(s, r, statements);
     if (r->op == STORE_TABLES_WRITE)
         return pg_tables_statements(r, statements);
-    if (r->op == STORE_LOAD) {
-        statements[0] = PG_BY_KEY;
-        statements[1] = STORE_LOAD;
+    if (r->op == STORE_LOAD || r->op == STORE_PURGE) {
+        statements[0] = r->op == STORE_LOAD ? PG_BY_KEY : PG_BEFORE_PURGE;
+        statements[1] = r->op;
         return 2;
     }
     bool forgets = r->op == STORE_EVICT && r->u.evict.why == STORE_EVICT_FORGET;
@@ -354,6 +370,10 @@ int pg_op_reserve(struct store_request *r)
         transfer->moved_n = 0;
         transfer->moved = arena_alloc(r->arena, transfer->moves_n * sizeof *transfer->moved);
         return transfer->moved == NULL ? store__fail_memory(r) : 0;
+    }
+    if (r->op == STORE_BACKUP) {
+        r->u.backup.done = arena_calloc(r->arena, r->u.backup.partitions_n, sizeof(bool));
+        return r->u.backup.done == NULL ? store__fail_memory(r) : 0;
     }
     if (r->op == STORE_SAVE) {
         save->fenced_n = 0;

@@ -14,6 +14,7 @@ void pg_claim_params(const struct pg_store *s, const struct store_request *r, st
         pg_add_array(p, PG_INT4_ARRAY, PG_INT4, claim->pids_n, claim->pids_n * 4);
     for (size_t i = 0; i < claim->pids_n; i++)
         pg_put_int4(&pids, claim->pids[i]);
+    pg_add_bool(p, claim->impatient);
 }
 
 int pg_claim_result(const struct pg_store *s, struct store_request *r, const PGresult *result)
@@ -23,13 +24,22 @@ int pg_claim_result(const struct pg_store *s, struct store_request *r, const PGr
     int rows = PQntuples(result);
     if (rows == 0)
         return store__fail(r, TROUPE_EFENCED, "'%s' may not claim: its lease is gone", claim->name);
-    claim->claimed_n = 0;
-    for (int row = 1; row < rows && claim->claimed_n < claim->pids_n;
+    claim->claimed_n = claim->awaited_n = 0;
+    for (int row = 1; row < rows && (size_t)row <= claim->pids_n;
          row++) { /* the first one only says that we are alive */
+        struct store_awaited awaited = {.pid = (store_pid)pg_get_int(result, row, 0),
+                                        .epoch = pg_get_int(result, row, 1),
+                                        .backup_generation = pg_get_int(result, row, 5)};
+        if (!PQgetisnull(result, row, 4)) {
+            if (store__await(r, awaited, pg_get_bytes(result, row, 4)))
+                continue;
+            return store__fail(r, TROUPE_EOUTCOME, "out of memory for the answer to a claim");
+        }
         claim->claimed[claim->claimed_n++] = (struct store_claimed){
             .pid = (store_pid)pg_get_int(result, row, 0),
             .epoch = pg_get_int(result, row, 1),
             .epoch_prev = pg_get_int(result, row, 2),
+            .lost = pg_get_bool(result, row, 3),
         };
     }
     return 0;
@@ -93,8 +103,10 @@ int pg_history_result(const struct pg_store *s, struct store_request *r, const P
             .previous = (const char *)arena_copy(r->arena, pg_get_bytes(result, row, 2)).data,
             .cause = (enum store_cause)pg_get_int(result, row, 3),
             .at_ms = pg_get_int(result, row, 4),
+            .lost = !PQgetisnull(result, row, 5),
+            .backup = (const char *)arena_copy(r->arena, pg_get_bytes(result, row, 5)).data,
         };
-        if (change->owner == NULL || change->previous == NULL)
+        if (change->owner == NULL || change->previous == NULL || change->backup == NULL)
             return store__fail_memory(r);
     }
     return 0;
@@ -163,6 +175,9 @@ int pg_owners_result(const struct pg_store *s, struct store_request *r, const PG
     int rows = PQntuples(result), partitions = 0;
     while (partitions < rows && pg_get_int(result, partitions, 0) == 0)
         partitions++;
+    struct troupe_bytes uid = partitions > 0 ? pg_get_bytes(result, 0, 10) : troupe_bytes_of("");
+    snprintf(map->cluster_uid, sizeof map->cluster_uid, "%.*s", (int)uid.len,
+             (const char *)uid.data);
     map->owners_n = (size_t)partitions;
     map->nodes_n = 0;
     map->owners = arena_calloc(r->arena, map->owners_n, sizeof *map->owners);
@@ -185,6 +200,9 @@ int pg_owners_result(const struct pg_store *s, struct store_request *r, const PG
             return fail_partition(r, (uint64_t)row);
         o->node = PQgetisnull(result, row, 4) ? UINT32_MAX
                                               : node_index(map, pg_get_bytes(result, row, 4));
+        o->backup = PQgetisnull(result, row, 5) ? UINT32_MAX
+                                                : node_index(map, pg_get_bytes(result, row, 5));
+        o->backup_generation = o->backup == UINT32_MAX ? 0 : pg_get_int(result, row, 6);
     }
     return 0;
 }

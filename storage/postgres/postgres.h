@@ -18,7 +18,7 @@
  *   held.c       which partitions a save need not look at
  *   send.c       a request as the messages of one transaction
  *   verdict.c    what an error of the server means
- *   lease.c partitions.c rows.c wakes.c blames.c waits.c
+ *   lease.c partitions.c backup.c rows.c wakes.c blames.c waits.c
  *                inventory.c   parameters and results of the operations
  *   restored.c       whether the database has gone back
  *   params.c     binary parameters
@@ -68,7 +68,9 @@ enum {
     PG_SAVE_PLANS = STORE_OPS, /* a save with anything planned: another statement … */
     PG_SAVE_AROUND,            /* … and so is one that waits for no locked row */
     PG_SAVE_OWN,               /* a save of partitions that are known to be ours: see held.c */
-    PG_FORGET,                 /* an eviction that forgets the name: likewise */
+    PG_SAVE_RESCUE,            /* a save with `rescue` */
+    PG_BEFORE_PURGE,           /* waits for rescues */
+    PG_FORGET,                 /* an eviction that forgets the name */
     PG_BY_KEY,                 /* before a load: see there */
     PG_TABLES_OPEN,            /* the first statement of a save that has rows for tables */
     PG_TABLES_LIMIT,           /* before PG_TABLES, or TABLES_WRITE: see tables_out.c */
@@ -331,6 +333,8 @@ int pg_claim_result(const struct pg_store *s, struct store_request *r, const PGr
 void pg_transfer_params(const struct pg_store *s, const struct store_request *r,
                         struct pg_params *p);
 int pg_transfer_result(const struct pg_store *s, struct store_request *r, const PGresult *result);
+void pg_backup_params(const struct pg_store *s, const struct store_request *r, struct pg_params *p);
+int pg_backup_result(const struct pg_store *s, struct store_request *r, const PGresult *result);
 void pg_history_params(const struct pg_store *s, const struct store_request *r,
                        struct pg_params *p);
 int pg_history_result(const struct pg_store *s, struct store_request *r, const PGresult *result);
@@ -360,6 +364,8 @@ void pg_save_rows_params(const struct store_save *save, struct pg_params *p);
 void pg_save_own_params(const struct pg_store *s, const struct store_request *r,
                         struct pg_params *p);
 int pg_save_own_result(const struct pg_store *s, struct store_request *r, const PGresult *result);
+void pg_save_rescue_params(const struct pg_store *s, const struct store_request *r,
+                           struct pg_params *p);
 
 /* ---- held.c ---- */
 /* To be freed; NULL: out of memory. */
@@ -404,6 +410,8 @@ int pg_release_result(const struct pg_store *s, struct store_request *r, const P
 /* ---- inventory.c ---- */
 void pg_list_params(const struct pg_store *s, const struct store_request *r, struct pg_params *p);
 int pg_list_result(const struct pg_store *s, struct store_request *r, const PGresult *result);
+void pg_before_purge_params(const struct pg_store *s, const struct store_request *r,
+                            struct pg_params *p);
 void pg_purge_params(const struct pg_store *s, const struct store_request *r, struct pg_params *p);
 int pg_purge_result(const struct pg_store *s, struct store_request *r, const PGresult *result);
 void pg_sweep_params(const struct pg_store *s, const struct store_request *r, struct pg_params *p);

@@ -5,7 +5,9 @@
  *   own      under the run's lock alone, if its partitions are known (held.c). It declines, and
  *            writes nothing, if they have changed or somebody keeps the lock
  *   fenced   locks the partitions' rows, and tells which ones are ours
- *   around   as fenced, after a locked row was met: it waits for nothing */
+ *   around   as fenced, after a locked row was met: it waits for nothing
+ *
+ * A rescue has a form of its own, which always locks the partitions' rows. */
 #include <stdio.h>
 
 #include "storage/postgres/tables.h"
@@ -13,6 +15,8 @@
 static unsigned rows_statement(const struct pg_store *s, const struct store_request *r)
 {
     const struct pg_task *t = r->impl;
+    if (r->u.save.rescue)
+        return PG_SAVE_RESCUE;
     if (t->around || r->u.save.around)
         return PG_SAVE_AROUND;
     if (!t->fences && s->held->lock_holder[0] == '\0' && pg_held_covers(s, &r->u.save))
@@ -141,6 +145,20 @@ void pg_save_own_params(const struct pg_store *s, const struct store_request *r,
     pg_add_int8(p, s->held->takeovers);
     pg_add_int8(p, s->restored.tables);
     pg_save_rows_params(save, p);
+}
+
+void pg_save_rescue_params(const struct pg_store *s, const struct store_request *r,
+                           struct pg_params *p)
+{
+    const struct store_save *save = &r->u.save;
+    const struct pg_task *t = r->impl;
+    add_run(s, save, p);
+    pg_save_rows_params(save, p);
+    struct pg_array hashes =
+        pg_add_array(p, PG_INT8_ARRAY, PG_INT8, save->rows_n, save->rows_n * 8);
+    for (size_t i = 0; i < save->rows_n; i++)
+        pg_put_int8(&hashes, store_mark_hash(save->mark_secret, &save->rows[i].key));
+    pg_add_bool(p, t->around || save->around);
 }
 
 /* The last column of the answer's first row tells who has kept the run's lock from the save. */

@@ -131,6 +131,12 @@ static const struct pg_op OPS[PG_OPS] = {
                             " $11, $12, $13, $14, $15, $16, $17, $18, $19)",
                      .params = pg_save_own_params,
                      .result = pg_save_own_result},
+    [PG_SAVE_RESCUE] = {.name = "troupe_save_rescue",
+                        .sql =
+                            "SELECT * FROM troupe.save_rescued($1, $2, $3, $4, $5, $6, $7, $8, $9,"
+                            " $10, $11, $12, $13, $14, $15, $16, $17, $18, $19)",
+                        .params = pg_save_rescue_params,
+                        .result = pg_save_result},
     [PG_SAVE_AROUND] = {.name = "troupe_save_around",
                         .sql = SAVE_AROUND,
                         .params = pg_save_plans_params,

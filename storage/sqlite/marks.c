@@ -6,6 +6,7 @@ int sqlite__leave_mark(struct sqlite_connection *c, struct store_request *r)
 {
     const struct store_purge *purge = &r->u.purge;
     uint64_t now_ms = sqlite__now_ms(), version = purge->found ? purge->was.version : 0;
+    version = purge->version > version ? purge->version : version;
     uint64_t hash = store_mark_hash(purge->mark_secret, &purge->key);
     int rc =
         sqlite__run(c, r, SQL_FORGET_MARKS, SQLITE_VALUES(VALUE(now_ms - STORE_MARK_MS)), NULL);
@@ -14,6 +15,16 @@ int sqlite__leave_mark(struct sqlite_connection *c, struct store_request *r)
     return sqlite__run(
         c, r, SQL_PUT_MARK,
         SQLITE_VALUES(VALUE(hash), VALUE(purge->epoch), VALUE(version), VALUE(now_ms)), NULL);
+}
+
+int sqlite__is_marked(struct sqlite_connection *c, struct store_request *r,
+                      const struct store_row *row, bool *marked)
+{
+    uint64_t hash = store_mark_hash(r->u.save.mark_secret, &row->key);
+    return sqlite__run(c, r, SQL_MARK_COVERS,
+                       SQLITE_VALUES(VALUE(hash), VALUE(sqlite__now_ms() - STORE_MARK_MS),
+                                     VALUE(row->epoch), VALUE(row->version)),
+                       marked);
 }
 
 static int load_mark(struct sqlite_connection *c, struct store_request *r, size_t i,

@@ -1,6 +1,7 @@
 /* Claim and transfer: how a partition gets its owner. Whoever changes something has the write lock
  * of the whole file, so saves, evictions and other claims come before or after, never in between.
  */
+#include <stdio.h>
 #include <string.h>
 
 #include "storage/request.h"
@@ -23,6 +24,9 @@ struct partition {
     bool there, ours, theirs; /* owned by own, by to */
     int cause;                /* that others may take it for; 0: its owner is active */
     uint64_t epoch;
+    bool backed, backup_is_active; /* the row names a backup */
+    char backup[STORE_NAME_BYTES_MAX + 1];
+    uint64_t backup_generation;
 };
 
 static int begin_change(struct change *x, struct sqlite_connection *c, struct store_request *r,
@@ -62,6 +66,11 @@ static int read_partition(const struct change *x, store_pid pid, struct partitio
         p->ours = is_owner(x->find, x->own);
         p->theirs = is_owner(x->find, x->to);
         p->cause = sqlite3_column_int(x->find, 3);
+        const char *backup = (const char *)sqlite3_column_text(x->find, 4);
+        p->backed = backup != NULL;
+        snprintf(p->backup, sizeof p->backup, "%s", p->backed ? backup : "");
+        p->backup_generation = (uint64_t)sqlite3_column_int64(x->find, 5);
+        p->backup_is_active = sqlite3_column_int(x->find, 6) != 0;
         sane = sqlite__column_u63(x->find, 0, &p->epoch) && p->epoch < INT64_MAX;
     }
     if (sqlite3_reset(x->find) != SQLITE_OK)
@@ -69,11 +78,13 @@ static int read_partition(const struct change *x, store_pid pid, struct partitio
     return sane ? 0 : sqlite__fail_partition(x->c, x->r, pid);
 }
 
-static int give_partition(const struct change *x, store_pid pid, uint64_t epoch, int cause)
+static int give_partition(const struct change *x, store_pid pid, uint64_t epoch, int cause,
+                          bool lost)
 {
     sqlite3_bind_int64(x->note, 2, pid);
     sqlite__bind_u64(x->note, 3, epoch);
     sqlite3_bind_int(x->note, 5, cause);
+    sqlite3_bind_int(x->note, 7, lost);
     sqlite3_step(x->note);
     if (sqlite3_reset(x->note) != SQLITE_OK)
         return sqlite__fail(x->c, x->r);
@@ -97,11 +108,23 @@ static int claim_all(const struct change *x)
             return rc;
         if (!p.there || (p.cause == 0 && !p.ours))
             continue;
+        if (!p.ours && p.backup_is_active && !claim->impatient) {
+            struct store_awaited awaited = {
+                .pid = claim->pids[i], .epoch = p.epoch, .backup_generation = p.backup_generation};
+            if (!store__await(x->r, awaited, troupe_bytes_of(p.backup)))
+                return store__fail_memory(x->r);
+            continue;
+        }
         struct store_claimed *won = &claim->claimed[claim->claimed_n++];
-        *won = (struct store_claimed){
-            .pid = claim->pids[i], .epoch = p.epoch + !p.ours, .epoch_prev = p.epoch};
-        if (!p.ours)
-            rc = give_partition(x, won->pid, won->epoch, p.cause);
+        *won = (struct store_claimed){.pid = claim->pids[i],
+                                      .epoch = p.epoch + !p.ours,
+                                      .epoch_prev = p.epoch,
+                                      .lost = p.backed};
+        if (p.ours)
+            rc = sqlite__run(x->c, x->r, SQL_WAS_LOST,
+                             SQLITE_VALUES(VALUE(won->pid), VALUE(p.epoch)), &won->lost);
+        else
+            rc = give_partition(x, won->pid, won->epoch, p.cause, won->lost);
         if (rc != 0)
             return rc;
     }
@@ -118,7 +141,7 @@ int sqlite__claim(struct sqlite_connection *c, struct store_request *r)
         rc = sqlite__check_active(c, r, claim->name, claim->generation);
     if (rc != 0)
         return rc;
-    claim->claimed_n = 0;
+    claim->claimed_n = claim->awaited_n = 0;
     claim->claimed = arena_alloc(r->arena, claim->pids_n * sizeof *claim->claimed);
     if (claim->claimed == NULL)
         return store__fail_memory(r);
@@ -144,7 +167,7 @@ static int transfer_all(const struct change *x, bool open)
         struct store_move *moved = &t->moved[t->moved_n++];
         *moved = (struct store_move){.pid = move->pid, .epoch = p.epoch + !done};
         if (!done)
-            rc = give_partition(x, moved->pid, moved->epoch, (int)t->cause);
+            rc = give_partition(x, moved->pid, moved->epoch, (int)t->cause, false);
         if (rc != 0)
             return rc;
     }

@@ -18,8 +18,8 @@
 #include "storage/sqlite/connection.h"
 
 /* Takes the lock of that run, which is ours from now on; an earlier one of this store is over. In
- * the transaction that registers it. Without a lock there is a warning in the log and no proof, and
- * that is no error. */
+ * the transaction that registers or adopts it. Without a lock there is a warning in the log and no
+ * proof, and that is no error. */
 void sqlite__run_hold(struct sqlite_connection *c, const char *name, uint64_t generation);
 /* The store closes. */
 void sqlite__run_release(struct sqlite_config *config);

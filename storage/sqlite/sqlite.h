@@ -80,6 +80,7 @@ int sqlite__kinds(struct sqlite_connection *c, struct store_request *r);
 int sqlite__drain(struct sqlite_connection *c, struct store_request *r);
 int sqlite__claim(struct sqlite_connection *c, struct store_request *r);
 int sqlite__transfer(struct sqlite_connection *c, struct store_request *r);
+int sqlite__backup(struct sqlite_connection *c, struct store_request *r);
 int sqlite__owners(struct sqlite_connection *c, struct store_request *r);
 int sqlite__history(struct sqlite_connection *c, struct store_request *r);
 int sqlite__load(struct sqlite_connection *c, struct store_request *r);
@@ -101,6 +102,9 @@ int sqlite__note_death(struct sqlite_connection *c, struct store_request *r, con
                        const struct store_death *death);
 int sqlite__load_blames(struct sqlite_connection *c, struct store_request *r);
 int sqlite__load_marks(struct sqlite_connection *c, struct store_request *r);
+/* Finds out whether a mark keeps a row of a rescue out. */
+int sqlite__is_marked(struct sqlite_connection *c, struct store_request *r,
+                      const struct store_row *row, bool *marked);
 /* Leaves the mark of a purge that has removed its row. */
 int sqlite__leave_mark(struct sqlite_connection *c, struct store_request *r);
 int sqlite__read_deaths(struct sqlite_connection *c, struct store_request *r);

@@ -87,27 +87,42 @@ const char *const sqlite__statements[SQL_STATEMENTS_N] = {
                         " WHERE p.cluster_id = ?1 AND p.owner = ?2) RETURNING 1",
     [SQL_FORGET_DEATH] = "DELETE FROM node_death WHERE cluster_id = ?1 AND name = ?2",
 
-    /* The last column: why somebody else may take it, an enum store_cause; 0: its owner is active.
-     */
+    /* The fourth column: why somebody else may take it, an enum store_cause; 0: its owner is
+     * active. The last one: its backup is active. */
     [SQL_FIND_PARTITION] =
         "SELECT p.epoch, p.owner, p.owner_generation, CASE WHEN p.owner IS NULL THEN 1"
         " WHEN n.name IS NULL THEN 3 WHEN n.generation IS NOT p.owner_generation THEN 4"
-        " WHEN n.state = 1 THEN 2 WHEN n.state = 2 THEN 3 ELSE 0 END"
+        " WHEN n.state = 1 THEN 2 WHEN n.state = 2 THEN 3 ELSE 0 END,"
+        " p.backup, p.backup_generation, p.backup IS NOT NULL AND EXISTS (SELECT 1 FROM"
+        " node_lease b WHERE b.cluster_id = ?1 AND b.name = p.backup"
+        " AND b.generation = p.backup_generation AND b.state = 0)"
         " FROM partition p LEFT JOIN node_lease n ON n.cluster_id = p.cluster_id"
         " AND n.name = p.owner WHERE p.cluster_id = ?1 AND p.pid = ?2",
     /* Before the change: the row still tells who the previous owner is. The ring has as many slots
      * as the history is long (STORE_HISTORY_MAX). */
-    [SQL_NOTE_CHANGE] = "INSERT OR REPLACE INTO partition_history"
-                        " (cluster_id, pid, slot, epoch, owner, previous, cause, at)"
-                        " SELECT cluster_id, pid, changes % 8, ?3, ?4, owner, ?5, ?6 FROM partition"
-                        " WHERE cluster_id = ?1 AND pid = ?2",
+    [SQL_NOTE_CHANGE] =
+        "INSERT OR REPLACE INTO partition_history"
+        " (cluster_id, pid, slot, epoch, owner, previous, cause, at, lost_backup)"
+        " SELECT cluster_id, pid, changes % 8, ?3, ?4, owner, ?5, ?6, iif(?7, backup, NULL)"
+        " FROM partition WHERE cluster_id = ?1 AND pid = ?2",
     [SQL_GIVE_PARTITION] = "UPDATE partition SET epoch = ?3, owner = ?4, owner_generation = ?5,"
-                           " backup = NULL, changes = changes + 1"
-                           " WHERE cluster_id = ?1 AND pid = ?2",
-    [SQL_HISTORY] = "SELECT epoch, owner, coalesce(previous, ''), cause, at FROM partition_history"
+                           " backup = NULL, backup_generation = NULL, backup_number = 0,"
+                           " changes = changes + 1 WHERE cluster_id = ?1 AND pid = ?2",
+    [SQL_WAS_LOST] =
+        "SELECT 1 FROM partition_history"
+        " WHERE cluster_id = ?1 AND pid = ?2 AND epoch = ?3 AND lost_backup IS NOT NULL",
+    [SQL_SET_BACKUP] = "UPDATE partition SET backup_number = ?6, backup = ?7,"
+                       " backup_generation = iif(?7 IS NULL, NULL, ?8)"
+                       " WHERE cluster_id = ?1 AND pid = ?2 AND epoch = ?3 AND owner = ?4"
+                       " AND owner_generation = ?5 AND backup_number <= ?6",
+    [SQL_RELEASE_BACKUP] = "UPDATE partition SET backup = NULL, backup_generation = NULL,"
+                           " backup_number = backup_number + 1 WHERE cluster_id = ?1 AND pid = ?2"
+                           " AND epoch = ?3 AND backup = ?4 AND backup_generation = ?5",
+    [SQL_HISTORY] = "SELECT epoch, owner, coalesce(previous, ''), cause, at, lost_backup"
+                    " FROM partition_history"
                     " WHERE cluster_id = ?1 AND pid = ?2 ORDER BY epoch DESC",
-    [SQL_ALL_PARTITIONS] = "SELECT pid, epoch, owner, owner_generation FROM partition"
-                           " WHERE cluster_id = ?1 ORDER BY pid",
+    [SQL_ALL_PARTITIONS] = "SELECT pid, epoch, owner, owner_generation, backup, backup_generation"
+                           " FROM partition WHERE cluster_id = ?1 ORDER BY pid",
 
     [SQL_FIND_MAP] = "SELECT id, revision, in_sql, out_sql, takes, noted FROM troupe_map"
                      " WHERE cluster_id = ?1 AND kind = ?2",
@@ -196,7 +211,10 @@ const char *const sqlite__statements[SQL_STATEMENTS_N] = {
     [SQL_HAS_MARKS] = "SELECT 1 FROM purge_mark WHERE cluster_id = ?1 LIMIT 1",
     [SQL_LOAD_MARK] =
         "SELECT epoch, version FROM purge_mark WHERE cluster_id = ?1 AND hash = ?2 AND at > ?3",
-    [SQL_PUT_MARK] = "INSERT OR REPLACE INTO purge_mark VALUES (?1, ?2, ?3, ?4, ?5)",
+    [SQL_MARK_COVERS] = "SELECT 1 FROM purge_mark WHERE cluster_id = ?1 AND hash = ?2 AND at > ?3"
+                        " AND (epoch, version) >= (?4, ?5)",
+    [SQL_PUT_MARK] = "INSERT INTO purge_mark VALUES (?1, ?2, ?3, ?4, ?5) ON CONFLICT"
+                     " DO UPDATE SET epoch = ?3, version = max(version, ?4), at = ?5",
     [SQL_FORGET_MARKS] = "DELETE FROM purge_mark WHERE cluster_id = ?1 AND at <= ?2",
 
     [SQL_PUT_WAKE] = "INSERT INTO wake (cluster_id, pid, kind, id, due_ms, reminders_n, sends_n,"

@@ -106,7 +106,7 @@ static int execute(struct sqlite_connection *c, struct store_request *r)
     case STORE_KEEPER:
         return sqlite__keeper(c, r);
     case STORE_BACKUP:
-        break;
+        return sqlite__backup(c, r);
     }
     return store__fail(r, TROUPE_EINVAL, "there is no operation number %d", (int)r->op);
 }

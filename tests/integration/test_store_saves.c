@@ -17,7 +17,10 @@ extern const char store_postgres_migrations_functions[];
     "SELECT troupe.partition_transfer(current_setting('t.c'), 'a', 1, 'b', 1, 5, '{5}', ARRAY("    \
     "SELECT epoch FROM troupe.partition WHERE cluster_id = t.id() AND pid = 5));"
 #define B_CLAIMS_5 "SELECT troupe.partition_claim(current_setting('t.c'), 'b', 1, '{5}');"
-#define ROW_X      " FROM troupe.entity WHERE cluster_id = t.id() AND id = 'x'"
+#define A_PAIRS_5                                                                                  \
+    "SELECT troupe.partition_backup(current_setting('t.c'), 'a', 1, 1, 1, 'b', 1, '{5}', ARRAY("   \
+    "SELECT epoch FROM troupe.partition WHERE cluster_id = t.id() AND pid = 5));"
+#define ROW_X " FROM troupe.entity WHERE cluster_id = t.id() AND id = 'x'"
 
 static const struct store_fixture FIXTURE = {.name = "postgres"};
 static struct pg_fixture server;
@@ -276,6 +279,51 @@ static bool a_transfer_follows_a_lost_claim(void)
     return contract_must_save(&w.a, "a", 1, stored(5, "x", 3)) == -1;
 }
 
+/* Else a backup that has seen the eviction could find itself named later. */
+static bool eviction_waits_for_pair(void)
+{
+    struct contract_request q;
+    sql("BEGIN;" A_PAIRS_5);
+    contract_init(&q, STORE_EVICT);
+    q.r.u.evict = (struct store_evict){.name = "b",
+                                       .generation = 1,
+                                       .target = "a",
+                                       .target_generation = 1,
+                                       .why = STORE_EVICT_GONE};
+    contract_submit(&w.b, &q);
+    bool waited = waits(&q, 1);
+    sql("COMMIT");
+    contract_wait(&w.b, &q);
+    contract_free(&q);
+    return waited;
+}
+
+static bool an_old_nodes_claim_waits_for_the_backup(void)
+{
+    sql(A_PAIRS_5 EVICT_A);
+    return sql("SELECT max(r_pid) FROM troupe.partition_claim(current_setting('t.c'), 'b', 1, "
+               "'{5}')") == -1;
+}
+
+/* The row that the rescue makes is not there yet to be locked. */
+static bool purge_waits_for_rescue(void)
+{
+    struct contract_request q;
+    sql("BEGIN; SELECT FROM troupe.save_rescued(current_setting('t.c'), 'a', 1, '{f}', '{5}', "
+        "'{k}',"
+        " '{y}', ARRAY(SELECT epoch" ROW_X "), '{1}', '{f}', '{s}', '{d}', '{p}', '{0}', '{0}',"
+        " '{0}', '{0}', '{0}', false)");
+    contract_init(&q, STORE_PURGE);
+    q.r.u.purge = (struct store_purge){
+        .name = "a", .generation = 1, .epoch = w.epoch, .key = stored(5, "y", 1).key};
+    contract_submit(&w.a, &q);
+    waits(&q, 1);
+    sql("COMMIT");
+    assert_int_equal(contract_wait(&w.a, &q), 0);
+    contract_free(&q);
+    return sql("SELECT count(*) FROM troupe.entity WHERE cluster_id = t.id() AND id = 'y'") == 0;
+}
+
 static const struct {
     bool (*story)(void);
     const char *mutant, *text, *instead;
@@ -304,6 +352,12 @@ static const struct {
     {a_claim_is_lost, "a claim leaves the number", "EXISTS (SELECT FROM won)", "false"},
     {a_transfer_follows_a_lost_claim, "numbers repeat after a failover", "p_takeovers + 1 + (",
      "p_takeovers + 1 + 0 * ("},
+    {eviction_waits_for_pair, "a pair locks no lease", "AND state = 0 FOR SHARE;",
+     "AND state = 0;"},
+    {an_old_nodes_claim_waits_for_the_backup, "old nodes are impatient", "p_pids, false) c",
+     "p_pids, true) c"},
+    {purge_waits_for_rescue, "a rescue takes no lock",
+     "PERFORM troupe.rescue_lock(p_cluster, p_name, p_generation, true);", ""},
 };
 
 static void the_fence_holds(void **state)
@@ -431,6 +485,93 @@ static void a_locked_row_is_gone_around(void **state)
     end();
 }
 
+/* ---- backups and rescues ---- */
+
+static void begin_rescue(struct contract_request *q, struct store_row *rows, size_t n)
+{
+    contract_init(q, STORE_SAVE);
+    q->r.u.save = (struct store_save){
+        .name = "a", .generation = 1, .rescue = true, .rows = rows, .rows_n = n};
+    contract_submit(&w.a, q);
+}
+
+static void a_pair_holds_up_no_save(void **state)
+{
+    (void)state;
+    begin(50);
+    sql("BEGIN;" A_PAIRS_5);
+    assert_int_equal(contract_must_save(&w.a, "a", 1, stored(5, "x", 2)), 1);
+    sql("COMMIT");
+    assert_int_equal(contract_must_save(&w.a, "a", 1, stored(5, "x", 3)), 1);
+    assert_int_equal(sql("SELECT xmax" ROW_X), 0); /* still the cheap way */
+    end();
+}
+
+static void a_rescue_sees_the_claim_that_it_has_waited_for(void **state)
+{
+    struct contract_request q;
+    (void)state;
+    begin(CONTRACT_DEADLINE_MS);
+    struct store_row row = stored(5, "x", 2);
+    sql("BEGIN;" EVICT_A B_CLAIMS_5);
+    begin_rescue(&q, &row, 1);
+    assert_true(waits(&q, 1));
+    sql("COMMIT");
+    assert_int_equal(contract_wait(&w.a, &q), 0);
+    assert_int_equal(q.r.u.save.fenced_n, 1);
+    assert_int_equal(sql("SELECT version" ROW_X), 1);
+    contract_free(&q);
+    end();
+}
+
+static void a_rescue_goes_around_locked_rows(void **state)
+{
+    static const char *const LOCKS[] = {
+        "BEGIN; SELECT" ROW_X " FOR UPDATE",
+        "BEGIN; SELECT FROM troupe.wake WHERE cluster_id = t.id() AND id = 'x' FOR UPDATE",
+        "BEGIN; SELECT FROM troupe.partition WHERE cluster_id = t.id() AND pid = 5 FOR UPDATE"};
+    (void)state;
+    begin(50);
+    contract_must_claim(&w.a, "a", 1, 6);
+    sql("INSERT INTO troupe.wake (cluster_id, pid, kind, id, due_ms, reminders_n, sends_n, "
+        "parked_n)"
+        " VALUES (t.id(), 5, 'k', 'x', 1, 1, 0, 0)");
+    for (size_t i = 0; i < sizeof LOCKS / sizeof LOCKS[0]; i++) {
+        struct contract_request q;
+        struct store_row rows[] = {stored(5, "x", 2), stored(6, "y", 2 + i)};
+        sql(LOCKS[i]);
+        begin_rescue(&q, rows, 2);
+        assert_int_equal(contract_wait(&w.a, &q), 0);
+        assert_true(q.r.u.save.applied == 1 && q.r.u.save.locked_n == 1);
+        assert_non_null(strstr(rows[0].locked_by, "application forgotten"));
+        contract_free(&q);
+        sql("COMMIT");
+    }
+    assert_int_equal(sql("SELECT version" ROW_X), 1);
+    end();
+}
+
+static void say_nothing(void *data, const char *line)
+{
+    (void)data;
+    (void)line;
+}
+
+static void recover_leaves_no_backup(void **state)
+{
+    static const char NAMED[] = "SELECT count(*) FROM troupe.partition WHERE cluster_id = t.id()"
+                                " AND (backup IS NOT NULL OR backup_number > 0)";
+    char errmsg[STORE_ERRMSG_BYTES];
+    (void)state;
+    begin(CONTRACT_DEADLINE_MS);
+    sql(A_PAIRS_5 "UPDATE troupe.node_lease SET state = 2 WHERE cluster_id = t.id()");
+    assert_int_equal(sql(NAMED), 1);
+    assert_int_equal(
+        store_recover(pg_of(&w.a)->url, pg_of(&w.a)->cluster, say_nothing, NULL, errmsg), 0);
+    assert_int_equal(sql(NAMED), 0);
+    end();
+}
+
 /* Else a node would take partitions from those of the last release, and could load or save nothing.
  */
 static void no_run_begins_without_what_loads_and_saves_need(void **state)
@@ -439,6 +580,8 @@ static void no_run_begins_without_what_loads_and_saves_need(void **state)
         {"ALTER TABLE troupe.node_lease RENAME takeovers TO x",
          "ALTER TABLE troupe.node_lease RENAME x TO takeovers"},
         {"ALTER TABLE troupe.purge_mark RENAME TO x", "ALTER TABLE troupe.x RENAME TO purge_mark"},
+        {"ALTER TABLE troupe.partition RENAME backup_number TO x",
+         "ALTER TABLE troupe.partition RENAME x TO backup_number"},
     };
     (void)state;
     for (size_t i = 0; i < sizeof STEPS / sizeof STEPS[0]; i++) {
@@ -556,6 +699,10 @@ int main(void)
         cmocka_unit_test(wrong_beliefs_change_nothing),
         cmocka_unit_test(a_plan_of_a_small_table_reads_by_key),
         cmocka_unit_test(a_locked_row_is_gone_around),
+        cmocka_unit_test(a_pair_holds_up_no_save),
+        cmocka_unit_test(a_rescue_sees_the_claim_that_it_has_waited_for),
+        cmocka_unit_test(a_rescue_goes_around_locked_rows),
+        cmocka_unit_test(recover_leaves_no_backup),
         cmocka_unit_test(no_run_begins_without_what_loads_and_saves_need),
         cmocka_unit_test(a_stranger_with_the_key_is_named_and_stops_no_save),
         cmocka_unit_test(takeovers_pass_saves_at_full_speed),

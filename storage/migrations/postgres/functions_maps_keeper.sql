@@ -165,6 +165,7 @@ DECLARE
 BEGIN
     PERFORM pg_advisory_xact_lock(hashtext('troupe.keeper'), hashtext(v_cluster || '/' || v_kind));
     PERFORM troupe.run_share(troupe.run_key(p_cluster, p_name, p_generation), true);
+    PERFORM troupe.rescue_lock(p_cluster, p_name, p_generation, false);
     v_fenced := troupe.keeper_fence(
         v_cluster, p_name, p_generation, p_to_troupe, v_kind, p_pids, p_ids, p_epochs, p_versions);
     IF array_position(v_fenced, NULL) IS NULL

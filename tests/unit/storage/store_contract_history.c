@@ -12,16 +12,17 @@ static uint64_t now_ms(void)
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
-static void assert_last(struct contract_store *s, store_pid pid, struct store_change want)
+static void assert_last(struct contract_store *s, store_pid pid, uint64_t epoch, const char *owner,
+                        const char *previous, enum store_cause cause)
 {
     struct contract_request q;
     assert_int_equal(contract_history(s, &q, pid), 0);
     assert_true(q.r.u.history.changes_n > 0);
     const struct store_change *last = &q.r.u.history.changes[0];
-    assert_true(last->epoch == want.epoch);
-    assert_string_equal(last->owner, want.owner);
-    assert_string_equal(last->previous, want.previous);
-    assert_int_equal(last->cause, want.cause);
+    assert_true(last->epoch == epoch);
+    assert_string_equal(last->owner, owner);
+    assert_string_equal(last->previous, previous);
+    assert_int_equal(last->cause, cause);
     contract_free(&q);
 }
 
@@ -63,28 +64,28 @@ static void every_cause_is_told(void **state)
     contract_must_register(&s, "a", 1);
     contract_must_register(&s, "b", 2);
     uint64_t e = contract_must_claim(&s, "a", 1, 5);
-    assert_last(&s, 5, (struct store_change){e, "a", "", STORE_CAUSE_FIRST, 0});
+    assert_last(&s, 5, e, "a", "", STORE_CAUSE_FIRST);
     leave_as(&s, "a", 1, false);
     e = contract_must_claim(&s, "b", 1, 5);
-    assert_last(&s, 5, (struct store_change){e, "b", "a", STORE_CAUSE_LEFT, 0});
+    assert_last(&s, 5, e, "b", "a", STORE_CAUSE_LEFT);
     leave_as(&s, "b", 1, true);
     contract_must_register(&s, "a", 3);
     e = contract_must_claim(&s, "a", 2, 5);
-    assert_last(&s, 5, (struct store_change){e, "a", "b", STORE_CAUSE_DEAD, 0});
+    assert_last(&s, 5, e, "a", "b", STORE_CAUSE_DEAD);
     leave_as(&s, "a", 2, true);
     contract_must_register(&s, "a", 4);
     e = contract_must_claim(&s, "a", 3, 5);
-    assert_last(&s, 5, (struct store_change){e, "a", "a", STORE_CAUSE_RESTART, 0});
+    assert_last(&s, 5, e, "a", "a", STORE_CAUSE_RESTART);
     contract_must_register(&s, "b", 5);
     e = transfer(&s, "a", 3, "b", 2, STORE_CAUSE_JOIN, e);
-    assert_last(&s, 5, (struct store_change){e, "b", "a", STORE_CAUSE_JOIN, 0});
+    assert_last(&s, 5, e, "b", "a", STORE_CAUSE_JOIN);
     e = transfer(&s, "b", 2, "a", 3, STORE_CAUSE_DRAIN, e);
-    assert_last(&s, 5, (struct store_change){e, "a", "b", STORE_CAUSE_DRAIN, 0});
+    assert_last(&s, 5, e, "a", "b", STORE_CAUSE_DRAIN);
 
     leave_as(&s, "a", 3, false);
     contract_must_register(&s, "a", 6); /* a is back before b looks */
     e = contract_must_claim(&s, "b", 2, 5);
-    assert_last(&s, 5, (struct store_change){e, "b", "a", STORE_CAUSE_RESTART, 0});
+    assert_last(&s, 5, e, "b", "a", STORE_CAUSE_RESTART);
     assert_int_equal(contract_history(&s, &q, 5), 0);
     assert_int_equal(q.r.u.history.changes_n, 7);
     contract_free(&q);

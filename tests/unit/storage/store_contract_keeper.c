@@ -530,6 +530,56 @@ static void moves_that_break_the_specification_are_refused(void **state)
     assert_tables_keep("x", 0);
 }
 
+/* Returns how many rows were applied. */
+static size_t rescue(struct store_row row)
+{
+    row.tables = STORE_TABLES_NOTHING;
+    rig_begin(STORE_SAVE)->u.save = (struct store_save){
+        .name = "a", .generation = 1, .rescue = true, .rows = &row, .rows_n = 1};
+    rig_must_run();
+    assert_int_equal(rig.q.r.u.save.applied + rig.q.r.u.save.skipped, 1);
+    return rig.q.r.u.save.applied;
+}
+
+static void a_rescue_undoes_no_give_back_and_takes_nothing(void **state)
+{
+    start(state);
+    assert_int_equal(rescue(taken_row("x", 1)), 0);
+    assert_tables_keep("x", 0);
+    assert_int_equal(take("x", 1), STORE_KEEPER_MOVED);
+    assert_int_equal(give_back("x", 1), STORE_KEEPER_MOVED);
+    assert_int_equal(rescue(taken_row("x", 9)), 0);
+    assert_tables_keep("x", 2);
+    assert_int_equal(rig_behind(rig.pids, CONTRACT_PARTITIONS)->rows_n, 0);
+}
+
+static void a_newer_rescued_row_is_behind(void **state)
+{
+    start(state);
+    assert_int_equal(take("x", 1), STORE_KEEPER_MOVED);
+    assert_int_equal(rescue(taken_row("x", 1)), 1);
+    assert_int_equal(rig_behind(rig.pids, CONTRACT_PARTITIONS)->rows_n, 0);
+    assert_int_equal(rescue(taken_row("x", 2)), 1);
+    const struct store_behind *behind = rig_behind(rig.pids, CONTRACT_PARTITIONS);
+    assert_true(behind->rows_n == 1 && behind->rows[0].version == 2);
+    assert_true(behind->kinds_n == 1 && behind->kinds[0].refused_n == 0);
+    assert_int_equal(give_back("x", 2), STORE_KEEPER_BEHIND);
+    rig_write_one(rig_row_of("x", 2, "{\"n\": 2}"));
+    assert_int_equal(rig_get("x"), 2);
+    assert_int_equal(rescue(tombstone("x", 3)), 1);
+    assert_true(rig_behind(rig.pids, CONTRACT_PARTITIONS)->rows[0].deleted);
+    assert_int_equal(rescue(taken_row("x", 4)), 1); /* a deleted name is still Troupe's */
+    assert_troupe_keeps("x", 4);
+}
+
+static void without_in_a_new_entity_is_rescued(void **state)
+{
+    (void)state;
+    rig_use_map(false);
+    assert_int_equal(rescue(taken_row("x", 1)), 1);
+    assert_int_equal(rig_behind(rig.pids, CONTRACT_PARTITIONS)->rows_n, 1);
+}
+
 int store_contract_keeper_run(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -554,6 +604,9 @@ int store_contract_keeper_run(void)
         RIG_TEST(another_revision_moves_nothing_but_knows_a_retry),
         RIG_TEST(an_open_transaction_makes_its_entity_busy),
         RIG_TEST(each_of_a_batch_has_its_own_end),
+        RIG_TEST(a_rescue_undoes_no_give_back_and_takes_nothing),
+        RIG_TEST(a_newer_rescued_row_is_behind),
+        RIG_TEST(without_in_a_new_entity_is_rescued),
         RIG_TEST(moves_that_break_the_specification_are_refused),
     };
     return cmocka_run_group_tests_name("keeper", tests, NULL, NULL);

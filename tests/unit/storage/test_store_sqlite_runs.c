@@ -65,6 +65,25 @@ static void a_run_ends_with_its_lock(void **state)
     contract_close(&a);
 }
 
+static void an_adopted_run_has_not_ended_yet(void **state)
+{
+    struct contract_bed *bed = *state;
+    struct contract_store a, b;
+    struct contract_request q;
+    open_two(bed, &a, &b);
+    contract_close(&b);
+    contract_open(&b, &sqlite_fixture, bed->url, "c", CONTRACT_PARTITIONS);
+    contract_init(&q, STORE_RENEW);
+    q.r.u.renew = (struct store_renew){
+        .name = odd_name, .generation = 1, .ttl_ms = CONTRACT_TTL_MS, .adopts = true};
+    assert_int_equal(contract_do(&b, &q), 0);
+    contract_free(&q);
+    assert_int_equal(seen_by_a(&a), STORE_FATE_UNKNOWN);
+    contract_close(&b);
+    assert_int_equal(seen_by_a(&a), STORE_FATE_BURIED);
+    contract_close(&a);
+}
+
 static void without_its_file_nothing_is_proved(void **state)
 {
     struct contract_bed *bed = *state;
@@ -144,6 +163,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_run_ends_with_its_lock, sqlite_fixture_set_up,
+                                        sqlite_fixture_tear_down),
+        cmocka_unit_test_setup_teardown(an_adopted_run_has_not_ended_yet, sqlite_fixture_set_up,
                                         sqlite_fixture_tear_down),
         cmocka_unit_test_setup_teardown(without_its_file_nothing_is_proved, sqlite_fixture_set_up,
                                         sqlite_fixture_tear_down),

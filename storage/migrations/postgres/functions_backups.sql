@@ -1,0 +1,156 @@
+-- BACKUP of storage/store_partitions.h, and the rescue of storage/store_rows.h.
+
+-- Returns for each partition whether its row is as asked; NULL: the run that would pair is not active any more.
+-- p_what is an enum store_backup_what: 1 pair, 2 clear, 3 release.
+--
+-- No partition changes hands, so `takeovers` stays and the run's own saves go on. The lease is locked after the
+-- partitions, so that no renewal waits while they are waited for. A claim locks in the other order; the short
+-- lock_timeout ends such a circle here, and before a save that waits for these rows would go around them.
+CREATE OR REPLACE FUNCTION troupe.partition_backup(
+    p_cluster text, p_name text, p_generation bigint, p_what int, p_number bigint, p_backup text,
+    p_backup_generation bigint, p_pids int[], p_epochs bigint[]) RETURNS boolean[]
+LANGUAGE plpgsql SET lock_timeout = 250 SET enable_seqscan = off SET jit = off AS $$
+DECLARE
+    v_cluster int := (SELECT id FROM troupe.cluster_meta WHERE name = p_cluster);
+    v_pids int[];
+BEGIN
+    IF p_what <> 3 THEN  -- queues with the run's transfers, and claims of its partitions
+        PERFORM troupe.run_share(troupe.run_key(p_cluster, p_name, p_generation), true);
+    END IF;
+    -- A release locks also the rows that do not name it yet, and so waits for a pair that is under way.
+    v_pids := ARRAY(
+        SELECT p.pid FROM (SELECT * FROM unnest(p_pids, p_epochs) u (pid, epoch) ORDER BY pid) b
+        CROSS JOIN LATERAL (SELECT q.* FROM troupe.partition q
+                            WHERE q.cluster_id = v_cluster AND q.pid = b.pid AND q.epoch = b.epoch FOR NO KEY UPDATE) p
+        WHERE CASE p_what WHEN 3 THEN p.backup = p_name AND p.backup_generation = p_generation
+                          ELSE p.owner = p_name AND p.owner_generation = p_generation AND p.backup_number <= p_number END);
+    IF p_what = 1 THEN
+        -- Whoever evicts us waits until this transaction is over, or we see that we are evicted.
+        PERFORM FROM troupe.node_lease
+        WHERE cluster_id = v_cluster AND name = p_name AND generation = p_generation AND state = 0 FOR SHARE;
+        IF NOT FOUND THEN
+            RETURN NULL;
+        ELSIF troupe.run_takeovers(v_cluster, p_backup, p_backup_generation) IS NULL THEN
+            v_pids := '{}';
+        END IF;
+    END IF;
+    UPDATE troupe.partition
+    SET backup = CASE p_what WHEN 1 THEN p_backup END, backup_generation = CASE p_what WHEN 1 THEN p_backup_generation END,
+        backup_number = CASE p_what WHEN 3 THEN backup_number + 1 ELSE p_number END
+    WHERE cluster_id = v_cluster AND pid = ANY (v_pids);
+    RETURN ARRAY(SELECT p_what = 3 OR (u.pid IN (SELECT unnest(v_pids))) IS TRUE
+                 FROM unnest(p_pids) WITH ORDINALITY u (pid, ord) ORDER BY u.ord);
+END $$;
+
+-- Rescues in a run's name hold this lock shared. The run's purges and changes of keeper hold it alone, as there may be no
+-- row to lock for them. It is taken after the run's own lock, before any row's, and in a statement of its own.
+CREATE OR REPLACE FUNCTION troupe.rescue_lock(p_cluster text, p_name text, p_generation bigint, p_shared boolean)
+RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+    IF p_shared THEN
+        PERFORM pg_advisory_xact_lock_shared(hashtext('troupe.rescue'), troupe.run_key(p_cluster, p_name, p_generation));
+    ELSE
+        PERFORM pg_advisory_xact_lock(hashtext('troupe.rescue'), troupe.run_key(p_cluster, p_name, p_generation));
+    END IF;
+END $$;
+
+-- The session whose transaction has this id, for people; '': not known.
+CREATE OR REPLACE FUNCTION troupe.row_holder(p_xid xid) RETURNS text
+LANGUAGE sql STABLE AS $$
+    SELECT coalesce((
+        SELECT concat_ws(', ', 'pid ' || a.pid, 'application ' || nullif(a.application_name, ''), a.state,
+                         'for ' || floor(extract(epoch FROM clock_timestamp() - a.xact_start)) || ' s')
+        FROM pg_stat_activity a WHERE a.backend_xid = p_xid LIMIT 1), '')
+$$;
+
+-- Locks what a rescue may change, in the order of the run's own saves: partitions, rows that exist, wakes. Returns for
+-- each row NULL, or with p_around who has locked any of those.
+CREATE OR REPLACE FUNCTION troupe.rescue_lock_rows(
+    p_cluster_id int, p_around boolean, p_pids int[], p_kinds text[], p_ids bytea[]) RETURNS text[]
+LANGUAGE plpgsql SET enable_seqscan = off SET plan_cache_mode = force_generic_plan AS $$
+BEGIN
+    IF NOT p_around THEN
+        PERFORM FROM (SELECT DISTINCT unnest(p_pids) ORDER BY 1) b (pid) CROSS JOIN LATERAL (
+            SELECT FROM troupe.partition q WHERE q.cluster_id = p_cluster_id AND q.pid = b.pid FOR SHARE) p;
+        PERFORM FROM unnest(p_pids, p_kinds, p_ids) k (pid, kind, id) CROSS JOIN LATERAL (
+            SELECT FROM troupe.entity q
+            WHERE q.cluster_id = p_cluster_id AND q.pid = k.pid AND q.kind = k.kind AND q.id = k.id FOR NO KEY UPDATE) e;
+        RETURN '{}';
+    END IF;
+    RETURN ARRAY(
+        SELECT coalesce(
+            (SELECT troupe.row_holder(p.xmax) FROM troupe.partition p WHERE p.cluster_id = p_cluster_id AND p.pid = k.pid
+             AND NOT EXISTS (SELECT FROM troupe.partition q WHERE q.cluster_id = p_cluster_id AND q.pid = k.pid
+                             FOR SHARE SKIP LOCKED)),
+            (SELECT troupe.row_holder(e.xmax) FROM troupe.entity e
+             WHERE e.cluster_id = p_cluster_id AND e.pid = k.pid AND e.kind = k.kind AND e.id = k.id
+               AND NOT EXISTS (SELECT FROM troupe.entity q WHERE q.cluster_id = p_cluster_id AND q.pid = k.pid
+                               AND q.kind = k.kind AND q.id = k.id FOR NO KEY UPDATE SKIP LOCKED)),
+            (SELECT troupe.row_holder(w.xmax) FROM troupe.wake w
+             WHERE w.cluster_id = p_cluster_id AND w.pid = k.pid AND w.kind = k.kind AND w.id = k.id
+               AND NOT EXISTS (SELECT FROM troupe.wake q WHERE q.cluster_id = p_cluster_id AND q.pid = k.pid
+                               AND q.kind = k.kind AND q.id = k.id FOR UPDATE SKIP LOCKED)))
+        FROM unnest(p_pids, p_kinds, p_ids) WITH ORDINALITY k (pid, kind, id, ord) ORDER BY k.ord);
+END $$;
+
+-- A save with `rescue`. The arrays from p_stored to p_parked are those of save_rows; p_hashes: of the names' marks.
+-- Answers as the statements of a save do: -1, the number of rows applied, and which tables these are; then the
+-- partitions that are the run's; then, with 2^30 for a pid, the places of locked rows and who has them.
+CREATE OR REPLACE FUNCTION troupe.save_rescued(
+    p_cluster text, p_name text, p_generation bigint, p_stored boolean[],
+    p_pids int[], p_kinds text[], p_ids bytea[], p_epochs bigint[], p_versions bigint[], p_deleted boolean[],
+    p_states bytea[], p_dedups bytea[], p_plans bytea[], p_due_ms bigint[], p_reminders int[], p_sends int[],
+    p_parked int[], p_hashes bigint[], p_around boolean)
+RETURNS TABLE (r_pid int, r_number bigint, r_tables bigint, r_holder text)
+LANGUAGE plpgsql SET enable_seqscan = off SET plan_cache_mode = force_generic_plan SET jit = off AS $$
+DECLARE
+    v_cluster int;
+    v_holders text[];
+    v_ours int[];
+    v_reading text[];
+    v_writing text[];
+    v_marked boolean;
+BEGIN
+    SELECT id, tableoid::bigint INTO v_cluster, r_tables FROM troupe.cluster_meta WHERE name = p_cluster;
+    PERFORM troupe.run_share(troupe.run_key(p_cluster, p_name, p_generation), NOT p_around);
+    PERFORM troupe.rescue_lock(p_cluster, p_name, p_generation, true);
+    v_holders := troupe.rescue_lock_rows(v_cluster, p_around, p_pids, p_kinds, p_ids);
+    -- From here on the partitions, rows, marks and keepers stand still.
+    v_ours := ARRAY(
+        SELECT b.pid FROM (SELECT DISTINCT * FROM unnest(p_pids, p_epochs) u (pid, epoch)) b
+        WHERE EXISTS (SELECT FROM troupe.partition q WHERE q.cluster_id = v_cluster AND q.pid = b.pid AND q.epoch = b.epoch
+                      AND q.owner = p_name AND q.owner_generation = p_generation OFFSET 0));
+    SELECT coalesce(array_agg(kind) FILTER (WHERE reads), '{}'), array_agg(kind) FILTER (WHERE writes)
+    INTO v_reading, v_writing FROM troupe.map WHERE cluster_id = v_cluster;
+    v_marked := EXISTS (SELECT FROM troupe.purge_mark WHERE cluster_id = v_cluster);
+    WITH good AS MATERIALIZED (
+        SELECT r.*, e.version IS NOT NULL AS stored, (e.epoch, e.version) IS DISTINCT FROM (r.epoch, r.version) AS newer
+        FROM unnest(v_holders, p_hashes, p_pids, p_kinds, p_ids, p_epochs, p_versions, p_deleted, p_states, p_dedups, p_plans,
+                    p_due_ms, p_reminders, p_sends, p_parked)
+             r (holder, hash, pid, kind, id, epoch, version, deleted, state, dedup, plans, due_ms, reminders, sends, parked)
+        LEFT JOIN LATERAL (SELECT q.epoch, q.version, q.deleted FROM troupe.entity q WHERE q.cluster_id = v_cluster
+                           AND q.pid = r.pid AND q.kind = r.kind AND q.id = r.id OFFSET 0) e ON true
+        WHERE r.holder IS NULL AND (r.pid IN (SELECT unnest(v_ours))) IS TRUE
+          AND ((e.epoch, e.version) > (r.epoch, r.version)) IS NOT TRUE
+          AND NOT (v_marked AND EXISTS (
+              SELECT FROM troupe.purge_mark m WHERE m.cluster_id = v_cluster AND m.hash = r.hash
+              AND m.at > now() - interval '720 hours'  -- STORE_MARK_DAYS
+              AND (m.epoch, m.version) >= (r.epoch, r.version) OFFSET 0))
+          AND (r.deleted OR r.kind <> ALL (v_reading) OR NOT e.deleted
+               OR troupe.keeper_of(v_cluster, r.kind, r.id) = 'troupe')),
+    noted AS (
+        INSERT INTO troupe.behind (cluster_id, pid, kind, id)
+        SELECT v_cluster, g.pid, g.kind, g.id FROM good g WHERE g.newer AND g.kind = ANY (v_writing))
+    SELECT troupe.save_rows(
+        v_cluster, array_agg(g.stored), array_agg(g.pid), array_agg(g.kind), array_agg(g.id), array_agg(g.epoch),
+        array_agg(g.version), array_agg(g.deleted), array_agg(g.state), array_agg(g.dedup), array_agg(g.plans),
+        array_agg(g.due_ms), array_agg(g.reminders), array_agg(g.sends), array_agg(g.parked)) INTO r_number
+    FROM good g HAVING count(*) > 0;
+    RETURN QUERY
+    SELECT -1, coalesce(r_number, 0), r_tables, NULL
+    UNION ALL SELECT unnest(v_ours), 0, 0, NULL
+    UNION ALL SELECT 1 << 30, k.ord, 0, k.holder FROM unnest(v_holders, p_pids) WITH ORDINALITY k (holder, pid, ord)
+              WHERE k.holder IS NOT NULL AND (k.pid IN (SELECT unnest(v_ours))) IS TRUE
+    ORDER BY 1, 2;
+END $$;
