@@ -68,6 +68,9 @@ struct node_info {
     uint64_t promise_lease_ns;   /* the renewal of this node that the promise prolongs */
     uint64_t promise_generation; /* the run that has promised */
 
+    /* Of node/ownership: the node is not told again before that a claim waits for it. */
+    uint64_t release_ask_ns;
+
     /* Of node/ownership: the node's row in the store (failover.c). */
     uint64_t row_generation, row_seq; /* run, and number of its last renewal */
     uint64_t row_since_ns;            /* the row has been seen unchanged since */

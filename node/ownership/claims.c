@@ -10,12 +10,15 @@ enum {
 
 static void send_claim(struct ownership_part *st)
 {
+    size_t pids_n = ownership_ask(st->ownership, st->claim_pids, CLAIM_PIDS_MAX);
+    bool impatient = awaited__pick_overdue(st, st->claim_pids, &pids_n);
     arena_reset(&st->claim.arena);
     st->claim.request.u.claim = (struct store_claim){
         .name = st->self->config.name,
         .generation = st->self->generation,
         .pids = st->claim_pids,
-        .pids_n = ownership_ask(st->ownership, st->claim_pids, CLAIM_PIDS_MAX),
+        .pids_n = pids_n,
+        .impatient = impatient,
     };
     slot_submit(st->fx, &st->claim, STORE_CLAIM);
 }
@@ -44,25 +47,46 @@ static void won(struct ownership_part *st, const struct store_claimed *claimed)
     partition_resume(st->entities, pid);
 }
 
+static void missed(struct ownership_part *st, uint32_t pid)
+{
+    partition_drop(st->entities, pid, false);
+    ownership_miss(st->ownership, pid);
+    ownership_forget(st->ownership, pid);
+    /* Who owns it? Had we known, we would not have claimed it; the map tells. */
+    st->want_map |= members_is_on(st->members) ||
+                    members_node(st->members, st->ownership->entries[pid].node) == NULL;
+}
+
+/* Nobody has had the partition since this node's earlier run, if that was its owner: what is in
+ * memory of it may stay right. What a giver has sent is void, as that transfer has not happened. */
+static void put_off(struct ownership_part *st, const struct store_awaited *awaited)
+{
+    const struct ownership_entry *e = &st->ownership->entries[awaited->pid];
+    if (!awaited__note(st, awaited) || e->orphan != ORPHAN_NONE)
+        missed(st, awaited->pid);
+    else
+        ownership_miss(st->ownership, awaited->pid);
+}
+
 static void claim_applied(struct ownership_part *st)
 {
     const struct store_claim *claim = &st->claim.request.u.claim;
-    size_t at = 0;
+    size_t at = 0, waits = 0;
+    awaited__tell_losses(st, claim);
     for (size_t i = 0; i < claim->pids_n; i++) {
         uint32_t pid = claim->pids[i];
-        if (at < claim->claimed_n && claim->claimed[at].pid == pid) {
-            won(st, &claim->claimed[at++]);
-        } else {
-            partition_drop(st->entities, pid, false);
-            ownership_miss(st->ownership, pid);
-            ownership_forget(st->ownership, pid);
-            /* Who owns it? Had we known, we would not have claimed it; the map tells. */
-            st->want_map |= members_is_on(st->members) ||
-                            members_node(st->members, st->ownership->entries[pid].node) == NULL;
+        if (waits < claim->awaited_n && claim->awaited[waits].pid == pid) {
+            put_off(st, &claim->awaited[waits++]);
+            continue;
         }
+        awaited__end(st, pid);
+        if (at < claim->claimed_n && claim->claimed[at].pid == pid)
+            won(st, &claim->claimed[at++]);
+        else
+            missed(st, pid);
     }
-    INVARIANT(at == claim->claimed_n);
-    if (at == 0)
+    INVARIANT(at == claim->claimed_n && waits == claim->awaited_n);
+    if (at == 0 && waits == 0)
         pace__count(st, &st->vain_claims_ns);
     if (st->ownership->in[OWNERSHIP_WANTED] == 0)
         st->ask_all_ns = st->fx->now.mono_ns +
@@ -101,6 +125,7 @@ void claims__done(void *owner, struct store_slot *slot)
         UPCALL(st->fx->upcalls, claim_unsure);
     for (size_t i = 0; i < request->u.claim.pids_n; i++)
         ownership_retry(st->ownership, request->u.claim.pids[i]);
+    awaited__begin_anew(st);
     st->want_map |=
         members_is_on(st->members); /* the claim may have been executed, or may be yet */
     if (request->error == TROUPE_EOUTCOME && members_is_on(st->members))
@@ -126,7 +151,8 @@ bool claims_are_settled(const struct ownership_part *st)
     if (members_is_on(m) && (!m->joined || !members_ring_is_settled(m)))
         return false;
     bool known = !members_is_on(m) || m->others == 0 || st->map_known;
-    return st->claims_begun && known && !st->claim.out && st->ownership->in[OWNERSHIP_WANTED] == 0;
+    return st->claims_begun && known && !st->claim.out &&
+           st->ownership->in[OWNERSHIP_WANTED] == 0 && !awaited__is_brief(st);
 }
 
 static bool asks_all(const struct ownership_part *st)
@@ -154,6 +180,7 @@ void claims_tick(struct ownership_part *st)
         review__all(st, true);
         st->ask_all_ns = st->fx->now.mono_ns + ASK_ALL_MS * NS_PER_MS;
     }
+    awaited__tick(st);
     if (members_is_on(m) && m->others > 0 && !st->map_known)
         st->want_map = true;
     if (st->fx->now.mono_ns >= st->claim_doubt_ns) {
@@ -205,6 +232,7 @@ uint64_t claims_next_ns(const struct ownership_part *st)
         claims_next_map_ns(st, map__is_wanted(st)),
         asks_all(st) ? st->ask_all_ns : UINT64_MAX,
         st->claim_doubt_ns,
+        st->awaited_again_ns,
     };
     uint64_t next = UINT64_MAX;
     for (size_t i = 0; i < sizeof times / sizeof times[0]; i++)

@@ -20,6 +20,7 @@
 #include "cluster/lease.h"
 #include "cluster/owner_map.h"
 #include "cluster/ownership.h"
+#include "node/effects/stats.h"
 #include "node/entities/entities.h"
 #include "node/membership/membership.h"
 #include "node/peers/peers.h"
@@ -69,6 +70,15 @@ struct ownership_part {
     uint64_t ask_all_ns;     /* when to ask again for all that should be ours */
     uint64_t claim_doubt_ns; /* when to read the map to learn whether a claim whose answer was lost
                                 took effect; UINT64_MAX: there is none */
+
+    /* Partitions that wait for their backup (awaited.c). */
+    struct awaited *awaited; /* by partition; NULL: none has waited yet */
+    uint32_t awaited_n;
+    uint64_t awaited_since_ns; /* some have waited ever since */
+    uint64_t awaited_again_ns; /* when they are claimed again; UINT64_MAX: never */
+    bool awaited_told;         /* the log has told of them */
+    uint64_t waits_for_us_n;   /* see claims_wait_for_us; for all to read */
+    struct copies_losses losses;
 
     /* The map. */
     bool want_map;         /* the map is to be read */
@@ -164,6 +174,11 @@ void claims_owner_gone(struct ownership_part *st, uint32_t node);
 void claims_fenced(struct ownership_part *st, uint32_t pid, bool uncertain);
 /* Notes that a partition has become ours by a handover. */
 void claims_won_one(struct ownership_part *st);
+
+/* Counts that a claim, of any node, waits for this node as a backup. */
+void claims_wait_for_us(struct ownership_part *st);
+/* Fills in stats->copies: partitions_awaited and losses. */
+void claims_stats(const struct ownership_part *st, struct runtime_stats *stats);
 
 /* Claims nothing more but partitions that may have been handed to this node, which stops. */
 void claims_stop(struct ownership_part *st);

@@ -21,11 +21,34 @@ void claims__done(void *owner, struct store_slot *slot);
  * in memory stays right. */
 void claims__hear(struct ownership_part *st);
 
+/* ---- awaited.c, release.c: partitions that wait for their backup ---- */
+
+/* Notes that a claim has left the partition out, and tells its backup. False: out of memory. */
+bool awaited__note(struct ownership_part *st, const struct store_awaited *row);
+/* Notes that the partition does not wait, or not any more. */
+void awaited__end(struct ownership_part *st, uint32_t pid);
+/* Gives all backups their full time again: the store has failed a claim. */
+void awaited__begin_anew(struct ownership_part *st);
+/* Wants the partitions again, if that is due. */
+void awaited__tick(struct ownership_part *st);
+/* Returns whether some partitions of a claim have waited long enough. Then only these stay in it,
+ * and the others go back to the next claim. */
+bool awaited__pick_overdue(struct ownership_part *st, store_pid *pids, size_t *n);
+/* Returns whether partitions wait, and for no longer yet than backups usually take. */
+bool awaited__is_brief(const struct ownership_part *st);
+/* Returns for whom the partition waits, and how much longer at most; NULL: it does not. */
+const char *awaited__backup(const struct ownership_part *st, uint32_t pid, uint64_t *left_ms);
+/* Logs and counts what a claim has won without a backup's copies. Before the claim is applied. */
+void awaited__tell_losses(struct ownership_part *st, const struct store_claim *claim);
+/* Tells a backup that a claim waits for it. */
+void release__ask(struct ownership_part *st, const struct node_info *backup);
+
 /* ---- review.c: which partitions to claim ---- */
 
 /* Begins to claim for this run, which has registered: what an earlier run had is claimed anew. */
 void claims__begin(struct ownership_part *st);
-/* Looks at every partition anew. whatever: claims also those that may not be free. */
+/* Looks at one partition anew, or at all. whatever: claims also those that may not be free. */
+void review__one(struct ownership_part *st, uint32_t pid, bool whatever);
 void review__all(struct ownership_part *st, bool whatever);
 /* Returns whether the store names this node as the owner, and it does not hold the partition. */
 bool review__is_ours_unheld(const struct ownership_part *st, uint32_t pid);

@@ -1,10 +1,12 @@
 /* What this node may serve, by the store: its registration, its lease, its partitions and what it
  * knows of those of others. Each has its file; here is what they share. */
+#include <stdlib.h>
+
 #include "node/ownership/ownership_impl.h"
 
 void ownership_part_init(struct ownership_part *st)
 {
-    st->claim_doubt_ns = UINT64_MAX;
+    st->claim_doubt_ns = st->awaited_again_ns = UINT64_MAX;
     slot_init(&st->reg, register__done, st);
     slot_init(&st->renew, renew__done, st);
     slot_init(&st->claim, claims__done, st);
@@ -19,6 +21,7 @@ void ownership_part_close(struct ownership_part *st)
                                   &st->map, &st->leave, &st->evict};
     for (size_t i = 0; i < sizeof slots / sizeof slots[0]; i++)
         arena_close(&slots[i]->arena);
+    free(st->awaited);
 }
 
 bool ownership_part_is_out(const struct ownership_part *st)
@@ -49,6 +52,7 @@ void ownership_part_end(struct ownership_part *st)
 {
     lease_lose(st->lease);
     for (uint32_t pid = 0; pid < st->self->config.partitions; pid++) {
+        awaited__end(st, pid);
         if (!ownership_is_held(st->ownership, pid))
             continue;
         claims__let_go(st, pid);

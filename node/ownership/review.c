@@ -28,7 +28,7 @@ bool review__is_ours_unheld(const struct ownership_part *st, uint32_t pid)
     return members_is_on(st->members) && e->node == st->members->me && !e->coming;
 }
 
-static void review(struct ownership_part *st, uint32_t pid, bool whatever)
+void review__one(struct ownership_part *st, uint32_t pid, bool whatever)
 {
     if (st->self->phase >= RUNTIME_STOPPING)
         return;
@@ -45,7 +45,7 @@ static void review(struct ownership_part *st, uint32_t pid, bool whatever)
 void review__all(struct ownership_part *st, bool whatever)
 {
     for (uint32_t pid = 0; pid < st->self->config.partitions; pid++)
-        review(st, pid, whatever);
+        review__one(st, pid, whatever);
 }
 
 void claims_ring_changed(struct ownership_part *st)
@@ -100,7 +100,7 @@ void claims__doubt_given(struct ownership_part *st)
 void claims__lost(struct ownership_part *st, uint32_t pid)
 {
     claims__let_go(st, pid);
-    review(st, pid, true);
+    review__one(st, pid, true);
 }
 
 void claims_fenced(struct ownership_part *st, uint32_t pid, bool uncertain)

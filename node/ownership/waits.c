@@ -96,6 +96,15 @@ bool waits_text(const struct ownership_part *st, uint32_t pid, char *text, size_
                  duration(time, waits_holder_left_ms(st)), st->self->config.name);
         return true;
     }
+    uint64_t backup_ms = 0;
+    const char *backup = awaited__backup(st, pid, &backup_ms);
+    if (backup != NULL) {
+        snprintf(text, size,
+                 "not executed: the entity's node has ended, and its backup, node %s, has yet to "
+                 "write what was not saved. That is waited for at most %s more. Retry later",
+                 backup, duration(time, backup_ms));
+        return true;
+    }
     if (ownership_is_held(st->ownership, pid) || !waits_is_silent(st, node))
         return false;
     const struct node_info *n = members_node(st->members, node);

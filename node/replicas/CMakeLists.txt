@@ -2,4 +2,4 @@
 file(GLOB sources CONFIGURE_DEPENDS *.c)
 troupe_library(troupe_node_replicas
   SOURCES ${sources}
-  PUBLIC troupe_node_ownership)
+  PUBLIC troupe_node_ownership troupe_node_rescue)

@@ -29,9 +29,9 @@ struct held {
 /* Frees everything. Zeros need no init. */
 void held_close(struct held *h);
 
-/* Takes a Copy of another node. With TROUPE_OK, *reply is a packed Copied, valid until the next
- * call. */
-struct peer_answer held_copy(struct held *h, const Troupe__Peer__Copy *copy,
+/* Takes a Copy of another node. With TROUPE_OK, *reply is a Copied, packed in the arena; it is left
+ * as it was if every record is confirmed. */
+struct peer_answer held_copy(struct held *h, const Troupe__Peer__Copy *copy, struct arena *arena,
                              struct troupe_bytes *reply);
 
 /* Does what is due, in every phase; held_next_ns says when that is, UINT64_MAX: never. */

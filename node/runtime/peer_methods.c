@@ -3,6 +3,13 @@
 #include "proto/unpack.h"
 #include "proto/wire.h"
 
+/* A call to $peer, beside its payload. */
+struct asked {
+    const struct rpc_request *rpc;
+    struct arena *arena;       /* of the request */
+    struct troupe_bytes reply; /* the payload of the answer; most have none */
+};
+
 /* An event for a topic that may be this node's. */
 static struct letter *read_event(struct runtime *rt, const Troupe__Peer__Cast *cast)
 {
@@ -30,18 +37,18 @@ static struct letter *read_cast(struct runtime *rt, const Troupe__Peer__Cast *ca
         troupe_bytes(NULL, 0), behalf_checked(troupe_bytes(cast->behalf.data, cast->behalf.len)));
 }
 
-static struct peer_answer take_cast(struct runtime *rt, const struct rpc_request *rpc,
+static struct peer_answer take_cast(struct runtime *rt, struct asked *asked,
                                     const ProtobufCMessage *message)
 {
     const Troupe__Peer__Cast *cast = (const Troupe__Peer__Cast *)(const void *)message;
     bool event = troupe_bytes_equal(troupe_bytes(cast->kind.data, cast->kind.len),
                                     troupe_bytes_of("$topic"));
-    trace_begin(&rt->fx, rpc->traceparent);
+    trace_begin(&rt->fx, asked->rpc->traceparent);
     struct letter *l = event ? read_event(rt, cast) : read_cast(rt, cast);
     trace_end(&rt->fx);
     if (l == NULL)
         return (struct peer_answer){TROUPE_NOT_FOUND, "no such kind, method or id here"};
-    l->hops = rpc->hops;
+    l->hops = asked->rpc->hops;
     l->m.sent = cast->sender != 0;
     l->caller_hash = cast->sender;
     l->call_id = cast->sequence;
@@ -50,44 +57,53 @@ static struct peer_answer take_cast(struct runtime *rt, const struct rpc_request
     return (struct peer_answer){TROUPE_OK, ""};
 }
 
-static struct peer_answer take_part(struct runtime *rt, const struct rpc_request *rpc,
+static struct peer_answer take_part(struct runtime *rt, struct asked *asked,
                                     const ProtobufCMessage *message)
 {
-    (void)rpc;
     const Troupe__Peer__Take *take = (const Troupe__Peer__Take *)(const void *)message;
     store_doubt_hear(&rt->view, take->timeline);
     return incoming_take(&rt->handoffs, take);
 }
 
-static struct peer_answer take_given(struct runtime *rt, const struct rpc_request *rpc,
+static struct peer_answer take_given(struct runtime *rt, struct asked *asked,
                                      const ProtobufCMessage *message)
 {
-    (void)rpc;
     const Troupe__Peer__Given *given = (const Troupe__Peer__Given *)(const void *)message;
     for (size_t i = 0; i < given->n_partitions; i++)
         store_doubt_hear_epoch(&rt->view, given->partitions[i]->epoch);
     return incoming_given(&rt->handoffs, given);
 }
 
-static struct peer_answer take_keep(struct runtime *rt, const struct rpc_request *rpc,
+static struct peer_answer take_keep(struct runtime *rt, struct asked *asked,
                                     const ProtobufCMessage *message)
 {
-    (void)rpc;
     return incoming_keep(&rt->handoffs, (const Troupe__Peer__Keep *)(const void *)message);
 }
 
-static struct peer_answer take_vouch(struct runtime *rt, const struct rpc_request *rpc,
+static struct peer_answer take_vouch(struct runtime *rt, struct asked *asked,
                                      const ProtobufCMessage *message)
 {
-    (void)rpc;
     return handoff_vouch(&rt->handoffs, (const Troupe__Peer__Vouch *)(const void *)message);
 }
 
-static struct peer_answer take_promise(struct runtime *rt, const struct rpc_request *rpc,
+static struct peer_answer take_promise(struct runtime *rt, struct asked *asked,
                                        const ProtobufCMessage *message)
 {
-    (void)rpc;
     return promise_asked(&rt->ownership_part, (const Troupe__Peer__Promise *)(const void *)message);
+}
+
+static struct peer_answer take_copy(struct runtime *rt, struct asked *asked,
+                                    const ProtobufCMessage *message)
+{
+    return held_copy(&rt->held, (const Troupe__Peer__Copy *)(const void *)message, asked->arena,
+                     &asked->reply);
+}
+
+static struct peer_answer take_release(struct runtime *rt, struct asked *asked,
+                                       const ProtobufCMessage *message)
+{
+    claims_wait_for_us(&rt->ownership_part);
+    return (struct peer_answer){TROUPE_OK, ""};
 }
 
 /* ---- in whose name ---- */
@@ -127,6 +143,16 @@ static struct troupe_bytes from_promise(const ProtobufCMessage *message)
     return name_in(((const Troupe__Peer__Promise *)(const void *)message)->from);
 }
 
+static struct troupe_bytes from_copy(const ProtobufCMessage *message)
+{
+    return name_in(((const Troupe__Peer__Copy *)(const void *)message)->from);
+}
+
+static struct troupe_bytes from_release(const ProtobufCMessage *message)
+{
+    return name_in(((const Troupe__Peer__Release *)(const void *)message)->from);
+}
+
 /* A Listen is unpacked by who keeps it, and this is its first field. */
 static struct troupe_bytes from_listen(struct troupe_bytes payload)
 {
@@ -148,7 +174,7 @@ static const struct peer_answer not_itself = {
 static const struct {
     const char *name;
     const ProtobufCMessageDescriptor *descriptor;
-    struct peer_answer (*take)(struct runtime *rt, const struct rpc_request *rpc,
+    struct peer_answer (*take)(struct runtime *rt, struct asked *asked,
                                const ProtobufCMessage *message);
     /* The node that says it; NULL: it is an entity's word, and any node may carry it. */
     struct troupe_bytes (*from)(const ProtobufCMessage *message);
@@ -160,18 +186,20 @@ static const struct {
     {"keep", &troupe__peer__keep__descriptor, take_keep, from_keep},
     {"vouch", &troupe__peer__vouch__descriptor, take_vouch, from_vouch},
     {"promise", &troupe__peer__promise__descriptor, take_promise, from_promise},
+    {"copy", &troupe__peer__copy__descriptor, take_copy, from_copy},
+    {"release", &troupe__peer__release__descriptor, take_release, from_release},
 };
 
 static struct peer_answer take(struct runtime *rt, const struct message *m, size_t method,
-                               const ProtobufCMessage *message)
+                               struct asked *asked, const ProtobufCMessage *message)
 {
     struct troupe_bytes (*from)(const ProtobufCMessage *) = methods[method].from;
     if (from != NULL && !members_may_speak(&rt->members, from(message), m->request->speaker))
         return not_itself;
-    return methods[method].take(rt, m->request->rpc, message);
+    return methods[method].take(rt, asked, message);
 }
 
-static struct peer_answer dispatch(struct runtime *rt, const struct message *m)
+static struct peer_answer dispatch(struct runtime *rt, const struct message *m, struct asked *asked)
 {
     const struct rpc_call *call = &m->request->rpc->calls[m->index];
     for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++) {
@@ -182,7 +210,7 @@ static struct peer_answer dispatch(struct runtime *rt, const struct message *m)
         struct peer_answer answer = {TROUPE_INVALID_ARGUMENT, "the payload cannot be read"};
         arena_init(&arena, 128 << 10, 4 * (size_t)RPC_FRAME_BYTES_MAX);
         if (unpack_message(&arena, methods[i].descriptor, call->payload, &message) == 0)
-            answer = take(rt, m, i, message);
+            answer = take(rt, m, i, asked, message);
         arena_close(&arena);
         return answer;
     }
@@ -206,9 +234,9 @@ static void call(void *owner, struct message *m)
         topics_listen(&rt->topics, m); /* it may take a while */
         return;
     }
-    struct peer_answer answer = itself ? dispatch(rt, m) : not_itself;
-    request_finish(&rt->calls, m, answer.status, troupe_bytes(NULL, 0),
-                   troupe_bytes_of(answer.text));
+    struct asked asked = {.rpc = m->request->rpc, .arena = m->request->arena};
+    struct peer_answer answer = itself ? dispatch(rt, m, &asked) : not_itself;
+    request_finish(&rt->calls, m, answer.status, asked.reply, troupe_bytes_of(answer.text));
 }
 
 static void call_topic(void *owner, struct message *m)

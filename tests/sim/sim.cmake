@@ -17,7 +17,7 @@ foreach(name test_lent test_typed test_typed_faults)
 endforeach()
 
 # Stories of a few (stories.h).
-foreach(name test_deposed test_drain test_failover test_forward test_kinds test_late
+foreach(name test_deposed test_drain test_failover test_forward test_held test_kinds test_late
     test_later_moves test_lost_troop test_moves test_outages test_owners test_plans_moves test_stolen_key
     test_succession test_topics test_topics_limits test_topics_moved test_traces test_troop test_trust test_views
     test_waits test_warm)

@@ -1,0 +1,243 @@
+/* Partitions whose owner has ended, and which the store does not give away until their backup has
+ * written what it holds (docs/ownership.md). The claimant tells that backup, asks the store again
+ * soon, and in the end takes the partition all the same. What is taken with a backup still named
+ * may lack acknowledged changes, and people are told so.
+ *
+ * Only the time counts in which the store kept saying that it waits: while the store is away, a
+ * backup cannot write either. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/ownership/ownership_impl.h"
+
+enum {
+    PATIENCE_MS = 10000,
+    GAP_MS_MAX = 1000, /* of the time between two answers, so much counts */
+    AGAIN_MS_MIN = 20,
+    AGAIN_MS_MAX = 400,
+    TELL_MS = 250,   /* how often a backup is told */
+    USUAL_MS = 1000, /* a shorter wait is not logged, and a node that starts sits it out */
+    LOST_PIDS_BYTES = 6 * CLAIM_PIDS_MAX + 1,
+};
+
+struct awaited {
+    uint64_t epoch; /* of the owner that has ended; 0: the partition is not waited for */
+    uint64_t seen_ns, waited_ns;
+    uint32_t backup; /* index into the table of nodes, or NODE_NONE */
+};
+
+static const struct awaited *find(const struct ownership_part *st, uint32_t pid)
+{
+    return st->awaited != NULL && st->awaited[pid].epoch != 0 ? &st->awaited[pid] : NULL;
+}
+
+static const char *name_of(const struct ownership_part *st, uint32_t node)
+{
+    const struct node_info *n = members_node(st->members, node);
+    return n == NULL ? "" : n->name;
+}
+
+/* ---- waiting ---- */
+
+static void tell_backup(struct ownership_part *st, uint32_t node)
+{
+    struct node_info *n = members_node(st->members, node);
+    uint64_t now = st->fx->now.mono_ns;
+    if (n == NULL || now < n->release_ask_ns)
+        return;
+    n->release_ask_ns = now + TELL_MS * NS_PER_MS;
+    if (node == st->members->me)
+        claims_wait_for_us(st);
+    else if (members_is_on(st->members) && n->peer[0] != '\0')
+        release__ask(st, n);
+}
+
+bool awaited__note(struct ownership_part *st, const struct store_awaited *row)
+{
+    uint64_t now = st->fx->now.mono_ns;
+    if (st->awaited == NULL)
+        st->awaited = calloc(st->self->config.partitions, sizeof *st->awaited);
+    if (st->awaited == NULL)
+        return false;
+    struct awaited *a = &st->awaited[row->pid];
+    if (a->epoch == 0 && st->awaited_n++ == 0)
+        st->awaited_since_ns = now;
+    if (a->epoch != row->epoch)
+        *a = (struct awaited){.epoch = row->epoch, .seen_ns = now};
+    uint64_t gap_ns = now - a->seen_ns;
+    a->waited_ns += gap_ns < GAP_MS_MAX * NS_PER_MS ? gap_ns : GAP_MS_MAX * NS_PER_MS;
+    a->seen_ns = now;
+    a->backup = nodes_take(st->members, troupe_bytes_of(row->backup));
+    tell_backup(st, a->backup);
+
+    uint64_t again_ms = a->waited_ns / NS_PER_MS / 8;
+    again_ms = again_ms < AGAIN_MS_MIN ? AGAIN_MS_MIN : again_ms;
+    uint64_t again_ns = now + (again_ms < AGAIN_MS_MAX ? again_ms : AGAIN_MS_MAX) * NS_PER_MS;
+    st->awaited_again_ns = again_ns < st->awaited_again_ns ? again_ns : st->awaited_again_ns;
+    return true;
+}
+
+void awaited__end(struct ownership_part *st, uint32_t pid)
+{
+    if (find(st, pid) == NULL)
+        return;
+    st->awaited[pid].epoch = 0;
+    if (--st->awaited_n == 0)
+        st->awaited_told = false;
+}
+
+void awaited__begin_anew(struct ownership_part *st)
+{
+    for (uint32_t pid = 0; st->awaited_n > 0 && pid < st->self->config.partitions; pid++)
+        st->awaited[pid].waited_ns = 0;
+}
+
+static bool is_overdue(const struct ownership_part *st, uint32_t pid)
+{
+    const struct awaited *a = find(st, pid);
+    return a != NULL && a->waited_ns >= PATIENCE_MS * NS_PER_MS;
+}
+
+bool awaited__pick_overdue(struct ownership_part *st, store_pid *pids, size_t *n)
+{
+    size_t overdue = 0;
+    for (size_t i = 0; i < *n; i++)
+        overdue += is_overdue(st, pids[i]);
+    if (overdue == 0)
+        return false;
+    overdue = 0;
+    for (size_t i = 0; i < *n; i++) {
+        if (is_overdue(st, pids[i]))
+            pids[overdue++] = pids[i];
+        else
+            ownership_retry(st->ownership, pids[i]);
+    }
+    *n = overdue;
+    return true;
+}
+
+bool awaited__is_brief(const struct ownership_part *st)
+{
+    return st->awaited_n > 0 && st->fx->now.mono_ns - st->awaited_since_ns < USUAL_MS * NS_PER_MS;
+}
+
+static void log_waiting(struct ownership_part *st, uint32_t pid)
+{
+    char partitions[LOG_NUMBER_BYTES], left[LOG_NUMBER_BYTES];
+    uint64_t left_ms = 0;
+    const char *backup = awaited__backup(st, pid, &left_ms);
+    st->awaited_told = true;
+    log_add(st->fx, RUNTIME_WARN,
+            "partitions wait until their backup has written what their owner had not saved",
+            "backup", backup == NULL ? "" : backup, "partitions",
+            log_number(partitions, st->awaited_n), "for_at_most_ms", log_number(left, left_ms),
+            NULL);
+}
+
+void awaited__tick(struct ownership_part *st)
+{
+    if (st->fx->now.mono_ns < st->awaited_again_ns)
+        return;
+    st->awaited_again_ns = UINT64_MAX;
+    for (uint32_t pid = 0; st->awaited_n > 0 && pid < st->self->config.partitions; pid++) {
+        if (find(st, pid) == NULL)
+            continue;
+        review__one(st, pid, true);
+        enum ownership_state state = st->ownership->entries[pid].state;
+        if (state != OWNERSHIP_WANTED && state != OWNERSHIP_CLAIMING)
+            awaited__end(st, pid);
+        else if (!st->awaited_told && !awaited__is_brief(st))
+            log_waiting(st, pid);
+    }
+    /* A new ring may take the partitions off the next claim, whose answer then sets no time. */
+    if (st->awaited_n > 0)
+        st->awaited_again_ns = st->fx->now.mono_ns + AGAIN_MS_MAX * NS_PER_MS;
+}
+
+const char *awaited__backup(const struct ownership_part *st, uint32_t pid, uint64_t *left_ms)
+{
+    const struct awaited *a = find(st, pid);
+    if (a == NULL)
+        return NULL;
+    *left_ms = is_overdue(st, pid) ? 0 : PATIENCE_MS - a->waited_ns / NS_PER_MS;
+    return name_of(st, a->backup);
+}
+
+void claims_wait_for_us(struct ownership_part *st)
+{
+    st->waits_for_us_n++;
+}
+
+/* ---- losses ---- */
+
+/* Partitions that one line of the log tells of. */
+struct loss_line {
+    char owner[STORE_NAME_BYTES_MAX + 1];
+    const char *backup;
+    char pids[LOST_PIDS_BYTES];
+    size_t len, n;
+};
+
+static void log_loss(struct ownership_part *st, struct loss_line *line, bool impatient)
+{
+    char n[LOG_NUMBER_BYTES];
+    if (line->n == 0)
+        return;
+    log_add(st->fx, RUNTIME_ERROR,
+            "partitions were taken over without their backup's copies: changes that were not saved "
+            "may be lost, also those acknowledged at level replica",
+            "why",
+            impatient ? "the backup has not written them in time" : "the backup has ended, too",
+            "owner", line->owner, "backup", line->backup, "partitions", log_number(n, line->n),
+            "which", line->pids, NULL);
+    line->len = line->n = 0;
+}
+
+static bool is_lost(const struct ownership_part *st, const struct store_claimed *c)
+{
+    /* An evicted owner that gets its partition back has everything in memory. */
+    return c->lost && c->epoch_prev > st->ownership->entries[c->pid].kept;
+}
+
+/* Adds the partition to the line. False: it is of another owner or backup than those before. */
+static bool add_loss(struct ownership_part *st, struct loss_line *line, uint32_t pid,
+                     bool impatient)
+{
+    char owner[sizeof line->owner] = "";
+    struct troupe_bytes last = owner_map_get(&st->owner_map, pid).name;
+    const struct awaited *a = find(st, pid);
+    const char *backup = a == NULL ? "" : name_of(st, a->backup);
+    if (last.len > 0)
+        snprintf(owner, sizeof owner, "%.*s", (int)last.len, (const char *)last.data);
+    if (line->n > 0 && (strcmp(line->owner, owner) != 0 || strcmp(line->backup, backup) != 0))
+        return false;
+    memcpy(line->owner, owner, sizeof owner);
+    line->backup = backup;
+    line->len += (size_t)snprintf(line->pids + line->len, sizeof line->pids - line->len, "%s%u",
+                                  line->n++ == 0 ? "" : ",", pid);
+    copies_losses_add(&st->losses, pid, owner, backup, impatient, st->fx->now.wall_ms);
+    return true;
+}
+
+void awaited__tell_losses(struct ownership_part *st, const struct store_claim *claim)
+{
+    bool told[CLAIM_PIDS_MAX] = {0};
+    struct loss_line line = {.backup = ""};
+    INVARIANT(claim->claimed_n <= CLAIM_PIDS_MAX);
+    for (bool more = true; more;) {
+        more = false;
+        for (size_t i = 0; i < claim->claimed_n; i++) {
+            if (told[i] || !is_lost(st, &claim->claimed[i]))
+                continue;
+            told[i] = add_loss(st, &line, claim->claimed[i].pid, claim->impatient);
+            more |= !told[i];
+        }
+        log_loss(st, &line, claim->impatient);
+    }
+}
+
+void claims_stats(const struct ownership_part *st, struct runtime_stats *stats)
+{
+    stats->copies.partitions_awaited = st->awaited_n;
+    stats->copies.losses = &st->losses;
+}
