@@ -18,10 +18,11 @@ enum {
         16, /* for sizes that have no slab yet, and records that outgrow their estimate */
 };
 
-/* What a slot holds instead of a place. */
+/* Stands in a free slot. */
 #define NO_PLACE UINT32_MAX
 
-/* Whose the trail is. Later formats keep this struct, so that this one can tell them from damage.
+/* Names the cluster and the run. Later formats keep this struct, so that this one can tell them
+ * from damage.
  */
 struct label {
     uint32_t crc; /* of the rest */
@@ -135,17 +136,17 @@ int trail_init(struct trail *t, void *memory, size_t bytes)
     if (bytes < TRAIL_BYTES_MIN)
         return TROUPE_EINVAL;
     t->slots_max = slots_max(t->bytes);
-    if (places_init(&t->places, t->bytes) != 0)
+    if (slabs_init(&t->slabs, t->bytes) != 0)
         return TROUPE_ENOMEM;
-    places_exclude(&t->places, 0, HEAD_BYTES);
+    slabs_exclude(&t->slabs, 0, HEAD_BYTES);
     for (size_t n = BLOCK_SLOTS_FIRST; n * PLACE_BYTES_MIN < t->bytes; n *= 2)
-        places_exclude(&t->places, n * PLACE_BYTES_MIN, n * sizeof(word));
+        slabs_exclude(&t->slabs, n * PLACE_BYTES_MIN, n * sizeof(word));
     return 0;
 }
 
 void trail_close(struct trail *t)
 {
-    places_close(&t->places);
+    slabs_close(&t->slabs);
     free(t->spare);
     t->spare = NULL;
 }
@@ -162,10 +163,10 @@ static bool reserve(struct trail *t, size_t bytes)
 
 bool trail_has_room(struct trail *t, uint64_t bytes)
 {
-    uint64_t wanted = bytes + bytes / 4 + ((uint64_t)MARGIN_SLABS << t->places.slab_bits);
-    if (!t->begun || wanted + t->bytes / 16 > places_free_bytes(&t->places))
+    uint64_t wanted = bytes + bytes / 4 + ((uint64_t)MARGIN_SLABS << t->slabs.slab_bits);
+    if (!t->begun || wanted + t->bytes / 16 > slabs_free_bytes(&t->slabs))
         return false;
-    uint64_t end = places_taken_bytes(&t->places) + wanted;
+    uint64_t end = slabs_taken_bytes(&t->slabs) + wanted;
     end += end / 8; /* the directory lies in between */
     return reserve(t, end < t->bytes ? (size_t)end : t->bytes);
 }
@@ -218,7 +219,7 @@ static void turn(struct trail *t, trail_slot slot, uint32_t place)
     bool had = word_get(t->memory, slot_of(t, slot), &before) && before != NO_PLACE;
     word_set(t->memory, slot_of(t, slot), place);
     if (had)
-        places_give(&t->places, (size_t)before * PLACE_ALIGN);
+        slabs_give(&t->slabs, (size_t)before * PLACE_ALIGN);
 }
 
 bool trail_put(struct trail *t, trail_slot *slot, const struct record *record)
@@ -227,11 +228,11 @@ bool trail_put(struct trail *t, trail_slot *slot, const struct record *record)
     size_t bytes = record_bytes(record);
     if (bytes > RECORD_BYTES_MAX || (*slot == 0 && t->spare_n == 0 && !add_slot(t)))
         return false;
-    size_t offset = places_take(&t->places, bytes);
+    size_t offset = slabs_take(&t->slabs, bytes);
     if (offset == PLACE_NONE)
         return false;
     if (!reserve(t, offset + bytes)) {
-        places_give(&t->places, offset);
+        slabs_give(&t->slabs, offset);
         return false;
     }
     if (*slot == 0)

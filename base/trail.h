@@ -13,7 +13,7 @@
  * slot to it, and only then is the old place free. So the process may die at any instruction, and
  * an entity never has two records. Records are found by their slots alone: nothing in a state can
  * pass for one, and damage to a slot or a place costs one record. Which places are free, the writer
- * keeps in memory of its own (base/places.h).
+ * keeps in memory of its own (base/slabs.h).
  *
  * All zeros is an empty trail. The memory is aligned to 8 bytes, and is read on the machine that
  * wrote it, when the writer is dead or stands still. Its front is enough, as far as it was
@@ -21,8 +21,8 @@
 #ifndef TROUPE_BASE_TRAIL_H
 #define TROUPE_BASE_TRAIL_H
 
-#include "base/places.h"
 #include "base/record.h"
+#include "base/slabs.h"
 
 enum {
     TRAIL_BYTES_MIN = 4096,
@@ -42,8 +42,8 @@ struct trail {
      * and returns whether they can. NULL: all can. */
     bool (*reserve)(void *data, size_t bytes);
     void *reserve_data;
-    struct places places;
-    uint32_t slots_max, slots_n; /* that there is room for; that have been used */
+    struct slabs slabs;
+    uint32_t slots_max, slots_n; /* slots that there is room for; that were used */
     trail_slot *spare;           /* used slots that are free */
     uint32_t spare_n, spare_cap;
     bool begun;
@@ -82,7 +82,7 @@ static inline uint32_t trail_records(const struct trail *t)
 /* Returns how many bytes the places of all records take. */
 static inline uint64_t trail_bytes_used(const struct trail *t)
 {
-    return t->places.used_bytes;
+    return t->slabs.used_bytes;
 }
 
 /* ---- who reads it ---- */
@@ -90,7 +90,7 @@ static inline uint64_t trail_bytes_used(const struct trail *t)
 enum trail_state {
     TRAIL_EMPTY,    /* no run has written to it, or it has been erased */
     TRAIL_KNOWN,    /* uid and generation tell whose it is */
-    TRAIL_NAMELESS, /* its head is damaged; records may be found all the same */
+    TRAIL_NAMELESS, /* the head is damaged; records may be found all the same */
     TRAIL_FOREIGN,  /* of another format: nothing is read */
 };
 

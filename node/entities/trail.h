@@ -54,7 +54,7 @@ struct trail_cost {
 
 struct trailing {
     struct trail trail;
-    uint64_t generation; /* that the trail bears; 0: it is not begun */
+    uint64_t generation; /* in the trail's head; 0: the trail is not begun */
     /* Entities whose records are to be written, by changed_at; NULL where one has gone. */
     struct entity **changed;
     uint32_t changed_n, changed_cap;

@@ -19,7 +19,7 @@ int trail__make(struct entities *es, struct entity *e, struct record *record)
     arena_rewind(&es->record_arena);
     int rc = save__make_row(es, e, &es->record_arena, &row, why, sizeof why);
     planning = e->extra == NULL ? NULL : e->extra->planning;
-    if (planning != NULL) /* that is of the save under way */
+    if (planning != NULL) /* `telling` belongs to the save under way */
         planning->telling = telling;
     if (rc != 0)
         return rc;

@@ -124,7 +124,7 @@ static void it_holds_what_was_put_last(void **state)
             drop(entity);
         assert_as_the_oracle();
         assert_int_equal(trail_records(&w.trail) + trail_bytes_used(&w.trail), 0);
-        assert_int_equal(places_taken_bytes(&w.trail.places), 0);
+        assert_int_equal(slabs_taken_bytes(&w.trail.slabs), 0);
     }
 }
 

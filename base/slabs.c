@@ -1,4 +1,4 @@
-#include "base/places.h"
+#include "base/slabs.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +13,7 @@ enum {
     WORDS = (1 << SLAB_BITS_MAX) / PLACE_BYTES_MIN / 64,
 };
 
-struct places_slab {
+struct slab {
     struct list link;     /* in `open`, while it has a free place */
     uint32_t place_bytes; /* 0: the slab is free, or part of a run */
     uint32_t run_n;       /* of the first slab of a run: how many it has */
@@ -22,28 +22,28 @@ struct places_slab {
     uint64_t used[WORDS]; /* a bit for each place */
 };
 
-int places_init(struct places *p, size_t region_bytes)
+int slabs_init(struct slabs *p, size_t region_bytes)
 {
-    *p = (struct places){.slab_bits = SLAB_BITS_MAX};
+    *p = (struct slabs){.slab_bits = SLAB_BITS_MAX};
     while (p->slab_bits > SLAB_BITS_MIN && region_bytes >> p->slab_bits < SLABS_WANTED)
         p->slab_bits--;
     p->slabs_n = p->free_n = (uint32_t)(region_bytes >> p->slab_bits);
-    for (size_t i = 0; i < PLACES_SIZES; i++)
+    for (size_t i = 0; i < PLACE_SIZES; i++)
         list_init(&p->open[i]);
-    p->slabs = calloc((size_t)p->slabs_n + 1, sizeof *p->slabs);
+    p->all = calloc((size_t)p->slabs_n + 1, sizeof *p->all);
     p->taken = calloc((size_t)p->slabs_n + 1, 1);
-    return p->slabs == NULL || p->taken == NULL ? TROUPE_ENOMEM : 0;
+    return p->all == NULL || p->taken == NULL ? TROUPE_ENOMEM : 0;
 }
 
-void places_close(struct places *p)
+void slabs_close(struct slabs *p)
 {
-    free(p->slabs);
+    free(p->all);
     free(p->taken);
-    p->slabs = NULL;
+    p->all = NULL;
     p->taken = NULL;
 }
 
-void places_exclude(struct places *p, size_t offset, size_t bytes)
+void slabs_exclude(struct slabs *p, size_t offset, size_t bytes)
 {
     size_t last = (offset + bytes - 1) >> p->slab_bits;
     for (size_t i = offset >> p->slab_bits; i <= last && i < p->slabs_n; i++) {
@@ -54,7 +54,7 @@ void places_exclude(struct places *p, size_t offset, size_t bytes)
 }
 
 /* Takes the lowest n free slabs in a row. Returns the first; slabs_n: there are none. */
-static uint32_t take_slabs(struct places *p, size_t n)
+static uint32_t take_slabs(struct slabs *p, size_t n)
 {
     uint32_t first = p->lowest;
     while (n <= p->free_n && first + n <= p->slabs_n) {
@@ -73,21 +73,21 @@ static uint32_t take_slabs(struct places *p, size_t n)
     return p->slabs_n;
 }
 
-static void give_slabs(struct places *p, uint32_t first, uint32_t n)
+static void give_slabs(struct slabs *p, uint32_t first, uint32_t n)
 {
     memset(p->taken + first, 0, n);
-    p->slabs[first].place_bytes = p->slabs[first].run_n = 0;
+    p->all[first].place_bytes = p->all[first].run_n = 0;
     p->free_n += n;
     p->lowest = first < p->lowest ? first : p->lowest;
 }
 
-static size_t take_run(struct places *p, size_t bytes)
+static size_t take_run(struct slabs *p, size_t bytes)
 {
     size_t n = ((bytes - 1) >> p->slab_bits) + 1;
     uint32_t first = take_slabs(p, n);
     if (first == p->slabs_n)
         return PLACE_NONE;
-    p->slabs[first].run_n = (uint32_t)n;
+    p->all[first].run_n = (uint32_t)n;
     p->used_bytes += (uint64_t)n << p->slab_bits;
     return (size_t)first << p->slab_bits;
 }
@@ -101,13 +101,13 @@ static uint8_t round_up(uint32_t *bytes)
     return (uint8_t)((step_bits - 6) * 4 + (last >> step_bits));
 }
 
-static bool open_slab(struct places *p, uint8_t size, uint32_t place_bytes)
+static bool open_slab(struct slabs *p, uint8_t size, uint32_t place_bytes)
 {
-    INVARIANT(size < PLACES_SIZES);
+    INVARIANT(size < PLACE_SIZES);
     uint32_t i = take_slabs(p, 1);
     if (i == p->slabs_n)
         return false;
-    struct places_slab *s = &p->slabs[i];
+    struct slab *s = &p->all[i];
     s->place_bytes = place_bytes;
     s->places_n = (uint16_t)((UINT32_C(1) << p->slab_bits) / place_bytes);
     s->size = size;
@@ -115,7 +115,7 @@ static bool open_slab(struct places *p, uint8_t size, uint32_t place_bytes)
     return true;
 }
 
-size_t places_take(struct places *p, size_t bytes)
+size_t slabs_take(struct slabs *p, size_t bytes)
 {
     if (bytes > (size_t)1 << (p->slab_bits - 1))
         return take_run(p, bytes);
@@ -123,7 +123,7 @@ size_t places_take(struct places *p, size_t bytes)
     uint8_t size = round_up(&place_bytes);
     if (list_is_empty(&p->open[size]) && !open_slab(p, size, place_bytes))
         return PLACE_NONE;
-    struct places_slab *s = LIST_ENTRY(p->open[size].prev, struct places_slab, link);
+    struct slab *s = LIST_ENTRY(p->open[size].prev, struct slab, link);
     size_t word = 0;
     while (s->used[word] == UINT64_MAX)
         word++;
@@ -132,16 +132,16 @@ size_t places_take(struct places *p, size_t bytes)
     if (++s->used_n == s->places_n)
         list_remove(&s->link);
     p->used_bytes += place_bytes;
-    return ((size_t)(s - p->slabs) << p->slab_bits) + (word * 64 + bit) * place_bytes;
+    return ((size_t)(s - p->all) << p->slab_bits) + (word * 64 + bit) * place_bytes;
 }
 
-void places_give(struct places *p, size_t offset)
+void slabs_give(struct slabs *p, size_t offset)
 {
     if (offset >> p->slab_bits >= p->slabs_n)
         return;
     uint32_t i = (uint32_t)(offset >> p->slab_bits);
     uint32_t within = (uint32_t)(offset - ((size_t)i << p->slab_bits));
-    struct places_slab *s = &p->slabs[i];
+    struct slab *s = &p->all[i];
     if (s->place_bytes == 0) {
         if (s->run_n > 0 && within == 0) {
             p->used_bytes -= (uint64_t)s->run_n << p->slab_bits;

@@ -3,46 +3,46 @@
  * four for each doubling, and is free for any other size once it is empty; what is larger than half
  * a slab takes a run of whole ones (Bonwick, "The Slab Allocator"). The lowest free slab is taken
  * only when those of that size are full, so few pages of the region are ever written. */
-#ifndef TROUPE_BASE_PLACES_H
-#define TROUPE_BASE_PLACES_H
+#ifndef TROUPE_BASE_SLABS_H
+#define TROUPE_BASE_SLABS_H
 
 #include <stddef.h>
 #include <stdint.h>
 
 #include "base/list.h"
 
-enum { PLACE_ALIGN = 64, PLACE_BYTES_MIN = 128, PLACES_SIZES = 32 };
+enum { PLACE_ALIGN = 64, PLACE_BYTES_MIN = 128, PLACE_SIZES = 32 };
 #define PLACE_NONE SIZE_MAX
 
-struct places {
-    struct places_slab *slabs;
+struct slabs {
+    struct slab *all;
     uint8_t *taken; /* by slab */
     uint32_t slabs_n, free_n, excluded_n;
-    uint32_t lowest;                /* no slab below is free */
-    uint8_t slab_bits;              /* a slab has 2 ^ slab_bits bytes */
-    struct list open[PLACES_SIZES]; /* slabs with a free place, by size */
+    uint32_t lowest;               /* no slab below is free */
+    uint8_t slab_bits;             /* a slab has 2 ^ slab_bits bytes */
+    struct list open[PLACE_SIZES]; /* slabs with a free place, by size */
     uint64_t used_bytes;
 };
 
-/* TROUPE_ENOMEM; places_close is due all the same. */
-int places_init(struct places *p, size_t region_bytes);
-void places_close(struct places *p);
-/* Keeps the slabs that these bytes lie in from ever being taken. Only before places_take. */
-void places_exclude(struct places *p, size_t offset, size_t bytes);
+/* TROUPE_ENOMEM; slabs_close is due all the same. */
+int slabs_init(struct slabs *p, size_t region_bytes);
+void slabs_close(struct slabs *p);
+/* Keeps the slabs that these bytes lie in from ever being taken. Only before slabs_take. */
+void slabs_exclude(struct slabs *p, size_t offset, size_t bytes);
 /* Returns the offset of a place for so many bytes, a multiple of PLACE_ALIGN; PLACE_NONE: there is
  * no room. */
-size_t places_take(struct places *p, size_t bytes);
+size_t slabs_take(struct slabs *p, size_t bytes);
 /* Frees a place. An offset that is not that of a taken place is ignored. */
-void places_give(struct places *p, size_t offset);
+void slabs_give(struct slabs *p, size_t offset);
 
 /* Returns the bytes of the slabs that hold places. */
-static inline uint64_t places_taken_bytes(const struct places *p)
+static inline uint64_t slabs_taken_bytes(const struct slabs *p)
 {
     return (uint64_t)(p->slabs_n - p->excluded_n - p->free_n) << p->slab_bits;
 }
 
 /* Returns the bytes of the slabs that are free for any size. */
-static inline uint64_t places_free_bytes(const struct places *p)
+static inline uint64_t slabs_free_bytes(const struct slabs *p)
 {
     return (uint64_t)p->free_n << p->slab_bits;
 }
