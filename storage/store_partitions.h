@@ -6,7 +6,7 @@ struct store_claimed {
     store_pid pid;
     uint64_t epoch;      /* the new one */
     uint64_t epoch_prev; /* what it was before */
-    bool lost;           /* its row still named a backup: what only that had is not in the store */
+    bool lost;           /* a backup was still named, whose copies may not be in the store */
 };
 
 /* A partition whose owner has ended, and whose backup has not released it yet. */

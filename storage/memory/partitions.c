@@ -1,11 +1,12 @@
-/* Who owns a partition, how that changes, and how it has changed: claim, transfer, backup, history.
- * Each is one turn under the database's lock, so there is nothing to wait for and nothing to undo.
- */
+/* The owners and backups of partitions: claim, transfer, backup, history. Each is one turn under
+ * the database's lock, so there is nothing to wait for and nothing to undo. */
 #include "storage/memory/database.h"
 #include "storage/request.h"
 
-/* Why somebody else may take it: what has become of its owner. 0: it is held by an active run. */
-static int cause_to_take(const struct cluster *c, const struct cluster_partition *p)
+    /* Why somebody else may take it: what has become of its owner. 0: it is held by an active run.
+     */
+    static int
+    cause_to_take(const struct cluster *c, const struct cluster_partition *p)
 {
     if (p->node == UINT32_MAX)
         return STORE_CAUSE_FIRST;
