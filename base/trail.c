@@ -271,6 +271,18 @@ void trail_prefetch(const struct trail *t, trail_slot slot)
         __builtin_prefetch(slot_of(t, slot), 1);
 }
 
+void trail_prefetch_place(const struct trail *t, trail_slot slot)
+{
+    if (slot == 0)
+        return;
+    uint32_t place = (uint32_t)atomic_load_explicit(slot_of(t, slot), memory_order_relaxed);
+    uint64_t at = (uint64_t)place * PLACE_ALIGN;
+    if (at >= t->reserved || t->bytes - at < PLACE_BYTES_MIN)
+        return;
+    __builtin_prefetch(t->memory + at, 1);
+    __builtin_prefetch(t->memory + at + PLACE_ALIGN, 1);
+}
+
 /* ---- who reads it ---- */
 
 static bool is_zero(const uint8_t *at, size_t len)

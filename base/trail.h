@@ -73,6 +73,8 @@ void trail_set_missing(struct trail *t, bool missing);
 struct troupe_bytes trail_get(const struct trail *t, trail_slot slot, struct record *record);
 /* Has the processor fetch a slot that will be put soon. */
 void trail_prefetch(const struct trail *t, trail_slot slot);
+/* Has the processor fetch the place of such a slot: a later record will go there. */
+void trail_prefetch_place(const struct trail *t, trail_slot slot);
 
 static inline uint32_t trail_records(const struct trail *t)
 {

@@ -161,6 +161,7 @@ void entities_prefetch(const struct entities *es, struct message *const *group, 
             continue;
         __builtin_prefetch(guesses[i]);
         __builtin_prefetch(&guesses[i]->mailbox);
+        __builtin_prefetch(&guesses[i]->state_bytes);
         __builtin_prefetch(guesses[i]->id);
     }
     for (size_t i = 0; i < n; i++) {

@@ -13,6 +13,7 @@ enum {
     SLOW_MS_MAX = 1000,
     QUICK_NS = 20000,
     UNTIMED_N = 15, /* records that follow a quick one */
+    PREFETCH_AHEAD = 3,
     TOLD_S = 60,
 };
 
@@ -212,6 +213,8 @@ void trail__flush(struct entities *es)
         return;
     for (uint32_t i = 0; i < t->changed_n; i++) {
         struct entity *e = t->changed[i];
+        if (i + PREFETCH_AHEAD < t->changed_n && t->changed[i + PREFETCH_AHEAD] != NULL)
+            trail_prefetch_place(&t->trail, t->changed[i + PREFETCH_AHEAD]->slot);
         if (e == NULL)
             continue;
         struct trail_cost *cost = &t->costs[e->kind];
