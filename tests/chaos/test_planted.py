@@ -29,7 +29,7 @@ ALL = [
     ("forgets", False, {"counters", "registers", "sends", "watches", "bookings"}),
     ("forgets", True, {"counters", "registers", "sends", "watches", "bookings"}),
 ]
-# What is planted in the kinds, settings of two nodes, the kill, and what the judge of losses must say.
+# Cases for the judge of losses: the mistake in the kinds, settings of two nodes, the kill, and the verdict.
 LOSSES = [
     ("", ["--trail-max", "0"], "process killed", r"acknowledged at memory, .* has not died since, but the process of n\d$"),
     ("short", [], "machine killed, and back at once", r"acknowledged at replica, .*: its backup has not died since"),

@@ -1,4 +1,4 @@
-/* What it costs that nothing is lost. A node with a trail stands against one with `trail-max 0`,
+/* The price of losing nothing. A node with a trail stands against one with `trail-max 0`,
  * and calls at level `replica` against calls at `memory` to the same two nodes: in the same run, in
  * turns. The client and all nodes share the machine, so a backup's work shows fully in the rates.
  * deaths.c measures what follows a kill. */

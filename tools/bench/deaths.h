@@ -1,5 +1,5 @@
-/* What follows a kill -9, for the benchmark `replica`: how long it takes until 10,000 entities with
- * unsaved changes answer again, and how many of those changes are lost. */
+/* The aftermath of kill -9, for the benchmark `replica`: how long it takes until 10,000 entities
+ * with unsaved changes answer again, and how many of those changes are lost. */
 #ifndef TROUPE_BENCH_DEATHS_H
 #define TROUPE_BENCH_DEATHS_H
 

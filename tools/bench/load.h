@@ -25,7 +25,7 @@ double latencies_quantile_us(struct latencies *l, double quantile);
 /* Fills an empty batch; false: there is nothing more to send. Called by one thread at a time. */
 typedef bool (*load_fill_cb)(void *data, struct troupe_batch *batch);
 
-/* What the answers with OK have said. To be read when the load has ended. */
+/* Counts of the answers with OK. To be read when the load has ended. */
 struct load_answers {
     uint64_t at[TROUPE_ACK_DURABLE + 1]; /* by the level that was reached */
     struct troupe_bytes expected;        /* as their payload; empty: anything */
