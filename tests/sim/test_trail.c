@@ -166,7 +166,7 @@ static void a_record_stays_until_its_version_is_saved(void **state)
     assert_int_equal(tokens(0, 0), 0);
     troop_send(&t, 0, "bag", "0", "put", 0, 5000);
     troop_run(&t, 10);
-    assert_int_equal(records(0), 0); /* its reply waits for the commit anyway */
+    assert_int_equal(records(0), 0); /* a durable change needs none */
     assert_int_equal(give(0, 0, "add", 1).ack, TROUPE_ACK_MEMORY);
     assert_true(stats_of(0).rows_saved == 1 && only_record(0).version == 2);
 
