@@ -1,6 +1,6 @@
-/* What the files held*.c share. A *ward* is a run of an owner for which this node is a backup. A
- * *holding* is what one ward has sent of one partition at one epoch. A *round* is one rescue, which
- * writes some holdings of one ward. */
+/* The state that the files held*.c share. A *ward* is a run of an owner for which this node is a
+ * backup. A *holding* is what one ward has sent of one partition at one epoch. A *round* is one
+ * rescue, which writes some holdings of one ward. */
 #ifndef TROUPE_NODE_HELD_IMPL_H
 #define TROUPE_NODE_HELD_IMPL_H
 
@@ -42,10 +42,10 @@ struct holding {
     struct held_record **buckets;
     uint32_t mask, count;
     struct round *round;  /* NULL: it is not being written */
-    uint64_t round_bytes; /* what the round has taken of it */
+    uint64_t round_bytes; /* of its records in the round */
     uint64_t retry_ns;    /* the store has refused rows: no round before */
     bool due;             /* to be written, whatever its ward does */
-    bool failed;          /* its last round has */
+    bool failed;          /* the store has refused rows of the last round */
 };
 
 struct held_partition {
@@ -72,7 +72,7 @@ struct held_state {
     bool want_map;
     uint32_t releases_n; /* partitions with `release` */
 
-    /* What has been seen of the node. */
+    /* The node, as the last tick has seen it. */
     uint64_t waits_for_us_n, timeline_ns;
     bool leaseless, stopping;
 };

@@ -1,4 +1,4 @@
-/* What the store's map tells a backup, and its word to the store that a partition may be claimed.
+/* A backup reads the store's map, and tells the store which partitions may be claimed.
  *
  * The map, and not what this node holds, says what is to be released: a row can name a backup that
  * has never got a record of that partition. The order is: seal, write, release. */

@@ -191,7 +191,7 @@ static bool has_partition(const struct held *h, const struct round *round, uint3
     return g != NULL;
 }
 
-/* What finds no round now is looked at again when one has an outcome. */
+/* A holding that finds no round now is looked at again when one has an outcome. */
 static void begin_rounds_of(struct held *h, struct ward *w)
 {
     struct held_state *s = h->state;

@@ -12,7 +12,7 @@ static struct record ghost; /* an entity in a partition of n0 */
 static Troupe__Peer__Copy blank;
 static uint64_t copies_bytes_max;
 
-/* What the backup has answered. */
+/* The backup's answer. */
 struct copied {
     enum troupe_status status;
     bool full;
