@@ -42,6 +42,18 @@ def free_port() -> int:
 
 
 class Calls(unittest.IsolatedAsyncioTestCase):
+    async def test_the_level_that_was_reached_is_told(self) -> None:
+        script = Script(Told(ack=1), Told(ack=2), Told(status=Status.NOT_FOUND, ack=2))
+        told: list[str] = []
+        async with MockNode(script) as node, AsyncClient(node.address) as troupe:
+            await troupe.call("a/1", "b", ack="replica", on_ack=told.append)
+            await troupe.call("a/1", "b", ack="replica", on_ack=told.append)
+            with self.assertRaises(errors.NotFound):
+                await troupe.call("a/1", "b", on_ack=told.append)
+            with self.assertRaisesRegex(errors.InvalidArgument, "'Replica': there are"):
+                await troupe.call("a/1", "b", ack="Replica")  # type: ignore[arg-type]
+        self.assertEqual(told, ["replica", "durable"])
+
     async def test_few_calls_travel_alone_and_many_share(self) -> None:
         asyncio.get_running_loop().set_debug(False)  # which makes this ten times as slow
         async with MockNode(echo) as node, AsyncClient(node.address) as troupe:

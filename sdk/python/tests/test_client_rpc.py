@@ -11,7 +11,7 @@ from troupe.client import rpc
 class Messages(unittest.TestCase):
     def test_the_request_of_the_manual(self) -> None:
         head = rpc.call_head(b"counter", b"42", b"incr")
-        call = rpc.call_body(head, b"", json=False, durable=False)
+        call = rpc.call_body(head, b"", json=False)
         request = rpc.request([(call, 0)], timeout_ms=2000, client=0, acked=0, token=b"")
         self.assertEqual(
             request.hex(" "),
@@ -31,7 +31,7 @@ class Messages(unittest.TestCase):
         self.assertEqual(told.events, [rpc.TopicEvent("1.2", "", b"hi")])
 
     def test_a_request_with_everything(self) -> None:
-        call = rpc.call_body(b"", b"{}", json=True, durable=True)
+        call = rpc.call_body(b"", b"{}", json=True, ack=rpc.ACK_DURABLE)
         request = rpc.request([(call, 5)], timeout_ms=1, client=2, acked=3, token=b"t")
         fields = dict(rpc.read_fields(request))
         self.assertEqual({1: 1, 2: 2, 6: 3, 9: b"t"}, {n: v for n, v in fields.items() if n != 3})

@@ -7,7 +7,7 @@ import type { Entity } from "./worker/entity.ts";
  * How safe a change is when its caller is answered.
  *
  * - `"durable"`: it is committed.
- * - `"soon"`: it is saved within half a minute, with others. A crash of the node may lose it.
+ * - `"soon"`: it is saved within half a minute, with others. It outlives the node's process, but not its machine.
  * - `"volatile"`: it may be lost, in a crash or when nobody has used the entity for a while.
  * - `"read"`: there is none.
  */
@@ -52,8 +52,17 @@ export interface KindClass {
   readonly prototype: object;
 }
 
+/** Where a change is when its caller is answered: with its node, with a second one, too, or in the database. */
+export type Ack = "memory" | "replica" | "durable";
+
 /** Options of a call. */
 export interface CallOptions {
+  /** Where the change has to be before the answer, if the method asks for less. ["memory"] */
+  ack?: Ack;
+  /** Told the level that a successful call has reached, before it returns. */
+  onAck?: (ack: Ack) => void;
+  /** The same as `ack: "durable"`. */
+  durable?: boolean;
   /** For how long to try, in ms. */
   timeout?: number;
   /** Names the call: with the same key it never takes effect twice. Else one is chosen at random. */

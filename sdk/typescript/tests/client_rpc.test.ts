@@ -28,7 +28,7 @@ test("the poll of the manual", () => {
 });
 
 test("a request with everything", () => {
-  const body = callBody(NOTHING, Buffer.from("{}"), { json: true, durable: true });
+  const body = callBody(NOTHING, Buffer.from("{}"), { json: true, ack: 2 });
   const request = requestBody({ timeoutMs: 1, client: 2n, acked: 3n, token: "t" }, [{ body, sequence: 5n }]);
   const call = "22 02 7b 7d 30 02 38 01 29 05 00 00 00 00 00 00 00";
   assert.deepEqual(request, hex(`08 01 11 02 00 00 00 00 00 00 00 31 03 00 00 00 00 00 00 00 4a 01 74 1a 11 ${call}`));

@@ -26,10 +26,11 @@ from .errors import (
 )
 
 if TYPE_CHECKING:
-    from .client import AsyncClient, Client, News, Unanswered
+    from .client import Ack, AsyncClient, Client, News, Unanswered
 
 __all__ = [
     "Aborted",
+    "Ack",
     "AlreadyExists",
     "AsyncClient",
     "Caller",

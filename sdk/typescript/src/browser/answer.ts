@@ -1,9 +1,12 @@
 /** Answers of nodes, whichever way they come. */
 import { Refused } from "../errors.ts";
+import type { Ack } from "../types.ts";
 
 /** The outcome of a question that was asked once. */
 export interface Answer {
   reply?: unknown;
+  /** The level that was reached, if the node tells. */
+  ack?: Ack | undefined;
   /** There is no reply: the node says why. */
   refused?: Refused;
   /** There is none, and no node has said why. */

@@ -1,4 +1,5 @@
 /** Calls that are repeated until there is an answer, over lost connections and nodes that die. */
+import { ackOf } from "../acks.ts";
 import { type Refused, Unanswered } from "../errors.ts";
 import type { Answer } from "./answer.ts";
 import { ageOf, distrustClock, newKey } from "./keys.ts";
@@ -25,7 +26,10 @@ export async function insist(attempt: Attempt, timeout: number, options: PageCal
   const tries = new Tries(options.key, timeout);
   for (;;) {
     const answer = await within(tries.leftMs, options.signal, (signal) => attempt(tries.key, tries.longMs, signal));
-    if (!answer.refused && answer.lost === undefined) return answer.reply;
+    if (!answer.refused && answer.lost === undefined) {
+      options.onAck?.(answer.ack ?? ackOf(options)); // at least what was asked for
+      return answer.reply;
+    }
     const waitMs = tries.judge(answer);
     if (options.once || options.signal?.aborted || waitMs >= tries.timeMs) throw tries.lastWord(answer);
     options.retrying?.(whyOf(answer));

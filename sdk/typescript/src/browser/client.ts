@@ -1,4 +1,5 @@
 /** The client for pages. */
+import { ackOf } from "../acks.ts";
 import { snake } from "../names.ts";
 import type { Watch } from "../news.ts";
 import { Renewal, type TokenFunction } from "../renewal.ts";
@@ -108,7 +109,7 @@ export class Client<Kinds = AnyKinds> {
       ...partsOf(entity),
       method: snake(method),
       body: request === undefined ? "" : write(request, "the request"),
-      durable: options.durable ?? false,
+      ack: ackOf(options),
     };
     const attempt = (key: string, ms: number | undefined, signal: AbortSignal) => this.#ways.ask(call, key, ms, signal);
     return (await this.#insist(attempt, options)) as Reply;

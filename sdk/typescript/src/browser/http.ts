@@ -1,4 +1,5 @@
 /** Questions over HTTP, once each. */
+import { ACKS } from "../acks.ts";
 import { Refused } from "../errors.ts";
 import { read } from "../values.ts";
 import { type Answer, type Problem, refusalOf } from "./answer.ts";
@@ -21,7 +22,8 @@ export async function ask(nodes: Nodes, { path, body, key }: Question, signal: A
   try {
     const response = await nodes.fetch(path, { ...post, headers, signal });
     learnTime(response.headers);
-    if (response.ok) return { reply: await replyOf(response) };
+    const ack = ACKS.find((level) => level === response.headers.get("Troupe-Ack"));
+    if (response.ok) return { reply: await replyOf(response), ack };
     if (response.status >= 502) nodes.leave(address);
     return await refusedBy(response);
   } catch {

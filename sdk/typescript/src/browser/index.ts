@@ -2,7 +2,7 @@
 export { Refused, Unanswered, type Status } from "../errors.ts";
 export type { News, Watch, WatchOptions } from "../news.ts";
 export type { TokenFunction } from "../renewal.ts";
-export type { AnyKinds, CallOptions, Proxy } from "../types.ts";
+export type { Ack, AnyKinds, CallOptions, Proxy } from "../types.ts";
 export { Client, type Caller, type ClientOptions } from "./client.ts";
 export { newKey } from "./keys.ts";
 export type { PageCallOptions } from "./options.ts";

@@ -3,8 +3,6 @@ import type { CallOptions } from "../types.ts";
 
 /** Options of a call from a page. */
 export interface PageCallOptions extends CallOptions {
-  /** The answer comes when the change is safe from a crash, whatever the method says. */
-  durable?: boolean;
   /** Asks only once, in a page that asks again anyway, and wants to tell at once that nobody answers. */
   once?: boolean;
   /** Told before each attempt but the first, with what went wrong. */

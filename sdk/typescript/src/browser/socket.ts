@@ -1,4 +1,5 @@
 /** Calls over a WebSocket, which is there while it is needed. */
+import type { Ack } from "../types.ts";
 import { read } from "../values.ts";
 import { type Answer, type Problem, refusalOf } from "./answer.ts";
 import type { Nodes } from "./nodes.ts";
@@ -21,6 +22,7 @@ interface Said {
   reply?: unknown;
   /** In place of a reply whose type no node knows: base64. */
   bytes?: string;
+  ack?: Ack;
   problem?: Problem;
 }
 
@@ -115,21 +117,21 @@ export class Socket {
     return socket;
   }
 
-  #hear({ n, reply, bytes, problem }: Said): void {
+  #hear({ n, reply, bytes, ack, problem }: Said): void {
     this.#heardAt = Date.now();
     const asked = this.#sent.get(n ?? 0);
     if (problem) asked?.answer({ refused: refusalOf(problem) });
-    else asked?.answer({ reply: bytes === undefined ? reply : bytesOf(bytes) });
+    else asked?.answer({ reply: bytes === undefined ? reply : bytesOf(bytes), ack });
   }
 }
 
-function textOf(n: number, { kind, id, method, body, durable }: Call, key: string, ms: number | undefined): string {
+function textOf(n: number, { kind, id, method, body, ack }: Call, key: string, ms: number | undefined): string {
   const names = JSON.stringify({
     kind,
     id,
     method,
     key,
-    ...(durable && { ack: "durable" }),
+    ...(ack !== "memory" && { ack }),
     ...(ms && { timeout_ms: ms }),
   });
   return `{"n":${n},"call":${body ? `${names.slice(0, -1)},"request":${body}}` : names}}`;

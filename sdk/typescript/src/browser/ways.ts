@@ -1,4 +1,5 @@
 /** The way that a call takes. */
+import type { Ack } from "../types.ts";
 import type { Answer } from "./answer.ts";
 import { ask } from "./http.ts";
 import type { Nodes } from "./nodes.ts";
@@ -11,8 +12,7 @@ export interface Call {
   method: string;
   /** The request as JSON; empty: there is none. */
   body: string;
-  /** See `PageCallOptions.durable`. */
-  durable: boolean;
+  ack: Ack;
 }
 
 /** Browsers have six connections for all pages of an address; some are for streams, and for what pages are made of. */
@@ -59,7 +59,7 @@ export class Ways {
   }
 }
 
-function pathOf({ kind, id, method, durable }: Call, ms: number | undefined): string {
-  const query = [...(durable ? ["ack=durable"] : []), ...(ms ? [`timeout_ms=${ms}`] : [])].join("&");
+function pathOf({ kind, id, method, ack }: Call, ms: number | undefined): string {
+  const query = [...(ack === "memory" ? [] : [`ack=${ack}`]), ...(ms ? [`timeout_ms=${ms}`] : [])].join("&");
   return `/v1/call/${[kind, id, method].map(encodeURIComponent).join("/")}${query && "?"}${query}`;
 }

@@ -1,5 +1,7 @@
 /** A call: what it is made of, what becomes of it on its way, and how it ends for the caller. */
+import { ACKS } from "../acks.ts";
 import { Refused, Unanswered } from "../errors.ts";
+import type { Ack, CallOptions } from "../types.ts";
 import { read } from "../values.ts";
 import type { Span } from "./ids.ts";
 import type { Link } from "./link.ts";
@@ -48,8 +50,8 @@ export class Call {
 }
 
 /** Returns a call with JSON as the core sends it. Throws `Refused` if no node would take it. */
-export function bodyOf(target: Target, request: string, durable: boolean): Buffer {
-  const body = callBody(target.head, Buffer.from(request), { json: true, durable });
+export function bodyOf(target: Target, request: string, ack: Ack): Buffer {
+  const body = callBody(target.head, Buffer.from(request), { json: true, ack: ACKS.indexOf(ack) });
   if (body.length > FRAME_BYTES_MAX - HEAD_BYTES_MAX)
     throw new Refused(
       "RESOURCE_EXHAUSTED",
@@ -59,10 +61,11 @@ export function bodyOf(target: Target, request: string, durable: boolean): Buffe
 }
 
 /** Returns the value of the reply, or throws what there is instead. */
-export function answerOf(call: Call): unknown {
+export function answerOf(call: Call, onAck?: CallOptions["onAck"]): unknown {
   if (call.error) throw call.error;
-  const { code, message, payload } = call.result;
+  const { code, message, payload, ack } = call.result;
   if (code !== Code.OK) throw new Refused(statusOf(code), message);
+  onAck?.(ACKS[ack] ?? "durable");
   if (payload.length === 0) return undefined;
   try {
     return read(payload.toString());

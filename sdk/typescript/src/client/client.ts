@@ -1,4 +1,5 @@
 /** The client for Node.js. */
+import { ackOf } from "../acks.ts";
 import { Unanswered } from "../errors.ts";
 import { kindName, snake } from "../names.ts";
 import type { Watch, WatchOptions } from "../news.ts";
@@ -89,11 +90,11 @@ export class Client<Kinds = AnyKinds> {
     options: ClientCallOptions = {},
   ): Promise<Reply> {
     const target = targetOf(entity, snake(method));
-    const body = bodyOf(target, request === undefined ? "" : write(request, "the request"), options.durable ?? false);
+    const body = bodyOf(target, request === undefined ? "" : write(request, "the request"), ackOf(options));
     const timeout = options.timeout === undefined ? this.#settings.timeout : checkTimeout(options.timeout);
     const call = await this.#make(target, body, timeout, options);
     try {
-      return answerOf(call) as Reply;
+      return answerOf(call, options.onAck) as Reply;
     } catch (error) {
       Error.captureStackTrace(error as Error, this.call); // the author's lines
       throw error;

@@ -26,7 +26,4 @@ export interface ClientOptions {
 }
 
 /** Options of a call. */
-export interface ClientCallOptions extends CallOptions {
-  /** The answer comes after the commit, whatever the method says. */
-  durable?: boolean;
-}
+export type ClientCallOptions = CallOptions;

@@ -50,11 +50,11 @@ export function callHead(kind: string, id: string, method: string): Buffer {
 }
 
 /** Writes a call without its request id, which is drawn when it leaves. */
-export function callBody(head: Buffer, payload: Buffer, { json = false, durable = false }): Buffer {
+export function callBody(head: Buffer, payload: Buffer, { json = false, ack = 0 }): Buffer {
   const call = new Writer(head.length + payload.length + 16).raw(head);
   if (payload.length > 0) call.bytes(4, payload);
   return call
-    .number(6, durable ? ACK_DURABLE : 0)
+    .number(6, ack)
     .number(7, json ? FORMAT_JSON : 0)
     .finish();
 }

@@ -46,6 +46,21 @@ test("a call whose answer is lost is sent again with its key", async (t) => {
   assert.equal(node.asked[2]?.path, "/v1/call/venue/opera/book?ack=durable");
 });
 
+test("a level is asked for, and the one that was reached is told", async (t) => {
+  const node = await MockNode.start(t);
+  const told: string[] = [];
+  node.answer = ({ response }) => {
+    if (node.asked.length === 1) response.setHeader("Troupe-Ack", "durable"); // a proxy may drop it
+    reply(response, {});
+  };
+  const opera = new Client(node.url).get("venue", "opera", { ack: "replica", onAck: (ack) => told.push(ack) });
+  await opera.book({});
+  await opera.book({});
+  assert.equal(node.asked[0]?.path, "/v1/call/venue/opera/book?ack=replica");
+  assert.deepEqual(told, ["durable", "replica"]);
+  await assert.rejects(opera.book({}, { ack: "Replica" as "replica" }), /there are memory, replica and durable/);
+});
+
 test("a node that wants to be left in peace is", async (t) => {
   const node = await MockNode.start(t);
   const at: number[] = [];

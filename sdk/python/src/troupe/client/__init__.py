@@ -9,8 +9,8 @@ Both are the same client (``core``); ``Client`` runs it in a thread of its own.
 """
 
 from .aio import AsyncClient, AsyncWatch
-from .call import Unanswered
+from .call import Ack, Unanswered
 from .sync import Client, Watch
 from .watching import News
 
-__all__ = ["AsyncClient", "AsyncWatch", "Client", "News", "Unanswered", "Watch"]
+__all__ = ["Ack", "AsyncClient", "AsyncWatch", "Client", "News", "Unanswered", "Watch"]

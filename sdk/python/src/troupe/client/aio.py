@@ -12,7 +12,7 @@ from ..entity import Entity, kind_of
 from ..errors import Refused
 from ..jsontext import write
 from ..methods import Method
-from .call import Call, answer_of, body_of, check_name, look_at
+from .call import Ack, Call, OnAck, answer_of, body_of, check_name, level_of, look_at
 from .core import Core
 from .options import Options
 from .watching import Heard, News, Sign, Watcher, Watching
@@ -33,14 +33,22 @@ class AsyncClient(Options):
     _watching: Watching | None = None
 
     def __call__(
-        self, kind: type[E], id: str, *, timeout: Duration | None = None, durable: bool = False
+        self,
+        kind: type[E],
+        id: str,
+        *,
+        timeout: Duration | None = None,
+        ack: Ack = "memory",
+        on_ack: OnAck | None = None,
+        durable: bool = False,
     ) -> type[E]:
         """Return an entity: ``await troupe(Venue, "opera").book(seat=7)``. See ``Client``."""
         about, time = kind_of(kind), self._time(timeout)
+        level = level_of(ack, durable=durable)
 
         async def call(method: Method, request: str) -> Any:
-            body = body_of(f"{about.name}/{id}", method.name, request, durable=durable)
-            return method.read_reply(await self._call(body, time))
+            body = body_of(f"{about.name}/{id}", method.name, request, level)
+            return method.read_reply(await self._call(body, time, on_ack))
 
         return cast("type[E]", Calls(about, id, call))
 
@@ -51,12 +59,14 @@ class AsyncClient(Options):
         arguments: object = None,
         *,
         timeout: Duration | None = None,
+        ack: Ack = "memory",
+        on_ack: OnAck | None = None,
         durable: bool = False,
     ) -> Any:
         """Call a method by name: ``await troupe.call("venue/opera", "book", {"seat": 7})``."""
         request = "" if arguments is None else write(arguments)
-        body = body_of(entity, method, request, durable=durable)
-        return await self._call(body, self._time(timeout))
+        body = body_of(entity, method, request, level_of(ack, durable=durable))
+        return await self._call(body, self._time(timeout), on_ack)
 
     @overload
     async def get(self, kind: type[E], id: str, /, *, timeout: Duration | None = None) -> E: ...
@@ -69,7 +79,7 @@ class AsyncClient(Options):
         body, read = look_at(kind, id)
         return read(await self._call(body, self._time(timeout)))
 
-    async def _call(self, body: bytes, timeout: float) -> Any:
+    async def _call(self, body: bytes, timeout: float, on_ack: OnAck | None = None) -> Any:
         core = self._open()
         over: asyncio.Future[None] = core.loop.create_future()
 
@@ -84,7 +94,7 @@ class AsyncClient(Options):
         except asyncio.CancelledError:
             core.drop(call)
             raise
-        return answer_of(call)
+        return answer_of(call, on_ack)
 
     def watch(self, topic: str, *, after: str = "", latest: bool = False) -> AsyncWatch:
         """Watch a topic: ``async for news in troupe.watch("chat:lobby"): …``. See ``Client``.

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable
 from functools import lru_cache, partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Literal, TypeAlias
 
 from ..entity import Entity, copy_of, kind_of
 from ..errors import Internal, InvalidArgument, ResourceExhausted, refused
@@ -14,6 +14,12 @@ from .rpc import Status
 
 if TYPE_CHECKING:
     from .ids import Span
+
+Ack: TypeAlias = Literal["memory", "replica", "durable"]
+"""Where a change is when its caller is answered: with its node, a second one, or the database."""
+OnAck: TypeAlias = Callable[[Ack], object]
+
+_ACKS: tuple[Ack, ...] = ("memory", "replica", "durable")  # by their numbers on the wire
 
 
 class Unanswered(Exception):
@@ -110,9 +116,16 @@ class Request:
 # ---- the caller's side ----
 
 
-def body_of(entity: str, method: str, request: str, *, durable: bool) -> bytes:
+def level_of(ack: Ack, *, durable: bool) -> int:
+    """Return the number of the level that a caller asks for. Raises ``InvalidArgument``."""
+    if ack not in _ACKS:
+        raise InvalidArgument(f'ack={ack!r}: there are "memory", "replica" and "durable"')
+    return rpc.ACK_DURABLE if durable else _ACKS.index(ack)
+
+
+def body_of(entity: str, method: str, request: str, ack: int = 0) -> bytes:
     """Return a call with JSON as the core sends it. Raises ``Refused`` if no node would take it."""
-    body = rpc.call_body(_head_of(entity, method), request.encode(), json=True, durable=durable)
+    body = rpc.call_body(_head_of(entity, method), request.encode(), json=True, ack=ack)
     if len(body) > rpc.FRAME_BYTES_MAX - rpc.HEAD_BYTES_MAX:
         raise ResourceExhausted(
             f"{entity} {method}: the arguments are {len(body) >> 20} MiB of JSON, and a message has "
@@ -127,20 +140,22 @@ def look_at(kind: type[Entity] | str, id: str | None) -> tuple[bytes, Callable[[
     Without an id the first argument is the whole name, and they get the JSON value.
     """
     if isinstance(kind, str):
-        return body_of(kind, "$get", "", durable=False), lambda state: state
+        return body_of(kind, "$get", ""), lambda state: state
     if id is None:
         raise TypeError(f'which {kind.__name__}? Write get({kind.__name__}, "…")')
-    body = body_of(f"{kind_of(kind).name}/{id}", "$get", "", durable=False)
+    body = body_of(f"{kind_of(kind).name}/{id}", "$get", "")
     return body, partial(copy_of, kind, id)
 
 
-def answer_of(call: Call) -> Any:
+def answer_of(call: Call, on_ack: OnAck | None = None) -> Any:
     """Return the JSON value of the reply, or raise what there is instead."""
     if call.error is not None:
         raise call.error
     result = call.result
     if result.status != Status.OK:
         raise refused(rpc.status_name(result.status), result.message)
+    if on_ack is not None:
+        on_ack(_ACKS[min(result.ack, rpc.ACK_DURABLE)])
     try:
         return json.loads(result.payload) if result.payload else None
     except ValueError as why:

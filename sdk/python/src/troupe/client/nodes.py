@@ -30,7 +30,7 @@ SILENT_S = 5.0
 PATIENCE_ALONE_S = 10.0
 LEARNED_MAX = 64
 
-_STATUS = rpc.call_body(rpc.call_head(b"$node", b"self", b"status"), b"", json=False, durable=False)
+_STATUS = rpc.call_body(rpc.call_head(b"$node", b"self", b"status"), b"", json=False)
 _IDLE_STATES = ("starting", "suspended", "stopping")
 
 

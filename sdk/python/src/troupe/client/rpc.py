@@ -155,9 +155,9 @@ def call_head(kind: bytes, entity: bytes, method: bytes) -> bytes:
     return put_bytes(1, kind) + put_bytes(2, entity) + put_bytes(3, method)
 
 
-def call_body(head: bytes, payload: bytes, *, json: bool, durable: bool) -> bytes:
+def call_body(head: bytes, payload: bytes, *, json: bool, ack: int = 0) -> bytes:
     """Write a call without its request id, which is drawn when it leaves."""
-    end = (b"\x30\x02" if durable else b"") + (b"\x38\x01" if json else b"")
+    end = (bytes((0x30, ack)) if ack else b"") + (b"\x38\x01" if json else b"")
     return b"".join((head, put_bytes(4, payload) if payload else b"", end))
 
 

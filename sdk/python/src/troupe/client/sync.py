@@ -14,7 +14,7 @@ from ..entity import Entity, kind_of
 from ..errors import Refused
 from ..jsontext import write
 from ..methods import Method
-from .call import Unanswered, answer_of, body_of, check_name, look_at
+from .call import Ack, OnAck, Unanswered, answer_of, body_of, check_name, level_of, look_at
 from .options import Options
 from .thread import CoreThread
 from .watching import Heard, News, Sign, Watcher
@@ -35,18 +35,31 @@ class Client(Options):
     _stop: weakref.finalize[Any, Any] | None = None
 
     def __call__(
-        self, kind: type[E], id: str, *, timeout: Duration | None = None, durable: bool = False
+        self,
+        kind: type[E],
+        id: str,
+        *,
+        timeout: Duration | None = None,
+        ack: Ack = "memory",
+        on_ack: OnAck | None = None,
+        durable: bool = False,
     ) -> E:
         """Return an entity, whose methods are calls: ``troupe(Venue, "opera").book(seat=7)``.
 
-        A call takes effect once, also if it has to be repeated; ``durable``: it is answered after
-        the commit, whatever the method says. Raises the node's ``Refused``, or ``Unanswered``.
+        A call takes effect once, also if it has to be repeated. Raises the node's ``Refused``, or
+        ``Unanswered``.
+
+        :param ack: where a change has to be before the answer, if the method asks for less:
+            ``"replica"``, with a second node; ``"durable"``, in the database
+        :param on_ack: is told the level that each successful call has reached
+        :param durable: the same as ``ack="durable"``
         """
         about, time = kind_of(kind), self._time(timeout)
+        level = level_of(ack, durable=durable)
 
         def call(method: Method, request: str) -> Any:
-            body = body_of(f"{about.name}/{id}", method.name, request, durable=durable)
-            return method.read_reply(self._call(body, time))
+            body = body_of(f"{about.name}/{id}", method.name, request, level)
+            return method.read_reply(self._call(body, time, on_ack))
 
         return cast("E", Calls(about, id, call))
 
@@ -57,11 +70,14 @@ class Client(Options):
         arguments: object = None,
         *,
         timeout: Duration | None = None,
+        ack: Ack = "memory",
+        on_ack: OnAck | None = None,
         durable: bool = False,
     ) -> Any:
         """Call a method by name: ``troupe.call("venue/opera", "book", {"seat": 7})``."""
         request = "" if arguments is None else write(arguments)
-        return self._call(body_of(entity, method, request, durable=durable), self._time(timeout))
+        body = body_of(entity, method, request, level_of(ack, durable=durable))
+        return self._call(body, self._time(timeout), on_ack)
 
     @overload
     def get(self, kind: type[E], id: str, /, *, timeout: Duration | None = None) -> E: ...
@@ -78,8 +94,8 @@ class Client(Options):
         body, read = look_at(kind, id)
         return read(self._call(body, self._time(timeout)))
 
-    def _call(self, body: bytes, timeout: float) -> Any:
-        return answer_of(self._open().call(body, timeout, self._user))
+    def _call(self, body: bytes, timeout: float, on_ack: OnAck | None = None) -> Any:
+        return answer_of(self._open().call(body, timeout, self._user), on_ack)
 
     def watch(self, topic: str, *, after: str = "", latest: bool = False) -> Watch:
         """Watch a topic: ``for news in troupe.watch("chat:lobby"): …``, until it is closed.
