@@ -165,17 +165,21 @@ static const char *content_type(const struct gateway_config *config, const struc
     return is_json ? "application/json" : "application/octet-stream";
 }
 
+const char *gateway__ack_name(unsigned ack)
+{
+    static const char *const acks[] = {"memory", "replica", "durable"};
+    return acks[ack <= TROUPE_ACK_DURABLE ? ack : TROUPE_ACK_MEMORY];
+}
+
 /* How the entity stands, and how safe that is. */
 static void add_entity(struct arena *arena, const struct rpc_result *result,
                        struct gateway_response *response)
 {
-    static const char *const acks[] = {"memory", "replica", "durable"};
     struct json_text version = {.arena = arena};
     json_text_put_uint(&version, result->version);
     if (!version.is_full)
         gateway__add_field(response, "Troupe-Version", troupe_bytes(version.data, version.len));
-    if (result->ack <= TROUPE_ACK_DURABLE)
-        add_text(response, "Troupe-Ack", acks[result->ack]);
+    add_text(response, "Troupe-Ack", gateway__ack_name(result->ack));
 }
 
 void gateway_answer(const struct gateway_config *config, struct arena *arena,

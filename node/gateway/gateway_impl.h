@@ -62,6 +62,7 @@ bool gateway__refuse(struct work *w, enum troupe_status status, const char *form
 void gateway__put_problem(struct json_text *t, unsigned http, enum troupe_status status,
                           struct troupe_bytes text);
 unsigned gateway__http_status(enum troupe_status status);
+const char *gateway__ack_name(unsigned ack);
 /* Returns a part of an error text: at most 80 bytes, and printable. */
 const char *gateway__show(struct arena *arena, struct troupe_bytes text);
 

@@ -264,7 +264,10 @@ struct troupe_bytes gateway_socket_reply(const struct gateway_config *config, st
         json_text_put(&t, (const char *)r.body.data, r.body.len);
     else
         json_text_put_base64(&t, r.body);
-    json_text_put_literal(&t, ",\"version\":");
+    const char *ack = gateway__ack_name(reply->results[0].ack);
+    json_text_put_literal(&t, ",\"ack\":\"");
+    json_text_put(&t, ack, strlen(ack));
+    json_text_put_literal(&t, "\",\"version\":");
     json_text_put_uint(&t, reply->results[0].version);
     json_text_put_literal(&t, "}");
     return t.is_full ? troupe_bytes(NULL, 0) : troupe_bytes(t.data, t.len);

@@ -76,6 +76,8 @@ void load_report_result(struct load_report *r, uint64_t line,
     pthread_mutex_lock(&r->mu);
     unsigned status = (unsigned)result->status;
     r->counts.by_status[status < TROUPE_STATUS_COUNT ? status : TROUPE_UNKNOWN]++;
+    if (status == TROUPE_OK && result->ack <= TROUPE_ACK_DURABLE)
+        r->counts.by_ack[result->ack]++;
     if (r->listener.result != NULL) {
         if (r->listener.result(r->listener.data, line, result))
             ++*(result->status == TROUPE_OK ? &r->counts.ok : &r->counts.failed);
@@ -128,12 +130,21 @@ json_t *load_report_statuses(const struct load_counts *c)
     return by_status;
 }
 
+static json_t *acks_json(const struct load_counts *c)
+{
+    json_t *by_ack = json_object();
+    for (int i = 0; i <= TROUPE_ACK_DURABLE; i++)
+        json_object_set_new(by_ack, output_acks[i], json_integer((json_int_t)c->by_ack[i]));
+    return by_ack;
+}
+
 static void finish_json(const struct load_counts *c, double seconds, double rate)
 {
-    json_t *all = json_pack("{s:I, s:I, s:I, s:I, s:f, s:f, s:o}", "calls", (json_int_t)c->calls,
-                            "ok", (json_int_t)c->ok, "failed", (json_int_t)c->failed, "malformed",
-                            (json_int_t)c->malformed, "seconds", seconds, "calls_per_s", rate,
-                            "errors", load_report_statuses(c));
+    json_t *all =
+        json_pack("{s:I, s:I, s:I, s:I, s:f, s:f, s:o, s:o}", "calls", (json_int_t)c->calls, "ok",
+                  (json_int_t)c->ok, "failed", (json_int_t)c->failed, "malformed",
+                  (json_int_t)c->malformed, "seconds", seconds, "calls_per_s", rate, "acks",
+                  acks_json(c), "errors", load_report_statuses(c));
     json_dumpf(all, stdout, JSON_COMPACT | JSON_REAL_PRECISION(6));
     putchar('\n');
     json_decref(all);
@@ -157,6 +168,10 @@ static void finish_text(const struct load_counts *c, double seconds, double rate
     fprintf(stderr, "%s calls: %s OK, %s failed, in %.2f s (%s/s)\n",
             output_number(c->calls, calls), output_number(c->ok, ok),
             output_number(c->failed, failed), seconds, output_number((uint64_t)rate, per_s));
+    if (c->by_ack[TROUPE_ACK_REPLICA] > 0)
+        fprintf(stderr, "  OK at level replica: %s; durable: %s\n",
+                output_number(c->by_ack[TROUPE_ACK_REPLICA], ok),
+                output_number(c->by_ack[TROUPE_ACK_DURABLE], calls));
     load_report_show_statuses(c);
 }
 

@@ -17,6 +17,7 @@ struct load_counts {
     uint64_t unanswered; /* of failed: no node answered */
     uint64_t malformed;  /* lines that were no call */
     uint64_t by_status[TROUPE_STATUS_COUNT];
+    uint64_t by_ack[TROUPE_ACK_DURABLE + 1]; /* of those that were OK: the level reached */
 };
 
 /* For a command that wants to know more. Called under the lock, on any thread. */
