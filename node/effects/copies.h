@@ -79,9 +79,9 @@ static inline void copies_losses_add(struct copies_losses *all, uint32_t pid, co
 
 struct copies_figures {
     /* As an owner. */
-    uint32_t partitions_paired;    /* whose rows name a backup that counts */
+    uint32_t partitions_paired;    /* partitions whose rows name a backup that counts */
     uint64_t sent, sent_bytes;     /* records, so far */
-    uint64_t replies;              /* that left at level replica, so far */
+    uint64_t replies;              /* replies that left at level replica, so far */
     uint64_t fallbacks[FALLBACKS]; /* calls at level replica that waited for the store, so far */
 
     /* As a backup. */
@@ -90,7 +90,7 @@ struct copies_figures {
     uint64_t rescued; /* records that were written in their owner's name, so far */
 
     /* As a claimant. */
-    uint32_t partitions_awaited;        /* that wait for their backup to write */
+    uint32_t partitions_awaited;        /* partitions that wait for their backup to write */
     const struct copies_losses *losses; /* NULL: none */
 };
 

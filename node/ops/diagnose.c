@@ -133,6 +133,7 @@ static void diagnose_load(const struct ops *ops, struct troubles *list)
     ops__tell_busy(ops, list);     /* first: others may follow from it */
     if (health_is_well(ops->view)) /* else they follow from that */
         strain_judge(&sums, c->slow_commit_ms, c->slow_call_ms, list);
+    strain_judge_copies(&sums, list);
 }
 
 static void diagnose_entities(const Troupe__Rpc__NodeStatus *s, struct troubles *list)
@@ -158,6 +159,31 @@ static void diagnose_tables(const struct ops *ops, struct troubles *list)
             troubles_add(list, CAUSE_ROWS_REFUSED, ops->kinds->all[i].def->name,
                          "rows have been refused for more than a minute, first those of %s",
                          refusal);
+    }
+}
+
+/* ---- backups ---- */
+
+static void diagnose_copies(const struct ops *ops, const Troupe__Rpc__NodeCopies *c,
+                            struct troubles *list)
+{
+    uint64_t now_ms = ops->fx->now.wall_ms;
+    if (c->partitions_awaited > 0)
+        troubles_add(list, CAUSE_BACKUP_AWAITED, "",
+                     "%" PRIu32 " partitions wait until their backup has written what it holds",
+                     c->partitions_awaited);
+    for (size_t i = 0; i < c->n_losses; i++) {
+        const Troupe__Rpc__CopiesLoss *l = c->losses[i];
+        troubles_add(list, CAUSE_COPIES_LOST, "",
+                     "changes at level replica may be LOST in %" PRIu32
+                     " partitions that it took over %s ago: "
+                     "their owner %s died, and their backup %s %s; `troupe why --partition %" PRIu32
+                     "` shows one",
+                     l->partitions, span(now_ms > l->at_ms ? now_ms - l->at_ms : 0).text,
+                     l->owner[0] == '\0' ? "(unknown)" : l->owner,
+                     l->backup[0] == '\0' ? "(unknown)" : l->backup,
+                     l->backup_lived ? "did not write them in time" : "died, too",
+                     l->first_partition);
     }
 }
 
@@ -228,6 +254,7 @@ void ops__diagnose(const struct ops *ops, const Troupe__Rpc__NodeStatus *status,
     diagnose_load(ops, list);
     diagnose_entities(status, list);
     diagnose_tables(ops, list);
+    diagnose_copies(ops, status->copies, list);
     diagnose_security(ops, status, list);
     diagnose_cluster(ops, status, list);
 }

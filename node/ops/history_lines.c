@@ -67,6 +67,14 @@ static float connections(const struct history_window *w)
     return (float)n;
 }
 
+static float fallbacks(const struct history_window *w)
+{
+    uint64_t n = 0;
+    for (size_t i = 0; i < FALLBACKS; i++)
+        n += w->now->stats.copies.fallbacks[i] - w->before->stats.copies.fallbacks[i];
+    return (float)((double)n / w->seconds);
+}
+
 #define RATE(field)       .how = LINE_RATE, .figure = STATS_FIGURE(field, 1)
 #define NOW(field)        .how = LINE_NOW, .figure = STATS_FIGURE(field, 1)
 #define PEAK(field, unit) .how = LINE_PEAK, .figure = STATS_FIGURE(field, unit)
@@ -116,6 +124,10 @@ const struct history_line history_lines[] = {
     {"cpu", "%", .reckon = cpu_percent},
     {"process_memory", "bytes", NOW(outside.memory_bytes)},
     {"descriptors", "", NOW(outside.descriptors)},
+    {"trail", "bytes", PEAK(trail.bytes, 1)},
+    {"copies_held", "bytes", PEAK(copies.held_bytes, 1)},
+    {"replica", "/s", RATE(copies.replies)},
+    {"replica_as_durable", "/s", .reckon = fallbacks},
 };
 
 const size_t history_lines_n = sizeof history_lines / sizeof history_lines[0];

@@ -39,6 +39,12 @@ static inline void ops__changed(struct ops *ops)
 /* Adds what keeps the node busy, if something does. */
 void ops__tell_busy(const struct ops *ops, struct troubles *list);
 
+/* ---- copies.c ---- */
+
+/* Returns the node's trail and backups, in the arena; NULL: out of memory. */
+Troupe__Rpc__NodeCopies *ops__copies(const struct ops *ops, const struct runtime_stats *stats,
+                                     struct arena *arena);
+
 /* ---- diagnose.c ---- */
 
 /* Adds all that is wrong, by the figures of the status. */

@@ -71,4 +71,7 @@ void ops_stats(const struct ops *ops, struct runtime_time now, struct runtime_st
     calls_stats(ops->calls, stats);
     entities_stats(ops->entities, stats);
     reminders_stats(ops->reminders, stats);
+    replicas_stats(ops->replicas, stats);
+    held_stats(ops->held, stats);
+    claims_stats(ops->ownership_part, stats);
 }

@@ -330,8 +330,10 @@ static void examine(struct ops *ops, const struct runtime_stats *stats,
     fill_cluster(ops, status);
     status->loop_lag_us = sums.loop_lag_us;
     status->commit_mean_us = sums.commit_mean_us;
-    if (list_waits(ops, arena, status) && list_store_troubles(ops, arena, status) &&
-        list_kinds(ops, arena, status) && list_held(ops, arena, status))
+    status->copies = ops__copies(ops, stats, arena);
+    if (status->copies != NULL && list_waits(ops, arena, status) &&
+        list_store_troubles(ops, arena, status) && list_kinds(ops, arena, status) &&
+        list_held(ops, arena, status))
         ops__diagnose(ops, status, list);
     else
         list->failed = true;

@@ -5,7 +5,8 @@
 
 void strain_note(struct strain *strain, const struct runtime_stats *stats)
 {
-    strain->seconds[strain->n++ % (STRAIN_SECONDS + 1)] = (struct strain_second){
+    struct strain_second *second = &strain->seconds[strain->n++ % (STRAIN_SECONDS + 1)];
+    *second = (struct strain_second){
         .commits = stats->commits,
         .commits_us = stats->commits_us,
         .calls = stats->calls,
@@ -14,8 +15,10 @@ void strain_note(struct strain *strain, const struct runtime_stats *stats)
         .refused = {[STRAIN_MEMORY] = stats->refused_memory,
                     [STRAIN_ENTITIES] = stats->refused_entities,
                     [STRAIN_RPC_MEMORY] = stats->outside.no_memory},
+        .trail_full = stats->trail.full,
         .loop_lag_us = stats->outside.loop_lag_us,
     };
+    memcpy(second->fallbacks, stats->copies.fallbacks, sizeof second->fallbacks);
 }
 
 struct strain_sums strain_sum(const struct strain *strain, uint64_t late_ms)
@@ -35,6 +38,9 @@ struct strain_sums strain_sum(const struct strain *strain, uint64_t late_ms)
     sums.cpu_percent = (uint32_t)((last->cpu_us - first->cpu_us) / (seconds - 1) / 10000);
     for (size_t i = 0; i < STRAIN_LIMITS; i++)
         sums.refused[i] = last->refused[i] - first->refused[i];
+    sums.trail_full = last->trail_full - first->trail_full;
+    for (size_t i = 0; i < FALLBACKS; i++)
+        sums.fallbacks[i] = last->fallbacks[i] - first->fallbacks[i];
     for (uint64_t i = 1; i < seconds; i++) {
         const struct strain_second *s = &strain->seconds[(strain->n - i) % (STRAIN_SECONDS + 1)];
         sums.late_seconds += late_ms != 0 && s->loop_lag_us >= late_ms * 1000;
@@ -58,6 +64,29 @@ static void judge_refusals(const struct strain_sums *s, struct troubles *list)
                          "it refuses calls for lack of memory (%" PRIu64
                          " in the last %d s): %s, or add a node",
                          s->refused[i], STRAIN_SECONDS, advice[i]);
+}
+
+void strain_judge_copies(const struct strain_sums *s, struct troubles *list)
+{
+    static const char *const reasons[FALLBACKS] = {
+        [FALLBACK_ALONE] = "there is no other node that could be the backup",
+        [FALLBACK_UNPAIRED] = "their partitions had no backup yet, or were changing it",
+        [FALLBACK_OLD_PEER] = "the backup's version keeps no copies; upgrade it",
+        [FALLBACK_LARGE] = "states above 64 KiB are not copied",
+        [FALLBACK_SLOW] = "the backup did not confirm in time",
+        [FALLBACK_NO_ROOM] = "the backup has no room; raise copies-max",
+    };
+    if (s->trail_full > 0)
+        troubles_add(list, CAUSE_TRAIL_FULL, "",
+                     "its trail is full (%" PRIu64
+                     " times in the last %d s): entities are saved at once instead, and until then "
+                     "a killed process loses their changes; raise trail-max",
+                     s->trail_full, STRAIN_SECONDS);
+    for (size_t i = 0; i < FALLBACKS; i++)
+        if (s->fallbacks[i] > 0)
+            troubles_add(list, CAUSE_REPLICA_AS_DURABLE, "",
+                         "level replica was served as durable (%" PRIu64 " in the last %d s): %s",
+                         s->fallbacks[i], STRAIN_SECONDS, reasons[i]);
 }
 
 /* Returns the cause and subject of what is slow: the first of a busy kind, a node without time and

@@ -71,6 +71,21 @@ const struct cause_info causes[CAUSES] = {
                             "Mend what the reason names. The rows are tried again within 5 "
                             "minutes, or at once by `troupe map rebuild KIND`.",
                             "Do not restart nodes for it: the entities are saved.", "kind"},
+    [CAUSE_TRAIL_FULL] =
+        {"trail_full", DEGRADED, "A node's trail is full",
+         "Raise trail-max, or have kinds with large states saved more often.",
+         "Do not kill the node meanwhile: what found no room is lost until it is saved."},
+    [CAUSE_REPLICA_AS_DURABLE] =
+        {"replica_as_durable", NOTE, "Calls at level replica wait for the database",
+         "They are as safe, but slower. If it lasts, mend the reason that is named.", ""},
+    [CAUSE_BACKUP_AWAITED] =
+        {"backup_awaited", CRITICAL, "Partitions wait for their backup",
+         "Wait some seconds: the backup writes what it holds of their former owner.",
+         "Do not kill the backup: it has the only copy."},
+    [CAUSE_COPIES_LOST] = {"copies_lost", NOTE, "Changes at level replica may be lost",
+                           "`troupe why KIND/ID` tells whether an entity is concerned. Give nodes "
+                           "that fail together the same zone.",
+                           ""},
     [CAUSE_SECURITY] = {"security", NOTE, "A node is not as safe as it should be",
                         "Mend the setting or the file that is named.", ""},
     [CAUSE_CERTIFICATE_ENDS] = {"certificate_ends", NOTE, "A certificate expires soon",

@@ -104,6 +104,8 @@ static void wire_above(struct runtime *rt)
     rt->ops.handoffs = &rt->handoffs;
     rt->ops.reminders = &rt->reminders;
     rt->ops.topics = &rt->topics;
+    rt->ops.replicas = &rt->replicas;
+    rt->ops.held = &rt->held;
     rt->ops.ownership = &rt->ownership;
     rt->ops.lease = &rt->lease;
 }

@@ -1,5 +1,5 @@
 troupe_library(troupe_cli_parts
-  SOURCES acl.c acl_file.c call.c cert.c check.c cluster_layout.c compare.c connect.c dev.c dev_files.c dev_log.c dev_node.c dev_python.c dev_run.c dev_typescript.c drain.c duration.c evict.c forget.c get.c judge.c kinds.c streams.c line_reader.c load.c load_line.c load_report.c
+  SOURCES acl.c acl_file.c call.c cert.c check.c cluster_layout.c copies_layout.c compare.c connect.c dev.c dev_files.c dev_log.c dev_node.c dev_python.c dev_run.c dev_typescript.c drain.c duration.c evict.c forget.c get.c judge.c kinds.c streams.c line_reader.c load.c load_line.c load_report.c
     map.c members.c members_layout.c methods.c nagios.c near.c new_kind.c options.c output.c plans.c plans_layout.c progress.c publish.c quarantine.c quarantine_layout.c reload.c ring.c ring_layout.c settings.c share.c status.c status_layout.c fresh.c inventory.c list.c purge.c catalogue.c explain.c
     csv.c csv_field.c csv_header.c csv_number.c csv_sheet.c csv_time.c csv_value.c
     import.c import_errors.c import_input.c import_line.c import_seen.c import_shape.c load_run.c

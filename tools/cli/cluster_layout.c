@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "tools/cli/copies_layout.h"
 #include "tools/cli/duration.h"
 #include "tools/cli/members_layout.h"
 #include "tools/cli/output.h"
@@ -84,6 +85,16 @@ static void print_nodes(FILE *out, const struct cluster_view *v)
     putc('\n', out);
 }
 
+static void print_copies(FILE *out, const struct cluster_view *v)
+{
+    bool printed = false;
+    for (size_t i = 0; i < v->nodes_n; i++)
+        if (v->nodes[i].status != NULL && copies_layout_short(out, v->nodes[i].status))
+            printed = true;
+    if (printed)
+        putc('\n', out);
+}
+
 static void print_verdict(FILE *out, const struct verdict *v)
 {
     fprintf(out, "%-13s%s\n", "verdict", v->code == EXIT_OK ? "HEALTHY" : "DEGRADED");
@@ -102,6 +113,7 @@ void cluster_layout(FILE *out, const struct cluster_view *v, const struct verdic
     } else {
         print_head(out, v);
         print_nodes(out, v);
+        print_copies(out, v);
     }
     print_verdict(out, verdict);
 }

@@ -2,11 +2,13 @@
 #include "tools/cli/ring_layout.h"
 #include "tools/cli/watch.h"
 
-enum { DEFAULT_TIMEOUT_MS = 5000, WATCH_MS = 1000 };
+enum { DEFAULT_TIMEOUT_MS = 5000, WATCH_MS = 1000, STORE_MS = 1000 };
 
 static const char about[] =
     "Shows how many partitions every node owns now (OWNED) and as the ring proposes (RING), how\n"
-    "many it has to give and to get for that, and for how many it is the backup.";
+    "many it has to give and to get for that, and for how many it is proposed as the backup "
+    "(BACKUPS)\n"
+    "and counts as such (PAIRED, once there are calls at level replica).";
 
 static const char epilogue[] = "Exit codes: 0 OK, and when Ctrl-C ends --watch; 1 the answer was "
                                "an error, or the node is too\n"
@@ -19,12 +21,16 @@ struct ring_options {
 static int look(struct watch *watch, struct troupe_client *client, FILE *out, FILE *errors)
 {
     const struct ring_options *o = watch->data;
-    struct view view;
+    struct view view, store = {0};
     int rc = watch_ask(watch, client, VIEW_STATUS | VIEW_MEMBERS | VIEW_RING, &view, out, errors);
+    if (rc == EXIT_OK) /* the ring is shown without, if the store does not tell */
+        view_ask(client, VIEW_OWNERS, STORE_MS, &store);
     if (rc == EXIT_OK && watch->common.json)
-        view_print_json(out, ring_json(view.status, view.members, view.ring, o->partitions));
+        view_print_json(
+            out, ring_json(view.status, view.members, view.ring, store.owners, o->partitions));
     else if (rc == EXIT_OK)
-        ring_layout(out, view.status, view.members, view.ring, o->partitions);
+        ring_layout(out, view.status, view.members, view.ring, store.owners, o->partitions);
+    view_close(&store);
     view_close(&view);
     return rc;
 }

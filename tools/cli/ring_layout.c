@@ -89,6 +89,17 @@ static struct node_counts *count_nodes(const Troupe__Rpc__Ring *r,
     return all;
 }
 
+/* Counts the partitions whose backup is that node, by the store; name NULL: any node. */
+static uint32_t count_paired(const Troupe__Rpc__Owners *store, const char *name)
+{
+    uint32_t n = 0;
+    for (size_t pid = 0; store != NULL && pid < store->n_backup; pid++) {
+        const char *backup = view_backup(store, pid);
+        n += backup != NULL && (name == NULL || strcmp(backup, name) == 0);
+    }
+    return n;
+}
+
 /* ---- for people ---- */
 
 static void print_summary(FILE *out, const Troupe__Rpc__Members *members,
@@ -108,16 +119,18 @@ static void print_summary(FILE *out, const Troupe__Rpc__Members *members,
 }
 
 static void print_nodes(FILE *out, const Troupe__Rpc__NodeStatus *asked,
-                        const Troupe__Rpc__Members *members, const Troupe__Rpc__Ring *r)
+                        const Troupe__Rpc__Members *members, const Troupe__Rpc__Ring *r,
+                        const Troupe__Rpc__Owners *store)
 {
     static const struct table_column columns[] = {
         {"", false},    {"NODE", false},   {"PRESENCE", false}, {"STATE", false},  {"OWNED", true},
-        {"RING", true}, {"TO GIVE", true}, {"TO GET", true},    {"BACKUPS", true},
+        {"RING", true}, {"TO GIVE", true}, {"TO GET", true},    {"BACKUPS", true}, {"PAIRED", true},
     };
     size_t n;
     struct table table;
     struct node_counts *nodes = count_nodes(r, members, &n);
-    table_init(&table, columns, sizeof columns / sizeof columns[0]);
+    bool has_pairs = count_paired(store, NULL) > 0;
+    table_init(&table, columns, sizeof columns / sizeof columns[0] - !has_pairs);
     table.out_of_memory = nodes == NULL;
     for (size_t i = 0; nodes != NULL && i < n; i++) {
         const Troupe__Rpc__Member *m = view_find(members, nodes[i].name);
@@ -130,6 +143,8 @@ static void print_nodes(FILE *out, const Troupe__Rpc__NodeStatus *asked,
         table_number(&table, nodes[i].give);
         table_number(&table, nodes[i].get);
         table_number(&table, nodes[i].backups);
+        if (has_pairs)
+            table_number(&table, count_paired(store, nodes[i].name));
     }
     table_print(&table, out);
     table_close(&table);
@@ -137,7 +152,7 @@ static void print_nodes(FILE *out, const Troupe__Rpc__NodeStatus *asked,
 }
 
 static void print_partitions(FILE *out, const Troupe__Rpc__Members *members,
-                             const Troupe__Rpc__Ring *r)
+                             const Troupe__Rpc__Ring *r, const Troupe__Rpc__Owners *store)
 {
     static const struct table_column columns[] = {
         {"PARTITION", true}, {"OWNER", false},  {"EPOCH", true},
@@ -150,7 +165,9 @@ static void print_partitions(FILE *out, const Troupe__Rpc__Members *members,
         table_cell(&table, "%s", name_of(r, r->owner[pid]));
         table_cell(&table, "%" PRIu64, r->epoch[pid]);
         table_cell(&table, "%s", name_of(r, r->proposed[pid]));
-        table_cell(&table, "%s", name_of(r, r->backup[pid]));
+        const char *paired = view_backup(store, pid);
+        table_cell(&table, "%s%s", paired != NULL ? paired : name_of(r, r->backup[pid]),
+                   paired != NULL ? ", paired" : "");
         table_cell(&table, "%s",
                    r->owner[pid] == 0                            ? "unowned"
                    : is_gone(members, name_of(r, r->owner[pid])) ? "its owner is gone"
@@ -163,13 +180,14 @@ static void print_partitions(FILE *out, const Troupe__Rpc__Members *members,
 }
 
 void ring_layout(FILE *out, const Troupe__Rpc__NodeStatus *asked,
-                 const Troupe__Rpc__Members *members, const Troupe__Rpc__Ring *r, bool partitions)
+                 const Troupe__Rpc__Members *members, const Troupe__Rpc__Ring *r,
+                 const Troupe__Rpc__Owners *store, bool partitions)
 {
     members_headline(out, asked);
     print_summary(out, members, r);
-    print_nodes(out, asked, members, r);
+    print_nodes(out, asked, members, r, store);
     if (partitions)
-        print_partitions(out, members, r);
+        print_partitions(out, members, r, store);
 }
 
 /* ---- for programs ---- */
@@ -185,35 +203,38 @@ static json_t *u64_json(uint64_t number)
     return json_sprintf("%" PRIu64, number);
 }
 
-static json_t *nodes_json(const Troupe__Rpc__Ring *r, const Troupe__Rpc__Members *members)
+static json_t *nodes_json(const Troupe__Rpc__Ring *r, const Troupe__Rpc__Members *members,
+                          const Troupe__Rpc__Owners *store)
 {
     size_t n;
+    bool is_told = store != NULL && store->n_backup > 0;
     json_t *list = json_array();
     struct node_counts *nodes = count_nodes(r, members, &n);
     for (size_t i = 0; nodes != NULL && i < n; i++)
-        json_array_append_new(list, json_pack("{s:s, s:i, s:i, s:i, s:i, s:i}", "name",
-                                              nodes[i].name, "owned", (int)nodes[i].owned,
-                                              "proposed", (int)nodes[i].proposed, "to_give",
-                                              (int)nodes[i].give, "to_get", (int)nodes[i].get,
-                                              "backups", (int)nodes[i].backups));
+        json_array_append_new(
+            list, json_pack("{s:s, s:i, s:i, s:i, s:i, s:i, s:o*}", "name", nodes[i].name, "owned",
+                            (int)nodes[i].owned, "proposed", (int)nodes[i].proposed, "to_give",
+                            (int)nodes[i].give, "to_get", (int)nodes[i].get, "backups",
+                            (int)nodes[i].backups, "paired",
+                            is_told ? json_integer(count_paired(store, nodes[i].name)) : NULL));
     free(nodes);
     return list;
 }
 
-static json_t *partitions_json(const Troupe__Rpc__Ring *r)
+static json_t *partitions_json(const Troupe__Rpc__Ring *r, const Troupe__Rpc__Owners *store)
 {
     json_t *list = json_array();
     for (size_t pid = 0; pid < r->n_owner; pid++)
-        json_array_append_new(list, json_pack("{s:i, s:o, s:o, s:o, s:o}", "partition", (int)pid,
-                                              "owner", name_json(r, r->owner[pid]), "epoch",
-                                              u64_json(r->epoch[pid]), "proposed",
-                                              name_json(r, r->proposed[pid]), "backup",
-                                              name_json(r, r->backup[pid])));
+        json_array_append_new(
+            list, json_pack("{s:i, s:o, s:o, s:o, s:o, s:s*}", "partition", (int)pid, "owner",
+                            name_json(r, r->owner[pid]), "epoch", u64_json(r->epoch[pid]),
+                            "proposed", name_json(r, r->proposed[pid]), "backup",
+                            name_json(r, r->backup[pid]), "paired", view_backup(store, pid)));
     return list;
 }
 
 json_t *ring_json(const Troupe__Rpc__NodeStatus *asked, const Troupe__Rpc__Members *members,
-                  const Troupe__Rpc__Ring *r, bool partitions)
+                  const Troupe__Rpc__Ring *r, const Troupe__Rpc__Owners *store, bool partitions)
 {
     struct ring_counts counts = ring_count(r, members);
     json_t *all = json_pack(
@@ -221,8 +242,8 @@ json_t *ring_json(const Troupe__Rpc__NodeStatus *asked, const Troupe__Rpc__Membe
         "cluster_uid", asked->cluster_uid, "answered_by", asked->name, "partitions",
         (int)r->n_owner, "unowned", (int)counts.unowned, "moving", (int)counts.moving, "settled",
         counts.unowned == 0 && counts.moving == 0, "ring_hash", u64_json(r->ring_hash),
-        "owners_hash", u64_json(r->owners_hash), "nodes", nodes_json(r, members));
+        "owners_hash", u64_json(r->owners_hash), "nodes", nodes_json(r, members, store));
     if (all != NULL && partitions)
-        json_object_set_new(all, "map", partitions_json(r));
+        json_object_set_new(all, "map", partitions_json(r, store));
     return all;
 }

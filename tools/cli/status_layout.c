@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdarg.h>
 
+#include "tools/cli/copies_layout.h"
 #include "tools/cli/duration.h"
 #include "tools/cli/output.h"
 
@@ -80,6 +81,7 @@ void status_layout(FILE *out, const Troupe__Rpc__NodeStatus *s)
     line(out, "persistence", "lag %s; %s rows saved, %s loaded, %s saves under way",
          duration_text(s->persist_lag_ms, lag), n(s->rows_saved).text, n(s->rows_loaded).text,
          n(s->saves_in_flight).text);
+    copies_layout(out, s);
     if (s->reminders > 0 || s->messages > 0 || s->overdue > 0)
         line(out, "plans", "%s reminders done, %s durable messages executed; %s entities overdue",
              n(s->reminders).text, n(s->messages).text, n(s->overdue).text);

@@ -35,12 +35,20 @@ bool view_ring_is_sound(const Troupe__Rpc__Ring *r)
     return true;
 }
 
+const char *view_backup(const Troupe__Rpc__Owners *o, size_t pid)
+{
+    return o == NULL || pid >= o->n_backup || o->backup[pid] == 0
+               ? NULL
+               : o->nodes[o->backup[pid] - 1]->name;
+}
+
 static bool owners_are_sound(const Troupe__Rpc__Owners *o)
 {
-    if (o->n_epoch != o->n_owner || o->n_generation != o->n_owner)
+    if (o->n_epoch != o->n_owner || o->n_generation != o->n_owner ||
+        (o->n_backup != 0 && o->n_backup != o->n_owner))
         return false;
     for (size_t pid = 0; pid < o->n_owner; pid++)
-        if (o->owner[pid] > o->n_nodes)
+        if (o->owner[pid] > o->n_nodes || (o->n_backup != 0 && o->backup[pid] > o->n_nodes))
             return false;
     return true;
 }

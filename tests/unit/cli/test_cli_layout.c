@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "cli_fixture.h"
+#include "tools/cli/copies_layout.h"
 #include "tools/cli/duration.h"
 #include "tools/cli/members_layout.h"
 #include "tools/cli/ring_layout.h"
@@ -45,8 +46,8 @@ static char *members_text(void)
 static char *ring_text(bool partitions)
 {
     char *text = NULL;
-    CLI_TEXT(text,
-             ring_layout(out, &cluster.status[0], &cluster.members, &cluster.ring, partitions));
+    CLI_TEXT(text, ring_layout(out, &cluster.status[0], &cluster.members, &cluster.ring, NULL,
+                               partitions));
     return text;
 }
 
@@ -261,7 +262,7 @@ static void the_ring_has_a_json_form(void **state)
     cli_cluster_make(&cluster, 3);
     cluster.owner[0] = 0;
     cluster.owner[1] = 1;
-    json_t *json = ring_json(&cluster.status[0], &cluster.members, &cluster.ring, true);
+    json_t *json = ring_json(&cluster.status[0], &cluster.members, &cluster.ring, NULL, true);
     assert_int_equal(json_integer_value(json_object_get(json, "partitions")), 48);
     assert_int_equal(json_integer_value(json_object_get(json, "unowned")), 1);
     assert_int_equal(json_integer_value(json_object_get(json, "moving")), 1);
@@ -288,6 +289,50 @@ static void unsound_rings_are_refused(void **state)
     assert_false(view_ring_is_sound(&cluster.ring));
 }
 
+/* ---- trails and backups ---- */
+
+static void assert_copies_say(const Troupe__Rpc__NodeStatus *status, const char *all,
+                              const char *beside_others)
+{
+    char *text = NULL;
+    CLI_TEXT(text, copies_layout(out, status));
+    assert_string_equal(text, all);
+    free(text);
+    CLI_TEXT(text, copies_layout_short(out, status));
+    assert_string_equal(text, beside_others);
+    free(text);
+}
+
+static void trails_and_backups_have_their_lines(void **state)
+{
+    (void)state;
+    Troupe__Rpc__NodeStatus status = TROUPE__RPC__NODE_STATUS__INIT;
+    Troupe__Rpc__NodeCopies copies = TROUPE__RPC__NODE_COPIES__INIT;
+    Troupe__Rpc__CopiesPeer peer = TROUPE__RPC__COPIES_PEER__INIT, *peers = &peer;
+    char name[] = "n1", other[] = "n2";
+    status.name = name;
+    assert_copies_say(&status, "", ""); /* of an earlier version */
+    status.copies = &copies;
+    assert_copies_say(
+        &status, "trail        none; if its process is killed, what it has not saved is lost\n",
+        "trail        of n1: none; if its process is killed, what it has not saved is lost\n");
+    copies.trail_records = peer.held = copies.held = 1;
+    copies.trail_bytes = copies.held_bytes = 100;
+    copies.trail_bytes_max = copies.held_bytes_max = 1 << 20;
+    copies.partitions_paired = peer.partitions = 2048;
+    copies.replica_replies = 7;
+    copies.replica_as_durable = 2;
+    peer.node = other;
+    copies.peers = &peers;
+    copies.n_peers = 1;
+    assert_copies_say(&status,
+                      "trail        1 record, 100 B of 1.0 MiB\n"
+                      "replica      7 replies at that level, 2 served as durable\n"
+                      "backups      n2 for 2,048 partitions\n"
+                      "holds        100 B of 1.0 MiB: 1 record of n2\n",
+                      "backups      of n1: n2 for 2,048 partitions\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -303,6 +348,7 @@ int main(void)
         cmocka_unit_test(former_nodes_are_left_out_of_the_ring),
         cmocka_unit_test(the_ring_has_a_json_form),
         cmocka_unit_test(unsound_rings_are_refused),
+        cmocka_unit_test(trails_and_backups_have_their_lines),
     };
     return cmocka_run_group_tests_name("cli layout", tests, NULL, NULL);
 }

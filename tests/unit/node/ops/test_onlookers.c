@@ -14,6 +14,8 @@ static struct node_parts *const parts = &node_all.parts;
 static struct router router;
 static struct handoffs handoffs;
 static struct reminders reminders;
+static struct replicas replicas;
+static struct held held;
 static struct ops ops;
 static struct arena arena;
 
@@ -59,6 +61,8 @@ static int open_story(void **state)
     route_init(&router);
     handoffs = (struct handoffs){.self = &parts->self, .members = &parts->members};
     handoff_init(&handoffs);
+    replicas = (struct replicas){.self = &parts->self};
+    held = (struct held){.self = &parts->self};
     ops = (struct ops){
         .self = &parts->self,
         .fx = &parts->fx,
@@ -72,6 +76,8 @@ static int open_story(void **state)
         .router = &router,
         .handoffs = &handoffs,
         .reminders = &reminders,
+        .replicas = &replicas,
+        .held = &held,
         .topics = &node_all.topics,
         .ownership = &parts->ownership,
         .lease = &parts->lease,

@@ -1,6 +1,6 @@
 /* What $node answers: from the parts of the node, from the store, or that it cannot. Calls go
  * straight to the kind, as node/routing would hand them over. */
-#include "node/ops/ops.h"
+#include "node/ops/ops_impl.h"
 #include "proto/unpack.h"
 #include "status.pb-c.h"
 #include "tests/unit/node/node_all.h"
@@ -10,6 +10,8 @@ static struct node_parts *const parts = &node_all.parts;
 static struct router router;
 static struct handoffs handoffs;
 static struct reminders reminders;
+static struct replicas replicas;
+static struct held held;
 static struct ops ops;
 
 static int open_story(void **state)
@@ -20,6 +22,8 @@ static int open_story(void **state)
     route_init(&router);
     handoffs = (struct handoffs){.self = &parts->self, .members = &parts->members};
     handoff_init(&handoffs);
+    replicas = (struct replicas){.self = &parts->self};
+    held = (struct held){.self = &parts->self};
     ops = (struct ops){
         .self = &parts->self,
         .fx = &parts->fx,
@@ -33,6 +37,8 @@ static int open_story(void **state)
         .router = &router,
         .handoffs = &handoffs,
         .reminders = &reminders,
+        .replicas = &replicas,
+        .held = &held,
         .topics = &node_all.topics,
         .ownership = &parts->ownership,
         .lease = &parts->lease,
@@ -104,6 +110,56 @@ static void the_status_tells_of_all_parts(void **state)
     assert_int_equal(status->partitions, TEST_PARTITIONS);
     assert_int_equal(status->partitions_owned, 1);
     assert_int_equal(status->partitions_unowned, TEST_PARTITIONS - 1);
+}
+
+static void a_loss_is_told_for_a_day(void **state)
+{
+    (void)state;
+    static struct copies_losses losses;
+    struct runtime_stats stats = {.copies.losses = &losses};
+    struct arena arena;
+    arena_init(&arena, 0, 0);
+    for (uint32_t i = 0; i < COPIES_LOSSES_MAX; i++) /* the oldest of these make room */
+        copies_losses_add(&losses, i, arena_printf(&arena, "old%u", i), "n3", false,
+                          parts->fx.now.wall_ms);
+    parts->fx.now.wall_ms += 1000;
+    copies_losses_add(&losses, 7, "n2", "n3", false, parts->fx.now.wall_ms);
+    copies_losses_add(&losses, 9, "n2", "n3", false, parts->fx.now.wall_ms);
+    assert_int_equal(losses.partitions, COPIES_LOSSES_MAX + 2);
+    assert_int_equal(ops__copies(&ops, &stats, &arena)->n_losses, COPIES_LOSSES_MAX);
+    parts->fx.now.wall_ms += 86400000;
+    const Troupe__Rpc__NodeCopies *told = ops__copies(&ops, &stats, &arena);
+    assert_int_equal(told->n_losses, 1);
+    assert_string_equal(told->losses[0]->owner, "n2");
+    assert_int_equal(told->losses[0]->partitions, 2);
+    assert_int_equal(told->losses[0]->first_partition, 7);
+    parts->fx.now.wall_ms++;
+    assert_int_equal(ops__copies(&ops, &stats, &arena)->n_losses, 0);
+    arena_close(&arena);
+}
+
+static void a_full_trail_and_slow_replicas_are_told_for_some_seconds(void **state)
+{
+    (void)state;
+    struct runtime_stats stats = {0};
+    strain_note(&ops.strain, &stats);
+    stats.trail.full = 3;
+    stats.copies.fallbacks[FALLBACK_NO_ROOM] = 5;
+    for (int second = 1; second <= STRAIN_SECONDS + 1; second++) {
+        struct arena arena;
+        struct troubles list = {.arena = &arena};
+        arena_init(&arena, 0, 0);
+        strain_note(&ops.strain, &stats);
+        struct strain_sums sums = strain_sum(&ops.strain, 0);
+        strain_judge_copies(&sums, &list);
+        assert_int_equal(list.n, second <= STRAIN_SECONDS ? 2 : 0);
+        if (list.n == 2) {
+            assert_int_equal(list.all[0].cause, CAUSE_TRAIL_FULL);
+            assert_non_null(
+                strstr(list.all[1].text, "(5 in the last 10 s): the backup has no room"));
+        }
+        arena_close(&arena);
+    }
 }
 
 static void an_answer_is_kept_for_a_moment(void **state)
@@ -418,6 +474,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         STORY(the_status_tells_of_all_parts),
+        STORY(a_loss_is_told_for_a_day),
+        STORY(a_full_trail_and_slow_replicas_are_told_for_some_seconds),
         STORY(an_answer_is_kept_for_a_moment),
         STORY(unknown_methods_and_too_many_calls_are_refused),
         STORY(another_node_is_asked_with_the_callers_name),
