@@ -170,6 +170,23 @@ for (const [name, [hash, text]] of Object.entries(pages))
   );
 
 test(
+  "trails_and_backups_are_shown",
+  look("#/store", async (page) => {
+    const rows = page.getByRole("table", { name: "Copies" }).getByRole("row");
+    await until(async () => (await rows.filter({ hasText: "of 256" }).count()) === 3, "each node shows its trail");
+    await until(async () => {
+      await fetch(`${first.url}/v1/call/user/ann/set_profile?ack=replica`, {
+        method: "POST",
+        headers: { "Content-Type": "application/json" },
+        body: '{"name": "Ann"}',
+      });
+      return (await rows.filter({ hasText: /\S+ \([\d,]+\)/ }).count()) === 1;
+    }, "the owner of that user shows its backups");
+  }),
+  PATIENCE,
+);
+
+test(
   "a_topic_is_heard",
   look("#/topics", async (page) => {
     await page.getByLabel("Topic", { exact: true }).fill("venue:amager");

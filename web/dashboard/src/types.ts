@@ -75,6 +75,8 @@ export interface NodeStatus {
   security?: string;
   waits?: Waiting[];
   topics?: NodeTopics;
+  /** Nodes of earlier versions have none. */
+  copies?: NodeCopies | null;
   entities_resident?: Big;
   entities_dirty?: Big;
   entities_quarantined?: Big;
@@ -89,6 +91,15 @@ export interface NodeStatus {
   rows_loaded?: Big;
   reminders?: Big;
   messages?: Big;
+}
+
+export interface NodeCopies {
+  trail_bytes?: Big;
+  trail_bytes_max?: Big;
+  replica_replies?: Big;
+  replica_as_durable?: Big;
+  held_bytes?: Big;
+  peers?: { node: string; partitions?: number }[];
 }
 
 export interface Member {
@@ -144,6 +155,7 @@ export interface Transfers {
 }
 
 export interface OwnerChange {
+  lost?: boolean;
   epoch?: Big;
   owner?: string;
   previous?: string;
@@ -277,6 +289,7 @@ export interface Inspect {
   epoch?: number;
   proposed?: string;
   backup?: string;
+  paired?: string;
   phase?: string;
   version?: number;
   saved_version?: number;

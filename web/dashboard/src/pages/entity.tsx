@@ -268,6 +268,8 @@ export function EntityPage({ kind, id }: { kind: string; id: string }) {
                     <dd>
                       <NodeName name={inspected.backup} />
                     </dd>
+                    <dt>Backup</dt>
+                    <dd>{inspected.paired ? <NodeName name={inspected.paired} /> : "none"}</dd>
                   </dl>
                   <Changes partition={inspected.partition ?? 0} />
                 </section>

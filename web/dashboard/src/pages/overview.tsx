@@ -165,7 +165,7 @@ export function Overview() {
         <Figure
           name="Oldest unsaved change"
           value={known(worst("loss_window"), time)}
-          title="Acknowledged from memory, not yet in the store: what a crash right now would lose at most"
+          title="Acknowledged, not yet in the store: how far back the loss of a machine would reach at level memory"
         />
       </dl>
       <Troubles troubles={troubles ?? []} />

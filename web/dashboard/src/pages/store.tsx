@@ -4,6 +4,7 @@ import { useCluster } from "../cluster";
 import { count, fromBase64, num, relative, time } from "../format";
 import { EntityName, Figure, Loaded, Tag } from "../parts/bits";
 import { Charts, useSpan, type ChartOf } from "../parts/charts";
+import { Copies } from "../parts/copies";
 import { Table, type Column } from "../parts/table";
 import { Troubles, troublesOfNodes } from "../parts/troubles";
 import { fromAll, usePoll } from "../poll";
@@ -35,6 +36,22 @@ const CHARTS: ChartOf[] = [
       ["dirty", "unsaved entities"],
       ["saves_in_flight", "being saved"],
       ["overdue", "overdue reminders"],
+    ],
+  },
+  {
+    title: "Calls at level replica",
+    each: "Replies at level replica",
+    lines: [
+      ["replica", "confirmed by a backup"],
+      ["replica_as_durable", "served as durable"],
+    ],
+  },
+  {
+    title: "Memory of copies",
+    each: "Memory of the trail",
+    lines: [
+      ["trail", "trail"],
+      ["copies_held", "held for others"],
     ],
   },
 ];
@@ -173,7 +190,9 @@ export function StorePage() {
           return (
             <>
               <Troubles
-                troubles={troublesOfNodes(nodes).filter((box) => /^(store|commits)_/.test(box.lead.cause ?? ""))}
+                troubles={troublesOfNodes(nodes).filter((box) =>
+                  /^(store|commits|trail|replica|backup|copies)_/.test(box.lead.cause ?? ""),
+                )}
               />
               <dl class="figures card">
                 <Figure
@@ -190,6 +209,7 @@ export function StorePage() {
                   title="Entities that should have been woken for their plans"
                 />
               </dl>
+              <Copies nodes={nodes} />
             </>
           );
         }}

@@ -3,7 +3,7 @@ import { askNode } from "../ask";
 import { moment } from "../format";
 import { usePoll } from "../poll";
 import type { History, OwnerChange } from "../types";
-import { Loaded, NodeName } from "./bits";
+import { Loaded, NodeName, Tag } from "./bits";
 
 const CHANGES_MAX = 5;
 
@@ -30,7 +30,8 @@ export function Changes({ partition }: { partition: number }) {
           {(told.changes ?? []).slice(0, CHANGES_MAX).map((change) => (
             <li key={String(change.epoch)}>
               <time class="soft">{moment(change.at_ms)}</time> <NodeName name={change.owner} />{" "}
-              <span>took it: {because(change)}.</span>
+              <span>took it: {because(change)}.</span>{" "}
+              {change.lost && <Tag tone="bad">changes at level replica may be lost</Tag>}
             </li>
           ))}
           {(told.changes ?? []).length === 0 && <li class="soft">The store remembers no change.</li>}
