@@ -250,6 +250,37 @@ tests:
       - {expr: *firing, eval_time: 10m, exp_samples: []}
       - {expr: *firing, eval_time: 15m, exp_samples: []}
 
+  - name: copies are lost, by the word of a node that has just started
+    interval: 15s
+    input_series:
+      - {series: 'up{job="t", instance="n1"}', values: "1x70"}
+      - {series: 'troupe_info{job="t", instance="n1", cluster="c"}', values: "_x4 1x66"}
+      - {series: 'troupe_copies_lost_total{job="t", instance="n1"}', values: "_x4 683x66"}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{alertname="TroupeCopiesLost", severity="page", cluster="c"}', value: 1}
+      - {expr: *firing, eval_time: 16m30s, exp_samples: []}
+
+  - name: a full trail, and a backup without room
+    interval: 1m
+    input_series:
+      - {series: 'up{job="t", instance="n1"}', values: "1x35"}
+      - {series: 'troupe_info{job="t", instance="n1", cluster="c"}', values: "1x35"}
+      - {series: 'troupe_trouble{job="t", instance="n1", cause="trail_full"}', values: "1x3 0x30"}
+      - {series: 'troupe_replica_as_durable_total{job="t", instance="n1", reason="no_room"}', values: "0+60x35"}
+      - {series: 'troupe_replica_as_durable_total{job="t", instance="n1", reason="alone"}', values: "0+60x35"}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="TroupeTrailFull", severity="ticket", cluster="c", instance="n1"}', value: 1}
+      - expr: *firing
+        eval_time: 33m
+        exp_samples:
+          - {labels: '{alertname="TroupeReplicaAsDurable", severity="ticket", cluster="c", reason="no_room"}', value: 1}
+
   - name: nodes of an earlier version
     interval: 15s
     input_series:

@@ -165,6 +165,44 @@ spec:
             action: "Durable calls wait for it. Look at the database's disk and load, and at the network between."
             runbook_url: "docs/alerts.md#troupecommitsslow"
 
+        # Copies of unsaved changes.
+
+        # Not increase(): a node counts its losses as soon as it starts, mostly before it is scraped for the first time.
+        - alert: TroupeCopiesLost
+          expr: |
+            count by (job, namespace, cluster) (
+              troupe:node_seen:timestamp_seconds and on (job, namespace, instance) (
+                troupe_copies_lost_total > 0 unless troupe_copies_lost_total == troupe_copies_lost_total offset 15m))
+          labels: {severity: page}
+          annotations:
+            summary: "Changes that {{ $labels.cluster }} has acknowledged at level replica may be lost"
+            action: "`troupe status` names the owner and its backup; `troupe why KIND/ID` tells whether an entity is concerned."
+            runbook_url: "docs/alerts.md#troupecopieslost"
+
+        - alert: TroupeTrailFull
+          expr: |
+            troupe:node:trouble{cause="trail_full"}
+            unless on (job, namespace, cluster) troupe:cluster:trouble{cause=~"store_.*"}
+          for: 1m
+          labels: {severity: ticket}
+          annotations:
+            summary: "The trail of {{ $labels.instance }} is full: its process could not be killed without loss"
+            action: "Raise `trail-max`, or have kinds with large states saved more often."
+            runbook_url: "docs/alerts.md#troupetrailfull"
+
+        - alert: TroupeReplicaAsDurable
+          expr: |
+            sum by (job, namespace, cluster, reason) (
+              rate(troupe_replica_as_durable_total{reason=~"no_room|slow|old_peer|unpaired"}[5m])
+              * on (job, namespace, instance) group_left (cluster) troupe:node:up) > 0.1
+            unless on (job, namespace, cluster) troupe:cluster:trouble{cause=~"store_.*|node_dead|overloaded"}
+          for: 30m
+          labels: {severity: ticket}
+          annotations:
+            summary: "Calls at level replica wait for the database of {{ $labels.cluster }}: {{ $labels.reason }}"
+            action: "They are as safe, but slower. `troupe status` says why in words."
+            runbook_url: "docs/alerts.md#troupereplicaasdurable"
+
         # Kinds.
 
         # The window bridges a scrape at which the kind was being tried again.
