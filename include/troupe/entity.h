@@ -63,7 +63,8 @@ struct troupe_ctx; /* the call under way; valid until the callback returns */
 enum troupe_outcome {
     TROUPE_CRASH = -1,
     TROUPE_UNCHANGED = 0, /* the state is as it was */
-    /* The state has changed; it is saved within persist_interval_ms, with others. */
+    /* The state has changed; it is saved within persist_interval_ms, with others. Until then it
+       outlives the node's process, but not its machine. */
     TROUPE_DIRTY = 1,
     /* The state has changed. The reply waits for the commit, and so does everything else that could
      * reveal the change. */
@@ -221,7 +222,8 @@ struct troupe_kind {
     /* Handles timers, and replies to troupe_call. NULL if the kind uses neither. */
     enum troupe_outcome (*info)(struct troupe_ctx *ctx, void *state,
                                 const struct troupe_info *info);
-    /* Writes the whole state, and must not change it. Non-zero: the entity crashes. */
+    /* Writes the whole state, and must not change it; in each turn of the node in which the entity
+     * has changed, not only before a commit. Non-zero: the entity crashes. */
     int (*save)(struct troupe_ctx *ctx, const void *state, struct troupe_buffer *out);
     /* Frees the memory. The node has saved the state before, unless the entity crashed or moved. */
     void (*stop)(struct troupe_ctx *ctx, void *state, enum troupe_stop_reason reason);

@@ -39,10 +39,11 @@ enum { TROUPE_STATUS_COUNT = 17 };
 __attribute__((visibility("default"))) const char *troupe_status_name(int status);
 
 /* How safe the effect of a call is when the reply leaves. A caller asks for a least level, and the
- * reply tells the level that was reached. */
+ * reply tells the level that was reached: DURABLE, if REPLICA is asked for and no backup can
+ * confirm. */
 enum troupe_ack {
-    TROUPE_ACK_MEMORY = 0,  /* in the memory of the owner */
-    TROUPE_ACK_REPLICA = 1, /* in the memory of the owner and of its backup */
+    TROUPE_ACK_MEMORY = 0,  /* in the owner's memory and trail: outlives its process */
+    TROUPE_ACK_REPLICA = 1, /* in the memory of its backup, too: outlives the owner's machine */
     TROUPE_ACK_DURABLE = 2, /* committed in the store */
 };
 
