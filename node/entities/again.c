@@ -21,7 +21,7 @@ static void write_again(struct entities *es, struct entity *e)
     bool recent = !entity__is_clean(e) || is_recent(e->dirty_ns, now);
     e->given = 0;
     if (entity__is_clean(e)) {
-        if (e->version == 0 || (!recent && !es->self->restored))
+        if (e->version == 0 || e->unborn || (!recent && !es->self->restored))
             return;
         e->saved = e->version - 1;
         e->dirty_ns = now;

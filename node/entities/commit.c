@@ -17,6 +17,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/entities/copies_impl.h"
 #include "node/entities/planning.h"
 #include "node/entities/tables_out.h"
 #include "node/entities/trail.h"
@@ -62,6 +63,7 @@ static void row_applied(struct entities *es, struct store_row *row)
     if (alive) {
         INVARIANT(e->version >= row->version && e->saved < row->version);
         e->saved = row->version;
+        e->unborn = false;
         if (entity__is_clean(e)) {
             INVARIANT(es->dirty_n > 0);
             es->dirty_n--;
@@ -88,6 +90,12 @@ static void row_applied(struct entities *es, struct store_row *row)
 static void row_superseded(struct entities *es, struct store_row *row)
 {
     struct entity *e = row->data;
+    if (copies__offered(e) > row->version) { /* a backup has written a later record of ours */
+        row->tables = STORE_TABLES_NOTHING;
+        row_applied(es, row);
+        return;
+    }
+    copies__refused(es, e, row->version);
     log_add(es->fx, RUNTIME_ERROR,
             "the store has a newer version than this node, which owns it; it is loaded again",
             "entity", entity__name(es, e), NULL);
@@ -176,7 +184,7 @@ void save__next_window(const struct entities *es, struct save_batch *b)
 static void row_locked(struct entities *es, const struct save_batch *b, struct store_row *row)
 {
     struct entity *e = row->data;
-    if (e->phase == ENTITY_ACTIVE || e->phase == ENTITY_STOPPING)
+    if (e->phase == ENTITY_ACTIVE || e->phase == ENTITY_STOPPING || e->has_copy)
         locked__found(es, e, row->locked_by);
     if (b->uncertain_n > b->done_n)
         return;
@@ -334,6 +342,7 @@ static void row_rejected(struct entities *es, struct save_batch *b)
     char why[160];
     snprintf(why, sizeof why, "the store refuses its state: %.120s", b->request.errmsg);
     b->moved_ns = es->fx->now.mono_ns;
+    copies__refused(es, e, e->saving);
     e->saving = 0;
     if (e->phase == ENTITY_ACTIVE || e->phase == ENTITY_STOPPING)
         entity__crash(es, e, why);

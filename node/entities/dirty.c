@@ -1,5 +1,6 @@
 /* Entities with changes that are not persisted yet, and when it is their turn: those that somebody
  * waits for, those whose change is old enough, and, oldest first, the others. */
+#include "node/entities/copies_impl.h"
 #include "node/entities/trail.h"
 
 uint32_t dirty__low_ms(const struct entities *es)
@@ -18,7 +19,7 @@ void save__enqueue(struct entities *es, struct entity *e)
     e->waiting_ms = dirty__low_ms(es);
     if (e->locked)
         list_push(&es->locked.queue, &e->ready);
-    else if (e->durable > e->saved && !e->late)
+    else if ((e->durable > e->saved && !e->late) || copies__is_due(e))
         list_push(&es->durable_queue, &e->ready);
     else if (e->late || e->phase != ENTITY_ACTIVE || e->stop_idle ||
              es->self->phase == RUNTIME_STOPPING)
@@ -64,7 +65,7 @@ void save__want_durable(struct entities *es, struct entity *e)
 void save__want_soon(struct entities *es, struct entity *e)
 {
     INVARIANT(!entity__is_clean(e));
-    if (e->saving != 0 || e->durable > e->saved || e->locked)
+    if (e->saving != 0 || e->durable > e->saved || e->locked || copies__is_due(e))
         return;
     list_remove(&e->ready);
     list_push(&es->due_queue, &e->ready);

@@ -25,6 +25,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/entities/copies_impl.h"
 #include "node/entities/later.h"
 #include "node/entities/planning.h"
 #include "node/entities/tables_in.h"
@@ -84,6 +85,8 @@ void entity__set_bytes(struct entities *es, struct entity *e, size_t bytes)
 void entity__forget_state(struct entities *es, struct entity *e, enum troupe_stop_reason reason)
 {
     trail__forget(es, e, e->has_copy && reason == TROUPE_STOP_CRASH);
+    if (e->has_copy && reason != TROUPE_STOP_CRASH)
+        copies__free(es, e);
     entity__end_state(es, e, reason);
     if (!entity__is_clean(e)) {
         INVARIANT(es->dirty_n > 0);
@@ -96,6 +99,7 @@ void entity__forget_state(struct entities *es, struct entity *e, enum troupe_sto
     e->version = e->saved = e->durable = 0;
     e->given = 0;
     e->dirty_ns = 0;
+    e->unborn = false;
     e->tombstone = e->stop_idle = e->unsure = e->transient = e->moving = false;
     tables_in__forget_fresh(e);
     dedup_free(e->dedup);
@@ -210,6 +214,7 @@ void entity__load(struct entities *es, struct entity *e)
 void entity__drop(struct entities *es, struct entity *e, bool uncertain)
 {
     uncertain |= e->saving != 0 || e->unsure; /* that save may be applied yet, or have been */
+    uncertain |= copies__offered(e) != 0;     /* the backup writes what it has */
     save__abort_gate(
         es, e, 0, uncertain ? TROUPE_UNKNOWN : TROUPE_ABORTED,
         uncertain ? "this node lost the entity while the commit's outcome was unknown: retry with "

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/entities/copies_impl.h"
 #include "node/entities/errand.h"
 
 struct question {
@@ -15,11 +16,17 @@ struct question {
     struct away *away;              /* of the entity that asks; NULL: it has ended */
     uint64_t errand, number;        /* by which the worker knows both */
     uint64_t version;               /* of the asking entity, which is to be saved before */
+    uint64_t copied;                /* and the version that is to be at its backup, or saved */
     bool sent;
     struct rpc_request rpc;
     struct rpc_call call;
     struct arena arena;
 };
+
+static bool may_leave(const struct question *q)
+{
+    return q->version <= q->away->e->saved && copies__is_safe(q->away->e, q->copied);
+}
 
 static void free_question(struct entities *es, struct question *q)
 {
@@ -147,6 +154,7 @@ bool errands__asks(void *entities, struct errand *r, uint64_t number, struct jso
     q->errand = r->number;
     q->number = number;
     q->version = a->e->durable;
+    q->copied = copies__wanted(a->e);
     bool good = read_question(q, a->e, s);
     if (!good || !take_behalf(es, q, s) || !convert(es, q)) {
         free_question(es, q);
@@ -155,7 +163,7 @@ bool errands__asks(void *entities, struct errand *r, uint64_t number, struct jso
     q->rpc.chain = a->chain;
     while (q->rpc.chain == 0)
         q->rpc.chain = effects_random(es->fx);
-    if (q->version <= a->e->saved)
+    if (may_leave(q))
         send(es, q);
     return true;
 }
@@ -173,7 +181,7 @@ static struct question *next_question(const struct entities *es)
     /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc) */
     for (; l != &es->questions && !question_at(l)->sent; l = l->next) {
         struct question *q = question_at(l);
-        if (is_over(q) || q->version <= q->away->e->saved)
+        if (is_over(q) || may_leave(q))
             return q;
     }
     return NULL;

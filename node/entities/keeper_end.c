@@ -95,7 +95,7 @@ static void taken(struct entities *es, struct entity *e, const struct keeper_mov
     e->dirty_ns = es->fx->now.mono_ns;        /* is written again after a failover: see again.c */
     char id[NAME_ID_BYTES_MAX];               /* a start that fails may free the entity */
     struct troupe_bytes name = troupe_bytes(memcpy(id, e->id, e->id_len), e->id_len);
-    entity__start(es, e, row);
+    entity__start(es, e, row, 0);
     tables_in__tell_topic(es, mv->kind, name, TOPIC_REREAD); /* a last change by SQL is news */
 }
 

@@ -2,6 +2,7 @@
  * they come later than that. */
 #include <stdlib.h>
 
+#include "node/entities/copies_impl.h"
 #include "node/entities/later.h"
 
 /* ---- waiting ---- */
@@ -120,8 +121,7 @@ bool later__joins(struct entities *es, struct entity *e, struct message *m)
         wait(es, l, m);
         return true;
     }
-    if (m->ack != TROUPE_ACK_MEMORY && !entity__is_clean(e))
-        save__want_durable(es, e); /* the answer was given when nobody had asked for that */
+    copies__want(es, e, m->ack); /* the answer was given when nobody had asked for that */
     answer(es, e, l, m, e->version);
     if (l->coming_n == 0)
         later__free(e, l);
@@ -130,13 +130,14 @@ bool later__joins(struct entities *es, struct entity *e, struct message *m)
 
 /* ---- when a callback has ended ---- */
 
-static bool wants_durable(const struct later *l)
+/* Returns the highest level that anybody waits for, of this answer or `ack`. */
+static enum troupe_ack highest_ack(const struct later *l, enum troupe_ack ack)
 {
     for (struct list *at = l->waiting.next; at != &l->waiting; at = at->next) {
-        if (LIST_ENTRY(at, struct message, link)->ack != TROUPE_ACK_MEMORY)
-            return true;
+        const struct message *m = LIST_ENTRY(at, struct message, link);
+        ack = m->ack > ack ? (enum troupe_ack)m->ack : ack;
     }
-    return false;
+    return ack;
 }
 
 /* The answer becomes part of the state, under the id of its call. Whether it has. */
@@ -170,10 +171,11 @@ static uint64_t settle(struct troupe_ctx *ctx, bool changed)
 {
     struct entities *es = ctx->es;
     struct entity *e = ctx->e;
-    bool wanted = false, remembered = false;
+    enum troupe_ack ack = TROUPE_ACK_MEMORY;
     uint64_t version = e->version;
     for (struct later *l = ctx->laters; l != NULL; l = l->next)
-        wanted |= l->phase == LATER_GIVEN && wants_durable(l);
+        ack = l->phase == LATER_GIVEN ? highest_ack(l, ack) : ack;
+    bool wanted = ack == TROUPE_ACK_DURABLE, remembered = false;
     for (struct later *l = ctx->laters; l != NULL; l = l->next) {
         if (l->phase != LATER_GIVEN)
             continue;
@@ -182,8 +184,7 @@ static uint64_t settle(struct troupe_ctx *ctx, bool changed)
     }
     if (!changed && remembered && !e->tabled)
         save__changed(es, e, wanted);
-    else if (wanted && !entity__is_clean(e))
-        save__want_durable(es, e);
+    copies__want(es, e, ack);
     return version;
 }
 

@@ -11,6 +11,7 @@
  * by halves (window.c) until that row stands alone. Its entity is left alone for a while. */
 #include <stdlib.h>
 
+#include "node/entities/copies_impl.h"
 #include "node/entities/purge.h"
 #include "node/entities/tables_in.h"
 
@@ -207,8 +208,12 @@ static void loaded(struct entities *es, struct entity *e, const struct store_row
     if ((!good && entity__abandon(es, e)) || tables_in__takes(es, e, row, blame, mark) ||
         purge__keeps_away(es, e, row, mark != NULL))
         return;
+    uint32_t pid = entity__pid(es, e);
+    uint64_t above = copies__lost_version(es, pid);
+    if (mark != NULL && mark->epoch >= es->ownership->entries[pid].epoch && mark->version > above)
+        above = mark->version;
     if (blame == NULL || !blame__holds(es, e, blame))
-        entity__start(es, e, row);
+        entity__start(es, e, row, above);
 }
 
 /* Settles the first entity that is left of the batch: the store cannot read its row. */

@@ -34,7 +34,8 @@ static void reply_again(struct troupe_ctx *ctx, const struct dedup_reply *reply)
 {
     ctx->status = (enum troupe_status)reply->status;
     ctx->m->durable = reply->durable;
-    if (reply->status == DEDUP_OWED) { /* not UNKNOWN: clients would go on trying */
+    ctx->m->unsure |= ctx->e->has_copy; /* the change may outlive the version that is waited for */
+    if (reply->status == DEDUP_OWED) {  /* not UNKNOWN: clients would go on trying */
         ctx->status = TROUPE_ALREADY_EXISTS;
         ctx->text = "this request was executed, and never answered: the entity has ended since, or "
                     "owed too many answers. Read the state before trying again";

@@ -1,5 +1,6 @@
 /* The entities of one partition, together: they go on, come to rest before they move, or are lost.
  */
+#include "node/entities/copies_impl.h"
 #include "node/entities/errand.h"
 #include "node/entities/later.h"
 #include "node/entities/trail.h"
@@ -134,7 +135,7 @@ bool partition_is_held(const struct entities *es, uint32_t pid)
     const struct table *t = &es->partitions[pid];
     for (uint32_t i = 0; es->locked.n + es->unwritten_n > 0 && i < table_slots(t); i++) {
         const struct entity *e = t->slots[i];
-        if (e != NULL && (e->locked || e->unwritten) && e->durable > e->saved)
+        if (e != NULL && (e->locked || e->unwritten) && (e->durable > e->saved || e->has_copy))
             return true;
     }
     return false;
@@ -152,7 +153,9 @@ bool partition_save(struct entities *es, uint32_t pid)
     bool saved = true;
     for (uint32_t s = 0; es->dirty_n > 0 && s < table_slots(t); s++) {
         struct entity *e = t->slots[s];
-        if (e == NULL || !must_be_saved(es, e))
+        if (e != NULL && e->has_copy && copies__holds_move(es, e))
+            saved = false;
+        if (e == NULL || e->has_copy || !must_be_saved(es, e))
             continue;
         save__want_first(es, e);
         saved = false;

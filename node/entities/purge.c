@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "inventory.pb-c.h"
+#include "node/entities/copies_impl.h"
 
 enum {
     PURGES_MAX = 8, /* under way */
@@ -205,7 +206,7 @@ static struct purge *free_purge(struct entities *es)
 }
 
 /* Whether it is refused; or it will come again. */
-static bool must_wait(struct entities *es, struct message *m, const struct entity *e)
+static bool must_wait(struct entities *es, struct message *m, struct entity *e)
 {
     uint64_t since_ms = (es->fx->now.mono_ns - es->doubt_ns) / NS_PER_MS;
     if (m->type != MESSAGE_REQUEST) {
@@ -220,14 +221,15 @@ static bool must_wait(struct entities *es, struct message *m, const struct entit
                        (unsigned long long)((DOUBT_MS - since_ms) / 1000 + 1));
         return true;
     }
-    if (free_purge(es) != NULL && entity__may_run(es, m->pid) && (e == NULL || !is_busy(e)))
+    if (free_purge(es) != NULL && entity__may_run(es, m->pid) &&
+        (e == NULL || (!copies__holds_purge(es, e) && !is_busy(e))))
         return false;
     calls_park(es->calls, m);
     calls_retry_at(es->calls, es->fx->now.mono_ns + LOOK_AGAIN_MS * NS_PER_MS);
     return true;
 }
 
-static void ask(struct entities *es, struct purge *p, const struct message *m)
+static void ask(struct entities *es, struct purge *p, const struct message *m, uint64_t version)
 {
     struct troupe_bytes id = message_id(m);
     memcpy(p->id, id.data, id.len);
@@ -238,6 +240,7 @@ static void ask(struct entities *es, struct purge *p, const struct message *m)
         .name = es->self->config.name,
         .generation = es->self->generation,
         .epoch = es->ownership->entries[m->pid].epoch,
+        .version = version,
         .mark_secret = purge__mark_secret(es),
         .key = {.pid = m->pid, .kind = es->kinds->all[m->kind].name, .id = {p->id, id.len}}};
     slot_submit(es->fx, &p->slot, STORE_PURGE);
@@ -249,7 +252,7 @@ void purge__run(struct entities *es, struct message *m)
     if (must_wait(es, m, e))
         return;
     struct purge *p = free_purge(es);
-    p->in_memory = e != NULL && (e->version > 0 || e->transient); /* else it was only looked for */
+    p->in_memory = e != NULL && !entity__is_blank(e); /* else it was only looked for */
     if (e == NULL)
         e = entity__new(es, m->kind, m->hash, message_id(m));
     if (e == NULL) {
@@ -261,7 +264,7 @@ void purge__run(struct entities *es, struct message *m)
     p->m = m;
     m->waiter = &waiter;
     m->kept_in = p;
-    ask(es, p, m);
+    ask(es, p, m, copies__lost_version(es, m->pid));
 }
 
 /* ---- the part ---- */

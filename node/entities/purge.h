@@ -7,7 +7,8 @@
  *
  * Nothing must bring it back. A save that is under way is waited for. One of which nobody knows
  * what has become of it may still be executed by the store, so after such a save nothing is purged
- * for a while. Saves of other nodes are kept off by the epoch, as ever.
+ * for a while. Saves of other nodes are kept off by the epoch, as ever. What a backup may have is
+ * saved first, so that the mark keeps a late write of it off, too.
  *
  * Nor must it take what comes after it. If nobody knows what has become of the purge, the store may
  * still execute it. So for as long as that can be, the entity is not loaded under the same epoch:

@@ -1,5 +1,5 @@
 /* Entities that have crashed start anew, or are left alone for a while. */
-#include "node/entities/entities_impl.h"
+#include "node/entities/copies_impl.h"
 
 void entity__leave_alone(struct entities *es, struct entity *e)
 {
@@ -12,6 +12,8 @@ void entity__leave_alone(struct entities *es, struct entity *e)
 void entity__crash_settle(struct entities *es, struct entity *e)
 {
     INVARIANT(e->phase == ENTITY_CRASHED && e->saving == 0);
+    if (copies__save_record(es, e))
+        return;
     struct entity_extra *x = e->extra;
     if (x == NULL || !x->quarantine) {
         entity__load(es, e);
@@ -23,6 +25,8 @@ void entity__crash_settle(struct entities *es, struct entity *e)
 
 void entity__begin_anew(struct entities *es, struct entity *e)
 {
+    if (e->has_copy)
+        copies__outlive(es, e);
     entity__forget_state(es, e, TROUPE_STOP_CRASH);
     entity__move(es, e, ENTITY_CRASHED);
     if (e->saving == 0)

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/entities/copies_impl.h"
 #include "node/entities/keeper.h"
 #include "node/entities/planning.h"
 #include "node/entities/tables_out.h"
@@ -110,7 +111,13 @@ static void save_fill(struct entities *es, struct save_batch *b)
             continue; /* waits, in no queue, for its partition to be won again or dropped */
         char why[160];
         struct store_row *row = &b->rows[b->rows_n];
-        int rc = save__capture(es, e, &b->arena, row, why, sizeof why);
+        bool crashed = e->phase == ENTITY_CRASHED; /* a record is left of it: see copies.h */
+        int rc = crashed ? copies__row(es, e, &b->arena, row)
+                         : save__capture(es, e, &b->arena, row, why, sizeof why);
+        if (rc != 0 && crashed) { /* out of memory: with the locked rows, a little later */
+            list_push(&es->locked.queue, &e->ready);
+            break;
+        }
         if (rc != 0) {
             if (rc == TROUPE_ELIMIT)
                 entity__outgrown(es, e);

@@ -145,7 +145,7 @@ static void start(struct entities *es, struct entity *e, const struct troupe_byt
     /* A worker's `start` takes states as the class has saved them; rows have NULLs, say. */
     const struct worker_kind *worker = es->kinds->all[e->kind].worker;
     bool judges = saved != NULL && worker != NULL && (worker->handles & (1U << WORKER_JUDGE)) != 0;
-    entity__start(es, e, &row);
+    entity__start(es, e, &row, 0);
     if (judges && e->phase == ENTITY_ACTIVE)
         replace__judge_first(es, e, *saved, judged);
 }
@@ -160,7 +160,7 @@ bool tables_in__start_judge(struct entities *es, struct entity *e, struct messag
     entity__move(es, e, ENTITY_LOADING);
     list_remove(&e->ready);
     e->reading = false;
-    entity__start(es, e, NULL);
+    entity__start(es, e, NULL, 0);
     return true;
 }
 

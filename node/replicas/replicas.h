@@ -3,8 +3,8 @@
  * A partition of this node and another node's run are a *pair* while the partition's row in the
  * store names that run as its backup. Only then does the backup's word count, because only then a
  * claim waits for it. A node makes pairs from its first call at that level on (pairs.c), and sends
- * the records that node/entities has queued (lines.c). Whatever goes wrong, the entities are saved
- * instead, and the replies leave with the commit. */
+ * the records that node/entities has queued (flights.c). Whatever goes wrong, the entities are
+ * saved instead, and the replies leave with the commit. */
 #ifndef TROUPE_NODE_REPLICAS_H
 #define TROUPE_NODE_REPLICAS_H
 

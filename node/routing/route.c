@@ -5,6 +5,7 @@
 
 #include "inventory.pb-c.h"
 #include "keeper.pb-c.h"
+#include "node/entities/copies.h"
 #include "node/routing/routing_impl.h"
 #include "status.pb-c.h"
 #include "topic.pb-c.h"
@@ -253,7 +254,8 @@ static bool refuse_durable(struct router *router, struct message *m, const struc
         return false;
     if (m->method != METHOD_IMPORT &&
         (k->def->methods[m->method].flags & TROUPE_METHOD_DURABLE) == 0 &&
-        m->ack == TROUPE_ACK_MEMORY)
+        (m->ack == TROUPE_ACK_MEMORY ||
+         (m->ack == TROUPE_ACK_REPLICA && copies_are_taken(router->entities, m->pid))))
         return false;
     request_fail(router->calls, m, TROUPE_UNAVAILABLE,
                  "not executed: the store takes no changes (%s) and %llu calls wait for it "

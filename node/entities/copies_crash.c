@@ -1,0 +1,83 @@
+/* An entity crashes of which a record has left for a backup. That record may have been confirmed,
+ * and may reach the store at any time; so the entity goes back to it, and not to its saved row. It
+ * stays CRASHED, and counts as changed, until the record is saved. Then it is loaded as after any
+ * crash, and counts on above the record's version. */
+#include "base/record.h"
+#include "node/entities/copies_impl.h"
+#include "node/entities/trail.h"
+
+void copies__outlive(struct entities *es, struct entity *e)
+{
+    struct copy *c = e->copy;
+    if (c->offered == 0) {
+        copies__free(es, e);
+        return;
+    }
+    list_remove(&c->link);
+    c->wanted = c->copied = c->due = 0;
+    c->crashed = true;
+    trail__keep(es, e, troupe_bytes(c->record, c->record_len));
+}
+
+bool copies__save_record(struct entities *es, struct entity *e)
+{
+    INVARIANT(e->phase == ENTITY_CRASHED && e->saving == 0 && e->saved == 0);
+    es->dirty_n -= !entity__is_clean(e);
+    e->version = e->durable = copies__offered(e);
+    if (entity__is_clean(e)) {
+        locked__over(es, e);
+        trail__forget(es, e, false);
+        return false;
+    }
+    es->dirty_n++;
+    if (e->dirty_ns == 0)
+        e->dirty_ns = es->fx->now.mono_ns;
+    save__enqueue(es, e);
+    return true;
+}
+
+int copies__row(struct entities *es, struct entity *e, struct arena *arena, struct store_row *row)
+{
+    struct troupe_bytes bytes =
+        arena_copy(arena, troupe_bytes(e->copy->record, e->copy->record_len));
+    struct record r;
+    if (bytes.data == NULL)
+        return TROUPE_ENOMEM;
+    size_t len = record_read(bytes, &r);
+    INVARIANT(len == bytes.len && r.version == e->version);
+    *row = (struct store_row){
+        .data = e,
+        .key = {.pid = r.pid, .kind = es->kinds->all[e->kind].name, .id = {e->id, e->id_len}},
+        .epoch = es->ownership->entries[r.pid].epoch,
+        .version = r.version,
+        .deleted = r.deleted,
+        .state = r.state,
+        .dedup = r.dedup,
+        .plans = r.plans,
+        .wake = {.changed = true,
+                 .due_ms = r.wake.due_ms,
+                 .reminders_n = r.wake.reminders_n,
+                 .sends_n = r.wake.sends_n,
+                 .parked_n = r.wake.parked_n},
+    };
+    return 0;
+}
+
+/* The backup would take the entity's next records for older ones, so they get higher numbers. */
+void copies__refused(struct entities *es, struct entity *e, uint64_t version)
+{
+    if (e->phase != ENTITY_CRASHED || copies__offered(e) != version)
+        return;
+    struct copy_partition *p = copies__partition(es, e);
+    uint64_t before = copies__lost_version(es, entity__pid(es, e));
+    p->lost_version = version > before ? version : before;
+    p->lost_epoch = es->ownership->entries[entity__pid(es, e)].epoch;
+    e->unsure = true;
+    copies__free(es, e);
+}
+
+uint64_t copies__lost_version(const struct entities *es, uint32_t pid)
+{
+    const struct copy_partition *p = es->copies == NULL ? NULL : &es->copies->partitions[pid];
+    return p != NULL && p->lost_epoch == es->ownership->entries[pid].epoch ? p->lost_version : 0;
+}
