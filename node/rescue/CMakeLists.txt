@@ -1,4 +1,4 @@
 # PURE: see tools/check-purity.
 troupe_library(troupe_node_rescue
-  SOURCES rescue.c
+  SOURCES estate.c rescue.c
   PUBLIC troupe_node_effects)

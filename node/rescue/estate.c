@@ -1,0 +1,329 @@
+/* See estate.h. */
+#include "node/rescue/estate.h"
+
+#include <stdio.h>
+
+#include "base/invariant.h"
+#include "base/name.h"
+#include "base/trail.h"
+
+#define MS UINT64_C(1000000)
+
+enum {
+    /* Others read a run's proof when it is 1.2 s old, and on SQLite evict it after 0.5 s. */
+    RENEW_MS = 250,
+    RETRY_MS = 100,
+};
+
+enum step { STEP_LOOK, STEP_WRITE, STEP_CLEAR };
+
+/* A request of which one is out at a time. */
+struct single {
+    struct store_request request;
+    struct arena arena;
+    bool out;
+    uint64_t due_ns;
+};
+
+struct estate {
+    struct estate_options options;
+    struct trail_reader reader; /* at its end */
+    struct rescue *rescue;
+    uint64_t records_n;
+    bool left_out;
+    store_pid blamed_pid;
+
+    enum estate_outcome outcome;
+    enum step step;
+    struct single ask; /* OWNERS, then BACKUP */
+    struct single renew;
+    bool renews;     /* the run's lease is active, as far as is known */
+    uint64_t joins;  /* see store_renew.seen */
+    uint64_t server; /* the latest that has answered */
+    bool outdated;   /* an earlier server has answered since OWNERS was sent */
+    uint64_t give_up_ns; /* on clearing; 0: it has not failed yet */
+    struct store_backed *backed;
+    size_t backed_n, cleared_n;
+    char trouble[STORE_ERRMSG_BYTES];
+};
+
+static bool is_blamed(const struct estate *e, const struct record *record)
+{
+    return troupe_bytes_equal(record->kind, e->options.blamed.kind) &&
+           troupe_bytes_equal(record->id, e->options.blamed.id);
+}
+
+/* Begins from the first step, with a new rescue of the trail's records. */
+static enum estate_outcome begin(struct estate *e)
+{
+    struct record record;
+    struct troupe_bytes bytes;
+    trail_read(&e->reader, e->options.trail, e->options.trail_bytes);
+    if (e->reader.state != TRAIL_KNOWN)
+        return e->reader.state == TRAIL_EMPTY ? ESTATE_EMPTY : ESTATE_UNREADABLE;
+    rescue_close(e->rescue);
+    e->rescue = rescue_open(
+        &(struct rescue_options){.name = e->options.name,
+                                 .generation = e->reader.generation,
+                                 .mark_secret = name_text_hash(troupe_bytes_of(e->reader.uid)),
+                                 .borrows = true,
+                                 .rows_max = e->options.rows_max,
+                                 .patience_ms = e->options.patience_ms});
+    if (e->rescue == NULL)
+        return ESTATE_NO_MEMORY;
+    e->step = STEP_LOOK;
+    e->outdated = e->renews = false;
+    e->records_n = e->give_up_ns = 0;
+    while (trail_next(&e->reader, &record, &bytes)) {
+        int rc = 0;
+        if (is_blamed(e, &record)) {
+            e->left_out = true;
+            e->blamed_pid = record.pid;
+        } else {
+            rc = rescue_add(e->rescue, bytes);
+        }
+        if (rc == TROUPE_ENOMEM)
+            return ESTATE_NO_MEMORY;
+        e->records_n += rc == 0;
+        e->reader.damaged_n += rc != 0;
+    }
+    return ESTATE_PENDING;
+}
+
+struct estate *estate_open(const struct estate_options *options)
+{
+    struct estate *e = calloc(1, sizeof *e);
+    if (e == NULL)
+        return NULL;
+    e->options = *options;
+    if (options->lease_ttl_ms == 0)
+        e->options.lease_ttl_ms = 5000;
+    if (options->patience_ms == 0)
+        e->options.patience_ms = 10000;
+    arena_init(&e->ask.arena, 0, 0);
+    arena_init(&e->renew.arena, 0, 0);
+    e->outcome = begin(e);
+    return e;
+}
+
+void estate_close(struct estate *e)
+{
+    if (e == NULL)
+        return;
+    rescue_close(e->rescue);
+    arena_close(&e->ask.arena);
+    arena_close(&e->renew.arena);
+    free(e->backed);
+    free(e);
+}
+
+/* ---- which backups have nothing to add ---- */
+
+/* Notes the run's partitions that have a backup. Returns false without memory. */
+static bool note_backed(struct estate *e, const struct store_owners *map)
+{
+    free(e->backed);
+    e->backed_n = 0;
+    e->backed = malloc((map->owners_n + 1) * sizeof *e->backed);
+    for (store_pid pid = 0; e->backed != NULL && pid < map->owners_n; pid++) {
+        const struct store_owner *o = &map->owners[pid];
+        if (o->backup_generation != 0 && o->generation == e->reader.generation &&
+            o->node < map->nodes_n && strcmp(map->nodes[o->node].name, e->options.name) == 0)
+            e->backed[e->backed_n++] = (struct store_backed){pid, o->epoch};
+    }
+    return e->backed != NULL;
+}
+
+/* Keeps those of them of which the store has everything now. */
+static void choose_cleared(struct estate *e)
+{
+    size_t n, at = 0, kept = 0;
+    const struct rescue_partition *p = rescue_partitions(e->rescue, &n);
+    bool whole = trail_is_whole(&e->reader) && !e->options.torn;
+    for (size_t i = 0; whole && i < e->backed_n; i++) {
+        store_pid pid = e->backed[i].pid;
+        while (at < n && p[at].pid < pid)
+            at++;
+        bool lacks = at < n && p[at].pid == pid &&
+                     (p[at].outcome != RESCUE_WRITTEN || p[at].dropped_n > 0);
+        if (!lacks && !(e->left_out && pid == e->blamed_pid))
+            e->backed[kept++] = e->backed[i];
+    }
+    e->backed_n = kept;
+}
+
+/* ---- requests ---- */
+
+static bool is_due(const struct single *s, uint64_t now_ns)
+{
+    return !s->out && now_ns >= s->due_ns;
+}
+
+static struct store_request *prepare(struct single *s, enum store_op op)
+{
+    INVARIANT(!s->out);
+    arena_reset(&s->arena);
+    s->request = (struct store_request){.op = op, .arena = &s->arena};
+    s->out = true;
+    return &s->request;
+}
+
+static struct store_request *ask_renewal(struct estate *e, uint64_t now_ns)
+{
+    struct store_request *request = prepare(&e->renew, STORE_RENEW);
+    request->u.renew = (struct store_renew){.name = e->options.name,
+                                            .generation = e->reader.generation,
+                                            .ttl_ms = e->options.lease_ttl_ms,
+                                            .seen = e->joins,
+                                            .adopts = true};
+    e->renew.due_ns = now_ns + RENEW_MS * MS;
+    return request;
+}
+
+static struct store_request *ask_clearing(struct estate *e)
+{
+    struct store_request *request = prepare(&e->ask, STORE_BACKUP);
+    request->u.backup = (struct store_backup){.name = e->options.name,
+                                              .generation = e->reader.generation,
+                                              .what = STORE_BACKUP_CLEAR,
+                                              .number = STORE_BACKUP_LAST,
+                                              .partitions = e->backed,
+                                              .partitions_n = e->backed_n};
+    return request;
+}
+
+static bool is_quiet(const struct estate *e)
+{
+    return !e->ask.out && !e->renew.out && (e->rescue == NULL || rescue_flights(e->rescue) == 0);
+}
+
+struct store_request *estate_next(struct estate *e, uint64_t now_ns)
+{
+    if (e->outdated && e->outcome == ESTATE_PENDING && is_quiet(e))
+        e->outcome = begin(e);
+    if (e->outdated || e->outcome != ESTATE_PENDING)
+        return NULL;
+    if (e->step == STEP_WRITE && rescue_is_done(e->rescue)) {
+        choose_cleared(e);
+        e->step = STEP_CLEAR;
+    }
+    if (e->step == STEP_CLEAR && e->backed_n == 0) {
+        if (is_quiet(e)) /* a renewal may yet tell of a failover */
+            e->outcome = ESTATE_SETTLED;
+        return NULL;
+    }
+    if (e->renews && is_due(&e->renew, now_ns))
+        return ask_renewal(e, now_ns);
+    if (e->step == STEP_WRITE)
+        return rescue_next(e->rescue, now_ns);
+    if (!is_due(&e->ask, now_ns))
+        return NULL;
+    return e->step == STEP_LOOK ? prepare(&e->ask, STORE_OWNERS) : ask_clearing(e);
+}
+
+uint64_t estate_deadline(const struct estate *e)
+{
+    if (e->outdated || e->outcome != ESTATE_PENDING ||
+        (e->step == STEP_CLEAR && e->backed_n == 0))
+        return UINT64_MAX;
+    uint64_t renew_ns = e->renews && !e->renew.out ? e->renew.due_ns : UINT64_MAX;
+    uint64_t step_ns = e->step == STEP_WRITE ? rescue_deadline(e->rescue)
+                       : e->ask.out          ? UINT64_MAX
+                                             : e->ask.due_ns;
+    return renew_ns < step_ns ? renew_ns : step_ns;
+}
+
+/* ---- answers ---- */
+
+static void looked(struct estate *e, const struct store_request *request, uint64_t now_ns)
+{
+    const struct store_owners *map = &request->u.owners;
+    if (request->error == TROUPE_EVERSION || request->error == TROUPE_EINVAL) {
+        e->outcome = ESTATE_REFUSED;
+    } else if (request->error != 0) {
+        e->ask.due_ns = now_ns + RETRY_MS * MS;
+    } else if (strcmp(map->cluster_uid, e->reader.uid) != 0) {
+        e->outcome = ESTATE_OTHER_CLUSTER;
+    } else if (!note_backed(e, map)) {
+        e->outcome = ESTATE_NO_MEMORY;
+    } else {
+        e->step = STEP_WRITE;
+        e->renews = !e->options.torn;
+    }
+}
+
+/* A backup that stays named only makes a claim wait for it: no reason to keep the node down. */
+static void cleared(struct estate *e, const struct store_request *request, uint64_t now_ns)
+{
+    e->cleared_n = 0;
+    for (size_t i = 0; request->error == 0 && i < e->backed_n; i++)
+        e->cleared_n += request->u.backup.done[i];
+    if (e->give_up_ns == 0)
+        e->give_up_ns = now_ns + e->options.patience_ms * MS;
+    if (request->error == 0 || now_ns >= e->give_up_ns)
+        e->backed_n = 0;
+    else
+        e->ask.due_ns = now_ns + RETRY_MS * MS;
+}
+
+/* A run that is evicted still owns what nobody has claimed, so the writing goes on. */
+static void renewed(struct estate *e, const struct store_request *request)
+{
+    if (request->error == 0)
+        e->joins = request->u.renew.joins;
+    else if (request->error == TROUPE_EFENCED)
+        e->renews = false;
+}
+
+void estate_answer(struct estate *e, struct store_request *request, uint64_t now_ns)
+{
+    bool failed = request->error != 0 && request->error != TROUPE_EFENCED;
+    snprintf(e->trouble, sizeof e->trouble, "%s", failed ? request->errmsg : "");
+    if (request->server != 0 && request->server != e->server) {
+        e->outdated |= e->step != STEP_LOOK || request->server < e->server;
+        e->server = request->server > e->server ? request->server : e->server;
+    }
+    if (request->op == STORE_SAVE) {
+        rescue_answer(e->rescue, request, now_ns);
+        if (request->error == TROUPE_EVERSION)
+            e->outcome = ESTATE_REFUSED;
+        return;
+    }
+    struct single *s = request == &e->ask.request ? &e->ask : &e->renew;
+    INVARIANT(s->out && request == &s->request);
+    s->out = false;
+    if (e->outdated)
+        return;
+    if (request->op == STORE_OWNERS)
+        looked(e, request, now_ns);
+    else if (request->op == STORE_BACKUP)
+        cleared(e, request, now_ns);
+    else
+        renewed(e, request);
+}
+
+bool estate_is_done(const struct estate *e)
+{
+    return e->outcome != ESTATE_PENDING && is_quiet(e);
+}
+
+void estate_report(const struct estate *e, struct estate_report *report)
+{
+    *report = (struct estate_report){.outcome = e->outcome,
+                                     .generation = e->reader.generation,
+                                     .uid = e->reader.uid,
+                                     .records_n = e->records_n,
+                                     .damaged_n = e->reader.damaged_n,
+                                     .missing = e->reader.missing,
+                                     .left_out = e->left_out,
+                                     .blamed_pid = e->blamed_pid,
+                                     .cleared_n = e->cleared_n,
+                                     .trouble = e->trouble,
+                                     .why = ""};
+    if (e->rescue == NULL)
+        return;
+    report->why = rescue_errmsg(e->rescue);
+    report->partitions = rescue_partitions(e->rescue, &report->partitions_n);
+    for (size_t i = 0; i < report->partitions_n; i++)
+        report->written_n += report->partitions[i].written_n;
+}
