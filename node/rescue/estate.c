@@ -37,10 +37,10 @@ struct estate {
     enum step step;
     struct single ask; /* OWNERS, then BACKUP */
     struct single renew;
-    bool renews;     /* the run's lease is active, as far as is known */
-    uint64_t joins;  /* see store_renew.seen */
-    uint64_t server; /* the latest that has answered */
-    bool outdated;   /* an earlier server has answered since OWNERS was sent */
+    bool renews;         /* the run's lease is active, as far as is known */
+    uint64_t joins;      /* see store_renew.seen */
+    uint64_t server;     /* the latest that has answered */
+    bool outdated;       /* an earlier server has answered since OWNERS was sent */
     uint64_t give_up_ns; /* on clearing; 0: it has not failed yet */
     struct store_backed *backed;
     size_t backed_n, cleared_n;
@@ -72,7 +72,8 @@ static enum estate_outcome begin(struct estate *e)
     if (e->rescue == NULL)
         return ESTATE_NO_MEMORY;
     e->step = STEP_LOOK;
-    e->outdated = e->renews = false;
+    e->outdated = false;
+    e->renews = !e->options.torn; /* at once: every moment lets others come closer to an eviction */
     e->records_n = e->give_up_ns = 0;
     while (trail_next(&e->reader, &record, &bytes)) {
         int rc = 0;
@@ -144,8 +145,8 @@ static void choose_cleared(struct estate *e)
         store_pid pid = e->backed[i].pid;
         while (at < n && p[at].pid < pid)
             at++;
-        bool lacks = at < n && p[at].pid == pid &&
-                     (p[at].outcome != RESCUE_WRITTEN || p[at].dropped_n > 0);
+        bool lacks =
+            at < n && p[at].pid == pid && (p[at].outcome != RESCUE_WRITTEN || p[at].dropped_n > 0);
         if (!lacks && !(e->left_out && pid == e->blamed_pid))
             e->backed[kept++] = e->backed[i];
     }
@@ -223,8 +224,7 @@ struct store_request *estate_next(struct estate *e, uint64_t now_ns)
 
 uint64_t estate_deadline(const struct estate *e)
 {
-    if (e->outdated || e->outcome != ESTATE_PENDING ||
-        (e->step == STEP_CLEAR && e->backed_n == 0))
+    if (e->outdated || e->outcome != ESTATE_PENDING || (e->step == STEP_CLEAR && e->backed_n == 0))
         return UINT64_MAX;
     uint64_t renew_ns = e->renews && !e->renew.out ? e->renew.due_ns : UINT64_MAX;
     uint64_t step_ns = e->step == STEP_WRITE ? rescue_deadline(e->rescue)
@@ -242,13 +242,15 @@ static void looked(struct estate *e, const struct store_request *request, uint64
         e->outcome = ESTATE_REFUSED;
     } else if (request->error != 0) {
         e->ask.due_ns = now_ns + RETRY_MS * MS;
+    } else if (map->cluster_uid[0] == '\0') {
+        snprintf(e->trouble, sizeof e->trouble, "it has no cluster of this name");
+        e->outcome = ESTATE_REFUSED;
     } else if (strcmp(map->cluster_uid, e->reader.uid) != 0) {
         e->outcome = ESTATE_OTHER_CLUSTER;
     } else if (!note_backed(e, map)) {
         e->outcome = ESTATE_NO_MEMORY;
     } else {
         e->step = STEP_WRITE;
-        e->renews = !e->options.torn;
     }
 }
 
@@ -278,7 +280,8 @@ static void renewed(struct estate *e, const struct store_request *request)
 void estate_answer(struct estate *e, struct store_request *request, uint64_t now_ns)
 {
     bool failed = request->error != 0 && request->error != TROUPE_EFENCED;
-    snprintf(e->trouble, sizeof e->trouble, "%s", failed ? request->errmsg : "");
+    if (e->outcome == ESTATE_PENDING)
+        snprintf(e->trouble, sizeof e->trouble, "%s", failed ? request->errmsg : "");
     if (request->server != 0 && request->server != e->server) {
         e->outdated |= e->step != STEP_LOOK || request->server < e->server;
         e->server = request->server > e->server ? request->server : e->server;

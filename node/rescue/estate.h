@@ -3,12 +3,13 @@
  *
  *   1. OWNERS tells whether the store has the trail's cluster, and which partitions have a backup.
  *   2. The records are written, but for that of the entity which is blamed for the death: its state
- *      may be what ends nodes. Meanwhile the run's lease is renewed, so that nobody evicts it.
+ *      may be what ends nodes.
  *   3. Partitions of which nothing is missing now lose their backup, so that no claim waits for it.
  *
- * Each step is repeated for as long as the store is away, and all of them after a failover. Only
- * when the estate is settled may the next run register, or the lease be marked as dead. To settle
- * the same estate again does no harm. */
+ * Meanwhile the run's lease is renewed, so that nobody evicts it. Each step is repeated for as long
+ * as the store is away, and all of them after a failover. Only when the estate is settled may the
+ * next run register, or the lease be marked as dead. To settle the same estate again does no harm.
+ */
 #ifndef TROUPE_NODE_ESTATE_H
 #define TROUPE_NODE_ESTATE_H
 

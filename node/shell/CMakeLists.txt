@@ -4,10 +4,10 @@ troupe_library(troupe_shell
     peers_send.c shares.c throttle.c procfs.c proof.c rpc.c rpc_again.c rpc_conn.c security.c
     rpc_exchange.c rpc_hold.c rpc_in.c rpc_out.c rpc_throttle.c rpc_places.c rpc_reaper.c watchdog.c web.c web_ask.c web_files.c web_probes.c figures.c log_tail.c web_gzip.c web_answer.c
     web_requests.c web_socket.c web_streams.c web_watch.c
-    guardian_notes.c regions.c
+    burial_process.c guardian_notes.c regions.c trail_file.c
     memory_table.c
     source_line.c spawner.c worker_conns.c worker_output.c worker_places.c worker_pool.c worker_programs.c worker_socket.c
-  PUBLIC troupe_os troupe_runtime troupe_storage troupe_client troupe_tls troupe_acl troupe_jwt troupe_http troupe_node_gateway troupe_web
+  PUBLIC troupe_os troupe_runtime troupe_node_rescue troupe_storage troupe_client troupe_tls troupe_acl troupe_jwt troupe_http troupe_node_gateway troupe_web
   PRIVATE PkgConfig::UV PkgConfig::ZLIB PkgConfig::JANSSON nng::nng Threads::Threads ${CMAKE_DL_LIBS})
 
 # Plug-ins find troupe_reply and its like in the executable.

@@ -51,8 +51,8 @@ struct core {
     /* Frames of gossip to be sent, linked by next, to be freed; on the loop's thread. Likewise. */
     void (*on_frames)(void *data, struct runtime_frame *frames);
     /* A request is about to go to the store, and may get what only the shell knows; on the loop's
-     * thread. May be NULL. */
-    void (*on_submit)(void *data, struct store_request *request);
+     * thread. Returns false if it submits the request itself, or calls its `done`. May be NULL. */
+    bool (*on_submit)(void *data, struct store_request *request);
     /* The store has finished a request, before the runtime sees it; on the loop's thread. May be
      * NULL. */
     void (*on_store)(void *data, struct store_request *request);

@@ -129,7 +129,7 @@ void death_read(struct death *d, const struct death_signs *signs, const struct b
     bool by_itself = tell(signs, &box->end, how);
     d->blamed = seen && d->at.running && by_itself;
     tell_place(d, box, how);
-    if (d->blamed)
+    if (d->blamed && !signs->hurried)
         tell_source_line(d, &box->end.place);
 }
 

@@ -14,6 +14,7 @@ struct death_signs {
     uint64_t stuck_ms; /* it was ended because a callback had run for so long; or 0 */
     bool late;         /* it was ended because it did not stop in time */
     bool starved;      /* the kernel has ended a process for lack of memory just before */
+    bool hurried;      /* the line of the source is not looked up, which may take a second */
 };
 
 struct death {

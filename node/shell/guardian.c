@@ -26,6 +26,8 @@ enum {
     ABORT_MS = 2000,      /* for a child to die of SIGABRT, or to begin to write its memory */
     STOP_EXTRA_MS = 5000, /* after stop-timeout, when it should end by itself */
     STARVED_LOOK_MS = 5000,
+    BURIAL_LOOK_MS = 50,
+    BURIAL_LAST_MS = 2000, /* at the end: for a trail to begin to be written, or to go on */
 };
 
 struct guardian {
@@ -54,11 +56,17 @@ struct guardian {
     /* ---- the runs before ---- */
     uint64_t generation; /* of the last run that told; 0 = none */
     struct untold_death untold;
+    struct burial burial;
+    bool to_bury;      /* the lease is to be marked as dead when the trail is written */
     unsigned deaths;   /* of short runs, one after the other */
     uint64_t start_ns; /* when the next one begins, while there is none */
 
     uint64_t stop_ns; /* when the child must have stopped; 0: it need not */
     bool early;       /* an interrupt may have come before the child was there to get it, too */
+
+    /* ---- the end, which may have to wait for a trail ---- */
+    uint64_t over_ns; /* since when no run follows; 0: one may */
+    int code;
 };
 
 static uint64_t now_ns(void)
@@ -88,15 +96,20 @@ static struct store_death untold_for_store(const struct guardian *g)
 static int be_child(struct guardian *g, pid_t guardian)
 {
     struct store_death former = untold_for_store(g);
+    struct trail_files *trails = &g->burial.files;
     struct node_ties ties = {.report_fd = g->report[1],
                              .buried = g->generation,
                              .box = g->box,
                              .former = former.generation != 0 ? &former : NULL,
-                             .history = g->history};
+                             .history = g->history,
+                             .trail = trails->live.fd >= 0 ? &trails->live : NULL,
+                             .burial = g->burial.board};
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != guardian) /* it died before that took effect */
         return NODE_EXIT_FAULT;
     close(g->report[0]);
+    if (trails->dead.fd >= 0)
+        close(trails->dead.fd);
     log_sink_forget();
     last_words_install(g->box);
     sigprocmask(SIG_SETMASK, &g->before, NULL); /* what ends the node is held on: node_run */
@@ -108,12 +121,13 @@ static int be_child(struct guardian *g, pid_t guardian)
 static int start(struct guardian *g)
 {
     pid_t guardian = getpid();
+    burial_before_run(&g->burial);
     if (pipe2(g->report, O_CLOEXEC | O_NONBLOCK) != 0)
         return -1;
     leave_notes(g, false); /* first: the notes take the wiped box's place */
     memset(g->box, 0, sizeof *g->box);
     watchdog_init(&g->watchdog, g->config->handler_timeout_ms);
-    g->registered = g->late = g->mourned = false;
+    g->registered = g->late = g->mourned = g->to_bury = false;
     g->stuck_ms = g->kill_ns = 0;
     g->started_ns = g->starved_ns = now_ns();
     g->starved = g->starved_last = procfs_starved(); /* not held against this run */
@@ -145,14 +159,23 @@ static void read_report(struct guardian *g)
 
 /* ---- its death ---- */
 
-/* The store learns that the last run is dead, and how it died. */
+/* Begins to write the run's trail, before all else: other nodes soon find that the run is gone. */
+static void write_trail(struct guardian *g, struct death_signs signs)
+{
+    struct untold_death untold = {.generation = g->registered ? g->generation : 0};
+    signs.hurried = true;
+    death_read(&untold.death, &signs, g->box);
+    burial_after_run(&g->burial, &untold);
+}
+
+/* Tells the store that the last run is dead, and how it died, as soon as its trail is written. */
 static void bury(struct guardian *g)
 {
-    if (g->generation == 0 || strncmp(g->config->store, "memory:", 7) == 0)
+    g->to_bury = burial_is_pending(&g->burial);
+    if (g->to_bury || g->generation == 0 || strncmp(g->config->store, "memory:", 7) == 0)
         return;
     struct store_death death = untold_for_store(g);
-    bool done =
-        burial_run(g->config, g->generation, death.generation != 0 ? &death : NULL, &g->before);
+    bool done = burial_mark_dead(&g->burial, g->generation, death.generation != 0 ? &death : NULL);
     if (done)
         g->untold.generation = 0;
     log_line(done ? LOG_LEVEL_INFO : LOG_LEVEL_WARN,
@@ -274,6 +297,7 @@ static bool ended(struct guardian *g, int status, int *code)
     close(g->report[0]);
     g->child = 0;
     signs.status = status;
+    write_trail(g, signs);
     death_read(&d, &signs, g->box);
     *code = d.own_exit ? d.code : NODE_EXIT_FAULT;
     if (d.own_exit)
@@ -309,7 +333,7 @@ static bool pass_on(struct guardian *g, const siginfo_t *info)
         g->stop_ns =
             now_ns() +
             (g->config->stop_linger_ms + g->config->stop_timeout_ms + STOP_EXTRA_MS) * NS_PER_MS;
-    if (g->child == 0) /* what the last run had is persisted, or lost */
+    if (g->child == 0) /* what the last run had is persisted, or in its trail */
         return true;
     if (info->si_signo == SIGINT && info->si_code == SI_KERNEL && !g->early)
         return false; /* from the terminal: the child has got it, too */
@@ -323,11 +347,13 @@ static bool reap(struct guardian *g, int *code)
 {
     pid_t pid;
     int status;
+    bool over = false;
     while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
+        burial_reaped(&g->burial, pid, status);
         if (pid == g->child && ended(g, status, code))
-            return true;
+            over = true;
     }
-    return false;
+    return over;
 }
 
 /* With a core dump, if the system is set to write one. */
@@ -349,6 +375,7 @@ static void look_at_dying(struct guardian *g, uint64_t now)
         struct death d;
         signs.ongoing = true;
         read_report(g);
+        write_trail(g, signs);
         death_read(&d, &signs, g->box);
         mourn(g, &d);
         bury(g);
@@ -383,10 +410,40 @@ static void wait_until(struct guardian *g, uint64_t now, siginfo_t *info)
     uint64_t ns = watchdog_look_ms(&g->watchdog) * NS_PER_MS;
     if (g->child == 0)
         ns = g->start_ns > now ? g->start_ns - now : 0;
+    if (burial_is_pending(&g->burial) && (g->over_ns != 0 || ns > BURIAL_LOOK_MS * NS_PER_MS))
+        ns = BURIAL_LOOK_MS * NS_PER_MS;
     struct timespec time = {.tv_sec = (time_t)(ns / 1000000000),
                             .tv_nsec = (long)(ns % 1000000000)};
     info->si_signo = 0;
     sigtimedwait(&g->signals, info, &time);
+}
+
+/* Returns until when a guardian that ends waits for the trail: as long as the node itself would
+ * have waited for the store. A trail that gets on is not interrupted. */
+static uint64_t trail_until_ns(const struct guardian *g)
+{
+    const struct burial_board *board = g->burial.board;
+    uint64_t progress_ns = atomic_load(&board->progress_ns);
+    uint64_t last_ns =
+        (progress_ns > g->over_ns ? progress_ns : g->over_ns) + BURIAL_LAST_MS * NS_PER_MS;
+    uint64_t until_ns = g->over_ns + g->config->stop_timeout_ms * NS_PER_MS;
+    if (g->stop_ns != 0)
+        until_ns = g->stop_ns - (g->config->stop_linger_ms + STOP_EXTRA_MS) * NS_PER_MS;
+    return atomic_load(&board->records_n) == 0 || until_ns < last_ns ? last_ns : until_ns;
+}
+
+/* Returns whether the guardian may end, after the last run. */
+static bool may_end(struct guardian *g, uint64_t now)
+{
+    if (burial_is_pending(&g->burial) && now < trail_until_ns(g))
+        return false;
+    if (burial_give_up(&g->burial)) {
+        g->code = g->code == NODE_EXIT_OK ? NODE_EXIT_FAULT : g->code;
+    } else if (g->to_bury) {
+        bury(g);
+    }
+    log_flush(true);
+    return true;
 }
 
 static int watch(struct guardian *g)
@@ -398,15 +455,20 @@ static int watch(struct guardian *g)
         bool over = info.si_signo == SIGCHLD ? reap(g, &code)
                     : info.si_signo != 0     ? pass_on(g, &info)
                                              : false;
+        if (g->to_bury)
+            bury(g);
         leave_notes(g, g->child != 0 && !g->mourned);
-        if (over) {
-            log_flush(true);
-            return code;
-        }
         uint64_t now = now_ns();
+        if (over && g->over_ns == 0) {
+            g->over_ns = now;
+            g->code = code;
+        }
+        burial_tick(&g->burial, now);
+        if (g->over_ns != 0 && may_end(g, now))
+            return g->code;
         if (g->child != 0)
             look_at_child(g, now);
-        else if (now >= g->start_ns)
+        else if (g->over_ns == 0 && now >= g->start_ns)
             start_next(g);
     }
 }
@@ -423,7 +485,7 @@ static bool take_over(struct guardian *g)
     guardian_notes_read(g->notes, g->box, now_ns(), procfs_starved(), &g->untold);
     if (g->untold.generation != 0)
         log_death(g, &g->untold.death);
-    return true;
+    return burial_open(&g->burial, g->config, &g->before, &g->untold);
 }
 
 int guardian_run(const struct config *config, node_run_cb run)

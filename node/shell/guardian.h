@@ -8,6 +8,9 @@
  * end is ended with the process. With `run-folder`, a guardian that is killed together with its
  * child leaves that to the next guardian (guardian_notes.h).
  *
+ * The child's unsaved changes are in its trail, which the guardian has written to the store before
+ * the next run registers, or the lease is marked as dead (burial.h).
+ *
  * A child that dies again and again is started again all the same, but later and later, up to
  * GUARDIAN_PAUSE_MS_MAX; meanwhile its lease is marked as dead in the store, so that others serve
  * what it had. The guardian ends only with a child that has ended by itself for a reason that would

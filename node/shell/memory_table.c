@@ -13,6 +13,7 @@
 #include "node/shell/log.h"
 #include "node/shell/peers.h"
 #include "node/shell/regions.h"
+#include "node/shell/trail_file.h"
 #include "node/topics/topics.h"
 
 enum {
@@ -20,6 +21,7 @@ enum {
     ENTITIES_PERCENT = 145, /* of their estimate: what the allocator takes (docs/performance.md) */
     WORKER_MIB = 128,       /* an allowance: nothing holds a worker to it */
     HTTP_BUDGETS = 3,       /* bodies, calls, and answers that are not read */
+    LEAST_PART = 32,        /* of the container is for the trail even if the sum does not fit */
     NUMBER_BYTES = 32,
 };
 
@@ -44,6 +46,39 @@ static void add(struct memory_table *t, const char *what, const char *setting, u
     INVARIANT(t->rows_n < MEMORY_ROWS_MAX);
     t->rows[t->rows_n++] = (struct memory_row){what, setting, mib};
     t->sum_mib += mib == MEMORY_UNLIMITED ? 0 : mib;
+}
+
+static uint64_t least(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+/* Returns what a limit gets of the room that all others have left in the container. */
+static uint64_t fit(const struct memory_table *t, uint64_t wanted, uint64_t part)
+{
+    if (t->container_mib == MEMORY_UNLIMITED)
+        return wanted;
+    uint64_t mib = t->container_mib > t->sum_mib ? (t->container_mib - t->sum_mib) / part : 0;
+    uint64_t mib_min = t->container_mib / LEAST_PART + 1;
+    return least(wanted, (mib > mib_min ? mib : mib_min) << 20);
+}
+
+/* Adds the two limits that may be lowered: a node that meets them saves sooner, and refuses
+ * nothing. */
+static void add_copies(struct memory_table *t, const struct config *c)
+{
+    t->trail_bytes = c->trail_max;
+    t->copies_bytes = c->copies_max;
+    if (c->guardian && c->trail_max > 0 && strncmp(c->store, "memory:", 7) != 0) {
+        uint64_t room = trail_file_room(c->run_folder);
+        t->trail_bytes = least(fit(t, c->trail_max, config_is_alone(c) ? 1 : 2),
+                               room > TRAIL_FILE_BYTES_MIN ? room : TRAIL_FILE_BYTES_MIN);
+        add(t, "the trail", "trail-max", mib_of(t->trail_bytes));
+    }
+    if (!config_is_alone(c) && c->copies_max > 0) {
+        t->copies_bytes = fit(t, c->copies_max, 1);
+        add(t, "copies for other nodes", "copies-max", mib_of(t->copies_bytes));
+    }
 }
 
 void memory_table_make(struct memory_table *t, const struct config *c, uint64_t container_bytes)
@@ -76,6 +111,7 @@ void memory_table_make(struct memory_table *t, const struct config *c, uint64_t 
     if (c->guardian)
         add(t, "black box and history", "", mib_of(regions_bytes()));
     add(t, "the program", "", PROGRAM_MIB);
+    add_copies(t, c);
 }
 
 static bool has_unlimited(const struct memory_table *t)
@@ -131,6 +167,22 @@ void memory_table_check(const struct memory_table *t)
              "container", show(t->container_mib, container), "sum",
              show(has_unlimited(t) ? MEMORY_UNLIMITED : t->sum_mib, sum), "settings", settings,
              NULL);
+}
+
+static void lower(const char *setting, uint64_t *bytes, uint64_t to)
+{
+    char wanted[NUMBER_BYTES], taken[NUMBER_BYTES];
+    if (to < *bytes)
+        log_line(LOG_LEVEL_INFO, "a limit is lowered to fit the container or the run folder",
+                 "setting", setting, "from", show(mib_of(*bytes), wanted), "to",
+                 show(mib_of(to), taken), NULL);
+    *bytes = to;
+}
+
+void memory_table_apply(const struct memory_table *t, struct config *config)
+{
+    lower("trail-max", &config->trail_max, t->trail_bytes);
+    lower("copies-max", &config->copies_max, t->copies_bytes);
 }
 
 static void print_row(FILE *out, const char *what, uint64_t mib, const char *note)

@@ -59,6 +59,7 @@ static void on_store_closed(void *data)
     signal(SIGINT, SIG_IGN);
     uv_close((uv_handle_t *)&n->watch, NULL);
     uv_close((uv_handle_t *)&n->tick, NULL);
+    uv_close((uv_handle_t *)&n->hold, NULL);
     if (n->cluster.looks_up) /* the loop, and libuv at the exit, would wait for the resolver */
         leave(n, LOG_LEVEL_INFO, "a name is still being looked up: not waiting for that");
 }
@@ -114,8 +115,8 @@ static void end(struct node *n)
     uv_timer_start(&n->watch, on_last_replies, 0, POLL_MS);
 }
 
-/* What is not persisted by now is lost; or only the store does not let us leave, and that is no
- * fault: it costs the others the rest of the lease. */
+/* What is not persisted by now is left to the trail, or lost; or only the store does not let us
+ * leave, and that is no fault: it costs the others the rest of the lease. */
 static void on_stop_timeout(uv_timer_t *timer)
 {
     struct node *n = timer->data;
@@ -130,7 +131,8 @@ static void on_stop_timeout(uv_timer_t *timer)
         leave(n, LOG_LEVEL_WARN, "stop-timeout is over: exiting");
     }
     snprintf(dirty, sizeof dirty, "%" PRIu64, s.entities_dirty);
-    log_line(LOG_LEVEL_ERROR, "not everything could be persisted", "entities_lost", dirty, "store",
+    log_line(LOG_LEVEL_ERROR, "not everything could be persisted",
+             s.trail.bytes_max > 0 ? "entities_left_to_the_trail" : "entities_lost", dirty, "store",
              n->store_masked, NULL);
     if (n->code == NODE_EXIT_OK)
         n->code = NODE_EXIT_FAULT;
@@ -354,6 +356,8 @@ static void arm(struct node *n)
     uv_signal_init(&n->loop, &n->sighup);
     uv_timer_init(&n->loop, &n->watch);
     uv_timer_init(&n->loop, &n->tick);
+    uv_timer_init(&n->loop, &n->hold);
+    n->hold.data = n;
     n->sigterm.data = n->sigint.data = n->sighup.data = n->watch.data = n->tick.data = n;
     uv_signal_start(&n->sigterm, on_signal, SIGTERM);
     uv_signal_start(&n->sigint, on_signal, SIGINT);

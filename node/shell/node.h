@@ -6,7 +6,9 @@
 #include "node/shell/config.h"
 #include "storage/store.h"
 
+struct burial_board;
 struct history_kept;
+struct trail_file;
 
 enum node_exit {
     NODE_EXIT_OK = 0,
@@ -38,6 +40,8 @@ struct node_ties {
     const struct store_death *former; /* how the run before has died, if the store does not know
                                          yet; or NULL */
     struct history_kept *history;     /* where the history outlives the process; NULL: nowhere */
+    struct trail_file *trail;         /* where unsaved changes outlive it; NULL: nowhere */
+    struct burial_board *burial;      /* whether it may register yet; NULL: at any time */
 };
 
 /* Runs until a signal or a failure ends it. */

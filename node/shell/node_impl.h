@@ -28,6 +28,9 @@ struct node {
     uv_timer_t
         watch; /* store-wait, then stop-timeout, then the last replies, then the store's end */
     uv_timer_t tick; /* housekeeping */
+    uv_timer_t hold; /* while a registration waits for the trail of the run before */
+    struct store_request *held;
+    uint64_t held_until_ns;
     struct kinds kinds;
     struct store *store;
     struct runtime *rt;
@@ -90,7 +93,7 @@ void node__reload(void *data);
 /* Takes a SIGHUP, from an operator, or because the terminal is closed. */
 void node__on_hangup(uv_signal_t *handle, int signum);
 /* Callbacks of the core, around each request to the store; data: the node. */
-void node__store_asked(void *data, struct store_request *request);
+bool node__store_asked(void *data, struct store_request *request);
 void node__store_answered(void *data, struct store_request *request);
 
 #endif

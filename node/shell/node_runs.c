@@ -1,15 +1,20 @@
 /* What this machine knows of runs of nodes and the store does not: how the one before has ended,
  * and whether those that are silent are gone (proof.h). */
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "node/shell/burial.h"
+#include "node/shell/clock.h"
 #include "node/shell/log.h"
 #include "node/shell/node_impl.h"
 #include "node/shell/proof.h"
 
 enum {
-    SILENT_MS = 1200 /* a run that renews each second is younger: its proof need not be read */
+    SILENT_MS = 1200, /* a run that renews each second is younger: its proof need not be read */
+    HOLD_POLL_MS = 2,
+    HOLD_MS = 2000, /* then the registration fails, so that log and status tell why it waits */
 };
 
 /* The guardian can bury this run from now on. The pipe does not block: when it is full, of
@@ -35,7 +40,10 @@ static void judge_run(struct store_node *row, bool same_name)
 /* A registration that finds the name taken: whether its holder is gone. */
 static void judge_holder(const struct node *n, struct store_register *reg)
 {
-    if (n->ties.buried != 0 && reg->holder.generation == n->ties.buried)
+    /* A trail in the locked run folder proves the end of a run that no guardian has seen. */
+    uint64_t written = n->ties.burial == NULL ? 0 : atomic_load(&n->ties.burial->buried);
+    uint64_t generation = reg->holder.generation;
+    if (generation != 0 && (generation == n->ties.buried || generation == written))
         reg->holder.fate = STORE_FATE_BURIED;
     else
         judge_run(&reg->holder, true);
@@ -50,12 +58,47 @@ static void judge_others(const struct store_renew *renew)
     }
 }
 
-/* How the run before has died is told with the registration, so that nobody serves what it had
- * without knowing that. */
-void node__store_asked(void *data, struct store_request *request)
+static bool waits_for_trail(const struct node *n)
 {
-    if (request->op == STORE_REGISTER)
-        request->u.reg.former = ((struct node *)data)->ties.former;
+    return n->ties.burial != NULL && atomic_load(&n->ties.burial->pending);
+}
+
+static void on_hold(uv_timer_t *timer)
+{
+    struct node *n = timer->data;
+    struct store_request *request = n->held;
+    bool waits = waits_for_trail(n);
+    if (waits && !n->stopping && clock_now().mono_ns < n->held_until_ns)
+        return;
+    uv_timer_stop(timer);
+    n->held = NULL;
+    if (!waits) {
+        store_submit(n->store, request);
+        return;
+    }
+    request->next = NULL;
+    request->server = request->timeline = 0;
+    request->refused = false;
+    request->error = TROUPE_EUNAVAILABLE;
+    snprintf(request->errmsg, sizeof request->errmsg,
+             "the trail of the run before is not in the store yet");
+    request->done(request);
+}
+
+/* How the run before has died is told with the registration, so that nobody serves what it had
+ * without knowing that. The registration frees that run's partitions, so it waits for its trail. */
+bool node__store_asked(void *data, struct store_request *request)
+{
+    struct node *n = data;
+    if (request->op != STORE_REGISTER)
+        return true;
+    request->u.reg.former = n->ties.former;
+    if (!waits_for_trail(n))
+        return true;
+    n->held = request;
+    n->held_until_ns = clock_now().mono_ns + HOLD_MS * NS_PER_MS;
+    uv_timer_start(&n->hold, on_hold, HOLD_POLL_MS, HOLD_POLL_MS);
+    return false;
 }
 
 void node__store_answered(void *data, struct store_request *request)

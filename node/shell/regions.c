@@ -33,6 +33,13 @@ static const struct layout {
     [REGION_HISTORY] = {"history", sizeof(struct history_kept), HISTORY_KEPT_FORMAT},
 };
 
+static int locked_folder = -1;
+
+int regions_folder(void)
+{
+    return locked_folder;
+}
+
 uint64_t regions_bytes(void)
 {
     uint64_t bytes = 0;
@@ -142,8 +149,10 @@ static bool map_files(const struct config *c, void *regions[REGIONS_N])
         return false;
     while (n < REGIONS_N && (regions[n] = map_file(c, folder, &layouts[n])) != NULL)
         n++;
-    if (n == REGIONS_N)
+    if (n == REGIONS_N) {
+        locked_folder = folder;
         return true;
+    }
     warn(c, strerror(errno));
     for (size_t i = 0; i < REGIONS_N; i++) {
         if (i < n)

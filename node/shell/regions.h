@@ -25,6 +25,9 @@ enum region {
 /* Maps all regions, each at the beginning of a page, for as long as the process lives. Returns
  * false, with errno, when there is no memory for them. */
 bool regions_open(const struct config *config, void *regions[REGIONS_N]);
+/* Returns the descriptor of the folder that regions_open has locked, for the trail, which is a
+ * region that grows (trail_file.h); -1: the regions are in memory. */
+int regions_folder(void);
 /* Returns how much memory they take together, as files in a tmpfs or without files. */
 uint64_t regions_bytes(void);
 
