@@ -178,6 +178,12 @@ struct loss_line {
     size_t len, n;
 };
 
+/* A backup that had ended before the first claim was never waited for, so its name is not known. */
+static const char *or_unknown(const char *name)
+{
+    return name[0] == '\0' ? "(unknown)" : name;
+}
+
 static void log_loss(struct ownership_part *st, struct loss_line *line, bool impatient)
 {
     char n[LOG_NUMBER_BYTES];
@@ -188,8 +194,8 @@ static void log_loss(struct ownership_part *st, struct loss_line *line, bool imp
             "may be lost, also those acknowledged at level replica",
             "why",
             impatient ? "the backup has not written them in time" : "the backup has ended, too",
-            "owner", line->owner, "backup", line->backup, "partitions", log_number(n, line->n),
-            "which", line->pids, NULL);
+            "owner", or_unknown(line->owner), "backup", or_unknown(line->backup), "partitions",
+            log_number(n, line->n), "which", line->pids, NULL);
     line->len = line->n = 0;
 }
 
