@@ -1,4 +1,4 @@
-/* Who waits for a backup, and who for the store instead: see copies.h. */
+/* Calls wait for a backup, or for the store instead: see copies.h. */
 #include <stdlib.h>
 
 #include "node/entities/copies_impl.h"
@@ -153,7 +153,7 @@ void copies_pair(struct entities *es, uint32_t pid, struct copy_queue *queue)
     p->queue = queue;
 }
 
-/* What has left the gate stays answered; what is still in it waits for the store now. */
+/* Forgets the backup's word. Outputs that are still in the gate wait for the store now. */
 static void disown(struct copy *c)
 {
     list_remove(&c->link);

@@ -1,4 +1,4 @@
-/* What the files of this folder share of copies: see copies.h. */
+/* The inner side of copies, for the files of this folder: see copies.h. */
 #ifndef TROUPE_NODE_ENTITIES_COPIES_IMPL_H
 #define TROUPE_NODE_ENTITIES_COPIES_IMPL_H
 
@@ -16,14 +16,14 @@ struct copy {
     uint64_t epoch;   /* of that record */
     uint8_t *record;  /* on the heap */
     uint32_t record_len, record_cap;
-    uint32_t calls_n; /* that wait for a backup, and are not counted as fallbacks */
+    uint32_t calls_n; /* calls that wait for a backup, and are not counted as fallbacks */
     bool unfit;       /* no record can be made: the state is too large, or cannot be taken */
     bool crashed;     /* the record is all that is left of the entity */
 };
 
 struct copy_partition {
-    struct copy_queue *queue; /* NULL: it has no backup that counts … */
-    uint8_t why;              /* … for this enum fallback */
+    struct copy_queue *queue; /* NULL: it has no backup that counts */
+    uint8_t why;              /* enum fallback: the reason, while there is no queue */
     uint32_t copies_n, offered_n;
     uint64_t paused_ns; /* no copy is begun before: a purge waits */
     /* The highest version of a record that the store has refused, and that record's epoch. */

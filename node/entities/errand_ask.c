@@ -16,7 +16,7 @@ struct question {
     struct away *away;              /* of the entity that asks; NULL: it has ended */
     uint64_t errand, number;        /* by which the worker knows both */
     uint64_t version;               /* of the asking entity, which is to be saved before */
-    uint64_t copied;                /* and the version that is to be at its backup, or saved */
+    uint64_t copied;                /* version that is to be at its backup before, or saved */
     bool sent;
     struct rpc_request rpc;
     struct rpc_call call;

@@ -7,7 +7,7 @@
 
 enum {
     CALM_MS = 1000, /* a backup that was slow or full is asked again when it has kept up so long */
-    TELL_MS = 100,  /* what may be freed waits so long for records to go with */
+    TELL_MS = 100,  /* news of saves waits so long for records to go with */
     TELL_BYTES_MAX = 4 << 20, /* more of it is dropped: the backup frees old records by itself */
 };
 

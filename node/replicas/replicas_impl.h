@@ -1,4 +1,4 @@
-/* What the files of the owner's side share: see replicas.h. */
+/* Lines, flights and pairs, for the files of the owner's side: see replicas.h. */
 #ifndef TROUPE_NODE_REPLICAS_IMPL_H
 #define TROUPE_NODE_REPLICAS_IMPL_H
 
@@ -20,7 +20,7 @@ struct line {
     uint64_t generation;
     uint64_t own_generation; /* a new run of this node greets anew */
     uint64_t serial;         /* unlike that of any other line */
-    uint32_t pairs_n;        /* that count, or are ending */
+    uint32_t pairs_n;        /* pairs that count, or are ending */
     uint32_t wanted_n;       /* partitions that should be paired with it, at the last review */
     uint32_t ended_n;        /* pairs, of which the log has not told yet */
     bool greeted;            /* the run has answered that it can be a backup */
@@ -29,9 +29,9 @@ struct line {
     struct list flights;     /* unanswered, oldest first */
     size_t flights_bytes;
     uint64_t probe_ns; /* while the queue is closed: when it is asked next */
-    uint64_t calm_ns;  /* … and since when it has answered in time; 0: it has not */
+    uint64_t calm_ns;  /* since then the backup has answered in time; 0: it has not */
 
-    /* What the backup may free; told with the next message, at tell_ns at the latest. */
+    /* Records that the backup may free; told with the next message, at tell_ns at the latest. */
     struct growing saved;  /* see held_saved.h */
     struct growing forget; /* fields Copy.forget, packed */
     uint64_t tell_ns;
