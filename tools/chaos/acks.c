@@ -17,7 +17,7 @@ enum {
     LEDGERS_N = 12, /* of a thread: each level at each pace */
     PACES_N = 4,
     CHANGES_MAX = 100,
-    THOUGHTS_N = 4, /* pauses in a round */
+    THOUGHTS_N = 2, /* pauses in a round */
 };
 
 enum level { AT_MEMORY, AT_REPLICA, AT_BOTH, LEVELS_N };

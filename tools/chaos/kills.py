@@ -1,6 +1,5 @@
 """The scene `kills`: processes and machines die, one or two at a time, as quickly as the cluster gets over it."""
 import collections
-import copy
 import os
 import shutil
 
@@ -10,7 +9,7 @@ from nodes import RUN_FOLDER
 
 CONTAINER = "container"
 READY_S = 60
-COPIED_MIN = 20  # replies at `replica` before each kill: without them it would prove nothing
+COPIED_MIN = 60  # replies at `replica` before each kill: without them it would prove nothing
 # In a row, of one guardian. It pauses for 1 s after the sixth, so that others take over, and ever longer after more.
 PROCESS_DEATHS_MAX = 6
 
@@ -24,6 +23,10 @@ class Kill(Fault):
         super().__init__(name, self.kill, self.start if MACHINE in whats else None, seconds=(0.05, 0.5), lasting=away,
                          heals_s=heals_s)
         self.cluster, self.in_a_row, self.whats, self.share, self.off = cluster, deaths, whats, share, []
+
+    def anew(self):
+        """Returns the same fault for one more time, with figures of its own."""
+        return Kill(self.name, self.cluster, self.in_a_row, self.whats, self.share, self.lasting, self.heals_s)
 
     def spare(self):
         return [node for node in self.cluster.nodes if self.in_a_row[node.name] < PROCESS_DEATHS_MAX]
@@ -89,5 +92,7 @@ def kill_many(play, faults, kills, copies):
             play.one(Kill("container killed", play.cluster, faults[0].in_a_row, [CONTAINER], 0))
             continue
         fault = first.pop(0) if first else play.dice.choices(possible, [f.share for f in possible])[0]
-        play.one(copy.copy(fault), settle_s=0)
+        play.one(fault.anew(), settle_s=0)
         done += len(fault.whats)
+    judged = sum(play.judge.deaths.values())
+    assert judged >= done or play.is_broken(), "the judge knows of %d deaths, not %d" % (judged, done)
