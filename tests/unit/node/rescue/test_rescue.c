@@ -1,0 +1,488 @@
+/* A rescue, and the estate of a dead run, against the store in memory. The run "a" owns the
+ * partitions 0 to 3; entity N is "k/N" in partition N % 4. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include "base/trail.h"
+#include "node/rescue/estate.h"
+#include "storage/memory/memory.h"
+
+/* last: cmocka wants the ones above */
+#include <cmocka.h>
+
+#define MS UINT64_C(1000000)
+
+enum { PIDS = 4, ENTITIES = 100, TRAIL_BYTES = 1 << 20 };
+
+static const store_pid pids[PIDS] = {0, 1, 2, 3};
+static struct store *store;
+static struct arena arena;
+static uint64_t now_ns, generation, epoch;
+static char uid[STORE_UID_BYTES + 1];
+static unsigned asked[STORE_OPS];
+static struct store_memory_fault (*fault)(const struct store_request *request);
+
+static struct rescue *rescue;
+static struct estate *estate;
+static struct estate_report report;
+static struct trail trail;
+static void *memory;
+
+/* ---- the store ---- */
+
+static struct store_memory_fault on_request(void *data, const struct store_request *request)
+{
+    (void)data;
+    asked[request->op]++;
+    return fault == NULL ? (struct store_memory_fault){0} : fault(request);
+}
+
+static void ignore(struct store_request *request)
+{
+    (void)request;
+}
+
+static void ask(struct store_request *request)
+{
+    request->arena = &arena;
+    request->done = ignore;
+    store_submit(store, request);
+    store_memory_poll(store, 1);
+    assert_int_equal(request->error, 0);
+}
+
+static uint64_t join(const char *name)
+{
+    struct store_request r = {.op = STORE_REGISTER,
+                              .u.reg = {.name = name, .incarnation = 1, .ttl_ms = 5000}};
+    ask(&r);
+    memcpy(uid, r.u.reg.cluster_uid, sizeof uid);
+    return r.u.reg.generation;
+}
+
+static uint64_t claim(const char *name, uint64_t run, size_t n)
+{
+    struct store_request r = {
+        .op = STORE_CLAIM, .u.claim = {.name = name, .generation = run, .pids = pids, .pids_n = n}};
+    ask(&r);
+    assert_int_equal(r.u.claim.claimed_n, n);
+    return r.u.claim.claimed[0].epoch;
+}
+
+static struct store_key key_of(unsigned n)
+{
+    return (struct store_key){n % PIDS, troupe_bytes_of("k"),
+                              troupe_bytes_of(arena_printf(&arena, "%u", n))};
+}
+
+/* Returns the saved version; 0: there is no row. */
+static uint64_t saved(unsigned n)
+{
+    struct store_key key = key_of(n);
+    struct store_request r = {.op = STORE_LOAD, .u.load = {.keys = &key, .keys_n = 1}};
+    ask(&r);
+    if (!r.u.load.found[0])
+        return 0;
+    const struct store_row *row = &r.u.load.rows[0];
+    assert_true(troupe_bytes_equal(row->state, key.id));
+    assert_true(troupe_bytes_equal(row->dedup, troupe_bytes_of("ids")));
+    assert_true(troupe_bytes_equal(row->plans, troupe_bytes_of("plans")));
+    return row->version;
+}
+
+static unsigned count_saved(void)
+{
+    unsigned n = 0;
+    fault = NULL;
+    for (unsigned i = 0; i < ENTITIES; i++)
+        n += saved(i) != 0;
+    return n;
+}
+
+static struct record record_of(unsigned n, uint64_t at_epoch, uint64_t version)
+{
+    struct store_key key = key_of(n);
+    return (struct record){.pid = key.pid,
+                           .epoch = at_epoch,
+                           .version = version,
+                           .kind = key.kind,
+                           .id = key.id,
+                           .state = key.id,
+                           .dedup = troupe_bytes_of("ids"),
+                           .plans = troupe_bytes_of("plans")};
+}
+
+static void on_closed(void *data)
+{
+    (void)data;
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    char errmsg[STORE_ERRMSG_BYTES];
+    struct store_options options = {.url = "memory:", .cluster = "c", .partitions = 256};
+    assert_int_equal(store_open(&store, &options, errmsg), 0);
+    store_memory_set_fault(store, on_request, NULL);
+    arena_init(&arena, 0, 0);
+    fault = NULL;
+    now_ns = MS;
+    generation = join("a");
+    epoch = claim("a", generation, PIDS);
+    memset(asked, 0, sizeof asked);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    rescue_close(rescue);
+    estate_close(estate);
+    if (memory != NULL)
+        trail_close(&trail);
+    free(memory);
+    rescue = NULL;
+    estate = NULL;
+    memory = NULL;
+    store_close(store, on_closed, NULL);
+    store_memory_poll(store, 1);
+    arena_close(&arena);
+    return 0;
+}
+
+/* ---- driving either of the two ---- */
+
+static void on_answer(struct store_request *request)
+{
+    if (estate != NULL)
+        estate_answer(estate, request, now_ns);
+    else
+        rescue_answer(rescue, request, now_ns);
+}
+
+/* Submits what is due, and has one request answered, or lets time pass. False: it is done. */
+static bool step(void)
+{
+    struct store_request *r;
+    while ((r = estate != NULL ? estate_next(estate, now_ns) : rescue_next(rescue, now_ns))) {
+        r->done = on_answer;
+        store_submit(store, r);
+    }
+    if (estate != NULL ? estate_is_done(estate) : rescue_is_done(rescue))
+        return false;
+    if (store_memory_poll(store, 1) == 0) {
+        uint64_t at_ns = estate != NULL ? estate_deadline(estate) : rescue_deadline(rescue);
+        assert_true(at_ns > now_ns && at_ns != UINT64_MAX);
+        now_ns = at_ns;
+    }
+    return true;
+}
+
+static void run(void)
+{
+    for (unsigned steps = 0; step(); steps++)
+        assert_true(steps < 100000);
+    if (estate != NULL)
+        estate_report(estate, &report);
+}
+
+/* ---- a rescue ---- */
+
+static int add(unsigned n, uint64_t at_epoch, uint64_t version)
+{
+    uint8_t bytes[128]; /* gone before the rescue begins */
+    struct record record = record_of(n, at_epoch, version);
+    record_write(&record, bytes);
+    return rescue_add(rescue, troupe_bytes(bytes, record_bytes(&record)));
+}
+
+static void open_rescue(void)
+{
+    rescue = rescue_open(
+        &(struct rescue_options){.name = "a", .generation = generation, .rows_max = 16});
+    for (unsigned i = ENTITIES; i-- > 0;)
+        assert_int_equal(add(i, epoch, 5), 0);
+}
+
+static const struct rescue_partition *partition(size_t at)
+{
+    size_t n;
+    const struct rescue_partition *all = rescue_partitions(rescue, &n);
+    assert_int_equal(n, PIDS);
+    return &all[at];
+}
+
+static void the_newest_records_go_in_batches(void **state)
+{
+    (void)state;
+    open_rescue();
+    assert_true(add(7, epoch, 6) == 0 && add(7, epoch, 4) == 0 && add(8, epoch - 1, 9) == 0);
+    assert_int_equal(rescue_add(rescue, troupe_bytes_of("no record")), TROUPE_EINVAL);
+    assert_true(step());
+    assert_int_equal(rescue_flights(rescue), 2); /* of three */
+    run();
+    assert_int_equal(asked[STORE_SAVE], 7);
+    assert_true(count_saved() == ENTITIES && saved(7) == 6 && saved(8) == 5);
+    for (size_t i = 0; i < PIDS; i++)
+        assert_true(partition(i)->outcome == RESCUE_WRITTEN && partition(i)->written_n == 25);
+    assert_int_equal(partition(0)->dropped_n, 1);
+}
+
+static void a_claimed_partition_is_fenced(void **state)
+{
+    (void)state;
+    assert_true(store_memory_evict(store, "a"));
+    claim("b", join("b"), 1);
+    open_rescue();
+    run();
+    assert_true(partition(0)->outcome == RESCUE_FENCED && partition(0)->fenced_n == 25);
+    assert_int_equal(partition(1)->outcome, RESCUE_WRITTEN);
+    assert_int_equal(count_saved(), 75);
+}
+
+static struct store_memory_fault away_for_an_hour(const struct store_request *request)
+{
+    bool applied = request->op == STORE_SAVE && asked[STORE_SAVE] % 2 == 0;
+    if (now_ns > 3600000 * MS)
+        return (struct store_memory_fault){0};
+    return (struct store_memory_fault){applied ? TROUPE_EOUTCOME : TROUPE_EUNAVAILABLE, applied};
+}
+
+static struct store_memory_fault too_slow_for_many(const struct store_request *request)
+{
+    return (struct store_memory_fault){.error = request->u.save.rows_n > 40 ? TROUPE_EOUTCOME : 0};
+}
+
+static struct store_memory_fault rejects_42(const struct store_request *request)
+{
+    for (size_t i = 0; request->op == STORE_SAVE && i < request->u.save.rows_n; i++) {
+        if (troupe_bytes_equal(request->u.save.rows[i].key.id, troupe_bytes_of("42")))
+            return (struct store_memory_fault){.error = TROUPE_EREJECTED};
+    }
+    return (struct store_memory_fault){0};
+}
+
+static void the_store_may_be_away_for_long(void **state)
+{
+    (void)state;
+    fault = away_for_an_hour;
+    open_rescue();
+    run();
+    assert_in_range(now_ns / MS, 3600000, 3600500);
+    assert_int_equal(count_saved(), ENTITIES);
+    assert_int_equal(partition(3)->outcome, RESCUE_WRITTEN);
+}
+
+static void batches_shrink_to_what_the_store_can_do(void **state)
+{
+    (void)state;
+    fault = too_slow_for_many;
+    rescue = rescue_open(&(struct rescue_options){.name = "a", .generation = generation});
+    for (unsigned i = 0; i < ENTITIES; i++)
+        add(i, epoch, 1);
+    run();
+    assert_int_equal(count_saved(), ENTITIES);
+}
+
+static void a_refused_row_fails_alone(void **state)
+{
+    (void)state;
+    fault = rejects_42;
+    open_rescue();
+    run();
+    assert_true(count_saved() == ENTITIES - 1 && saved(42) == 0);
+    assert_true(partition(2)->outcome == RESCUE_FAILED && partition(2)->written_n == 24);
+    assert_int_equal(partition(3)->outcome, RESCUE_WRITTEN);
+}
+
+static void a_locked_row_is_waited_for_a_while(void **state)
+{
+    (void)state;
+    store_memory_lock(store, "4");
+    open_rescue();
+    while (now_ns < 5000 * MS)
+        assert_true(step());
+    store_memory_lock(store, "42");
+    run();
+    assert_in_range(now_ns / MS, 10000, 10500);
+    assert_true(count_saved() == ENTITIES - 1 && saved(42) == 0);
+    assert_int_equal(partition(2)->outcome, RESCUE_FAILED);
+    assert_non_null(strstr(rescue_errmsg(rescue), "locked"));
+}
+
+static void fail_over_after(enum store_op op, unsigned n)
+{
+    assert_true(store_memory_keep(store));
+    while (asked[op] < n)
+        assert_true(step());
+    store_memory_fail_over(store);
+}
+
+static void a_failover_has_all_written_again(void **state)
+{
+    (void)state;
+    open_rescue();
+    fail_over_after(STORE_SAVE, 4);
+    run();
+    assert_true(count_saved() == ENTITIES && partition(0)->written_n == 25);
+}
+
+/* ---- an estate: all partitions have the backup "b" ---- */
+
+static void leave_trail(const char *of_uid)
+{
+    struct store_backed backed[PIDS] = {{0, epoch}, {1, epoch}, {2, epoch}, {3, epoch}};
+    ask(&(struct store_request){.op = STORE_BACKUP,
+                                .u.backup = {.name = "a",
+                                             .generation = generation,
+                                             .what = STORE_BACKUP_PAIR,
+                                             .number = 1,
+                                             .backup = "b",
+                                             .backup_generation = join("b"),
+                                             .partitions = backed,
+                                             .partitions_n = PIDS}});
+    memory = calloc(1, TRAIL_BYTES);
+    assert_int_equal(trail_init(&trail, memory, TRAIL_BYTES), 0);
+    assert_true(trail_begin(&trail, of_uid, generation));
+    for (unsigned i = 0; i < ENTITIES; i++) {
+        trail_slot slot = 0;
+        struct record record = record_of(i, epoch, 5);
+        assert_true(trail_put(&trail, &slot, &record));
+    }
+    memset(asked, 0, sizeof asked);
+}
+
+static void open_estate(struct estate_options options)
+{
+    options.name = "a";
+    options.trail = memory;
+    options.trail_bytes = TRAIL_BYTES;
+    options.rows_max = 16;
+    estate_close(estate);
+    estate = estate_open(&options);
+}
+
+static void settle(struct estate_options options)
+{
+    open_estate(options);
+    run();
+}
+
+/* Returns a bit for each partition that has its backup still. */
+static unsigned backed_up(void)
+{
+    unsigned bits = 0;
+    struct store_request r = {.op = STORE_OWNERS};
+    fault = NULL;
+    ask(&r);
+    for (size_t i = 0; i < PIDS; i++)
+        bits |= (unsigned)(r.u.owners.owners[i].backup_generation != 0) << i;
+    return bits;
+}
+
+static void a_whole_trail_clears_the_backups(void **state)
+{
+    (void)state;
+    leave_trail(uid);
+    for (int times = 0; times < 2; times++) {
+        settle((struct estate_options){0});
+        assert_true(report.outcome == ESTATE_SETTLED && report.written_n == ENTITIES);
+        assert_true(count_saved() == ENTITIES && backed_up() == 0);
+    }
+}
+
+static void the_blamed_and_the_refused_keep_their_backups(void **state)
+{
+    (void)state;
+    leave_trail(uid);
+    fault = rejects_42;
+    settle((struct estate_options){.blamed = key_of(5)});
+    assert_true(report.left_out && report.blamed_pid == 1 && report.cleared_n == 2);
+    assert_true(count_saved() == ENTITIES - 2 && saved(5) == 0);
+    assert_int_equal(backed_up(), 1 << 1 | 1 << 2);
+}
+
+static void a_trail_that_is_not_whole_clears_none(void **state)
+{
+    (void)state;
+    leave_trail(uid);
+    settle((struct estate_options){.torn = true});
+    assert_true(count_saved() == ENTITIES && backed_up() == 15 && asked[STORE_RENEW] == 0);
+    trail_set_missing(&trail, true);
+    settle((struct estate_options){0});
+    assert_true(report.missing && backed_up() == 15);
+    trail_set_missing(&trail, false);
+    *(char *)memmem(memory, TRAIL_BYTES, "plans", 5) = 'x';
+    settle((struct estate_options){0});
+    assert_true(report.damaged_n == 1 && report.written_n == ENTITIES - 1 && backed_up() == 15);
+}
+
+static void the_lease_is_renewed_meanwhile(void **state)
+{
+    (void)state;
+    leave_trail(uid);
+    store_memory_lock(store, "42");
+    settle((struct estate_options){0});
+    assert_in_range(asked[STORE_RENEW], 40, 45); /* in 10 s */
+}
+
+static void an_evicted_run_is_written_when_the_store_is_back(void **state)
+{
+    (void)state;
+    leave_trail(uid);
+    assert_true(store_memory_evict(store, "a"));
+    fault = away_for_an_hour;
+    settle((struct estate_options){0});
+    assert_true(count_saved() == ENTITIES && backed_up() == 0);
+}
+
+static void a_failover_before_the_clearing_loses_nothing(void **state)
+{
+    (void)state;
+    leave_trail(uid);
+    open_estate((struct estate_options){0});
+    fail_over_after(STORE_SAVE, 7);
+    run();
+    assert_true(count_saved() == ENTITIES && backed_up() == 0);
+}
+
+static void other_trails_are_not_written(void **state)
+{
+    (void)state;
+    leave_trail("00000000-0000-4000-8000-000000000000");
+    settle((struct estate_options){0});
+    assert_int_equal(report.outcome, ESTATE_OTHER_CLUSTER);
+    memset(memory, 'x', 256);
+    settle((struct estate_options){0});
+    assert_int_equal(report.outcome, ESTATE_UNREADABLE);
+    memset(memory, 0, TRAIL_BYTES);
+    settle((struct estate_options){0});
+    assert_int_equal(report.outcome, ESTATE_EMPTY);
+    assert_true(asked[STORE_SAVE] == 0 && backed_up() == 15);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(the_newest_records_go_in_batches),
+        TEST(a_claimed_partition_is_fenced),
+        TEST(the_store_may_be_away_for_long),
+        TEST(batches_shrink_to_what_the_store_can_do),
+        TEST(a_refused_row_fails_alone),
+        TEST(a_locked_row_is_waited_for_a_while),
+        TEST(a_failover_has_all_written_again),
+        TEST(a_whole_trail_clears_the_backups),
+        TEST(the_blamed_and_the_refused_keep_their_backups),
+        TEST(a_trail_that_is_not_whole_clears_none),
+        TEST(the_lease_is_renewed_meanwhile),
+        TEST(an_evicted_run_is_written_when_the_store_is_back),
+        TEST(a_failover_before_the_clearing_loses_nothing),
+        TEST(other_trails_are_not_written),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
