@@ -115,7 +115,7 @@ spec:
         - name: run
           emptyDir:
             medium: Memory
-            sizeLimit: 8Mi
+            sizeLimit: 80Mi
         - name: secret
           secret:
             secretName: troupe-secret

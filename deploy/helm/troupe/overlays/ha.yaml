@@ -25,6 +25,7 @@ data:
   PGSSLROOTCERT: /etc/troupe/store/ca.crt
   TROUPE_ACL: /etc/troupe/access/acl
   TROUPE_CLUSTER_SECRET_FILE: ""
+  TROUPE_COPIES_MAX: 48MiB
   TROUPE_DRAIN_TIMEOUT: 60s
   TROUPE_HTTP_LISTEN: 0.0.0.0:7780
   TROUPE_HTTP_TLS: "on"
@@ -41,11 +42,12 @@ data:
   TROUPE_TLS_CA: /etc/troupe/tls/ca.crt
   TROUPE_TLS_CERT: /etc/troupe/tls/tls.crt
   TROUPE_TLS_KEY: /etc/troupe/tls/tls.key
+  TROUPE_TRAIL_MAX: 64MiB
 kind: ConfigMap
 metadata:
   labels:
     app.kubernetes.io/name: __NAME__
-  name: __NAME__-settings-52m8kdgc94
+  name: __NAME__-settings-h8f8469258
 ---
 apiVersion: v1
 kind: Service
@@ -133,7 +135,7 @@ spec:
               fieldPath: metadata.labels['topology.kubernetes.io/zone']
         envFrom:
         - configMapRef:
-            name: __NAME__-settings-52m8kdgc94
+            name: __NAME__-settings-h8f8469258
         image: troupe:local
         livenessProbe:
           failureThreshold: 6
@@ -242,7 +244,7 @@ spec:
           secretName: __NAME__-store
       - emptyDir:
           medium: Memory
-          sizeLimit: 8Mi
+          sizeLimit: 80Mi
         name: run
 ---
 apiVersion: policy/v1

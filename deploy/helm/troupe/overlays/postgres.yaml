@@ -11,6 +11,7 @@ apiVersion: v1
 data:
   PGSSLROOTCERT: /etc/troupe/store/ca.crt
   TROUPE_CLUSTER_SECRET_FILE: /etc/troupe/secret/secret
+  TROUPE_COPIES_MAX: 48MiB
   TROUPE_DRAIN_TIMEOUT: 60s
   TROUPE_HTTP_LISTEN: 127.0.0.1:7780
   TROUPE_HTTP_TLS: "off"
@@ -24,11 +25,12 @@ data:
   TROUPE_RUN_FOLDER: /run/troupe-node
   TROUPE_STOP_LINGER: 5s
   TROUPE_STOP_TIMEOUT: 100s
+  TROUPE_TRAIL_MAX: 64MiB
 kind: ConfigMap
 metadata:
   labels:
     app.kubernetes.io/name: __NAME__
-  name: __NAME__-settings-446c9k787t
+  name: __NAME__-settings-644ht7h9md
 ---
 apiVersion: v1
 kind: Service
@@ -113,7 +115,7 @@ spec:
               fieldPath: metadata.labels['topology.kubernetes.io/zone']
         envFrom:
         - configMapRef:
-            name: __NAME__-settings-446c9k787t
+            name: __NAME__-settings-644ht7h9md
         image: troupe:local
         livenessProbe:
           failureThreshold: 6
@@ -197,7 +199,7 @@ spec:
           secretName: __NAME__-store
       - emptyDir:
           medium: Memory
-          sizeLimit: 8Mi
+          sizeLimit: 80Mi
         name: run
       - name: secret
         secret:

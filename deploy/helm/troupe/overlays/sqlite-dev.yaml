@@ -10,6 +10,7 @@ metadata:
 apiVersion: v1
 data:
   TROUPE_CLUSTER_SECRET_FILE: ""
+  TROUPE_COPIES_MAX: 48MiB
   TROUPE_DRAIN_TIMEOUT: 60s
   TROUPE_GOSSIP: "off"
   TROUPE_HTTP_LISTEN: 127.0.0.1:7780
@@ -26,11 +27,12 @@ data:
   TROUPE_STOP_LINGER: 5s
   TROUPE_STOP_TIMEOUT: 100s
   TROUPE_STORE: sqlite:/var/lib/troupe/troupe.db
+  TROUPE_TRAIL_MAX: 64MiB
 kind: ConfigMap
 metadata:
   labels:
     app.kubernetes.io/name: __NAME__
-  name: __NAME__-settings-f8th2b4dkb
+  name: __NAME__-settings-mckhb566m6
 ---
 apiVersion: v1
 kind: Service
@@ -110,7 +112,7 @@ spec:
               fieldPath: metadata.labels['topology.kubernetes.io/zone']
         envFrom:
         - configMapRef:
-            name: __NAME__-settings-f8th2b4dkb
+            name: __NAME__-settings-mckhb566m6
         image: troupe:local
         livenessProbe:
           failureThreshold: 6
@@ -183,7 +185,7 @@ spec:
       volumes:
       - emptyDir:
           medium: Memory
-          sizeLimit: 8Mi
+          sizeLimit: 80Mi
         name: run
   volumeClaimTemplates:
   - apiVersion: v1
