@@ -173,6 +173,7 @@ static struct held_record *make_room(struct held *h, struct holding *g, struct h
     if (r != NULL && r->room >= len && r->room <= 2 * room)
         return r;
     size_t had = r == NULL ? 0 : sizeof *r + r->room, size = sizeof *r + room;
+    INVARIANT(size > sizeof *r);
     if (size > had && !has_room(h, size - had))
         return NULL;
     r = realloc(r, size);
