@@ -22,7 +22,6 @@
  * partition that is being handed to us, where it may send nothing and nothing follows until it is
  * ours. `save` runs while the store has the partition as ours, whatever the lease says: the store
  * checks the epoch. `stop` may run at any time: it ends what is in memory. */
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "node/entities/copies_impl.h"
@@ -187,13 +186,6 @@ void entity__remove(struct entities *es, struct entity *e)
     table_remove(&es->partitions[name_partition(e->hash, es->self->partition_bits)], e);
     entity__move(es, e, ENTITY_DROPPED);
     entity__free(es, e);
-}
-
-const char *entity__name(struct entities *es, const struct entity *e)
-{
-    snprintf(es->name, sizeof es->name, "%s/%.*s", es->kinds->all[e->kind].def->name,
-             (int)e->id_len, (const char *)e->id);
-    return es->name;
 }
 
 void entity__load(struct entities *es, struct entity *e)

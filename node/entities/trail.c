@@ -9,11 +9,6 @@ enum {
     RECORD_BYTES_BESIDES = 256, /* head, names, a new request id, a few plans */
     ROOM_AHEAD_BYTES = 64 << 10,
     BOOKED_MS_MAX = 100, /* of one turn, for records */
-    /* A kind may turn slow without warning, and the lease has to be renewed. */
-    SLOW_MS_MAX = 1000,
-    QUICK_NS = 20000,
-    UNTIMED_N = 15, /* records that follow a quick one */
-    PREFETCH_AHEAD = 3,
     TOLD_S = 60,
 };
 
@@ -62,8 +57,7 @@ void trail__stats(const struct entities *es, struct trail_figures *figures)
                                           .missing = t->missing_n};
 }
 
-/* Has the trail bear the run's generation. False: it cannot be written. */
-static bool begin(const struct entities *es, struct trailing *t)
+bool trail__begin(const struct entities *es, struct trailing *t)
 {
     if (t->generation != es->self->generation && es->self->generation != 0 &&
         trail_begin(&t->trail, es->self->cluster_uid, es->self->generation)) {
@@ -73,7 +67,7 @@ static bool begin(const struct entities *es, struct trailing *t)
     return t->generation != 0;
 }
 
-static void set_missing(struct trailing *t, struct entity *e, bool missing)
+void trail__set_missing(struct trailing *t, struct entity *e, bool missing)
 {
     e->missing_late = missing && e->saving != 0;
     if (e->missing == missing)
@@ -84,8 +78,7 @@ static void set_missing(struct trailing *t, struct entity *e, bool missing)
         trail_set_missing(&t->trail, t->missing_n > 0);
 }
 
-/* Counts a change that gets no record. slow: for want of time, not of room. */
-static void note_full(struct entities *es, const struct entity *e, bool slow)
+void trail__note_full(struct entities *es, const struct entity *e, bool slow)
 {
     struct trailing *t = es->trailing;
     uint64_t now_ns = es->fx->now.mono_ns;
@@ -125,7 +118,7 @@ static bool has_room(const struct entities *es, struct trailing *t, uint64_t byt
 {
     if (bytes <= t->room_bytes)
         return true;
-    if (!begin(es, t))
+    if (!trail__begin(es, t))
         return false;
     if (!trail_has_room(&t->trail, bytes + ROOM_AHEAD_BYTES))
         return trail_has_room(&t->trail, bytes);
@@ -139,10 +132,10 @@ bool trail__changed(struct entities *es, struct entity *e)
     if (e->changed_at != 0)
         return true;
     uint64_t bytes = t->booked_bytes + RECORD_BYTES_BESIDES + e->state_bytes;
-    bool slow = t->booked_ns >= BOOKED_MS_MAX * NS_PER_MS && t->costs[e->kind].ns > QUICK_NS;
+    bool slow = t->booked_ns >= BOOKED_MS_MAX * NS_PER_MS && t->costs[e->kind].ns > TRAIL_QUICK_NS;
     bytes += dedup_memory(e->dedup);
     if (slow || !has_room(es, t, bytes) || !push(t, e)) {
-        note_full(es, e, slow);
+        trail__note_full(es, e, slow);
         return false;
     }
     t->booked_bytes = bytes;
@@ -155,84 +148,10 @@ void trail__renew(struct entities *es, struct entity *e)
     if (es->trailing == NULL || (e->phase != ENTITY_ACTIVE && e->phase != ENTITY_STOPPING))
         return;
     if (!trail__changed(es, e))
-        set_missing(es->trailing, e, true);
+        trail__set_missing(es->trailing, e, true);
 }
 
-/* ---- writing ---- */
-
-/* Has an entity saved whose record cannot be written. */
-static void save_instead(struct entities *es, struct entity *e)
-{
-    set_missing(es->trailing, e, true);
-    save__want_durable(es, e);
-    es->hurried = true;
-}
-
-/* Takes back the replies that counted on the record, with the others of its partition. */
-static void give_up(struct entities *es, struct entity *e, bool slow)
-{
-    note_full(es, e, slow);
-    save_instead(es, e);
-    ownership_note_loss(es->ownership, entity__pid(es, e));
-}
-
-static void write_record(struct entities *es, struct trailing *t, struct entity *e)
-{
-    struct record record;
-    if (trail__make(es, e, &record) != 0) {
-        save_instead(es, e); /* which crashes the entity, as it would have later */
-        return;
-    }
-    e->state_bytes = (uint32_t)record.state.len;
-    if (t->generation == 0 || !trail_put(&t->trail, &e->slot, &record))
-        give_up(es, e, false);
-    else if (e->missing)
-        set_missing(t, e, false);
-}
-
-/* Returns how long the record took, if its kind is slow; else 0. The lesser of two counts, since
- * the process may have been paused. */
-static uint64_t write_timed(struct entities *es, struct trailing *t, struct entity *e)
-{
-    struct trail_cost *cost = &t->costs[e->kind];
-    uint64_t began_ns = turn_clock_ns(&es->fx->turn);
-    write_record(es, t, e);
-    uint64_t ns = turn_clock_ns(&es->fx->turn) - began_ns;
-    cost->ns = ns < cost->last_ns ? ns : cost->last_ns;
-    cost->last_ns = ns;
-    cost->untimed_n = ns <= QUICK_NS ? UNTIMED_N : 0;
-    return cost->ns > QUICK_NS ? cost->ns : 0;
-}
-
-void trail__flush(struct entities *es)
-{
-    struct trailing *t = es->trailing;
-    uint64_t slow_ns = 0;
-    begin(es, t);
-    if (t->changed_n == 0)
-        return;
-    for (uint32_t i = 0; i < t->changed_n; i++) {
-        struct entity *e = t->changed[i];
-        if (i + PREFETCH_AHEAD < t->changed_n && t->changed[i + PREFETCH_AHEAD] != NULL)
-            trail_prefetch_place(&t->trail, t->changed[i + PREFETCH_AHEAD]->slot);
-        if (e == NULL)
-            continue;
-        struct trail_cost *cost = &t->costs[e->kind];
-        e->changed_at = 0;
-        if (cost->untimed_n > 0) {
-            cost->untimed_n--;
-            write_record(es, t, e);
-        } else if (slow_ns < SLOW_MS_MAX * NS_PER_MS || cost->ns <= QUICK_NS) {
-            slow_ns += write_timed(es, t, e);
-        } else {
-            give_up(es, e, true);
-        }
-    }
-    t->changed_n = 0;
-    t->booked_bytes = t->booked_ns = t->room_bytes = 0;
-    if (trail_bytes_used(&t->trail) > t->trail.bytes / 2) /* before anybody has to wait */
-        entities_persist_all(es);
-}
+/* ---- replacing and freeing ---- */
 
 void trail__keep(struct entities *es, struct entity *e, struct troupe_bytes record)
 {
@@ -244,10 +163,8 @@ void trail__keep(struct entities *es, struct entity *e, struct troupe_bytes reco
                 trail_put(&t->trail, &e->slot, &parts);
     if (!kept) /* the record before may be of a version that is lost */
         trail_drop(&t->trail, &e->slot);
-    set_missing(t, e, !kept);
+    trail__set_missing(t, e, !kept);
 }
-
-/* ---- freeing ---- */
 
 void trail__forget(struct entities *es, struct entity *e, bool keeps_record)
 {
@@ -260,7 +177,7 @@ void trail__forget(struct entities *es, struct entity *e, bool keeps_record)
     if (keeps_record)
         return;
     trail_drop(&t->trail, &e->slot);
-    set_missing(t, e, false);
+    trail__set_missing(t, e, false);
 }
 
 void trail__saved(struct entities *es, struct entity *e)
@@ -276,7 +193,7 @@ void trail__saved(struct entities *es, struct entity *e)
     if (e->missing_late)
         e->missing_late = false;
     else
-        set_missing(t, e, false);
+        trail__set_missing(t, e, false);
     if (trail_get(&t->trail, e->slot, &record).len > 0 && record.version <= e->saved)
         trail_drop(&t->trail, &e->slot);
 }

@@ -46,6 +46,8 @@ int trail__record(struct entities *es, struct entity *e, struct troupe_bytes *by
 
 /* ---- the part ---- */
 
+enum { TRAIL_QUICK_NS = 20000 }; /* a record that takes longer is of a slow kind */
+
 /* How long the records of a kind take. */
 struct trail_cost {
     uint64_t ns, last_ns; /* the lesser of the last two that were timed; the last one */
@@ -64,5 +66,14 @@ struct trailing {
     uint64_t told_ns;                       /* the log has told that the trail is full; 0: never */
     struct trail_cost costs[UINT8_MAX + 1]; /* by kind */
 };
+
+/* ---- of trail.c, for trail_flush.c ---- */
+
+/* Has the trail bear the run's generation. False: it cannot be written. */
+bool trail__begin(const struct entities *es, struct trailing *t);
+/* Notes whether the entity has an acknowledged change that is in neither trail nor store. */
+void trail__set_missing(struct trailing *t, struct entity *e, bool missing);
+/* Counts a change that gets no record. slow: for want of time, not of room. */
+void trail__note_full(struct entities *es, const struct entity *e, bool slow);
 
 #endif
