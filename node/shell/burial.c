@@ -67,12 +67,16 @@ bool burial_open(struct burial *b, const struct config *config, const sigset_t *
 void burial_before_run(struct burial *b)
 {
     trail_files_begin(&b->files);
-    if (b->files.dead.fd >= 0 && !burial_is_pending(b)) /* the store has refused it last time */
+    b->inherited = b->files.dead.fd >= 0;
+    if (b->inherited && !burial_is_pending(b)) /* the store has refused it last time */
         begin(b);
 }
 
 void burial_after_run(struct burial *b, const struct untold_death *death)
 {
+    if (b->inherited && death->generation != 0 && b->files.dead.fd >= 0)
+        trail_files_keep(&b->files, "the store has refused it, and a later run has registered");
+    b->inherited = false;
     /* A run that was kept from registering has written nothing, and its file serves the next. */
     if (burial_is_pending(b) || !trail_files_retire(&b->files))
         return;
@@ -155,8 +159,7 @@ bool burial_give_up(struct burial *b)
         log_line(LOG_LEVEL_ERROR, "the trail is not written, and ends with the guardian",
                  "entities_lost", left, NULL);
     atomic_store(&b->board->pending, false);
-    if (b->files.dead.fd < 0)
-        trail_files_retire(&b->files);
+    trail_files_retire(&b->files);
     return unwritten;
 }
 

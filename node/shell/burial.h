@@ -1,4 +1,4 @@
-/* What the guardian does for a run that has ended: it has the run's trail written to the store
+/* The burial of a run that has ended: the guardian has the run's trail written to the store
  * (node/rescue/estate.h), and tells the store how the run has died. Both happen in a process of
  * their own, as the guardian never opens the store, and allocates nothing.
  *
@@ -31,8 +31,9 @@ struct burial {
     struct trail_files files;
     struct burial_board *board;
     struct untold_death death; /* of the dead trail's run, if known */
-    pid_t pid;                 /* that writes the trail; 0: none does just now */
+    pid_t pid;                 /* of the process that writes the trail; 0: there is none */
     uint64_t start_ns;         /* of the next such process */
+    bool inherited;            /* the dead trail was there when the present run began */
     unsigned faults;           /* of such processes, over this trail */
 };
 
@@ -42,7 +43,8 @@ bool burial_open(struct burial *b, const struct config *config, const sigset_t *
                  const struct untold_death *death);
 /* Makes the trail of the run that is about to start. */
 void burial_before_run(struct burial *b);
-/* Begins to write the trail of the run that has ended, if it has left any. */
+/* Begins to write the trail of the run that has ended, if it has left any. death->generation
+ * is 0 if the run has not registered. */
 void burial_after_run(struct burial *b, const struct untold_death *death);
 /* Takes the end of a child, which may be any. */
 void burial_reaped(struct burial *b, pid_t pid, int status);

@@ -333,7 +333,7 @@ static bool pass_on(struct guardian *g, const siginfo_t *info)
         g->stop_ns =
             now_ns() +
             (g->config->stop_linger_ms + g->config->stop_timeout_ms + STOP_EXTRA_MS) * NS_PER_MS;
-    if (g->child == 0) /* what the last run had is persisted, or in its trail */
+    if (g->child == 0) /* the last run's changes are persisted, or in its trail */
         return true;
     if (info->si_signo == SIGINT && info->si_code == SI_KERNEL && !g->early)
         return false; /* from the terminal: the child has got it, too */

@@ -115,8 +115,8 @@ static void end(struct node *n)
     uv_timer_start(&n->watch, on_last_replies, 0, POLL_MS);
 }
 
-/* What is not persisted by now is left to the trail, or lost; or only the store does not let us
- * leave, and that is no fault: it costs the others the rest of the lease. */
+/* Changes that are not persisted by now are left to the trail, or lost; or only the store does not
+ * let us leave, and that is no fault: it costs the others the rest of the lease. */
 static void on_stop_timeout(uv_timer_t *timer)
 {
     struct node *n = timer->data;

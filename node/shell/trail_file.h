@@ -21,8 +21,8 @@ struct trail_file {
     int fd;          /* -1: there is none */
     size_t bytes;    /* of the trail, when it has grown to its end */
     size_t reserved; /* of these; as far as this process knows */
-    bool named;      /* it is in the folder */
-    bool torn;       /* it is not known to be of this boot of the machine */
+    bool named;      /* the file is in the folder */
+    bool torn;       /* the file is not known to be of this boot of the machine */
 };
 
 struct trail_files {

@@ -246,6 +246,15 @@ def strange_trails_are_kept(s: Stage) -> None:
     expect("both stay", s.t.stop("n1") == 0 and len(s.trails()) == 2)
 
 
+def a_trail_of_a_cluster_that_is_gone_is_kept(s: Stage) -> None:
+    s.start(folder=True)
+    s.count(1)
+    s.kill_both()
+    s.start("--store", "sqlite:empty.db", folder=True)
+    expect("a clean stop", s.t.stop("n1") == 0)
+    expect("named", [os.path.basename(name) for name in s.trails()] == [os.path.basename(s.lines(KEPT)[0]["file"])])
+
+
 def a_full_trail_loses_nothing(s: Stage) -> None:
     s.start("--trail-max", "256KiB")
     s.count(2500)
@@ -287,6 +296,7 @@ def ids_reminders_and_rows_follow(s: Stage) -> None:
 BOTH = [kills_under_load_lose_nothing, a_wild_pointer_costs_only_its_own_entity, the_next_guardian_writes_the_trail,
         the_trail_waits_for_the_store]
 TESTS = {"sqlite": [*BOTH, others_do_not_evict_a_run_that_is_being_buried, damage_costs_one_record, strange_trails_are_kept,
+                    a_trail_of_a_cluster_that_is_gone_is_kept,
                     a_trail_of_an_earlier_boot_is_written_but_not_whole, a_full_trail_loses_nothing],
          "postgres": [*BOTH, a_stop_without_the_store_leaves_the_trail, a_file_that_cannot_grow_loses_nothing,
                       ids_reminders_and_rows_follow]}

@@ -213,6 +213,14 @@ void cluster_kill(struct cluster *c, size_t i)
     assert_int_equal(proc_wait_exit(&c->nodes[i].proc, PROC_TIMEOUT_MS), 128 + SIGKILL);
 }
 
+/* Returns whether a child of a guardian writes the trail of a dead run, and is no node. */
+static bool is_burial(pid_t pid)
+{
+    char path[64], name[32];
+    snprintf(path, sizeof path, "/proc/%d/comm", (int)pid);
+    return !proc_read_file(path, name, sizeof name) || strncmp(name, "troupe-burial", 13) == 0;
+}
+
 pid_t cluster_worker(struct cluster *c, size_t i)
 {
     char path[64], text[64];
@@ -221,7 +229,7 @@ pid_t cluster_worker(struct cluster *c, size_t i)
         return guardian;
     snprintf(path, sizeof path, "/proc/%d/task/%d/children", (int)guardian, (int)guardian);
     for (long end = proc_now_ms() + PROC_TIMEOUT_MS; proc_now_ms() < end;) {
-        if (proc_read_file(path, text, sizeof text) && atoi(text) > 0)
+        if (proc_read_file(path, text, sizeof text) && atoi(text) > 0 && !is_burial(atoi(text)))
             return (pid_t)atoi(text);
         nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
     }
