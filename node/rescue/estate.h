@@ -34,7 +34,7 @@ enum estate_outcome {
     ESTATE_EMPTY,   /* no run has written to the trail */
     ESTATE_SETTLED, /* the report tells what is written, and what is lost */
     /* The trail is not written, and is worth keeping: */
-    ESTATE_UNREADABLE,    /* it has an unknown format, or does not tell whose it is */
+    ESTATE_UNREADABLE,    /* the format is unknown, or the head is damaged */
     ESTATE_OTHER_CLUSTER, /* the store has another cluster of this name */
     ESTATE_REFUSED,       /* the store has no such cluster, or does not fit this program */
     ESTATE_NO_MEMORY,
@@ -51,7 +51,7 @@ struct estate_report {
     bool left_out;        /* the blamed entity had a record */
     store_pid blamed_pid; /* with left_out */
     size_t cleared_n;     /* partitions that have lost their backup */
-    const struct rescue_partition *partitions; /* those that have records, ascending */
+    const struct rescue_partition *partitions; /* with records, ascending */
     size_t partitions_n;
     const char *trouble; /* why the store's last answer was an error; "": it was none */
     const char *why;     /* why rows have failed */

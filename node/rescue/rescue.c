@@ -392,7 +392,7 @@ static void failed(struct rescue *r, const struct store_request *request, uint64
         make_due(r, request->u.save.rows[i].data);
     if (!r->row_failed)
         snprintf(r->errmsg, sizeof r->errmsg, "%s", request->errmsg);
-    if (now_ns < r->retry_ns) /* its neighbour in flight has counted */
+    if (now_ns < r->retry_ns) /* another batch has just failed, and counted */
         return;
     r->retry_ns = now_ns + pause_ns(r->failures++);
     if (r->failures % FAILURES_PER_SIZE == 0 && r->rows_max >= 2 * ROWS_MIN)
