@@ -84,7 +84,7 @@ struct result {
 };
 
 static char bag_id[16];       /* of a bag that node 0 owns */
-static uint32_t bag, backup;  /* that bag's number, and the node that is its backup */
+static uint32_t bag, backup;  /* the bag's number, and the node that is its backup */
 static uint32_t asked_n;      /* requests BACKUP */
 static uint64_t copies_bytes; /* copies-max of all nodes; 0: the default */
 
