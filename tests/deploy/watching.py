@@ -90,7 +90,7 @@ def check_runbook(alerts, page):
 
 
 def check_causes(source, alerts):
-    causes = set(re.findall(r'\[CAUSE_\w+\] = \{"(\w+)"', (source / "node/ops/troubles.c").read_text()))
+    causes = set(re.findall(r'\[CAUSE_\w+\] =\s+\{"(\w+)"', (source / "node/ops/troubles.c").read_text()))
     listed = set(re.findall(r"^\| `(\w+)` \| (?:note|degraded|critical) ", (source / "docs/metrics.md").read_text(), re.M))
     if causes != listed:
         fail(f"docs/metrics.md and node/ops/troubles.c differ: {', '.join(sorted(causes ^ listed))}")
