@@ -7,6 +7,7 @@ struct store_claimed {
     uint64_t epoch;      /* the new one */
     uint64_t epoch_prev; /* what it was before */
     bool lost;           /* a backup was still named, whose copies may not be in the store */
+    const char *backup;  /* with lost: its name, in the arena */
 };
 
 /* A partition whose owner has ended, and whose backup has not released it yet. */

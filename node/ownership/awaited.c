@@ -178,7 +178,7 @@ struct loss_line {
     size_t len, n;
 };
 
-/* A backup that had ended before the first claim was never waited for, so its name is not known. */
+/* A node that has just started may not have heard who owned a partition. */
 static const char *or_unknown(const char *name)
 {
     return name[0] == '\0' ? "(unknown)" : name;
@@ -206,13 +206,13 @@ static bool is_lost(const struct ownership_part *st, const struct store_claimed 
 }
 
 /* Adds the partition to the line. False: it is of another owner or backup than those before. */
-static bool add_loss(struct ownership_part *st, struct loss_line *line, uint32_t pid,
-                     bool impatient)
+static bool add_loss(struct ownership_part *st, struct loss_line *line,
+                     const struct store_claimed *c, bool impatient)
 {
+    uint32_t pid = c->pid;
     char owner[sizeof line->owner] = "";
     struct troupe_bytes last = owner_map_get(&st->owner_map, pid).name;
-    const struct awaited *a = find(st, pid);
-    const char *backup = a == NULL ? "" : name_of(st, a->backup);
+    const char *backup = c->backup == NULL ? "" : c->backup;
     if (last.len > 0)
         snprintf(owner, sizeof owner, "%.*s", (int)last.len, (const char *)last.data);
     if (line->n > 0 && (strcmp(line->owner, owner) != 0 || strcmp(line->backup, backup) != 0))
@@ -235,7 +235,7 @@ void awaited__tell_losses(struct ownership_part *st, const struct store_claim *c
         for (size_t i = 0; i < claim->claimed_n; i++) {
             if (told[i] || !is_lost(st, &claim->claimed[i]))
                 continue;
-            told[i] = add_loss(st, &line, claim->claimed[i].pid, claim->impatient);
+            told[i] = add_loss(st, &line, &claim->claimed[i], claim->impatient);
             more |= !told[i];
         }
         log_loss(st, &line, claim->impatient);

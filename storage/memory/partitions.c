@@ -3,10 +3,9 @@
 #include "storage/memory/database.h"
 #include "storage/request.h"
 
-    /* Why somebody else may take it: what has become of its owner. 0: it is held by an active run.
-     */
-    static int
-    cause_to_take(const struct cluster *c, const struct cluster_partition *p)
+/* Why somebody else may take it: what has become of its owner. 0: it is held by an active run.
+ */
+static int cause_to_take(const struct cluster *c, const struct cluster_partition *p)
 {
     if (p->node == UINT32_MAX)
         return STORE_CAUSE_FIRST;
@@ -95,7 +94,10 @@ int partitions_claim(struct cluster *c, uint64_t now_ms, struct store_request *r
         if (!ours)
             give(c, p, own, (enum store_cause)cause, now_ms);
         won->epoch = p->epoch;
-        won->lost = p->changes[(p->changes_n - 1) % STORE_HISTORY_MAX].lost_backup != UINT32_MAX;
+        uint32_t backup = p->changes[(p->changes_n - 1) % STORE_HISTORY_MAX].lost_backup;
+        won->lost = backup != UINT32_MAX;
+        if (won->lost && !copy_name(c, r->arena, backup, &won->backup))
+            return store__fail(r, TROUPE_EOUTCOME, "out of memory for the answer to a claim");
     }
     return 0;
 }

@@ -30,16 +30,22 @@ int pg_claim_result(const struct pg_store *s, struct store_request *r, const PGr
         struct store_awaited awaited = {.pid = (store_pid)pg_get_int(result, row, 0),
                                         .epoch = pg_get_int(result, row, 1),
                                         .backup_generation = pg_get_int(result, row, 5)};
-        if (!PQgetisnull(result, row, 4)) {
+        bool lost = pg_get_bool(result, row, 3);
+        if (!lost && !PQgetisnull(result, row, 4)) {
             if (store__await(r, awaited, pg_get_bytes(result, row, 4)))
                 continue;
             return store__fail(r, TROUPE_EOUTCOME, "out of memory for the answer to a claim");
         }
+        const char *backup =
+            lost ? (const char *)arena_copy(r->arena, pg_get_bytes(result, row, 4)).data : "";
+        if (backup == NULL)
+            return store__fail(r, TROUPE_EOUTCOME, "out of memory for the answer to a claim");
         claim->claimed[claim->claimed_n++] = (struct store_claimed){
             .pid = (store_pid)pg_get_int(result, row, 0),
             .epoch = pg_get_int(result, row, 1),
             .epoch_prev = pg_get_int(result, row, 2),
-            .lost = pg_get_bool(result, row, 3),
+            .lost = lost,
+            .backup = backup,
         };
     }
     return 0;

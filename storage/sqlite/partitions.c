@@ -96,6 +96,21 @@ static int give_partition(const struct change *x, store_pid pid, uint64_t epoch,
 
 /* ---- claim ---- */
 
+/* Fills in whether the history has the partition as lost at its epoch, and with which backup. */
+static int read_loss(const struct change *x, struct store_claimed *won)
+{
+    sqlite3_stmt *s =
+        sqlite__bind(x->c, x->r, SQL_WAS_LOST, SQLITE_VALUES(VALUE(won->pid), VALUE(won->epoch)));
+    if (s == NULL)
+        return x->r->error;
+    won->lost = sqlite3_step(s) == SQLITE_ROW;
+    if (won->lost)
+        won->backup = (const char *)arena_copy(x->r->arena, sqlite__column_bytes(s, 0)).data;
+    if (sqlite3_reset(s) != SQLITE_OK)
+        return sqlite__fail(x->c, x->r);
+    return won->lost && won->backup == NULL ? store__fail_memory(x->r) : 0;
+}
+
 /* Claims by one look and two changes per pid, by key: 4,096 of them take some 30 ms, once in a
  * node's life. */
 static int claim_all(const struct change *x)
@@ -116,15 +131,12 @@ static int claim_all(const struct change *x)
             continue;
         }
         struct store_claimed *won = &claim->claimed[claim->claimed_n++];
-        *won = (struct store_claimed){.pid = claim->pids[i],
-                                      .epoch = p.epoch + !p.ours,
-                                      .epoch_prev = p.epoch,
-                                      .lost = p.backed};
-        if (p.ours)
-            rc = sqlite__run(x->c, x->r, SQL_WAS_LOST,
-                             SQLITE_VALUES(VALUE(won->pid), VALUE(p.epoch)), &won->lost);
-        else
-            rc = give_partition(x, won->pid, won->epoch, p.cause, won->lost);
+        *won = (struct store_claimed){
+            .pid = claim->pids[i], .epoch = p.epoch + !p.ours, .epoch_prev = p.epoch};
+        if (!p.ours)
+            rc = give_partition(x, won->pid, won->epoch, p.cause, p.backed);
+        if (rc == 0 && (p.ours || p.backed))
+            rc = read_loss(x, won);
         if (rc != 0)
             return rc;
     }

@@ -109,7 +109,7 @@ const char *const sqlite__statements[SQL_STATEMENTS_N] = {
                            " backup = NULL, backup_generation = NULL, backup_number = 0,"
                            " changes = changes + 1 WHERE cluster_id = ?1 AND pid = ?2",
     [SQL_WAS_LOST] =
-        "SELECT 1 FROM partition_history"
+        "SELECT lost_backup FROM partition_history"
         " WHERE cluster_id = ?1 AND pid = ?2 AND epoch = ?3 AND lost_backup IS NOT NULL",
     [SQL_SET_BACKUP] = "UPDATE partition SET backup_number = ?6, backup = ?7,"
                        " backup_generation = iif(?7 IS NULL, NULL, ?8)"

@@ -107,6 +107,8 @@ static void assert_c_wins(bool impatient, const char *lost_backup)
         const struct store_claim *won = claim("c", 1, impatient);
         assert_true(won->claimed_n == 1 && won->awaited_n == 0);
         assert_int_equal(won->claimed[0].lost, lost_backup[0] != '\0');
+        if (won->claimed[0].lost)
+            assert_string_equal(won->claimed[0].backup, lost_backup);
         epoch = won->claimed[0].epoch;
     }
     assert_history(lost_backup);
