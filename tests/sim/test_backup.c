@@ -273,7 +273,7 @@ static void the_backup_cannot_write(void **state)
 
     assert_true(troop_until(&t, has_all, 1, 10000));
     assert_in_range((t.now.mono_ns - began_ns) / TROOP_MS, 10000, 10500);
-    assert_in_range(lost(), 1, partitions - 1); /* those without records were released */
+    assert_in_range(lost(), 1, partitions - 1); /* empty partitions were released */
     assert_non_null(strstr(lost_line, "not written them in time owner=n0 backup=n1 "));
     assert_false(awaits(&t, 1));
 
@@ -292,7 +292,7 @@ static void a_locked_row_holds_up_its_partition_only(void **state)
 {
     static char id[16];
     start_paired(2);
-    uint32_t bag = BAGS - 1; /* its id is the beginning of no other */
+    uint32_t bag = BAGS - 1; /* no other id begins with this one */
     while (strcmp(list(1, bag).owner, "n0") != 0)
         bag--;
     snprintf(id, sizeof id, "%u", bag);
