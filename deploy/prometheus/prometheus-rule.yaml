@@ -186,7 +186,7 @@ spec:
           for: 1m
           labels: {severity: ticket}
           annotations:
-            summary: "The trail of {{ $labels.instance }} is full: its process could not be killed without loss"
+            summary: "The trail of {{ $labels.instance }} is full: replies wait for the database instead"
             action: "Raise `trail-max`, or have kinds with large states saved more often."
             runbook_url: "docs/alerts.md#troupetrailfull"
 

@@ -132,7 +132,7 @@ const struct metric metrics_table[] = {
      "The size of the trail; 0: the node has none, and its unsaved changes end with its process.",
      GAUGE(trail.bytes_max)},
     {"troupe_trail_full_total",
-     "Records that found no room in the trail; their entities were saved at once.",
+     "Changes for which the trail had no room or time; their replies waited for the store.",
      COUNTER(trail.full)},
     {"troupe_trail_missing",
      "Entities with acknowledged changes that are in neither trail nor store.",

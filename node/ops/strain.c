@@ -78,9 +78,9 @@ void strain_judge_copies(const struct strain_sums *s, struct troubles *list)
     };
     if (s->trail_full > 0)
         troubles_add(list, CAUSE_TRAIL_FULL, "",
-                     "its trail is full (%" PRIu64
-                     " times in the last %d s): entities are saved at once instead, and until then "
-                     "a killed process loses their changes; raise trail-max",
+                     "its trail had no room or time for %" PRIu64
+                     " changes in the last %d s, so their replies waited for the store: raise "
+                     "trail-max, or, if its log names a kind, have that one's states made smaller",
                      s->trail_full, STRAIN_SECONDS);
     for (size_t i = 0; i < FALLBACKS; i++)
         if (s->fallbacks[i] > 0)

@@ -71,10 +71,8 @@ const struct cause_info causes[CAUSES] = {
                             "Mend what the reason names. The rows are tried again within 5 "
                             "minutes, or at once by `troupe map rebuild KIND`.",
                             "Do not restart nodes for it: the entities are saved.", "kind"},
-    [CAUSE_TRAIL_FULL] =
-        {"trail_full", DEGRADED, "A node's trail is full",
-         "Raise trail-max, or have kinds with large states saved more often.",
-         "Do not kill the node meanwhile: what found no room is lost until it is saved."},
+    [CAUSE_TRAIL_FULL] = {"trail_full", DEGRADED, "A node's trail is full",
+                          "Raise trail-max, or have kinds with large states saved more often.", ""},
     [CAUSE_REPLICA_AS_DURABLE] =
         {"replica_as_durable", NOTE, "Calls at level replica wait for the database",
          "They are as safe, but slower. If it lasts, mend the reason that is named.", ""},
