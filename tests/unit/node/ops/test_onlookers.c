@@ -61,7 +61,7 @@ static int open_story(void **state)
     route_init(&router);
     handoffs = (struct handoffs){.self = &parts->self, .members = &parts->members};
     handoff_init(&handoffs);
-    replicas = (struct replicas){.self = &parts->self};
+    replicas = (struct replicas){.self = &parts->self, .entities = &node_all.entities};
     held = (struct held){.self = &parts->self};
     ops = (struct ops){
         .self = &parts->self,
