@@ -1,0 +1,1 @@
+-- Only the functions change: a claim names the backup of what is lost.
