@@ -2,6 +2,7 @@
 #include "node/rescue/estate.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/invariant.h"
 #include "base/name.h"
@@ -28,10 +29,18 @@ struct single {
 struct estate {
     struct estate_options options;
     struct trail_reader reader; /* at its end */
-    struct rescue *rescue;
     uint64_t records_n;
     bool left_out;
     store_pid blamed_pid;
+
+    /* There is one rescue for each generation in whose name records are written, the last first. */
+    struct rescue *rescue;
+    uint64_t next_generation;     /* 0: this rescue is the last */
+    struct store_owner *holdings; /* by pid; generation 0: of another name */
+    size_t holdings_n;
+    struct rescue_partition *partitions; /* of the rescues that are over, ascending */
+    size_t partitions_n;
+    char why[STORE_ERRMSG_BYTES];
 
     enum estate_outcome outcome;
     enum step step;
@@ -53,40 +62,26 @@ static bool is_blamed(const struct estate *e, const struct record *record)
            troupe_bytes_equal(record->id, e->options.blamed.id);
 }
 
-/* Begins from the first step, with a new rescue of the trail's records. */
+/* Begins from the first step. */
 static enum estate_outcome begin(struct estate *e)
 {
     struct record record;
-    struct troupe_bytes bytes;
     trail_read(&e->reader, e->options.trail, e->options.trail_bytes);
     if (e->reader.state != TRAIL_KNOWN)
         return e->reader.state == TRAIL_EMPTY ? ESTATE_EMPTY : ESTATE_UNREADABLE;
     rescue_close(e->rescue);
-    e->rescue = rescue_open(
-        &(struct rescue_options){.name = e->options.name,
-                                 .generation = e->reader.generation,
-                                 .mark_secret = name_text_hash(troupe_bytes_of(e->reader.uid)),
-                                 .borrows = true,
-                                 .rows_max = e->options.rows_max,
-                                 .patience_ms = e->options.patience_ms});
-    if (e->rescue == NULL)
-        return ESTATE_NO_MEMORY;
+    e->rescue = NULL;
     e->step = STEP_LOOK;
     e->outdated = false;
     e->renews = !e->options.torn; /* at once: every moment lets others come closer to an eviction */
-    e->records_n = e->give_up_ns = 0;
-    while (trail_next(&e->reader, &record, &bytes)) {
-        int rc = 0;
+    e->records_n = e->give_up_ns = e->partitions_n = 0;
+    while (trail_next(&e->reader, &record, NULL)) {
         if (is_blamed(e, &record)) {
             e->left_out = true;
             e->blamed_pid = record.pid;
-        } else {
-            rc = rescue_add(e->rescue, bytes);
         }
-        if (rc == TROUPE_ENOMEM)
-            return ESTATE_NO_MEMORY;
-        e->records_n += rc == 0;
-        e->reader.damaged_n += rc != 0;
+        e->records_n += record.pid < STORE_PIDS_MAX;
+        e->reader.damaged_n += record.pid >= STORE_PIDS_MAX;
     }
     return ESTATE_PENDING;
 }
@@ -114,43 +109,124 @@ void estate_close(struct estate *e)
     rescue_close(e->rescue);
     arena_close(&e->ask.arena);
     arena_close(&e->renew.arena);
+    free(e->holdings);
+    free(e->partitions);
     free(e->backed);
     free(e);
 }
 
-/* ---- which backups have nothing to add ---- */
+/* ---- in whose name ---- */
 
-/* Notes the run's partitions that have a backup. Returns false without memory. */
-static bool note_backed(struct estate *e, const struct store_owners *map)
+/* Notes which of the name's generations have which partitions. Returns false without memory. */
+static bool note_holdings(struct estate *e, const struct store_owners *map)
 {
-    free(e->backed);
-    e->backed_n = 0;
-    e->backed = malloc((map->owners_n + 1) * sizeof *e->backed);
-    for (store_pid pid = 0; e->backed != NULL && pid < map->owners_n; pid++) {
+    free(e->holdings);
+    e->holdings = calloc(map->owners_n + 1, sizeof *e->holdings);
+    e->holdings_n = e->holdings == NULL ? 0 : map->owners_n;
+    for (size_t pid = 0; pid < e->holdings_n; pid++) {
         const struct store_owner *o = &map->owners[pid];
-        if (o->backup_generation != 0 && o->generation == e->reader.generation &&
-            o->node < map->nodes_n && strcmp(map->nodes[o->node].name, e->options.name) == 0)
-            e->backed[e->backed_n++] = (struct store_backed){pid, o->epoch};
+        if (o->node < map->nodes_n && strcmp(map->nodes[o->node].name, e->options.name) == 0)
+            e->holdings[pid] = *o;
     }
-    return e->backed != NULL;
+    return e->holdings != NULL;
 }
 
-/* Keeps those of them of which the store has everything now. */
-static void choose_cleared(struct estate *e)
+/* A run that was evicted has registered anew, and its trail says so. A partition that nobody has
+ * claimed since is still the earlier generation's, at the epoch of its records. */
+static uint64_t generation_of(const struct estate *e, const struct record *record)
 {
-    size_t n, at = 0, kept = 0;
-    const struct rescue_partition *p = rescue_partitions(e->rescue, &n);
-    bool whole = trail_is_whole(&e->reader) && !e->options.torn;
-    for (size_t i = 0; whole && i < e->backed_n; i++) {
-        store_pid pid = e->backed[i].pid;
-        while (at < n && p[at].pid < pid)
-            at++;
-        bool lacks =
-            at < n && p[at].pid == pid && (p[at].outcome != RESCUE_WRITTEN || p[at].dropped_n > 0);
-        if (!lacks && !(e->left_out && pid == e->blamed_pid))
-            e->backed[kept++] = e->backed[i];
+    const struct store_owner *o = record->pid < e->holdings_n ? &e->holdings[record->pid] : NULL;
+    bool earlier = o != NULL && o->generation != 0 && o->generation < e->reader.generation &&
+                   o->epoch == record->epoch;
+    return earlier ? o->generation : e->reader.generation;
+}
+
+/* Opens the rescue of one generation's records, and finds the generation before. */
+static enum estate_outcome begin_rescue(struct estate *e, uint64_t generation)
+{
+    struct trail_reader reader;
+    struct record record;
+    struct troupe_bytes bytes;
+    e->next_generation = 0;
+    e->rescue = rescue_open(
+        &(struct rescue_options){.name = e->options.name,
+                                 .generation = generation,
+                                 .mark_secret = name_text_hash(troupe_bytes_of(e->reader.uid)),
+                                 .borrows = true,
+                                 .rows_max = e->options.rows_max,
+                                 .patience_ms = e->options.patience_ms});
+    if (e->rescue == NULL)
+        return ESTATE_NO_MEMORY;
+    trail_read(&reader, e->options.trail, e->options.trail_bytes);
+    while (trail_next(&reader, &record, &bytes)) {
+        uint64_t its = generation_of(e, &record);
+        if (its < generation && its > e->next_generation)
+            e->next_generation = its;
+        if (its == generation && !is_blamed(e, &record) &&
+            rescue_add(e->rescue, bytes) == TROUPE_ENOMEM)
+            return ESTATE_NO_MEMORY;
     }
-    e->backed_n = kept;
+    e->step = STEP_WRITE;
+    return ESTATE_PENDING;
+}
+
+static int compare_pids(const void *left, const void *right)
+{
+    const struct rescue_partition *a = left, *b = right;
+    return (a->pid > b->pid) - (a->pid < b->pid);
+}
+
+/* Keeps what the rescue has come to, and closes it. Returns false without memory. */
+static bool end_rescue(struct estate *e)
+{
+    size_t n;
+    const struct rescue_partition *p = rescue_partitions(e->rescue, &n);
+    struct rescue_partition *all = realloc(e->partitions, (e->partitions_n + n + 1) * sizeof *all);
+    if (all == NULL)
+        return false;
+    e->partitions = all;
+    for (size_t i = 0; i < n; i++) {
+        all[e->partitions_n++] = p[i];
+        if (p[i].written_n + p[i].fenced_n < p[i].rows_n)
+            snprintf(e->why, sizeof e->why, "%s", rescue_errmsg(e->rescue));
+    }
+    qsort(all, e->partitions_n, sizeof *all, compare_pids);
+    rescue_close(e->rescue);
+    e->rescue = NULL;
+    return true;
+}
+
+/* ---- which backups have nothing to add ---- */
+
+/* Chooses the run's partitions that have a backup, and of which the store has everything now. */
+static enum estate_outcome begin_clearing(struct estate *e)
+{
+    const struct rescue_partition *p = e->partitions;
+    size_t n = e->partitions_n, at = 0;
+    bool whole = trail_is_whole(&e->reader) && !e->options.torn;
+    free(e->backed);
+    e->backed_n = 0;
+    e->backed = malloc((e->holdings_n + 1) * sizeof *e->backed);
+    if (e->backed == NULL)
+        return ESTATE_NO_MEMORY;
+    for (store_pid pid = 0; whole && pid < e->holdings_n; pid++) {
+        const struct store_owner *o = &e->holdings[pid];
+        bool lacks = e->left_out && pid == e->blamed_pid;
+        for (; at < n && p[at].pid == pid; at++)
+            lacks |= p[at].outcome != RESCUE_WRITTEN || p[at].dropped_n > 0;
+        if (!lacks && o->backup_generation != 0 && o->generation == e->reader.generation)
+            e->backed[e->backed_n++] = (struct store_backed){pid, o->epoch};
+    }
+    e->step = STEP_CLEAR;
+    return ESTATE_PENDING;
+}
+
+/* Goes on from a rescue that is done. */
+static enum estate_outcome after_rescue(struct estate *e)
+{
+    if (!end_rescue(e))
+        return ESTATE_NO_MEMORY;
+    return e->next_generation != 0 ? begin_rescue(e, e->next_generation) : begin_clearing(e);
 }
 
 /* ---- requests ---- */
@@ -202,12 +278,11 @@ struct store_request *estate_next(struct estate *e, uint64_t now_ns)
 {
     if (e->outdated && e->outcome == ESTATE_PENDING && is_quiet(e))
         e->outcome = begin(e);
+    while (!e->outdated && e->outcome == ESTATE_PENDING && e->step == STEP_WRITE &&
+           rescue_is_done(e->rescue))
+        e->outcome = after_rescue(e);
     if (e->outdated || e->outcome != ESTATE_PENDING)
         return NULL;
-    if (e->step == STEP_WRITE && rescue_is_done(e->rescue)) {
-        choose_cleared(e);
-        e->step = STEP_CLEAR;
-    }
     if (e->step == STEP_CLEAR && e->backed_n == 0) {
         if (is_quiet(e)) /* a renewal may yet tell of a failover */
             e->outcome = ESTATE_SETTLED;
@@ -247,10 +322,10 @@ static void looked(struct estate *e, const struct store_request *request, uint64
         e->outcome = ESTATE_REFUSED;
     } else if (strcmp(map->cluster_uid, e->reader.uid) != 0) {
         e->outcome = ESTATE_OTHER_CLUSTER;
-    } else if (!note_backed(e, map)) {
+    } else if (!note_holdings(e, map)) {
         e->outcome = ESTATE_NO_MEMORY;
     } else {
-        e->step = STEP_WRITE;
+        e->outcome = begin_rescue(e, e->reader.generation);
     }
 }
 
@@ -310,6 +385,14 @@ bool estate_is_done(const struct estate *e)
     return e->outcome != ESTATE_PENDING && is_quiet(e);
 }
 
+static uint64_t count_written(const struct rescue_partition *p, size_t n)
+{
+    uint64_t written_n = 0;
+    for (size_t i = 0; i < n; i++)
+        written_n += p[i].written_n;
+    return written_n;
+}
+
 void estate_report(const struct estate *e, struct estate_report *report)
 {
     *report = (struct estate_report){.outcome = e->outcome,
@@ -322,11 +405,10 @@ void estate_report(const struct estate *e, struct estate_report *report)
                                      .blamed_pid = e->blamed_pid,
                                      .cleared_n = e->cleared_n,
                                      .trouble = e->trouble,
-                                     .why = ""};
-    if (e->rescue == NULL)
-        return;
-    report->why = rescue_errmsg(e->rescue);
-    report->partitions = rescue_partitions(e->rescue, &report->partitions_n);
-    for (size_t i = 0; i < report->partitions_n; i++)
-        report->written_n += report->partitions[i].written_n;
+                                     .why = e->why,
+                                     .partitions = e->partitions,
+                                     .partitions_n = e->partitions_n};
+    size_t n = 0;
+    const struct rescue_partition *p = e->rescue == NULL ? NULL : rescue_partitions(e->rescue, &n);
+    report->written_n = count_written(e->partitions, e->partitions_n) + count_written(p, n);
 }

@@ -3,7 +3,8 @@
  *
  *   1. OWNERS tells whether the store has the trail's cluster, and which partitions have a backup.
  *   2. The records are written, but for that of the entity which is blamed for the death: its state
- *      may be what ends nodes.
+ *      may be what ends nodes. Those of partitions that the run has not claimed again since it was
+ *      evicted go in the name of the generation that had them.
  *   3. Partitions of which nothing is missing now lose their backup, so that no claim waits for it.
  *
  * Meanwhile the run's lease is renewed, so that nobody evicts it. Each step is repeated for as long
@@ -51,7 +52,8 @@ struct estate_report {
     bool left_out;        /* the blamed entity had a record */
     store_pid blamed_pid; /* with left_out */
     size_t cleared_n;     /* partitions that have lost their backup */
-    const struct rescue_partition *partitions; /* with records, ascending */
+    const struct rescue_partition
+        *partitions; /* with records, ascending; all, once it is settled */
     size_t partitions_n;
     const char *trouble; /* why the store's last answer was an error; "": it was none */
     const char *why;     /* why rows have failed */

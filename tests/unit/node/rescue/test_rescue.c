@@ -401,7 +401,7 @@ static void the_blamed_and_the_refused_keep_their_backups(void **state)
     fault = rejects_42;
     settle((struct estate_options){.blamed = key_of(5)});
     assert_true(report.left_out && report.blamed_pid == 1 && report.cleared_n == 2);
-    assert_true(count_saved() == ENTITIES - 2 && saved(5) == 0);
+    assert_true(count_saved() == ENTITIES - 2 && saved(5) == 0 && report.why[0] != '\0');
     assert_int_equal(backed_up(), 1 << 1 | 1 << 2);
 }
 
@@ -437,6 +437,53 @@ static void an_evicted_run_is_written_when_the_store_is_back(void **state)
     fault = away_for_an_hour;
     settle((struct estate_options){0});
     assert_true(count_saved() == ENTITIES && backed_up() == 0);
+}
+
+/* Has "a" evicted and registered anew, as its trail tells. Returns the new generation. */
+static uint64_t come_back(void)
+{
+    assert_true(store_memory_evict(store, "a"));
+    uint64_t anew = join("a");
+    assert_true(anew > generation && trail_begin(&trail, uid, anew));
+    return anew;
+}
+
+static void a_run_that_has_not_claimed_again_loses_nothing(void **state)
+{
+    (void)state;
+    leave_trail(uid);
+    come_back();
+    come_back();
+    settle((struct estate_options){.blamed = key_of(5)});
+    assert_true(report.written_n == ENTITIES - 1 && report.partitions_n == PIDS);
+    assert_true(count_saved() == ENTITIES - 1 && saved(5) == 0);
+}
+
+static void what_another_has_claimed_meanwhile_is_told_as_lost(void **state)
+{
+    (void)state;
+    leave_trail(uid);
+    come_back();
+    assert_true(store_memory_evict(store, "b"));
+    claim("c", join("c"), 1);
+    settle((struct estate_options){0});
+    assert_int_equal(report.partitions_n, PIDS);
+    for (store_pid pid = 0; pid < PIDS; pid++) {
+        assert_int_equal(report.partitions[pid].pid, pid);
+        assert_int_equal(report.partitions[pid].outcome, pid == 0 ? RESCUE_FENCED : RESCUE_WRITTEN);
+    }
+    assert_true(saved(0) == 0 && count_saved() == report.written_n);
+}
+
+static void a_record_of_an_earlier_epoch_keeps_the_backup(void **state)
+{
+    trail_slot slot = 0;
+    (void)state;
+    leave_trail(uid);
+    struct record record = record_of(ENTITIES + 2 - ENTITIES % PIDS, epoch - 1, 5);
+    assert_true(trail_put(&trail, &slot, &record));
+    settle((struct estate_options){0});
+    assert_true(report.partitions[2].dropped_n == 1 && backed_up() == 1 << 2);
 }
 
 static void a_failover_before_the_clearing_loses_nothing(void **state)
@@ -481,6 +528,9 @@ int main(void)
         TEST(a_trail_that_is_not_whole_clears_none),
         TEST(the_lease_is_renewed_meanwhile),
         TEST(an_evicted_run_is_written_when_the_store_is_back),
+        TEST(a_run_that_has_not_claimed_again_loses_nothing),
+        TEST(what_another_has_claimed_meanwhile_is_told_as_lost),
+        TEST(a_record_of_an_earlier_epoch_keeps_the_backup),
         TEST(a_failover_before_the_clearing_loses_nothing),
         TEST(other_trails_are_not_written),
     };
