@@ -81,7 +81,7 @@ static void give_back(struct entities *es, struct entity *e, struct message *m, 
     else if (why != NULL)
         wait_for(es, e, m, why);
     else
-        stop(es, e, m, writes && !loose && (e->version > 0 || e->transient));
+        stop(es, e, m, writes && !loose && !entity__is_blank(e));
     entity__end_visit(es, e);
 }
 

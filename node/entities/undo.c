@@ -44,7 +44,7 @@ static bool keep_topics(struct undo *u, const struct entity_extra *x, struct are
 int undo__begin_effects(struct undo *u, struct troupe_ctx *ctx, struct arena *arena)
 {
     const struct entity_extra *x = ctx->e->extra;
-    *u = (struct undo){.is_new = ctx->e->version == 0 && !ctx->e->transient};
+    *u = (struct undo){.is_new = entity__is_blank(ctx->e)};
     bool kept = x == NULL || ((x->timers_n == 0 || keep_timers(u, x, arena)) &&
                               (x->subscriptions_n == 0 || keep_topics(u, x, arena)));
     return kept ? 0 : TROUPE_ENOMEM;
