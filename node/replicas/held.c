@@ -54,11 +54,15 @@ static void watch_ward(struct held *h, struct ward *w)
         free_ward(h, w);
 }
 
+/* Has everything written now, also what the store has refused before. */
 static void make_all_due(struct held *h)
 {
     for (uint32_t pid = 0; pid < h->self->config.partitions; pid++) {
-        for (struct holding *g = h->state->partitions[pid].holdings; g != NULL; g = g->next)
+        for (struct holding *g = h->state->partitions[pid].holdings; g != NULL; g = g->next) {
             g->due = true;
+            g->failed = false;
+            g->retry_ns = 0;
+        }
     }
     held__look_in(h, 0);
 }
@@ -69,7 +73,7 @@ static void watch_node(struct held *h)
     if (!s->stopping && (h->self->draining || h->self->phase >= RUNTIME_STOPPING)) {
         s->stopping = s->want_map = true;
         s->map.retry_ns = 0;
-        held__look_in(h, 0);
+        make_all_due(h);
     }
     /* No claim waits for a run that was evicted: it writes at once, while that may still count. */
     if (!h->lease->held && !s->leaseless) {
