@@ -296,6 +296,70 @@ static void an_ended_owner_gets_nothing_confirmed(void **state)
     assert_int_equal(held() + lost(), 0);
 }
 
+/* Gives the next save of any node this fate. */
+static void doom_next_save(struct troop_fate fate)
+{
+    t.fault.op = STORE_SAVE;
+    t.fault.n = 1;
+    t.fault.fate = fate;
+}
+
+static bool has_begun_that_save(struct troop *troop, uint32_t unused)
+{
+    return troop->fault.n == 0;
+}
+
+static const struct troop_fate REFUSED = {.lost = true, .refused = true, .error = TROUPE_EREJECTED};
+
+static void a_write_frees_only_what_it_has_written(void **state)
+{
+    start(0);
+    pair();
+    assert_confirmed(offer(ghost, 5));
+    doom_next_save((struct troop_fate){.back_ns = 100 * TROOP_MS});
+    troop_crash(&t, 0);
+    assert_true(troop_until(&t, has_begun_that_save, 0, 20000));
+    assert_confirmed(offer(ghost, 6));
+    assert_true(troop_until(&t, is_balanced, 2, 20000));
+    assert_int_equal(stored(), 6);
+}
+
+static bool is_awaited(struct troop *troop, uint32_t unused)
+{
+    return stats_of(1).copies.partitions_awaited + stats_of(2).copies.partitions_awaited > 0;
+}
+
+static void a_refused_record_keeps_its_partition_unreleased(void **state)
+{
+    start(0);
+    pair();
+    assert_confirmed(offer(ghost, 5));
+    doom_next_save(REFUSED);
+    t.fault.n = 1000;
+    troop_crash(&t, 0);
+    assert_true(troop_until(&t, is_awaited, 0, 20000));
+    troop_run(&t, 3000);
+    assert_true(is_awaited(&t, 0));
+    t.fault.n = 0;
+    assert_true(troop_until(&t, is_balanced, 2, 3000));
+    assert_int_equal(stored(), 5);
+    assert_int_equal(lost(), 0);
+}
+
+static void a_backup_that_stops_tries_refused_records_again(void **state)
+{
+    start(0);
+    pair();
+    assert_confirmed(offer(ghost, 5));
+    doom_next_save(REFUSED);
+    assert_true(troop_until(&t, has_begun_that_save, 0, 100000)); /* the record is old */
+    troop_run(&t, 5000);
+    assert_int_equal(stored(), 0);
+    troop_stop(&t, 1);
+    assert_true(troop_until(&t, is_down, 1, 20000));
+    assert_int_equal(stored(), 5);
+}
+
 static void a_backup_that_never_heard_of_the_pair_releases_it(void **state)
 {
     start(0);
@@ -356,6 +420,9 @@ int main(void)
         STORY(lower_epochs_are_refused),
         STORY(no_room_is_told),
         STORY(an_ended_owner_gets_nothing_confirmed),
+        STORY(a_write_frees_only_what_it_has_written),
+        STORY(a_refused_record_keeps_its_partition_unreleased),
+        STORY(a_backup_that_stops_tries_refused_records_again),
         STORY(a_backup_that_never_heard_of_the_pair_releases_it),
         STORY(a_backup_that_stops_seals_and_releases),
         STORY(a_backup_that_holds_nothing_stops_without_the_store),

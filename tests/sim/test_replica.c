@@ -19,8 +19,11 @@ struct echo {
     uint64_t owed;
 };
 
+static bool echo_was_new; /* at the last start of any */
+
 static int echo_start(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is_new, void **state)
 {
+    echo_was_new = is_new;
     struct echo *e = *state = calloc(1, sizeof *e);
     e->len = saved.len;
     return 0;
@@ -466,6 +469,62 @@ static void the_backup_starts_anew(void **state)
     assert_int_equal(tokens(1, bag), 3);
 }
 
+static void a_sealed_record_is_not_confirmed(void **state)
+{
+    start_paired(2);
+    t.save_ns = 100 * TROOP_MS;
+    struct troop_peer *p = begin("add", 3, TROUPE_ACK_REPLICA);
+    troop_stop(&t, 1);
+    assert_level(p, TROUPE_ACK_DURABLE);
+    assert_int_equal(figures(0).sent, 2);
+}
+
+static void the_word_of_an_ended_backup_is_void(void **state)
+{
+    start_paired(2);
+    t.save_ns = 2000 * TROOP_MS;
+    troop_crash(&t, 1);
+    t.nodes[1].believes = STORE_FATE_BURIED;
+    start_node(1);
+    assert_true(troop_until(&t, has_backup, TROOP_NODES_MAX, 3000));
+    assert_false(is_saved(&t, 0));
+    add(2, TROUPE_ACK_DURABLE); /* a retry */
+}
+
+static uint32_t copies_n;
+
+/* Makes all other nodes seem to be of a program without the method `copy`. */
+static void hide_copy(struct troop *troop, uint32_t n)
+{
+    for (struct runtime_peer_request *r = troop->fx.peers; r != NULL; r = r->next) {
+        if (r->rpc.calls_n == 1 &&
+            troupe_bytes_equal(r->rpc.calls[0].method, troupe_bytes_of("copy"))) {
+            r->rpc.calls[0].method = troupe_bytes_of("unheard");
+            copies_n++;
+        }
+    }
+}
+
+static void an_older_node_is_asked_once_in_each_run(void **state)
+{
+    t.collected = hide_copy;
+    start(2);
+    add(1, TROUPE_ACK_DURABLE);
+    troop_run(&t, 5000);
+    add(2, TROUPE_ACK_DURABLE);
+    assert_int_equal(figures(0).fallbacks[FALLBACK_OLD_PEER], 1);
+    assert_int_equal(copies_n, 1);
+    assert_int_equal(asked_n, 0);
+
+    t.collected = NULL; /* the upgrade */
+    troop_stop(&t, 1);
+    assert_true(troop_until(&t, is_down, 1, 20000));
+    start_node(1);
+    assert_true(troop_until(&t, is_balanced, 2, 10000));
+    assert_true(troop_until(&t, has_backup, 1, 5000));
+    add(3, TROUPE_ACK_REPLICA);
+}
+
 static void the_ring_names_another_backup(void **state)
 {
     start_paired(3);
@@ -644,6 +703,48 @@ static void what_is_purged_stays_away(void **state)
     }
 }
 
+static struct result call_echo(uint32_t n, const char *id, const char *method, size_t len)
+{
+    static const uint8_t bytes[2000];
+    return finish(
+        begin_call(n, "echo", id, method, troupe_bytes(bytes, len), 0, TROUPE_ACK_MEMORY));
+}
+
+static void with_small_states(struct troop *troop, uint32_t n, struct runtime_config *config)
+{
+    config->state_bytes_max = 1000;
+}
+
+/* Until its first change, such an entity has the version of the purge's mark, and no row. */
+static void a_purged_entity_is_as_one_that_never_was(void **state)
+{
+    char id[16];
+    t.tune = with_small_states;
+    start(2);
+    own_id("echo", 0, id);
+    assert_level(begin_call(0, "echo", id, "set", troupe_bytes_of("x"), 0, TROUPE_ACK_DURABLE),
+                 TROUPE_ACK_DURABLE);
+    assert_int_equal(call_echo(0, id, "$purge", 0).status, TROUPE_OK);
+    assert_int_equal(call_echo(0, id, "set", 2000).status, TROUPE_RESOURCE_EXHAUSTED);
+    assert_true(echo_was_new); /* started again, to undo the call */
+}
+
+static void a_purged_entity_moves_without_a_row(void **state)
+{
+    start(2);
+    add(1, TROUPE_ACK_DURABLE);
+    struct troop_peer *p =
+        begin_call(0, "bag", bag_id, "$purge", troupe_bytes(NULL, 0), 0, TROUPE_ACK_MEMORY);
+    assert_int_equal(finish(p).status, TROUPE_OK);
+    assert_int_equal(finish(begin("tick", 1, TROUPE_ACK_MEMORY)).status, TROUPE_OK);
+    ask_node(0, "drain");
+    assert_true(troop_until(&t, has_none, 0, 900));
+    assert_true(troop_until(&t, has_all, 1, 100));
+    assert_int_equal(stats_of(1).entities_resident, 1);
+    struct troop_answer a = troop_call(&t, 1, "bag", bag_id, "$get", troupe_bytes(NULL, 0), 0, 100);
+    assert_non_null(strstr(a.message, "nothing was ever written"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -662,6 +763,9 @@ int main(void)
         STORY(a_full_backup_is_passed_over),
         STORY(the_backup_dies),
         STORY(the_backup_starts_anew),
+        STORY(a_sealed_record_is_not_confirmed),
+        STORY(the_word_of_an_ended_backup_is_void),
+        STORY(an_older_node_is_asked_once_in_each_run),
         STORY(the_ring_names_another_backup),
         STORY(a_failover_ends_the_pairs),
         STORY(pairs_go_on_without_the_store),
@@ -674,6 +778,8 @@ int main(void)
         STORY(a_refused_record_keeps_its_number),
         STORY(what_a_backup_may_have_is_not_aborted),
         STORY(what_is_purged_stays_away),
+        STORY(a_purged_entity_is_as_one_that_never_was),
+        STORY(a_purged_entity_moves_without_a_row),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
