@@ -2,9 +2,9 @@
  * and may reach the store at any time; so the entity goes back to it, and not to its saved row. It
  * stays CRASHED, and counts as changed, until the record is saved. Then it is loaded as after any
  * crash, and counts on above the record's version. */
-#include "base/record.h"
 #include "node/entities/copies_impl.h"
 #include "node/entities/trail.h"
+#include "node/rescue/rescue.h"
 
 void copies__outlive(struct entities *es, struct entity *e)
 {
@@ -45,21 +45,10 @@ int copies__row(struct entities *es, struct entity *e, struct arena *arena, stru
         return TROUPE_ENOMEM;
     size_t len = record_read(bytes, &r);
     INVARIANT(len == bytes.len && r.version == e->version);
-    *row = (struct store_row){
-        .data = e,
-        .key = {.pid = r.pid, .kind = es->kinds->all[e->kind].name, .id = {e->id, e->id_len}},
-        .epoch = es->ownership->entries[r.pid].epoch,
-        .version = r.version,
-        .deleted = r.deleted,
-        .state = r.state,
-        .dedup = r.dedup,
-        .plans = r.plans,
-        .wake = {.changed = true,
-                 .due_ms = r.wake.due_ms,
-                 .reminders_n = r.wake.reminders_n,
-                 .sends_n = r.wake.sends_n,
-                 .parked_n = r.wake.parked_n},
-    };
+    *row = rescue_row(&r);
+    row->data = e;
+    row->epoch = es->ownership->entries[r.pid].epoch;
+    row->wake.changed = true;
     return 0;
 }
 

@@ -7,7 +7,6 @@
 
 #include "base/invariant.h"
 #include "base/list.h"
-#include "base/record.h"
 
 #define MS UINT64_C(1000000)
 
@@ -245,21 +244,9 @@ static struct store_row row_of(struct item *item)
     struct record record = {0};
     size_t len = record_read(item->record, &record);
     INVARIANT(len == item->record.len);
-    return (struct store_row){
-        .data = item,
-        .key = item->key,
-        .epoch = record.epoch,
-        .version = record.version,
-        .deleted = record.deleted,
-        .state = record.state,
-        .dedup = record.dedup,
-        .plans = record.plans,
-        .wake = {.changed = record.wake.changed,
-                 .due_ms = record.wake.due_ms,
-                 .reminders_n = record.wake.reminders_n,
-                 .sends_n = record.wake.sends_n,
-                 .parked_n = record.wake.parked_n},
-    };
+    struct store_row row = rescue_row(&record);
+    row.data = item;
+    return row;
 }
 
 static size_t fill(struct rescue *r, struct store_row *rows)

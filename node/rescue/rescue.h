@@ -11,7 +11,27 @@
 #ifndef TROUPE_NODE_RESCUE_H
 #define TROUPE_NODE_RESCUE_H
 
+#include "base/record.h"
 #include "storage/store.h"
+
+/* Returns the row that a record stands for, which points into the record's bytes. */
+static inline struct store_row rescue_row(const struct record *r)
+{
+    return (struct store_row){
+        .key = {.pid = r->pid, .kind = r->kind, .id = r->id},
+        .epoch = r->epoch,
+        .version = r->version,
+        .deleted = r->deleted,
+        .state = r->state,
+        .dedup = r->dedup,
+        .plans = r->plans,
+        .wake = {.changed = r->wake.changed,
+                 .due_ms = r->wake.due_ms,
+                 .reminders_n = r->wake.reminders_n,
+                 .sends_n = r->wake.sends_n,
+                 .parked_n = r->wake.parked_n},
+    };
+}
 
 struct rescue_options {
     const char *name; /* of the run whose records these are; copied */
