@@ -296,6 +296,32 @@ static void an_ended_owner_gets_nothing_confirmed(void **state)
     assert_int_equal(held() + lost(), 0);
 }
 
+/* A claimant knows of the owner's end before the backup's next renewal tells of it. */
+static void a_claimants_word_has_the_partition_sealed(void **state)
+{
+    struct arena arena;
+    Troupe__Peer__Release release = TROUPE__PEER__RELEASE__INIT;
+    start(0);
+    pair();
+    assert_confirmed(offer(ghost, 5));
+    troop_crash(&t, 0);
+    struct store_request r = {.op = STORE_LEAVE,
+                              .u.leave = {.name = "n0", .generation = blank.from_generation}};
+    ask_store(&r, &arena);
+    t.speaker = "n2";
+    release.from = pack_binary(troupe_bytes_of("n2"));
+    t.as_node = true;
+    assert_int_equal(
+        troop_call(&t, 1, "$peer", "self", "release", pack_message(&arena, &release.base), 0, 1000)
+            .status,
+        TROUPE_OK);
+    arena_close(&arena);
+    troop_run(&t, 10);
+    assert_int_equal(stored(), 5);
+    t.speaker = "n0";
+    assert_int_equal(offer(ghost, 6).sealed_n, 1);
+}
+
 /* Gives the next save of any node this fate. */
 static void doom_next_save(struct troop_fate fate)
 {
@@ -420,6 +446,7 @@ int main(void)
         STORY(lower_epochs_are_refused),
         STORY(no_room_is_told),
         STORY(an_ended_owner_gets_nothing_confirmed),
+        STORY(a_claimants_word_has_the_partition_sealed),
         STORY(a_write_frees_only_what_it_has_written),
         STORY(a_refused_record_keeps_its_partition_unreleased),
         STORY(a_backup_that_stops_tries_refused_records_again),

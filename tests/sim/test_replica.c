@@ -413,6 +413,37 @@ static void a_pair_counts_after_the_stores_answer(void **state)
     }
 }
 
+static void ignore(struct store_request *request)
+{
+}
+
+static void a_pair_that_the_store_leaves_out_does_not_count(void **state)
+{
+    struct arena arena;
+    start(2);
+    uint32_t pid = pid_of("bag", bag_id);
+    struct store_backed partition = {pid, t.nodes[0].rt->ownership.entries[pid].epoch};
+    struct store_request later = {.op = STORE_BACKUP,
+                                  .arena = &arena,
+                                  .done = ignore,
+                                  .u.backup = {.name = "n0",
+                                               .generation = stats_of(0).generation,
+                                               .what = STORE_BACKUP_CLEAR,
+                                               .number = 4,
+                                               .partitions = &partition,
+                                               .partitions_n = 1}};
+    arena_init(&arena, 0, 0);
+    store_submit(t.store, &later);
+    store_memory_poll(t.store, SIZE_MAX);
+    assert_int_equal(later.error, 0);
+    arena_close(&arena);
+    add(1, TROUPE_ACK_DURABLE);
+    troop_run(&t, 100);
+    assert_int_equal(figures(0).partitions_paired, owned(0) - 1);
+    add(2, TROUPE_ACK_DURABLE);
+    assert_true(troop_until(&t, is_paired, 0, 5000));
+}
+
 static void a_slow_backup_is_passed_over(void **state)
 {
     start_paired(2);
@@ -553,6 +584,21 @@ static void a_failover_ends_the_pairs(void **state)
     assert_int_equal(tokens(1, bag), 3);
 }
 
+static void a_pair_from_before_a_failover_is_made_again(void **state)
+{
+    start(2);
+    assert_true(store_memory_keep(t.store));
+    t.fault.op = STORE_BACKUP;
+    t.fault.n = 1;
+    t.fault.fate = (struct troop_fate){.back_ns = 4000 * TROOP_MS};
+    add(1, TROUPE_ACK_DURABLE);
+    troop_run(&t, 100);
+    assert_int_equal(asked_n, 1);
+    store_memory_fail_over(t.store);
+    assert_true(troop_until(&t, has_backup, 1, 10000));
+    assert_true(asked_n > 1);
+}
+
 /* ---- the store is away ---- */
 
 static void pairs_go_on_without_the_store(void **state)
@@ -635,6 +681,7 @@ static void a_crash_goes_back_to_the_last_record(void **state)
     assert_int_equal(finish(begin("crash", 0, TROUPE_ACK_MEMORY)).status, TROUPE_INTERNAL);
     assert_int_equal(finish(unsent).status, TROUPE_ABORTED);
     assert_level(sent, TROUPE_ACK_DURABLE);
+    add(3, TROUPE_ACK_DURABLE); /* a retry: the record had its request id */
     assert_int_equal(tokens(0, bag), 3);
     assert_int_equal(add(5, TROUPE_ACK_REPLICA).version, 4);
     troop_crash(&t, 0);
@@ -759,6 +806,7 @@ int main(void)
         STORY(large_states_are_saved),
         STORY(at_most_4_mib_are_unanswered),
         STORY(a_pair_counts_after_the_stores_answer),
+        STORY(a_pair_that_the_store_leaves_out_does_not_count),
         STORY(a_slow_backup_is_passed_over),
         STORY(a_full_backup_is_passed_over),
         STORY(the_backup_dies),
@@ -768,6 +816,7 @@ int main(void)
         STORY(an_older_node_is_asked_once_in_each_run),
         STORY(the_ring_names_another_backup),
         STORY(a_failover_ends_the_pairs),
+        STORY(a_pair_from_before_a_failover_is_made_again),
         STORY(pairs_go_on_without_the_store),
         STORY(a_backup_may_write_ahead_of_the_owner),
         STORY(a_move_saves_first),
