@@ -128,6 +128,7 @@ void pairs__check(struct replicas *r)
 
 /* ---- the store's word ---- */
 
+/* An answer of a server that has been succeeded is an error by now: node/ownership/server.c. */
 static void answered(void *owner, struct store_slot *slot)
 {
     struct replicas *r = owner;
@@ -143,8 +144,7 @@ static void answered(void *owner, struct store_slot *slot)
     }
     slot_worked(slot);
     struct line *line = lines__find(r, ps->asked_serial);
-    bool stands = r->self->timeline_ns == 0 || slot->sent_ns > r->self->timeline_ns;
-    for (size_t i = 0; stands && i < b->partitions_n; i++) {
+    for (size_t i = 0; i < b->partitions_n; i++) {
         struct pair *p = &ps->all[b->partitions[i].pid];
         if (p->epoch != b->partitions[i].epoch)
             continue;
@@ -254,8 +254,11 @@ static void tidy_lines(struct replicas *r, bool pairs)
         char number[LOG_NUMBER_BYTES];
         next = l->next;
         if (line->ended_n > 0)
-            log_add(r->fx, RUNTIME_INFO, "partitions have lost their backup: its records are saved",
-                    "backup", line->name, "partitions", log_number(number, line->ended_n), NULL);
+            log_add(r->fx, RUNTIME_INFO, "partitions change their backup: its records are saved",
+                    "backup", line->name, "why",
+                    line->gone ? "its run has ended"
+                               : "it stops, the ring names another, or the store has failed over",
+                    "partitions", log_number(number, line->ended_n), NULL);
         bool tells = line->tell_ns != UINT64_MAX && line->queue.closed == FALLBACKS;
         bool idle = line->gone || (pairs && line->wanted_n == 0 && !tells);
         line->ended_n = line->wanted_n = 0;
