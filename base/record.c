@@ -11,8 +11,8 @@ enum { FORMAT = 1, FLAG_DELETED = 1, FLAG_WAKE = 2, CRC_BYTES = 4 };
 #define LITTLE32 __builtin_bswap32
 #define LITTLE64 __builtin_bswap64
 #else
-#define LITTLE32
-#define LITTLE64
+#define LITTLE32(n) ((uint32_t)(n))
+#define LITTLE64(n) ((uint64_t)(n))
 #endif
 
 static void put32(uint8_t *to, uint32_t n)
