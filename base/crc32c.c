@@ -4,8 +4,8 @@
 
 #if defined(__x86_64__)
 #include <nmmintrin.h>
-#elif defined(__ARM_FEATURE_CRC32) && !defined(__ARM_BIG_ENDIAN)
-#include <arm_acle.h>
+#elif defined(__AARCH64EL__) && defined(__linux__)
+#include <sys/auxv.h>
 #endif
 
 /* The remainder of each byte, by the reflected polynomial 0x82f63b78. */
@@ -77,17 +77,24 @@ uint32_t crc32c(const void *data, size_t len)
                                             : crc32c_portable(data, len);
 }
 
-#elif defined(__ARM_FEATURE_CRC32) && !defined(__ARM_BIG_ENDIAN)
+#elif defined(__AARCH64EL__) && defined(__linux__)
 
-uint32_t crc32c(const void *data, size_t len)
+/* Distributions build for ARMv8.0, where the instruction is optional, so the kernel is asked. The
+ * intrinsic would need an attribute that gcc and clang spell differently. */
+static uint32_t by_instruction(const uint8_t *at, size_t len)
 {
-    const uint8_t *at = data;
     uint32_t crc = UINT32_MAX;
     for (uint64_t word; len >= sizeof word; at += sizeof word, len -= sizeof word) {
         memcpy(&word, at, sizeof word);
-        crc = __crc32cd(crc, word);
+        __asm__ volatile(".arch_extension crc\n\tcrc32cx %w0, %w0, %x1" : "+r"(crc) : "r"(word));
     }
     return ~add_bytes(crc, at, len);
+}
+
+uint32_t crc32c(const void *data, size_t len)
+{
+    return (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0 ? by_instruction(data, len)
+                                                    : crc32c_portable(data, len);
 }
 
 #else
