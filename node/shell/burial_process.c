@@ -254,12 +254,14 @@ static void on_due(uv_timer_t *timer)
     go_on(timer->data);
 }
 
-/* Returns the entity that is blamed for the death of the trail's run, if any. */
+/* Returns the entity whose record is left out, if any. The kernel strikes at any moment when memory
+ * is short, and damages no state: such a death is held against an entity, but costs it nothing. */
 static struct store_key blamed_of(const struct burial *b, struct troupe_bytes trail)
 {
     struct trail_reader reader;
     trail_read(&reader, trail.data, trail.len);
-    if (b->death.generation == 0 || b->death.generation != reader.generation)
+    if (b->death.generation == 0 || b->death.generation != reader.generation ||
+        b->death.death.starved)
         return (struct store_key){0};
     return death_for_store(&b->death.death, reader.generation, (uint32_t)b->config->partitions)
         .blamed;

@@ -128,6 +128,8 @@ void death_read(struct death *d, const struct death_signs *signs, const struct b
     bool seen = black_box_read(box, &d->at);
     bool by_itself = tell(signs, &box->end, how);
     d->blamed = seen && d->at.running && by_itself;
+    d->starved = signs->starved && signs->stuck_ms == 0 && !signs->ongoing &&
+                 WIFSIGNALED(signs->status) && WTERMSIG(signs->status) == SIGKILL;
     tell_place(d, box, how);
     if (d->blamed && !signs->hurried)
         tell_source_line(d, &box->end.place);

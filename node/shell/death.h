@@ -21,6 +21,7 @@ struct death {
     bool own_exit; /* the node ended by its own will: code tells why, and why is empty */
     int code;
     bool blamed;                       /* at: whom, and what it was at */
+    bool starved;                      /* of lack of memory, which may have hit any callback */
     struct black_box_report at;        /* or the last callback that there was; kind "": none */
     char why[STORE_WHY_BYTES_MAX + 1]; /* for people */
 };

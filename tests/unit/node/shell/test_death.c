@@ -56,7 +56,12 @@ static void signs_are_read(void **state)
          "killed by the kernel for lack of memory in the method book of venue/42",
          true},
         {{.status = SIGKILL}, 0, 0, "killed from outside by signal 9 (Killed)", false},
-        {{.status = SIGSEGV},
+        {{.status = SIGKILL, .starved = true, .stuck_ms = 3120},
+         SIGABRT,
+         77,
+         "no end after 3.1 s in the method book of venue/42",
+         true},
+        {{.status = SIGSEGV, .starved = true},
          SIGSEGV,
          0,
          "segmentation fault in the method book of venue/42",
@@ -86,6 +91,7 @@ static void signs_are_read(void **state)
         assert_false(d.own_exit);
         assert_string_equal(d.why, cases[i].why);
         assert_int_equal(d.blamed, cases[i].blamed);
+        assert_int_equal(d.starved, strstr(d.why, "lack of memory") != NULL);
     }
 }
 
