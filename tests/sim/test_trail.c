@@ -277,6 +277,64 @@ static void a_state_that_outgrows_the_room_at_once_is_not_acknowledged(void **st
     assert_true(!reader_of(0).missing && records(0) == 0);
 }
 
+static bool has_saved(struct troop *troop, uint32_t n)
+{
+    return stats_of(n).rows_saved > 0;
+}
+
+static void a_change_is_missing_until_its_own_save_is_over(void **state)
+{
+    (void)state;
+    trail_bytes = 65536;
+    start_calm(1);
+    t.save_ns = 200 * TROOP_MS;
+    assert_int_equal(call("moody", "add").status, TROUPE_OK);
+    troop_send(&t, 0, "moody", "0", "put", 0, 5000);
+    troop_run(&t, 10);
+    mood.more_bytes = 100000;
+    troop_send(&t, 0, "moody", "0", "add", 0, 5000);
+    assert_true(troop_until(&t, has_saved, 0, 1000));
+    assert_true(reader_of(0).missing);
+    assert_true(troop_until(&t, is_saved, 0, 1000));
+    assert_false(reader_of(0).missing);
+}
+
+static void a_trail_that_is_half_full_is_saved_early(void **state)
+{
+    (void)state;
+    start_calm(1);
+    mood.more_bytes = 100000;
+    for (char id[] = "0"; id[0] < '6'; id[0]++) {
+        assert_int_equal(stats_of(0).rows_saved, 0);
+        troop_send(&t, 0, "moody", id, "add", 0, 5000);
+        troop_run(&t, 100);
+    }
+    assert_true(records(0) == 0 && stats_of(0).trail.full == 0);
+}
+
+static void a_kind_that_turns_slow_gets_a_second_for_its_records(void **state)
+{
+    enum { CALLS = 40 };
+    struct rpc_call calls[CALLS];
+    char ids[CALLS][4];
+    (void)state;
+    start_calm(1);
+    for (uint32_t i = 0; i < CALLS; i++) {
+        snprintf(ids[i], sizeof ids[i], "%u", i);
+        calls[i] = (struct rpc_call){.kind = troupe_bytes_of("moody"),
+                                     .id = troupe_bytes_of(ids[i]),
+                                     .method = troupe_bytes_of("add")};
+        troop_call(&t, 0, "moody", ids[i], "list", troupe_bytes(NULL, 0), 0, 5000);
+    }
+    mood.save_ns = 40 * TROOP_MS;
+    struct troop_peer *p = troop_begin(&t, 0, calls, CALLS, 10000);
+    troop_run(&t, 5000);
+    assert_non_null(troop_answered(p));
+    assert_int_equal(troop_answered(p)->results[CALLS - 1].status, TROUPE_UNKNOWN);
+    assert_in_range(stats_of(0).trail.full, 10, 15);
+    troop_end(p);
+}
+
 static void a_save_that_fails_crashes_its_entity_alone(void **state)
 {
     (void)state;
@@ -337,6 +395,22 @@ static void records_follow_a_run_that_registers_anew(void **state)
     assert_tokens(0, 20, 1);
 }
 
+static void records_that_cannot_follow_a_new_epoch_are_missing(void **state)
+{
+    (void)state;
+    trail_bytes = 16384;
+    start_calm(1);
+    for (uint32_t bag = 0; bag < 15; bag++)
+        assert_int_equal(give(0, bag, "add", 1).ack, TROUPE_ACK_MEMORY);
+    t.nodes[0].saves_cut = true;
+    assert_true(store_memory_evict(t.store, t.nodes[0].name));
+    troop_run(&t, 5000);
+    assert_true(has_all(&t, 0) && reader_of(0).missing);
+    t.nodes[0].saves_cut = false;
+    assert_true(troop_until(&t, is_saved, 0, 31000));
+    assert_false(reader_of(0).missing);
+}
+
 static void what_is_written_again_after_a_failover_has_records(void **state)
 {
     (void)state;
@@ -365,11 +439,6 @@ static void a_lost_partition_takes_its_records_along(void **state)
     assert_int_equal(records(0), 0);
 }
 
-static bool is_moving(struct troop *troop, uint32_t n)
-{
-    return stats_of(n).rows_saved > 0;
-}
-
 /* One kill for each millisecond of a move, from its first save on. */
 static void giver_or_receiver_may_be_killed_at_any_step_of_a_move(void **state)
 {
@@ -380,7 +449,7 @@ static void giver_or_receiver_may_be_killed_at_any_step_of_a_move(void **state)
         start_calm(1);
         give_all(0, 40, "add", 1);
         troop_start(&t, 1);
-        assert_true(troop_until(&t, is_moving, 0, 10000));
+        assert_true(troop_until(&t, has_saved, 0, 10000));
         troop_run(&t, step / 2);
         has_moved |= has_resident(&t, 1) && has_some(&t, 1);
         kill_and_restart(step % 2);
@@ -417,9 +486,13 @@ int main(void)
         TRAIL_STORY(replies_wait_for_the_store_while_it_is_full),
         TRAIL_STORY(a_large_state_is_there_with_each_reply),
         TRAIL_STORY(a_state_that_outgrows_the_room_at_once_is_not_acknowledged),
+        TRAIL_STORY(a_change_is_missing_until_its_own_save_is_over),
+        TRAIL_STORY(a_trail_that_is_half_full_is_saved_early),
+        TRAIL_STORY(a_kind_that_turns_slow_gets_a_second_for_its_records),
         TRAIL_STORY(a_save_that_fails_crashes_its_entity_alone),
         TRAIL_STORY(a_slow_save_does_not_hold_up_the_turn),
         TRAIL_STORY(records_follow_a_run_that_registers_anew),
+        TRAIL_STORY(records_that_cannot_follow_a_new_epoch_are_missing),
         TRAIL_STORY(what_is_written_again_after_a_failover_has_records),
         TRAIL_STORY(a_lost_partition_takes_its_records_along),
         TRAIL_STORY(giver_or_receiver_may_be_killed_at_any_step_of_a_move),

@@ -182,6 +182,19 @@ static void the_head_tells_of_the_run(void **state)
     assert_int_equal(read_all(w.memory, w.reserved, found).state, TRAIL_EMPTY);
 }
 
+/* Without the number of slots, one that is wiped looks like one that was never used. */
+static void a_trail_that_has_lost_its_count_is_not_whole(void **state)
+{
+    enum { COUNT_AT = 56 };
+    uint64_t found[ENTITIES];
+    (void)state;
+    open_trail(1 << 16);
+    put(1, 10);
+    memset(w.memory + COUNT_AT, 0, 8);
+    struct trail_reader r = read_all(w.memory, w.reserved, found);
+    assert_true(r.state == TRAIL_KNOWN && found[1] == 1 && !trail_is_whole(&r));
+}
+
 /* Eight bytes lie in two records, or two slots, at most. */
 static void damage_costs_only_what_it_hits_and_is_told(void **state)
 {
@@ -281,6 +294,7 @@ int main(void)
         cmocka_unit_test_teardown(room_that_was_promised_is_there_until_the_file_cannot_grow,
                                   close_trail),
         cmocka_unit_test_teardown(the_head_tells_of_the_run, close_trail),
+        cmocka_unit_test_teardown(a_trail_that_has_lost_its_count_is_not_whole, close_trail),
         cmocka_unit_test_teardown(damage_costs_only_what_it_hits_and_is_told, close_trail),
         cmocka_unit_test_teardown(a_writer_goes_on_over_damage, close_trail),
         cmocka_unit_test_teardown(the_writer_may_die_at_any_instruction, close_trail),

@@ -405,6 +405,30 @@ static void the_blamed_and_the_refused_keep_their_backups(void **state)
     assert_int_equal(backed_up(), 1 << 1 | 1 << 2);
 }
 
+static void the_same_id_of_another_kind_is_not_blamed(void **state)
+{
+    (void)state;
+    leave_trail(uid);
+    settle((struct estate_options){.blamed = {1, troupe_bytes_of("other"), key_of(5).id}});
+    assert_true(!report.left_out && count_saved() == ENTITIES);
+}
+
+static struct store_memory_fault never_clears(const struct store_request *request)
+{
+    return (struct store_memory_fault){.error = request->op == STORE_BACKUP ? TROUPE_EOUTCOME : 0};
+}
+
+static void backups_that_cannot_be_cleared_do_not_keep_the_node_down(void **state)
+{
+    (void)state;
+    leave_trail(uid);
+    fault = never_clears;
+    settle((struct estate_options){.patience_ms = 1000});
+    assert_true(report.outcome == ESTATE_SETTLED && report.cleared_n == 0);
+    assert_in_range(now_ns / MS, 1000, 1200);
+    assert_true(count_saved() == ENTITIES && backed_up() == 15);
+}
+
 static void a_trail_that_is_not_whole_clears_none(void **state)
 {
     (void)state;
@@ -525,6 +549,8 @@ int main(void)
         TEST(a_failover_has_all_written_again),
         TEST(a_whole_trail_clears_the_backups),
         TEST(the_blamed_and_the_refused_keep_their_backups),
+        TEST(the_same_id_of_another_kind_is_not_blamed),
+        TEST(backups_that_cannot_be_cleared_do_not_keep_the_node_down),
         TEST(a_trail_that_is_not_whole_clears_none),
         TEST(the_lease_is_renewed_meanwhile),
         TEST(an_evicted_run_is_written_when_the_store_is_back),
