@@ -115,12 +115,12 @@ def test_wrong_hooks():
 
 
 def test_own_kinds():
-    """A method that says that all is well, and has not saved it."""
+    """A method that says that all is well, and has not saved it. The trail ends with the guardian."""
     with tempfile.NamedTemporaryFile("w", suffix=".calls") as file:
         file.write("1 faulty/{1..9} add_hasty {1..9}\n")
         file.flush()
         chaos(1, r"VIOLATION: own: faulty/\d: troupe_check says: the sum is \d+, not from.*repeat it: troupe-chaos --seed 3 ",
-              "--seed", "3", "--scenes", "sqlite", "--faults", "node killed", "--kinds", FAULTY, "--calls", file.name)
+              "--seed", "3", "--scenes", "sqlite", "--faults", "node and guardian killed", "--kinds", FAULTY, "--calls", file.name)
 
 
 def main():
