@@ -150,7 +150,7 @@ const struct config_option CONFIG_OPTIONS[] = {
      "most (0: none)"},
     {"trail-max", CONFIG_SIZE, AT(trail_max), "256MiB", 0, UINT64_C(16) << 30, NULL,
      "memory for changes that are not saved yet, which the guardian writes to the store when the "
-     "node dies; beyond it they are saved at once (0: no trail, a death loses them)"},
+     "node dies; beyond it replies wait for a save (0: no trail, a death loses them)"},
     {"copies-max", CONFIG_SIZE, AT(copies_max), "256MiB", 1 << 20, UINT64_MAX / 2, NULL,
      "memory for the unsaved changes of nodes whose backup this one is; beyond it their calls at "
      "level replica wait for the store"},
