@@ -121,8 +121,11 @@ static void change_owner(struct world *w, uint32_t pid, struct run *run, uint64_
         world_fail(w, "partition %u gets epoch %" PRIu64 ", and had %" PRIu64 " before", pid, epoch,
                    owner->epoch_max);
     /* A node gives away again the partitions that an earlier run of it has left, and those whose
-     * giver has died during the handover: only a claim tells it whether these are its own. */
-    if (run->lacks_ns != 0 && owner->node != run->node->index && !peek_is_orphan(run->rt, pid) &&
+     * giver has died during the handover: only a claim tells it whether these are its own. A
+     * handover that it has agreed to cannot be called off, however late the store commits it. */
+    bool agreed = !anew && run->accepted[pid];
+    run->accepted[pid] = false;
+    if (run->lacks_ns != 0 && !agreed && owner->node != run->node->index && !peek_is_orphan(run->rt, pid) &&
         w->now_ns - run->lacks_ns > LACKS_MS * WORLD_MS)
         world_fail(w,
                    "%s takes partition %u, and has said %" PRIu64

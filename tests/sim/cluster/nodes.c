@@ -9,6 +9,7 @@
 #include "tests/sim/cluster/haste.h"
 #include "tests/sim/cluster/kinds.h"
 #include "tests/sim/cluster/mutant_product.h"
+#include "tests/sim/cluster/peek.h"
 #include "tests/sim/cluster/traps.h"
 #include "tests/sim/cluster/world.h"
 
@@ -228,13 +229,20 @@ static void schedule_wake(struct run *run)
     world_at(w, at, wake, run);
 }
 
+static void note_lack(struct run *run)
+{
+    run->lacks_ns = run->node->w->now_ns;
+    for (uint32_t pid = 0; pid < PARTITIONS; pid++)
+        run->accepted[pid] = peek_is_coming(run->rt, pid);
+}
+
 static void trace_logs(struct run *run)
 {
     struct world *w = run->node->w;
     for (size_t i = 0; i < run->fx.logs_n; i++) {
         const struct runtime_log *l = &run->fx.logs[i];
         if (strncmp(l->message, TAKES_NONE, sizeof TAKES_NONE - 1) == 0 && run->lacks_ns == 0)
-            run->lacks_ns = w->now_ns;
+            note_lack(run);
         else if (strncmp(l->message, TAKES_AGAIN, sizeof TAKES_AGAIN - 1) == 0)
             run->lacks_ns = 0;
         if (!w->trace || (w->callers != NULL && !w->trace_all)) /* an author wants no such detail */

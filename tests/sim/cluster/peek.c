@@ -89,3 +89,8 @@ bool peek_is_orphan(const struct runtime *rt, uint32_t pid)
 {
     return rt != NULL && rt->ownership.entries[pid].orphan != ORPHAN_NONE;
 }
+
+bool peek_is_coming(const struct runtime *rt, uint32_t pid)
+{
+    return rt->ownership.entries[pid].coming;
+}

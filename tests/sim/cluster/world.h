@@ -116,6 +116,7 @@ struct run {
     bool doomed;       /* it has died in a callback: nothing of it leaves any more */
     uint64_t lacks_ns; /* it has said then that it takes no partitions, for want of a kind; or 0 */
     bool lacks_a_kind;
+    bool accepted[PARTITIONS]; /* it had agreed to take these before it said so */
     bool uncollected;    /* stepped, and the collect is still to come */
     bool unperformed;    /* collected, and the effects are still to be performed */
     uint64_t renewed_ns; /* its lease, in the store */
