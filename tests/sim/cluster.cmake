@@ -3,15 +3,18 @@ add_library(cluster_sim STATIC
   ${cluster_dir}/account.c ${cluster_dir}/accounts.c ${cluster_dir}/agenda.c ${cluster_dir}/audience.c ${cluster_dir}/batches.c
   ${cluster_dir}/callers.c ${cluster_dir}/changes.c ${cluster_dir}/clients.c ${cluster_dir}/deposed.c ${cluster_dir}/disk.c ${cluster_dir}/doubts.c ${cluster_dir}/ending.c ${cluster_dir}/failover.c ${cluster_dir}/scribes.c ${cluster_dir}/slate.c
   ${cluster_dir}/faults.c ${cluster_dir}/groups.c ${cluster_dir}/guardian.c ${cluster_dir}/haste.c ${cluster_dir}/judge.c ${cluster_dir}/kinds.c ${cluster_dir}/known.c
+  ${cluster_dir}/graves.c ${cluster_dir}/mutant_copies.c ${cluster_dir}/mutant_pairs.c ${cluster_dir}/promises.c ${cluster_dir}/records.c ${cluster_dir}/strikes.c
   ${cluster_dir}/keepers.c ${cluster_dir}/keepers_application.c ${cluster_dir}/keepers_askers.c ${cluster_dir}/keepers_records.c ${cluster_dir}/mutant_keeper.c ${cluster_dir}/shelf.c
   ${cluster_dir}/mutant_product.c ${cluster_dir}/mutant_store.c ${cluster_dir}/mutant_wire.c ${cluster_dir}/mutants.c ${cluster_dir}/nodes.c
   ${cluster_dir}/peek.c ${cluster_dir}/planner.c ${cluster_dir}/planners.c ${cluster_dir}/plugin.c ${cluster_dir}/poison.c ${cluster_dir}/post.c ${cluster_dir}/ports.c ${cluster_dir}/story.c ${cluster_dir}/telling.c ${cluster_dir}/traps.c ${cluster_dir}/verdict.c ${cluster_dir}/world.c)
 add_subdirectory(${cluster_dir}/shelf ${CMAKE_CURRENT_BINARY_DIR}/shelf)
 target_link_libraries(cluster_sim PUBLIC shelf_messages gigbook_kinds troupe_chaos_history troupe_runtime troupe_storage troupe_shell troupe_chaos_calls ${CMAKE_DL_LIBS})
-# Calls of these between files of the runtime go through mutant_product.c, and dedup_add through changes.c.
+# Calls of these between files of the runtime go through mutant_product.c, mutant_copies.c, changes.c or records.c.
 foreach(wrapped dedup_add dedup_look dedup_write entity__crash partition_drop entity__stop_soon evict__flush save__output
     sending__flush gate__post plans_note
-    events__restart source__attach)
+    events__restart source__attach
+    record_write trail_put trail__flush trail__make copies_take copies__outlive partition_save
+    held_copy members_is_listed held__is_overtaken held__is_sealed held__is_saved held__is_for_this_run)
   target_link_options(cluster_sim INTERFACE -Wl,--wrap=${wrapped})
 endforeach()
 

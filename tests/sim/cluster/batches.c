@@ -208,7 +208,7 @@ static void add(struct sender *s)
 static void next_batch(struct world *w, void *data)
 {
     struct sender *s = data;
-    if (w->clients_rest || s->busy)
+    if (w->clients_rest || w->ledgers_rest || s->busy)
         return;
     s->retries = dice_below(&w->dice, 4) != 0;
     s->items_n = s->attempts = 0;

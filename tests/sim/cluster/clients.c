@@ -93,6 +93,10 @@ bool clients_begin_ledger(struct world *w, struct ledger_op *l)
     key->out++;
     l->ack = l->method == LEDGER_BUMP || dice_below(&w->dice, 6) == 0 ? TROUPE_ACK_DURABLE
                                                                       : TROUPE_ACK_MEMORY;
+    if (group_is_on(w, GROUP_REPLICAS) && dice_below(&w->dice, 3) == 0) {
+        l->ack = TROUPE_ACK_REPLICA;
+        key->bound |= UINT64_C(1) << l->op;
+    }
     key->history.ops[l->op] = (struct history_op){
         .begin_ns = w->now_ns,
         .end_ns = UINT64_MAX,
@@ -446,7 +450,7 @@ static void attempt(struct world *w, void *data)
 static void next_op(struct world *w, void *data)
 {
     struct client *c = data;
-    if (w->clients_rest || c->busy)
+    if (w->clients_rest || w->ledgers_rest || c->busy)
         return;
     c->retries = dice_below(&w->dice, 5) != 0;
     if (dice_below(&w->dice, 8) == 0) {
@@ -496,6 +500,12 @@ void clients_ledger_done(struct world *w, const struct ledger_op *l, uint64_t ru
     if (must && !op->durable && !w->failed)
         world_fail(w, "ledger/%s: %s was to be durable, and is acknowledged from memory",
                    l->key->id, ledger_methods[l->method]);
+    if (result->ack < l->ack)
+        world_fail(w,
+                   "ledger/%s: %s was asked for at level replica, and is acknowledged from memory",
+                   l->key->id, ledger_methods[l->method]);
+    if (result->ack == TROUPE_ACK_REPLICA)
+        l->key->copied |= UINT64_C(1) << l->op;
     l->key->last_value = reply.value;
 }
 

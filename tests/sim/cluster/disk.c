@@ -5,10 +5,13 @@
 #include <string.h>
 
 #include "base/invariant.h"
+#include "tests/sim/cluster/copies.h"
 #include "tests/sim/cluster/deposed.h"
 #include "tests/sim/cluster/disk.h"
 #include "tests/sim/cluster/doubts.h"
+#include "tests/sim/cluster/graves.h"
 #include "tests/sim/cluster/keepers.h"
+#include "tests/sim/cluster/mutant_pairs.h"
 #include "tests/sim/cluster/traps.h"
 
 enum {
@@ -32,6 +35,8 @@ struct flight {
     uint64_t due_ns;        /* takes effect then, at the earliest */
     bool executes, answers; /* still to come */
     bool strays;            /* to a server that is deposed */
+    bool buries;            /* of the burial of its run */
+    bool early;             /* answered as done before it is: a mutant */
 };
 
 static uint64_t store_clock(void *data)
@@ -195,6 +200,13 @@ void disk_copy_request(struct arena *a, struct store_request *to, const struct s
         to->u.transfer.moves = copy_array(a, from->u.transfer.moves,
                                           from->u.transfer.moves_n * sizeof(struct store_move));
         break;
+    case STORE_BACKUP:
+        to->u.backup.name = copy_text(a, from->u.backup.name);
+        to->u.backup.backup = copy_text(a, from->u.backup.backup);
+        to->u.backup.partitions =
+            copy_array(a, from->u.backup.partitions,
+                       from->u.backup.partitions_n * sizeof(struct store_backed));
+        break;
     default: /* the rest reads, or is the caller's own: never copied */
         INVARIANT(false);
     }
@@ -205,7 +217,14 @@ static bool can_be_copied(const struct store_request *r)
     return r->op == STORE_KINDS || r->op == STORE_SAVE || r->op == STORE_REGISTER ||
            r->op == STORE_RENEW || r->op == STORE_LEAVE || r->op == STORE_CLAIM ||
            r->op == STORE_EVICT || r->op == STORE_TRANSFER || r->op == STORE_KEEPER ||
-           r->op == STORE_TABLES_WRITE || r->op == STORE_CHANGES_DROP;
+           r->op == STORE_TABLES_WRITE || r->op == STORE_CHANGES_DROP || r->op == STORE_BACKUP;
+}
+
+/* Returns the error of a request that has got no answer. A purge is never copied, as the product
+ * counts on the store's time limit for it. */
+static int unanswered(const struct store_request *r)
+{
+    return can_be_copied(r) || r->op == STORE_PURGE ? TROUPE_EOUTCOME : TROUPE_EUNAVAILABLE;
 }
 
 /* ---- flights ---- */
@@ -226,7 +245,7 @@ static void execute_astray(struct flight *f, struct store_request *r)
 {
     struct world *w = f->w;
     if (!deposed_lives(w)) {
-        f->fault = can_be_copied(r) ? TROUPE_EOUTCOME : TROUPE_EUNAVAILABLE;
+        f->fault = unanswered(r);
         return;
     }
     deposed_run(w, r);
@@ -247,7 +266,8 @@ static void execute(struct flight *f)
     traps_before(w, r);
     if (!mutant_executes(w, f->run, r))
         disk_run(w, r);
-    judge_after(w, f->run, r);
+    if (!f->buries || r->op != STORE_RENEW) /* the run's own would tell of its generation */
+        judge_after(w, f->run, r);
     traps_after(w, r);
     keepers_judge(w, f->run, r);
     if (r->op == STORE_CLAIM && r->error == 0 && f->fault != 0)
@@ -291,15 +311,15 @@ static void reaches_store(struct world *w, void *data)
         world_at(w, w->now_ns + delay, takes_effect, f);
 }
 
-/* Whether the holder of a name is a process that has ended. */
-static bool is_gone(const struct world *w, const char *proof)
+/* Returns the holder of a name, if that is a process that has ended. */
+static const struct run *find_gone(const struct world *w, const char *proof)
 {
     uint64_t number = strtoull(proof, NULL, 10);
     for (const struct run *run = w->runs; run != NULL; run = run->next) {
         if (run->number == number)
-            return run->dead;
+            return run->dead ? run : NULL;
     }
-    return false;
+    return NULL;
 }
 
 /* Its guardian, or a lock, may tell that it has ended, or its proof say so. But on a machine that
@@ -307,14 +327,14 @@ static bool is_gone(const struct world *w, const char *proof)
  * lives, a wrong proof is not to be told from a right one. */
 static enum store_fate fate_of(struct world *w, const char *name, const struct store_node *row)
 {
-    bool gone = is_gone(w, row->proof);
+    const struct run *gone = find_gone(w, row->proof);
     const struct run *holder = judge_find_run(w, name, row->generation);
     bool wrong =
         w->wrong_proofs && holder != NULL && w->now_ns - holder->renewed_ns < WRONG_MS * WORLD_MS;
     uint64_t how = dice_below(&w->dice, 4);
-    if (gone && how == 0)
+    if (gone != NULL && !graves_is_pending(gone) && how == 0)
         return STORE_FATE_BURIED;
-    return (gone || wrong) && how == 1 ? STORE_FATE_GONE : STORE_FATE_UNKNOWN;
+    return (gone != NULL || wrong) && how == 1 ? STORE_FATE_GONE : STORE_FATE_UNKNOWN;
 }
 
 static void judge_runs(struct world *w, struct store_request *r)
@@ -329,28 +349,11 @@ static void judge_runs(struct world *w, struct store_request *r)
     }
 }
 
-static void answer(struct world *w, void *data)
+/* Gives the answer to the run that has asked. */
+static void hear(struct flight *f, struct store_request *r)
 {
-    struct flight *f = data;
+    struct world *w = f->w;
     struct run *run = f->run;
-    if (!f->answers) { /* its run is dead */
-        unref(f);
-        return;
-    }
-    if (f->executes && f->copy == NULL) { /* it is slow; come again */
-        world_at(w, w->now_ns + WORLD_MS, answer, f);
-        return;
-    }
-    if (node_is_paused(run->node)) {
-        world_at(w, run->node->paused_until_ns, answer, f);
-        return;
-    }
-    struct store_request *r = f->request;
-    if (f->fault != 0) {
-        r->error = f->fault;
-        snprintf(r->errmsg, sizeof r->errmsg, "simulated");
-        r->server = r->timeline = 0; /* nobody has said anything */
-    }
     if (r->timeline > run->timeline) {
         failover_heard(w, run);
         run->timeline = r->timeline;
@@ -370,13 +373,53 @@ static void answer(struct world *w, void *data)
         r->error = TROUPE_EUNAVAILABLE;
     if (w->mutant == MUTANT_OLD_RENEWAL && r->error == 0)
         mutant_believes(run, r);
+    mutant_pairs_believes(w, r, f->early);
     judge_runs(w, r);
     traps_told(run, r);
-    f->answers = false;
     f->request = NULL;
     run->flights--;
     run_step(run, &(struct runtime_event){.type = RUNTIME_STORE_DONE, .u.store = r});
+}
+
+static void answer(struct world *w, void *data)
+{
+    struct flight *f = data;
+    struct run *run = f->run;
+    if (!f->answers) { /* its run is dead */
+        unref(f);
+        return;
+    }
+    if (f->executes && f->copy == NULL) { /* it is slow; come again */
+        world_at(w, w->now_ns + WORLD_MS, answer, f);
+        return;
+    }
+    if (!f->buries && node_is_paused(run->node)) {
+        world_at(w, run->node->paused_until_ns, answer, f);
+        return;
+    }
+    struct store_request *r = f->request;
+    if (f->fault != 0) {
+        r->error = f->fault;
+        snprintf(r->errmsg, sizeof r->errmsg, "simulated");
+        r->server = r->timeline = 0; /* nobody has said anything */
+    }
+    f->answers = false;
+    if (f->buries) {
+        f->request = NULL;
+        run->flights--;
+        graves_answer(run, r);
+        nodes_bury(w);
+    } else {
+        hear(f, r);
+    }
     unref(f);
+}
+
+static void send_copy(struct flight *f)
+{
+    f->copy = malloc(sizeof *f->copy);
+    INVARIANT(f->copy != NULL);
+    disk_copy_request(&f->arena, f->copy, f->request);
 }
 
 /* It is given up, and may yet take effect, or not. */
@@ -396,20 +439,23 @@ static void give_up(struct flight *f, uint64_t *execute_ns, uint64_t *answer_ns)
         *answer_ns = *answer_ns > *execute_ns ? *answer_ns : *execute_ns;
         break;
     default: /* it is somewhere on the way */
-        f->copy = malloc(sizeof *f->copy);
-        INVARIANT(f->copy != NULL);
-        disk_copy_request(&f->arena, f->copy, f->request);
+        send_copy(f);
         *execute_ns = w->now_ns + world_while(w, ZOMBIE_MS_MAX * WORLD_MS);
     }
 }
 
-static void take_off(struct run *run, struct store_request *request)
+static void take_off(struct run *run, struct store_request *request, bool buries)
 {
     struct world *w = run->node->w;
     struct node *n = run->node;
     struct flight *f = calloc(1, sizeof *f);
     INVARIANT(f != NULL);
-    *f = (struct flight){.w = w, .run = run, .request = request, .executes = true, .answers = true};
+    *f = (struct flight){.w = w,
+                         .run = run,
+                         .request = request,
+                         .executes = true,
+                         .answers = true,
+                         .buries = buries};
     arena_init(&f->arena, 0, 0);
     f->next = w->flights;
     f->at = &w->flights;
@@ -422,17 +468,23 @@ static void take_off(struct run *run, struct store_request *request)
     uint64_t way = w->now_ns < w->slow_until_ns ? SLOW_MS_MAX * WORLD_MS : WAY_US_MAX * 1000;
     uint64_t execute_ns = w->now_ns + dice_below(&w->dice, way);
     uint64_t answer_ns = execute_ns + 1 + dice_below(&w->dice, way);
-    f->strays = deposed_gets(run, request->op);
-    if ((w->now_ns < w->outage_until_ns && !f->strays) || n->cut_to_store) {
+    bool rescues = !buries && request->op == STORE_SAVE && request->u.save.rescue;
+    f->strays = !buries && deposed_gets(run, request->op); /* a burial connects anew */
+    if ((w->now_ns < w->outage_until_ns && !f->strays) || n->cut_to_store ||
+        (rescues && w->now_ns < n->rescues_fail_until_ns)) {
         f->executes = false;
         f->fault = dice_below(&w->dice, 2) == 0 && can_be_copied(request) ? TROUPE_EOUTCOME
                                                                           : TROUPE_EUNAVAILABLE;
         answer_ns = w->now_ns + world_while(w, GIVE_UP_MS_MAX * WORLD_MS);
     } else if (n->cut_from_store) {
-        f->fault = can_be_copied(request) ? TROUPE_EOUTCOME : TROUPE_EUNAVAILABLE;
+        f->fault = unanswered(request);
         answer_ns = execute_ns + 1 + dice_below(&w->dice, GIVE_UP_MS_MAX * WORLD_MS);
     } else if (dice_below(&w->dice, 100) < w->store_fault_percent || doubts_about(w, request->op)) {
         give_up(f, &execute_ns, &answer_ns);
+    } else if (mutant_pairs_is_early(w, request)) {
+        send_copy(f);
+        f->early = true;
+        execute_ns += world_while(w, SLOW_MS_MAX * WORLD_MS);
     } else {
         uint64_t late_ns = doubts_delay_ns(w, request->op);
         execute_ns += late_ns * dice_below(&w->dice, 2); /* or the answer alone is late */
@@ -447,8 +499,13 @@ void disk_submit(struct run *run, struct store_request *requests)
 {
     for (struct store_request *r = requests, *next; r != NULL; r = next) {
         next = r->next;
-        take_off(run, r);
+        take_off(run, r, false);
     }
+}
+
+void disk_submit_for_dead(struct run *run, struct store_request *request)
+{
+    take_off(run, request, true);
 }
 
 /* Its connections to a deposed server are closed: what was under way has an unknown outcome. */
@@ -458,7 +515,7 @@ void disk_break_strays(struct run *run)
     for (struct flight *f = w->flights; f != NULL; f = f->next) {
         if (f->run != run || f->request == NULL || !f->strays || !f->answers)
             continue;
-        f->fault = can_be_copied(f->request) ? TROUPE_EOUTCOME : TROUPE_EUNAVAILABLE;
+        f->fault = unanswered(f->request);
         f->executes &= f->copy != NULL;
         f->refs++;
         world_at(w, w->now_ns + WORLD_MS, answer, f);
@@ -496,7 +553,7 @@ void disk_crash(struct world *w, uint64_t ns)
     for (struct flight *f = w->flights; f != NULL; f = f->next) {
         if (!f->executes || f->request == NULL || f->strays)
             continue;
-        f->fault = can_be_copied(f->request) ? TROUPE_EOUTCOME : TROUPE_EUNAVAILABLE;
+        f->fault = unanswered(f->request);
         if (dice_below(&w->dice, 2) == 0)
             execute(f);
         f->executes = false;
@@ -515,7 +572,7 @@ static void let_stray(struct world *w)
 {
     for (struct flight *f = w->flights; f != NULL; f = f->next) {
         const struct store_request *r = f->copy != NULL ? f->copy : f->request;
-        f->strays = f->executes && r != NULL && deposed_keeps(f->run, r->op);
+        f->strays = f->executes && r != NULL && !f->buries && deposed_keeps(f->run, r->op);
     }
 }
 
@@ -540,6 +597,7 @@ void disk_fail_over(struct world *w, uint64_t ns)
         store_memory_fail_over(w->store);
     failover_ends(w);
     keepers_fail_over(w);
+    promises_fail_over(w);
 }
 
 void disk_close(struct world *w)

@@ -39,7 +39,7 @@ void doubts_begin(struct world *w)
 
 bool doubts_about(struct world *w, enum store_op op)
 {
-    if (op == STORE_KEEPER) /* is in doubt together with saves */
+    if (op == STORE_KEEPER || op == STORE_BACKUP) /* are in doubt together with saves */
         op = STORE_SAVE;
     return (w->doubts >> op & 1) != 0 && world_chance(w, w->doubt_per_mille);
 }

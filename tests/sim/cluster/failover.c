@@ -357,6 +357,7 @@ void failover_ends(struct world *w)
     arena_close(&a);
     w->timeline = w->timeline == 0 ? 2 : w->timeline + 1;
     w->strays_until_ns = w->outage_until_ns + LEASE_MS * WORLD_MS;
+    w->failover_runs = w->runs_made;
     w->stats.failovers++;
 }
 
@@ -374,7 +375,8 @@ static bool is_there(struct world *w, const struct store_row *row)
 }
 
 /* It is lost, as what was committed just before the failover: whoever can write it again has to. */
-static void stray_saved(struct world *w, const struct run *run, const struct store_row *row)
+static void stray_saved(struct world *w, const struct run *run, const struct store_row *row,
+                        bool rescue)
 {
     struct watch *watch = failover_watch(w, &row->key);
     struct store_request load = {.op = STORE_LOAD};
@@ -390,9 +392,9 @@ static void stray_saved(struct world *w, const struct run *run, const struct sto
         const struct owner *o = &w->owners[row->key.pid];
         bool may = o->run_number == run->number || o->waiter == run->number;
         bool first = !watch->behind || watch->guard == run->number;
-        watch->holder = run->number;
+        watch->holder = rescue ? 0 : run->number;
         w->stats.strays++;
-        fall_behind(watch, now, may && first && !run->stopping ? run->number : 0);
+        fall_behind(watch, now, !rescue && may && first && !run->stopping ? run->number : 0);
     }
     arena_close(&a);
 }
@@ -458,7 +460,7 @@ void failover_stray(struct world *w, struct run *run, const struct store_request
     switch (r->op) {
     case STORE_SAVE:
         for (size_t i = 0; i < r->u.save.rows_n; i++)
-            stray_saved(w, run, &r->u.save.rows[i]);
+            stray_saved(w, run, &r->u.save.rows[i], r->u.save.rescue);
         for (size_t i = 0; i < r->u.save.fenced_n; i++)
             stray_fenced(w, run, r->u.save.fenced[i]);
         break;
@@ -488,12 +490,12 @@ static bool is_whole(const struct watch *watch, const struct store_key *key,
 }
 
 void failover_saved(struct world *w, const struct run *run, const struct store_key *key,
-                    const struct store_row *now, bool applied)
+                    const struct store_row *now, bool applied, bool rescue)
 {
     struct watch *watch = failover_watch(w, key);
     if (watch == NULL || !applied)
         return;
-    watch->holder = run->number;
+    watch->holder = rescue ? 0 : run->number;
     if (!watch->behind)
         return;
     bool whole = is_whole(watch, key, now), guarded = guards(w, watch);
@@ -670,6 +672,18 @@ void failover_answered(struct world *w, const struct run *run, const struct stor
                "has not written again",
                run->node->client, run->number, (int)key->kind.len, (const char *)key->kind.data,
                (int)key->id.len, (const char *)key->id.data);
+}
+
+bool failover_is_shaking(const struct world *w)
+{
+    if (w->timeline == 0)
+        return false;
+    for (uint32_t i = 0; i < w->nodes_n; i++) {
+        const struct run *run = w->nodes[i].run;
+        if (run != NULL && run->number <= w->failover_runs && run->timeline < w->timeline)
+            return true;
+    }
+    return deposed_lives(w) || w->now_ns <= w->strays_until_ns;
 }
 
 bool failover_is_settled(struct world *w, char why[64])

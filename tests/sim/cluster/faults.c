@@ -60,13 +60,22 @@ static void watch(struct world *w, void *data)
     world_at(w, w->now_ns + 500 * WORLD_MS, watch, n);
 }
 
+/* Without a trail the process and its machine are all one. */
+static void kill_now(struct node *n)
+{
+    if (n->run->trail != NULL && dice_below(&n->w->dice, 3) == 0)
+        node_lose(n);
+    else
+        node_kill(n);
+}
+
 static void kill_one(struct world *w)
 {
     struct node *n = draw_node(w);
     if (n == NULL)
         return;
     if (dice_below(&w->dice, 2) == 0)
-        node_kill(n);
+        kill_now(n);
     else
         node_interrupt(n, (enum stage)dice_below(&w->dice, STAGES), UINT64_MAX);
 }
@@ -120,7 +129,7 @@ static void kill_many(struct world *w)
 {
     for (uint32_t i = 0; i < w->nodes_n; i++) {
         if (w->nodes[i].run != NULL && dice_below(&w->dice, 4) != 0)
-            node_kill(&w->nodes[i]);
+            kill_now(&w->nodes[i]);
     }
 }
 
@@ -150,6 +159,14 @@ static void cut_one_way(struct world *w)
     }
     world_trace(w, "n%u: nothing from it reaches %s", from, all ? "anybody" : "one node");
     world_at(w, w->now_ns + draw_ms(w, CUT_MS_MAX), heal_network, w);
+}
+
+void faults_cut(struct world *w, const struct node *from, const struct node *to, uint64_t ns)
+{
+    w->network_is_bad = true;
+    w->cut[from->index][to->index] = true;
+    world_trace(w, "n%u: nothing from it reaches n%u", from->index, to->index);
+    world_at(w, w->now_ns + ns, heal_network, w);
 }
 
 static void cut_in_two(struct world *w)
@@ -406,7 +423,8 @@ void faults_end(struct world *w)
     w->outage_until_ns = w->slow_until_ns = w->deposed_until_ns = 0;
     for (uint32_t i = 0; i < w->nodes_n; i++) {
         struct node *n = &w->nodes[i];
-        n->interrupt_ns = 0;
+        n->interrupt_ns = n->copies_late_until_ns = n->rescues_fail_until_ns = 0;
+        n->waits_for_burial &= !n->is_twin;
         if (n->run != NULL && (n->is_twin || n->run->lacks_a_kind))
             node_kill(n);
     }

@@ -17,6 +17,8 @@ const struct group_info group_infos[GROUPS] = {
     [GROUP_PLANS] = {"plans", "entities with reminders and durable messages"},
     [GROUP_TOPICS] = {"topics", "entities that are watched, and views that are read"},
     [GROUP_KEEPERS] = {"keepers", "entities that an old application writes, too"},
+    [GROUP_TRAIL] = {"trail", "nodes with a trail, which is written after a death"},
+    [GROUP_REPLICAS] = {"replicas", "calls at level replica, zones, deaths of owner and backup"},
     [GROUP_DEPOSED] = {"deposed-servers", "old servers that live on after a failover of the store"},
     [GROUP_UNTOLD] = {"untold-nodes", "nodes none of whose connections to such a server breaks"},
 };

@@ -22,6 +22,8 @@ enum group {
     GROUP_PLANS,        /* entities with reminders, and durable messages to each other */
     GROUP_TOPICS,       /* entities that are watched, and views */
     GROUP_KEEPERS,      /* entities with a map, which are taken and given back */
+    GROUP_TRAIL,        /* nodes have a trail, and processes that end are buried */
+    GROUP_REPLICAS,     /* clients ask for level replica, too; nodes are in zones */
     GROUPS,
 };
 
@@ -35,7 +37,8 @@ struct group_info {
 #define GROUPS_OF_OWN_KINDS                                                                        \
     (GROUP_BIT(GROUP_LETTERS) | GROUP_BIT(GROUP_BATCHES) | GROUP_BIT(GROUP_KINDS) |                \
      GROUP_BIT(GROUP_STOPS) | GROUP_BIT(GROUP_WIPES) | GROUP_BIT(GROUP_TRAPS) |                    \
-     GROUP_BIT(GROUP_PLANS) | GROUP_BIT(GROUP_TOPICS) | GROUP_BIT(GROUP_KEEPERS))
+     GROUP_BIT(GROUP_PLANS) | GROUP_BIT(GROUP_TOPICS) | GROUP_BIT(GROUP_KEEPERS) |                 \
+     GROUP_BIT(GROUP_REPLICAS))
 
 /* Groups that a story has only if they are asked for. A map has every node look for changes ten
  * times a second, which makes stories slower. */

@@ -9,6 +9,7 @@
 #include "base/invariant.h"
 #include "base/name.h"
 #include "tests/sim/cluster/callers.h"
+#include "tests/sim/cluster/copies.h"
 #include "tests/sim/cluster/disk.h"
 #include "tests/sim/cluster/peek.h"
 
@@ -57,14 +58,18 @@ static void judge_theft(struct world *w, const struct run *thief, struct run *vi
 
 static void registered(struct world *w, struct run *run, const struct store_register *reg)
 {
-    uint32_t name = run->node->is_twin ? 0 : run->node->index;
+    uint32_t name = node_name(run->node);
     uint64_t *latest = &w->generations[name], *max = &w->generations_max[name];
     if (run->generation == reg->generation)
         return;
     if (reg->generation <= *max)
         world_fail(w, "%s registers as generation %" PRIu64 " after %" PRIu64, run->node->client,
                    reg->generation, *max);
-    judge_theft(w, run, judge_find_run(w, run->node->name, *latest));
+    struct run *last = judge_find_run(w, run->node->name, *latest);
+    judge_theft(w, run, last);
+    if (*latest != 0 && last != NULL && !last->ended)
+        last->succeeded = last->node == run->node;
+    run->generations_n++;
     judge_ended(w, run->node->name, *latest);
     *latest = *max = reg->generation;
     run->generation = reg->generation;
@@ -114,8 +119,13 @@ static struct run *find_owner(const struct world *w, const struct owner *owner)
     return run;
 }
 
-static void change_owner(struct world *w, uint32_t pid, struct run *run, uint64_t epoch, bool anew)
+/* claim: NULL if it is a transfer. */
+static void change_owner(struct world *w, const struct store_claimed *c, struct run *run,
+                         const struct store_claim *claim)
 {
+    uint32_t pid = c->pid;
+    uint64_t epoch = c->epoch;
+    bool anew = claim != NULL;
     struct owner *owner = &w->owners[pid];
     if (epoch <= owner->epoch_max)
         world_fail(w, "partition %u gets epoch %" PRIu64 ", and had %" PRIu64 " before", pid, epoch,
@@ -125,8 +135,8 @@ static void change_owner(struct world *w, uint32_t pid, struct run *run, uint64_
      * handover that it has agreed to cannot be called off, however late the store commits it. */
     bool agreed = !anew && run->accepted[pid];
     run->accepted[pid] = false;
-    if (run->lacks_ns != 0 && !agreed && owner->node != run->node->index && !peek_is_orphan(run->rt, pid) &&
-        w->now_ns - run->lacks_ns > LACKS_MS * WORLD_MS)
+    if (run->lacks_ns != 0 && !agreed && owner->node != run->node->index &&
+        !peek_is_orphan(run->rt, pid) && w->now_ns - run->lacks_ns > LACKS_MS * WORLD_MS)
         world_fail(w,
                    "%s takes partition %u, and has said %" PRIu64
                    " ms ago that it takes none, for want of a kind",
@@ -138,7 +148,10 @@ static void change_owner(struct world *w, uint32_t pid, struct run *run, uint64_
     /* What it had itself, it has kept. */
     bool had = (owner->undone ? owner->waiter : owner->run_number) == run->number &&
                !may_not_have_come(w, owner);
-    bool loses = anew && owner->epoch > 0 && !had;
+    bool loses =
+        anew && promises_claimed(w, find_owner(w, owner), claim, c, had) && owner->epoch > 0;
+    if (!anew)
+        promises_moved(w, pid);
     if (loses)
         may_lose(w, owner);
     if (w->callers != NULL)
@@ -167,7 +180,7 @@ static void claimed(struct world *w, struct run *run, const struct store_claim *
     for (size_t i = 0; i < claim->claimed_n; i++) {
         const struct store_claimed *c = &claim->claimed[i];
         if (c->epoch != c->epoch_prev) {
-            change_owner(w, c->pid, run, c->epoch, true);
+            change_owner(w, c, run, claim);
             n++;
         } else {
             claimed_again(w, run, c);
@@ -186,7 +199,8 @@ static void transferred(struct world *w, const struct store_transfer *t)
         if (t->moved[i].epoch == w->owners[t->moved[i].pid].epoch)
             continue;
         INVARIANT(to != NULL);
-        change_owner(w, t->moved[i].pid, to, t->moved[i].epoch, false);
+        const struct store_claimed moved = {.pid = t->moved[i].pid, .epoch = t->moved[i].epoch};
+        change_owner(w, &moved, to, NULL);
         n++;
     }
     w->stats.transfers += n;
@@ -272,9 +286,9 @@ static void saved(struct world *w, const struct run *run, const struct store_sav
         if (w->callers != NULL)
             known_saved(w, &row->key, now);
         failover_saved(w, run, &row->key, now,
-                       now->epoch == row->epoch && now->version == row->version);
+                       now->epoch == row->epoch && now->version == row->version, save->rescue);
     }
-    for (size_t i = 0; i < save->fenced_n; i++)
+    for (size_t i = 0; i < save->fenced_n && !save->rescue; i++)
         failover_fenced(w, run, save->fenced[i]);
 }
 
@@ -346,6 +360,8 @@ void judge_after(struct world *w, struct run *run, const struct store_request *r
     default:
         break;
     }
+    records_committed(w, r);
+    promises_committed(w, r);
 }
 
 /* ---- answers ---- */
@@ -378,7 +394,9 @@ void judge_executed(struct run *run, const struct runtime_request *request, uint
         uint32_t pid = name_partition(name_hash(call->kind, call->id), PARTITION_BITS);
         const struct owner *owner = &w->owners[pid];
         const struct store_key key = {.pid = pid, .kind = call->kind, .id = call->id};
-        if (owner->run_number == run->number && !run->ended) {
+        bool owns = owner->run_number == run->number && !run->ended;
+        promises_made(run, &key, call, result, owns && (n == 1 || owner->since_ns < since_ns));
+        if (owns) {
             failover_answered(w, run, &key, request->rpc->client);
             continue;
         }
@@ -412,6 +430,18 @@ static bool add_loss(struct history *h, uint64_t at_ns)
     return true;
 }
 
+/* Has a call at level replica count as a durable one, unless its copy may have been lost since. */
+static void trust_copies(const struct owner *owner, struct key *key)
+{
+    for (uint32_t i = 0; i < key->history.ops_n; i++) {
+        struct history_op *op = &key->history.ops[i];
+        if (op->begin_ns <= owner->uncopied_ns)
+            continue;
+        op->durable |= op->outcome == HISTORY_DONE && (key->copied >> i & 1) != 0;
+        op->binds |= (key->bound >> i & 1) != 0;
+    }
+}
+
 void judge_key(struct world *w, struct key *key)
 {
     const struct owner *owner = &w->owners[key->pid];
@@ -422,6 +452,7 @@ void judge_key(struct world *w, struct key *key)
         if (at > key->born_ns && !add_loss(h, at))
             break;
     }
+    trust_copies(owner, key);
     w->stats.keys++;
     w->stats.losses += h->losses_n;
     if (h->losses_n == HISTORY_LOSSES_MAX) { /* some are not known: no verdict */

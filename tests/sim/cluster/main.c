@@ -16,12 +16,13 @@ enum {
     EXIT_USAGE = 2,
     MINUTES_MAX = 100000,
     OPTION_GROUP = 256,
-    ALWAYS_N = 13,
+    ALWAYS_N = 14,
     PLUGIN_MINUTES_MAX = 60
 }; /* all calls of a story are kept in memory */
 
 struct request {
     uint64_t from, to;
+    uint32_t nodes_max; /* options.nodes is the least */
     struct world_options options;
     bool quiet;
     const char *kinds, *calls; /* of an author, or NULL */
@@ -49,8 +50,9 @@ static void help(FILE *out)
         "own kinds, which test Troupe itself.\n\n"
         "All options:\n"
         "  --seeds A..B     these stories; A alone: one (default 1..20)\n"
-        "  --nodes N        1 to 15 (default 5)\n"
+        "  --nodes N        1 to 15 (default 5); A..B: each seed has one of these numbers\n"
         "  --minutes M      of faults, in each (default 1)\n"
+        "  --seconds S      the same, for shorter stories\n"
         "  --store-faults   on (default) or off: outages, slowness, lost answers, late effects\n"
         "  --store-failovers  on (default) or off: to a standby that lacks the last commits, in\n"
         "                   some of the stories\n",
@@ -61,7 +63,8 @@ static void help(FILE *out)
                 asked ? "off (default) or on" : "on (default) or off", group_infos[g].what,
                 asked ? "all" : "most");
     }
-    fputs("  --mutant NAME    without a safety check, see below\n"
+    fputs("                   each of these can be `always`, too: in all stories\n"
+          "  --mutant NAME    without a safety check, see below\n"
           "  --trace          the end of each story's trace, not only of one that fails\n"
           "  --trace-all      everything that happens, on stderr\n"
           "  --quiet          a line for failures only\n"
@@ -102,6 +105,28 @@ static bool read_seeds(const char *text, struct request *r)
     return *rest == '\0';
 }
 
+static bool read_nodes(const char *text, struct request *r)
+{
+    const char *rest;
+    uint64_t least, most;
+    if (!read_number(text, 1, NODES_MAX - 1, &least, &rest))
+        return false;
+    most = least;
+    if (strncmp(rest, "..", 2) == 0 && !read_number(rest + 2, least, NODES_MAX - 1, &most, &rest))
+        return false;
+    r->options.nodes = (uint32_t)least;
+    r->nodes_max = (uint32_t)most;
+    return *rest == '\0';
+}
+
+static struct world_options options_of(const struct request *r, uint64_t seed)
+{
+    struct world_options options = r->options;
+    options.seed = seed;
+    options.nodes += (uint32_t)(seed % (r->nodes_max - options.nodes + 1));
+    return options;
+}
+
 static bool read_mutant(const char *text, enum mutant *mutant)
 {
     for (int m = 0; m < MUTANTS; m++) {
@@ -118,8 +143,10 @@ static bool read_group(unsigned group, struct request *r)
     uint64_t bit = GROUP_BIT(group);
     bool off = strcmp(optarg, "off") == 0;
     r->options.groups_off = off ? r->options.groups_off | bit : r->options.groups_off & ~bit;
-    r->options.groups_on |= bit & GROUPS_ON_REQUEST; /* groups_off counts for more */
-    return off || strcmp(optarg, "on") == 0 || bad(group_infos[group].name, optarg, "on or off");
+    bool always = strcmp(optarg, "always") == 0;
+    r->options.groups_on |= always ? bit : bit & GROUPS_ON_REQUEST; /* groups_off counts for more */
+    return off || always || strcmp(optarg, "on") == 0 ||
+           bad(group_infos[group].name, optarg, "on, off or always");
 }
 
 static bool read_option(int option, struct request *r)
@@ -132,14 +159,14 @@ static bool read_option(int option, struct request *r)
     case 's':
         return read_seeds(optarg, r) || bad("--seeds", optarg, "a seed, or two with .. between");
     case 'n':
-        if (!read_number(optarg, 1, NODES_MAX - 1, &number, &rest) || *rest != '\0')
-            return bad("--nodes", optarg, "a number from 1 to 15");
-        r->options.nodes = (uint32_t)number;
-        return true;
+        return read_nodes(optarg, r) ||
+               bad("--nodes", optarg, "a number from 1 to 15, or two with .. between");
     case 'm':
+    case 'e':
         if (!read_number(optarg, 1, MINUTES_MAX, &number, &rest) || *rest != '\0')
-            return bad("--minutes", optarg, "a number from 1 to 100000");
-        r->options.minutes = (uint32_t)number;
+            return bad(option == 'm' ? "--minutes" : "--seconds", optarg,
+                       "a number from 1 to 100000");
+        r->options.seconds = (uint32_t)number * (option == 'm' ? 60 : 1);
         return true;
     case 'f':
         r->options.store_faults = strcmp(optarg, "on") == 0;
@@ -174,6 +201,33 @@ static bool read_option(int option, struct request *r)
     }
 }
 
+static void add_copies(struct world_stats *sum, const struct world_stats *s)
+{
+    sum->crashes += s->crashes;
+    sum->burials += s->burials;
+    sum->buried += s->buried;
+    sum->torn += s->torn;
+    sum->replicated += s->replicated;
+    sum->no_room += s->no_room;
+    sum->rescued += s->rescued;
+    sum->awaited += s->awaited;
+    sum->purged += s->purged;
+    for (int why = 0; why < LOSSES; why++)
+        sum->lost[why] += s->lost[why];
+}
+
+static void print_copies(const struct world_stats *s)
+{
+    printf("copies: %" PRIu64 " deaths, %" PRIu64 " inside a record; %" PRIu64
+           " burials of %" PRIu64 " records; %" PRIu64 " replies at replica, %" PRIu64
+           " copies without room, %" PRIu64 " rows rescued, %" PRIu64 " claims waited, %" PRIu64
+           " purges; entities behind:",
+           s->crashes, s->torn, s->burials, s->buried, s->replicated, s->no_room, s->rescued,
+           s->awaited, s->purged);
+    for (int why = LOSS_NONE + 1; why < LOSSES; why++)
+        printf(" %" PRIu64 " %s%s", s->lost[why], loss_names[why], why + 1 < LOSSES ? "," : "\n");
+}
+
 static void print_story(const struct world *w, uint64_t seed)
 {
     const struct world_stats *s = &w->stats;
@@ -203,8 +257,7 @@ static void print_story(const struct world *w, uint64_t seed)
 static void print_failure(const struct request *r, uint64_t seed)
 {
     static struct world w;
-    struct world_options options = r->options;
-    options.seed = seed;
+    struct world_options options = options_of(r, seed);
     options.trace = true;
     options.trace_all = false;
     story_tell(&w, &options);
@@ -221,17 +274,18 @@ static int run(void *data)
     const struct request *r = data;
     static struct world w;
     uint64_t failed = 0, hash = 0, virtual_ns = 0;
+    struct world_stats sum = {0};
     struct timespec begun, ended;
     clock_gettime(CLOCK_MONOTONIC, &begun);
     for (uint64_t seed = r->from; seed <= r->to; seed++) {
-        struct world_options options = r->options;
-        options.seed = seed;
+        struct world_options options = options_of(r, seed);
         if (options.plugin != NULL)
             options.plugin->shared->seed = seed;
         bool well = story_tell(&w, &options);
         hash = (hash ^ w.hash) * UINT64_C(0x100000001B3);
         virtual_ns += w.now_ns - WORLD_BEGIN_NS;
         failed += !well;
+        add_copies(&sum, &w.stats);
         if (options.plugin != NULL && (!r->quiet || !well))
             telling_print_line(&w, seed, stdout);
         else if (!r->quiet || !well)
@@ -246,6 +300,8 @@ static int run(void *data)
     clock_gettime(CLOCK_MONOTONIC, &ended);
     if (r->options.plugin != NULL && !r->quiet)
         plugin_print(r->options.plugin, stdout);
+    if (r->options.plugin == NULL)
+        print_copies(&sum);
     double real =
         (double)(ended.tv_sec - begun.tv_sec) + (double)(ended.tv_nsec - begun.tv_nsec) / 1e9;
     printf("%" PRIu64 " stories, %" PRIu64 " failed; %.0f s in %.1f s (%.0f x); trace %016" PRIx64
@@ -269,7 +325,7 @@ static int run_plugin(struct request *r)
                         "last commits breaks what every kind is promised\n");
         return EXIT_USAGE;
     }
-    if (r->options.minutes > PLUGIN_MINUTES_MAX) {
+    if (r->options.seconds > PLUGIN_MINUTES_MAX * 60) {
         fprintf(stderr, "troupe-sim: --minutes: at most %d with --kinds; take more --seeds\n",
                 PLUGIN_MINUTES_MAX);
         return EXIT_USAGE;
@@ -292,6 +348,7 @@ static void list_options(struct option *options)
     static const struct option always[] = {{"seeds", required_argument, NULL, 's'},
                                            {"nodes", required_argument, NULL, 'n'},
                                            {"minutes", required_argument, NULL, 'm'},
+                                           {"seconds", required_argument, NULL, 'e'},
                                            {"store-faults", required_argument, NULL, 'f'},
                                            {"store-failovers", required_argument, NULL, 'o'},
                                            {"mutant", required_argument, NULL, 'x'},
@@ -318,7 +375,8 @@ int main(int argc, char **argv)
     struct request request = {
         .from = 1,
         .to = 20,
-        .options = {.nodes = 5, .minutes = 1, .store_faults = true, .store_failovers = true}};
+        .nodes_max = 5,
+        .options = {.nodes = 5, .seconds = 60, .store_faults = true, .store_failovers = true}};
     for (int option; (option = getopt_long(argc, argv, "h", options, NULL)) != -1;) {
         if (option == 'h') {
             help(stdout);

@@ -4,7 +4,9 @@
 
 #include "base/invariant.h"
 #include "tests/sim/cluster/disk.h"
+#include "tests/sim/cluster/mutant_copies.h"
 #include "tests/sim/cluster/mutant_keeper.h"
+#include "tests/sim/cluster/mutant_pairs.h"
 #include "tests/sim/cluster/mutant_product.h"
 #include "tests/sim/cluster/peek.h"
 #include "tests/sim/cluster/traps.h"
@@ -40,6 +42,7 @@ struct mutant_state {
 void mutant_open(struct world *w)
 {
     mutant_product_open(w->mutant);
+    mutant_copies_open(w->mutant);
     if (w->mutant == MUTANT_NONE)
         return;
     if (w->mutant == MUTANT_EPOCH)
@@ -415,6 +418,6 @@ bool mutant_executes(struct world *w, struct run *run, struct store_request *r)
     case MUTANT_BACK_BEHIND:
         return mutant_keeper_executes(w, r);
     default:
-        return false;
+        return mutant_pairs_executes(w, r);
     }
 }

@@ -2,7 +2,8 @@
  * product is not touched: what a store without that check would do is done at the store's edge
  * (disk.c, mutant_store.c, mutant_keeper.c), what a careless driver would do in the driver
  * (nodes.c), what a node without it would make of a message at the wire (mutant_wire.c), and the
- * rest where functions of the runtime call each other (mutant_product.c). */
+ * rest where functions of the runtime call each other (mutant_product.c). Those of trails and
+ * backups are in mutant_copies.c and mutant_pairs.c. */
 #ifndef TROUPE_SIM_CLUSTER_MUTANTS_H
 #define TROUPE_SIM_CLUSTER_MUTANTS_H
 
@@ -60,6 +61,22 @@ enum mutant {
     MUTANT_TAKE_UNFENCED,    /* a take with a former owner's epoch is applied */
     MUTANT_BACK_UNSAVED,     /* an entity is given back without the save before it */
     MUTANT_BACK_BEHIND,      /* an entity is given back while the tables lack its state */
+    MUTANT_GATE_AT_SEND,     /* a reply at level replica leaves when its record is sent */
+    MUTANT_PAIR_EARLY,       /* a backup counts before the row that names it is committed */
+    MUTANT_PAIR_UNKNOWN,     /* an unknown outcome of that write counts as done */
+    MUTANT_CLAIM_UNWAITED,   /* a claim does not wait for the backup */
+    MUTANT_NO_SEAL,          /* a backup goes on confirming what it has released */
+    MUTANT_LOWER_EPOCH,      /* a backup takes records of an earlier epoch */
+    MUTANT_FREED_EARLY,      /* a backup frees a record when an older version is saved */
+    MUTANT_OTHER_RUN,        /* a new run of the backup's name counts as the old one */
+    MUTANT_MOVE_UNSAVED,     /* a transfer leaves confirmed changes unsaved */
+    MUTANT_VERSIONS_REPEAT,  /* an entity that has crashed counts on from its saved row */
+    MUTANT_MARK_UNREAD,      /* records are written whether or not the name was purged */
+    MUTANT_RECORD_NO_IDS,    /* records lack the request ids */
+    MUTANT_RECORD_NO_PLANS,  /* records lack the plans */
+    MUTANT_REGISTER_EARLY,   /* the next run registers before the trail is written */
+    MUTANT_TRAIL_LATE,       /* the trail is written after the reply */
+    MUTANT_FREED_FIRST,      /* a record's place is freed before the next one is whole */
     MUTANTS,
 };
 

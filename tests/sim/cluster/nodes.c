@@ -5,7 +5,9 @@
 
 #include "base/invariant.h"
 #include "tests/sim/cluster/callers.h"
+#include "tests/sim/cluster/copies.h"
 #include "tests/sim/cluster/deposed.h"
+#include "tests/sim/cluster/graves.h"
 #include "tests/sim/cluster/haste.h"
 #include "tests/sim/cluster/kinds.h"
 #include "tests/sim/cluster/mutant_product.h"
@@ -16,6 +18,7 @@
 enum {
     BATCH_US_MAX = 300,
     ENTITIES_MAX = 5,
+    SMALL_COPIES_BYTES = 4000,
     MONO_BASE_S_MIN = 10000, /* more than all standstills of a story together */
 };
 
@@ -30,6 +33,11 @@ struct runtime_time node_time(const struct node *n)
     if (n->w->mutant == MUTANT_NO_JUMP)
         wall = (int64_t)((mono - n->mono_first_ns) / WORLD_MS);
     return (struct runtime_time){.mono_ns = mono, .wall_ms = (uint64_t)(1800000000000 + wall)};
+}
+
+uint32_t node_name(const struct node *n)
+{
+    return n->is_twin ? 0 : n->index;
 }
 
 bool node_is_paused(const struct node *n)
@@ -52,6 +60,7 @@ void nodes_open(struct world *w, uint32_t nodes)
     list_init(&w->exchanges);
     list_init(&w->frames);
     w->nodes_n = nodes + 1; /* the last place is the twin's */
+    uint64_t zones = group_is_on(w, GROUP_REPLICAS) ? 1 + dice_below(&w->dice, 3) : 1;
     for (uint32_t i = 0; i < w->nodes_n; i++) {
         struct node *n = &w->nodes[i];
         *n = (struct node){.w = w, .index = i, .is_twin = i == nodes};
@@ -65,6 +74,8 @@ void nodes_open(struct world *w, uint32_t nodes)
         n->wall_offset_ms = (int64_t)dice_below(&w->dice, 20000) - 10000;
         n->outage_grace_ms = OUTAGE_GRACE_MS >> dice_below(&w->dice, 2);
         n->outage_fence = dice_below(&w->dice, 6) == 0;
+        if (zones > 1)
+            snprintf(n->zone, sizeof n->zone, "z%c", (char)('0' + dice_below(&w->dice, zones)));
     }
 }
 
@@ -84,6 +95,8 @@ static void bury(struct run *run)
     ports_settle(run);
     runtime_close(run->rt);
     run->rt = NULL;
+    free(run->trail);
+    run->trail = NULL;
     ports_bury(run);
 }
 
@@ -107,6 +120,7 @@ void nodes_close(struct world *w)
     ports_close(w);
     for (struct run *run = w->runs, *next; run != NULL; run = next) {
         next = run->next;
+        graves_free(run);
         free(run);
     }
 }
@@ -115,7 +129,7 @@ void nodes_close(struct world *w)
 
 static void wake(struct world *w, void *data);
 
-void node_start(struct node *n)
+static void start(struct node *n)
 {
     struct world *w = n->w;
     char errmsg[STORE_ERRMSG_BYTES], proof[32];
@@ -135,6 +149,7 @@ void node_start(struct node *n)
         .address = n->client,
         .gossip_address = n->gossip,
         .peer_address = n->peer,
+        .zone = n->zone,
         .proof = proof,
         .incarnation = run->number,
         .seed = dice_throw(&w->dice),
@@ -164,6 +179,9 @@ void node_start(struct node *n)
         config.kinds_n = SIM_KINDS_FEW;
     }
     config.kinds_n += group_is_on(w, GROUP_KEEPERS);
+    graves_give_trail(run, &config);
+    if (group_is_on(w, GROUP_REPLICAS) && dice_below(&w->dice, 5) == 0)
+        config.copies_bytes_max = 1 + dice_below(&w->dice, SMALL_COPIES_BYTES);
     int rc = runtime_open(&run->rt, &config, errmsg);
     INVARIANT(rc == 0);
     n->run = run;
@@ -173,23 +191,62 @@ void node_start(struct node *n)
     wake(w, run);
 }
 
-static void end(struct run *run)
+void node_start(struct node *n)
+{
+    n->waits_for_burial = n->buried != NULL;
+    if (!n->waits_for_burial)
+        start(n);
+}
+
+static void end(struct run *run, bool is_buried)
 {
     struct node *n = run->node;
     INVARIANT(n->run == run);
     n->run = NULL;
     n->paused_until_ns = n->interrupt_ns = 0;
     run->dead = true;
+    if (is_buried)
+        graves_dig(run);
     disk_forget(run);
     ports_forget(run);
 }
 
-void node_kill(struct node *n)
+static void kill_run(struct node *n, bool with_machine)
 {
     world_note(n->w, 0xDEAD0 + n->index);
-    world_trace(n->w, "%s is killed (run %" PRIu64 ")", n->client, n->run->number);
+    world_trace(n->w, "%s is killed%s (run %" PRIu64 ")", n->client,
+                with_machine ? " with its machine" : "", n->run->number);
     n->w->stats.crashes++;
-    end(n->run);
+    end(n->run, !with_machine);
+}
+
+void node_kill(struct node *n)
+{
+    kill_run(n, false);
+}
+
+void node_lose(struct node *n)
+{
+    if (n->run != NULL)
+        kill_run(n, true);
+    else if (n->buried != NULL)
+        graves_abandon(n);
+}
+
+static void die(struct world *w, void *data)
+{
+    struct run *run = data;
+    (void)w;
+    if (!run->dead)
+        node_kill(run->node);
+}
+
+void run_doom(struct run *run)
+{
+    struct world *w = run->node->w;
+    run->doomed = true;
+    graves_freeze(run);
+    world_at(w, w->now_ns, die, run); /* whoever has stepped it is not done with it */
 }
 
 void node_interrupt(struct node *n, enum stage stage, uint64_t ns)
@@ -313,7 +370,7 @@ static void perform(struct run *run)
                     run->fx.phase == RUNTIME_FAILED ? run->fx.failure : "");
         if (run->fx.phase == RUNTIME_FAILED && run->fx.failure_code != TROUPE_EBUSY)
             world_fail(w, "%s has failed: %s", n->client, run->fx.failure);
-        end(run);
+        end(run, true);
         return;
     }
     schedule_wake(run);
@@ -349,12 +406,16 @@ static void collect(struct world *w, void *data)
     }
     run->uncollected = false;
     run->unperformed = true;
+    records_enter(run);
     runtime_collect(run->rt, now, &run->fx);
+    records_enter(NULL);
     trace_logs(run);
-    if (traps_spring(run)) {
+    if (traps_spring(run) || run->doomed) {
         node_kill(n);
         return;
     }
+    records_collected(run);
+    promises_held(run);
     ports_let_out(run, run->fx.replies);
     bool has_effects = run->fx.replies != NULL || run->fx.store != NULL || run->fx.peers != NULL;
     if (!has_effects || !is_interrupted(run, STAGE_AFTER_COLLECT, go_on_performing))
@@ -371,9 +432,11 @@ void run_step(struct run *run, const struct runtime_event *event)
         run->stepped_ns = w->now_ns;
     run->uncollected = true;
     world_note(w, w->now_ns ^ (uint64_t)event->type << 56 ^ n->index);
+    records_enter(run);
     runtime_step(run->rt, node_time(n), event);
+    records_enter(NULL);
     mutant_product_step(run->rt);
-    if (traps_spring(run))
+    if (traps_spring(run) || run->doomed)
         return;
     bool answers = event->type == RUNTIME_REQUEST && !event->u.request->from_peer;
     if (answers && is_interrupted(run, STAGE_AFTER_STEP, collect))

@@ -3,6 +3,7 @@
 
 #include "base/name.h"
 #include "node/entities/entities_impl.h"
+#include "node/replicas/held_impl.h"
 #include "node/runtime/runtime_impl.h"
 #include "proto/gossip.h"
 
@@ -93,4 +94,31 @@ bool peek_is_orphan(const struct runtime *rt, uint32_t pid)
 bool peek_is_coming(const struct runtime *rt, uint32_t pid)
 {
     return rt->ownership.entries[pid].coming;
+}
+
+uint64_t peek_own_epoch(const struct runtime *rt, uint32_t pid)
+{
+    const struct ownership_entry *entry = &rt->ownership.entries[pid];
+    return ownership_is_held(&rt->ownership, pid) ? entry->epoch : entry->kept;
+}
+
+uint64_t peek_generation(const struct runtime *rt)
+{
+    return rt->self.generation;
+}
+
+uint64_t peek_held(const struct runtime *rt, const struct store_key *key, uint64_t epoch)
+{
+    const struct held_state *s = rt->held.state;
+    const struct holding *g = s == NULL ? NULL : s->partitions[key->pid].holdings;
+    uint64_t hash = name_hash(key->kind, key->id);
+    for (; g != NULL; g = g->next) {
+        for (uint32_t i = 0; g->epoch == epoch && i <= g->mask; i++) {
+            for (const struct held_record *r = g->buckets[i]; r != NULL; r = r->next) {
+                if (r->hash == hash)
+                    return r->version;
+            }
+        }
+    }
+    return 0;
 }

@@ -32,4 +32,10 @@ bool peek_is_orphan(const struct runtime *rt, uint32_t pid);
 /* Returns whether the node has agreed to take the partition, and does not know the outcome yet. */
 bool peek_is_coming(const struct runtime *rt, uint32_t pid);
 
+/* Returns the epoch under which the run has the partition's entities; 0: it has none. */
+uint64_t peek_own_epoch(const struct runtime *rt, uint32_t pid);
+uint64_t peek_generation(const struct runtime *rt);
+/* Returns the version of an entity that the run holds as a backup of that epoch; 0: none. */
+uint64_t peek_held(const struct runtime *rt, const struct store_key *key, uint64_t epoch);
+
 #endif

@@ -147,6 +147,7 @@ static void next_order(struct world *w, void *data)
     struct planners *p = w->planners;
     if (p->rest || c->busy)
         return;
+    uint64_t due_ms_max = w->seconds * UINT64_C(1000) / 3; /* the story waits for it */
     c->busy = true;
     c->planner = dice_below(&w->dice, PLANNERS_N);
     c->sequence = ((UINT64_C(1800000000000) + w->now_ns / WORLD_MS) << RPC_SEQUENCE_COUNTER_BITS) |
@@ -155,7 +156,7 @@ static void next_order(struct world *w, void *data)
         .to = dice_below(&w->dice, PLANNERS_N),
         .count = dice_below(&w->dice, 4),
         .bell = dice_below(&w->dice, PLANNER_BELLS),
-        .due_in_ms = dice_below(&w->dice, DUE_MS_MAX),
+        .due_in_ms = dice_below(&w->dice, due_ms_max < DUE_MS_MAX ? due_ms_max : DUE_MS_MAX),
     };
     attempt(c);
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/invariant.h"
+#include "tests/sim/cluster/copies.h"
 #include "tests/sim/cluster/mutant_wire.h"
 #include "tests/sim/cluster/world.h"
 
@@ -335,6 +336,12 @@ static uint64_t in_order(struct world *w, const struct run *from, uint32_t to, u
     return link->last_ns;
 }
 
+bool ports_is_copy(const struct rpc_request *rpc)
+{
+    return rpc->calls_n == 1 && troupe_bytes_equal(rpc->calls[0].kind, troupe_bytes_of("$peer")) &&
+           troupe_bytes_equal(rpc->calls[0].method, troupe_bytes_of("copy"));
+}
+
 void ports_send_peers(struct run *from, struct runtime_peer_request *peers)
 {
     struct world *w = from->node->w;
@@ -353,6 +360,8 @@ void ports_send_peers(struct run *from, struct runtime_peer_request *peers)
             continue;
         if (world_chance(w, w->break_per_mille))
             break_link(x, &at);
+        else if (w->now_ns < from->node->copies_late_until_ns && ports_is_copy(&p->rpc))
+            at += from->node->copies_late_ns;
         else
             at = in_order(w, from, to->index, at);
         if (at != UINT64_MAX)
@@ -368,6 +377,7 @@ void ports_let_out(struct run *run, struct runtime_request *replies)
         struct exchange *x = r->data;
         x->let_out_ns = run->node->w->now_ns;
         judge_executed(run, r, x->arrived_ns);
+        records_confirmed(run, r, x->arrived_ns);
     }
 }
 

@@ -5,7 +5,11 @@
  * since.
  *
  * With a call that was given up it gives up the slate, and takes a new one. So it does when the
- * store has failed over: what was committed may be gone. */
+ * store has failed over: what was committed may be gone.
+ *
+ * Where there are backups, a scribe also jots tokens down at level replica, which a crash must not
+ * lose. Some slates have a last act that leaves them unknown, and is left to copies.h to judge: a
+ * token from memory and a crash, or a purge. */
 #include "tests/sim/cluster/scribes.h"
 
 #include <inttypes.h>
@@ -13,7 +17,9 @@
 #include <string.h>
 
 #include "base/invariant.h"
+#include "base/name.h"
 #include "tests/sim/cluster/slate.h"
+#include "tests/sim/cluster/strikes.h"
 #include "tests/sim/cluster/world.h"
 
 enum {
@@ -28,12 +34,17 @@ enum {
     SLACK_MS = 500,
 };
 
+/* What is left of a slate's last act. */
+enum ending { ENDING_NONE, ENDING_SPOIL, ENDING_JOT, ENDING_PURGE, ENDING_OVER };
+
 /* A copy of an attempt. */
 struct late {
     struct scribe *s; /* NULL: none */
     char slate[16];
     uint64_t sequence, token;
     enum slate_method method;
+    uint8_t ack;
+    bool purges;
 };
 
 struct scribe {
@@ -45,6 +56,10 @@ struct scribe {
     uint32_t calls;
     uint64_t timeline, sequence, token; /* the store's, when the slate was new; the call's */
     enum slate_method method;
+    uint8_t ack;
+    enum ending ending;
+    uint32_t pid;
+    uint64_t jotted_ns; /* first, on this slate; 0: never */
     uint64_t on_it[SLATE_TOKENS_MAX];
     uint32_t n;
     uint64_t ticket, give_up_ns, waits_until_ns;
@@ -69,7 +84,18 @@ static void take_another(struct scribe *s)
 {
     snprintf(s->slate, sizeof s->slate, "s%u-%u", s->number, s->slates++);
     s->calls = s->n = 0;
+    s->pid = name_partition(name_hash(troupe_bytes_of("slate"), troupe_bytes_of(s->slate)),
+                            PARTITION_BITS);
+    s->jotted_ns = 0;
+    s->ending = ENDING_NONE;
     s->timeline = s->w->timeline;
+}
+
+/* Returns whether what is on the slate cannot be known any more. */
+static bool is_unknown(const struct scribe *s)
+{
+    return s->ending != ENDING_NONE ||
+           (s->jotted_ns != 0 && s->w->owners[s->pid].uncopied_ns >= s->jotted_ns);
 }
 
 static void finish(struct scribe *s)
@@ -77,7 +103,9 @@ static void finish(struct scribe *s)
     struct world *w = s->w;
     s->busy = false;
     s->ticket++;
-    if (is_lost(s) || s->calls >= CALLS_MAX || s->n >= SLATE_TOKENS_MAX - 2)
+    bool goes_on = s->ending != ENDING_NONE && s->ending != ENDING_OVER;
+    if (is_lost(s) || s->calls >= CALLS_MAX || s->n >= SLATE_TOKENS_MAX - 2 ||
+        (is_unknown(s) && !goes_on))
         s->calls = 0;
     world_at(w, w->now_ns + 1 + world_while(w, THINK_MS_MAX * WORLD_MS), next_call, s);
 }
@@ -92,7 +120,7 @@ static void give_up(struct scribe *s)
 
 static void apply(struct scribe *s)
 {
-    if (s->method == SLATE_PUT)
+    if (s->method == SLATE_PUT || s->method == SLATE_JOT)
         s->on_it[s->n++] = s->token;
     else if (s->method == SLATE_WIPE)
         s->n = 0;
@@ -124,11 +152,11 @@ static void done(struct scribe *s, const struct rpc_result *result)
     w->stats.wiped += s->method == SLATE_WIPE;
     /* Where a name may be robbed, two answer for a while (docs/ownership.md). */
     bool may_be_old = s->method == SLATE_READ && w->wrong_proofs;
-    if (result->status == TROUPE_OK && !may_be_old)
+    if (result->status == TROUPE_OK && !may_be_old && !is_unknown(s))
         compare(s, result->payload);
-    if (result->status == TROUPE_OK && s->method != SLATE_READ && result->ack != TROUPE_ACK_DURABLE)
-        world_fail(w, "slate/%s: %s is acknowledged, but not as durable", s->slate,
-                   slate_methods[s->method]);
+    if (result->status == TROUPE_OK && result->ack < s->ack)
+        world_fail(w, "slate/%s: %s is acknowledged at level %u, not %u", s->slate,
+                   slate_methods[s->method], result->ack, s->ack);
     finish(s);
 }
 
@@ -209,9 +237,12 @@ static void ask(struct scribe *s, const struct late *what, uint32_t timeout_ms,
         .id = troupe_bytes_of(what->slate),
         .method = troupe_bytes_of(slate_methods[what->method]),
         .payload = troupe_bytes(&what->token, sizeof what->token),
-        .ack = what->method == SLATE_READ ? TROUPE_ACK_MEMORY : TROUPE_ACK_DURABLE,
+        .ack = what->ack,
         .sequence = what->sequence,
     };
+    if (what->purges)
+        call = (struct rpc_call){
+            .kind = call.kind, .id = call.id, .method = troupe_bytes_of("$purge")};
     struct rpc_request rpc = {.client = SCRIBE_CLIENT + s->number,
                               .calls = &call,
                               .calls_n = 1,
@@ -238,7 +269,8 @@ static void arrive_late(struct world *w, void *data)
 static void attempt(struct scribe *s)
 {
     struct world *w = s->w;
-    struct late what = {.s = s, .sequence = s->sequence, .token = s->token, .method = s->method};
+    struct late what = {
+        .s = s, .sequence = s->sequence, .token = s->token, .method = s->method, .ack = s->ack};
     memcpy(what.slate, s->slate, sizeof what.slate);
     uint32_t timeout_ms = 200 + (uint32_t)dice_below(&w->dice, TIMEOUT_MS_MAX);
     wait_until(s, w->now_ns + (timeout_ms + SLACK_MS) * WORLD_MS);
@@ -257,6 +289,42 @@ static bool may_begin(const struct scribe *s)
     return w->deposed == NULL && w->now_ns > w->strays_until_ns && w->now_ns > w->outage_until_ns;
 }
 
+/* Purges the slate while a backup may be about to write it, and leaves it. */
+static void purge(struct scribe *s)
+{
+    struct late what = {.s = s, .purges = true};
+    memcpy(what.slate, s->slate, sizeof what.slate);
+    ask(s, &what, TIMEOUT_MS_MAX, ignore, 0);
+    if (dice_below(&s->w->dice, 8) == 0)
+        strikes_aim(s->w, s->pid);
+    give_up(s);
+}
+
+/* Changes the call that was drawn into one that tries backups, now and then. */
+static void draw_jot(struct scribe *s)
+{
+    struct world *w = s->w;
+    if (s->ending == ENDING_SPOIL) {
+        s->method = SLATE_SPOIL;
+        s->ending = ENDING_JOT;
+        return;
+    }
+    if (s->ending == ENDING_NONE && dice_below(&w->dice, 2) == 0)
+        return;
+    s->method = SLATE_JOT;
+    s->ack = TROUPE_ACK_REPLICA;
+    s->jotted_ns = s->jotted_ns == 0 ? w->now_ns : s->jotted_ns;
+    uint64_t how = dice_below(&w->dice, 12);
+    if (s->ending == ENDING_JOT) {
+        s->ending = ENDING_OVER;
+    } else if (how == 0) {
+        s->ending = ENDING_PURGE;
+    } else if (how == 1) {
+        s->ending = ENDING_SPOIL;
+        s->ack = TROUPE_ACK_MEMORY;
+    }
+}
+
 static void next_call(struct world *w, void *data)
 {
     struct scribe *s = data;
@@ -271,11 +339,18 @@ static void next_call(struct world *w, void *data)
     }
     if (is_lost(s))
         take_another(s);
+    if (s->ending == ENDING_PURGE) {
+        purge(s);
+        return;
+    }
     s->calls++;
     s->busy = true;
     s->method = methods[dice_below(&w->dice, sizeof methods / sizeof methods[0])];
+    s->ack = s->method == SLATE_READ ? TROUPE_ACK_MEMORY : TROUPE_ACK_DURABLE;
+    if (group_is_on(w, GROUP_REPLICAS))
+        draw_jot(s);
     s->token = ++w->scribes->tokens;
-    bool has_id = s->method == SLATE_PUT || s->method == SLATE_WIPE;
+    bool has_id = s->method == SLATE_PUT || s->method == SLATE_WIPE || s->method == SLATE_JOT;
     s->sequence =
         has_id ? ((UINT64_C(1800000000000) + w->now_ns / WORLD_MS) << RPC_SEQUENCE_COUNTER_BITS) |
                      (s->token & 0xFFFFF)

@@ -9,7 +9,7 @@ struct slate {
     uint64_t tokens[SLATE_TOKENS_MAX];
 };
 
-const char *const slate_methods[SLATE_METHODS] = {"read", "put", "wipe", "spoil", "spring"};
+const char *const slate_methods[SLATE_METHODS] = {"read", "put", "wipe", "spoil", "spring", "jot"};
 uint64_t slate_sprung;
 
 static int slate_start(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is_new, void **state)
@@ -37,10 +37,10 @@ static enum troupe_outcome slate_call(struct troupe_ctx *ctx, void *state, size_
     enum troupe_outcome outcome = TROUPE_UNCHANGED;
     if (method == SLATE_SPRING)
         memcpy(&slate_sprung, payload.data, payload.len);
-    if (method == SLATE_PUT || method == SLATE_SPOIL) {
+    if (method == SLATE_PUT || method == SLATE_JOT || method == SLATE_SPOIL) {
         TROUPE_ENSURE(ctx, s->n < SLATE_TOKENS_MAX);
         memcpy(&s->tokens[s->n++], payload.data, payload.len);
-        outcome = TROUPE_DURABLE;
+        outcome = method == SLATE_JOT ? TROUPE_DIRTY : TROUPE_DURABLE;
     }
     if (method == SLATE_SPOIL)
         return troupe_crash(ctx, "it was told to");
@@ -77,6 +77,7 @@ static const struct troupe_method methods[SLATE_METHODS] = {
     [SLATE_WIPE] = {.name = "wipe", .flags = TROUPE_METHOD_DURABLE},
     [SLATE_SPOIL] = {.name = "spoil"},
     [SLATE_SPRING] = {.name = "spring"},
+    [SLATE_JOT] = {.name = "jot"},
 };
 
 const struct troupe_kind slate_kind = {

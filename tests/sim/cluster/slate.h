@@ -1,7 +1,7 @@
 /* A kind for the simulation whose entities are wiped and go wrong: slates. A slate has the tokens
  * that were put on it, in their order. To wipe it deletes it; to spoil it puts a token on it and
- * crashes, so that it starts again from what was persisted, which is all but that token: whatever
- * changes a slate is durable. scribes.c knows what must be on it. */
+ * crashes, so that it starts again from what was persisted, which is all but that token, unless
+ * something was jotted down at level memory. scribes.c knows what must be on it. */
 #ifndef TROUPE_SIM_CLUSTER_SLATE_H
 #define TROUPE_SIM_CLUSTER_SLATE_H
 
@@ -15,6 +15,7 @@ enum slate_method {
     SLATE_WIPE,
     SLATE_SPOIL,
     SLATE_SPRING, /* ends the process, see traps.c */
+    SLATE_JOT,    /* a put that is as safe as its caller asks for */
     SLATE_METHODS
 };
 

@@ -7,6 +7,7 @@
 #include "tests/sim/cluster/peek.h"
 #include "tests/sim/cluster/planners.h"
 #include "tests/sim/cluster/poison.h"
+#include "tests/sim/cluster/strikes.h"
 #include "tests/sim/cluster/world.h"
 
 #include <inttypes.h>
@@ -28,7 +29,8 @@ static void start_node(struct world *w, void *data)
 /* Together, or one after the other: a node that was alone for a while has a long lease. */
 static void start_all(struct world *w)
 {
-    uint64_t spread_ns = dice_below(&w->dice, 3) == 0 ? 20 * WORLD_S : WORLD_S;
+    uint64_t long_ns = w->seconds < 60 ? w->seconds * WORLD_S / 3 : 20 * WORLD_S;
+    uint64_t spread_ns = dice_below(&w->dice, 3) == 0 ? long_ns : WORLD_S;
     for (uint32_t i = 0; i < w->nodes_n; i++) {
         struct node *n = &w->nodes[i];
         if (!n->is_twin)
@@ -106,7 +108,8 @@ bool story_tell(struct world *w, const struct world_options *options)
     world_open(w, options);
     start_all(w);
     faults_open(w);
-    world_run(w, w->now_ns + options->minutes * 60 * WORLD_S);
+    strikes_open(w);
+    world_run(w, w->now_ns + options->seconds * WORLD_S);
     faults_end(w);
     world_run(w, pauses_end_ns(w) + 1);
     if (!w->failed && w->callers != NULL) {
@@ -116,6 +119,7 @@ bool story_tell(struct world *w, const struct world_options *options)
     }
     if (!w->failed)
         calm_down(w);
+    w->ledgers_rest = true;
     audience_settle(w);
     accounts_settle(w);
     planners_settle(w);

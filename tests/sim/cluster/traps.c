@@ -30,7 +30,7 @@ enum {
 struct trap {
     struct world *w;
     char id[8];
-    uint32_t pid;
+    uint32_t pid, jots;
     uint64_t
         told_ns;  /* the store knows since then, and nobody had it; 0: there is no such moment */
     bool is_held; /* … by the registration that takes effect just now */
@@ -60,14 +60,6 @@ static void start_again(struct world *w, void *data)
     (void)w;
     if (n->run == NULL)
         node_start(n);
-}
-
-static void die(struct world *w, void *data)
-{
-    struct run *run = data;
-    (void)w;
-    if (!run->dead)
-        node_kill(run->node);
 }
 
 static void check(struct world *w, const struct trap *t, const struct run *run)
@@ -106,9 +98,9 @@ bool traps_spring(struct run *run)
     w->traps->corpses = c;
     w->traps->untold[run->node->index] = c;
     w->stats.sprung++;
-    run->doomed = true;
+    run->blamed = c->death.blamed;
+    run_doom(run);
     world_trace(w, "%s dies in a callback of slate/%s", run->node->client, t->id);
-    world_at(w, w->now_ns, die, run); /* whoever has stepped it is not done with it */
     world_at(w, w->now_ns + (1 + dice_below(&w->dice, RESTART_MS_MAX)) * WORLD_MS, start_again,
              run->node);
     return true;
@@ -195,6 +187,12 @@ static void try(struct world *w, void *data)
                             .id = troupe_bytes_of(t->id),
                             .method = troupe_bytes_of(slate_methods[SLATE_SPRING]),
                             .payload = troupe_bytes(&token, sizeof token)};
+    if (w->copies != NULL && t->jots < SLATE_TOKENS_MAX && dice_below(&w->dice, 2) == 0) {
+        t->jots++; /* so that the entity which is blamed has a record */
+        call.method = troupe_bytes_of(slate_methods[SLATE_JOT]);
+        if (group_is_on(w, GROUP_REPLICAS) && dice_below(&w->dice, 2) == 0)
+            call.ack = TROUPE_ACK_REPLICA;
+    }
     struct rpc_request rpc = {.calls = &call, .calls_n = 1, .timeout_ms = TIMEOUT_MS};
     ports_ask(w, (uint32_t)dice_below(&w->dice, w->nodes_n), &rpc, answered, t, 0);
     world_at(w, w->now_ns + 1 + world_while(w, THINK_MS_MAX * WORLD_MS), try, t);

@@ -11,6 +11,7 @@
 #include "tests/sim/cluster/audience.h"
 #include "tests/sim/cluster/batches.h"
 #include "tests/sim/cluster/callers.h"
+#include "tests/sim/cluster/copies.h"
 #include "tests/sim/cluster/keepers.h"
 #include "tests/sim/cluster/planners.h"
 #include "tests/sim/cluster/scribes.h"
@@ -100,6 +101,7 @@ void world_open(struct world *w, const struct world_options *options)
     *w = (struct world){
         .dice = {.state = options->seed * UINT64_C(0x9E3779B97F4A7C15)},
         .now_ns = WORLD_BEGIN_NS,
+        .seconds = options->seconds,
         .mutant = options->mutant,
         .store_faults = options->store_faults,
         .store_failovers = options->store_failovers,
@@ -116,6 +118,7 @@ void world_open(struct world *w, const struct world_options *options)
     groups_draw(w, options->groups_on,
                 options->groups_off | (options->plugin != NULL ? GROUPS_OF_OWN_KINDS : 0));
     judge_open(w);
+    promises_open(w);
     failover_open(w);
     disk_open(w);
     nodes_open(w, options->nodes);
@@ -144,6 +147,7 @@ void world_close(struct world *w)
     accounts_close(w);
     disk_close(w);
     judge_close(w);
+    promises_close(w);
     failover_close(w);
     agenda_close(&w->agenda);
     free(w->trace_lines);

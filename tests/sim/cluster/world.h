@@ -25,6 +25,7 @@
  *   - traps.c has entities that end the process.
  *   - keepers.h has entities that an old application writes, too, and an operator who moves them.
  *   - plugin.h runs an author's kinds in place of all these.
+ *   - graves.h buries processes that had a trail; strikes.h kills owners and their backups.
  *   - faults.c draws what goes wrong, doubts.c what does with one kind of the store's requests;
  *     groups.h has what a story may do without; story.c tells a whole story and ends it in calm.
  *
@@ -45,6 +46,7 @@
  *     its reader allows (audience.c);
  *   - never may both the tables and Troupe change an entity, and no write of either is lost
  *     (keepers.h);
+ *   - a process that is killed loses nothing, and a machine nothing at level replica (copies.h);
  *   - no slot is booked twice, no booking that was acknowledged is gone;
  *   - what a failover has lost, and a node has in memory and may write, it writes again before it
  *     tells anybody of it (failover.c);
@@ -86,6 +88,7 @@ enum {
 /* ---- processes ---- */
 
 struct exchange;
+struct grave;
 
 /* Where a run is interrupted: at which effect boundary. */
 enum stage {
@@ -117,15 +120,15 @@ struct run {
     uint64_t lacks_ns; /* it has said then that it takes no partitions, for want of a kind; or 0 */
     bool lacks_a_kind;
     bool accepted[PARTITIONS]; /* it had agreed to take these before it said so */
-    bool uncollected;    /* stepped, and the collect is still to come */
-    bool unperformed;    /* collected, and the effects are still to be performed */
-    uint64_t renewed_ns; /* its lease, in the store */
-    bool robbed;         /* silent, its name was taken on a wrong proof */
-    uint64_t stepped_ns; /* when it was stepped first since the last collect */
-    uint32_t flights;    /* store requests under way */
-    uint64_t timeline;   /* of the store, as its driver was told last */
-    uint8_t misled;      /* bits of its connections: they lead to a deposed server … */
-    bool all_misled;     /* … and so does its lease's, and none of them breaks by itself … */
+    bool uncollected;          /* stepped, and the collect is still to come */
+    bool unperformed;          /* collected, and the effects are still to be performed */
+    uint64_t renewed_ns;       /* its lease, in the store */
+    bool robbed;               /* silent, its name was taken on a wrong proof */
+    uint64_t stepped_ns;       /* when it was stepped first since the last collect */
+    uint32_t flights;          /* store requests under way */
+    uint64_t timeline;         /* of the store, as its driver was told last */
+    uint8_t misled;            /* bits of its connections: they lead to a deposed server … */
+    bool all_misled; /* … and so does its lease's, and none of them breaks by itself … */
     uint64_t
         misled_until_ns; /* … but the lease's has, and what it renewed there may last so long */
     uint64_t scout_until_ns; /* … it looks where a new one leads until then */
@@ -138,6 +141,14 @@ struct run {
     struct list held;                       /* exchanges that it works on */
     struct list asked;                      /* its own requests to other nodes … */
     struct runtime_peer_request *unsettled; /* … and those given up after its end */
+
+    void *trail; /* NULL: it has none */
+    size_t trail_bytes;
+    struct grave *grave;
+    struct store_key blamed; /* for its death; kind.len 0: nobody */
+    uint32_t generations_n;  /* how often it has registered */
+    bool dies_writing;       /* in its next record */
+    bool succeeded;          /* the next run of its machine has ended its lease */
 };
 
 /* A place where a run can be: a machine with its addresses, clocks and cables. */
@@ -157,6 +168,11 @@ struct node {
     bool is_twin; /* bears the name of node 0 */
     uint32_t outage_grace_ms;
     bool outage_fence;
+    char zone[8];
+    struct run *buried;                            /* whose burial is under way; NULL: none is */
+    bool waits_for_burial;                         /* and starts then */
+    uint64_t copies_late_ns, copies_late_until_ns; /* its Copies take so much longer, until then */
+    uint64_t rescues_fail_until_ns;                /* the store takes none of its rescues before */
 };
 
 /* ---- the store ---- */
@@ -182,6 +198,8 @@ struct owner {
     uint64_t displaced, displaced_until_ns; /* by its run; 0: nobody */
     bool undone;                            /* and nobody who is there has it since then */
     uint64_t waiter; /* it, while it can claim it again, and has all that it had in memory */
+    /* When a reply at level replica, or a killed process, could last lose changes without fault. */
+    uint64_t uncopied_ns, unsure_ns;
 };
 
 /* The row of an entity, and who could write it again if a failover lost the last commits. */
@@ -204,6 +222,7 @@ struct key {
     uint64_t born_ns, last_value;
     struct history history; /* its losses: of commits only, until it is judged */
     struct watch watch;
+    uint64_t copied, bound; /* bits of its ops: acknowledged at level replica; asked for at it */
 };
 
 struct booking {
@@ -247,6 +266,25 @@ struct link {
     uint64_t run, last_ns; /* what was sent last arrives then */
 };
 
+/* Why a claim may go without a change that was acknowledged. */
+enum loss {
+    LOSS_NONE,
+    /* From memory: */
+    LOSS_MACHINE,   /* the owner's machine has died, or it had no trail */
+    LOSS_EVICTED,   /* the owner has lost its lease while it lived */
+    LOSS_OVERTAKEN, /* others have evicted the dead run, and claimed, before its burial was over */
+    LOSS_FULL,      /* the trail says that it lacks something */
+    LOSS_BLAMED,    /* the entity has ended the process */
+    /* At any level; counts what a failover finds unsaved, of which most is saved later. */
+    LOSS_FAILOVER,
+    /* At level replica: */
+    LOSS_BOTH,      /* the backup has died or lost its lease, too */
+    LOSS_IMPATIENT, /* the backup has not written for 10 s */
+    LOSSES,
+};
+
+extern const char *const loss_names[LOSSES];
+
 struct world_stats {
     uint64_t ops, acks, durable, unknown, refused, retries, booked, losses;
     uint64_t ids_refused, late_copies;
@@ -258,19 +296,25 @@ struct world_stats {
     uint64_t sprung, withheld;        /* traps, and calls to them that were refused */
     uint64_t written, shelved;        /* writes of shelves that were acknowledged: SQL, calls */
     uint64_t taken, given_back;
-    uint64_t overwritten; /* writes by SQL, since a failover had lost the take */
+    uint64_t overwritten;           /* writes by SQL, since a failover had lost the take */
+    uint64_t burials, buried, torn; /* trails written, their records; deaths inside a record */
+    uint64_t replicated, no_room;   /* replies at level replica; Copies that found no room */
+    uint64_t rescued, awaited;      /* rows written in another's name; claims that have waited */
+    uint64_t purged;
+    uint64_t lost[LOSSES]; /* entities */
 };
 
 struct world {
     struct dice dice;
     uint64_t now_ns, end_ns;
+    uint32_t seconds; /* of faults */
     struct agenda agenda;
     enum mutant mutant;
     bool store_faults, store_failovers, trace, trace_all;
     bool quiet; /* no more faults */
     uint64_t groups;
     bool wrong_proofs; /* machines are copies: that a run is gone is believed of some that live */
-    uint64_t fault_kinds, fault_every_ms;
+    uint64_t fault_kinds, fault_every_ms, strike_every_ms;
     uint64_t hash;
 
     struct node nodes[NODES_MAX];
@@ -305,6 +349,7 @@ struct world {
     uint64_t generations_max[NODES_MAX]; /* ever handed out */
     struct standby *standby;             /* failover.c */
     uint64_t timeline;                   /* 0 until the first failover */
+    uint64_t failover_runs;              /* runs that had started before the last failover */
     struct watch venues[VENUES_N];
     struct mutant_state *mutant_state;
     struct judge *judge;
@@ -314,11 +359,13 @@ struct world {
     struct planners *planners;
     struct audience *audience;
     struct traps *traps;
-    struct keepers *keepers; /* NULL: the story has none */
-    struct callers *callers; /* of an author's kinds; NULL: the nodes run the simulator's own */
+    struct copies_judge *copies; /* NULL: the story has neither trails nor backups */
+    struct keepers *keepers;     /* NULL: the story has none */
+    struct callers *callers;     /* of an author's kinds; NULL: the nodes run the simulator's own */
 
     /* clients */
     bool clients_rest;
+    bool ledgers_rest; /* at the end: only those go on who have something to settle */
     struct client clients[CLIENTS_N];
     struct key *keys[KEYS_N];
     uint32_t keys_made, references;
@@ -339,7 +386,7 @@ struct plugin;
 
 struct world_options {
     uint64_t seed;
-    uint32_t nodes, minutes;
+    uint32_t nodes, seconds;
     enum mutant mutant;
     bool store_faults;              /* outages, slowness, lost answers, late effects */
     bool store_failovers;           /* to a standby that lacks the last commits */
@@ -366,8 +413,16 @@ bool world_chance(struct world *w, uint32_t per_mille);
 /* ---- nodes.c ---- */
 void nodes_open(struct world *w, uint32_t nodes);
 void nodes_close(struct world *w);
+/* Starts a run, as soon as the last one is buried. */
 void node_start(struct node *n);
+/* Kills the process. */
 void node_kill(struct node *n);
+/* Kills the machine, with the run or the burial on it, if there is one. */
+void node_lose(struct node *n);
+/* Ends a run from inside its own code: nothing of it leaves any more, and it is killed at once. */
+void run_doom(struct run *run);
+/* Returns the place of the node whose name this one bears. */
+uint32_t node_name(const struct node *n);
 /* At the next such boundary: paused for so long, or killed (UINT64_MAX). */
 void node_interrupt(struct node *n, enum stage stage, uint64_t ns);
 /* The same, with its machine: of the clocks, only that of the day goes on. */
@@ -397,12 +452,15 @@ void ports_forget(struct run *run);                                   /* it has 
 void ports_settle(struct run *run);                                   /* before it is closed */
 void ports_bury(struct run *run);                                     /* its runtime is closed */
 void ports_drop_frames(struct runtime_frame *frames);
+bool ports_is_copy(const struct rpc_request *rpc);
 void ports_close(struct world *w);
 
 /* ---- disk.c ---- */
 void disk_open(struct world *w);
 void disk_close(struct world *w);
 void disk_submit(struct run *run, struct store_request *requests);
+/* Sends a request of the run's burial, whose answer goes to graves_answer. */
+void disk_submit_for_dead(struct run *run, struct store_request *request);
 void disk_forget(struct run *run);
 /* The database dies with what is under way, and is back after a while. */
 void disk_crash(struct world *w, uint64_t ns);
@@ -435,7 +493,7 @@ void failover_ends(struct world *w);   /* … and after */
 /* The row that is watched, of an entity; NULL: it is not. */
 struct watch *failover_watch(struct world *w, const struct store_key *key);
 void failover_saved(struct world *w, const struct run *run, const struct store_key *key,
-                    const struct store_row *now, bool applied);
+                    const struct store_row *now, bool applied, bool rescue);
 /* The run is about to be told that the store has failed over. */
 void failover_heard(struct world *w, const struct run *run);
 /* A request has taken effect on a deposed server. */
@@ -455,6 +513,8 @@ bool failover_admits(struct world *w, const struct run *run, uint32_t pid, uint6
 /* The owner does: not before it has written again what it has to. */
 void failover_answered(struct world *w, const struct run *run, const struct store_key *key,
                        uint64_t client);
+/* Returns whether a node may still act by what a failover has lost. */
+bool failover_is_shaking(const struct world *w);
 /* Nothing is left to be written again. */
 bool failover_is_settled(struct world *w, char why[64]);
 
@@ -495,6 +555,8 @@ void faults_open(struct world *w);
 void faults_end(struct world *w);
 /* Starts what is down. */
 void faults_restart(struct world *w);
+/* Cuts one direction between two nodes, for so long. */
+void faults_cut(struct world *w, const struct node *from, const struct node *to, uint64_t ns);
 
 /* ---- story.c ---- */
 /* Opens the world and tells the story of a seed; false: a promise was broken. */
