@@ -123,7 +123,8 @@ static bool is_asking(const struct runtime *rt)
 /* Whether it is time to give the lease back. Before, answers wake the node. */
 static bool may_leave(const struct runtime *rt)
 {
-    return rt->lease.held && !leave_has_failed(&rt->ownership_part) && !is_asking(rt);
+    return rt->lease.held && !leave_has_failed(&rt->ownership_part) && !is_asking(rt) &&
+           !replicas_are_busy(&rt->replicas) && !held_is_busy(&rt->held);
 }
 
 static void finish(struct runtime *rt)
