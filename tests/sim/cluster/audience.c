@@ -24,7 +24,7 @@ enum {
     READERS_N = 2,
     PUTTER_CLIENT = 4000,
     NUMBERS_MAX = 4096,
-    THINK_MS_MAX = 400,
+    THINK_MS_MAX = 200,
     TIMEOUT_MS_MAX = 3000,
     SLACK_MS = 500,
     CALM_S = 5,

@@ -4,7 +4,8 @@
  *      partition's row names.
  *   2. That stays so: no backup frees the record, and no row ceases to name the backup, before the
  *      store has the change.
- *   3. A backup that has released an epoch confirms nothing of it, or of an earlier one.
+ *   3. A backup confirms nothing of an epoch that it has released, and nothing of an earlier one
+ *      than it has released or holds.
  *   4. When a partition is claimed, the store has all that its last owner has acknowledged, or the
  *      loss is one of enum loss.
  *   5. No two states of an entity bear the same (epoch, version), in Copies or saves.
@@ -27,7 +28,7 @@ struct run_name {
     uint64_t generation;
 };
 
-/* What the judge knows of an entity. */
+/* An entity, as the judge knows it. */
 struct noted {
     struct noted *next; /* of its partition */
     struct store_key key;
@@ -36,7 +37,7 @@ struct noted {
     /* The highest versions that were acknowledged and may be unsaved, by level; 0: none. */
     uint64_t memory, replica;
     struct list backed;     /* in copies.backed, with `replica` */
-    struct run_name backup; /* that the row has named for it */
+    struct run_name backup; /* named by the row when `replica` was checked last */
 
     struct sighting {
         uint64_t epoch, version, hash;

@@ -332,7 +332,7 @@ static enum store_fate fate_of(struct world *w, const char *name, const struct s
     bool wrong =
         w->wrong_proofs && holder != NULL && w->now_ns - holder->renewed_ns < WRONG_MS * WORLD_MS;
     uint64_t how = dice_below(&w->dice, 4);
-    if (gone != NULL && !graves_is_pending(gone) && how == 0)
+    if (gone != NULL && (graves_is_pending(gone) ? w->mutant == MUTANT_REGISTER_EARLY : how == 0))
         return STORE_FATE_BURIED;
     return (gone != NULL || wrong) && how == 1 ? STORE_FATE_GONE : STORE_FATE_UNKNOWN;
 }
@@ -373,7 +373,7 @@ static void hear(struct flight *f, struct store_request *r)
         r->error = TROUPE_EUNAVAILABLE;
     if (w->mutant == MUTANT_OLD_RENEWAL && r->error == 0)
         mutant_believes(run, r);
-    mutant_pairs_believes(w, r, f->early);
+    mutant_pairs_believes(run, r, f->early);
     judge_runs(w, r);
     traps_told(run, r);
     f->request = NULL;

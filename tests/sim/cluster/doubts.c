@@ -8,6 +8,7 @@ enum {
     DOUBTS_MS_MAX = 10000,
     LATE_MS_MAX = 15000, /* the lease, an eviction, and the next claim fit in */
     LATE_PER_MILLE = 40,
+    BACKUP_PER_MILLE = 100,
     STRANDED_PER_MILLE = 60,
 };
 
@@ -39,7 +40,9 @@ void doubts_begin(struct world *w)
 
 bool doubts_about(struct world *w, enum store_op op)
 {
-    if (op == STORE_KEEPER || op == STORE_BACKUP) /* are in doubt together with saves */
+    if (op == STORE_BACKUP) /* too rare to wait for a time of doubts */
+        return !w->quiet && group_is_on(w, GROUP_STORE_DOUBTS) && world_chance(w, BACKUP_PER_MILLE);
+    if (op == STORE_KEEPER) /* is in doubt together with saves */
         op = STORE_SAVE;
     return (w->doubts >> op & 1) != 0 && world_chance(w, w->doubt_per_mille);
 }

@@ -403,10 +403,10 @@ void faults_open(struct world *w)
     w->fault_every_ms = EVERY_MS_MIN << dice_below(&w->dice, 4);
     w->wrong_proofs = dice_below(&w->dice, 3) == 0;
     world_at(w, w->now_ns + 4 * WORLD_S, something_happens, NULL);
-    if (w->store_failovers && dice_below(&w->dice, 3) == 0)
-        world_at(w,
-                 w->now_ns + FAILOVER_EVERY_MS_MIN * WORLD_MS + draw_ms(w, FAILOVER_EVERY_MS_MIN),
-                 standby_comes, NULL);
+    uint64_t first_ms = w->seconds * UINT64_C(1000) * 2 / 3; /* so that short stories have one */
+    first_ms = first_ms < FAILOVER_EVERY_MS_MIN ? first_ms : FAILOVER_EVERY_MS_MIN;
+    if (w->store_failovers && dice_below(&w->dice, w->copies != NULL ? 2 : 3) == 0)
+        world_at(w, w->now_ns + first_ms * WORLD_MS + draw_ms(w, first_ms), standby_comes, NULL);
     for (uint32_t i = 0; i < w->nodes_n; i++)
         world_at(w, w->now_ns, watch, &w->nodes[i]);
 }
@@ -424,7 +424,6 @@ void faults_end(struct world *w)
     for (uint32_t i = 0; i < w->nodes_n; i++) {
         struct node *n = &w->nodes[i];
         n->interrupt_ns = n->copies_late_until_ns = n->rescues_fail_until_ns = 0;
-        n->waits_for_burial &= !n->is_twin;
         if (n->run != NULL && (n->is_twin || n->run->lacks_a_kind))
             node_kill(n);
     }

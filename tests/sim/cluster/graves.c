@@ -24,7 +24,7 @@ struct grave {
     uint64_t wake_ns;
     bool pending, abandoned;
     bool missing;        /* by the trail's own word */
-    uint64_t generation; /* that the trail bears */
+    uint64_t generation; /* in the trail's head */
     struct store_request leave;
     struct arena arena;
 };
@@ -169,10 +169,10 @@ void graves_dig(struct run *run)
     g->abandoned = false;
     g->wake_ns = w->now_ns + dice_below(&w->dice, NOTICE_MS_MAX * WORLD_MS);
     world_at(w, g->wake_ns, wake, run);
-    if (w->mutant == MUTANT_REGISTER_EARLY)
-        world_at(w, w->now_ns, start_next, run->node);
-    else
+    if (w->mutant != MUTANT_REGISTER_EARLY)
         run->node->buried = run;
+    else if (!run->node->is_twin)
+        world_at(w, w->now_ns, start_next, run->node);
 }
 
 void graves_abandon(struct node *n)

@@ -1,4 +1,4 @@
-/* What becomes of a run's trail. A process that has ended is buried by its guardian: the product's
+/* The trails of runs. A process that has ended is buried by its guardian: the product's
  * estate (node/rescue/estate.h) writes the trail over the same bad way to the store that the run
  * had, and the node's next run starts only after that. A machine that dies takes its trail along,
  * also in the middle of a burial. */

@@ -3,6 +3,7 @@
 
 #include "base/invariant.h"
 #include "tests/sim/cluster/disk.h"
+#include "tests/sim/cluster/peek.h"
 
 static bool is_pair(const struct store_request *r)
 {
@@ -14,11 +15,14 @@ bool mutant_pairs_is_early(const struct world *w, const struct store_request *r)
     return w->mutant == MUTANT_PAIR_EARLY && is_pair(r);
 }
 
-void mutant_pairs_believes(const struct world *w, struct store_request *r, bool early)
+void mutant_pairs_believes(const struct run *run, struct store_request *r, bool early)
 {
+    const struct world *w = run->node->w;
     if (!early && !(w->mutant == MUTANT_PAIR_UNKNOWN && is_pair(r) && r->error == TROUPE_EOUTCOME))
         return;
     r->error = 0;
+    r->server = peek_server(run->rt);
+    r->timeline = run->timeline;
     r->u.backup.done = arena_alloc(r->arena, r->u.backup.partitions_n * sizeof(bool));
     INVARIANT(r->u.backup.done != NULL);
     for (size_t i = 0; i < r->u.backup.partitions_n; i++)

@@ -9,6 +9,6 @@ bool mutant_pairs_executes(struct world *w, struct store_request *request);
 /* Returns whether a request is answered as done before it has reached the store. */
 bool mutant_pairs_is_early(const struct world *w, const struct store_request *request);
 /* Changes an answer into what a careless owner makes of it. */
-void mutant_pairs_believes(const struct world *w, struct store_request *request, bool early);
+void mutant_pairs_believes(const struct run *run, struct store_request *request, bool early);
 
 #endif

@@ -193,6 +193,8 @@ static void start(struct node *n)
 
 void node_start(struct node *n)
 {
+    if (n->is_twin && n->w->quiet)
+        return;
     n->waits_for_burial = n->buried != NULL;
     if (!n->waits_for_burial)
         start(n);

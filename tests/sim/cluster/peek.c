@@ -122,3 +122,18 @@ uint64_t peek_held(const struct runtime *rt, const struct store_key *key, uint64
     }
     return 0;
 }
+
+uint64_t peek_server(const struct runtime *rt)
+{
+    return rt->self.server;
+}
+
+uint64_t peek_held_epoch(const struct runtime *rt, uint32_t pid)
+{
+    const struct held_state *s = rt->held.state;
+    uint64_t epoch = 0;
+    for (const struct holding *g = s == NULL ? NULL : s->partitions[pid].holdings; g != NULL;
+         g = g->next)
+        epoch = g->count > 0 && g->epoch > epoch ? g->epoch : epoch;
+    return epoch;
+}

@@ -11,6 +11,8 @@
 enum {
     LATE_MS_MAX = 2000,
     RESET_MS_MAX = 50,
+    TWICE_PER_MILLE = 60, /* of Copies */
+    TWICE_SOON_MS_MAX = 500,
     STRAY_MS_MAX = 8000,
     SETTLE_S = 3600,
     SETTLE_ROUNDS_MAX = 100
@@ -342,6 +344,16 @@ bool ports_is_copy(const struct rpc_request *rpc)
            troupe_bytes_equal(rpc->calls[0].method, troupe_bytes_of("copy"));
 }
 
+/* The protocol lets a Copy arrive twice, and after later ones. Nobody waits for the second. */
+static void send_twice(struct run *from, uint32_t to, const struct rpc_request *rpc)
+{
+    struct world *w = from->node->w;
+    struct exchange *x = exchange_new(w, to, rpc);
+    uint64_t most_ms = dice_below(&w->dice, 2) == 0 ? TWICE_SOON_MS_MAX : STRAY_MS_MAX;
+    x->asker = from;
+    exchange_at(x, w->now_ns + dice_below(&w->dice, most_ms * WORLD_MS), request_arrives);
+}
+
 void ports_send_peers(struct run *from, struct runtime_peer_request *peers)
 {
     struct world *w = from->node->w;
@@ -358,6 +370,9 @@ void ports_send_peers(struct run *from, struct runtime_peer_request *peers)
         exchange_at(x, end < w->now_ns ? w->now_ns : end, deadline);
         if (!carry(w, from->node->index, to->index, &at))
             continue;
+        if (ports_is_copy(&p->rpc) && group_is_on(w, GROUP_LINK_BREAKS) && !w->quiet &&
+            world_chance(w, TWICE_PER_MILLE))
+            send_twice(from, to->index, &p->rpc);
         if (world_chance(w, w->break_per_mille))
             break_link(x, &at);
         else if (w->now_ns < from->node->copies_late_until_ns && ports_is_copy(&p->rpc))

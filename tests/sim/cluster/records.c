@@ -13,7 +13,7 @@
 #include "tests/sim/cluster/graves.h"
 #include "tests/sim/cluster/peek.h"
 
-static struct run *the_run; /* whose code runs; the product knows no other way */
+static struct run *the_run; /* inside a step or a collect */
 static bool is_putting;
 
 void records_enter(struct run *run)
@@ -219,6 +219,15 @@ static void confirmed(struct run *run, const struct record *r, uint64_t since_ns
                    "%s has released epoch %" PRIu64 " of partition %u, and confirms a record of "
                    "epoch %" PRIu64,
                    run->node->client, seal->epoch, r->pid, r->epoch);
+    /* Only if this Copy is the last thing that the run has been given. */
+    uint64_t held = since_ns == w->now_ns && run->stepped_ns == w->now_ns
+                        ? peek_held_epoch(run->rt, r->pid)
+                        : 0;
+    if (r->epoch < held)
+        world_fail(w,
+                   "%s holds epoch %" PRIu64
+                   " of partition %u, and confirms a record of epoch %" PRIu64,
+                   run->node->client, held, r->pid, r->epoch);
     struct noted *e = promises_note(w, &key);
     if (e != NULL)
         e->arrivals[e->arrivals_n++ % ARRIVALS_KEPT] = (struct arrival){name, r->version};

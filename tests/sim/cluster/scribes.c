@@ -34,7 +34,7 @@ enum {
     SLACK_MS = 500,
 };
 
-/* What is left of a slate's last act. */
+/* The next step of a slate's last act. */
 enum ending { ENDING_NONE, ENDING_SPOIL, ENDING_JOT, ENDING_PURGE, ENDING_OVER };
 
 /* A copy of an attempt. */

@@ -6,7 +6,7 @@
 enum {
     FIRST_MS_MIN = 2000,
     FIRST_MS_MAX = 5000,
-    EVERY_MS_MIN = 8000, /* from one strike to the next at most, in the worst of stories */
+    EVERY_PER_MILLE = 400, /* of its length between two strikes at most, in the worst of stories */
     TOGETHER_MS_MAX = 2000,
     BACK_MS_MAX = 300,
     CUT_MS_MAX = 3000,
@@ -113,7 +113,7 @@ void strikes_open(struct world *w)
 {
     if (w->copies == NULL)
         return;
-    w->strike_every_ms = (uint64_t)EVERY_MS_MIN << dice_below(&w->dice, 4);
+    w->strike_every_ms = (uint64_t)w->seconds * EVERY_PER_MILLE << dice_below(&w->dice, 4);
     uint64_t first_ms = FIRST_MS_MIN + dice_below(&w->dice, FIRST_MS_MAX - FIRST_MS_MIN);
     world_at(w, w->now_ns + first_ms * WORLD_MS, strike, NULL);
 }

@@ -119,16 +119,16 @@ struct run {
     bool doomed;       /* it has died in a callback: nothing of it leaves any more */
     uint64_t lacks_ns; /* it has said then that it takes no partitions, for want of a kind; or 0 */
     bool lacks_a_kind;
-    bool accepted[PARTITIONS]; /* it had agreed to take these before it said so */
+    bool accepted[PARTITIONS]; /* handovers agreed to before lacks_ns */
     bool uncollected;          /* stepped, and the collect is still to come */
     bool unperformed;          /* collected, and the effects are still to be performed */
-    uint64_t renewed_ns;       /* its lease, in the store */
+    uint64_t renewed_ns;       /* of the lease, in the store */
     bool robbed;               /* silent, its name was taken on a wrong proof */
     uint64_t stepped_ns;       /* when it was stepped first since the last collect */
     uint32_t flights;          /* store requests under way */
     uint64_t timeline;         /* of the store, as its driver was told last */
     uint8_t misled;            /* bits of its connections: they lead to a deposed server … */
-    bool all_misled; /* … and so does its lease's, and none of them breaks by itself … */
+    bool all_misled; /* the lease's connection is misled, too, and none breaks by itself */
     uint64_t
         misled_until_ns; /* … but the lease's has, and what it renewed there may last so long */
     uint64_t scout_until_ns; /* … it looks where a new one leads until then */
@@ -169,9 +169,9 @@ struct node {
     uint32_t outage_grace_ms;
     bool outage_fence;
     char zone[8];
-    struct run *buried;                            /* whose burial is under way; NULL: none is */
-    bool waits_for_burial;                         /* and starts then */
-    uint64_t copies_late_ns, copies_late_until_ns; /* its Copies take so much longer, until then */
+    struct run *buried;                            /* the run that is being buried; NULL: none */
+    bool waits_for_burial;                         /* the next run starts after the burial */
+    uint64_t copies_late_ns, copies_late_until_ns; /* Copies take so much longer, until then */
     uint64_t rescues_fail_until_ns;                /* the store takes none of its rescues before */
 };
 
