@@ -172,7 +172,8 @@ static void tell_settled(const struct process *p, const struct estate_report *r)
              number(ms, (clock_now().mono_ns - p->began_ns) / NS_PER_MS), NULL);
     log_line(LOG_LEVEL_DEBUG, "written of the trail", "by_partition", t.list, NULL);
     tally(&t, r, count_fenced);
-    tell_lost(&t, "their partitions have other owners by now");
+    tell_lost(&t, "their partitions have other owners by now. Changes at level replica are not "
+                  "lost by that: their backups write them");
     tally(&t, r, count_failed);
     tell_lost(&t, r->why);
     if (r->left_out) {
