@@ -47,6 +47,9 @@ int copies__row(struct entities *es, struct entity *e, struct arena *arena, stru
     INVARIANT(len == bytes.len && r.version == e->version);
     *row = rescue_row(&r);
     row->data = e;
+    /* The key must outlive the arena: a row that moves to another batch keeps it as it is. */
+    row->key.kind = es->kinds->all[e->kind].name;
+    row->key.id = troupe_bytes(e->id, e->id_len);
     row->epoch = es->ownership->entries[r.pid].epoch;
     row->wake.changed = true;
     return 0;
