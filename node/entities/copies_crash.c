@@ -68,8 +68,28 @@ void copies__refused(struct entities *es, struct entity *e, uint64_t version)
     copies__free(es, e);
 }
 
+/* A failover can take a row back behind a record that a backup still has. If the entity is loaded
+ * then, its next commits must be newer than that record, or the backup would write over them. */
 uint64_t copies__lost_version(const struct entities *es, uint32_t pid)
 {
-    const struct copy_partition *p = es->copies == NULL ? NULL : &es->copies->partitions[pid];
-    return p != NULL && p->lost_epoch == es->ownership->entries[pid].epoch ? p->lost_version : 0;
+    if (es->copies == NULL)
+        return 0;
+    const struct copy_partition *p = &es->copies->partitions[pid];
+    uint64_t epoch = es->ownership->entries[pid].epoch;
+    uint64_t lost = p->lost_epoch == epoch ? p->lost_version : 0;
+    bool failed_over = p->left_epoch == epoch && p->left_ns <= es->self->timeline_ns;
+    return failed_over && p->left_version > lost ? p->left_version : lost;
+}
+
+void copies__left(struct entities *es, const struct entity *e)
+{
+    uint32_t pid = entity__pid(es, e);
+    struct copy_partition *p = &es->copies->partitions[pid];
+    uint64_t epoch = es->ownership->entries[pid].epoch;
+    p->lost_version = copies__lost_version(es, pid);
+    p->lost_epoch = epoch;
+    if (p->left_epoch != epoch || e->version > p->left_version)
+        p->left_version = e->version;
+    p->left_epoch = epoch;
+    p->left_ns = es->fx->now.mono_ns;
 }

@@ -28,6 +28,8 @@ struct copy_partition {
     uint64_t paused_ns; /* no copy is begun before: a purge waits */
     /* The highest version of a record that the store has refused, and that record's epoch. */
     uint64_t lost_version, lost_epoch;
+    /* The highest version that has left under that epoch, and when the last record has. */
+    uint64_t left_version, left_epoch, left_ns;
 };
 
 struct copies {
@@ -108,5 +110,7 @@ int copies__row(struct entities *es, struct entity *e, struct arena *arena, stru
 void copies__refused(struct entities *es, struct entity *e, uint64_t version);
 /* Returns the version above which entities of the partition count on when they start. */
 uint64_t copies__lost_version(const struct entities *es, uint32_t pid);
+/* Notes that a record of the entity's present version leaves. */
+void copies__left(struct entities *es, const struct entity *e);
 
 #endif

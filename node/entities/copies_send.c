@@ -24,6 +24,7 @@ static enum fallback make_record(struct entities *es, struct copy *c)
         return FALLBACK_LARGE;
     copies__partition(es, e)->offered_n += c->offered == 0;
     c->offered = e->version;
+    copies__left(es, e);
     c->epoch = es->ownership->entries[entity__pid(es, e)].epoch;
     return FALLBACKS;
 }

@@ -47,7 +47,8 @@ struct noted {
         uint64_t version;
     } arrivals[ARRIVALS_KEPT]; /* at backups, as a ring */
     uint32_t sightings_n, arrivals_n;
-    bool shaken; /* a failover may have taken its numbers back */
+    bool rescued; /* the last save of it was a rescue */
+    bool shaken;  /* a failover may have taken its numbers back */
 };
 
 struct copies_judge {

@@ -230,6 +230,14 @@ static bool continues(struct troupe_bytes old, struct troupe_bytes new)
     return old.len <= new.len && (old.len == 0 || memcmp(old.data, new.data, old.len) == 0);
 }
 
+/* Returns whether the row may be a record from before a failover, which a backup has written when
+ * the owner had gone on from the older state. */
+static bool is_revenant(struct world *w, const struct store_key *key)
+{
+    const struct noted *e = promises_note(w, key);
+    return e != NULL && e->shaken && e->rescued;
+}
+
 static void judge_row(struct world *w, const struct run *run, const struct store_key *key,
                       const struct store_row *old, const struct store_row *new)
 {
@@ -242,7 +250,7 @@ static void judge_row(struct world *w, const struct run *run, const struct store
                    (const char *)key->id.data, new->version, new->epoch, run->node->client,
                    old->version, old->epoch);
     else if (w->callers == NULL && troupe_bytes_equal(key->kind, troupe_bytes_of("ledger")) &&
-             !continues(old->state, new->state))
+             !continues(old->state, new->state) && !is_revenant(w, key))
         world_fail(w,
                    "ledger/%.*s (partition %u): what %s (run %" PRIu64
                    ") saves forgets what was committed before",

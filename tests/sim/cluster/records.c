@@ -141,6 +141,11 @@ static void check_stays_away(struct world *w, const struct store_row *row)
 
 void records_committed(struct world *w, const struct store_request *r)
 {
+    for (size_t i = 0; r->op == STORE_SAVE && i < r->u.save.rows_n; i++) {
+        struct noted *saved = promises_note(w, &r->u.save.rows[i].key);
+        if (saved != NULL)
+            saved->rescued = r->u.save.rescue;
+    }
     if (r->op == STORE_SAVE && r->u.save.rescue) {
         w->stats.rescued += r->u.save.applied;
         for (size_t i = 0; i < r->u.save.rows_n; i++)
