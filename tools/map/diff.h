@@ -25,9 +25,9 @@ struct diff_seen {
     bool by_troupe;
     /* Of Troupe's. */
     bool exists;
+    bool unsure; /* rows of it were locked, or being changed */
     uint64_t epoch, version;
     const char *state; /* NULL: it is gone, or cannot be read */
-    bool unsure;       /* rows of it were locked, or being changed */
 };
 
 /* All three return an exit code, after saying what is wrong. n: CHECK_PAGE_ENTITIES at most. */
