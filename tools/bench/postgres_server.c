@@ -6,6 +6,7 @@
 #include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -34,16 +35,13 @@ static pid_t spawn(struct bench *b, const char *const *argv, const char *log)
     return sandbox_spawn(&b->sandbox, &child);
 }
 
-static int make_data(struct bench *b, const char *programs, const char *dir, const char *data,
-                     const char *log)
+static int make_data(struct bench *b, const char *programs, const char *data, const char *log)
 {
     char initdb[PATH_BYTES];
     const char *argv[] = {initdb,      "-D",    data, "-U",   "postgres",
                           "-A",        "trust", "-E", "UTF8", "--locale=C.UTF-8",
                           "--no-sync", NULL};
     snprintf(initdb, sizeof initdb, "%s/initdb", programs);
-    if (mkdir(dir, 0777) != 0 || chmod(dir, 0777) != 0)
-        return bench_fail(b, "%s: %s", dir, strerror(errno));
     pid_t pid = spawn(b, argv, log);
     if (pid < 0 || sandbox_end(&b->sandbox, pid, 0, INITDB_TIMEOUT_MS) != 0)
         return bench_fail_with_log(b, log, "initdb failed");
@@ -56,13 +54,15 @@ int postgres_server_start(struct bench *b, struct postgres_server *s)
     char sockets[sizeof dir + 48], programs[PG_PROGRAMS_BYTES], postgres[PATH_BYTES];
     if (!pg_programs_find(programs))
         return bench_fail(b, "no Postgres server is installed; tools/setup --for test does it");
-    snprintf(dir, sizeof dir, "%s/postgres", b->sandbox.dir);
+    snprintf(dir, sizeof dir, "%s/pg-XXXXXX", b->sandbox.dir); /* one run may start several */
+    if (mkdtemp(dir) == NULL || chmod(dir, 0777) != 0)
+        return bench_fail(b, "%s: %s", dir, strerror(errno));
     snprintf(data, sizeof data, "%s/data", dir);
     snprintf(log, sizeof log, "%s/log", dir);
     snprintf(sockets, sizeof sockets, "unix_socket_directories=%s", dir);
     snprintf(s->url, sizeof s->url, "postgresql://postgres@/postgres?host=%s", dir);
     snprintf(postgres, sizeof postgres, "%s/postgres", programs);
-    if (make_data(b, programs, dir, data, log) != 0)
+    if (make_data(b, programs, data, log) != 0)
         return -1;
     const char *argv[] = {postgres, "-D", data, "-c", "listen_addresses=", "-c", sockets, NULL};
     s->pid = spawn(b, argv, log);
