@@ -49,7 +49,9 @@ const char *route_text(const struct route *r)
 
 bool route_has_others(const struct troupe_client *c)
 {
-    return c->routes_n > 1;
+    const struct address_list *given = &c->routes[0].addresses; /* a name stands there twice */
+    return c->routes_n > 1 ||
+           strcmp(given->items[0].text, given->items[given->count - 1].text) != 0;
 }
 
 struct route *route_any(struct troupe_client *c)

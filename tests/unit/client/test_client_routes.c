@@ -224,6 +224,24 @@ static void a_node_that_falls_silent_is_given_up(void **state)
     troupe_batch_free(hasty);
 }
 
+/* No reply has named an owner yet, as with a command that makes one call. */
+static void a_silent_first_node_is_left_for_the_next_address(void **state)
+{
+    struct fixture *f = *state;
+    char addresses[128], errmsg[256];
+    snprintf(addresses, sizeof addresses, "%s,%s", fake_node_address(f->troop.members[0].node),
+             fake_node_address(f->troop.members[1].node));
+    troupe_batch_free(f->batch);
+    troupe_client_close(f->client);
+    f->troop.members[0].silent = f->troop.members[0].shy = true;
+    struct troupe_client_options options = {.addresses = addresses};
+    assert_int_equal(troupe_client_open(&f->client, &options, errmsg, sizeof errmsg), 0);
+    f->batch = troupe_batch_new(f->client);
+    unsigned number = owned_by(f, 1);
+    assert_true(is_answer(call_one(f, number, 0), number));
+    assert_int_equal(f->troop.executed, 1);
+}
+
 /* It answers that it is there, so it is waited for. */
 static void a_node_that_takes_its_time_is_not(void **state)
 {
@@ -526,6 +544,7 @@ int main(void)
         WITH_TROOP(an_owner_that_is_gone_is_not_waited_for),
         WITH_TROOP(a_seed_that_is_gone_is_not_waited_for),
         WITH_TROOP(a_node_that_falls_silent_is_given_up),
+        WITH_TROOP(a_silent_first_node_is_left_for_the_next_address),
         WITH_TROOP(a_node_that_takes_its_time_is_not),
         WITH_TROOP(a_node_without_its_store_is_avoided),
         WITH_TROOP(one_call_that_waits_there_is_enough),
