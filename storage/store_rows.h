@@ -3,7 +3,7 @@
 #ifndef TROUPE_STORAGE_STORE_ROWS_H
 #define TROUPE_STORAGE_STORE_ROWS_H
 
-/* What is held against an entity. Strikes count as long as no two of them are more than
+/* A blame is held against an entity. Strikes count as long as no two of them are more than
  * STORE_STRIKES_MS apart, and the version of the program is the same. */
 struct store_blame {
     struct store_key key; /* only BLAMES fills it in */

@@ -9,7 +9,7 @@ enum store_node_state {
     STORE_NODE_DEAD = 2, /* evicted, and may come back; its partitions are free */
 };
 
-/* What is known about a run's end, besides what its row says. Set in the rows that RENEW returns
+/* A run's fate tells of its end, besides what its row says. Set in the rows that RENEW returns
  * and in `holder`: by a store that can tell, and by the driver, which reads proofs. */
 enum store_fate {
     STORE_FATE_UNKNOWN,

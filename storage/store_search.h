@@ -37,9 +37,9 @@ struct store_wake_row {
  * true, continue behind the last one, with the pids from its on. What is saved between two such
  * requests may be missed, or come twice.
  *
- * It costs what it returns, and a search in an index for each partition, however many rows are due.
- * So to see the most urgent ones of many partitions that have a backlog, ask for few rows of each
- * partition by itself. */
+ * WAKES costs what it returns, and a search in an index for each partition, however many rows are
+ * due. So to see the most urgent ones of many partitions that have a backlog, ask for few rows of
+ * each partition by itself. */
 struct store_wakes {
     /* in */
     const store_pid *pids; /* ascending, distinct; the caller's until done */

@@ -33,7 +33,7 @@ struct fresh_rows {
     uint8_t data[];
 };
 
-/* One entity on its way to the other keeper; on the heap. */
+/* An entity on its way to the other keeper; on the heap. */
 struct keeper_move {
     struct list link;
     struct entity *e;  /* NULL: it goes on, and only the call waits for a reason */

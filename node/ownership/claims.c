@@ -52,7 +52,7 @@ static void missed(struct ownership_part *st, uint32_t pid)
     partition_drop(st->entities, pid, false);
     ownership_miss(st->ownership, pid);
     ownership_forget(st->ownership, pid);
-    /* Who owns it? Had we known, we would not have claimed it; the map tells. */
+    /* The partition has an owner that we did not know of; the map tells which. */
     st->want_map |= members_is_on(st->members) ||
                     members_node(st->members, st->ownership->entries[pid].node) == NULL;
 }

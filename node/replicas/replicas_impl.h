@@ -98,7 +98,7 @@ void lines__forget(struct line *line, uint32_t pid, uint64_t epoch);
 /* Makes room for so many more bytes. False: out of memory. */
 bool growing__reserve(struct growing *g, size_t bytes);
 
-/* One Copy on its way. */
+/* A Copy on its way to a backup. */
 struct flight {
     struct runtime_peer_request peer;
     struct rpc_call call;

@@ -66,7 +66,7 @@ struct estate *estate_open(const struct estate_options *options);
 /* Frees the estate, whose requests the store must not touch any more. NULL is fine. */
 void estate_close(struct estate *e);
 
-/* These three are used as rescue_next, rescue_answer and rescue_deadline are. */
+/* An estate is driven as a rescue is: see rescue_next, rescue_answer and rescue_deadline. */
 struct store_request *estate_next(struct estate *e, uint64_t now_ns);
 void estate_answer(struct estate *e, struct store_request *request, uint64_t now_ns);
 uint64_t estate_deadline(const struct estate *e);

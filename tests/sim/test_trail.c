@@ -439,7 +439,7 @@ static void a_lost_partition_takes_its_records_along(void **state)
     assert_int_equal(records(0), 0);
 }
 
-/* One kill for each millisecond of a move, from its first save on. */
+/* Kills a node in each millisecond of a move, from its first save on. */
 static void giver_or_receiver_may_be_killed_at_any_step_of_a_move(void **state)
 {
     bool has_moved = false;
