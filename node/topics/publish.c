@@ -125,11 +125,13 @@ static void publish_call(struct topics *ts, struct message *m)
 
 /* ---- letters ---- */
 
-/* An entity has answered what its view is. */
+/* An entity has answered what its view is. A question of an earlier epoch may have followed the
+ * entity to another node, and its answer lacks what has changed there since. */
 static void take_view(struct topics *ts, const struct letter *l)
 {
     struct topic *t = topic__find(ts, l->id, l->m.hash);
-    if (t == NULL || t->view == NULL || t->view->state != VIEW_ASKED || t->epoch == 0)
+    if (t == NULL || t->view == NULL || t->view->state != VIEW_ASKED || t->epoch == 0 ||
+        l->call_id != t->epoch)
         return;
     struct troupe_bytes none = {NULL, 0};
     if (l->status != TROUPE_OK && l->status != TROUPE_NOT_FOUND) {

@@ -28,6 +28,7 @@ static bool ask_entity(struct topics *ts, struct topic *t)
         return false;
     l->caller_kind = KIND_TOPIC;
     l->caller_hash = t->hash;
+    l->call_id = t->epoch;
     calls_post(ts->calls, &l->m);
     return true;
 }

@@ -154,6 +154,54 @@ static void only_the_last_batch_says_where_a_topic_stands(void **state)
     }
 }
 
+/* Returns the letter by which n1 has asked the entity for its view. */
+static struct letter *question(void)
+{
+    struct message *m = calls_take_posted(&parts->calls);
+    assert_non_null(m);
+    return letter_of(m);
+}
+
+static void show(struct letter *asks, const char *view)
+{
+    topics_take(topics, &letter_reply(&parts->calls, asks, TROUPE_OK, troupe_bytes_of(view))->m);
+    letter_free(asks);
+    topics_flush(topics);
+}
+
+static void assert_shown(struct node_all_call *c, const char *view)
+{
+    const Troupe__Peer__News *news = heard(c);
+    assert_non_null(news);
+    assert_true(news->topics[0]->view_told);
+    assert_int_equal(news->topics[0]->view.len, strlen(view));
+    assert_memory_equal(news->topics[0]->view.data, view, strlen(view));
+}
+
+static void leave_and_be_back(const char *topic)
+{
+    ownership_lose(&parts->ownership, pid_of(topic));
+    give_to_n2(topic);
+    topics_flush(topics);
+    ownership_take(&parts->ownership, pid_of(topic), 7);
+    topics_flush(topics);
+}
+
+/* The first question follows the entity to n2, where it changes behind its answer. */
+static void a_view_that_was_asked_for_in_an_earlier_epoch_is_not_taken(void **state)
+{
+    (void)state;
+    const struct interest_of note = {.topic = "note:1", .view = true};
+    node_all_own(&node_all, pid_of("note:1"));
+    listen(1, 1, &note, 1);
+    struct letter *early = question();
+    leave_and_be_back("note:1");
+    struct node_all_call *c = listen(2, 1, &note, 1);
+    show(early, "one");
+    show(question(), "two");
+    assert_shown(c, "two");
+}
+
 /* ---- n1 follows n2 ---- */
 
 static void what_does_not_follow_is_not_taken(void **state)
@@ -327,6 +375,7 @@ int main(void)
         STORY(a_listener_hears_that_a_topic_moves),
         STORY(who_does_not_ask_any_more_is_forgotten),
         STORY(only_the_last_batch_says_where_a_topic_stands),
+        STORY(a_view_that_was_asked_for_in_an_earlier_epoch_is_not_taken),
         STORY(what_does_not_follow_is_not_taken),
         STORY(a_copy_is_told_while_it_is_known_to_be_right),
         STORY(a_copy_ends_when_its_owner_changes),
