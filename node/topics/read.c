@@ -18,12 +18,13 @@ static struct troupe_bytes topic_of(const struct topics *ts, const struct messag
     return name_check_topic(topic, &why) == 0 ? topic : troupe_bytes(NULL, 0);
 }
 
-/* 0: the owner is to be asked. */
+/* 0: the owner is to be asked. A node that forwards a call takes the answer for the owner's, and
+ * may have told more than a copy here has. */
 static uint32_t max_age_ms(const struct message *m)
 {
     struct troupe_bytes payload = message_payload(m);
     ProtobufCMessage *message;
-    if (payload.len == 0 ||
+    if (payload.len == 0 || m->request->rpc->hops > 0 ||
         unpack_message(m->request->arena, &troupe__rpc__view_request__descriptor, payload,
                        &message) != 0)
         return 0;
@@ -38,8 +39,11 @@ bool topics_read_view(struct topics *ts, struct message *m)
     struct topic *t = topic.len == 0 ? NULL : topic__take(ts, topic);
     if (t == NULL || !view__is_ready(ts, t) || t->source == NULL || t->view == NULL)
         return false;
+    source__check_clocks(ts);
     uint64_t fresh_ns = t->source->fresh_ns;
-    if (fresh_ns < t->view->floor_ns || fresh_ns + age_ms * NS_PER_MS < ts->fx->now.mono_ns)
+    /* The clocks may have gone from one end of what is no jump to the other. */
+    uint64_t latest_ns = ts->fx->now.mono_ns + 2 * NS_PER_MS * JUMP_MS;
+    if (fresh_ns == 0 || fresh_ns < t->view->floor_ns || fresh_ns + age_ms * NS_PER_MS < latest_ns)
         return false;
     struct troupe_bytes view = view__bytes(t);
     if (view.data == NULL)

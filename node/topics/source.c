@@ -23,6 +23,7 @@ struct source_ask {
     struct arena arena;
     struct rpc_call call;
     uint32_t node, number;
+    uint32_t jumps_n; /* of the clocks, when it was sent */
     uint64_t session, sent_ns;
 };
 
@@ -39,6 +40,17 @@ static void reset(struct topics *ts, struct source *s)
         t->told = false;
         view__forget(ts, t);
     }
+}
+
+void source__check_clocks(struct topics *ts)
+{
+    int64_t clocks_ms = (int64_t)ts->fx->now.wall_ms - (int64_t)(ts->fx->now.mono_ns / NS_PER_MS);
+    if (llabs(clocks_ms - ts->clocks_ms) < JUMP_MS)
+        return;
+    ts->clocks_ms = clocks_ms;
+    ts->jumps_n++;
+    for (struct list *l = ts->sources.next; l != &ts->sources; l = l->next)
+        LIST_ENTRY(l, struct source, link)->fresh_ns = 0;
 }
 
 /* ---- answers ---- */
@@ -69,7 +81,8 @@ static bool read_answer(struct topics *ts, struct source *s, struct source_ask *
     s->failures = 0;
     /* They are of the end of held_ms, which the other clock has measured in whole ms. */
     uint64_t fresh_ns = ask->sent_ns + (news->held_ms > 0 ? news->held_ms - 1 : 0) * NS_PER_MS;
-    if (news->more || fresh_ns > ts->fx->now.mono_ns)
+    source__check_clocks(ts);
+    if (news->more || ask->jumps_n != ts->jumps_n || fresh_ns > ts->fx->now.mono_ns)
         return true;
     s->fresh_ns = s->heard_ns = fresh_ns;
     watch__confirm(ts);
@@ -183,6 +196,7 @@ static void listen_to(struct topics *ts, struct source *s, uint32_t hold_ms)
     ask->number = ++s->number;
     ask->session = s->session;
     ask->sent_ns = ts->fx->now.mono_ns;
+    ask->jumps_n = ts->jumps_n;
     ask->peer.rpc =
         (struct rpc_request){.timeout_ms = LISTEN_MS, .calls = &ask->call, .calls_n = 1};
     ask->peer.deadline_ns = ts->fx->now.mono_ns + LISTEN_MS * NS_PER_MS;

@@ -93,6 +93,7 @@ void topics_flush(struct topics *ts)
     if (ts->topics_n == 0 && list_is_empty(&ts->listeners) && list_is_empty(&ts->sources))
         return;
     topic__follow_ownership(ts);
+    source__check_clocks(ts);
     if (ts->fx->now.mono_ns >= ts->tick_ns) {
         count_rate(ts);
         topic__tick(ts);

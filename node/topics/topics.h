@@ -86,6 +86,8 @@ struct topics {
     struct list listeners; /* other nodes that follow topics of ours */
     struct list sources;   /* other nodes whose topics we follow */
     uint64_t session;      /* the latest one of ours with a source */
+    int64_t clocks_ms;     /* the wall clock less the monotonic one, at their last jump */
+    uint32_t jumps_n;      /* of that difference */
 
     struct list rings, views; /* see the limits above */
     size_t ring_bytes, view_bytes;

@@ -11,6 +11,7 @@ enum {
     UNUSED_MS = 15000,      /* a topic that nobody wants is kept so long, for who comes back */
     VIEW_UNREAD_MS = 30000, /* copies of a view are not kept up after that */
     HOLD_MS = 500,          /* another node is answered after that, news or not */
+    JUMP_MS = 10,           /* the wall clock and the monotonic one part by less, or have jumped */
 };
 
 /* Behind an event. epoch 0: nowhere. */
@@ -274,6 +275,9 @@ void source__detach(struct topic *t);
 /* Has the source told something about the topic. */
 void source__tell(struct topic *t);
 
+/* Forgets how fresh the sources' news are, if the clocks have jumped: the machine may have stood
+ * still together with the monotonic one. */
+void source__check_clocks(struct topics *ts);
 /* Sends what is due to the sources. */
 void source__flush(struct topics *ts);
 uint64_t source__next_ns(const struct topics *ts);

@@ -1,5 +1,6 @@
 /* Stories of views: what an entity shows, read on its owner and on other nodes. A board shows all
  * texts that were put up, here a letter each, so the length of its view says how new it is. */
+#include "node/runtime/runtime_impl.h"
 #include "tests/sim/watching.h"
 
 static struct troop_answer read_view(uint32_t n, const char *id, uint32_t max_age_ms)
@@ -100,14 +101,14 @@ static void other_nodes_keep_copies_of_what_is_read(void **state)
 
 enum { PUTS_MAX = 2000 };
 
-struct history {
+struct story {
     uint64_t done_ns[PUTS_MAX]; /* when the put was answered that made the view so long */
     size_t n;
     size_t served[3]; /* by each node, at most */
     uint32_t reads, copies;
 };
 
-static void put_one(struct history *h, uint32_t n, const char *id)
+static void put_one(struct story *h, uint32_t n, const char *id)
 {
     struct troop_answer a = tell_board(n, id, "put_safe", "x");
     if (a.status == TROUPE_OK)
@@ -116,7 +117,7 @@ static void put_one(struct history *h, uint32_t n, const char *id)
         fail_msg("%s", a.message);
 }
 
-static void read_one(struct history *h, uint32_t n, const char *id, uint32_t max_age_ms)
+static void read_one(struct story *h, uint32_t n, const char *id, uint32_t max_age_ms)
 {
     uint64_t begun_ns = t.now.mono_ns;
     size_t due = 0;
@@ -134,7 +135,7 @@ static void read_one(struct history *h, uint32_t n, const char *id, uint32_t max
 }
 
 /* Reads on all nodes, some of which want a copy and some the owner, while the view changes. */
-static void read_on(struct history *h, const char *id, uint32_t writer, uint32_t ms)
+static void read_on(struct story *h, const char *id, uint32_t writer, uint32_t ms)
 {
     static const uint32_t ages[] = {1000, 700, 0, 2000, 300, 1000, 600};
     uint64_t end_ns = t.now.mono_ns + ms * TROOP_MS;
@@ -150,7 +151,7 @@ static void read_on(struct history *h, const char *id, uint32_t writer, uint32_t
 static void no_view_is_older_than_promised(void **state)
 {
     (void)state;
-    static struct history h;
+    static struct story h;
     memset(&h, 0, sizeof h);
     start_calm(2);
     put_one(&h, 0, "b1");
@@ -170,6 +171,59 @@ static void no_view_is_older_than_promised(void **state)
     read_on(&h, "b1", (owner + 1) % 3, 2000);
     print_message("%u reads, %u of them from copies; %zu changes\n", h.reads, h.copies, h.n);
     assert_true(h.copies > h.reads / 3);
+}
+
+/* Has node n keep a copy of the view, which is "a". */
+static void keep_copy(uint32_t n, const char *id)
+{
+    assert_view(n, id, 1000, "a");
+    troop_run(&t, 1100);
+    assert_true(read_view(n, id, 1000).took_ns < TROOP_MS);
+}
+
+/* The monotonic clock stands still with the machine, so only the wall clock knows how old the copy
+ * is. The listen that was out is answered meanwhile, and its news are as old. */
+static void a_copy_ages_while_its_machine_stands_still(void **state)
+{
+    (void)state;
+    char id[16];
+    start_calm(2);
+    board_on(0, "n1", id);
+    put(1, id, "a");
+    keep_copy(0, id);
+    t.nodes[0].paused = true;
+    troop_run(&t, 600);
+    put(1, id, "b");
+    troop_run(&t, 2400);
+    t.nodes[0].behind_ns += 2400 * TROOP_MS;
+    t.nodes[0].paused = false;
+    assert_view(0, id, 2000, "ab");
+    troop_run(&t, 1100);
+    assert_true(read_view(0, id, 1000).took_ns < TROOP_MS);
+}
+
+/* Node 0 has shown what the owner shows. Then it takes node 2 for the owner, whose copy is young
+ * enough, but older than that. */
+static void a_forwarded_read_is_not_answered_from_a_copy(void **state)
+{
+    (void)state;
+    char id[16];
+    start_calm(3);
+    board_on(0, "n1", id);
+    put(1, id, "a");
+    keep_copy(2, id);
+    t.answer_ns = 400 * TROOP_MS; /* of the listen that node 2 has out */
+    put(1, id, "b");
+    troop_run(&t, 2);
+    t.answer_ns = 0;
+    assert_view(0, id, 0, "ab");
+
+    struct runtime *rt = t.nodes[0].rt;
+    uint32_t pid = name_partition(name_hash(troupe_bytes_of("board"), troupe_bytes_of(id)),
+                                  rt->self.partition_bits);
+    assert_true(ownership_learn(&rt->ownership, pid, rt->ownership.entries[pid].epoch,
+                                nodes_find(&rt->members.nodes, troupe_bytes_of("n2"))));
+    assert_view(0, id, 2000, "ab");
 }
 
 /* ---- an entity that cannot run ---- */
@@ -249,9 +303,14 @@ static void who_watches_sees_that_it_is_purged(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        BOARDS(a_view_is_what_its_entity_shows),         BOARDS(a_view_waits_for_the_commit),
-        BOARDS(other_nodes_keep_copies_of_what_is_read), BOARDS(no_view_is_older_than_promised),
-        BOARDS(one_that_cannot_run_holds_up_nobody),     BOARDS(who_watches_sees_that_it_is_purged),
+        BOARDS(a_view_is_what_its_entity_shows),
+        BOARDS(a_view_waits_for_the_commit),
+        BOARDS(other_nodes_keep_copies_of_what_is_read),
+        BOARDS(no_view_is_older_than_promised),
+        BOARDS(one_that_cannot_run_holds_up_nobody),
+        BOARDS(who_watches_sees_that_it_is_purged),
+        BOARDS(a_copy_ages_while_its_machine_stands_still),
+        BOARDS(a_forwarded_read_is_not_answered_from_a_copy),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -29,7 +29,6 @@ enum {
     SLACK_MS = 500,
     CALM_S = 5,
     SETTLE_S = 30,
-    JUMP_MS = 10000, /* a clock that stood still is wrong about ages for so long */
     PACKED_BYTES = 256,
 };
 
@@ -42,7 +41,9 @@ struct caller_of_post {
     uint32_t life; /* of the post, when the call was made */
     uint64_t ticket, waits_until_ns, begun_ns;
     uint32_t node, home, max_age_ms;
-    uint64_t last; /* a watcher: what it has seen; a putter: the call's sequence */
+    /* A watcher: what it has seen; a putter: the call's sequence; a reader: what its node had told
+     * when the call began. */
+    uint64_t last;
     char token[48];
 };
 
@@ -288,14 +289,14 @@ static void read_answered(void *data, uint64_t ticket, const struct rpc_reply *r
         return;
     uint64_t n = number_in(r->payload.data, r->payload.len), age_ns = c->max_age_ms * WORLD_MS;
     uint64_t due = acked_by(p, c->begun_ns > age_ns ? c->begun_ns - age_ns : 0);
-    bool stood = w->nodes[c->node].stands_until_ns + JUMP_MS * WORLD_MS > w->now_ns;
-    if (r->status == TROUPE_OK && !stood) {
+    if (r->status == TROUPE_OK) {
         if (n < due)
             world_fail(w, "post/%s: %s shows %" PRIu64 ", and %" PRIu64 " is older than %u ms",
                        p->id, w->nodes[c->node].client, n, due, c->max_age_ms);
-        if (n < p->told[c->node])
+        if (n < c->last)
             world_fail(w, "post/%s: %s shows %" PRIu64 ", and has shown %" PRIu64 " before", p->id,
-                       w->nodes[c->node].client, n, p->told[c->node]);
+                       w->nodes[c->node].client, n, c->last);
+        p->told[c->node] = n > p->told[c->node] ? n : p->told[c->node];
         w->stats.views++;
     }
     think(c);
@@ -321,6 +322,7 @@ static void read_view(struct caller_of_post *c)
         .method = troupe_bytes_of("$view"),
         .payload = troupe_bytes(packed, troupe__rpc__view_request__pack(&request, packed))};
     ask(c, &call, read_answered);
+    c->last = p->told[c->node];
 }
 
 /* ---- the story ---- */
