@@ -143,6 +143,9 @@ static void apply_map(struct ownership_part *st, const struct store_owners *map,
             take_older_owner(st, map, pid, owner_of(map, numbers, pid));
         } else if (recheck && !is_confirmed(st, map, pid)) {
             claims_fenced(st, pid, false);
+            /* Gossip does not tell again what it has told while the partition was held here. */
+            if (claims_learn(st, pid, epoch, owner_of(map, numbers, pid), false))
+                owner_gossip_tell(st, pid);
         } else if (recheck) {
             UPCALL(st->fx->upcalls, confirmed, pid);
         }

@@ -53,6 +53,16 @@ void source__check_clocks(struct topics *ts)
         LIST_ENTRY(l, struct source, link)->fresh_ns = 0;
 }
 
+bool source__any_fails(const struct topics *ts)
+{
+    for (struct list *l = ts->sources.next; l != &ts->sources; l = l->next) {
+        const struct source *s = LIST_ENTRY(l, struct source, link);
+        if (s->topics_n > 0 && s->failures > 0)
+            return true;
+    }
+    return false;
+}
+
 /* ---- answers ---- */
 
 static void ask_free(struct source_ask *ask)

@@ -3,6 +3,8 @@
 
 #include "node/topics/topics_impl.h"
 
+enum { UNHEARD_MS = 3000 /* gossip has told of a topic's new owner by then */ };
+
 void topics_init(struct topics *ts)
 {
     struct list *lists[] = {&ts->polls, &ts->ready,   &ts->news, &ts->listeners,
@@ -88,6 +90,29 @@ static void count_rate(struct topics *ts)
     ts->rate_n = ts->published_n;
 }
 
+/* A wrong owner says `moved` whenever it is asked, so a topic need not be unheard at each tick. */
+static void note_unheard(struct topics *ts)
+{
+    uint64_t now_ns = ts->fx->now.mono_ns;
+    if (ts->self->phase != RUNTIME_SERVING || !members_is_on(ts->members) ||
+        (!ts->homeless && !source__any_fails(ts)))
+        return;
+    if (now_ns - ts->unheard_ns > UNHEARD_MS * NS_PER_MS)
+        ts->unheard_since_ns = now_ns;
+    ts->unheard_ns = now_ns;
+    if (now_ns - ts->unheard_since_ns < UNHEARD_MS * NS_PER_MS)
+        return;
+    ts->unheard_since_ns = now_ns;
+    ts->doubts_owners = true;
+}
+
+bool topics_take_doubt(struct topics *ts)
+{
+    bool doubts = ts->doubts_owners;
+    ts->doubts_owners = false;
+    return doubts;
+}
+
 void topics_flush(struct topics *ts)
 {
     if (ts->topics_n == 0 && list_is_empty(&ts->listeners) && list_is_empty(&ts->sources))
@@ -96,6 +121,7 @@ void topics_flush(struct topics *ts)
     source__check_clocks(ts);
     if (ts->fx->now.mono_ns >= ts->tick_ns) {
         count_rate(ts);
+        note_unheard(ts);
         topic__tick(ts);
         listen__tick(ts);
         watch__tick(ts);

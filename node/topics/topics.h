@@ -69,7 +69,9 @@ struct topics {
     uint64_t changes_n;       /* the ownership's, when it was last compared with the homes */
     uint64_t tick_ns;
     uint32_t sweep_pid;
-    bool homeless;  /* some topic has nobody whom it could be heard from */
+    uint64_t unheard_since_ns, unheard_ns; /* the first and the last tick with an unheard topic */
+    bool doubts_owners;                    /* see topics_take_doubt */
+    bool homeless;                         /* some topic has nobody whom it could be heard from */
     uint64_t stamp; /* not below the number of any event that this node has counted */
 
     struct list polls, ready; /* all that are held; those that may have an answer */
@@ -131,6 +133,9 @@ void topics_view_was_read(struct topics *ts, const struct message *m);
 
 /* Tells whoever waits. To be called at each collect, when it is known whether the lease stands. */
 void topics_flush(struct topics *ts);
+/* Returns whether topics have gone unheard for so long that the map of owners may be wrong, once
+ * each time. Calls mend a wrong entry on their way, and watchers make no calls. */
+bool topics_take_doubt(struct topics *ts);
 /* Returns when topics_flush has something to do; UINT64_MAX: not before something else happens. */
 uint64_t topics_next_ns(const struct topics *ts);
 /* Does what a timer of type TIMER_POLL or TIMER_LISTEN, which has fired, is for. */

@@ -278,6 +278,8 @@ void source__tell(struct topic *t);
 /* Forgets how fresh the sources' news are, if the clocks have jumped: the machine may have stood
  * still together with the monotonic one. */
 void source__check_clocks(struct topics *ts);
+/* Returns whether some source of topics has not answered its last listen as it should. */
+bool source__any_fails(const struct topics *ts);
 /* Sends what is due to the sources. */
 void source__flush(struct topics *ts);
 uint64_t source__next_ns(const struct topics *ts);

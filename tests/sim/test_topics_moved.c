@@ -1,5 +1,6 @@
 /* Stories of topics whose partitions move, whose owners die, and whose nodes cannot reach each
  * other: a watcher that keeps its token sees every event, or is told that some may be missing. */
+#include "node/runtime/runtime_impl.h"
 #include "tests/sim/watching.h"
 
 enum { WATCHERS = 3 };
@@ -188,6 +189,78 @@ static void a_node_that_stood_still_catches_up(void **state)
     assert_all_saw(watchers, last, 1);
 }
 
+/* ---- who does not know the owner ---- */
+
+static uint32_t partition_of(const char *topic)
+{
+    return name_partition(name_topic_hash(troupe_bytes_of(topic)),
+                          t.nodes[0].rt->self.partition_bits);
+}
+
+static void slow_maps_of_0(struct troop *troop, uint32_t n, const struct store_request *request,
+                           struct troop_fate *fate)
+{
+    if (n == 0 && request->op == STORE_OWNERS)
+        fate->to_ns = 3000 * TROOP_MS;
+}
+
+/* A failover loses the claims by which node 0 got partitions of node 2, which comes back and has
+ * them again. Node 0 hears that by gossip while it still holds them, and then from the store. */
+static void who_loses_a_partition_knows_its_owner(void **state)
+{
+    (void)state;
+    bool of_2[PARTITIONS];
+    char topic[32];
+    start_calm(3);
+    troop_run(&t, 3000);
+    for (uint32_t pid = 0; pid < PARTITIONS; pid++)
+        of_2[pid] = ownership_is_held(&t.nodes[2].rt->ownership, pid);
+    assert_true(store_memory_keep(t.store));
+    troop_crash(&t, 2);
+    assert_true(troop_until(&t, is_balanced, 2, 30000));
+    int i = 0;
+    do
+        snprintf(topic, sizeof topic, "news%d", i++);
+    while (!of_2[partition_of(topic)] ||
+           !ownership_is_held(&t.nodes[0].rt->ownership, partition_of(topic)));
+
+    t.on_store = slow_maps_of_0;
+    store_memory_fail_over(t.store);
+    assert_true(troop_until(&t, is_suspended, 0, 2000));
+    t.nodes[2].believes = STORE_FATE_BURIED;
+    t.nodes[2].believes_own = true;
+    start_node(2);
+    assert_true(troop_until(&t, serves, 0, 20000));
+    struct watcher w = watcher_of(topic);
+    assert_true(watch_until(&w, 0, "!", 500));
+}
+
+/* Node 0 takes nobody for the owner, or the wrong node, or one that refuses. No call is made that
+ * would mend that, and the gossiped maps agree. */
+static void a_wrong_owner_is_mended_for_watchers(void **state)
+{
+    static const char *const wrong[] = {"nobody", "n2", "n3"};
+    (void)state;
+    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
+        char id[16], topic[32];
+        close_story(NULL);
+        open_boards(NULL);
+        start_calm(4);
+        board_on(0, "n1", id);
+        troop_run(&t, 30000);
+        snprintf(topic, sizeof topic, "board:%s", id);
+        struct runtime *rt = t.nodes[0].rt;
+        uint32_t pid = partition_of(topic);
+        assert_true(ownership_learn(&rt->ownership, pid, rt->ownership.entries[pid].epoch,
+                                    nodes_find(&rt->members.nodes, troupe_bytes_of(wrong[i]))));
+        t.nodes[3].refuses = TROUPE_UNAVAILABLE;
+        struct watcher w = watcher_of(topic);
+        assert_true(watch_until(&w, 0, "!", 5000));
+    }
+}
+
+/* ---- entities that subscribe ---- */
+
 static void assert_entity_heard(uint32_t n, const char *id, const char *expected)
 {
     struct troop_answer a;
@@ -263,6 +336,8 @@ int main(void)
         BOARDS(a_gap_shows_when_the_owner_dies),
         BOARDS(a_cut_is_bridged_by_the_ring),
         BOARDS(a_node_that_stood_still_catches_up),
+        BOARDS(who_loses_a_partition_knows_its_owner),
+        BOARDS(a_wrong_owner_is_mended_for_watchers),
         BOARDS(an_entity_hears_that_events_may_be_missing),
         BOARDS(an_entity_that_subscribes_anew_may_have_missed_something),
     };
