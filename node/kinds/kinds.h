@@ -47,6 +47,16 @@ enum {
 _Static_assert((int)KINDS_MAX < (int)KIND_TOPIC && (int)METHODS_MAX <= (int)METHOD_IMPORT,
                "kinds are bytes, as are their own methods");
 
+/* A method that every kind has. */
+struct built_in {
+    const char *name;
+    const ProtobufCMessageDescriptor *request, *response; /* NULL: none, or the kind says which */
+    const char *operators_do; /* in "only operators … entities"; NULL: entities may call it, too */
+    const char *too_old;      /* ends "the node is too old to …"; NULL: that node's word stands */
+};
+
+extern const struct built_in methods_built_in[]; /* from METHOD_IMPORT on */
+
 struct borrowed_layout;
 struct kinds;
 
@@ -119,6 +129,11 @@ const char *kind_method_name(const struct kind *kind, uint16_t method);
 static inline bool method_is_built_in(int method)
 {
     return method >= METHOD_IMPORT;
+}
+/* Returns the description of a method that every kind has; NULL: the method is a kind's own. */
+static inline const struct built_in *method_built_in(int method)
+{
+    return method_is_built_in(method) ? &methods_built_in[method - METHOD_IMPORT] : NULL;
 }
 /* Notes whether this node can run the kind from now on, as it can at first. The others are told;
  * calls go to a node that can, or are refused. Its entities in memory are the caller's business. */

@@ -86,6 +86,7 @@ static void answer_request(struct router *router, const struct forward *f, struc
 static void answer(struct router *router, const struct forward *f, struct message *m,
                    const struct rpc_result *result)
 {
+    const struct built_in *b = method_built_in(m->method);
     bool elsewhere = result->status == TROUPE_UNAVAILABLE && result->owner != NULL;
     if (elsewhere) { /* not executed there: the owner is somebody else */
         learn_owner(router, m->pid, result->owner);
@@ -96,14 +97,9 @@ static void answer(struct router *router, const struct forward *f, struct messag
         message_refuse(router->calls, m, TROUPE_UNKNOWN,
                        "the call was executed, and its answer was lost when the entity moved to a "
                        "node of an older version. Read the state before trying again");
-    } else if (m->method == METHOD_IMPORT && result->status == TROUPE_UNIMPLEMENTED) {
+    } else if (result->status == TROUPE_UNIMPLEMENTED && b != NULL && b->too_old != NULL) {
         message_refuse(router->calls, m, TROUPE_UNIMPLEMENTED,
-                       "not executed: the entity's node is too old to import states. Upgrade all "
-                       "nodes, and import again");
-    } else if (m->method == METHOD_KEEPER && result->status == TROUPE_UNIMPLEMENTED) {
-        message_refuse(router->calls, m, TROUPE_UNIMPLEMENTED,
-                       "not executed: the entity's node is too old to take entities or give them "
-                       "back. Upgrade all nodes, and try again");
+                       "not executed: the entity's node is too old to %s", b->too_old);
     } else if (m->unsure && rpc_result_is_refusal(result)) { /* of this attempt: says nothing */
         message_refuse(router->calls, m, (enum troupe_status)result->status, "%.*s",
                        (int)result->message.len, (const char *)result->message.data);

@@ -3,12 +3,8 @@
  */
 #include <stdio.h>
 
-#include "inventory.pb-c.h"
-#include "keeper.pb-c.h"
 #include "node/entities/copies.h"
 #include "node/routing/routing_impl.h"
-#include "status.pb-c.h"
-#include "topic.pb-c.h"
 
 enum {
     LETTER_PARKED_MS = 10000, /* a letter waits so long for its partition */
@@ -49,36 +45,11 @@ bool route_method(const struct router *router, struct troupe_bytes kind, struct 
     int at = k == NULL ? -1 : kind_method(k, method);
     if (at < 0)
         return false;
-    if (at == METHOD_GET) {
-        *response = k->def->state;
-        return true;
-    }
-    if (at == METHOD_PLANS) {
-        *request = &troupe__rpc__plans_request__descriptor;
-        *response = &troupe__rpc__plans__descriptor;
-        return true;
-    }
-    if (at == METHOD_IMPORT) {
-        *request = &troupe__rpc__import_request__descriptor;
-        *response = &troupe__rpc__import__descriptor;
-        return true;
-    }
-    if (at == METHOD_KEEPER) {
-        *request = &troupe__rpc__keeper_request__descriptor;
-        *response = &troupe__rpc__keeper__descriptor;
-        return true;
-    }
-    if (at == METHOD_PURGE) {
-        *response = &troupe__rpc__purge__descriptor;
-        return true;
-    }
-    if (at == METHOD_VIEW) {
-        *request = &troupe__rpc__view_request__descriptor;
-        *response = k->def->view;
-        return true;
-    }
-    *request = k->def->methods[at].request;
-    *response = k->def->methods[at].response;
+    const struct built_in *b = method_built_in(at);
+    *request = b != NULL ? b->request : k->def->methods[at].request;
+    *response = b != NULL ? b->response : k->def->methods[at].response;
+    if (at == METHOD_GET || at == METHOD_VIEW)
+        *response = at == METHOD_GET ? k->def->state : k->def->view;
     return true;
 }
 
@@ -190,13 +161,11 @@ static void deliver_topic(struct router *router, struct message *m, bool ready)
 /* Refuses an entity's letter for a method of operators: at the owner it would be a node's call. */
 static bool refuse_from_entity(struct router *router, struct message *m)
 {
-    if (m->type == MESSAGE_REPLY ||
-        (m->method != METHOD_IMPORT && m->method != METHOD_PURGE && m->method != METHOD_KEEPER))
+    const struct built_in *b = method_built_in(m->method);
+    if (m->type == MESSAGE_REPLY || b == NULL || b->operators_do == NULL)
         return false;
     message_refuse(router->calls, m, TROUPE_PERMISSION_DENIED, "only operators %s entities",
-                   m->method == METHOD_IMPORT  ? "import"
-                   : m->method == METHOD_PURGE ? "purge"
-                                               : "take and give back");
+                   b->operators_do);
     return true;
 }
 

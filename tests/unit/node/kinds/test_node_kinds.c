@@ -156,6 +156,13 @@ static void kinds_and_methods_are_found_by_name(void **state)
     for (size_t len = 5; len <= sizeof book; len++)
         assert_int_equal(kind_method(k, troupe_bytes(book, len)), -1);
     assert_int_equal(kind_method(k, troupe_bytes_of("$get")), METHOD_GET);
+    assert_int_equal(kind_method(k, troupe_bytes_of("$import")), METHOD_IMPORT);
+    assert_int_equal(kind_method(k, troupe_bytes_of("$keeper")), METHOD_KEEPER);
+    assert_int_equal(kind_method(k, troupe_bytes_of("$plans")), METHOD_PLANS);
+    assert_int_equal(kind_method(k, troupe_bytes_of("$purge")), METHOD_PURGE);
+    assert_int_equal(kind_method(k, troupe_bytes_of("$view")), METHOD_VIEW);
+    assert_int_equal(kind_method(k, troupe_bytes_of("")), -1);
+    assert_string_equal(kind_method_name(k, METHOD_LATER), "");
     node_parts_close(&p);
 }
 
