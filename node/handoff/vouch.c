@@ -11,8 +11,6 @@
  * question, and if it stays silent, the store's map tells whose the partitions are (incoming.c).
  * The giver runs an older program: it does not know the question, and its word is taken without a
  * token. */
-#include <stdlib.h>
-
 #include "node/handoff/handoff_impl.h"
 
 enum { ANSWER_MS = 2000 };
@@ -38,19 +36,10 @@ struct peer_answer handoff_vouch(struct handoffs *hs, const Troupe__Peer__Vouch 
 /* ---- the answer ---- */
 
 struct question {
-    struct runtime_peer_request peer;
-    struct arena arena;
-    struct rpc_call call;
+    struct peer_call call;
     uint32_t node;
     uint64_t from_generation, number; /* of the batch */
 };
-
-static void question_drop(struct runtime_peer_request *peer)
-{
-    struct question *q = LIST_ENTRY(peer, struct question, peer);
-    arena_close(&q->arena);
-    free(q);
-}
 
 static void vouched(struct handoffs *hs, struct incoming *in)
 {
@@ -87,13 +76,13 @@ static void unanswered(struct handoffs *hs, struct incoming *in)
 static void question_done(void *owner, struct runtime_peer_request *peer)
 {
     struct handoffs *hs = owner;
-    struct question *q = LIST_ENTRY(peer, struct question, peer);
+    struct question *q = LIST_ENTRY(peer, struct question, call.peer);
     struct incoming *in = incoming__of(hs, q->node, q->from_generation, q->number);
     const struct rpc_reply *reply = &peer->reply;
     bool answered = peer->error == 0 && reply->status == TROUPE_OK && reply->results_n == 1;
     enum troupe_status status =
         answered ? (enum troupe_status)reply->results[0].status : TROUPE_UNAVAILABLE;
-    question_drop(peer);
+    peer_call_free(peer);
     if (in == NULL || in->phase == INCOMING_ORPHAN)
         return;
     in->asking = false;
@@ -109,7 +98,8 @@ static void question_done(void *owner, struct runtime_peer_request *peer)
 
 /* ---- asking ---- */
 
-static bool fill_in(struct handoffs *hs, const struct incoming *in, struct question *q)
+/* NULL: out of memory. */
+static struct question *question_new(struct handoffs *hs, const struct incoming *in)
 {
     const struct node_info *giver = members_node(hs->members, in->node);
     Troupe__Peer__Transfer transfer = TROUPE__PEER__TRANSFER__INIT;
@@ -122,12 +112,10 @@ static bool fill_in(struct handoffs *hs, const struct incoming *in, struct quest
     vouch.transfer = &transfer;
     vouch.to = pack_binary(troupe_bytes_of(hs->self->config.name));
     vouch.token = in->token;
-    q->call = (struct rpc_call){.kind = troupe_bytes_of("$peer"),
-                                .id = troupe_bytes_of("self"),
-                                .method = troupe_bytes_of("vouch"),
-                                .payload = pack_message(&q->arena, &vouch.base)};
-    node_is_asked(giver, &q->peer);
-    return q->call.payload.data != NULL;
+    struct question *q = peer_call_new(sizeof *q, "vouch", &vouch.base);
+    if (q != NULL)
+        node_is_asked(giver, &q->call.peer);
+    return q;
 }
 
 void vouch__ask(struct handoffs *hs, struct incoming *in)
@@ -136,25 +124,14 @@ void vouch__ask(struct handoffs *hs, struct incoming *in)
         return;
     if (in->token == 0)
         in->token = effects_random(hs->fx) | 1;
-    struct question *q = calloc(1, sizeof *q);
+    struct question *q = question_new(hs, in);
     if (q == NULL)
         return;
-    arena_init(&q->arena, 0, 0);
-    if (!fill_in(hs, in, q)) {
-        question_drop(&q->peer);
-        return;
-    }
     in->asking = true;
     q->node = in->node;
     q->from_generation = in->from_generation;
     q->number = in->number;
-    q->peer.rpc = (struct rpc_request){.timeout_ms = ANSWER_MS, .calls = &q->call, .calls_n = 1};
-    q->peer.arena = &q->arena;
-    q->peer.deadline_ns = hs->fx->now.mono_ns + ANSWER_MS * NS_PER_MS;
-    q->peer.done = question_done;
-    q->peer.drop = question_drop;
-    q->peer.owner = hs;
-    peers_ask(hs->peers, &q->peer);
+    peers_call(hs->peers, &q->call, hs->fx->now.mono_ns, ANSWER_MS, hs, question_done);
 }
 
 bool vouch__is_true(struct handoffs *hs, struct incoming *in, uint64_t token)

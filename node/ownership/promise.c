@@ -6,8 +6,6 @@
  *
  * A node that registered after that renewal has promised nothing; it waits by itself, see
  * failover.c. */
-#include <stdlib.h>
-
 #include "node/ownership/ownership_impl.h"
 
 enum {
@@ -17,9 +15,7 @@ enum {
 };
 
 struct promise_request {
-    struct runtime_peer_request peer;
-    struct arena arena;
-    struct rpc_call call;
+    struct peer_call call;
     uint32_t node;
     uint64_t generation; /* of the run that is asked */
     uint64_t sent_ns;
@@ -58,13 +54,6 @@ struct peer_answer promise_asked(struct ownership_part *st, const Troupe__Peer__
 
 /* ---- asking ---- */
 
-static void drop(struct runtime_peer_request *peer)
-{
-    struct promise_request *r = LIST_ENTRY(peer, struct promise_request, peer);
-    arena_close(&r->arena);
-    free(r);
-}
-
 /* The lease lasts as long as the shortest promise. */
 static void prolong(struct ownership_part *st)
 {
@@ -90,7 +79,7 @@ static void prolong(struct ownership_part *st)
 static void done(void *owner, struct runtime_peer_request *peer)
 {
     struct ownership_part *st = owner;
-    struct promise_request *r = LIST_ENTRY(peer, struct promise_request, peer);
+    struct promise_request *r = LIST_ENTRY(peer, struct promise_request, call.peer);
     struct node_info *n = members_node(st->members, r->node);
     if (peer_is_ok(peer) && n != NULL) {
         n->promise_sent_ns = r->sent_ns;
@@ -98,42 +87,25 @@ static void done(void *owner, struct runtime_peer_request *peer)
         n->promise_generation = r->generation;
         prolong(st);
     }
-    drop(peer);
+    peer_call_free(peer);
 }
 
 static void ask(struct ownership_part *st, uint32_t node)
 {
     const struct node_info *n = members_node(st->members, node);
     Troupe__Peer__Promise p = TROUPE__PEER__PROMISE__INIT;
-    struct promise_request *r = calloc(1, sizeof *r);
-    if (r == NULL)
-        return;
-    arena_init(&r->arena, 0, 0);
-    struct troupe_bytes name = arena_copy(&r->arena, troupe_bytes_of(st->self->config.name));
-    p.from = pack_binary(name);
+    p.from = pack_binary(troupe_bytes_of(st->self->config.name));
     p.from_generation = st->self->generation;
     p.ttl_ms = st->self->config.lease_ttl_ms;
-    struct troupe_bytes packed = pack_message(&r->arena, &p.base);
-    if (name.data == NULL || packed.data == NULL) {
-        drop(&r->peer);
+    struct promise_request *r = peer_call_new(sizeof *r, "promise", &p.base);
+    if (r == NULL)
         return;
-    }
-    r->call = (struct rpc_call){.kind = troupe_bytes_of("$peer"),
-                                .id = troupe_bytes_of("self"),
-                                .method = troupe_bytes_of("promise"),
-                                .payload = packed};
     r->node = node;
     r->generation = n->row_generation;
     r->sent_ns = st->fx->now.mono_ns;
     r->lease_ns = st->lease->renewed_ns;
-    node_is_asked(n, &r->peer);
-    r->peer.rpc = (struct rpc_request){.timeout_ms = ANSWER_MS, .calls = &r->call, .calls_n = 1};
-    r->peer.arena = &r->arena;
-    r->peer.deadline_ns = st->fx->now.mono_ns + ANSWER_MS * NS_PER_MS;
-    r->peer.done = done;
-    r->peer.drop = drop;
-    r->peer.owner = st;
-    peers_ask(st->peers, &r->peer);
+    node_is_asked(n, &r->call.peer);
+    peers_call(st->peers, &r->call, r->sent_ns, ANSWER_MS, st, done);
 }
 
 static bool wants(const struct ownership_part *st)

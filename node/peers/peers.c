@@ -1,6 +1,10 @@
 /* The queue of requests to other nodes: see peers.h. */
 #include "node/peers/peers.h"
 
+#include <stdlib.h>
+
+#include "base/list.h"
+
 /* Tags, a varint of 32 bits, a fixed64, a varint of 8 bits, and uid, caller and trace with their
  * lengths. */
 _Static_assert(1 + 5 + 1 + 8 + 1 + 2 + 1 + 1 + STORE_UID_BYTES + 1 + 8 + 2 + 2 +
@@ -22,6 +26,43 @@ void peers_ask(struct peer_requests *peers, struct runtime_peer_request *peer)
     *peers->tail = peer;
     peers->tail = &peer->next;
     peers->out_n++;
+}
+
+void peer_call_free(struct runtime_peer_request *peer)
+{
+    struct peer_call *c = LIST_ENTRY(peer, struct peer_call, peer);
+    arena_close(&c->arena);
+    free(c);
+}
+
+void *peer_call_new(size_t size, const char *method, const ProtobufCMessage *payload)
+{
+    INVARIANT(size >= sizeof(struct peer_call));
+    struct peer_call *c = calloc(1, size);
+    if (c == NULL)
+        return NULL;
+    arena_init(&c->arena, 0, 0);
+    c->call = (struct rpc_call){.kind = troupe_bytes_of("$peer"),
+                                .id = troupe_bytes_of("self"),
+                                .method = troupe_bytes_of(method),
+                                .payload = pack_message(&c->arena, payload)};
+    c->peer.drop = peer_call_free;
+    if (c->call.payload.data != NULL)
+        return c;
+    peer_call_free(&c->peer);
+    return NULL;
+}
+
+void peers_call(struct peer_requests *peers, struct peer_call *c, uint64_t now_ns,
+                uint32_t timeout_ms, void *owner,
+                void (*done)(void *owner, struct runtime_peer_request *peer))
+{
+    c->peer.rpc = (struct rpc_request){.timeout_ms = timeout_ms, .calls = &c->call, .calls_n = 1};
+    c->peer.deadline_ns = now_ns + timeout_ms * NS_PER_MS;
+    c->peer.arena = &c->arena;
+    c->peer.owner = owner;
+    c->peer.done = done;
+    peers_ask(peers, &c->peer);
 }
 
 bool peers_are_out(const struct peer_requests *peers)
