@@ -1,4 +1,4 @@
-/* Stories of a worker's entities that change their keeper; test_keeper.c has those of kinds in C.
+/* Stories of a worker's entities that change their keeper; keeping.h is for those of kinds in C.
  */
 #include "tests/sim/test_workers.h"
 
