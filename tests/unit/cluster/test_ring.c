@@ -87,40 +87,47 @@ static void build(struct ring *ring, const struct cast *c)
 
 /* ---- the oracle ---- */
 
-/* That member asks for that partition at that time. */
+/* A member asks for a partition. */
 struct claim {
-    uint32_t turn, sub, pid, member;
+    uint32_t pid, member;
     uint64_t tie;
 };
 
-static int by_score(const void *a, const void *b)
+static int by_tie(const void *a, const void *b)
 {
     const struct claim *x = a, *y = b;
-    if (x->turn != y->turn)
-        return x->turn < y->turn ? -1 : 1;
-    if (x->sub != y->sub)
-        return x->sub < y->sub ? -1 : 1;
     return x->tie > y->tie ? -1 : x->tie < y->tie;
 }
 
-/* All claims there could be, best first. */
-static struct claim *all_claims(const struct cast *c, unsigned bits, size_t *n)
+/* All claims there could be, best first: by turn, then by sub-turn, then by tie. Those of a
+ * sub-turn are made when the earlier ones are used up, as most of the millions never count. */
+struct claims {
+    const struct cast *cast;
+    unsigned bits;
+    uint32_t turn, sub, at, n;
+    struct claim of_sub_turn[MEMBERS_MAX];
+};
+
+/* NULL: there is no more. */
+static const struct claim *next_claim(struct claims *all)
 {
-    uint32_t partitions = UINT32_C(1) << bits;
-    struct claim *claims = malloc(sizeof *claims * partitions * cast_weights(c));
-    *n = 0;
-    for (uint32_t m = 0; m < c->n; m++) {
-        struct troupe_bytes name = c->members[m].name;
-        uint64_t hash = XXH3_64bits_withSeed(name.data, name.len, RING_TURN_SEED);
-        for (uint32_t sub = 0; sub < c->members[m].weight; sub++) {
-            for (uint32_t turn = 0; turn < partitions; turn++) {
-                uint32_t pid = ring_turn_pid(ring_turn_key(hash, sub), turn, bits);
-                claims[(*n)++] = (struct claim){turn, sub, pid, m, ring_turn_tie(hash, pid)};
-            }
+    const struct cast *c = all->cast;
+    while (all->at == all->n) {
+        if (all->turn == UINT32_C(1) << all->bits)
+            return NULL;
+        all->at = all->n = 0;
+        for (uint32_t m = 0; m < c->n; m++) {
+            struct troupe_bytes name = c->members[m].name;
+            uint64_t hash = XXH3_64bits_withSeed(name.data, name.len, RING_TURN_SEED);
+            uint32_t pid = ring_turn_pid(ring_turn_key(hash, all->sub), all->turn, all->bits);
+            if (all->sub < c->members[m].weight)
+                all->of_sub_turn[all->n++] = (struct claim){pid, m, ring_turn_tie(hash, pid)};
         }
+        qsort(all->of_sub_turn, all->n, sizeof(struct claim), by_tie);
+        all->turn += all->n == 0;
+        all->sub = all->n == 0 ? 0 : all->sub + 1;
     }
-    qsort(claims, *n, sizeof *claims, by_score);
-    return claims;
+    return &all->of_sub_turn[all->at++];
 }
 
 static bool have_several_zones(const struct cast *c)
@@ -135,27 +142,31 @@ static bool have_several_zones(const struct cast *c)
 /* owners and backups: indexes into the cast, or -1. */
 static void oracle(const struct cast *c, unsigned bits, int *owners, int *backups)
 {
-    size_t n;
-    struct claim *claims = all_claims(c, bits, &n);
+    const uint32_t partitions = UINT32_C(1) << bits, weights = cast_weights(c);
+    const bool zones = have_several_zones(c);
+    const struct claim *claim;
     uint32_t shares[MEMBERS_MAX] = {0};
-    for (uint32_t pid = 0; pid < UINT32_C(1) << bits; pid++)
+    for (uint32_t pid = 0; pid < partitions; pid++)
         owners[pid] = backups[pid] = -1;
-    for (size_t i = 0; i < n; i++) {
-        uint32_t m = claims[i].member, pid = claims[i].pid;
-        uint32_t cap = ring_cap(UINT32_C(1) << bits, c->members[m].weight, cast_weights(c));
-        if (owners[pid] < 0 && shares[m] < cap) {
-            owners[pid] = (int)m;
+    struct claims all = {.cast = c, .bits = bits};
+    for (uint32_t left = partitions; left > 0 && (claim = next_claim(&all)) != NULL;) {
+        uint32_t m = claim->member;
+        if (owners[claim->pid] < 0 &&
+            shares[m] < ring_cap(partitions, c->members[m].weight, weights)) {
+            owners[claim->pid] = (int)m;
             shares[m]++;
+            left--;
         }
     }
-    bool zones = have_several_zones(c);
-    for (size_t i = 0; i < n; i++) {
-        int m = (int)claims[i].member, o = owners[claims[i].pid];
-        if (backups[claims[i].pid] < 0 && m != o &&
-            (!zones || c->members[m].zone != c->members[o].zone))
-            backups[claims[i].pid] = m;
+    all = (struct claims){.cast = c, .bits = bits};
+    for (uint32_t left = partitions; left > 0 && (claim = next_claim(&all)) != NULL;) {
+        int m = (int)claim->member, o = owners[claim->pid];
+        if (backups[claim->pid] < 0 && m != o &&
+            (!zones || c->members[m].zone != c->members[o].zone)) {
+            backups[claim->pid] = m;
+            left--;
+        }
     }
-    free(claims);
 }
 
 static bool is_named(const struct ring *ring, uint32_t index, const struct cast *c, int member)
@@ -370,14 +381,18 @@ static void owners_in_cast(const struct ring *ring, const struct cast *c, uint16
         owners[pid] = places[ring_owner(ring, pid)];
 }
 
-/* The cast joins one by one, up to its n (leaving in the opposite order moves the same); the worst
- * ratio of partitions moved to the newcomer's share from 2 to `to` members. *mean: over all. */
-static double grow(struct cast *c, uint32_t partitions, uint32_t to, double *mean)
+/* Ratios of the partitions moved to the newcomer's share. */
+struct growth {
+    double worst_to_45, worst, mean;
+};
+
+/* The cast joins one by one, up to its n (leaving in the opposite order moves the same). */
+static struct growth grow(struct cast *c, uint32_t partitions)
 {
     static uint16_t before[PARTITIONS_MAX], after[PARTITIONS_MAX];
     struct ring ring = ring_new(partitions);
     uint32_t all = c->n;
-    double worst = 0, sum = 0;
+    struct growth g = {0};
     for (c->n = 1; c->n <= all; c->n++) {
         uint32_t moved = 0;
         build(&ring, c);
@@ -388,14 +403,15 @@ static double grow(struct cast *c, uint32_t partitions, uint32_t to, double *mea
         double ratio = (double)moved * cast_weights(c) / partitions / c->members[c->n - 1].weight;
         if (c->n == 1)
             continue;
-        sum += ratio;
-        if (c->n <= to && ratio > worst)
-            worst = ratio;
+        g.mean += ratio / (all - 1);
+        if (ratio > g.worst)
+            g.worst = ratio;
+        if (c->n <= 45)
+            g.worst_to_45 = g.worst;
     }
     ring_close(&ring);
     c->n = all;
-    *mean = sum / (all - 1);
-    return worst;
+    return g;
 }
 
 /* Names that clusters have, up to 100 members: the seed in ring.c sees to that. */
@@ -405,11 +421,10 @@ static void numbered_members_move_little(void **state)
     static const char *const prefixes[] = {"node-", "troupe-"};
     static struct cast c;
     for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++) {
-        double mean;
         cast_number(&c, prefixes[i], 100);
-        double worst = grow(&c, 4096, 100, &mean);
-        print_message("%s0 to 99: %.3f at worst, %.3f on average\n", prefixes[i], worst, mean);
-        assert_true(worst <= 1.2 && mean <= 1.05);
+        struct growth g = grow(&c, 4096);
+        print_message("%s0 to 99: %.3f at worst, %.3f on average\n", prefixes[i], g.worst, g.mean);
+        assert_true(g.worst <= 1.2 && g.mean <= 1.05);
     }
 }
 
@@ -420,14 +435,13 @@ static void any_members_move_little(void **state)
     static struct cast c;
     struct dice d = dice_new(59);
     for (int round = 0; round < 8; round++) {
-        double mean, worst;
         cast_random(&c, &d, 100, 1, 1);
-        worst = grow(&c, 4096, 45, &mean);
-        print_message("random names: %.3f at worst up to 45, %.3f on average\n", worst, mean);
-        assert_true(worst <= 1.2 && mean <= 1.05);
+        struct growth g = grow(&c, 4096);
+        print_message("random names: %.3f at worst up to 45, %.3f on average\n", g.worst_to_45,
+                      g.mean);
+        assert_true(g.worst_to_45 <= 1.2 && g.worst <= 1.4 && g.mean <= 1.05);
         if (round < 2)
-            assert_true(grow(&c, 16384, 100, &mean) <= 1.2);
-        assert_true(grow(&c, 4096, 100, &mean) <= 1.4);
+            assert_true(grow(&c, 16384).worst <= 1.2);
     }
 }
 
