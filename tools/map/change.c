@@ -142,3 +142,16 @@ bool change_note_behind(struct map_session *s, const char *kind, uint32_t timeou
     }
     return true;
 }
+
+bool change_check_given_back(struct map_session *s, const struct sqlmap *map, const char *sql)
+{
+    if (map->in.sql != NULL)
+        return true;
+    const char *id = db_value(&s->db, sql, DB_PARAMS(s->cluster_id, map->kind));
+    return id != NULL &&
+           (id[0] == '\0' ||
+            db_fail(&s->db,
+                    "the tables keep %s/%s, and without `-- in` it would count as gone. First: "
+                    "troupe take %s",
+                    map->kind, id, map->kind));
+}

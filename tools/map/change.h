@@ -25,6 +25,12 @@ bool change_facts(struct map_session *session, const char *kind, bool source,
 /* Prints why tables refuse entities of the kind. */
 bool change_print_refusals(struct map_session *session, const char *kind);
 
+/* Refuses to replace a map with `in` by one without, while the tables keep an entity that was given
+ * back: Troupe would keep everything, and have only a tombstone of that one. `sql` gives the id of
+ * such an entity, for a cluster's id and a kind. */
+bool change_check_given_back(struct map_session *session, const struct sqlmap *map,
+                             const char *sql);
+
 /* Runs `work` in a transaction that has the kind's map to itself. While others hold locks it begins
  * anew, until the time is over. */
 bool change_map(struct map_session *session, const char *kind, uint32_t timeout_ms,

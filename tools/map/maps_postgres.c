@@ -3,6 +3,7 @@
  * application comes last in a transaction. */
 #include <string.h>
 
+#include "tools/map/change.h"
 #include "tools/map/maps.h"
 #include "tools/map/query.h"
 #include "tools/map/rights.h"
@@ -217,22 +218,9 @@ static const char *write_row(struct map_session *s, const struct sqlmap *map, ui
                   map->takes ? "true" : "false"));
 }
 
-/* Refuses to replace a map with `in` by one without, while the tables keep an entity that was given
- * back: Troupe would keep everything, and have only a tombstone of that one. */
-static bool check_given_back(struct map_session *s, const struct sqlmap *map)
-{
-    static const char sql[] = "SELECT encode(id, 'escape') FROM (" GIVEN_BACK ") e"
-                              " WHERE (SELECT reads FROM troupe.map" OF_KIND ") LIMIT 1";
-    if (map->in.sql != NULL)
-        return true;
-    const char *id = db_value(&s->db, sql, DB_PARAMS(s->cluster_id, map->kind));
-    return id != NULL &&
-           (id[0] == '\0' ||
-            db_fail(&s->db,
-                    "the tables keep %s/%s, and without `-- in` it would count as gone. First: "
-                    "troupe take %s",
-                    map->kind, id, map->kind));
-}
+/* For change_check_given_back. */
+static const char ONE_GIVEN_BACK[] = "SELECT encode(id, 'escape') FROM (" GIVEN_BACK ") e"
+                                     " WHERE (SELECT reads FROM troupe.map" OF_KIND ") LIMIT 1";
 
 /* Adds a line for each `-- instead:` that no error will show. */
 static bool advise_on_calls(struct db *db, const struct sqlmap *map, const char *tables,
@@ -287,7 +275,7 @@ static bool install(struct map_session *s, const struct sqlmap *map, uint32_t re
     struct db *db = &s->db;
     struct query_in in;
     if (fix_path(db) == NULL || !check_rights(s, map) || !check_statements(db, map, &in) ||
-        !check_given_back(s, map) || !advise(s, map, installed))
+        !change_check_given_back(s, map, ONE_GIVEN_BACK) || !advise(s, map, installed))
         return false;
     const char *id = write_row(s, map, revision);
     if (id == NULL || !drop_functions(db, id) || (map->out_n > 0 && !make_out(db, map, id)))

@@ -6,6 +6,7 @@
 #include <uv.h>
 
 #include "storage/sqlite/map.h"
+#include "tools/map/change.h"
 #include "tools/map/query.h"
 
 enum {
@@ -136,23 +137,11 @@ static bool forget_keepers(struct map_session *s, const char *kind)
            run_for(s, kind, "DELETE FROM troupe_changed" OF_KIND);
 }
 
-/* Refuses to replace a map with `in` by one without, while the tables keep an entity that was given
- * back: Troupe would keep everything, and have only a tombstone of that one. */
-static bool check_given_back(struct map_session *s, const struct sqlmap *map)
-{
-    static const char sql[] = "SELECT id FROM entity" OF_KIND " AND deleted AND id IN"
-                              " (SELECT id FROM troupe_keeper" OF_KIND " AND keeper = 'tables')"
-                              " AND (SELECT in_sql NOT NULL FROM troupe_map" OF_KIND ") LIMIT 1";
-    if (map->in.sql != NULL)
-        return true;
-    const char *id = db_value(&s->db, sql, DB_PARAMS(s->cluster_id, map->kind));
-    return id != NULL &&
-           (id[0] == '\0' ||
-            db_fail(&s->db,
-                    "the tables keep %s/%s, and without `-- in` it would count as gone. First: "
-                    "troupe take %s",
-                    map->kind, id, map->kind));
-}
+/* For change_check_given_back. */
+static const char ONE_GIVEN_BACK[] =
+    "SELECT id FROM entity" OF_KIND " AND deleted AND id IN"
+    " (SELECT id FROM troupe_keeper" OF_KIND " AND keeper = 'tables')"
+    " AND (SELECT in_sql NOT NULL FROM troupe_map" OF_KIND ") LIMIT 1";
 
 /* Replaces the map's row, and takes the former triggers off. Returns the new id, or NULL. */
 static const char *replace_row(struct map_session *s, const struct sqlmap *map, uint32_t revision,
@@ -189,7 +178,7 @@ static bool install(struct map_session *s, const struct sqlmap *map, uint32_t re
         " (SELECT table_name FROM troupe_trigger WHERE map = " MAP_ID ")";
     struct statements made = {0};
     *installed = (struct maps_installed){0};
-    if (!check_given_back(s, map) || !run_for(s, map->kind, note_all))
+    if (!change_check_given_back(s, map, ONE_GIVEN_BACK) || !run_for(s, map->kind, note_all))
         return false;
     const char *id = replace_row(s, map, revision, &made);
     installed->advice = made.advice;
