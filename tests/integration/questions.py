@@ -70,6 +70,15 @@ def mistakes(t: Tables) -> None:
     has(t.troupe("find", "venue", "country='FR'", "city=NULL"), "a value needs none", "for NULL, leave the value out")
 
 
+def the_map_means_what_it_did_for_use(t: Tables) -> None:
+    """Under the search path of that command, and with a comment that only later programs read as a line."""
+    t.troupe("map", "use", write("plain.sql", read(t.map("venue")).replace("app.", "")),
+             "--store", t.url + ("&options=-csearch_path%3Dapp" if t.postgres else ""))
+    finds(t, "10", "venue", "bookings.status=cancelled")
+    t.sql(f"UPDATE {'troupe.map' if t.postgres else 'troupe_map'} SET source = '-- changes: none\n' || source WHERE kind = 'venue'")
+    finds(t, "10", "venue", "bookings.status=cancelled")
+
+
 def checks_the_map_of_addresses(t: Tables) -> None:
     """On a table so small that the planner would not use its index, with users who have no address."""
     t.sql(f"""CREATE TABLE {t.app}few (id integer PRIMARY KEY, email text);
@@ -167,8 +176,8 @@ def main() -> None:
                f"env PYTHONPATH={ROOT}/sdk/python/src {sys.executable} -B -m troupe members.py", kinds=None)
         t.troupe("map", "use", t.map("venue"))
         t.troupe("map", "use", write("email.sql", read(os.path.join(ROOT, "apps", "unique", "email.sql")).replace("app.", t.app)))
-        for step in (conditions, answers, mistakes, checks_the_map_of_addresses, new_tables, large_tables, old_addresses,
-                     from_an_entity):
+        for step in (conditions, answers, mistakes, the_map_means_what_it_did_for_use, checks_the_map_of_addresses, new_tables,
+                     large_tables, old_addresses, from_an_entity):
             step(t)
         if not t.postgres:
             bad_names(t)

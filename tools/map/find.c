@@ -13,6 +13,7 @@
 #include "tools/cli/output.h"
 #include "tools/map/change.h"
 #include "tools/map/find_grid.h"
+#include "tools/map/keepers.h"
 #include "tools/map/query.h"
 
 static const char about[] =
@@ -32,6 +33,7 @@ enum { LIMIT = 20, LIMIT_MAX = 100000, TIMEOUT_MS = 60000, CELL_BYTES_MAX = 60 }
 
 struct asking {
     const struct usage *usage;
+    struct map_session *session;
     struct common common;
     char *arguments[FIND_CONDITIONS_MAX + 2]; /* the kind, then conditions */
     int arguments_n;
@@ -79,7 +81,7 @@ static bool choose_columns(struct asking *a)
 static bool begin(struct asking *a)
 {
     struct find *f = &a->find;
-    return db_begin(f->db, false) &&
+    return db_begin(f->db, false) && keepers_set_path(a->session, f->map.kind) &&
            (f->sqlite || db_run(f->db, "SELECT set_config('statement_timeout', $1, true)",
                                 DB_PARAMS(FIND_SQL("%u", a->common.timeout_ms))));
 }
@@ -92,8 +94,8 @@ static bool read_map(struct map_session *s, struct asking *a)
     if (!change_open(s, false) || !change_facts(s, kind, true, &a->facts))
         return false;
     if (a->facts.revision != 0)
-        return sqlmap_parse(&f->map, troupe_bytes_of(a->facts.source), f->db->dialect, f->arena,
-                            &mistake) ||
+        return sqlmap_parse_stored(&f->map, troupe_bytes_of(a->facts.source), f->db->dialect,
+                                   f->arena, &mistake) ||
                db_fail(f->db, "the map of %s, line %u: %s", kind, mistake.line, mistake.why);
     bool is_kind = nodes_have_kind(s, kind, &meant);
     kind = catalog_harmless(f->arena, kind, 100);
@@ -334,7 +336,7 @@ static int run(struct map_session *s, void *data)
 int map_find(int argc, char **argv)
 {
     struct map_session session = {.command = "find"};
-    struct asking a = {.common = {.timeout_ms = TIMEOUT_MS}, .limit = LIMIT};
+    struct asking a = {.session = &session, .common = {.timeout_ms = TIMEOUT_MS}, .limit = LIMIT};
     const struct option options[] = {
         MAP_OPTIONS(&session),
         NUMBER_OPTION("limit", &a.limit, 1, LIMIT_MAX, "N", "so many entities (default: 20)"),
