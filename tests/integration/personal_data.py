@@ -54,7 +54,9 @@ def use_maps(t: Tables) -> None:
               CREATE TABLE {t.app}reviews (author bigint REFERENCES {t.app}users, words text);
               INSERT INTO {t.app}reviews VALUES (9, 'it''s "good"')""")
     t.troupe("map", "use", t.map("user"))
-    t.troupe("map", "use", write("venue.sql", read(t.map("venue")).replace("-- forget:", f"-- refers: user {t.app}venues.manager\n-- forget:")))
+    # The tables are named without a schema, and only this command has the search path that finds them.
+    venue = read(t.map("venue")).replace("app.", "").replace("-- forget:", "-- refers: user venues.manager\n-- forget:")
+    t.troupe("map", "use", write("venue.sql", venue), "--store", t.url + ("&options=-csearch_path%3Dapp" if t.postgres else ""))
 
 
 def data_follows_keys(t: Tables) -> None:
@@ -68,6 +70,17 @@ def data_follows_keys(t: Tables) -> None:
     expect("a table without a map", [one["rows"] for one in reviews] == [[{"author": 9, "words": "it's \"good\""}]])
     for name in ("user/007", "user/x' OR ''='"):
         expect("no row has that id", "there is nothing of" in t.troupe("data", name, codes=(1,)))
+
+
+def odd_cells_leave_it_json(t: Tables) -> None:
+    """SQLite keeps whatever it is given, such as Latin-1."""
+    if t.postgres:
+        return
+    t.sql("INSERT INTO reviews VALUES (8, CAST(x'636166e9' AS text))")
+    found = data(t, "user/8")
+    expect(f"null, and said: {found}", found["others"][-1]["rows"] == [{"author": 8, "words": None}]
+           and any("reviews.words" in line for line in found["not_looked_at"]))
+    t.sql("DELETE FROM reviews WHERE author = 8")
 
 
 def kept_by_tables_is_listed(t: Tables) -> None:
@@ -163,7 +176,8 @@ def main() -> None:
         slow = [refused_rows_are_not_done, killed_and_typed_again]
         if sys.argv[3:] != ["all"]:
             del slow[not t.postgres]
-        for step in (without_maps, use_maps, data_follows_keys, kept_by_tables_is_listed, backup, everywhere, *slow, again_after_restore):
+        for step in (without_maps, use_maps, data_follows_keys, odd_cells_leave_it_json, kept_by_tables_is_listed, backup, everywhere,
+                     *slow, again_after_restore):
             step(t)
 
 

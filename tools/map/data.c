@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/utf8.h"
 #include "proto/json_scan.h"
 #include "tools/cli/duration.h"
 #include "tools/cli/export_lines.h"
@@ -93,7 +94,7 @@ static bool is_json(struct troupe_bytes text)
 {
     struct json_scan s = json_scan(text);
     struct troupe_bytes value;
-    return json_scan_value(&s, &value) && json_scan_is_done(&s);
+    return utf8_is_valid(text) && json_scan_value(&s, &value) && json_scan_is_done(&s);
 }
 
 /* The store answers for an entity that cannot: its kind is gone, or it does not start. */
@@ -164,13 +165,19 @@ static bool select_rows(struct data *d, const struct refers_place *p, struct db_
     return has_any;
 }
 
-/* Writes the rows as objects, and frees them. */
+/* Writes the rows as objects, and frees them. SQLite makes no JSON of some values: of a text that
+ * is not UTF-8, or of infinity. */
 static void put_rows(struct data *d, const struct table *table, struct db_rows *rows)
 {
     for (size_t row = 0; row < rows->n; row++) {
         fputs(row == 0 ? "{" : ",{", d->out);
         for (size_t i = 0; i < table->columns_n; i++) {
             const char *cell = db_cell(rows, row, i);
+            if (cell != NULL && !is_json(troupe_bytes_of(cell))) {
+                note(d, false, "a value of %s.%s, which JSON cannot hold: it is shown as null",
+                     table->sql, table->columns[i].name);
+                cell = NULL;
+            }
             put_text(d, i == 0 ? "" : ",", table->columns[i].name);
             fprintf(d->out, ":%s", cell == NULL ? "null" : cell);
         }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "tools/map/check_words.h"
+#include "tools/map/keepers.h"
 #include "tools/map/maps.h"
 
 static struct db *db_of(const struct refers *r)
@@ -38,10 +39,23 @@ static const struct refers_table *table_in(const struct refers_map *m, const cha
     return t;
 }
 
+/* Returns the table that the map means by that name, which may lack a schema. NULL: see db.error.
+ */
+static const struct table *table_named(const struct refers *r, const struct refers_map *m,
+                                       const char *name)
+{
+    struct db *db = db_of(r);
+    const struct table *table = db_begin(db, false) && keepers_set_path(r->session, m->map.kind)
+                                    ? catalog_table(&db->arena, db, name)
+                                    : NULL;
+    db_rollback(db);
+    return table;
+}
+
 /* Returns the table of that name; NULL after noting the trouble. */
 static const struct table *look_up(struct refers *r, const struct refers_map *m, const char *name)
 {
-    const struct table *table = catalog_table(&db_of(r)->arena, db_of(r), name);
+    const struct table *table = table_named(r, m, name);
     if (table == NULL)
         add_trouble(r, m->map.kind, db_of(r)->error);
     return table;
@@ -277,7 +291,7 @@ static void add_children(struct search *s, const struct refers_table *to)
 static void add_line(struct search *s, const struct refers_map *m, const struct sqlmap_refers *line)
 {
     struct db *db = db_of(s->refers);
-    const struct table *table = catalog_table(&db->arena, db, line->table);
+    const struct table *table = table_named(s->refers, m, line->table);
     const struct refers_table *t = table == NULL ? NULL : table_in(m, table->sql);
     struct words name = words_in(s->refers, line->column);
     if (t == NULL) /* among the troubles already */

@@ -2,6 +2,7 @@
  * finds it, and $2 the same as text: 007 is not the id of the row 7. */
 #include <string.h>
 
+#include "tools/map/keepers.h"
 #include "tools/map/refers.h"
 
 const char *refers_match(struct db *db, const char *expression)
@@ -14,10 +15,13 @@ const char *refers_match(struct db *db, const char *expression)
         expression, expression);
 }
 
-static bool read_rows(struct db *db, const char *sql, struct db_params params, struct db_rows *rows,
-                      bool *is_no_value)
+static bool read_rows(struct refers *r, const struct refers_place *p, const char *sql,
+                      struct db_params params, struct db_rows *rows, bool *is_no_value)
 {
-    bool ok = db_begin(db, false) && db_query(db, sql, params, rows);
+    struct db *db = &r->session->db;
+    bool ok = db_begin(db, false) &&
+              (p->map == NULL || keepers_set_path(r->session, p->map->map.kind)) &&
+              db_query(db, sql, params, rows);
     *is_no_value = !ok && strncmp(db->code, "22", 2) == 0;
     db_rollback(db);
     return ok;
@@ -32,8 +36,8 @@ bool refers_select(struct refers *r, const struct refers_place *p, const char *w
                                 p->of->alias, p->where);
     /* PostgreSQL refuses "ann" for a number. Compared as text it finds nothing, and an error that
      * has another cause comes again. */
-    return read_rows(db, sql, DB_PARAMS(id, id), rows, &is_no_value) ||
-           (is_no_value && read_rows(db, sql, DB_PARAMS(NULL, id), rows, &is_no_value)) ||
+    return read_rows(r, p, sql, DB_PARAMS(id, id), rows, &is_no_value) ||
+           (is_no_value && read_rows(r, p, sql, DB_PARAMS(NULL, id), rows, &is_no_value)) ||
            db_fail(db, "%s: %s", p->of->table->sql, db->error);
 }
 
