@@ -110,7 +110,7 @@ def _decorator(keep: Keep) -> Decorator:
 durable = _decorator("durable")
 """The caller is answered when the change is committed."""
 soon = _decorator("soon")
-"""The change is saved within half a minute, with others. Lost only with the node's machine."""
+"""The change is saved within half a minute. It outlives the node's process, not its machine."""
 volatile = _decorator("volatile")
 """The change may be lost: in a crash, or when nobody has used the entity for a while."""
 read = _decorator("read")
