@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/nearest.h"
 #include "base/text.h"
@@ -35,12 +36,11 @@ struct unit {
     uint64_t factor;
 };
 
-/* The largest first, and of equal ones the one to print. */
+/* The largest first. size_factor knows the other ways to write a size. */
 static const struct unit DURATIONS[] = {
     {"h", 3600000}, {"m", 60000}, {"s", 1000}, {"ms", 1}, {NULL, 0}};
-static const struct unit SIZES[] = {{"GiB", 1 << 30}, {"G", 1 << 30}, {"MiB", 1 << 20},
-                                    {"M", 1 << 20},   {"KiB", 1024},  {"K", 1024},
-                                    {"", 1},          {"B", 1},       {NULL, 0}};
+static const struct unit SIZES[] = {
+    {"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1024}, {"B", 1}, {NULL, 0}};
 static const struct unit COUNTS[] = {{"", 1}, {"k", 1000}, {"M", 1000000}, {NULL, 0}};
 
 static const struct unit *units_of(const struct config_option *o)
@@ -64,39 +64,176 @@ void config__format(const struct config_option *o, uint64_t value, char text[CON
              value == 0 ? "" : u->suffix);
 }
 
-/* A few bytes of memory nobody can mean. The name of handoff-bytes-per-s has the unit. */
-static bool lacks_unit(const struct config_option *o, const char *text, uint64_t n)
+static const char DIGITS[] = "0123456789";
+
+/* A number as it was typed, such as "1,5 GB". */
+struct typed {
+    char text[CONFIG_TEXT_BYTES];
+    const char *number; /* with its sign for decimals, and a NUL behind it */
+    int whole_len;      /* digits before that sign */
+    const char *decimals;
+    char unit[16]; /* cut off if it is longer than any that is known */
+};
+
+/* Returns false if the text does not begin with a number. */
+static bool split(struct typed *t, const char *text)
 {
-    if (n == 0 || text[strspn(text, "0123456789")] != '\0')
+    if ((size_t)snprintf(t->text, sizeof t->text, "%s", text) >= sizeof t->text)
+        return false;
+    text_plain_blanks(t->text);
+    char *begin = text_trim(t->text), *end = begin + strspn(begin, DIGITS);
+    t->number = begin;
+    t->whole_len = (int)(end - begin);
+    end += (*end == '.' || *end == ',') && isdigit((unsigned char)end[1]);
+    t->decimals = end;
+    end += strspn(end, DIGITS);
+    snprintf(t->unit, sizeof t->unit, "%s", text_skip(end));
+    *end = '\0';
+    return end > begin;
+}
+
+static bool is_rate(const struct config_option *o)
+{
+    return strstr(o->name, "bytes-per-s") != NULL;
+}
+
+/* Returns the factor of M, MB, Mi, MiB and their like in any case; 0: it is no unit. All count in
+ * 1024s, as for PostgreSQL and Docker. */
+static uint64_t size_factor(const struct config_option *o, const char *unit)
+{
+    static const char prefixes[] = "KMGT";
+    static const char *const rests[] = {"", "B", "i", "iB", "byte", "bytes"};
+    const char *prefix = *unit == '\0' ? NULL : strchr(prefixes, toupper((unsigned char)*unit));
+    const char *rest = unit + (prefix != NULL);
+    size_t len = strlen(rest);
+    if (is_rate(o) && len >= 2 && strcmp(rest + len - 2, "/s") == 0)
+        len -= 2;
+    for (size_t i = 0; i < sizeof rests / sizeof rests[0]; i++) {
+        if (len == strlen(rests[i]) && strncasecmp(rest, rests[i], len) == 0)
+            return prefix != NULL ? UINT64_C(1024) << 10 * (prefix - prefixes) : rests[i][0] != 'i';
+    }
+    return 0;
+}
+
+/* Returns 0 if the setting has no such unit. */
+static uint64_t factor_of(const struct config_option *o, const char *unit)
+{
+    if (o->type == CONFIG_SIZE)
+        return size_factor(o, unit);
+    const struct unit *u = units_of(o);
+    while (u->suffix != NULL && strcmp(u->suffix, unit) != 0)
+        u++;
+    return *unit == '\0' ? 1 : u->factor;
+}
+
+/* Networks are measured in bits, so "Mb" is in doubt where the setting is a rate. */
+static bool may_be_bits(const struct config_option *o, const char *unit)
+{
+    if (o->type != CONFIG_SIZE)
+        return false;
+    return strstr(unit, "bit") != NULL || strstr(unit, "bps") != NULL ||
+           (is_rate(o) && isupper((unsigned char)unit[0]) && unit[1] == 'b' && unit[2] != 'y');
+}
+
+/* A few bytes of memory nobody can mean. The name of handoff-bytes-per-s has the unit. */
+static bool lacks_unit(const struct config_option *o, const struct typed *t)
+{
+    if (t->unit[0] != '\0' || strpbrk(t->number, "123456789") == NULL)
         return false;
     return o->type == CONFIG_DURATION ||
-           (o->type == CONFIG_SIZE && n < 1 << 20 && strstr(o->name, "bytes") == NULL);
+           (o->type == CONFIG_SIZE && strtoull(t->number, NULL, 10) < 1 << 20 && !is_rate(o));
+}
+
+/* "1,024" is about a thousand in some countries, and about one in others; so is "1.024". */
+static bool may_be_thousands(const struct typed *t)
+{
+    return strlen(t->decimals) == 3 && t->whole_len >= 1 && t->whole_len <= 3 &&
+           t->number[0] != '0';
+}
+
+static bool has_groups(const struct typed *t)
+{
+    const char *next = t->unit + (t->unit[0] != '\0' && strchr(".,_'", t->unit[0]) != NULL);
+    return strspn(next, DIGITS) == 3;
+}
+
+static int refuse_unit(const struct config_option *o, const char *text, const struct typed *t,
+                       char errmsg[CONFIG_ERRMSG_BYTES])
+{
+    if (has_groups(t))
+        return config__fail(errmsg, "%s: '%.80s' has separators between digits: leave them out",
+                            o->name, text);
+    if (may_be_bits(o, t->unit))
+        return config__fail(errmsg, "%s: '%.80s' reads as bits: write bytes, like 64MiB", o->name,
+                            text);
+    return config__fail(errmsg, "%s: '%.80s' is not %s", o->name, text, expected(o));
+}
+
+/* Refuses a number that can be read in two ways. */
+static int check_typed(const struct config_option *o, const char *text, const struct typed *t,
+                       char errmsg[CONFIG_ERRMSG_BYTES])
+{
+    bool is_size = o->type == CONFIG_SIZE;
+    if (may_be_thousands(t))
+        return config__fail(errmsg,
+                            "%s: in '%.80s' the '%c' may set off thousands or decimals: write "
+                            "%.*s%s%s, or %.*s.%s0%s",
+                            o->name, text, t->number[t->whole_len], t->whole_len, t->number,
+                            t->decimals, t->unit, t->whole_len, t->number, t->decimals, t->unit);
+    if (!lacks_unit(o, t))
+        return 0;
+    if (is_size && t->decimals[0] != '\0')
+        return config__fail(errmsg, "%s: %.20s has no unit: write %.20sM, or %.20sG", o->name,
+                            t->number, t->number, t->number);
+    return config__fail(errmsg, "%s: %.20s has no unit: write %.20s%s, or %.20s%s", o->name,
+                        t->number, t->number, is_size ? "M" : "s", t->number,
+                        is_size ? "B if bytes are meant" : "ms");
+}
+
+/* Returns the decimals' share of the factor, rounded down; `exact` says whether nothing was left.
+ */
+static uint64_t fraction_of(const char *decimals, uint64_t factor, bool *exact)
+{
+    uint64_t share = 0;
+    *exact = true;
+    for (size_t i = strlen(decimals); i-- > 0;) {
+        share += (uint64_t)(decimals[i] - '0') * factor;
+        *exact = *exact && share % 10 == 0;
+        share /= 10;
+    }
+    return share;
 }
 
 static int set_number(struct config *config, const struct config_option *o, const char *text,
                       char errmsg[CONFIG_ERRMSG_BYTES])
 {
-    char *end, min[CONFIG_VALUE_BYTES], max[CONFIG_VALUE_BYTES];
-    errno = 0;
-    unsigned long long n = strtoull(text, &end, 10);
-    const struct unit *u = units_of(o);
-    while (u->suffix != NULL && strcmp(u->suffix, end) != 0)
-        u++;
-    bool zero = n == 0 && *end == '\0'; /* needs no unit */
-    if (errno == 0 && lacks_unit(o, text, n))
-        return config__fail(errmsg, "%s: %.20s has no unit: write %.20s%s, or %.20s%s", o->name,
-                            text, text, o->type == CONFIG_SIZE ? "M" : "s", text,
-                            o->type == CONFIG_SIZE ? "B if bytes are meant" : "ms");
-    if (!isdigit((unsigned char)text[0]) || errno != 0 || (u->suffix == NULL && !zero))
+    char min[CONFIG_VALUE_BYTES], max[CONFIG_VALUE_BYTES];
+    struct typed t;
+    bool exact;
+    if (!split(&t, text))
         return config__fail(errmsg, "%s: '%.80s' is not %s", o->name, text, expected(o));
-    uint64_t factor = zero ? 1 : u->factor;
-    if (n > UINT64_MAX / factor || n * factor < o->min || n * factor > o->max) {
+    uint64_t factor = factor_of(o, t.unit);
+    if (factor == 0 || may_be_bits(o, t.unit))
+        return refuse_unit(o, text, &t, errmsg);
+    if (check_typed(o, text, &t, errmsg) != 0)
+        return TROUPE_EINVAL;
+    errno = 0;
+    uint64_t n = strtoull(t.number, NULL, 10);
+    uint64_t fraction = fraction_of(t.decimals, factor, &exact), value = n * factor + fraction;
+    bool is_huge = errno == ERANGE || n > (UINT64_MAX - fraction) / factor;
+    /* 0.1G is rounded down to bytes, but never to 0, which switches things off. */
+    if (!exact && (o->type != CONFIG_SIZE || factor == 1 || value == 0))
+        return config__fail(errmsg, "%s: %.80s is no whole number%s", o->name, text,
+                            o->type == CONFIG_DURATION ? " of milliseconds"
+                            : o->type == CONFIG_SIZE   ? " of bytes"
+                                                       : "");
+    if (is_huge || value < o->min || value > o->max) {
         config__format(o, o->min, min);
         config__format(o, o->max, max);
         return config__fail(errmsg, "%s: %.80s is out of range, which is %s to %s", o->name, text,
                             min, max);
     }
-    *(uint64_t *)field(config, o) = n * factor;
+    *(uint64_t *)field(config, o) = value;
     return 0;
 }
 

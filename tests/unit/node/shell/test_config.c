@@ -355,7 +355,93 @@ static void sizes_have_a_unit_or_are_large(void **state)
     take("--memory-max 0", "");
     refuse("--memory-max 65536", "65536 has no unit: write 65536M");
     refuse("--rpc-memory-max 1024", "1024 has no unit");
-    refuse("--memory-max 4GB", "'4GB' is not a size like 512M or 4GiB");
+}
+
+static int read_value(const char *key, const char *value)
+{
+    char line[128], flags[96];
+    snprintf(line, sizeof line, "%s = %s\n", key, value);
+    const char *path = file_with(line);
+    snprintf(flags, sizeof flags, "--config %s", path);
+    int rc = read_config(flags, "");
+    unlink(path);
+    return rc;
+}
+
+static void numbers_are_read_as_people_type_them(void **state)
+{
+    static const struct {
+        const char *text;
+        uint64_t bytes;
+    } table[] = {
+        {"64mb", 64 << 20},
+        {"64MB", 64 << 20},
+        {"64Mb", 64 << 20},
+        {"64m", 64 << 20},
+        {"64Mi", 64 << 20},
+        {"64 MByte", 64 << 20},
+        {"256 MiB", 256 << 20},
+        {"256\xC2\xA0mib", 256 << 20},
+        {"\" 256M \"", 256 << 20},
+        {"1.5G", 1536 << 20},
+        {"1,5G", 1536 << 20},
+        {"1,50 GB", 1536 << 20},
+        {".5g", 512 << 20},
+        {"0,125G", 128 << 20},
+        {"1.1250G", 1152 << 20},
+        {"0.1G", 107374182},
+        {"512kB", 512 << 10},
+        {"1T", UINT64_C(1) << 40},
+        {"1000 bytes", 1000},
+        {"0 MB", 0},
+        {"0.0", 0},
+        {"010M", 10 << 20},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
+        if (read_value("memory-max", table[i].text) != 0 || config.memory_max != table[i].bytes)
+            fail_msg("%s: %llu, %s", table[i].text, (unsigned long long)config.memory_max, errmsg);
+    }
+    take("--handoff-bytes-per-s 1.5MB/s --lease-ttl 7,5s --entities-max 1.5M", "");
+    assert_int_equal(config.handoff_bytes_per_s, 1536 << 10);
+    assert_int_equal(config.lease_ttl_ms, 7500);
+    assert_int_equal(config.entities_max, 1500000);
+}
+
+static void numbers_in_doubt_are_refused_with_the_cause(void **state)
+{
+    static const char *const table[][3] = {
+        {"trail-max", "1,024M", "',' may set off thousands or decimals: write 1024M, or 1.0240M"},
+        {"trail-max", "1.500 MB", "write 1500MB, or 1.5000MB"},
+        {"entities-max", "100.000", "thousands or decimals: write 100000,"},
+        {"trail-max", "1,048,576", "has separators between digits"},
+        {"trail-max", "1 024 MiB", "has separators between digits"},
+        {"entities-max", "1_000", "has separators between digits"},
+        {"trail-max", "1.5", "1.5 has no unit: write 1.5M, or 1.5G"},
+        {"trail-max", "64Mbit", "reads as bits"},
+        {"handoff-bytes-per-s", "100Mb/s", "reads as bits"},
+        {"handoff-bytes-per-s", "100 mbps", "reads as bits"},
+        {"trail-max", "1.5B", "no whole number of bytes"},
+        {"trail-max", "0.0001K", "no whole number of bytes"},
+        {"lease-ttl", "5000.5ms", "no whole number of milliseconds"},
+        {"entities-max", "2.5", "no whole number"},
+        {"trail-max", "16.5G", "out of range, which is 0 to 16GiB"},
+        {"memory-max", "16777216.5T", "out of range"},
+        {"memory-max", "99999999999999999999", "out of range"},
+        {"trail-max", "64MB/s", "is not a size like 512M or 4GiB"},
+        {"trail-max", "64iB", "is not a size"},
+        {"trail-max", "-1M", "is not a size"},
+        {"trail-max", "1.G", "is not a size"},
+        {"trail-max", "1G 512M", "is not a size"},
+        {"trail-max", "50%", "is not a size"},
+        {"trail-max", "MB", "is not a size"},
+        {"lease-ttl", "5M", "is not a duration"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
+        if (read_value(table[i][0], table[i][1]) == 0 || strstr(errmsg, table[i][2]) == NULL)
+            fail_msg("%s: not '%s' but '%s'", table[i][1], table[i][2], errmsg);
+    }
 }
 
 static void origins_are_as_browsers_send_them(void **state)
@@ -498,6 +584,8 @@ int main(void)
         cmocka_unit_test(a_file_is_read_as_it_is_meant),
         cmocka_unit_test(lines_that_cannot_be_meant),
         cmocka_unit_test(sizes_have_a_unit_or_are_large),
+        cmocka_unit_test(numbers_are_read_as_people_type_them),
+        cmocka_unit_test(numbers_in_doubt_are_refused_with_the_cause),
         cmocka_unit_test(a_file_that_is_there_may_have_any_name),
         cmocka_unit_test(origins_are_as_browsers_send_them),
         cmocka_unit_test(what_is_printed_can_be_read),
