@@ -1,4 +1,4 @@
-# The chaos suite: its short matrix, the same with kinds in Python, and whether it finds faults that were planted.
+# The chaos suite: its short matrix, its longer scenes, and whether it finds faults that were planted.
 find_program(TROUPE_PYTHON3 python3 REQUIRED)
 set(chaos_dir ${CMAKE_CURRENT_LIST_DIR})
 set(chaos_tool ${CMAKE_SOURCE_DIR}/tools/chaos)
@@ -16,6 +16,8 @@ add_test(NAME chaos_matrix COMMAND ${TROUPE_PYTHON3} ${chaos_tool} --programs $<
 set_tests_properties(chaos_matrix PROPERTIES LABELS integration TIMEOUT 900 SKIP_RETURN_CODE 77)
 add_test(NAME chaos_workers COMMAND ${TROUPE_PYTHON3} ${chaos_tool} --programs $<TARGET_FILE_DIR:troupe-node> --scenes workers)
 set_tests_properties(chaos_workers PROPERTIES LABELS integration TIMEOUT 600 SKIP_RETURN_CODE 77)
+add_test(NAME chaos_cuts COMMAND ${TROUPE_PYTHON3} ${chaos_tool} --programs $<TARGET_FILE_DIR:troupe-node> --scenes cuts)
+set_tests_properties(chaos_cuts PROPERTIES LABELS integration TIMEOUT 600 SKIP_RETURN_CODE 77)
 add_test(NAME chaos_command COMMAND ${TROUPE_PYTHON3} ${chaos_dir}/test_command.py ${chaos_tool}
   $<TARGET_FILE_DIR:troupe-node> $<TARGET_FILE_DIR:chaos> $<TARGET_FILE:faulty_kind>)
 set_tests_properties(chaos_command PROPERTIES LABELS integration TIMEOUT 600)
@@ -24,4 +26,5 @@ add_dependencies(chaos_planted troupe-chaos)
 add_custom_target(chaos_losses)
 add_custom_target(chaos_matrix DEPENDS troupe-chaos)
 add_custom_target(chaos_workers DEPENDS troupe-chaos)
+add_custom_target(chaos_cuts DEPENDS troupe-chaos)
 add_custom_target(chaos_command DEPENDS troupe-chaos faulty_kind)

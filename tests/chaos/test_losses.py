@@ -11,6 +11,7 @@ from losses import MACHINE, PROCESS, Judge  # noqa: E402
 
 WALL_S, ACKNOWLEDGED, NOTICED = 1000, 50, 60
 OWNER, BACKUP, SAID = "its owner's machine has not died", "its backup has not died", "the cluster has not said so"
+ONE_BY_ONE = "one at a time"
 BOTH = {"n1": MACHINE, "n2": MACHINE}
 
 
@@ -18,8 +19,8 @@ def kill(deaths, t=55):
     return {"what": "fault", "id": t, "t": t, "done": t + 0.1, "skipped": "", "on": list(deaths), "deaths": deaths}
 
 
-def pause(node, t, end):
-    return [dict(kill({}, t), on=[node]), {"what": "fault-end", "id": t, "t": end}]
+def pause(node, t, end, sole=False):
+    return [dict(kill({}, t), on=[node], sole=sole), {"what": "fault-end", "id": t, "t": end}]
 
 
 def claim(t=58, **members):
@@ -50,6 +51,10 @@ CASES = [
     ("replica", [kill(BOTH)], [claim(), claim(t=40, lost=True, backup="n2")], SAID),
     ("replica", [kill(BOTH)], [claim(lost=True, backup="n2")], ""),
     ("replica", [kill({"n1": MACHINE, "n2": PROCESS})], [claim(lost=True, backup="n2")], ""),
+    ("memory", pause("n1", 45, 57, sole=True), [claim()], ""),
+    ("replica", pause("n2", 45, 57) + pause("n1", 51, 57), [claim(lost=True, backup="n2")], ""),
+    ("replica", pause("n2", 45, 47, sole=True) + pause("n1", 51, 57, sole=True), [claim(lost=True, backup="n2")], ONE_BY_ONE),
+    ("replica", [kill({"n2": MACHINE}, t=51)] + pause("n1", 52, 57, sole=True), [claim(lost=True, backup="n2")], ""),
     ("durable", [kill(BOTH)], [claim(lost=True, backup="n2")], "nothing excuses"),
 ]
 

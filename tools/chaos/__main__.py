@@ -55,7 +55,7 @@ def parse(argv):
     add("--kills", type=int, default=None, metavar="N", help="the scene `kills` alone, until N processes and machines have died")
     add("--faults", default="", help="only faults whose name contains this text")
     add("--loads", default="", help="what clients do (default: " + ",".join(LOADS) + "; own with --calls; "
-        "counters,acks in the scene `kills`)")
+        "counters,acks in the scenes `kills` and `cuts`)")
     add("--cluster", default=None, metavar="HOST:PORT,…", help="call this cluster, and make none")
     add("--hook", default="", metavar="PROGRAM", help="does faults to that cluster; without it, do them yourself meanwhile")
     add("--kinds", default="", help="your own plug-in, for nodes and clients …")
@@ -143,7 +143,7 @@ class Run:
         until = time.monotonic() + self.options.hours * 3600
         while not play.is_broken():
             for fault in faults:
-                if not play.is_broken():
+                if not play.is_broken() and ("acks" not in scene.loads or kills.await_whole(play, "acks" in loads)):
                     play.one(fault)
             if scene.storm_s or not faults or time.monotonic() > until:
                 break

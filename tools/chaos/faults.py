@@ -14,12 +14,14 @@ class Fault:
     group     two faults of the same group never overlap
     alone     no other fault at the same time
     deaths    once it has begun: what it has killed, by node (losses.py); empty: it is no death
+    silences  it is a cut, a bad network or a pause: all processes live on
     """
 
-    def __init__(self, name, begin, end=None, seconds=(0.5, 3), skip="", heals_s=None, lasting=False, group=None, alone=False):
+    def __init__(self, name, begin, end=None, seconds=(0.5, 3), skip="", heals_s=None, lasting=False, group=None, alone=False,
+                 silences=False):
         self.name, self.how, self.undo, self.seconds, self.skip = name, begin, end, seconds, skip
         self.heals_s, self.lasting, self.group, self.alone, self.on = heals_s, lasting, group, alone, []
-        self.deaths = {}
+        self.deaths, self.silences = {}, silences
 
     def is_possible(self):
         return True
@@ -75,9 +77,10 @@ def node_faults(cluster, ttl_s):
         one("node killed", lambda n, _: n.kill(), heals_s=1.5, kills=PROCESS),
         one("guardian killed", lambda n, _: n.kill_guardian()),
         one("node and guardian killed", lambda n, _: n.kill_all(), lambda n: n.start(), seconds=(0.05, 2)),
-        one("node paused, shorter than its lease", lambda n, _: n.pause(), lambda n: n.go_on(), seconds=(0.1, ttl_s * 0.5)),
+        one("node paused, shorter than its lease", lambda n, _: n.pause(), lambda n: n.go_on(), seconds=(0.1, ttl_s * 0.5),
+            silences=True),
         one("node paused, longer than its lease", lambda n, _: n.pause(), lambda n: n.go_on(), heals_s=ttl_s + 2,
-            lasting=others_can_take_over, seconds=(ttl_s + 0.5, ttl_s + 2)),
+            lasting=others_can_take_over, seconds=(ttl_s + 0.5, ttl_s + 2), silences=True),
         one("node stopped, and started again", lambda n, _: n.stop(), lambda n: n.start(), seconds=(0.1, 2)),
         one("no file descriptors left", lambda n, _: n.limit_files(), lambda n: n.unlimit_files(), seconds=(0.2, 2)),
         one("no memory left", lambda n, _: n.limit_memory(), lambda n: n.unlimit_memory(), seconds=(0.2, 2),
@@ -129,7 +132,7 @@ class NetFault(Fault):
     """choose(dice) says which machines no longer reach which others: a text, and pairs of names."""
 
     def __init__(self, name, choose, begin, end, **options):
-        super().__init__(name, begin, end, **options)
+        super().__init__(name, begin, end, silences=True, **options)
         self.choose, self.pairs = choose, []
 
     def begin(self, dice):

@@ -78,7 +78,7 @@ def await_whole(play, copies):
         play.fail("not all nodes are ready again after %d s" % READY_S)
     before = clients.copied
     if copies and not cluster.wait(None, lambda: clients.copied >= before + COPIED_MIN or play.is_broken(), READY_S):
-        play.fail("for %d s calls at `replica` were served as `durable`: kills would prove nothing" % READY_S)
+        play.fail("for %d s calls at `replica` were served as `durable`: faults would prove nothing" % READY_S)
     return not play.is_broken()
 
 

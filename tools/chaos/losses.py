@@ -1,7 +1,8 @@
 """Judges the losses that the load `acks` reports (acks.c), by what has befallen whom, and when.
 
 The death of a process excuses nothing. A change at `memory` may be lost if its owner's machine died after it. A change at
-`replica` may be lost only if its backup died as well, and the cluster has said that it lost the partition's copies."""
+`replica` may be lost only if its backup died as well, and the cluster has said that it lost the partition's copies.
+Cuts and pauses count like deaths of machines, but one at a time they excuse nothing at `replica`."""
 import collections
 import time
 
@@ -9,7 +10,7 @@ PROCESS, MACHINE = "process", "machine"
 AFTERMATH_S = 10  # of a fault that is no death: a node that was paused or cut off is evicted up to a lease later
 CLOCKS_S = 0.05  # the store's clock against the record's
 
-Harm = collections.namedtuple("Harm", "node what begin end")  # node None: any
+Harm = collections.namedtuple("Harm", "node what begin end sole")  # node None: any; sole: a cut or pause on its own
 
 
 class Judge:
@@ -39,10 +40,10 @@ class Judge:
         """A fault that is no death counts like that of the machines that it befalls, for as long as it lasts."""
         for fault in self.faults:
             if fault.get("deaths"):
-                harms = [Harm(node, what, fault["t"], fault["done"]) for node, what in fault["deaths"].items()]
+                harms = [Harm(node, what, fault["t"], fault["done"], False) for node, what in fault["deaths"].items()]
             else:
                 end = self.ends.get(fault["id"], until) + AFTERMATH_S
-                harms = [Harm(node, MACHINE, fault["t"], end) for node in fault["on"] or [None]]
+                harms = [Harm(node, MACHINE, fault["t"], end, fault.get("sole", False)) for node in fault["on"] or [None]]
             yield from (harm for harm in harms if harm.begin <= until and harm.end >= since)
 
     def objection(self, loss):
@@ -59,6 +60,8 @@ class Judge:
             return "its owner's machine has not died since, but " + died
         if loss["ack"] == "memory":
             return ""
+        if all(harm.sole for harm in harms):
+            return "nothing has died since, and cuts and pauses came one at a time"
         both = [claim for claim in claims if (befell(claim["backup"]) if claim.get("backup") else
                                               any(harm.node != claim["previous"] for harm in harms))]
         if not both:
@@ -79,6 +82,6 @@ class Judge:
         return wrong
 
     def summary(self):
-        return ("%d processes and %d machines were killed; lost with their machines: %d changes at memory; "
-                "with owner and backup: %d at replica" % (self.deaths[PROCESS], self.deaths[MACHINE], self.excused["memory"],
-                                                          self.excused["replica"]))
+        killed = "%d processes and %d machines were killed; " % (self.deaths[PROCESS], self.deaths[MACHINE])
+        return (killed if self.deaths else "") + "lost with their machines: %d changes at memory; with owner and backup: %d at replica" % (
+            self.excused["memory"], self.excused["replica"])

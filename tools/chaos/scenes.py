@@ -60,6 +60,10 @@ def of_kills(cluster, _options):
     return kills.kill_faults(cluster, TTL_S)
 
 
+def of_cuts(cluster, _options):
+    return [f for f in faults.node_faults(cluster, TTL_S) + faults.network_faults(cluster, TTL_S) if f.silences]
+
+
 def of_clocks(cluster, _options):
     return faults.clock_faults(cluster) + [f for f in faults.node_faults(cluster, TTL_S) if f.name == "node killed"]
 
@@ -86,6 +90,8 @@ def all_scenes():
         Scene("postgres", "three nodes on PostgreSQL", stores.Postgres, 3, 30, everything),
         Scene("kills", "three nodes that are killed, with changes that are not saved", stores.Postgres, 3, 0, of_kills,
               options=["--run-folder", RUN_FOLDER], loads=["counters", "acks"], kills=6),
+        Scene("cuts", "three nodes that are cut off and paused, with changes that are not saved", stores.Postgres, 3, 20, of_cuts,
+              loads=["counters", "acks"], is_long=True),
         Scene("clocks", "three nodes whose clocks are wrong", stores.Postgres, 3, 10, of_clocks, clocks.missing, clocks=True),
         Scene("sqlite", "two nodes on one machine, with SQLite", stores.Sqlite, 2, 15, of_one_machine),
         Scene("workers", "three nodes with kinds in Python, of which a worker is killed each second", stores.Postgres, 3, 10,
