@@ -15,9 +15,9 @@ enum {
     GAP_MS_MAX = 1000, /* of the time between two answers, so much counts */
     AGAIN_MS_MIN = 20,
     AGAIN_MS_MAX = 400,
-    TELL_MS = 250,   /* how often a backup is told */
-    USUAL_MS = 1000, /* a shorter wait is not logged, and a node that starts sits it out */
-    LOST_PIDS_BYTES = 6 * CLAIM_PIDS_MAX + 1,
+    TELL_MS = 250,       /* how often a backup is told */
+    USUAL_MS = 1000,     /* a shorter wait is not logged, and a node that starts sits it out */
+    LOST_RANGES_MAX = 8, /* in a line of the log; the store's history has all partitions */
 };
 
 struct awaited {
@@ -174,9 +174,40 @@ void claims_wait_for_us(struct ownership_part *st)
 struct loss_line {
     char owner[STORE_NAME_BYTES_MAX + 1];
     const char *backup;
-    char pids[LOST_PIDS_BYTES];
-    size_t len, n;
+    struct {
+        uint32_t first, last;
+    } ranges[LOST_RANGES_MAX];
+    size_t ranges_n, n;
 };
+
+enum { WHICH_BYTES = LOST_RANGES_MAX * sizeof "4294967295-4294967295," + 2 * LOG_NUMBER_BYTES };
+
+static void add_to_ranges(struct loss_line *line, uint32_t pid)
+{
+    line->n++;
+    if (line->ranges_n > 0 && line->ranges[line->ranges_n - 1].last + 1 == pid) {
+        line->ranges[line->ranges_n - 1].last = pid;
+    } else if (line->ranges_n < LOST_RANGES_MAX) {
+        line->ranges[line->ranges_n].first = pid;
+        line->ranges[line->ranges_n++].last = pid;
+    }
+}
+
+/* Writes "3,7-9,12 and 40 more". Returns text. */
+static const char *which(char text[WHICH_BYTES], const struct loss_line *line)
+{
+    size_t len = 0, left = line->n;
+    for (size_t i = 0; i < line->ranges_n; i++) {
+        uint32_t first = line->ranges[i].first, last = line->ranges[i].last;
+        len += (size_t)snprintf(text + len, WHICH_BYTES - len, "%s%u", i == 0 ? "" : ",", first);
+        if (last > first)
+            len += (size_t)snprintf(text + len, WHICH_BYTES - len, "-%u", last);
+        left -= last - first + 1;
+    }
+    if (left > 0)
+        snprintf(text + len, WHICH_BYTES - len, " and %zu more", left);
+    return text;
+}
 
 /* A node that has just started may not have heard who owned a partition. */
 static const char *or_unknown(const char *name)
@@ -186,7 +217,7 @@ static const char *or_unknown(const char *name)
 
 static void log_loss(struct ownership_part *st, struct loss_line *line, bool impatient)
 {
-    char n[LOG_NUMBER_BYTES];
+    char n[LOG_NUMBER_BYTES], pids[WHICH_BYTES];
     if (line->n == 0)
         return;
     log_add(st->fx, RUNTIME_ERROR,
@@ -195,8 +226,8 @@ static void log_loss(struct ownership_part *st, struct loss_line *line, bool imp
             "why",
             impatient ? "the backup has not written them in time" : "the backup has ended, too",
             "owner", or_unknown(line->owner), "backup", or_unknown(line->backup), "partitions",
-            log_number(n, line->n), "which", line->pids, NULL);
-    line->len = line->n = 0;
+            log_number(n, line->n), "which", which(pids, line), NULL);
+    line->ranges_n = line->n = 0;
 }
 
 static bool is_lost(const struct ownership_part *st, const struct store_claimed *c)
@@ -219,8 +250,7 @@ static bool add_loss(struct ownership_part *st, struct loss_line *line,
         return false;
     memcpy(line->owner, owner, sizeof owner);
     line->backup = backup;
-    line->len += (size_t)snprintf(line->pids + line->len, sizeof line->pids - line->len, "%s%u",
-                                  line->n++ == 0 ? "" : ",", pid);
+    add_to_ranges(line, pid);
     copies_losses_add(&st->losses, pid, owner, backup, impatient, st->fx->now.wall_ms);
     return true;
 }

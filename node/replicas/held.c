@@ -8,6 +8,7 @@
 
 enum {
     OLD_MS = 60000,
+    TELL_MS = 10000,
     SWEEP_MS = 1000,
     SWEEP_SLICES = 32, /* so many sweeps get through all partitions */
 };
@@ -38,6 +39,21 @@ void held_close(struct held *h)
 
 /* ---- watching ---- */
 
+/* An owner that is suspected, but lives, has its copies written as they come: a line sums them up.
+ */
+static void tell_written(struct held *h, struct ward *w)
+{
+    char generation[LOG_NUMBER_BYTES], rows[LOG_NUMBER_BYTES];
+    bool is_last = w->gone || h->state->stopping;
+    if (w->untold_rows == 0 || w->rounds_n > 0 || (!is_last && h->fx->now.mono_ns < w->tell_ns))
+        return;
+    log_add(h->fx, RUNTIME_INFO, "copies of another node's changes are written", "owner", w->name,
+            "generation", log_number(generation, w->generation), "rows",
+            log_number(rows, w->untold_rows), "why", w->untold_why, NULL);
+    w->untold_rows = 0;
+    w->tell_ns = h->fx->now.mono_ns + TELL_MS * NS_PER_MS;
+}
+
 static void watch_ward(struct held *h, struct ward *w)
 {
     const struct node_info *n = members_node(h->members, w->node);
@@ -50,6 +66,7 @@ static void watch_ward(struct held *h, struct ward *w)
     h->state->want_map |= gone && !w->gone;
     w->doubted = doubted;
     w->gone = gone;
+    tell_written(h, w);
     if (gone && w->records == 0 && w->rounds_n == 0)
         free_ward(h, w);
 }

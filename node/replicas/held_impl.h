@@ -29,6 +29,9 @@ struct ward {
     struct list holdings;
     uint64_t records, bytes;
     uint32_t rounds_n;
+    uint64_t untold_rows;   /* written, and in no line of the log yet */
+    const char *untold_why; /* of the latest round */
+    uint64_t tell_ns;       /* no such line before, while the run lives */
     bool doubted; /* the run is suspected, or worse: its records are written as they come */
     bool gone;    /* the store's rows have not had the run as active, and the map was asked for */
 };

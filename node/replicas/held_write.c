@@ -85,7 +85,9 @@ static void conclude(struct held *h, struct round *round)
         if (p->outcome == RESCUE_PENDING || g == NULL || g->round != round)
             continue;
         leave_round(h, g);
-        h->state->rescued += p->outcome == RESCUE_FENCED ? 0 : p->written_n;
+        uint32_t written_n = p->outcome == RESCUE_FENCED ? 0 : p->written_n;
+        h->state->rescued += written_n;
+        round->ward->untold_rows += written_n;
         g->failed = p->outcome == RESCUE_FAILED;
         if (g->failed)
             note_failure(h, round, g);
@@ -132,6 +134,15 @@ uint64_t held__rounds_next_ns(const struct held *h)
 
 /* ---- beginning ---- */
 
+static const char *why_written(const struct held *h, const struct ward *w)
+{
+    return h->state->leaseless  ? "this node has lost its lease"
+           : w->gone            ? "the owner has ended"
+           : w->doubted         ? "the owner may have ended"
+           : h->state->stopping ? "this node stops or drains"
+                                : "the store may lack them";
+}
+
 static struct round *open_round(struct held *h, struct ward *w)
 {
     struct round *round = malloc(sizeof *round);
@@ -150,6 +161,7 @@ static struct round *open_round(struct held *h, struct ward *w)
     *round = (struct round){.h = h, .ward = w, .rescue = rescue, .callback = {answered, round}};
     list_push(&h->state->rounds, &round->link);
     w->rounds_n++;
+    w->untold_why = why_written(h, w);
     h->state->rounds_n++;
     return round;
 }

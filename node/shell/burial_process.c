@@ -19,7 +19,9 @@ enum {
     WAIT_TOLD_FIRST_MS = 1000,
     WAIT_TOLD_MS = 60000,
     NUMBER_BYTES = 24,
-    LIST_BYTES = 3000, /* of a line of the log */
+    NAMED_MAX = 8,   /* partitions in a line that reports a loss */
+    LISTED_MAX = 64, /* partitions in a line of the whole list */
+    LIST_BYTES = LISTED_MAX * sizeof "4294967295:4294967295 ",
 };
 
 struct process {
@@ -127,55 +129,76 @@ static uint32_t count_written(const struct rescue_partition *p)
     return p->written_n;
 }
 
+typedef uint32_t count_fn(const struct rescue_partition *p);
+
 struct tally {
-    uint64_t entities_n;
+    uint64_t entities_n, partitions_n;
     char entities[NUMBER_BYTES], partitions[NUMBER_BYTES];
-    char list[LIST_BYTES]; /* "17:3 88:1 …": partitions, each with its number of entities */
 };
 
-static void tally(struct tally *t, const struct estate_report *r,
-                  uint32_t (*count)(const struct rescue_partition *))
+static struct tally tally(const struct estate_report *r, count_fn *count)
 {
-    size_t len = 0, partitions_n = 0;
-    t->entities_n = 0;
-    t->list[0] = '\0';
+    struct tally t = {0};
     for (size_t i = 0; i < r->partitions_n; i++) {
-        uint32_t n = count(&r->partitions[i]);
-        t->entities_n += n;
-        partitions_n += n > 0;
-        if (n > 0 && len < LIST_BYTES - 2 * NUMBER_BYTES)
-            len += (size_t)snprintf(t->list + len, LIST_BYTES - len, "%s%u:%u", len > 0 ? " " : "",
-                                    r->partitions[i].pid, n);
-        else if (n > 0)
-            snprintf(t->list + len, LIST_BYTES - len, " and more");
+        t.entities_n += count(&r->partitions[i]);
+        t.partitions_n += count(&r->partitions[i]) > 0;
     }
-    number(t->entities, t->entities_n);
-    number(t->partitions, partitions_n);
+    number(t.entities, t.entities_n);
+    number(t.partitions, t.partitions_n);
+    return t;
 }
 
-static void tell_lost(const struct tally *t, const char *why)
+/* Writes "17:3 88:1": up to `most` partitions from *next on, each with its number of entities.
+ * Returns the length. */
+static size_t list(char text[LIST_BYTES], const struct estate_report *r, count_fn *count,
+                   size_t *next, size_t most)
 {
-    if (t->entities_n > 0)
-        log_line(LOG_LEVEL_ERROR, "changes in the trail are lost", "entities", t->entities,
-                 "partitions", t->partitions, "why", why, "by_partition", t->list, NULL);
+    size_t len = 0;
+    for (; *next < r->partitions_n && most > 0; ++*next) {
+        const struct rescue_partition *p = &r->partitions[*next];
+        if (count(p) == 0)
+            continue;
+        len += (size_t)snprintf(text + len, LIST_BYTES - len, "%s%u:%u", len > 0 ? " " : "", p->pid,
+                                count(p));
+        most--;
+    }
+    return len;
+}
+
+/* The error is short, as it may be sent to people. No other place knows the partitions, so lines
+ * of a lower level have the rest. */
+static void tell_lost(const struct estate_report *r, count_fn *count, const char *why)
+{
+    char text[LIST_BYTES];
+    struct tally t = tally(r, count);
+    size_t next = 0, len = list(text, r, count, &next, NAMED_MAX);
+    if (len == 0)
+        return;
+    if (t.partitions_n > NAMED_MAX)
+        snprintf(text + len, sizeof text - len, " and %" PRIu64 " more",
+                 t.partitions_n - NAMED_MAX);
+    log_line(LOG_LEVEL_ERROR, "changes in the trail are lost", "entities", t.entities, "partitions",
+             t.partitions, "why", why, "by_partition", text, NULL);
+    while (list(text, r, count, &next, LISTED_MAX) > 0)
+        log_line(LOG_LEVEL_INFO, "also lost of the trail", "by_partition", text, NULL);
 }
 
 static void tell_settled(const struct process *p, const struct estate_report *r)
 {
-    static struct tally t;
+    struct tally t = tally(r, count_written);
     const struct burial *b = p->burial;
     char a[NUMBER_BYTES], c[NUMBER_BYTES], ms[NUMBER_BYTES], callback[BLACK_BOX_TEXT_BYTES];
-    tally(&t, r, count_written);
+    char text[LIST_BYTES];
     log_line(LOG_LEVEL_INFO, "the trail is written", "name", b->config->name, "generation",
              number(a, r->generation), "entities", t.entities, "partitions", t.partitions,
              "backups_cleared", number(c, r->cleared_n), "ms",
              number(ms, (clock_now().mono_ns - p->began_ns) / NS_PER_MS), NULL);
-    log_line(LOG_LEVEL_DEBUG, "written of the trail", "by_partition", t.list, NULL);
-    tally(&t, r, count_fenced);
-    tell_lost(&t, "their partitions have other owners by now. Changes at level replica are not "
-                  "lost by that: their backups write them");
-    tally(&t, r, count_failed);
-    tell_lost(&t, r->why);
+    for (size_t next = 0; list(text, r, count_written, &next, LISTED_MAX) > 0;)
+        log_line(LOG_LEVEL_DEBUG, "written of the trail", "by_partition", text, NULL);
+    tell_lost(r, count_fenced,
+              "their partitions have other owners by now. Changes at level replica are not "
+              "lost by that: their backups write them");
+    tell_lost(r, count_failed, r->why);
     if (r->left_out) {
         black_box_describe(&b->death.death.at, callback);
         log_line(LOG_LEVEL_WARN, "the unsaved changes of the blamed entity are left out",

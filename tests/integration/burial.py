@@ -194,6 +194,21 @@ def others_do_not_evict_a_run_that_is_being_buried(s: Stage) -> None:
     expect("not evicted", "evicted a node" not in read("n2.log"))
 
 
+def a_late_trail_is_reported_in_short_lines(s: Stage) -> None:
+    s.start(folder=True)
+    s.count(500)
+    s.kill_both()
+    s.start(name="n2")
+    wait("n2 has all", lambda: s.t.sql("SELECT count(*) FROM partition WHERE owner = 'n2'") == "256")
+    s.start(folder=True)
+    (lost,), rest = s.lines(LOST), s.lines("also lost of the trail")
+    first, _, more = lost["by_partition"].partition(" and ")
+    lists = [text.split() for text in (first, *(line["by_partition"] for line in rest))]
+    expect(lost, len(lists[0]) == 8 and more == f"{int(lost['partitions']) - 8} more" and max(map(len, lists)) == 64)
+    counts = dict(pair.split(":") for pairs in lists for pair in pairs)
+    expect("all are named", len(counts) == int(lost["partitions"]) and sum(map(int, counts.values())) == int(lost["entities"]))
+
+
 def a_stop_without_the_store_leaves_the_trail(s: Stage) -> None:
     s.start("--stop-timeout", "200ms", "--drain-timeout", "100ms", folder=True)
     s.count(20)
@@ -296,7 +311,7 @@ def ids_reminders_and_rows_follow(s: Stage) -> None:
 BOTH = [kills_under_load_lose_nothing, a_wild_pointer_costs_only_its_own_entity, the_next_guardian_writes_the_trail,
         the_trail_waits_for_the_store]
 TESTS = {"sqlite": [*BOTH, others_do_not_evict_a_run_that_is_being_buried, damage_costs_one_record, strange_trails_are_kept,
-                    a_trail_of_a_cluster_that_is_gone_is_kept,
+                    a_trail_of_a_cluster_that_is_gone_is_kept, a_late_trail_is_reported_in_short_lines,
                     a_trail_of_an_earlier_boot_is_written_but_not_whole, a_full_trail_loses_nothing],
          "postgres": [*BOTH, a_stop_without_the_store_leaves_the_trail, a_file_that_cannot_grow_loses_nothing,
                       ids_reminders_and_rows_follow]}

@@ -1,25 +1,55 @@
 /* Stories of changes that were acknowledged at level replica, in which their owner, their backup or
  * the store fails (docs/ownership.md). Nodes of a troop have no trail: a crash is that of a
  * machine. test_held.c has the backup's side of single messages. */
+#include <stdlib.h>
+
 #include "base/name.h"
 #include "tests/sim/stories.h"
 
 enum { BAGS = 200, MANY_BAGS = 10000, BATCH = 500 };
 
-static char lost_line[8192]; /* the fields of the last line of the log that told of a loss */
-static uint32_t waiting_lines;
+enum { LINE_BYTES = 8192 };
+
+/* The fields of the last lines of the log that told of a loss, and of written copies. */
+static char lost_line[LINE_BYTES], written_line[LINE_BYTES];
+static uint32_t waiting_lines, written_lines;
+static uint64_t written_rows, lost_named; /* sums over all lines */
+
+static void keep_fields(char line[LINE_BYTES], const struct runtime_log *l)
+{
+    size_t at = 0;
+    for (size_t k = 0; k < RUNTIME_LOG_FIELDS_MAX && l->fields[k].key != NULL; k++)
+        at += (size_t)snprintf(line + at, LINE_BYTES - at, "%s=%s ", l->fields[k].key,
+                               l->fields[k].value);
+}
+
+/* Returns how many partitions "3,7-9 and 40 more" stands for. */
+static uint64_t count_which(char *at)
+{
+    uint64_t n = 0, ranges = 0;
+    do {
+        uint64_t first = strtoull(at, &at, 10);
+        n += 1 + (*at == '-' ? strtoull(at + 1, &at, 10) - first : 0);
+        ranges++;
+    } while (*at++ == ',');
+    assert_in_range(ranges, 1, 8);
+    return n + (strncmp(at, "and ", 4) == 0 ? strtoull(at + 4, NULL, 10) : 0);
+}
 
 static void read_log(struct troop *troop, uint32_t n)
 {
     for (size_t i = 0; i < troop->fx.logs_n; i++) {
         const struct runtime_log *l = &troop->fx.logs[i];
         waiting_lines += strstr(l->message, "until their backup has written") != NULL;
-        if (strstr(l->message, "without their backup's copies") == NULL)
-            continue;
-        size_t at = 0;
-        for (size_t k = 0; k < RUNTIME_LOG_FIELDS_MAX && l->fields[k].key != NULL; k++)
-            at += (size_t)snprintf(lost_line + at, sizeof lost_line - at, "%s=%s ",
-                                   l->fields[k].key, l->fields[k].value);
+        if (strstr(l->message, "without their backup's copies") != NULL) {
+            keep_fields(lost_line, l);
+            lost_named += count_which(strstr(lost_line, "which=") + strlen("which="));
+        }
+        if (strcmp(l->message, "copies of another node's changes are written") == 0) {
+            keep_fields(written_line, l);
+            written_lines++;
+            written_rows += strtoull(strstr(written_line, "rows=") + strlen("rows="), NULL, 10);
+        }
     }
 }
 
@@ -66,7 +96,8 @@ static bool is_paired(struct troop *troop, uint32_t n)
 static void start_paired(uint32_t nodes)
 {
     lost_line[0] = '\0';
-    waiting_lines = 0;
+    waiting_lines = written_lines = 0;
+    written_rows = lost_named = 0;
     t.collected = read_log;
     start_calm(nodes);
     troop_run(&t, 3000);
@@ -130,6 +161,10 @@ static void the_owner_dies(void **state)
     assert_int_equal(owned(1), had); /* written on suspicion, before the eviction */
     assert_nothing_lost(1, 2);
     assert_int_equal(waiting_lines, 0);
+    assert_int_equal(written_lines, 2); /* each backup writes a line */
+    assert_int_equal(written_rows, stats_of(1).copies.rescued + stats_of(2).copies.rescued);
+    assert_non_null(strstr(written_line, "owner=n0 generation=1 rows="));
+    assert_non_null(strstr(written_line, "why=the owner may have ended"));
 
     for (uint32_t bag = 0; bag < BAGS; bag++) /* the request ids were in the records */
         add(1, bag, 1);
@@ -251,6 +286,7 @@ static void both_die(void **state)
     assert_true(partitions > 0);
     assert_in_range(lost(), partitions, PARTITIONS / 2);
     assert_non_null(strstr(lost_line, "why=the backup has ended, too owner=n"));
+    assert_int_equal(lost_named, lost());
     const struct copies_losses *losses = stats_of(2).copies.losses;
     assert_false(losses->latest[0].impatient);
     assert_string_not_equal(losses->latest[0].owner, "n2");
@@ -280,6 +316,7 @@ static void the_backup_cannot_write(void **state)
     t.nodes[1].saves_cut = false;
     assert_true(troop_until(&t, holds_nothing, 1, 10000));
     assert_int_equal(stats_of(1).copies.rescued, 0);
+    assert_int_equal(written_lines, 0);
     assert_int_equal(tokens(1, bag), 1);
 }
 
