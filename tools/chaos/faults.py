@@ -15,13 +15,14 @@ class Fault:
     alone     no other fault at the same time
     deaths    once it has begun: what it has killed, by node (losses.py); empty: it is no death
     silences  it is a cut, a bad network or a pause: all processes live on
+    may_end   may_end(fault): what else a lasting fault waits for
     """
 
     def __init__(self, name, begin, end=None, seconds=(0.5, 3), skip="", heals_s=None, lasting=False, group=None, alone=False,
                  silences=False):
         self.name, self.how, self.undo, self.seconds, self.skip = name, begin, end, seconds, skip
         self.heals_s, self.lasting, self.group, self.alone, self.on = heals_s, lasting, group, alone, []
-        self.deaths, self.silences = {}, silences
+        self.deaths, self.silences, self.may_end = {}, silences, lambda _fault: True
 
     def is_possible(self):
         return True

@@ -83,6 +83,8 @@ class Play:
         self.begin(fault, sole=fault.silences)
         if fault.lasting:
             seconds = self.served(self.mark())
+            if seconds is not None and not self.cluster.wait(None, lambda: fault.may_end(fault), SERVED_S):
+                seconds = None
             self.end(fault)
         else:
             if fault.undo:

@@ -61,7 +61,12 @@ def of_kills(cluster, _options):
 
 
 def of_cuts(cluster, _options):
-    return [f for f in faults.node_faults(cluster, TTL_S) + faults.network_faults(cluster, TTL_S) if f.silences]
+    """A node stays away until the others have all its partitions. Back sooner, it would bring from its memory what a backup
+    has failed to write."""
+    cuts = [f for f in faults.node_faults(cluster, TTL_S) + faults.network_faults(cluster, TTL_S) if f.silences]
+    for cut in cuts:
+        cut.may_end = lambda fault: cluster.store.owners().isdisjoint(fault.on)
+    return cuts
 
 
 def of_clocks(cluster, _options):

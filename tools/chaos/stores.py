@@ -57,6 +57,13 @@ class Postgres:
     def url(self):
         return "postgres://postgres@%s/postgres" % self.machine.address
 
+    def owners(self):
+        """The names of the nodes that have partitions."""
+        done = self.machine.run([self.bin + "/psql", "-XAt", self.url(), "-c", "SELECT DISTINCT owner FROM troupe.partition"])
+        if done.returncode != 0:
+            raise SystemExit("the database does not tell the owners: " + done.stdout)
+        return set(done.stdout.split())
+
     def log_files(self):
         return [os.path.join(self.machine.folder, "postgres.log")] if self.machine else []
 
