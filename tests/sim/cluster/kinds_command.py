@@ -23,29 +23,29 @@ def simulate(kinds, calls, *options, seeds="1..5"):
     return done.returncode, done.stdout
 
 
-def until_it_fails(tell, *words):
-    """Tries five seeds, and returns the result of the first that does not end well, or of the last."""
-    for seed in "12345":
-        done = tell(*words, seeds=seed)
-        if done[0] != 0:
-            break
-    return done
-
-
 def expect(code, text, done):
     """text: a regular expression."""
     if done[0] != code or re.search(text, done[1], re.S) is None:
         sys.exit("expected exit code %d and '%s', got %d and:\n%s" % (code, text, *done))
 
 
+def expect_found(text, tell, *words):
+    """Expects that one of five seeds fails with the text. Returns its result, and tries no more."""
+    for seed in "12345":
+        done = tell(*words, seeds=seed)
+        if done[0] not in (0, 1) or re.search(text, done[1], re.S):
+            break
+    expect(1, text, done)
+    return done
+
+
 def check_counter():
     expect(0, r"seed 1 +well.* incr_durable.*20 stories, 0 failed",
            simulate(COUNTER, COUNTER_CALLS, seeds="1..20"))
     # The checks that hold for all kinds notice when the cluster forgets or repeats.
-    expect(1, r"has gone\s+back to",
-           until_it_fails(simulate, COUNTER, COUNTER_CALLS, "--mutant", "late-load"))
-    expect(1, r"the same request id has another answer",
-           until_it_fails(simulate, COUNTER, COUNTER_CALLS, "--mutant", "no-window"))
+    expect_found(r"has gone\s+back to", simulate, COUNTER, COUNTER_CALLS, "--mutant", "late-load")
+    expect_found(r"the same request id has another answer",
+                 simulate, COUNTER, COUNTER_CALLS, "--mutant", "no-window")
 
 
 def check_faulty(work):
@@ -71,23 +71,21 @@ def check_faulty(work):
     expect(0, r"4 stories, 0 failed",
            simulate_calls("1 faulty/{1..200} add_far 0", seeds="28..31"))
 
-    done = until_it_fails(simulate_calls, "1 faulty/a add_hasty {1..9}")
-    expect(1, r"faulty/a add_hasty \d -> OK .*what was not saved is lost.*"
-              r"FAILED: faulty/a: troupe_check says: the sum is \d+, not from", done)
+    done = expect_found(r"faulty/a add_hasty \d -> OK .*what was not saved is lost.*"
+                        r"FAILED: faulty/a: troupe_check says: the sum is \d+, not from",
+                        simulate_calls, "1 faulty/a add_hasty {1..9}")
     # The command that is printed tells the same story.
     command = re.search(r"repeat it: (.*)", done[1]).group(1)
     again = subprocess.run(["sh", "-c", command], stdout=subprocess.PIPE, text=True, timeout=300)
     story = re.search(r"FAILED: faulty/a.*?\n", done[1]).group(0)
     expect(1, re.escape(story), (again.returncode, again.stdout))
 
-    expect(1, r"it is not what it was before all nodes were stopped",
-           until_it_fails(simulate_calls,
-                          "5 faulty/{1..9} add 1\n1 faulty/{1..9} add_unsaid 1\n1 faulty/x wipe"))
-    expect(1, r"troupe_check says", until_it_fails(simulate_calls, "1 faulty/{1..9} add_twice 1"))
+    expect_found(r"it is not what it was before all nodes were stopped", simulate_calls,
+                 "5 faulty/{1..9} add 1\n1 faulty/{1..9} add_unsaid 1\n1 faulty/x wipe")
+    expect_found(r"troupe_check says", simulate_calls, "1 faulty/{1..9} add_twice 1")
     expect(1, r"add_brittle is answered INTERNAL: faulty/a crashed: \*sum < BRITTLE_FROM",
            simulate_calls("1 faulty/a add_brittle {1..9}"))
-    expect(1, r"It went well when it was told again",
-           until_it_fails(simulate_calls, "1 faulty/a add_moody 1"))
+    expect_found(r"It went well when it was told again", simulate_calls, "1 faulty/a add_moody 1")
     expect(1, r"seed 3 .*the method add_wild of faulty/a has ended the process.*--seeds 3\n",
            simulate_calls("1 faulty/a add_wild 1", seeds="3"))
     expect(1, r"the method add_loop of faulty/a has not returned for 10 s",
