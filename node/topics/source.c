@@ -45,7 +45,7 @@ static void reset(struct topics *ts, struct source *s)
 void source__check_clocks(struct topics *ts)
 {
     int64_t clocks_ms = (int64_t)ts->fx->now.wall_ms - (int64_t)(ts->fx->now.mono_ns / NS_PER_MS);
-    if (llabs(clocks_ms - ts->clocks_ms) < JUMP_MS)
+    if (clocks_ms > ts->clocks_ms - JUMP_MS && clocks_ms < ts->clocks_ms + JUMP_MS)
         return;
     ts->clocks_ms = clocks_ms;
     ts->jumps_n++;
