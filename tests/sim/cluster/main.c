@@ -63,7 +63,7 @@ static void help(FILE *out)
                 asked ? "off (default) or on" : "on (default) or off", group_infos[g].what,
                 asked ? "all" : "most");
     }
-    fputs("                   each of these can be `always`, too: in all stories\n"
+    fputs("                   from --slow-loads on, each can be `always`: in all stories\n"
           "  --mutant NAME    without a safety check, see below\n"
           "  --trace          the end of each story's trace, not only of one that fails\n"
           "  --trace-all      everything that happens, on stderr\n"
