@@ -434,14 +434,18 @@ static void stray_claimed(struct world *w, const struct run *run, const struct s
     }
 }
 
-static void stray_moved(struct world *w, const struct store_transfer *t)
+static void stray_moved(struct world *w, const struct run *from, const struct store_transfer *t)
 {
     const struct run *to = w->runs;
     while (to != NULL && (to->there != t->to_generation || strcmp(to->node->name, t->to) != 0))
         to = to->next;
     for (size_t i = 0; i < t->moved_n; i++) {
         uint32_t pid = t->moved[i].pid;
-        w->owners[pid].stray = to == NULL ? 0 : to->number;
+        struct owner *o = &w->owners[pid];
+        o->stray = to == NULL ? 0 : to->number;
+        /* A batch of the giver may still hold answers from the partition. */
+        o->before[o->before_n % OWNERS_BEFORE].run_number = from->number;
+        o->before[o->before_n++ % OWNERS_BEFORE].until_ns = w->now_ns;
         for (uint32_t k = 0; k < WATCHES_MAX; k++) {
             struct watch *watch = watch_at(w, k);
             if (watch->pid != pid)
@@ -471,7 +475,7 @@ void failover_stray(struct world *w, struct run *run, const struct store_request
         stray_claimed(w, run, &r->u.claim);
         break;
     case STORE_TRANSFER:
-        stray_moved(w, &r->u.transfer);
+        stray_moved(w, run, &r->u.transfer);
         break;
     default:
         break;

@@ -10,6 +10,7 @@
 #include "base/name.h"
 #include "tests/sim/cluster/callers.h"
 #include "tests/sim/cluster/copies.h"
+#include "tests/sim/cluster/deposed.h"
 #include "tests/sim/cluster/disk.h"
 #include "tests/sim/cluster/peek.h"
 
@@ -411,8 +412,11 @@ void judge_executed(struct run *run, const struct runtime_request *request, uint
         if (run->robbed || failover_admits(w, run, pid, request->rpc->client))
             continue;
         /* The answers of a batch leave together, with the last of them. */
-        if (n > 1 && (!run->ended || run->left) && had_since(owner, run, since_ns))
+        if (n > 1 && (!run->ended || run->left) && had_since(owner, run, since_ns)) {
+            if (run->timeline < w->timeline && deposed_lives(w)) /* perhaps by that server alone */
+                clients_overlap(w, request->rpc->client);
             continue;
+        }
         world_fail(w,
                    "%s (run %" PRIu64 ") answers for %.*s/%.*s, but the store has partition %u as "
                    "that of %s (run %" PRIu64 ")%s",

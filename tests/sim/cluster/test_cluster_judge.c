@@ -237,6 +237,37 @@ static void a_lease_of_a_deposed_server_ends_in_time(void **state)
     assert_false(failover_admits(&w, run, pid, 1));
 }
 
+/* A node gets a partition from a deposed server, and gives it away there. The answers of a batch
+ * that came before may leave after that, and no others. */
+static void a_batch_outlasts_a_move_on_a_deposed_server(void **state)
+{
+    (void)state;
+    const struct key *key = w.keys[0];
+    struct run *to = w.nodes[w.owners[key->pid].node].run, *from = w.nodes[!to->node->index].run;
+    fail_over();
+    w.owners[key->pid].stray = from->number;
+    struct store_move move = {.pid = key->pid};
+    struct store_request moved = {
+        .op = STORE_TRANSFER,
+        .u.transfer = {
+            .to = to->node->name, .to_generation = to->there, .moved = &move, .moved_n = 1}};
+    failover_stray(&w, from, &moved);
+
+    struct rpc_call call = {.kind = troupe_bytes_of("ledger"), .id = troupe_bytes_of(key->id)};
+    struct rpc_call calls[] = {call, call};
+    struct rpc_result results[2] = {0};
+    struct message messages[] = {{.executed = true}, {.executed = true}};
+    struct rpc_request rpc = {.calls = calls, .calls_n = 2};
+    struct runtime_request batch = {.rpc = &rpc,
+                                    .calls = messages,
+                                    .executed = true,
+                                    .reply = {.results = results, .results_n = 2}};
+    judge_executed(from, &batch, w.now_ns - 1);
+    assert_false(w.failed);
+    judge_executed(from, &batch, w.now_ns + 1);
+    assert_true(w.failed);
+}
+
 static void nobody_waits(void *data, uint64_t ticket, const struct rpc_reply *reply,
                          uint64_t let_out_ns)
 {
@@ -297,6 +328,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_late_copy_of_a_commit_is_not_lost, open_world,
                                         close_world),
         cmocka_unit_test_setup_teardown(a_lease_of_a_deposed_server_ends_in_time, open_world,
+                                        close_world),
+        cmocka_unit_test_setup_teardown(a_batch_outlasts_a_move_on_a_deposed_server, open_world,
                                         close_world),
         cmocka_unit_test_setup_teardown(what_had_no_room_is_not_written_again, open_world,
                                         close_world),
