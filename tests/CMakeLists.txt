@@ -15,7 +15,9 @@ set_tests_properties(chaos_matrix test_cluster test_cluster_contain test_cluster
 # A browser, or a cluster of databases, beside three nodes.
 set_tests_properties(patroni test_web_bundles test_web_client test_web_dashboard test_web_gigbook test_web_harness
   test_web_seats PROPERTIES PROCESSORS 2 COST 500)
-# Longer than 20 seconds; tools/test-report names the longest.
-set_tests_properties(chaos_command chaos_planted newer_migrate sim_kinds_command test_again test_client_routes
-  test_cluster_strangers test_cluster_tls test_kill test_membership_sim test_migrate test_node test_ports_fuzz
-  test_recover test_replaced test_ring test_saga test_store_postgres test_user PROPERTIES COST 100)
+# The longest of the others, as tools/test-report names them.
+set_tests_properties(all_places chaos_command chaos_planted chaos_workers kubernetes_server newer_migrate npm_package
+  old_schemas operations_doc sim_kinds_command test_again test_cli_ops test_cli_store test_client_routes
+  test_cluster_saga test_cluster_sim test_cluster_strangers test_cluster_tls test_cluster_watch test_drain test_kill
+  test_membership_sim test_migrate test_node test_ports_fuzz test_recover test_replaced test_restore test_ring
+  test_runtime_sim test_saga test_store_postgres test_user worker_faults PROPERTIES COST 100)

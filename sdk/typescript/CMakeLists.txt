@@ -18,3 +18,4 @@ foreach(test ${tests})
   set_tests_properties(typescript_${name} PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77
     ENVIRONMENT_MODIFICATION PATH=path_list_prepend:${CMAKE_BINARY_DIR}/bin)
 endforeach()
+set_tests_properties(typescript_worker PROPERTIES COST 100) # long: see tests/CMakeLists.txt
