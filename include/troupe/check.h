@@ -27,7 +27,7 @@ struct troupe_check_entity {
     const void *state;         /* the same as a message of the kind's type `state`, or NULL if the
                                   kind names none */
     bool deleted;              /* it does not exist (any more); there is no state */
-    uint64_t version;          /* how often it has changed */
+    uint64_t version;          /* grows with each change, by more than 1 after a crash */
 };
 
 /* A call of a simulated client, with all its retries. */

@@ -3,6 +3,7 @@
  * be of any age: then all that is in memory is written again. The node goes on as soon as it has
  * written what is recent. The rest is written when nobody waits for anything else, or when somebody
  * asks for it, who is answered after its commit. */
+#include "node/entities/copies_impl.h"
 #include "node/entities/planning.h"
 #include "node/entities/trail.h"
 
@@ -21,8 +22,12 @@ static void write_again(struct entities *es, struct entity *e)
     bool recent = !entity__is_clean(e) || is_recent(e->dirty_ns, now);
     e->given = 0;
     if (entity__is_clean(e)) {
-        if (e->version == 0 || e->unborn || (!recent && !es->self->restored))
+        if (e->version == 0 || (!recent && !es->self->restored))
             return;
+        if (e->skips) { /* now, as it is not clean at its next change */
+            numbers__skip(es, e);
+            e->version++;
+        }
         e->saved = e->version - 1;
         e->dirty_ns = now;
         es->dirty_n++;
@@ -51,6 +56,7 @@ void entities_write_again(struct entities *es)
 {
     for (uint32_t pid = 0; pid < es->self->config.partitions; pid++) {
         const struct table *t = &es->partitions[pid];
+        copies__failed_over(es, pid);
         for (uint32_t i = 0; i < table_slots(t); i++) {
             struct entity *e = t->slots[i];
             /* An entity that is on its way to the tables is written if it stays: see keeper.h. */

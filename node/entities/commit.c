@@ -63,7 +63,6 @@ static void row_applied(struct entities *es, struct store_row *row)
     if (alive) {
         INVARIANT(e->version >= row->version && e->saved < row->version);
         e->saved = row->version;
-        e->unborn = false;
         if (entity__is_clean(e)) {
             INVARIANT(es->dirty_n > 0);
             es->dirty_n--;

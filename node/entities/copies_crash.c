@@ -60,25 +60,20 @@ void copies__refused(struct entities *es, struct entity *e, uint64_t version)
 {
     if (e->phase != ENTITY_CRASHED || copies__offered(e) != version)
         return;
-    struct copy_partition *p = copies__partition(es, e);
-    uint64_t before = copies__lost_version(es, entity__pid(es, e));
-    p->lost_version = version > before ? version : before;
-    p->lost_epoch = es->ownership->entries[entity__pid(es, e)].epoch;
+    uint32_t pid = entity__pid(es, e);
+    numbers__lose(es, pid, es->ownership->entries[pid].kept, version);
     e->unsure = true;
     copies__free(es, e);
 }
 
 /* A failover can take a row back behind a record that a backup still has. If the entity is loaded
  * then, its next commits must be newer than that record, or the backup would write over them. */
-uint64_t copies__lost_version(const struct entities *es, uint32_t pid)
+void copies__failed_over(struct entities *es, uint32_t pid)
 {
     if (es->copies == NULL)
-        return 0;
+        return;
     const struct copy_partition *p = &es->copies->partitions[pid];
-    uint64_t epoch = es->ownership->entries[pid].epoch;
-    uint64_t lost = p->lost_epoch == epoch ? p->lost_version : 0;
-    bool failed_over = p->left_epoch == epoch && p->left_ns <= es->self->timeline_ns;
-    return failed_over && p->left_version > lost ? p->left_version : lost;
+    numbers__lose(es, pid, p->left_epoch, p->left_version);
 }
 
 void copies__left(struct entities *es, const struct entity *e)
@@ -86,10 +81,7 @@ void copies__left(struct entities *es, const struct entity *e)
     uint32_t pid = entity__pid(es, e);
     struct copy_partition *p = &es->copies->partitions[pid];
     uint64_t epoch = es->ownership->entries[pid].epoch;
-    p->lost_version = copies__lost_version(es, pid);
-    p->lost_epoch = epoch;
     if (p->left_epoch != epoch || e->version > p->left_version)
         p->left_version = e->version;
     p->left_epoch = epoch;
-    p->left_ns = es->fx->now.mono_ns;
 }

@@ -25,11 +25,8 @@ struct copy_partition {
     struct copy_queue *queue; /* NULL: it has no backup that counts */
     uint8_t why;              /* enum fallback: the reason, while there is no queue */
     uint32_t copies_n, offered_n;
-    uint64_t paused_ns; /* no copy is begun before: a purge waits */
-    /* The highest version of a record that the store has refused, and that record's epoch. */
-    uint64_t lost_version, lost_epoch;
-    /* The highest version that has left under that epoch, and when the last record has. */
-    uint64_t left_version, left_epoch, left_ns;
+    uint64_t paused_ns;                /* no copy is begun before: a purge waits */
+    uint64_t left_version, left_epoch; /* the highest of a record that has left, and its epoch */
 };
 
 struct copies {
@@ -108,8 +105,8 @@ bool copies__save_record(struct entities *es, struct entity *e);
 int copies__row(struct entities *es, struct entity *e, struct arena *arena, struct store_row *row);
 /* Notes that the store will never take this version of an entity that has crashed. */
 void copies__refused(struct entities *es, struct entity *e, uint64_t version);
-/* Returns the version above which entities of the partition count on when they start. */
-uint64_t copies__lost_version(const struct entities *es, uint32_t pid);
+/* Has entities that start from now on count on above all records that have left. */
+void copies__failed_over(struct entities *es, uint32_t pid);
 /* Notes that a record of the entity's present version leaves. */
 void copies__left(struct entities *es, const struct entity *e);
 

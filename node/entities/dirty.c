@@ -40,6 +40,8 @@ void locked__over(struct entities *es, struct entity *e)
 void save__changed(struct entities *es, struct entity *e, bool durable)
 {
     bool was_clean = entity__is_clean(e), was_waited_for = e->durable > e->saved;
+    if (was_clean && e->skips)
+        numbers__skip(es, e);
     e->version++;
     if (!durable && es->trailing != NULL)
         durable = !trail__changed(es, e);

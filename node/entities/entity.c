@@ -91,6 +91,10 @@ void entity__forget_state(struct entities *es, struct entity *e, enum troupe_sto
         INVARIANT(es->dirty_n > 0);
         es->dirty_n--;
     }
+    if (!entity__is_clean(e) && reason != TROUPE_STOP_SHUTDOWN) {
+        uint32_t pid = entity__pid(es, e);
+        numbers__lose(es, pid, es->ownership->entries[pid].kept, e->version);
+    }
     save__not_again(es, e);
     locked__over(es, e);
     entity__mark_unwritten(es, e, false);
@@ -98,7 +102,7 @@ void entity__forget_state(struct entities *es, struct entity *e, enum troupe_sto
     e->version = e->saved = e->durable = 0;
     e->given = 0;
     e->dirty_ns = 0;
-    e->unborn = false;
+    e->skips = false;
     e->tombstone = e->stop_idle = e->unsure = e->transient = e->moving = false;
     tables_in__forget_fresh(e);
     dedup_free(e->dedup);

@@ -44,10 +44,8 @@ Troupe__Peer__Entity *image_capture(struct entities *es, struct arena *a, struct
     troupe__peer__entity__init(out);
     out->kind = pack_binary(es->kinds->all[e->kind].name);
     out->id = pack_binary(troupe_bytes(e->id, e->id_len));
-    if (!e->unborn || !entity__is_clean(e)) { /* under the next epoch it may count from 0 again */
-        out->version = e->version;
-        out->saved = e->saved;
-    }
+    out->version = e->version;
+    out->saved = e->saved;
     out->absent = e->absent;
     out->purged = e->purged;
     out->tabled = e->tabled;

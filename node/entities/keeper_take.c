@@ -41,7 +41,9 @@ static bool make_row(struct troupe_ctx *ctx, const struct offer *o, bool asked,
     struct entity *e = ctx->e;
     const struct buried *buried = e->extra->buried;
     bool writes = es->tables_in->kinds[e->kind].writes;
-    e->version = e->saved = (buried == NULL ? 0 : buried->version) + 1;
+    e->version = buried == NULL ? 0 : buried->version;
+    numbers__skip(es, e);
+    e->saved = ++e->version;
     e->absent = o->gone;
     e->transient = false;
     if (entity__plans(e) != NULL)

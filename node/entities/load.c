@@ -208,12 +208,9 @@ static void loaded(struct entities *es, struct entity *e, const struct store_row
     if ((!good && entity__abandon(es, e)) || tables_in__takes(es, e, row, blame, mark) ||
         purge__keeps_away(es, e, row, mark != NULL))
         return;
-    uint32_t pid = entity__pid(es, e);
-    uint64_t above = copies__lost_version(es, pid);
-    if (mark != NULL && mark->epoch >= es->ownership->entries[pid].epoch && mark->version > above)
-        above = mark->version;
+    bool marked = mark != NULL && mark->epoch >= es->ownership->entries[entity__pid(es, e)].epoch;
     if (blame == NULL || !blame__holds(es, e, blame))
-        entity__start(es, e, row, above);
+        entity__start(es, e, row, marked ? mark->version : 0);
 }
 
 /* Settles the first entity that is left of the batch: the store cannot read its row. */

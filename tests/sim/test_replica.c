@@ -683,7 +683,7 @@ static void a_crash_goes_back_to_the_last_record(void **state)
     assert_level(sent, TROUPE_ACK_DURABLE);
     add(3, TROUPE_ACK_DURABLE); /* a retry: the record had its request id */
     assert_int_equal(tokens(0, bag), 3);
-    assert_int_equal(add(5, TROUPE_ACK_REPLICA).version, 4);
+    assert_int_equal(add(5, TROUPE_ACK_REPLICA).version, 5); /* 4 is lost */
     troop_crash(&t, 0);
     assert_true(troop_until(&t, has_all, 1, 20000));
     assert_int_equal(tokens(1, bag), 4);

@@ -8,7 +8,7 @@
  *      than it has released or holds.
  *   4. When a partition is claimed, the store has all that its last owner has acknowledged, or the
  *      loss is one of enum loss.
- *   5. No two states of an entity bear the same (epoch, version), in Copies or saves.
+ *   5. No two states of an entity bear the same (epoch, version), in replies, Copies or saves.
  *   6. No record brings back what was purged.
  *   7. A change at level replica is lost only with its owner and its backup, and the claim says so.
  *
@@ -20,7 +20,7 @@
 #include "base/name.h"
 #include "tests/sim/cluster/world.h"
 
-enum { SIGHTINGS_KEPT = 8, ARRIVALS_KEPT = 4, NOTED_ID_BYTES = 16 };
+enum { SIGHTINGS_KEPT = 16, ARRIVALS_KEPT = 4, NOTED_ID_BYTES = 16 };
 
 /* A run as the store names it; generation 0: nobody. */
 struct run_name {

@@ -53,10 +53,16 @@ WRAP(struct troupe_bytes, copies_take,
 
 WRAP(void, copies__outlive, (struct entities * es, struct entity *e))
 {
-    if (is == MUTANT_VERSIONS_REPEAT)
+    if (is == MUTANT_CRASH_DROPS_COPY)
         copies__free(es, e);
     else
         __real_copies__outlive(es, e);
+}
+
+WRAP(void, numbers__lose, (struct entities * es, uint32_t pid, uint64_t epoch, uint64_t version))
+{
+    if (is != MUTANT_VERSIONS_REPEAT)
+        __real_numbers__lose(es, pid, epoch, version);
 }
 
 WRAP(bool, partition_save, (struct entities * es, uint32_t pid))

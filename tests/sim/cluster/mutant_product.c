@@ -5,6 +5,7 @@
 #include "node/entities/planning.h"
 #include "node/runtime/runtime_impl.h"
 #include "node/topics/topics_impl.h"
+#include "tests/sim/cluster/records.h"
 
 static enum mutant is;
 
@@ -72,6 +73,7 @@ static bool is_ungated(const struct entities *es, const struct message *m)
 
 void __wrap_save__output(struct entities *es, struct entity *e, struct message *m)
 {
+    records_told(es, e);
     if (!is_ungated(es, m)) {
         __real_save__output(es, e, m);
     } else if (m->type != MESSAGE_REQUEST) {

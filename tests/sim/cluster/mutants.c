@@ -61,6 +61,7 @@ const char *const mutant_names[MUTANTS] = {
     [MUTANT_OTHER_RUN] = "other-run",
     [MUTANT_MOVE_UNSAVED] = "move-unsaved",
     [MUTANT_VERSIONS_REPEAT] = "versions-repeat",
+    [MUTANT_CRASH_DROPS_COPY] = "crash-drops-copy",
     [MUTANT_MARK_UNREAD] = "mark-unread",
     [MUTANT_RECORD_NO_IDS] = "record-no-ids",
     [MUTANT_RECORD_NO_PLANS] = "record-no-plans",

@@ -71,6 +71,7 @@ enum mutant {
     MUTANT_OTHER_RUN,        /* a new run of the backup's name counts as the old one */
     MUTANT_MOVE_UNSAVED,     /* a transfer leaves confirmed changes unsaved */
     MUTANT_VERSIONS_REPEAT,  /* an entity that has crashed counts on from its saved row */
+    MUTANT_CRASH_DROPS_COPY, /* an entity that has crashed forgets what its backup has */
     MUTANT_MARK_UNREAD,      /* records are written whether or not the name was purged */
     MUTANT_RECORD_NO_IDS,    /* records lack the request ids */
     MUTANT_RECORD_NO_PLANS,  /* records lack the plans */

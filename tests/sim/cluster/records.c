@@ -1,12 +1,15 @@
 /* See copies.h: records and rows as they are written, sent and confirmed. The linker leads the
  * product's calls of record_write and trail_put through here, so that a run can also die in the
  * middle of them. */
+#include "tests/sim/cluster/records.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/invariant.h"
 #include "base/trail.h"
+#include "node/entities/entities_impl.h"
 #include "peer.pb-c.h"
 #include "tests/sim/cluster/copies.h"
 #include "tests/sim/cluster/disk.h"
@@ -47,6 +50,24 @@ static void sight(struct world *w, const struct store_key *key, uint64_t epoch, 
     e->sightings[e->sightings_n++ % SIGHTINGS_KEPT] = now;
     if (is_above(epoch, version, &e->top))
         e->top = now;
+}
+
+/* The kinds that are watched need no context to save, so the run notices nothing of this. */
+void records_told(const struct entities *es, const struct entity *e)
+{
+    const struct kind *k = &es->kinds->all[e->kind];
+    const struct store_key key = {entity__pid(es, e), k->name, troupe_bytes(e->id, e->id_len)};
+    struct world *w = the_run == NULL ? NULL : the_run->node->w;
+    if (w == NULL || e->state == NULL || e->version == 0 || promises_note(w, &key) == NULL)
+        return;
+    struct arena arena;
+    arena_init(&arena, 1 << 10, 0);
+    struct troupe_buffer state = {.arena = &arena, .max = STORE_STATE_BYTES_MAX};
+    int rc = e->tombstone || e->absent ? 0 : k->def->save(NULL, e->state, &state);
+    INVARIANT(rc == 0);
+    sight(w, &key, es->ownership->entries[key.pid].epoch, e->version,
+          troupe_bytes(state.data, state.len));
+    arena_close(&arena);
 }
 
 static struct store_key key_of(const struct record *r)

@@ -1,0 +1,51 @@
+/* No two states of an entity bear the same epoch and version, once one of them has left the memory:
+ * in a reply, a record or a row. So each partition remembers the highest version that was lost
+ * unsaved, and an entity that starts below it skips the numbers up to it with its first change.
+ *
+ * The entity does not skip when it starts. Until it changes it has the version of its row, which
+ * replies call durable, and by which the store and the mark of a loose entity know that row. Plans
+ * that wait for `version + 1` to be saved leave with the first save all the same. */
+#include "node/entities/entities_impl.h"
+
+void numbers__lose(struct entities *es, uint32_t pid, uint64_t epoch, uint64_t version)
+{
+    struct lost_numbers *lost = &es->lost[pid];
+    if (epoch > lost->epoch)
+        *lost = (struct lost_numbers){epoch, version};
+    else if (epoch == lost->epoch && version > lost->version)
+        lost->version = version;
+}
+
+/* A failover of the store can bring an earlier epoch back. */
+uint64_t numbers__lost(const struct entities *es, uint32_t pid)
+{
+    const struct lost_numbers *lost = &es->lost[pid];
+    return lost->epoch >= es->ownership->entries[pid].kept ? lost->version : 0;
+}
+
+void numbers__start(struct entities *es, struct entity *e, uint64_t purged)
+{
+    uint32_t pid = entity__pid(es, e);
+    struct entity_extra *x = purged > e->version ? entity__extra(e) : e->extra;
+    if (x != NULL)
+        x->purged_version = purged;
+    else if (purged > e->version) /* out of memory: the neighbours skip, too */
+        numbers__lose(es, pid, es->ownership->entries[pid].kept, purged);
+    e->skips = purged > e->version || numbers__lost(es, pid) > e->version;
+}
+
+uint64_t numbers__last(const struct entities *es, const struct entity *e)
+{
+    if (!e->skips)
+        return e->version;
+    uint64_t last = numbers__lost(es, entity__pid(es, e));
+    if (e->extra != NULL && e->extra->purged_version > last)
+        last = e->extra->purged_version;
+    return last > e->version ? last : e->version;
+}
+
+void numbers__skip(struct entities *es, struct entity *e)
+{
+    e->version = numbers__last(es, e);
+    e->skips = false;
+}
