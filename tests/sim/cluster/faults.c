@@ -411,7 +411,8 @@ void faults_open(struct world *w)
         world_at(w, w->now_ns, watch, &w->nodes[i]);
 }
 
-/* Pauses that have begun are lived through. */
+/* Pauses that have begun are lived through, and so is the time in which a backup cannot write: it
+ * outlasts a claimant's patience in no short story otherwise. */
 void faults_end(struct world *w)
 {
     w->quiet = true;
@@ -423,7 +424,7 @@ void faults_end(struct world *w)
     w->outage_until_ns = w->slow_until_ns = w->deposed_until_ns = 0;
     for (uint32_t i = 0; i < w->nodes_n; i++) {
         struct node *n = &w->nodes[i];
-        n->interrupt_ns = n->copies_late_until_ns = n->rescues_fail_until_ns = 0;
+        n->interrupt_ns = n->copies_late_until_ns = 0;
         if (n->run != NULL && (n->is_twin || n->run->lacks_a_kind))
             node_kill(n);
     }

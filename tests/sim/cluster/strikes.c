@@ -48,6 +48,16 @@ static void delay_copies(struct world *w, struct node *owner)
     owner->copies_late_until_ns = w->now_ns + TOGETHER_MS_MAX * WORLD_MS;
 }
 
+/* Has the backup's rescues fail: every second time for longer than a claimant waits. */
+static void hinder_writes(struct world *w, struct node *backup)
+{
+    uint64_t ns = STUCK_MS * WORLD_MS;
+    if (dice_below(&w->dice, 2) == 0)
+        ns = dice_below(&w->dice, ns);
+    world_trace(w, "%s cannot write what it holds, for %.3f s", backup->client, (double)ns / 1e9);
+    backup->rescues_fail_until_ns = w->now_ns + ns;
+}
+
 static void strike_pair(struct world *w, struct node *owner, struct node *backup)
 {
     switch (dice_below(&w->dice, 6)) {
@@ -64,7 +74,7 @@ static void strike_pair(struct world *w, struct node *owner, struct node *backup
         within(w, CUT_MS_MAX, dies, owner);
         break;
     case 3:
-        backup->rescues_fail_until_ns = w->now_ns + dice_below(&w->dice, STUCK_MS * WORLD_MS);
+        hinder_writes(w, backup);
         dies(w, owner);
         break;
     case 4:
@@ -76,11 +86,21 @@ static void strike_pair(struct world *w, struct node *owner, struct node *backup
     }
 }
 
+/* Returns whether a backup cannot write. Strikes rest then, or it would seldom live to be late. */
+static bool is_hindered(const struct world *w)
+{
+    for (uint32_t i = 0; i < w->nodes_n; i++) {
+        if (w->now_ns < w->nodes[i].rescues_fail_until_ns)
+            return true;
+    }
+    return false;
+}
+
 void strikes_aim(struct world *w, uint32_t pid)
 {
     struct node *owner = &w->nodes[w->owners[pid].node];
     struct run_name named = w->copies->backups[pid];
-    if (w->quiet || owner->run == NULL)
+    if (w->quiet || owner->run == NULL || is_hindered(w))
         return;
     world_trace(w, "a strike at partition %u of %s", pid, owner->client);
     if (named.generation != 0 && dice_below(&w->dice, 3) != 0) {
