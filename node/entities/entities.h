@@ -93,8 +93,11 @@ bool partition_rest(struct entities *es, uint32_t pid, uint64_t waited_ns);
  * until then. */
 bool partition_save(struct entities *es, uint32_t pid);
 /* Returns whether the partition cannot move now because one of its rows is locked in the database,
- * or cannot be written, and somebody waits for that commit. */
+ * or cannot be written, and somebody waits for that commit, or partition_save does. */
 bool partition_is_held(const struct entities *es, uint32_t pid);
+/* Makes the records of a partition that is no longer held tell the versions in memory. If it is
+ * claimed again, they may be written under the new epoch, and so over any row that there is. */
+void partition_set_aside(struct entities *es, uint32_t pid);
 /* Drops the entities of a partition that is lost. What was not persisted is refused, and replies
  * that tell of them and have not left yet become UNKNOWN. uncertain: a change may be persisted all
  * the same. */

@@ -5,6 +5,8 @@
 #include "node/entities/later.h"
 #include "node/entities/trail.h"
 
+enum { LOCK_PATIENCE_MS = 10000 }; /* as long as a burial waits for a locked row */
+
 /* Entities that were set aside while the partition was in doubt go on. */
 void partition_resume(struct entities *es, uint32_t pid)
 {
@@ -22,6 +24,23 @@ void partition_resume(struct entities *es, uint32_t pid)
         trail__renew(es, e); /* the epoch may be new */
         save__enqueue(es, e);
         save__want_soon(es, e); /* its change may be older than those that wait in the dirty list */
+    }
+}
+
+/* A durable change makes no record, so one that an entity has may be older than a commit whose
+ * answer has not come. These few are written at once: a booking might be refused. */
+void partition_set_aside(struct entities *es, uint32_t pid)
+{
+    const struct table *t = &es->partitions[pid];
+    for (uint32_t i = 0; es->trailing != NULL && i < table_slots(t); i++) {
+        struct entity *e = t->slots[i];
+        struct record record;
+        struct troupe_bytes bytes;
+        if (e == NULL || (e->phase != ENTITY_ACTIVE && e->phase != ENTITY_STOPPING) ||
+            trail_get(&es->trailing->trail, e->slot, &record).len == 0 ||
+            (record.version == e->version && record.epoch == es->ownership->entries[pid].epoch))
+            continue;
+        trail__keep(es, e, trail__record(es, e, &bytes) == 0 ? bytes : troupe_bytes(NULL, 0));
     }
 }
 
@@ -130,21 +149,27 @@ uint32_t partition_entities(const struct entities *es, uint32_t pid)
     return es->partitions[pid].count;
 }
 
+/* A change that moves unsaved is in no trail that counts, until the receiver hears of the transfer.
+ * Only a node that stops moves a locked row so, when it has waited in vain: it would lose it. */
+static bool must_be_saved(const struct entities *es, const struct entity *e)
+{
+    if (e->phase != ENTITY_ACTIVE || entity__is_clean(e) || es->trailing == NULL)
+        return false;
+    uint64_t ms = entities_locked_ms(es);
+    bool in_vain = ms >= LOCK_PATIENCE_MS || ms >= es->self->config.drain_ms / 2;
+    return !(e->locked && es->self->draining && in_vain);
+}
+
 bool partition_is_held(const struct entities *es, uint32_t pid)
 {
     const struct table *t = &es->partitions[pid];
     for (uint32_t i = 0; es->locked.n + es->unwritten_n > 0 && i < table_slots(t); i++) {
         const struct entity *e = t->slots[i];
-        if (e != NULL && (e->locked || e->unwritten) && (e->durable > e->saved || e->has_copy))
+        if (e != NULL && (e->locked || e->unwritten) &&
+            (e->durable > e->saved || e->has_copy || must_be_saved(es, e)))
             return true;
     }
     return false;
-}
-
-/* A locked row would keep its partition here for good, so it moves unsaved. */
-static bool must_be_saved(const struct entities *es, const struct entity *e)
-{
-    return e->phase == ENTITY_ACTIVE && !entity__is_clean(e) && es->trailing != NULL && !e->locked;
 }
 
 bool partition_save(struct entities *es, uint32_t pid)

@@ -81,6 +81,7 @@ void claims__begin(struct ownership_part *st)
 
 void claims__let_go(struct ownership_part *st, uint32_t pid)
 {
+    partition_set_aside(st->entities, pid);
     ownership_lose(st->ownership, pid);
     st->ownership->losses_n++;
     if (partition_stop_writing_again(st->entities,

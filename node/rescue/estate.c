@@ -7,8 +7,10 @@
 #include "base/invariant.h"
 #include "base/name.h"
 #include "base/trail.h"
+#include "cluster/ownership.h"
 
-#define MS UINT64_C(1000000)
+#define MS       UINT64_C(1000000)
+#define TO_TRACE UINT64_MAX
 
 enum {
     /* Others read a run's proof when it is 1.2 s old, and on SQLite evict it after 0.5 s. */
@@ -16,7 +18,7 @@ enum {
     RETRY_MS = 100,
 };
 
-enum step { STEP_LOOK, STEP_WRITE, STEP_CLEAR };
+enum step { STEP_LOOK, STEP_TRACE, STEP_WRITE, STEP_CLEAR };
 
 /* A request of which one is out at a time. */
 struct single {
@@ -35,21 +37,26 @@ struct estate {
 
     /* There is one rescue for each generation in whose name records are written, the last first. */
     struct rescue *rescue;
+    uint64_t generation;          /* of this rescue */
     uint64_t next_generation;     /* 0: this rescue is the last */
     struct store_owner *holdings; /* by pid; generation 0: of another name */
     size_t holdings_n;
+    /* By pid: the epoch from which the last generation has claimed the partition, as far as records
+     * may bear it; 0: none. Those from `traced` on may be TO_TRACE. */
+    uint64_t *epochs_before;
+    store_pid traced;
     struct rescue_partition *partitions; /* of the rescues that are over, ascending */
     size_t partitions_n;
     char why[STORE_ERRMSG_BYTES];
 
     enum estate_outcome outcome;
     enum step step;
-    struct single ask; /* OWNERS, then BACKUP */
+    struct single ask; /* OWNERS, HISTORY, then BACKUP */
     struct single renew;
     bool renews;         /* the run's lease is active, as far as is known */
     uint64_t joins;      /* see store_renew.seen */
     uint64_t server;     /* the latest that has answered */
-    bool outdated;       /* an earlier server has answered since OWNERS was sent */
+    bool outdated;       /* the answer to OWNERS may not hold any more */
     uint64_t give_up_ns; /* on clearing; 0: it has not failed yet */
     struct store_backed *backed;
     size_t backed_n, cleared_n;
@@ -110,6 +117,7 @@ void estate_close(struct estate *e)
     arena_close(&e->ask.arena);
     arena_close(&e->renew.arena);
     free(e->holdings);
+    free(e->epochs_before);
     free(e->partitions);
     free(e->backed);
     free(e);
@@ -141,12 +149,43 @@ static uint64_t generation_of(const struct estate *e, const struct record *recor
     return earlier ? o->generation : e->reader.generation;
 }
 
+/* Notes the epochs before those that the last generation has, where records are of earlier ones.
+ * Epochs count up by 1, but jump after a failover: then the history has to tell. Returns false
+ * without memory. */
+static bool note_epochs_before(struct estate *e)
+{
+    struct trail_reader reader;
+    struct record record;
+    free(e->epochs_before);
+    e->epochs_before = calloc(e->holdings_n + 1, sizeof *e->epochs_before);
+    e->traced = 0;
+    trail_read(&reader, e->options.trail, e->options.trail_bytes);
+    while (e->epochs_before != NULL && !e->options.torn && trail_next(&reader, &record, NULL)) {
+        const struct store_owner *o = record.pid < e->holdings_n ? &e->holdings[record.pid] : NULL;
+        if (o == NULL || o->generation != e->reader.generation || o->epoch <= record.epoch)
+            continue;
+        bool jumped = (o->epoch - 1) % (UINT64_C(1) << OWNERSHIP_EPOCH_BITS) == 0;
+        e->epochs_before[record.pid] = jumped ? TO_TRACE : o->epoch - 1;
+    }
+    return e->epochs_before != NULL;
+}
+
+/* Returns the epoch under which the record is written. If the run has the one that follows the
+ * record's, it has claimed the partition again, and nobody has had it in between. The record is no
+ * older than its row then (partition_set_aside), unless the trail is torn. */
+static uint64_t epoch_of(const struct estate *e, const struct record *record)
+{
+    uint64_t before = record->pid < e->holdings_n ? e->epochs_before[record->pid] : 0;
+    return before != 0 && before == record->epoch ? e->holdings[record->pid].epoch : record->epoch;
+}
+
 /* Opens the rescue of one generation's records, and finds the generation before. */
 static enum estate_outcome begin_rescue(struct estate *e, uint64_t generation)
 {
     struct trail_reader reader;
     struct record record;
     struct troupe_bytes bytes;
+    e->generation = generation;
     e->next_generation = 0;
     e->rescue = rescue_open(
         &(struct rescue_options){.name = e->options.name,
@@ -163,11 +202,20 @@ static enum estate_outcome begin_rescue(struct estate *e, uint64_t generation)
         if (its < generation && its > e->next_generation)
             e->next_generation = its;
         if (its == generation && !is_blamed(e, &record) &&
-            rescue_add(e->rescue, bytes) == TROUPE_ENOMEM)
+            rescue_add_under(e->rescue, bytes, epoch_of(e, &record)) == TROUPE_ENOMEM)
             return ESTATE_NO_MEMORY;
     }
     e->step = STEP_WRITE;
     return ESTATE_PENDING;
+}
+
+/* Goes on to the next partition whose history is needed, or else to the writing. */
+static enum estate_outcome trace_on(struct estate *e)
+{
+    while (e->traced < e->holdings_n && e->epochs_before[e->traced] != TO_TRACE)
+        e->traced++;
+    e->step = STEP_TRACE;
+    return e->traced < e->holdings_n ? ESTATE_PENDING : begin_rescue(e, e->reader.generation);
 }
 
 static int compare_pids(const void *left, const void *right)
@@ -221,9 +269,25 @@ static enum estate_outcome begin_clearing(struct estate *e)
     return ESTATE_PENDING;
 }
 
+/* Returns whether an earlier generation has lost a partition since OWNERS has answered: a claim of
+ * the dead run may have been on its way. */
+static bool is_overtaken(const struct estate *e)
+{
+    size_t n;
+    const struct rescue_partition *p = rescue_partitions(e->rescue, &n);
+    for (size_t i = 0; i < n && e->generation != e->reader.generation; i++) {
+        if (p[i].fenced_n > 0)
+            return true;
+    }
+    return false;
+}
+
 /* Goes on from a rescue that is done. */
 static enum estate_outcome after_rescue(struct estate *e)
 {
+    e->outdated = is_overtaken(e);
+    if (e->outdated)
+        return ESTATE_PENDING;
     if (!end_rescue(e))
         return ESTATE_NO_MEMORY;
     return e->next_generation != 0 ? begin_rescue(e, e->next_generation) : begin_clearing(e);
@@ -257,6 +321,13 @@ static struct store_request *ask_renewal(struct estate *e, uint64_t now_ns)
     return request;
 }
 
+static struct store_request *ask_history(struct estate *e)
+{
+    struct store_request *request = prepare(&e->ask, STORE_HISTORY);
+    request->u.history.pid = e->traced;
+    return request;
+}
+
 static struct store_request *ask_clearing(struct estate *e)
 {
     struct store_request *request = prepare(&e->ask, STORE_BACKUP);
@@ -276,11 +347,11 @@ static bool is_quiet(const struct estate *e)
 
 struct store_request *estate_next(struct estate *e, uint64_t now_ns)
 {
-    if (e->outdated && e->outcome == ESTATE_PENDING && is_quiet(e))
-        e->outcome = begin(e);
     while (!e->outdated && e->outcome == ESTATE_PENDING && e->step == STEP_WRITE &&
            rescue_is_done(e->rescue))
         e->outcome = after_rescue(e);
+    if (e->outdated && e->outcome == ESTATE_PENDING && is_quiet(e))
+        e->outcome = begin(e);
     if (e->outdated || e->outcome != ESTATE_PENDING)
         return NULL;
     if (e->step == STEP_CLEAR && e->backed_n == 0) {
@@ -294,6 +365,8 @@ struct store_request *estate_next(struct estate *e, uint64_t now_ns)
         return rescue_next(e->rescue, now_ns);
     if (!is_due(&e->ask, now_ns))
         return NULL;
+    if (e->step == STEP_TRACE)
+        return ask_history(e);
     return e->step == STEP_LOOK ? prepare(&e->ask, STORE_OWNERS) : ask_clearing(e);
 }
 
@@ -322,11 +395,26 @@ static void looked(struct estate *e, const struct store_request *request, uint64
         e->outcome = ESTATE_REFUSED;
     } else if (strcmp(map->cluster_uid, e->reader.uid) != 0) {
         e->outcome = ESTATE_OTHER_CLUSTER;
-    } else if (!note_holdings(e, map)) {
+    } else if (!note_holdings(e, map) || !note_epochs_before(e)) {
         e->outcome = ESTATE_NO_MEMORY;
     } else {
-        e->outcome = begin_rescue(e, e->reader.generation);
+        e->outcome = trace_on(e);
     }
+}
+
+static void traced(struct estate *e, const struct store_request *request, uint64_t now_ns)
+{
+    const struct store_history *h = &request->u.history;
+    bool away = request->error == TROUPE_EUNAVAILABLE || request->error == TROUPE_EOUTCOME;
+    if (away && !request->refused) {
+        e->ask.due_ns = now_ns + RETRY_MS * MS;
+        return;
+    }
+    bool tells = request->error == 0 && h->changes_n >= 2 &&
+                 h->changes[0].epoch == e->holdings[e->traced].epoch &&
+                 strcmp(h->changes[0].previous, e->options.name) == 0;
+    e->epochs_before[e->traced] = tells ? h->changes[1].epoch : 0;
+    e->outcome = trace_on(e);
 }
 
 /* A backup that stays named only makes a claim wait for it: no reason to keep the node down. */
@@ -374,6 +462,8 @@ void estate_answer(struct estate *e, struct store_request *request, uint64_t now
         return;
     if (request->op == STORE_OWNERS)
         looked(e, request, now_ns);
+    else if (request->op == STORE_HISTORY)
+        traced(e, request, now_ns);
     else if (request->op == STORE_BACKUP)
         cleared(e, request, now_ns);
     else

@@ -4,7 +4,8 @@
  *   1. OWNERS tells whether the store has the trail's cluster, and which partitions have a backup.
  *   2. The records are written, but for that of the entity which is blamed for the death: its state
  *      may be what ends nodes. Those of partitions that the run has not claimed again since it was
- *      evicted go in the name of the generation that had them.
+ *      evicted go in the name of the generation that had them; those of partitions that it has just
+ *      claimed again go under the new epoch. After a failover, HISTORY tells which these are.
  *   3. Partitions of which nothing is missing now lose their backup, so that no claim waits for it.
  *
  * Meanwhile the run's lease is renewed, so that nobody evicts it. Each step is repeated for as long

@@ -155,6 +155,14 @@ int rescue_add(struct rescue *r, struct troupe_bytes record)
     return 0;
 }
 
+int rescue_add_under(struct rescue *r, struct troupe_bytes record, uint64_t epoch)
+{
+    int rc = rescue_add(r, record);
+    if (rc == 0)
+        r->items[r->items_n - 1].epoch = epoch;
+    return rc;
+}
+
 static int compare_keys(const struct item *a, const struct item *b)
 {
     struct store_row x, y; /* only their keys are read */
@@ -245,6 +253,7 @@ static struct store_row row_of(struct item *item)
     size_t len = record_read(item->record, &record);
     INVARIANT(len == item->record.len);
     struct store_row row = rescue_row(&record);
+    row.epoch = item->epoch;
     row.data = item;
     return row;
 }

@@ -1,7 +1,7 @@
 /* Stories of the trail: what a node has acknowledged is in its trail or in the store whenever it is
  * killed, and nothing is there that it has given up. */
-#include "base/name.h"
 #include "base/trail.h"
+#include "node/rescue/estate.h"
 #include "tests/sim/diary.h"
 
 static struct troupe_kind moody_kind, inky_kind;
@@ -92,44 +92,42 @@ static struct record only_record(uint32_t n)
 
 static void done(struct store_request *request)
 {
-    assert_int_equal(request->error, 0);
+    (void)request;
 }
 
-static void write_record(uint32_t n, const struct trail_reader *r, const struct record *record)
+/* Writes the trail of a node that is down to the store, as its guardian would. Each request takes
+ * so long. */
+static void bury(uint32_t n, uint64_t request_ms)
 {
-    struct arena arena;
-    struct store_row row = {.key = {record->pid, record->kind, record->id},
-                            .epoch = record->epoch,
-                            .version = record->version,
-                            .deleted = record->deleted,
-                            .state = record->state,
-                            .dedup = record->dedup,
-                            .plans = record->plans};
-    struct store_request request = {.op = STORE_SAVE, .arena = &arena, .done = done};
-    request.u.save = (struct store_save){.name = t.nodes[n].name,
-                                         .generation = r->generation,
-                                         .rescue = true,
-                                         .mark_secret = name_text_hash(troupe_bytes_of(r->uid)),
-                                         .rows = &row,
-                                         .rows_n = 1};
-    arena_init(&arena, 0, 0);
-    store_submit(t.store, &request);
-    assert_int_equal(store_memory_poll(t.store, SIZE_MAX), 1);
-    arena_close(&arena);
+    struct estate_report report;
+    struct estate *e = estate_open(&(struct estate_options){
+        .name = t.nodes[n].name, .trail = memories[n], .trail_bytes = trail_bytes});
+    for (struct store_request *r; (r = estate_next(e, t.now.mono_ns)) != NULL;) {
+        troop_run(&t, request_ms);
+        r->done = done;
+        store_submit(t.store, r);
+        assert_int_equal(store_memory_poll(t.store, SIZE_MAX), 1);
+        estate_answer(e, r, t.now.mono_ns);
+    }
+    estate_report(e, &report);
+    assert_true(report.outcome == ESTATE_SETTLED && report.damaged_n == 0);
+    estate_close(e);
 }
 
-/* Kills the node, writes its trail to the store as its guardian would, and starts it again. */
+static void restart(uint32_t n)
+{
+    assert_true(store_memory_evict(t.store, t.nodes[n].name));
+    t.nodes[n].saves_cut = false;
+    troop_start(&t, n);
+    assert_true(troop_until(&t, serves, n, 30000));
+}
+
 static void kill_and_restart(uint32_t n)
 {
     troop_crash(&t, n);
-    struct trail_reader r = reader_of(n);
-    struct record record;
-    while (trail_next(&r, &record, NULL))
-        write_record(n, &r, &record);
-    assert_true(trail_is_whole(&r));
-    assert_true(store_memory_evict(t.store, t.nodes[n].name));
-    troop_start(&t, n);
-    assert_true(troop_until(&t, serves, n, 30000));
+    assert_false(reader_of(n).missing);
+    bury(n, 0);
+    restart(n);
 }
 
 static bool is_saved(struct troop *troop, uint32_t n)
@@ -411,6 +409,103 @@ static void records_that_cannot_follow_a_new_epoch_are_missing(void **state)
     assert_false(reader_of(0).missing);
 }
 
+static void records_that_have_not_followed_a_new_epoch_are_written(void **state)
+{
+    (void)state;
+    trail_bytes = 16384;
+    start_calm(1);
+    give_all(0, 15, "add", 1);
+    t.nodes[0].saves_cut = true;
+    assert_true(store_memory_evict(t.store, t.nodes[0].name));
+    troop_run(&t, 5000);
+    troop_crash(&t, 0);
+    bury(0, 0);
+    restart(0);
+    assert_tokens(0, 15, 1);
+}
+
+static bool fault_is_over(struct troop *troop, uint32_t n)
+{
+    return troop->fault.n == 0;
+}
+
+static void befall(enum store_op op, struct troop_fate fate)
+{
+    t.fault.op = op;
+    t.fault.n = 1;
+    t.fault.fate = fate;
+}
+
+/* Evicts node 0, and kills it when it has sent its claim, which reaches the store so much later. */
+static void kill_while_it_claims_again(uint64_t claim_ms)
+{
+    t.nodes[0].saves_cut = true;
+    befall(STORE_CLAIM, (struct troop_fate){.to_ns = claim_ms * TROOP_MS, .back_ns = TROOP_NEVER});
+    assert_true(store_memory_evict(t.store, t.nodes[0].name));
+    assert_true(troop_until(&t, fault_is_over, 0, 10000));
+    troop_crash(&t, 0);
+}
+
+/* The claim takes effect before the burial, between any two of its requests, and after it. */
+static void a_run_may_be_killed_before_it_hears_that_it_has_claimed_again(void **state)
+{
+    for (uint64_t claim_ms = 0; claim_ms < 60; claim_ms += 5) {
+        close_story(state);
+        open_trails(state);
+        start_calm(1);
+        give_all(0, 20, "add", 1);
+        kill_while_it_claims_again(claim_ms);
+        bury(0, 10);
+        restart(0);
+        assert_tokens(0, 20, 1);
+    }
+}
+
+static void the_epoch_that_it_claims_may_be_the_first_after_a_failover(void **state)
+{
+    (void)state;
+    start_calm(1);
+    assert_true(store_memory_keep(t.store));
+    store_memory_fail_over(t.store);
+    troop_run(&t, 3000);
+    give_all(0, 20, "add", 1);
+    kill_while_it_claims_again(0);
+    bury(0, 1);
+    restart(0);
+    assert_tokens(0, 20, 1);
+}
+
+static void a_record_of_the_epoch_before_takes_no_commit_back(void **state)
+{
+    (void)state;
+    start_calm(1);
+    give_all(0, 1, "add", 1);
+    befall(STORE_SAVE, (struct troop_fate){.back_ns = TROOP_NEVER});
+    assert_int_not_equal(give(0, 0, "put", 2).status, TROUPE_OK);
+    kill_while_it_claims_again(0);
+    bury(0, 10);
+    restart(0);
+    assert_tokens(0, 1, 2);
+}
+
+static void records_do_not_follow_the_claim_of_another_run(void **state)
+{
+    (void)state;
+    start_calm(1);
+    give_all(0, 20, "add", 1);
+    static uint64_t old[TRAIL_BYTES / 8];
+    memcpy(old, memories[0], sizeof old);
+    troop_crash(&t, 0);
+    restart(0); /* without a burial */
+    give_all(0, 20, "put", 2);
+    give_all(0, 20, "put", 3);
+    troop_crash(&t, 0);
+    memcpy(memories[0], old, sizeof old);
+    bury(0, 0);
+    restart(0);
+    assert_tokens(0, 20, 2);
+}
+
 static void what_is_written_again_after_a_failover_has_records(void **state)
 {
     (void)state;
@@ -459,19 +554,86 @@ static void giver_or_receiver_may_be_killed_at_any_step_of_a_move(void **state)
     assert_true(has_moved);
 }
 
-static void locked_rows_move_unsaved_into_the_receivers_trail(void **state)
+/* ---- locked rows ---- */
+
+static void lock_changed_rows(void)
 {
-    (void)state;
-    start_calm(1);
     give_all(0, 20, "put", 1);
     give_all(0, 20, "add", 2);
     troop_lock(&t, "");
+}
+
+static void a_partition_stays_while_a_changed_row_is_locked(void **state)
+{
+    (void)state;
+    start_calm(1);
+    lock_changed_rows();
     start_node(1);
-    assert_true(troop_until(&t, is_balanced, 2, 20000));
-    assert_true(records(1) > 0 && records(0) + records(1) == 20);
+    for (uint32_t i = 0; i < 300; i++) {
+        troop_run(&t, 100);
+        assert_true(list(0, i % 20).took_ns < 1000 * TROOP_MS);
+    }
+    assert_true(has_half(&t, 1) && records(0) == 20);
+    troop_lock(&t, NULL);
+    troop_run(&t, 10000);
+    assert_true(is_balanced(&t, 2) && stats_of(1).entities_resident > 0);
+    assert_tokens(0, 20, 2);
+}
+
+/* The receiver is killed when the store has made the first transfer of entities, of which it never
+ * hears. The lock goes after 3 s. */
+static void kill_the_receiver_of_locked_rows(void)
+{
+    for (uint32_t ms = 0; stats_of(1).entities_resident == 0; ms++) {
+        assert_true(ms < 20000);
+        if (ms == 3000)
+            troop_lock(&t, NULL);
+        troop_run(&t, 1);
+    }
+    befall(STORE_TRANSFER, (struct troop_fate){.back_ns = 100 * TROOP_MS});
+    assert_true(troop_until(&t, fault_is_over, 0, 1000));
+    troop_run(&t, 10);
     troop_lock(&t, NULL);
     kill_and_restart(1);
-    assert_tokens(0, 20, 2);
+    troop_run(&t, 10000);
+    assert_tokens(1, 20, 2);
+}
+
+static void a_node_that_joins_may_be_killed_while_rows_are_locked(void **state)
+{
+    (void)state;
+    start_calm(1);
+    lock_changed_rows();
+    troop_start(&t, 1);
+    kill_the_receiver_of_locked_rows();
+}
+
+/* Leaves node 1 without entities, and node 0 with 20 bags whose rows are locked. */
+static void stop_with_locked_rows(void)
+{
+    start_calm(1);
+    lock_changed_rows();
+    start_node(1);
+    troop_run(&t, 1000);
+    troop_stop(&t, 0);
+}
+
+static void a_node_that_stops_waits_for_a_lock(void **state)
+{
+    (void)state;
+    stop_with_locked_rows();
+    kill_the_receiver_of_locked_rows();
+}
+
+static void a_node_that_stops_moves_rows_that_stay_locked_unsaved(void **state)
+{
+    (void)state;
+    stop_with_locked_rows();
+    assert_true(troop_until(&t, is_down, 0, 15000));
+    assert_int_equal(records(1), 20);
+    troop_lock(&t, NULL);
+    kill_and_restart(1);
+    assert_tokens(1, 20, 2);
 }
 
 int main(void)
@@ -493,10 +655,18 @@ int main(void)
         TRAIL_STORY(a_slow_save_does_not_hold_up_the_turn),
         TRAIL_STORY(records_follow_a_run_that_registers_anew),
         TRAIL_STORY(records_that_cannot_follow_a_new_epoch_are_missing),
+        TRAIL_STORY(records_that_have_not_followed_a_new_epoch_are_written),
+        TRAIL_STORY(a_run_may_be_killed_before_it_hears_that_it_has_claimed_again),
+        TRAIL_STORY(the_epoch_that_it_claims_may_be_the_first_after_a_failover),
+        TRAIL_STORY(a_record_of_the_epoch_before_takes_no_commit_back),
+        TRAIL_STORY(records_do_not_follow_the_claim_of_another_run),
         TRAIL_STORY(what_is_written_again_after_a_failover_has_records),
         TRAIL_STORY(a_lost_partition_takes_its_records_along),
         TRAIL_STORY(giver_or_receiver_may_be_killed_at_any_step_of_a_move),
-        TRAIL_STORY(locked_rows_move_unsaved_into_the_receivers_trail),
+        TRAIL_STORY(a_partition_stays_while_a_changed_row_is_locked),
+        TRAIL_STORY(a_node_that_joins_may_be_killed_while_rows_are_locked),
+        TRAIL_STORY(a_node_that_stops_waits_for_a_lock),
+        TRAIL_STORY(a_node_that_stops_moves_rows_that_stay_locked_unsaved),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

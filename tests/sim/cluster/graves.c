@@ -7,6 +7,7 @@
 
 #include "base/invariant.h"
 #include "node/rescue/estate.h"
+#include "tests/sim/cluster/copies.h"
 #include "tests/sim/cluster/peek.h"
 
 enum {
@@ -23,7 +24,6 @@ struct grave {
     struct estate *estate;
     uint64_t wake_ns;
     bool pending, abandoned;
-    bool missing;        /* by the trail's own word */
     uint64_t generation; /* in the trail's head */
     struct store_request leave;
     struct arena arena;
@@ -163,7 +163,6 @@ void graves_dig(struct run *run)
                                                      .rows_max = ROWS_MAX});
     INVARIANT(g->estate != NULL);
     estate_report(g->estate, &report);
-    g->missing = report.missing;
     g->generation = report.generation;
     g->pending = true;
     g->abandoned = false;
@@ -200,13 +199,13 @@ enum loss graves_loss(const struct run *run, uint32_t pid)
         return LOSS_EVICTED;
     if (g == NULL || g->abandoned)
         return LOSS_MACHINE;
-    /* The run had lost its lease, and has not heard of the partition under the next one. */
-    bool stale = g->generation != owner->generation || g->epochs[pid] != owner->epoch;
+    /* The run had lost its lease, and would not have gone on with the partition if it had lived. */
+    bool claimed_again = g->generation == owner->generation && g->epochs[pid] != 0 &&
+                         g->epochs[pid] == run->node->w->copies->epochs_before[pid];
+    bool stale = g->epochs[pid] != owner->epoch && !claimed_again;
     if (stale && run->generations_n > 1)
         return LOSS_EVICTED;
-    if (g->pending && !run->succeeded)
-        return LOSS_OVERTAKEN;
-    return g->missing ? LOSS_FULL : LOSS_NONE;
+    return g->pending && !run->succeeded ? LOSS_OVERTAKEN : LOSS_NONE;
 }
 
 void graves_free(struct run *run)

@@ -17,7 +17,6 @@ const char *const loss_names[LOSSES] = {
     [LOSS_MACHINE] = "no trail",
     [LOSS_EVICTED] = "evicted alive",
     [LOSS_OVERTAKEN] = "burial late",
-    [LOSS_FULL] = "trail full",
     [LOSS_BLAMED] = "blamed",
     [LOSS_FAILOVER] = "failover",
     [LOSS_BOTH] = "backup gone",
@@ -281,6 +280,7 @@ bool promises_claimed(struct world *w, const struct run *from, const struct stor
     }
     w->copies->backups[c->pid] = (struct run_name){0};
     w->copies->awaited_ns[c->pid] = 0;
+    w->copies->epochs_before[c->pid] = c->epoch_prev;
     return !kept && (memory != LOSS_NONE || unsure);
 }
 

@@ -273,7 +273,6 @@ enum loss {
     LOSS_MACHINE,   /* the owner's machine has died, or it had no trail */
     LOSS_EVICTED,   /* the owner has lost its lease while it lived */
     LOSS_OVERTAKEN, /* others have evicted the dead run, and claimed, before its burial was over */
-    LOSS_FULL,      /* the trail says that it lacks something */
     LOSS_BLAMED,    /* the entity has ended the process */
     /* At any level; counts what a failover finds unsaved, of which most is saved later. */
     LOSS_FAILOVER,
@@ -307,18 +306,18 @@ struct world_stats {
 struct world {
     struct dice dice;
     uint64_t now_ns, end_ns;
-    uint32_t seconds; /* of faults */
     struct agenda agenda;
     enum mutant mutant;
     bool store_faults, store_failovers, trace, trace_all;
-    bool quiet; /* no more faults */
-    uint64_t groups;
+    bool quiet;        /* no more faults */
     bool wrong_proofs; /* machines are copies: that a run is gone is believed of some that live */
+    uint64_t groups;
     uint64_t fault_kinds, fault_every_ms, strike_every_ms;
     uint64_t hash;
 
     struct node nodes[NODES_MAX];
     uint32_t nodes_n;
+    uint32_t seconds; /* of faults */
     struct run *runs; /* all, zombies as well */
     uint64_t runs_made;
 

@@ -499,6 +499,36 @@ static void what_another_has_claimed_meanwhile_is_told_as_lost(void **state)
     assert_true(saved(0) == 0 && count_saved() == report.written_n);
 }
 
+static void records_follow_a_claim_unless_the_trail_is_torn(void **state)
+{
+    (void)state;
+    leave_trail(uid);
+    assert_true(store_memory_evict(store, "b"));
+    claim("a", come_back(), PIDS);
+    settle((struct estate_options){.torn = true});
+    assert_int_equal(count_saved(), 0);
+    settle((struct estate_options){0});
+    assert_true(count_saved() == ENTITIES && asked[STORE_HISTORY] == 0);
+}
+
+/* Partition 0 is another's in between: before a failover, so that the epochs do not show it. */
+static void records_follow_no_claim_from_another_owner(void **state)
+{
+    (void)state;
+    leave_trail(uid);
+    uint64_t anew = come_back();
+    assert_true(store_memory_evict(store, "b"));
+    claim("c", join("c"), 1);
+    assert_true(store_memory_evict(store, "c") && store_memory_keep(store));
+    store_memory_fail_over(store);
+    claim("a", anew, PIDS);
+    settle((struct estate_options){0});
+    assert_int_equal(asked[STORE_HISTORY], PIDS);
+    for (store_pid pid = 0; pid < PIDS; pid++)
+        assert_int_equal(report.partitions[pid].outcome, pid == 0 ? RESCUE_FENCED : RESCUE_WRITTEN);
+    assert_true(saved(0) == 0 && saved(1) == 5);
+}
+
 static void a_record_of_an_earlier_epoch_keeps_the_backup(void **state)
 {
     trail_slot slot = 0;
@@ -556,6 +586,8 @@ int main(void)
         TEST(an_evicted_run_is_written_when_the_store_is_back),
         TEST(a_run_that_has_not_claimed_again_loses_nothing),
         TEST(what_another_has_claimed_meanwhile_is_told_as_lost),
+        TEST(records_follow_a_claim_unless_the_trail_is_torn),
+        TEST(records_follow_no_claim_from_another_owner),
         TEST(a_record_of_an_earlier_epoch_keeps_the_backup),
         TEST(a_failover_before_the_clearing_loses_nothing),
         TEST(other_trails_are_not_written),
