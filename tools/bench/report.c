@@ -67,6 +67,8 @@ double figure_ratio(const struct figure *f)
 
 static bool is_reached(const struct figure *f)
 {
+    if (f->measured.n == 0)
+        return false;
     switch (f->target_type) {
     case TARGET_AT_LEAST:
         return series_median(&f->measured) >= f->target;
@@ -139,6 +141,10 @@ static void fill_row(struct row *row, const struct figure *f)
     char median[32], least[32], most[32];
     *row = (struct row){0};
     snprintf(row->cells[0], CELL_BYTES, "%s", f->what);
+    if (f->measured.n == 0) { /* the benchmark has failed before */
+        snprintf(row->cells[1], CELL_BYTES, "not measured");
+        return;
+    }
     format_number(median, series_median(&f->measured));
     snprintf(row->cells[1], CELL_BYTES, "%s %s", median, f->unit);
     format_number(least, series_min(&f->measured));
