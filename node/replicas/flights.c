@@ -24,7 +24,7 @@ enum {
 
 static void free_flight(struct flight *f)
 {
-    arena_close(&f->arena);
+    arena_close(&f->request.arena);
     free(f->payload.data);
     free(f);
 }
@@ -32,7 +32,7 @@ static void free_flight(struct flight *f)
 /* The node closes. Entities and lines may be gone already, or not yet. */
 static void drop(struct runtime_peer_request *peer)
 {
-    struct flight *f = LIST_ENTRY(peer, struct flight, peer);
+    struct flight *f = LIST_ENTRY(peer, struct flight, request.peer);
     while (!list_is_empty(&f->copies))
         list_pop(&f->copies);
     list_remove(&f->link);
@@ -46,7 +46,7 @@ static void put_aside(struct pairs *ps, struct flight *f)
         free_flight(f);
         return;
     }
-    arena_reset(&f->arena);
+    arena_reset(&f->request.arena);
     list_push(ps->spare.next, &f->link);
     ps->spare_n++;
 }
@@ -61,7 +61,7 @@ static struct flight *new_flight(struct pairs *ps)
         return NULL;
     ps->spare_n -= spare != NULL;
     if (spare == NULL) {
-        arena_init(&f->arena, 0, 0);
+        arena_init(&f->request.arena, 0, 0);
         list_init(&f->link);
         list_init(&f->copies);
     }
@@ -88,17 +88,18 @@ void flights__close(struct replicas *r)
  * partitions, which have left the flight. */
 static enum fallback read_answer(struct replicas *r, struct line *line, struct flight *f)
 {
-    const struct rpc_reply *reply = &f->peer.reply;
+    const struct rpc_reply *reply = &f->request.peer.reply;
     ProtobufCMessage *message;
-    if (!peer_is_ok(&f->peer)) {
-        bool old = f->peer.error == 0 && reply->status == TROUPE_OK && reply->results_n == 1 &&
-                   reply->results[0].status == TROUPE_UNIMPLEMENTED;
+    if (!peer_is_ok(&f->request.peer)) {
+        bool old = f->request.peer.error == 0 && reply->status == TROUPE_OK &&
+                   reply->results_n == 1 && reply->results[0].status == TROUPE_UNIMPLEMENTED;
         return old ? FALLBACK_OLD_PEER : FALLBACK_SLOW;
     }
     struct troupe_bytes payload = reply->results[0].payload;
     if (payload.len == 0)
         return FALLBACKS;
-    if (unpack_message(&f->arena, &troupe__peer__copied__descriptor, payload, &message) != 0)
+    if (unpack_message(&f->request.arena, &troupe__peer__copied__descriptor, payload, &message) !=
+        0)
         return FALLBACK_SLOW;
     const Troupe__Peer__Copied *copied = (const Troupe__Peer__Copied *)(const void *)message;
     for (size_t i = 0; i < copied->n_sealed; i++)
@@ -126,7 +127,7 @@ static void take_answer(struct replicas *r, struct line *line, struct flight *f)
 static void done(void *owner, struct runtime_peer_request *peer)
 {
     struct replicas *r = owner;
-    struct flight *f = LIST_ENTRY(peer, struct flight, peer);
+    struct flight *f = LIST_ENTRY(peer, struct flight, request.peer);
     pairs__check(r); /* since the last collect a pair may have ceased to count */
     list_remove(&f->link);
     if (f->line != NULL) {
@@ -185,23 +186,18 @@ static void ask(struct replicas *r, struct line *line, struct flight *f, size_t 
 {
     size_t at = RECORDS_AT - 1 - wire_varint_size(records_len);
     wire_put_part(f->payload.data + at, RECORDS_FIELD, records_len);
-    f->call = (struct rpc_call){.kind = troupe_bytes_of("$peer"),
-                                .id = troupe_bytes_of("self"),
-                                .method = troupe_bytes_of("copy"),
-                                .payload = troupe_bytes(f->payload.data + at, f->payload.len - at)};
+    f->request.call =
+        (struct rpc_call){.kind = troupe_bytes_of("$peer"),
+                          .id = troupe_bytes_of("self"),
+                          .method = troupe_bytes_of("copy"),
+                          .payload = troupe_bytes(f->payload.data + at, f->payload.len - at)};
     f->line = line;
     f->sent_ns = r->fx->now.mono_ns;
-    f->peer = (struct runtime_peer_request){
-        .done = done,
-        .drop = drop,
-        .owner = r,
-        .rpc = {.timeout_ms = TIMEOUT_MS, .calls = &f->call, .calls_n = 1},
-        .deadline_ns = f->sent_ns + TIMEOUT_MS * NS_PER_MS,
-        .arena = &f->arena};
-    node_is_asked(members_node(r->members, line->node), &f->peer);
+    f->request.peer = (struct runtime_peer_request){.drop = drop};
+    node_is_asked(members_node(r->members, line->node), &f->request.peer);
     list_push(&line->flights, &f->link);
     line->flights_bytes += f->payload.len;
-    peers_ask(r->peers, &f->peer);
+    peers_call(r->peers, &f->request, f->sent_ns, TIMEOUT_MS, r, done);
 }
 
 static void send_one(struct replicas *r, struct line *line)

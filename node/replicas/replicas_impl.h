@@ -100,9 +100,7 @@ bool growing__reserve(struct growing *g, size_t bytes);
 
 /* A Copy on its way to a backup. */
 struct flight {
-    struct runtime_peer_request peer;
-    struct rpc_call call;
-    struct arena arena; /* of the reply */
+    struct peer_call request;
     struct list link;
     struct line *line; /* NULL: it is gone */
     struct list copies;
