@@ -7,6 +7,7 @@
 
 #include "base/crc32c.h"
 #include "base/invariant.h"
+#include "base/prefetch.h"
 #include "troupe/error.h"
 
 enum {
@@ -14,6 +15,7 @@ enum {
     HEAD_BYTES = 256,
     BLOCK_SLOTS_FIRST = 8, /* each further block of the directory has twice as many */
     SPARE_FIRST = 256,
+    PREFETCH_BYTES = 256, /* of a place; the processor follows longer records by itself */
     MARGIN_SLABS =
         16, /* for sizes that have no slab yet, and records that outgrow their estimate */
 };
@@ -268,7 +270,7 @@ struct troupe_bytes trail_get(const struct trail *t, trail_slot slot, struct rec
 void trail_prefetch(const struct trail *t, trail_slot slot)
 {
     if (slot != 0)
-        __builtin_prefetch(slot_of(t, slot), 1);
+        prefetch_line(slot_of(t, slot));
 }
 
 void trail_prefetch_place(const struct trail *t, trail_slot slot)
@@ -277,10 +279,8 @@ void trail_prefetch_place(const struct trail *t, trail_slot slot)
         return;
     uint32_t place = (uint32_t)atomic_load_explicit(slot_of(t, slot), memory_order_relaxed);
     uint64_t at = (uint64_t)place * PLACE_ALIGN;
-    if (at >= t->reserved || t->bytes - at < PLACE_BYTES_MIN)
-        return;
-    __builtin_prefetch(t->memory + at, 1);
-    __builtin_prefetch(t->memory + at + PLACE_ALIGN, 1);
+    if (at < t->reserved && t->bytes - at >= PREFETCH_BYTES)
+        prefetch_bytes(t->memory + at, PREFETCH_BYTES);
 }
 
 /* ---- who reads it ---- */

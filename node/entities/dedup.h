@@ -43,6 +43,7 @@
 #include <stdint.h>
 
 #include "base/arena.h"
+#include "base/prefetch.h"
 #include "troupe/bytes.h"
 
 enum {
@@ -112,6 +113,11 @@ struct troupe_bytes dedup_write(const struct dedup *d, struct arena *arena);
 /* Reads the persisted form, also that of earlier versions; checks all of it. What is past its time
  * is dropped. 0, TROUPE_EMALFORMED, TROUPE_ENOMEM. */
 int dedup_parse(struct dedup **d, struct troupe_bytes bytes, const struct dedup_time *time);
+/* Has the processor fetch the head of the window and its first entry: most have no other. */
+static inline void dedup_prefetch(const struct dedup *d)
+{
+    prefetch_bytes(d, 2 * (size_t)PREFETCH_LINE_BYTES);
+}
 size_t dedup_memory(const struct dedup *d);
 void dedup_free(struct dedup *d);
 

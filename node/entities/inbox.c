@@ -159,13 +159,17 @@ void entities_prefetch(const struct entities *es, struct message *const *group, 
         guesses[i] = table_guess(&es->partitions[group[i]->pid], group[i]->hash);
         if (guesses[i] == NULL)
             continue;
-        __builtin_prefetch(guesses[i]);
-        __builtin_prefetch(&guesses[i]->mailbox);
-        __builtin_prefetch(&guesses[i]->state_bytes);
-        __builtin_prefetch(guesses[i]->id);
+        prefetch_line(guesses[i]);
+        prefetch_line(&guesses[i]->mailbox);
+        prefetch_line(&guesses[i]->state_bytes);
+        prefetch_line(guesses[i]->id);
     }
     for (size_t i = 0; i < n; i++) {
-        if (guesses[i] != NULL)
-            __builtin_prefetch(guesses[i]->state);
+        if (guesses[i] == NULL)
+            continue;
+        prefetch_bytes(guesses[i]->state, 2 * (size_t)PREFETCH_LINE_BYTES);
+        dedup_prefetch(guesses[i]->dedup);
+        if (guesses[i]->has_copy)
+            prefetch_line(guesses[i]->copy);
     }
 }

@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/prefetch.h"
 #include "troupe/bytes.h"
 
 struct entity;
@@ -29,7 +30,7 @@ struct entity *table_find(const struct table *t, uint64_t hash, uint8_t kind,
 static inline void table_prefetch_slot(const struct table *t, uint64_t hash)
 {
     if (t->slots != NULL)
-        __builtin_prefetch(&t->slots[(uint32_t)hash & t->mask]);
+        prefetch_line(&t->slots[(uint32_t)hash & t->mask]);
 }
 /* Returns what probably is the entity; NULL when there is none. */
 static inline struct entity *table_guess(const struct table *t, uint64_t hash)

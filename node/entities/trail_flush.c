@@ -2,7 +2,6 @@
 #include "node/entities/trail.h"
 
 enum {
-    PREFETCH_AHEAD = 3,
     /* A kind may turn slow without warning, and the lease has to be renewed. */
     SLOW_MS_MAX = 1000,
     UNTIMED_N = 15, /* records that follow a quick one */
@@ -52,6 +51,33 @@ static uint64_t write_timed(struct entities *es, struct trailing *t, struct enti
     return cost->ns > TRAIL_QUICK_NS ? cost->ns : 0;
 }
 
+/* Has the processor fetch what the records of a group need, as entities_prefetch does for calls: a
+ * turn touches more pages than the TLB holds, so its first entities are cold by its end. */
+static void prefetch(const struct trailing *t, uint32_t first)
+{
+    uint32_t end = first + PREFETCH_GROUP < t->changed_n ? first + PREFETCH_GROUP : t->changed_n;
+    for (uint32_t i = end; i < end + PREFETCH_GROUP && i < t->changed_n; i++) {
+        const struct entity *e = t->changed[i];
+        if (e == NULL)
+            continue;
+        prefetch_line(e);
+        prefetch_line(&e->extra);
+        prefetch_line(e->id);
+    }
+    for (uint32_t i = first; i < end; i++) {
+        const struct entity *e = t->changed[i];
+        if (e == NULL)
+            continue;
+        trail_prefetch(&t->trail, e->slot);
+        prefetch_bytes(e->state, 2 * (size_t)PREFETCH_LINE_BYTES);
+        dedup_prefetch(e->dedup);
+    }
+    for (uint32_t i = first; i < end; i++) {
+        if (t->changed[i] != NULL)
+            trail_prefetch_place(&t->trail, t->changed[i]->slot);
+    }
+}
+
 void trail__flush(struct entities *es)
 {
     struct trailing *t = es->trailing;
@@ -61,8 +87,8 @@ void trail__flush(struct entities *es)
         return;
     for (uint32_t i = 0; i < t->changed_n; i++) {
         struct entity *e = t->changed[i];
-        if (i + PREFETCH_AHEAD < t->changed_n && t->changed[i + PREFETCH_AHEAD] != NULL)
-            trail_prefetch_place(&t->trail, t->changed[i + PREFETCH_AHEAD]->slot);
+        if (i % PREFETCH_GROUP == 0)
+            prefetch(t, i);
         if (e == NULL)
             continue;
         struct trail_cost *cost = &t->costs[e->kind];
