@@ -1,7 +1,10 @@
 /* Records leave for a backup, and its answer comes: see copies.h. */
+#include "base/prefetch.h"
 #include "base/record.h"
 #include "node/entities/copies_impl.h"
 #include "node/entities/trail.h"
+
+enum { PREFETCH_BYTES = 256 /* of a record; the processor follows longer ones by itself */ };
 
 static bool is_too_large(struct troupe_bytes record)
 {
@@ -29,11 +32,27 @@ static enum fallback make_record(struct entities *es, struct copy *c)
     return FALLBACKS;
 }
 
+/* Has the processor fetch the second copy of a list, and what the first one points to, while the
+ * copy that was just taken off is at work. */
+static void prefetch(const struct list *rest, bool sends)
+{
+    if (list_is_empty(rest))
+        return;
+    const struct copy *c = LIST_ENTRY(rest->next, struct copy, link);
+    prefetch_line(c->link.next);
+    prefetch_line(c->e);
+    prefetch_line(&c->e->gate);
+    prefetch_line(&c->e->copy);
+    if (sends)
+        prefetch_bytes(c->record, PREFETCH_BYTES);
+}
+
 struct troupe_bytes copies_take(struct entities *es, struct copy_queue *queue, struct list *flight)
 {
     struct list *l;
     while ((l = list_pop(&queue->waiting)) != NULL) {
         struct copy *c = LIST_ENTRY(l, struct copy, link);
+        prefetch(&queue->waiting, true);
         INVARIANT(!c->crashed && !entity__is_clean(c->e));
         enum fallback why = make_record(es, c);
         if (why == FALLBACKS) {
@@ -50,6 +69,7 @@ void copies_confirm(struct entities *es, struct list *flight)
     struct list *l;
     while ((l = list_pop(flight)) != NULL) {
         struct copy *c = LIST_ENTRY(l, struct copy, link);
+        prefetch(flight, false);
         INVARIANT(c->offered > c->e->saved && !c->crashed);
         c->copied = c->offered;
         c->calls_n = c->wanted > c->copied; /* how many came after the record is not noted */

@@ -3,12 +3,22 @@
  * says up to which version or which Copy. A record that is kept and not confirmed does no harm. */
 #include <stdlib.h>
 
+#include "base/prefetch.h"
 #include "node/replicas/held_impl.h"
 #include "proto/pack.h"
 
 enum {
     DOUBTED_MS = 200, /* records of a suspected owner gather so long before they are written */
     TOLD_MS = 60000,
+    GROUP = 16,           /* records whose places are fetched together */
+    PREFETCH_BYTES = 256, /* of each place */
+};
+
+/* A record of a Copy. */
+struct arrival {
+    struct record record;
+    struct troupe_bytes bytes;
+    uint64_t hash;
 };
 
 /* A Copy while it is taken. */
@@ -84,27 +94,71 @@ static void tell_sealed(struct taking *t, uint32_t pid, uint64_t epoch)
     told->epoch = epoch > told->epoch ? epoch : told->epoch;
 }
 
+/* Reads the record at the front of `rest`, and takes it off. False: it is damaged, or not of an
+ * entity in its partition. */
+static bool read_record(const struct held *h, struct troupe_bytes *rest, struct arrival *a)
+{
+    struct record *r = &a->record;
+    a->bytes = troupe_bytes(rest->data, record_read(*rest, r));
+    if (a->bytes.len == 0 || !is_name(r->kind, r->id) || r->epoch == 0)
+        return false;
+    *rest = troupe_bytes(rest->data + a->bytes.len, rest->len - a->bytes.len);
+    a->hash = name_hash(r->kind, r->id);
+    return name_partition(a->hash, h->self->partition_bits) == r->pid;
+}
+
+/* Has the processor fetch the way to each record's place, one level for the whole group at a time:
+ * see table_prefetch_slot. A partition's first holding is nearly always its only one. */
+static void prefetch(const struct held *h, const struct arrival *group, size_t n)
+{
+    const struct holding *holdings[GROUP];
+    for (size_t i = 0; i < n; i++) {
+        prefetch_line(&h->ownership->entries[group[i].record.pid].sure);
+        holdings[i] = h->state->partitions[group[i].record.pid].holdings;
+        prefetch_bytes(holdings[i], sizeof *holdings[i]);
+    }
+    struct held_record *const *buckets[GROUP];
+    for (size_t i = 0; i < n; i++) {
+        const struct holding *g = holdings[i];
+        buckets[i] = g == NULL ? NULL : &g->buckets[(uint32_t)group[i].hash & g->mask];
+        prefetch_line(buckets[i]);
+    }
+    const struct held_record *firsts[GROUP];
+    for (size_t i = 0; i < n; i++) {
+        firsts[i] = buckets[i] == NULL ? NULL : *buckets[i];
+        prefetch_bytes(firsts[i], PREFETCH_BYTES);
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (firsts[i] != NULL && firsts[i]->hash != group[i].hash)
+            prefetch_bytes(firsts[i]->next, PREFETCH_BYTES);
+    }
+}
+
+static void take_record(struct taking *t, const struct arrival *a)
+{
+    const struct record *r = &a->record;
+    if (t->ward == NULL || held__is_sealed(t->h, r->pid, r->epoch) ||
+        held__is_overtaken(t->h, r->pid, r->epoch))
+        tell_sealed(t, r->pid, r->epoch);
+    else if (!held__keep(t->h, t->ward, r, a->bytes, a->hash, t->copy->number))
+        t->answer.full = true;
+}
+
 /* Returns false if the bytes are not all records of entities, each in its partition. */
 static bool take_records(struct taking *t)
 {
-    struct held *h = t->h;
-    const ProtobufCBinaryData *all = &t->copy->records;
-    for (size_t at = 0, len = 0; at < all->len; at += len) {
-        struct record r;
-        len = record_read(troupe_bytes(all->data + at, all->len - at), &r);
-        if (len == 0 || !is_name(r.kind, r.id) || r.epoch == 0)
-            return false;
-        uint64_t hash = name_hash(r.kind, r.id);
-        if (name_partition(hash, h->self->partition_bits) != r.pid)
-            return false;
-        if (t->ward == NULL || held__is_sealed(h, r.pid, r.epoch) ||
-            held__is_overtaken(h, r.pid, r.epoch))
-            tell_sealed(t, r.pid, r.epoch);
-        else if (!held__keep(h, t->ward, &r, troupe_bytes(all->data + at, len), hash,
-                             t->copy->number))
-            t->answer.full = true;
+    struct troupe_bytes rest = troupe_bytes(t->copy->records.data, t->copy->records.len);
+    bool sound = true;
+    while (sound && rest.len > 0) {
+        struct arrival group[GROUP];
+        size_t n = 0;
+        while (n < GROUP && rest.len > 0 && (sound = read_record(t->h, &rest, &group[n])))
+            n++;
+        prefetch(t->h, group, n);
+        for (size_t i = 0; i < n; i++)
+            take_record(t, &group[i]);
     }
-    return true;
+    return sound;
 }
 
 static void note_no_room(struct held *h, const struct ward *w)
