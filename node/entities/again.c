@@ -24,10 +24,6 @@ static void write_again(struct entities *es, struct entity *e)
     if (entity__is_clean(e)) {
         if (e->version == 0 || (!recent && !es->self->restored))
             return;
-        if (e->skips) { /* now, as it is not clean at its next change */
-            numbers__skip(es, e);
-            e->version++;
-        }
         e->saved = e->version - 1;
         e->dirty_ns = now;
         es->dirty_n++;

@@ -40,14 +40,15 @@ void locked__over(struct entities *es, struct entity *e)
 void save__changed(struct entities *es, struct entity *e, bool durable)
 {
     bool was_clean = entity__is_clean(e), was_waited_for = e->durable > e->saved;
-    if (was_clean && e->skips)
+    bool is_oldest = was_clean || e->version == e->saving; /* of what no save has */
+    if (e->skips)
         numbers__skip(es, e);
     e->version++;
     if (!durable && es->trailing != NULL)
         durable = !trail__changed(es, e);
     if (was_clean)
         es->dirty_n++;
-    if (was_clean || e->version == e->saving + 1)
+    if (is_oldest)
         e->dirty_ns = es->fx->now.mono_ns;
     if (durable)
         e->durable = e->version;

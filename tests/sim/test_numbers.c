@@ -114,6 +114,57 @@ static void neighbours_that_do_not_change_keep_their_versions(void **state)
     assert_int_equal(ask(unknown, "list").version, 0);
 }
 
+static void a_second_purge_keeps_the_number_of_the_first(void **state)
+{
+    (void)state;
+    start_calm(1);
+    assert_int_equal(ask(0, "put").version, 1);
+    call_bag(0, 0, "$purge", 0, 5000);
+    call_bag(0, 0, "$purge", 0, 5000);
+    assert_int_equal(ask(0, "put").version, 2);
+}
+
+/* The memory store knows no restores, and leaves that part of its answers as it is. */
+static void tell_of_a_restore(struct troop *troop, uint32_t n, const struct store_request *request,
+                              struct troop_fate *fate)
+{
+    (void)troop, (void)n, (void)fate;
+    ((struct store_request *)(uintptr_t)request)->restores = 1;
+}
+
+/* Leaves bag 0 in memory, unchanged since its crash, and not written again yet. */
+static void restore_after_a_crash(void)
+{
+    start_calm(1);
+    lose_four_changes("crash");
+    assert_int_equal(ask(0, "list").version, 1);
+    assert_true(store_memory_keep(t.store));
+    store_memory_fail_over(t.store);
+    t.on_store = tell_of_a_restore;
+    troop_lock(&t, "");
+    troop_run(&t, 3000);
+    assert_int_equal(stats_of(0).entities_dirty, 1);
+}
+
+/* Another version would end the mark of a loose entity, which is never given back then. */
+static void to_be_written_again_is_no_change(void **state)
+{
+    (void)state;
+    restore_after_a_crash();
+    troop_lock(&t, NULL);
+    assert_int_equal(ask(0, "list").version, 1);
+    assert_int_equal(ask(0, "put").version, 6);
+}
+
+static void an_entity_skips_while_it_waits_to_be_written_again(void **state)
+{
+    (void)state;
+    restore_after_a_crash();
+    call_bag(0, 0, "add", 1, 100);
+    troop_lock(&t, NULL);
+    assert_true(ask(0, "list").version >= 6);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -122,6 +173,9 @@ int main(void)
         STORY(a_purged_name_counts_on_above_its_unsaved_changes),
         STORY(a_purged_name_counts_on_above_its_row),
         STORY(neighbours_that_do_not_change_keep_their_versions),
+        STORY(a_second_purge_keeps_the_number_of_the_first),
+        STORY(to_be_written_again_is_no_change),
+        STORY(an_entity_skips_while_it_waits_to_be_written_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
