@@ -122,8 +122,9 @@ struct self {
     enum runtime_phase phase;
     int failure_code; /* in phase FAILED */
     char failure[STORE_ERRMSG_BYTES + 256];
-    bool draining;    /* the node gives everything away, and then stops */
-    bool drain_asked; /* an operator wants the node to own nothing, and to go on running */
+    bool draining;        /* the node gives everything away, and then stops */
+    bool drain_asked;     /* an operator wants the node to own nothing, and to go on running */
+    uint64_t draining_ns; /* when it was asked to stop */
 
     /* While it stops: answers are waited for until then, and entities' messages to each other are
      * executed until then. */

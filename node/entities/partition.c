@@ -149,15 +149,24 @@ uint32_t partition_entities(const struct entities *es, uint32_t pid)
     return es->partitions[pid].count;
 }
 
+/* Returns whether a node that stops has waited long enough for locks. Its time counts for all of
+ * them together: one that it meets late must not use up what is left for moving. */
+static bool has_waited_in_vain(const struct entities *es)
+{
+    if (!es->self->draining)
+        return false;
+    uint64_t ms = (es->fx->now.mono_ns - es->self->draining_ns) / NS_PER_MS;
+    ms = entities_locked_ms(es) > ms ? entities_locked_ms(es) : ms;
+    return ms >= LOCK_PATIENCE_MS || ms >= es->self->config.drain_ms / 2;
+}
+
 /* A change that moves unsaved is in no trail that counts, until the receiver hears of the transfer.
  * Only a node that stops moves a locked row so, when it has waited in vain: it would lose it. */
 static bool must_be_saved(const struct entities *es, const struct entity *e)
 {
     if (e->phase != ENTITY_ACTIVE || entity__is_clean(e) || es->trailing == NULL)
         return false;
-    uint64_t ms = entities_locked_ms(es);
-    bool in_vain = ms >= LOCK_PATIENCE_MS || ms >= es->self->config.drain_ms / 2;
-    return !(e->locked && es->self->draining && in_vain);
+    return !(e->locked && has_waited_in_vain(es));
 }
 
 bool partition_is_held(const struct entities *es, uint32_t pid)

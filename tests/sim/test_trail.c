@@ -12,6 +12,7 @@ enum { NODES = 2, TRAIL_BYTES = 1 << 20 };
 
 static uint64_t memories[NODES][TRAIL_BYTES / 8];
 static size_t trail_bytes;
+static uint32_t drain_ms;
 
 /* A bag whose `save` does what the story wants. */
 static struct mood {
@@ -41,6 +42,7 @@ static void tune(struct troop *troop, uint32_t n, struct runtime_config *config)
 {
     config->trail = memset(memories[n], 0, sizeof memories[n]);
     config->trail_bytes = trail_bytes;
+    config->drain_ms = drain_ms;
     config->clock_ns = troop_clock;
     config->clock_data = troop;
 }
@@ -54,6 +56,7 @@ static int open_trails(void **state)
     inky_kind.call = inky_call;
     mood = (struct mood){0};
     trail_bytes = TRAIL_BYTES;
+    drain_ms = 0;
     open_story(state);
     t.tune = tune;
     return 0;
@@ -636,6 +639,39 @@ static void a_node_that_stops_moves_rows_that_stay_locked_unsaved(void **state)
     assert_tokens(1, 20, 2);
 }
 
+static void assert_all_has_moved_unsaved(uint32_t within_ms)
+{
+    assert_true(troop_until(&t, is_down, 0, within_ms));
+    troop_lock(&t, NULL);
+    assert_tokens(1, 20, 2);
+}
+
+/* Until then its saves do not reach the store, so the node has not seen the lock. */
+static void a_lock_that_is_met_late_in_a_stop_does_not_outlast_it(void **state)
+{
+    (void)state;
+    start_calm(2);
+    lock_changed_rows();
+    t.nodes[0].saves_cut = true;
+    troop_stop(&t, 0);
+    troop_run(&t, 21000);
+    t.nodes[0].saves_cut = false;
+    assert_all_has_moved_unsaved(9000);
+}
+
+static void a_short_stop_has_time_for_locked_rows(void **state)
+{
+    for (uint32_t ms = 500; ms <= 2500; ms += 500) {
+        close_story(state);
+        open_trails(state);
+        drain_ms = ms;
+        start_calm(2);
+        lock_changed_rows();
+        troop_stop(&t, 0);
+        assert_all_has_moved_unsaved(ms + 1000);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -667,6 +703,8 @@ int main(void)
         TRAIL_STORY(a_node_that_joins_may_be_killed_while_rows_are_locked),
         TRAIL_STORY(a_node_that_stops_waits_for_a_lock),
         TRAIL_STORY(a_node_that_stops_moves_rows_that_stay_locked_unsaved),
+        TRAIL_STORY(a_lock_that_is_met_late_in_a_stop_does_not_outlast_it),
+        TRAIL_STORY(a_short_stop_has_time_for_locked_rows),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
