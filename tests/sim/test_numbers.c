@@ -114,6 +114,28 @@ static void neighbours_that_do_not_change_keep_their_versions(void **state)
     assert_int_equal(ask(unknown, "list").version, 0);
 }
 
+static void a_lower_loss_leaves_the_higher_number(void **state)
+{
+    (void)state;
+    start_calm(1);
+    assert_int_equal(ask(neighbour_of(0), "add").version, 1);
+    lose_four_changes("crash");
+    call_bag(0, neighbour_of(0), "crash", 0, 5000);
+    assert_int_equal(ask(0, "put").version, 6);
+}
+
+static void under_a_new_epoch_an_entity_counts_on_from_its_row(void **state)
+{
+    (void)state;
+    start_calm(1);
+    lose_four_changes("crash");
+    assert_int_equal(ask(0, "list").version, 1);
+    assert_true(store_memory_evict(t.store, t.nodes[0].name));
+    troop_run(&t, 5000);
+    assert_true(has_resident(&t, 0));
+    assert_int_equal(ask(0, "put").version, 2);
+}
+
 static void a_second_purge_keeps_the_number_of_the_first(void **state)
 {
     (void)state;
@@ -173,6 +195,8 @@ int main(void)
         STORY(a_purged_name_counts_on_above_its_unsaved_changes),
         STORY(a_purged_name_counts_on_above_its_row),
         STORY(neighbours_that_do_not_change_keep_their_versions),
+        STORY(a_lower_loss_leaves_the_higher_number),
+        STORY(under_a_new_epoch_an_entity_counts_on_from_its_row),
         STORY(a_second_purge_keeps_the_number_of_the_first),
         STORY(to_be_written_again_is_no_change),
         STORY(an_entity_skips_while_it_waits_to_be_written_again),

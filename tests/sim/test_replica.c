@@ -584,6 +584,21 @@ static void a_failover_ends_the_pairs(void **state)
     assert_int_equal(tokens(1, bag), 3);
 }
 
+/* Else a record that the backup still has would pass for newer than the next commit. */
+static void after_a_failover_versions_go_on_above_the_records(void **state)
+{
+    start_paired(2);
+    assert_true(store_memory_keep(t.store));
+    uint64_t version =
+        assert_level(begin("add", 3, TROUPE_ACK_REPLICA), TROUPE_ACK_REPLICA).version;
+    for (int i = 0; i < 1000 && has_resident(&t, 0); i++)
+        troop_run(&t, 5000);
+    assert_false(has_resident(&t, 0));
+    store_memory_fail_over(t.store);
+    troop_run(&t, 4000);
+    assert_true(finish(begin("add", 4, TROUPE_ACK_DURABLE)).version > version);
+}
+
 static void a_pair_from_before_a_failover_is_made_again(void **state)
 {
     start(2);
@@ -816,6 +831,7 @@ int main(void)
         STORY(an_older_node_is_asked_once_in_each_run),
         STORY(the_ring_names_another_backup),
         STORY(a_failover_ends_the_pairs),
+        STORY(after_a_failover_versions_go_on_above_the_records),
         STORY(a_pair_from_before_a_failover_is_made_again),
         STORY(pairs_go_on_without_the_store),
         STORY(a_backup_may_write_ahead_of_the_owner),

@@ -529,6 +529,39 @@ static void records_follow_no_claim_from_another_owner(void **state)
     assert_true(saved(0) == 0 && saved(1) == 5);
 }
 
+static void only_records_of_the_epoch_before_follow_a_claim(void **state)
+{
+    trail_slot slot = 0;
+    (void)state;
+    leave_trail(uid);
+    assert_true(store_memory_evict(store, "b"));
+    uint64_t between = claim("a", come_back(), PIDS);
+    claim("a", come_back(), PIDS);
+    struct record record = record_of(ENTITIES, between, 5);
+    assert_true(trail_put(&trail, &slot, &record));
+    settle((struct estate_options){0});
+    assert_true(saved(ENTITIES) == 5 && count_saved() == 0);
+}
+
+static struct store_memory_fault first_history_fails(const struct store_request *request)
+{
+    bool fails = request->op == STORE_HISTORY && asked[STORE_HISTORY] == 1;
+    return (struct store_memory_fault){.error = fails ? TROUPE_EUNAVAILABLE : 0};
+}
+
+static void the_history_is_asked_for_until_it_comes(void **state)
+{
+    (void)state;
+    leave_trail(uid);
+    uint64_t anew = come_back();
+    assert_true(store_memory_evict(store, "b") && store_memory_keep(store));
+    store_memory_fail_over(store);
+    claim("a", anew, PIDS);
+    fault = first_history_fails;
+    settle((struct estate_options){0});
+    assert_true(asked[STORE_HISTORY] == PIDS + 1 && count_saved() == ENTITIES);
+}
+
 static void a_record_of_an_earlier_epoch_keeps_the_backup(void **state)
 {
     trail_slot slot = 0;
@@ -588,6 +621,8 @@ int main(void)
         TEST(what_another_has_claimed_meanwhile_is_told_as_lost),
         TEST(records_follow_a_claim_unless_the_trail_is_torn),
         TEST(records_follow_no_claim_from_another_owner),
+        TEST(only_records_of_the_epoch_before_follow_a_claim),
+        TEST(the_history_is_asked_for_until_it_comes),
         TEST(a_record_of_an_earlier_epoch_keeps_the_backup),
         TEST(a_failover_before_the_clearing_loses_nothing),
         TEST(other_trails_are_not_written),
