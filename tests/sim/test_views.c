@@ -300,6 +300,30 @@ static void who_watches_sees_that_it_is_purged(void **state)
     assert_sees(&there, 0, "![a]b!c");
 }
 
+/* Else a page would go on showing what is lost, and add the next events to that. */
+static void who_watches_sees_what_a_crash_has_lost(void **state)
+{
+    (void)state;
+    char id[16], topic[32];
+    start_calm(2);
+    board_on(0, "n1", id);
+    snprintf(topic, sizeof topic, "board:%s", id);
+    assert_int_equal(tell_board(0, id, "put_safe", "a").status, TROUPE_OK);
+    struct watcher here = watcher_of(topic), there = here;
+    assert_sees(&here, 1, "![a]");
+    assert_sees(&there, 0, "![a]");
+    assert_int_equal(tell_board(0, id, "fall", "x").status, TROUPE_INTERNAL); /* loses nothing */
+    put(0, id, "b");
+    assert_sees(&here, 1, "![a]b");
+    assert_sees(&there, 0, "![a]b");
+    assert_int_equal(tell_board(0, id, "fall", "x").status, TROUPE_INTERNAL);
+    assert_sees(&here, 1, "![a]b![a]");
+    assert_sees(&there, 0, "![a]b![a]");
+    put(0, id, "c");
+    assert_sees(&here, 1, "![a]b![a]c");
+    assert_sees(&there, 0, "![a]b![a]c");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -309,6 +333,7 @@ int main(void)
         BOARDS(no_view_is_older_than_promised),
         BOARDS(one_that_cannot_run_holds_up_nobody),
         BOARDS(who_watches_sees_that_it_is_purged),
+        BOARDS(who_watches_sees_what_a_crash_has_lost),
         BOARDS(a_copy_ages_while_its_machine_stands_still),
         BOARDS(a_forwarded_read_is_not_answered_from_a_copy),
     };
