@@ -498,6 +498,8 @@ void estate_report(const struct estate *e, struct estate_report *report)
                                      .why = e->why,
                                      .partitions = e->partitions,
                                      .partitions_n = e->partitions_n};
+    if (e->trouble[0] == '\0' && e->rescue != NULL)
+        report->trouble = rescue_obstacle(e->rescue);
     size_t n = 0;
     const struct rescue_partition *p = e->rescue == NULL ? NULL : rescue_partitions(e->rescue, &n);
     report->written_n = count_written(e->partitions, e->partitions_n) + count_written(p, n);

@@ -56,7 +56,7 @@ struct estate_report {
     const struct rescue_partition
         *partitions; /* with records, ascending; all, once it is settled */
     size_t partitions_n;
-    const char *trouble; /* why the store's last answer was an error; "": it was none */
+    const char *trouble; /* the store's last answer, if an error, or why rows wait; or "" */
     const char *why;     /* why rows have failed */
 };
 

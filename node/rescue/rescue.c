@@ -60,6 +60,7 @@ struct rescue {
     size_t flights_n;
     bool row_failed; /* errmsg tells why */
     char errmsg[STORE_ERRMSG_BYTES];
+    char obstacle[STORE_ERRMSG_BYTES]; /* why a row was put off last */
 };
 
 static uint32_t within(uint32_t value, uint32_t fallback, uint32_t max)
@@ -344,6 +345,7 @@ static void put_off(struct rescue *r, struct item *item, const char *what, const
         fail(r, item, what, why);
         return;
     }
+    snprintf(r->obstacle, sizeof r->obstacle, "%s%.200s", what, why);
     item->state = ITEM_LATER;
     r->later_n++;
 }
@@ -440,4 +442,9 @@ const struct rescue_partition *rescue_partitions(const struct rescue *r, size_t 
 const char *rescue_errmsg(const struct rescue *r)
 {
     return r->errmsg;
+}
+
+const char *rescue_obstacle(const struct rescue *r)
+{
+    return r->obstacle;
 }

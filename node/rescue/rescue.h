@@ -93,5 +93,7 @@ bool rescue_is_done(const struct rescue *r);
 const struct rescue_partition *rescue_partitions(const struct rescue *r, size_t *n);
 /* Returns why rows have failed, or else the store's last error; "": there was none. */
 const char *rescue_errmsg(const struct rescue *r);
+/* Returns why a row had to wait last, such as who has locked it; "": none had to. */
+const char *rescue_obstacle(const struct rescue *r);
 
 #endif

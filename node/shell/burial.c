@@ -44,6 +44,7 @@ static void start(struct burial *b)
 static void begin(struct burial *b)
 {
     b->faults = 0;
+    b->board->trouble[0] = '\0';
     atomic_store(&b->board->records_n, UINT64_MAX);
     atomic_store(&b->board->written_n, 0);
     atomic_store(&b->board->pending, true);

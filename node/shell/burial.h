@@ -16,6 +16,8 @@
 #include "node/shell/trail_file.h"
 #include "storage/store.h"
 
+enum { BURIAL_TROUBLE_BYTES = 192 };
+
 /* Memory that the guardian shares with all its children. */
 struct burial_board {
     atomic_bool pending; /* a trail is to be written: no run may register */
@@ -23,6 +25,9 @@ struct burial_board {
     _Atomic uint64_t records_n, written_n;
     _Atomic uint64_t progress_ns; /* when written_n has grown last */
     _Atomic uint64_t buried;      /* the generation of a run whose trail was written; 0: none */
+    /* Why the writing waits, or "". Without a lock: a reader may get two texts mixed, but the
+     * last byte is always 0. */
+    char trouble[BURIAL_TROUBLE_BYTES];
 };
 
 struct burial {

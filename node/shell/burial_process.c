@@ -230,6 +230,7 @@ static void note_progress(struct process *p, const struct estate_report *r, uint
     atomic_store(&board->records_n, r->records_n - r->left_out);
     if (atomic_exchange(&board->written_n, r->written_n) < r->written_n)
         atomic_store(&board->progress_ns, now_ns);
+    strncpy(board->trouble, r->trouble, sizeof board->trouble - 1);
     if (r->trouble[0] == '\0' || now_ns < p->tell_ns || r->outcome != ESTATE_PENDING)
         return;
     p->tell_ns = now_ns + WAIT_TOLD_MS * NS_PER_MS;

@@ -80,8 +80,10 @@ static void on_hold(uv_timer_t *timer)
     request->server = request->timeline = 0;
     request->refused = false;
     request->error = TROUPE_EUNAVAILABLE;
+    const char *trouble = n->ties.burial->trouble;
     snprintf(request->errmsg, sizeof request->errmsg,
-             "the trail of the run before is not in the store yet");
+             "the trail of the run before is not in the store yet%s%s",
+             trouble[0] == '\0' ? "" : ": ", trouble);
     request->done(request);
 }
 

@@ -12,6 +12,7 @@ import os
 import resource
 import signal
 import sqlite3
+import subprocess
 import sys
 import threading
 from collections.abc import Iterator
@@ -194,6 +195,29 @@ def others_do_not_evict_a_run_that_is_being_buried(s: Stage) -> None:
     expect("not evicted", "evicted a node" not in read("n2.log"))
 
 
+def who_waits_for_a_locked_row_names_the_session(s: Stage) -> None:
+    def status(name: str) -> str:
+        return s.t.troupe("status", "--node", s.t.address[name], "--timeout", "1s", codes=range(5))
+
+    s.start()
+    s.count(1)
+    s.t.troupe("call", "counter/0", "read", "--ack", "durable")
+    s.start(name="n2")
+    s.t.troupe("drain", "n2")
+    with subprocess.Popen(s.t.psql(), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as session:
+        print("BEGIN; SELECT pg_backend_pid() FROM troupe.entity FOR UPDATE;", file=session.stdin, flush=True)
+        pid = f"pid {session.stdout.readline().strip()},"
+        s.count(1)
+        s.t.troupe("drain", "n2", "--cancel")
+        wait("drain tells", lambda: pid in s.t.troupe("drain", "n1", "--wait", "1s", codes=(1,)))
+        s.kill_node()
+        wait("the log tells", lambda: any(pid in line["why"] for line in s.lines("the trail waits for the store")))
+        told = wait("its status tells", lambda: pid in (text := status("n1")) and text)
+        expect(told, "cannot be reached" not in told)
+        wait("the other's status tells", lambda: "keeps the lease while it writes" in status("n2"))
+    s.count(1)
+
+
 def a_late_trail_is_reported_in_short_lines(s: Stage) -> None:
     s.start(folder=True)
     s.count(500)
@@ -314,7 +338,7 @@ TESTS = {"sqlite": [*BOTH, others_do_not_evict_a_run_that_is_being_buried, damag
                     a_trail_of_a_cluster_that_is_gone_is_kept, a_late_trail_is_reported_in_short_lines,
                     a_trail_of_an_earlier_boot_is_written_but_not_whole, a_full_trail_loses_nothing],
          "postgres": [*BOTH, a_stop_without_the_store_leaves_the_trail, a_file_that_cannot_grow_loses_nothing,
-                      ids_reminders_and_rows_follow]}
+                      ids_reminders_and_rows_follow, who_waits_for_a_locked_row_names_the_session]}
 
 
 def main() -> None:

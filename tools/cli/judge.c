@@ -469,8 +469,11 @@ static void note_the_gone(struct review *c)
                  duration_text(m->members[i]->state_age_ms, age));
         bool told = row != NULL && strcmp(row->state, "active") != 0;
         if (strcmp(m->members[i]->state, "dead") == 0 && !told)
-            note(c, "%s: dead for %s", m->members[i]->name,
-                 duration_text(m->members[i]->state_age_ms, age));
+            note(c, "%s: dead for %s%s", m->members[i]->name,
+                 duration_text(m->members[i]->state_age_ms, age),
+                 row == NULL ? ""
+                             : ", but not evicted yet. If that lasts, see its log: its guardian "
+                               "keeps the lease while it writes unsaved changes");
     }
 }
 
