@@ -80,7 +80,8 @@ void strain_judge_copies(const struct strain_sums *s, struct troubles *list)
         troubles_add(list, CAUSE_TRAIL_FULL, "",
                      "its trail had no room or time for %" PRIu64
                      " changes in the last %d s, so their replies waited for the store: raise "
-                     "trail-max, or, if its log names a kind, have that one's states made smaller",
+                     "trail-max, make room in run-folder, or, if its log names a kind, have that "
+                     "one's states made smaller",
                      s->trail_full, STRAIN_SECONDS);
     for (size_t i = 0; i < FALLBACKS; i++)
         if (s->fallbacks[i] > 0)
