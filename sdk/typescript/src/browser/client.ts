@@ -15,6 +15,9 @@ import { PageWatch, type PageWatchOptions } from "./watch.ts";
 import { Watching } from "./watching.ts";
 import { type Call, Ways } from "./ways.ts";
 
+/** For what no node keeps at any other level, so that `onAck` is not told one. */
+const FROM_MEMORY = { ack: "memory", durable: false } as const;
+
 /** The options of a client. */
 export interface ClientOptions {
   /** For how long to try calls without a time of their own, in ms. [10000] */
@@ -115,19 +118,21 @@ export class Client<Kinds = AnyKinds> {
     return (await this.#insist(attempt, options)) as Reply;
   }
 
-  /** Returns an entity's state as it is saved. Rejects with `NOT_FOUND` if there is none. */
-  state<State = any>(entity: string, options?: PageCallOptions): Promise<State> {
-    return this.#read(`/v1/state/${pathOf(entity)}`, options);
+  /** Returns an entity's state, once that is as safe as `ack` says. Rejects with `NOT_FOUND` if there is none. */
+  async state<State = any>(entity: string, options?: PageCallOptions): Promise<State> {
+    const ack = ackOf(options ?? {});
+    const path = ack === "memory" ? `/v1/state/${pathOf(entity)}` : `/v1/call/${pathOf(entity)}/$get?ack=${ack}`;
+    return await this.#read(path, options);
   }
 
-  /** Returns what an entity shows of itself, for which it does not run. */
+  /** Returns what an entity shows of itself, for which it does not run. Its level is always `memory`. */
   view<View = any>(entity: string, options?: PageCallOptions): Promise<View> {
-    return this.#read(`/v1/view/${pathOf(entity)}`, options);
+    return this.#read(`/v1/view/${pathOf(entity)}`, { ...options, ...FROM_MEMORY });
   }
 
   /** Returns who is calling. Rejects with `UNAUTHENTICATED` if the nodes do not know him. */
   whoami(options?: PageCallOptions): Promise<Caller> {
-    return this.#read("/v1/whoami", options);
+    return this.#read("/v1/whoami", { ...options, ...FROM_MEMORY });
   }
 
   /**
@@ -152,7 +157,7 @@ export class Client<Kinds = AnyKinds> {
 
   async #read<Reply>(path: string, options: PageCallOptions = {}): Promise<Reply> {
     const attempt = (_: string, ms: number | undefined, signal: AbortSignal) =>
-      ask(this.#nodes, { path: ms ? `${path}?timeout_ms=${ms}` : path }, signal);
+      ask(this.#nodes, { path: ms ? `${path}${path.includes("?") ? "&" : "?"}timeout_ms=${ms}` : path }, signal);
     return (await this.#insist(attempt, options)) as Reply;
   }
 

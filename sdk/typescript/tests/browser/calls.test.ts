@@ -46,6 +46,19 @@ test("a call whose answer is lost is sent again with its key", async (t) => {
   assert.equal(node.asked[2]?.path, "/v1/call/venue/opera/book?ack=durable");
 });
 
+test("a state is read at the level that is asked for, and a view claims none", async (t) => {
+  const node = await MockNode.start(t);
+  const told: string[] = [];
+  node.answer = ({ response }) => {
+    reply(response, {});
+  };
+  const client = new Client(node.url);
+  await client.state("venue/opera", { ack: "replica", onAck: (ack) => told.push(ack) });
+  await client.view("venue/opera", { durable: true, onAck: (ack) => told.push(ack) });
+  assert.equal(node.asked[0]?.path, "/v1/call/venue/opera/$get?ack=replica");
+  assert.deepEqual(told, ["replica", "memory"]);
+});
+
 test("a level is asked for, and the one that was reached is told", async (t) => {
   const node = await MockNode.start(t);
   const told: string[] = [];
