@@ -72,7 +72,7 @@ static void changes_are_persisted_within_the_interval(void **state)
 static void a_restart_warms_what_was_in_use(void **state)
 {
     (void)state;
-    char id[8];
+    char id[24];
     for (int i = 0; i < 20; i++) {
         snprintf(id, sizeof id, "%d", i);
         call(id, "put", 1);

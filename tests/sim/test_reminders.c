@@ -79,7 +79,7 @@ static void a_refusal_plans_nothing(void **state)
 static void a_crash_of_the_node_loses_none(void **state)
 {
     (void)state;
-    char id[8];
+    char id[24];
     uint64_t due_ms = now_ms() + MINUTE_MS;
     for (int i = 0; i < 100; i++) {
         snprintf(id, sizeof id, "%d", i);
@@ -100,7 +100,7 @@ static void a_crash_of_the_node_loses_none(void **state)
 static void a_crash_in_the_middle_does_none_twice(void **state)
 {
     (void)state;
-    char id[8];
+    char id[24];
     uint64_t due_ms = now_ms() + 2000;
     for (int i = 0; i < 60; i++) {
         snprintf(id, sizeof id, "%d", i);
@@ -150,7 +150,7 @@ static void what_was_missed_is_caught_up_by_policy(void **state)
 static void a_clock_that_is_set_forward_is_followed(void **state)
 {
     (void)state;
-    char id[8];
+    char id[24];
     uint64_t due_ms = now_ms() + 30 * MINUTE_MS;
     for (int i = 0; i < 4; i++) {
         snprintf(id, sizeof id, "%d", i);
@@ -294,7 +294,7 @@ static void those_of_a_kind_that_is_gone_do_not_pile_up(void **state)
     (void)state;
     enum { GONE = 10, HOURS = 6 };
     struct store_row rows[GONE];
-    char ids[GONE][8];
+    char ids[GONE][24];
     for (int i = 0; i < GONE; i++) {
         snprintf(ids[i], sizeof ids[i], "%d", i);
         struct troupe_bytes kind = troupe_bytes_of("gone"), id = troupe_bytes_of(ids[i]);

@@ -24,7 +24,7 @@ static int open_loud(void **state)
 static size_t poll_loud(char tokens[LOUD_N][64])
 {
     static uint8_t packed[LOUD_N * 100];
-    static char topics[LOUD_N][16];
+    static char topics[LOUD_N][24];
     Troupe__Rpc__Watch all[LOUD_N], *watches[LOUD_N];
     Troupe__Rpc__PollRequest request = TROUPE__RPC__POLL_REQUEST__INIT;
     for (int i = 0; i < LOUD_N; i++) {
@@ -74,7 +74,7 @@ static void large_news_come_in_parts(void **state)
     request.payload = (ProtobufCBinaryData){sizeof event, event};
     size_t len = troupe__rpc__publish_request__pack(&request, packed);
     for (int i = 0; i < LOUD_N; i++) {
-        char topic[16];
+        char topic[24];
         snprintf(topic, sizeof topic, "board:%02d", i);
         struct troop_answer a =
             troop_call(&t, 0, "$topic", topic, "publish", troupe_bytes(packed, len), 0, 1000);

@@ -70,7 +70,7 @@ static void long_ones_do_not_wait_for_each_other(void **state)
 {
     enum { N = 20 };
     struct troop_peer *all[N];
-    char ids[N][8];
+    char ids[N][24];
     (void)state;
     hands.answer_ns = 1000 * TROOP_MS;
     for (int i = 0; i < N; i++) {

@@ -42,7 +42,7 @@ static const Chat__Room *look(struct world *w, uint64_t after)
 static void the_last_hundred_lines_are_kept(void **state)
 {
     struct world *w = *state;
-    char text[16];
+    char text[24];
     for (int i = 1; i <= 105; i++) {
         snprintf(text, sizeof text, "line %d", i);
         assert_int_equal(say(w, "ann", text), TROUPE_OK);

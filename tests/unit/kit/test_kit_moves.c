@@ -94,7 +94,7 @@ static void old_and_new_versions_live_side_by_side(void **state)
     world_put_state(w, "probe/3", 1, troupe_bytes_of("\x08\x07"));
     world_join(w, WORLD_KINDS(&second));
     for (int i = 10; i < 30; i++) { /* on both nodes */
-        char name[16];
+        char name[24];
         snprintf(name, sizeof name, "probe/%d", i);
         assert_int_equal(tell(w, name, "set_durable", 70, ""), TROUPE_OK);
     }
@@ -111,7 +111,7 @@ static void a_version_that_cannot_write_the_old_one_waits(void **state)
     next.state_version = 1;
     struct world *w = world_open(WORLD_KINDS(&probe_kind));
     for (int i = 0; i < 10; i++) {
-        char name[16];
+        char name[24];
         snprintf(name, sizeof name, "probe/%d", i);
         assert_int_equal(tell(w, name, "set", 70, ""), TROUPE_OK);
     }

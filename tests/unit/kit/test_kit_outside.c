@@ -120,7 +120,7 @@ static void a_refused_state_leaves_nothing_behind(void **state)
     assert_int_equal(import(w, "jar/1", 1), TROUPE_OK);
     expect(w, 1);
     for (int i = 0; i < 40; i++) { /* more than quarantine and breaker allow */
-        char other[16];
+        char other[24];
         snprintf(other, sizeof other, "jar/x%d", i);
         assert_int_equal(import(w, other, START_REFUSES + i % 2 * 2), TROUPE_INVALID_ARGUMENT);
         assert_false(world_is_running(w, other));

@@ -108,7 +108,7 @@ static void a_stream_may_have_so_many_topics(void **state)
             struct gateway_request request = door_request("GET", address);
             door_plan(&request, GATEWAY_WATCH);
         }
-        snprintf(address + strlen(address), 16, "&topic=%d", i);
+        snprintf(address + strlen(address), sizeof address - strlen(address), "&topic=%d", i);
     }
     struct gateway_request request = door_request("GET", address);
     expect(&request, GATEWAY_WATCH, false, 400, "at most 100 topics");
