@@ -1,5 +1,5 @@
-/* What stories of entities that change their keeper share. The memory store has the tables, and the
- * story plays the application. A leaf's name says what it does when it is taken. */
+/* Shared by the stories of entities that change their keeper. The memory store has the tables, and
+ * the story plays the application. A leaf's name says what it does when it is taken. */
 #ifndef TROUPE_SIM_KEEPING_H
 #define TROUPE_SIM_KEEPING_H
 
