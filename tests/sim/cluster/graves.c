@@ -195,7 +195,7 @@ enum loss graves_loss(const struct run *run, uint32_t pid)
 {
     const struct owner *owner = &run->node->w->owners[pid];
     const struct grave *g = run->grave;
-    if (!run->dead)
+    if (!run->dead || run->gave_up)
         return LOSS_EVICTED;
     if (g == NULL || g->abandoned)
         return LOSS_MACHINE;

@@ -372,6 +372,7 @@ static void perform(struct run *run)
                     run->fx.phase == RUNTIME_FAILED ? run->fx.failure : "");
         if (run->fx.phase == RUNTIME_FAILED && run->fx.failure_code != TROUPE_EBUSY)
             world_fail(w, "%s has failed: %s", n->client, run->fx.failure);
+        run->gave_up = run->fx.phase == RUNTIME_STOPPED && run->ended && !run->left;
         end(run, true);
         return;
     }
