@@ -8,7 +8,8 @@
  *
  * A record that has left may reach the store by the backup, confirmed or not. So its changes are
  * never called aborted, an entity that crashes saves that record before it starts again, and
- * neither a move nor a purge begins before the store has it. */
+ * neither a move nor a purge begins before the store has it, but for a locked row of a node that
+ * stops (partition.c). */
 #ifndef TROUPE_NODE_ENTITIES_COPIES_H
 #define TROUPE_NODE_ENTITIES_COPIES_H
 

@@ -160,13 +160,15 @@ static bool has_waited_in_vain(const struct entities *es)
     return ms >= LOCK_PATIENCE_MS || ms >= es->self->config.drain_ms / 2;
 }
 
-/* A change that moves unsaved is in no trail that counts, until the receiver hears of the transfer.
- * Only a node that stops moves a locked row so, when it has waited in vain: it would lose it. */
+/* A change that moves unsaved has no backup, and is in no trail that counts until the receiver
+ * hears of the transfer. Only a node that stops moves a locked row so, when it has waited in vain:
+ * neither its guardian nor its backup could write that row. */
 static bool must_be_saved(const struct entities *es, const struct entity *e)
 {
-    if (e->phase != ENTITY_ACTIVE || entity__is_clean(e) || es->trailing == NULL)
+    if (e->phase == ENTITY_ACTIVE && e->locked && has_waited_in_vain(es))
         return false;
-    return !(e->locked && has_waited_in_vain(es));
+    return e->has_copy ||
+           (e->phase == ENTITY_ACTIVE && !entity__is_clean(e) && es->trailing != NULL);
 }
 
 bool partition_is_held(const struct entities *es, uint32_t pid)
@@ -175,7 +177,7 @@ bool partition_is_held(const struct entities *es, uint32_t pid)
     for (uint32_t i = 0; es->locked.n + es->unwritten_n > 0 && i < table_slots(t); i++) {
         const struct entity *e = t->slots[i];
         if (e != NULL && (e->locked || e->unwritten) &&
-            (e->durable > e->saved || e->has_copy || must_be_saved(es, e)))
+            (e->durable > e->saved || must_be_saved(es, e)))
             return true;
     }
     return false;
@@ -187,12 +189,12 @@ bool partition_save(struct entities *es, uint32_t pid)
     bool saved = true;
     for (uint32_t s = 0; es->dirty_n > 0 && s < table_slots(t); s++) {
         struct entity *e = t->slots[s];
-        if (e != NULL && e->has_copy && copies__holds_move(es, e))
-            saved = false;
-        if (e == NULL || e->has_copy || !must_be_saved(es, e))
+        if (e == NULL || !must_be_saved(es, e))
             continue;
-        save__want_first(es, e);
-        saved = false;
+        if (!e->has_copy)
+            save__want_first(es, e);
+        if (!e->has_copy || copies__holds_move(es, e))
+            saved = false;
     }
     es->hurried |= !saved;
     return saved;

@@ -673,6 +673,23 @@ static void a_locked_row_with_a_copy_stays(void **state)
     assert_int_equal(tokens_in_store(), 2);
 }
 
+/* The lock outlasts the owner, and the time that a claimant would give the backup. */
+static void a_node_that_stops_moves_a_copied_row_that_stays_locked(void **state)
+{
+    start_paired(2);
+    troop_lock(&t, bag_id);
+    troop_stop(&t, 0);
+    troop_run(&t, 9000);
+    assert_true(ownership_is_held(&t.nodes[0].rt->ownership, pid_of("bag", bag_id)));
+    assert_true(troop_until(&t, is_down, 0, 10000));
+    troop_run(&t, 60000);
+    assert_int_equal(tokens(1, bag), 2);
+    assert_true(figures(1).losses == NULL || figures(1).losses->partitions == 0);
+    troop_lock(&t, NULL);
+    troop_run(&t, 1000);
+    assert_int_equal(tokens_in_store(), 2);
+}
+
 static void a_stop_leaves_no_backup_in_the_rows(void **state)
 {
     start_paired(2);
@@ -837,6 +854,7 @@ int main(void)
         STORY(a_backup_may_write_ahead_of_the_owner),
         STORY(a_move_saves_first),
         STORY(a_locked_row_with_a_copy_stays),
+        STORY(a_node_that_stops_moves_a_copied_row_that_stays_locked),
         STORY(a_stop_leaves_no_backup_in_the_rows),
         STORY(a_crash_goes_back_to_the_last_record),
         STORY(a_crashed_entity_waits_for_its_row),
