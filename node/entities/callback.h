@@ -270,8 +270,9 @@ struct letter *tell__letter(struct entities *es, const struct entity *e, enum to
 void view__show(struct entities *es, struct entity *e, struct letter *view);
 /* Shows no view any more, not the one behind the gate either. */
 void view__withdraw(struct entities *es, struct entity *e);
-/* Tells those who watch the entity's topic that the store has nothing of it any more. */
-void view__purged(struct entities *es, const struct entity *e);
+/* Tells those who watch the entity's topic that its events hold no more: it is purged, or has
+ * gone back to its row. */
+void view__reset(struct entities *es, const struct entity *e);
 /* Takes back the view in a message that will not be let out of the entity's gate. */
 void view__aborted(const struct entity *e, const struct message *m);
 static inline bool message_is_view(const struct message *m)

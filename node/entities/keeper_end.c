@@ -107,8 +107,8 @@ static void given_back(struct entities *es, struct entity *e, const struct keepe
                 "delayed or parked messages of an entity are dropped: it is given back", "entity",
                 entity__name(es, e), NULL);
     es->keepers->given_back_n++;
-    tell_topic(es, mv, TOPIC_PURGED); /* the rows may make another view */
-    if (p != NULL) {                  /* so that nobody is asked to wake it */
+    tell_topic(es, mv, TOPIC_RESET); /* the rows may make another view */
+    if (p != NULL) {                 /* so that nobody is asked to wake it */
         plans_drop_planned(entity__plans(e));
         planning__try(e, 0);
     }

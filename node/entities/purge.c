@@ -160,7 +160,7 @@ static void done(void *owner, struct store_slot *slot)
     struct message *m = p->m;
     p->m = NULL;
     if (slot->request.error == 0 && !slot->request.u.purge.fenced)
-        view__purged(es, p->e);
+        view__reset(es, p->e);
     let_go(es, p->e);
     p->e = NULL;
     if (slot->request.error == TROUPE_EOUTCOME) {

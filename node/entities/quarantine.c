@@ -26,7 +26,7 @@ void entity__crash_settle(struct entities *es, struct entity *e)
 void entity__begin_anew(struct entities *es, struct entity *e)
 {
     if (!entity__is_clean(e) || e->transient) /* watchers may have heard of what is lost now */
-        view__purged(es, e);
+        view__reset(es, e);
     if (e->has_copy)
         copies__outlive(es, e);
     entity__forget_state(es, e, TROUPE_STOP_CRASH);

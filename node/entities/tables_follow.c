@@ -94,7 +94,7 @@ static bool is_heeded(struct entities *es, struct held_note *n, uint32_t pid)
     struct troupe_bytes id = troupe_bytes(n->id, n->id_len);
     struct entity *e = table_find(&es->partitions[pid], n->hash, n->kind, id);
     if (e == NULL) { /* whoever watches it gets its view anew */
-        tables_in__tell_topic(es, n->kind, id, TOPIC_PURGED);
+        tables_in__tell_topic(es, n->kind, id, TOPIC_RESET);
         return true;
     }
     if (!e->tabled)

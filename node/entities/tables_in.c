@@ -80,7 +80,7 @@ bool tables_in__takes(struct entities *es, struct entity *e, const struct store_
 /* Ends an entity whose keeper is another than it was. The next call finds out anew. */
 static void dismiss(struct entities *es, struct entity *e)
 {
-    tell_topic(es, e, TOPIC_PURGED);
+    tell_topic(es, e, TOPIC_RESET);
     if (e->phase == ENTITY_QUARANTINED)
         entity__remove(es, e);
     else
@@ -212,7 +212,7 @@ static void give(struct entities *es, struct entity *e, struct troupe_bytes json
         return;
     }
     if (e->phase == ENTITY_QUARANTINED) {
-        tell_topic(es, e, TOPIC_PURGED);
+        tell_topic(es, e, TOPIC_RESET);
         entity__load(es, e);
         if (!e->looked) /* has come from another node, and lost its request ids with its state */
             return;

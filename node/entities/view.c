@@ -58,9 +58,9 @@ static void post_changed(struct entities *es, const struct entity *e)
     post_word(es, e, TOPIC_VIEW);
 }
 
-void view__purged(struct entities *es, const struct entity *e)
+void view__reset(struct entities *es, const struct entity *e)
 {
-    post_word(es, e, TOPIC_PURGED);
+    post_word(es, e, TOPIC_RESET);
 }
 
 void view__show(struct entities *es, struct entity *e, struct letter *view)

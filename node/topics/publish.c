@@ -192,7 +192,7 @@ static void take_letter(struct topics *ts, const struct letter *l)
     case TOPIC_REREAD_ALL:
         begin_kind_anew(ts, l->id);
         break;
-    case TOPIC_PURGED:
+    case TOPIC_RESET:
         if (t != NULL)
             view__changed(ts, t);
         begin_anew(ts, t);
