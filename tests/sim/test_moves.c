@@ -185,6 +185,43 @@ static void a_late_fence_is_about_an_earlier_run(void **state)
     assert_true(troop_until(&t, is_balanced, 2, 20000));
 }
 
+/* The receiver is gone when the store gets the transfer, and from then on the store is. */
+static void refuse_transfer(struct troop *troop, uint32_t n, const struct store_request *r,
+                            struct troop_fate *fate)
+{
+    if (r->op == STORE_TRANSFER) {
+        store_memory_evict(t.store, t.nodes[1].name);
+        t.nodes[1].store_cut = t.nodes[1].cut = true;
+    } else if (n == 0 && t.nodes[1].store_cut) {
+        fate->lost = true;
+        fate->error = TROUPE_EUNAVAILABLE;
+    }
+}
+
+static bool is_suspended_now(struct troop *troop, uint32_t n)
+{
+    return troop->nodes[n].phase == RUNTIME_SUSPENDED;
+}
+
+/* The partitions stay frozen until the map is read, which a suspended node puts off until its next
+ * renewal. */
+static void a_stop_saves_what_a_refused_transfer_has_left_frozen(void **state)
+{
+    (void)state;
+    start_calm(1);
+    give_all(0, 500, "add", 1);
+    t.on_store = refuse_transfer;
+    troop_start(&t, 1);
+    assert_true(troop_until(&t, is_suspended_now, 0, 20000));
+    troop_crash(&t, 1);
+    troop_stop(&t, 0);
+    t.on_store = NULL;
+    assert_true(troop_until(&t, is_down, 0, 20000));
+    troop_start(&t, 0);
+    assert_true(troop_until(&t, has_all, 0, 20000));
+    assert_tokens(0, 500, 1);
+}
+
 #define TEST(name) STORY(name)
 
 /* A counter that nobody needs to keep. */
@@ -299,6 +336,7 @@ int main(void)
         STORY(a_slow_map_is_good_enough),
         STORY(what_loads_does_not_hold_a_move_up),
         STORY(a_late_fence_is_about_an_earlier_run),
+        TEST(a_stop_saves_what_a_refused_transfer_has_left_frozen),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
