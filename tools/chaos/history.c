@@ -20,6 +20,7 @@ struct state {
     uint64_t taken;
     uint64_t ghosts; /* answered and lost, but sent more than once */
     uint32_t depth, durable, fruitless;
+    uint32_t top; /* what has vanished is still in the stack up to here; 0: it cannot come back */
     uint8_t stack[HISTORY_OPS_MAX]; /* ops, perhaps | FRUITLESS */
 };
 
@@ -53,9 +54,9 @@ static uint64_t mix(uint64_t z)
 static uint64_t hash_of(const struct state *s)
 {
     uint64_t hash = mix(s->taken + UINT64_C(0x9E3779B97F4A7C15));
-    for (uint32_t i = 0; i < s->depth; i++)
+    for (uint32_t i = 0; i < s->depth || i < s->top; i++)
         hash = mix(hash ^ (s->stack[i] + 1u));
-    hash = mix(hash ^ s->ghosts) ^ mix(s->durable + 1);
+    hash = mix(hash ^ s->ghosts) ^ mix((uint64_t)s->depth << 32 | (s->durable + 1));
     return hash == 0 ? 1 : hash;
 }
 
@@ -98,6 +99,12 @@ static uint64_t value_of(const struct search *s, const struct state *state)
     return state->depth == 0 ? 0 : s->h->ops[state->stack[state->depth - 1] & ~FRUITLESS].token;
 }
 
+static void push(struct state *state, uint32_t op)
+{
+    state->stack[state->depth++] = (uint8_t)op;
+    state->top = 0;
+}
+
 /* A change that was made, seen by others perhaps, lost before its caller had an answer, and made
  * again: its first time, which the answer does not tell of. */
 static bool apply_fruitless(const struct search *s, struct state *state, uint32_t i)
@@ -110,7 +117,7 @@ static bool apply_fruitless(const struct search *s, struct state *state, uint32_
         (op->method == LEDGER_CAS && value_of(s, state) != op->expected))
         return false;
     state->taken |= bit_of_op(i);
-    state->stack[state->depth++] = (uint8_t)(i | FRUITLESS);
+    push(state, i | FRUITLESS);
     state->fruitless++;
     return true;
 }
@@ -137,7 +144,7 @@ static bool apply(const struct search *s, struct state *state, uint32_t i)
     if (answered && op->method == LEDGER_CAS && done != op->done)
         return false;
     if (op->method != LEDGER_READ && done)
-        state->stack[state->depth++] = (uint8_t)i;
+        push(state, i);
     if (answered && (op->count != state->depth || op->value != value_of(s, state)))
         return false;
     if (answered && op->durable)
@@ -158,7 +165,7 @@ static bool apply_ghost(const struct search *s, struct state *state, uint32_t i)
         (op->method == LEDGER_CAS && value_of(s, state) != op->expected))
         return false;
     state->ghosts &= ~bit_of_op(i);
-    state->stack[state->depth++] = (uint8_t)i;
+    push(state, i);
     return true;
 }
 
@@ -198,7 +205,21 @@ static bool explore_loss(struct search *s, const struct state *from, uint32_t lo
 {
     struct state next = *from;
     next.taken |= bit_of_loss(loss);
+    if (s->h->copy_ns != 0 && next.top < next.depth && next.fruitless == 0)
+        next.top = next.depth;
     return vanish(s, &next, &s->h->losses[loss]);
+}
+
+/* The entity is loaded as its backup has written it. */
+static bool explore_copy(struct search *s, const struct state *from, uint64_t horizon)
+{
+    const struct history *h = s->h;
+    if (h->copy_ns > horizon || from->depth >= h->copy_changes || from->top < h->copy_changes)
+        return false;
+    struct state next = *from;
+    next.depth = next.durable = h->copy_changes;
+    next.top = 0;
+    return explore(s, &next);
 }
 
 static bool explore(struct search *s, const struct state *state)
@@ -208,6 +229,8 @@ static bool explore(struct search *s, const struct state *state)
     if (!try_new(s, state))
         return false;
     uint64_t horizon = horizon_ns(s, state);
+    if (explore_copy(s, state, horizon))
+        return true;
     for (uint32_t i = 0; i < s->h->losses_n; i++) {
         if (state->taken & bit_of_loss(i))
             continue;
@@ -286,4 +309,7 @@ void history_print(const struct history *h, FILE *out)
     }
     for (; loss < h->losses_n; loss++)
         print_loss(&h->losses[loss], out);
+    if (h->copy_ns != 0)
+        fprintf(out, "    at %.6f a backup has written #%u\n", (double)h->copy_ns / 1e9,
+                h->copy_changes);
 }

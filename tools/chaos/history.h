@@ -14,7 +14,8 @@
  *
  * When the store has failed over to an older copy, and nobody has what the copy lacks in memory
  * (failover.c knows), commits may vanish as well: at the instant at which the entity is loaded,
- * down to what is loaded. */
+ * down to what is loaded. They may come back if a backup writes its copy of them, unless the entity
+ * has changed since. */
 #ifndef TROUPE_TOOLS_CHAOS_HISTORY_H
 #define TROUPE_TOOLS_CHAOS_HISTORY_H
 
@@ -58,6 +59,8 @@ struct history {
     uint32_t ops_n;
     struct history_loss losses[HISTORY_LOSSES_MAX]; /* ascending */
     uint32_t losses_n;
+    uint32_t copy_changes; /* so many has the state that a backup has written after a loss … */
+    uint64_t copy_ns;      /* … at that time; 0: none has */
 };
 
 enum history_verdict {

@@ -506,6 +506,11 @@ void failover_saved(struct world *w, const struct run *run, const struct store_k
     if (w->trace_all)
         world_trace(w, "%.*s is written %s", (int)key->id.len, (const char *)key->id.data,
                     whole ? "again" : "as it goes on from the older state");
+    struct key *ledger = key_of(w, watch);
+    if (rescue && ledger != NULL && ledger->history.losses_n > 0) {
+        ledger->history.copy_ns = w->now_ns;
+        ledger->history.copy_changes = (uint32_t)(now->state.len / sizeof(uint64_t));
+    }
     if (!whole && guarded)
         return; /* by one that is deposed: the guard has a higher epoch, or will have one */
     if (!whole || (!guarded && key_of(w, watch) == NULL)) {

@@ -208,6 +208,27 @@ static void a_lost_commit_may_happen_again(void **state)
     assert_int_equal(history_judge(&h), HISTORY_IMPOSSIBLE);
 }
 
+/* Only what was lost, only once the backup has written it, and only over an unchanged entity. */
+static void a_backup_may_bring_lost_commits_back(void **state)
+{
+    (void)state;
+    struct history h = {.losses = {{.at_ns = 5, .of_commits = true, .kept = 1}}, .losses_n = 1};
+    add(&h, &(struct row)WRITE(1, 2, 1, 1, DURABLE));
+    add(&h, &(struct row)WRITE(3, 4, 2, 2, DURABLE));
+    add(&h, &(struct row)READ(6, 7, 1, 1, DURABLE));
+    struct history changed = h;
+    add(&h, &(struct row)READ(20, 21, 2, 2, DURABLE));
+    assert_int_equal(history_judge(&h), HISTORY_IMPOSSIBLE);
+    h.copy_changes = changed.copy_changes = 2;
+    h.copy_ns = changed.copy_ns = 15;
+    assert_int_equal(history_judge(&h), HISTORY_EXPLAINED);
+    h.copy_ns = 22;
+    assert_int_equal(history_judge(&h), HISTORY_IMPOSSIBLE);
+    add(&changed, &(struct row)WRITE(8, 9, 3, 2, DURABLE));
+    add(&changed, &(struct row)READ(20, 21, 2, 2, DURABLE));
+    assert_int_equal(history_judge(&changed), HISTORY_IMPOSSIBLE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -219,6 +240,7 @@ int main(void)
         cmocka_unit_test(what_was_lost_may_happen_again),
         cmocka_unit_test(commits_that_vanish),
         cmocka_unit_test(a_lost_commit_may_happen_again),
+        cmocka_unit_test(a_backup_may_bring_lost_commits_back),
     };
     return cmocka_run_group_tests_name("cluster_history", tests, NULL, NULL);
 }
