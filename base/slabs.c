@@ -19,6 +19,7 @@ struct slab {
     uint32_t run_n;       /* of the first slab of a run: how many it has */
     uint16_t places_n, used_n;
     uint8_t size;
+    bool stale;           /* if the slab is free: see slabs_find_stale */
     uint64_t used[WORDS]; /* a bit for each place */
 };
 
@@ -77,6 +78,9 @@ static void give_slabs(struct slabs *p, uint32_t first, uint32_t n)
 {
     memset(p->taken + first, 0, n);
     p->all[first].place_bytes = p->all[first].run_n = 0;
+    for (uint32_t i = first; i < first + n; i++)
+        p->all[i].stale = true;
+    p->stale_end = first + n > p->stale_end ? first + n : p->stale_end;
     p->free_n += n;
     p->lowest = first < p->lowest ? first : p->lowest;
 }
@@ -161,4 +165,20 @@ void slabs_give(struct slabs *p, size_t offset)
         list_remove(&s->link);
         give_slabs(p, i, 1);
     }
+}
+
+static bool is_stale(const struct slabs *p, uint32_t i)
+{
+    return !p->taken[i] && p->all[i].stale;
+}
+
+size_t slabs_find_stale(struct slabs *p, uint32_t first, uint32_t most, size_t *offset)
+{
+    while (p->stale_end > first && !is_stale(p, p->stale_end - 1))
+        p->stale_end--;
+    uint32_t n = 0;
+    for (; n < most && p->stale_end > first && is_stale(p, p->stale_end - 1); n++)
+        p->all[--p->stale_end].stale = false;
+    *offset = (size_t)p->stale_end << p->slab_bits;
+    return (size_t)n << p->slab_bits;
 }

@@ -19,6 +19,7 @@ struct slabs {
     uint8_t *taken; /* by slab */
     uint32_t slabs_n, free_n, excluded_n;
     uint32_t lowest;               /* no slab below is free */
+    uint32_t stale_end;            /* no slab from here on is free and stale */
     uint8_t slab_bits;             /* a slab has 2 ^ slab_bits bytes */
     struct list open[PLACE_SIZES]; /* slabs with a free place, by size */
     uint64_t used_bytes;
@@ -34,6 +35,9 @@ void slabs_exclude(struct slabs *p, size_t offset, size_t bytes);
 size_t slabs_take(struct slabs *p, size_t bytes);
 /* Frees a place. An offset that is not that of a taken place is ignored. */
 void slabs_give(struct slabs *p, size_t offset);
+/* Finds the highest free slabs in a row, at most `most` and none below the `first`, that have held
+ * places since they were last found. Returns their bytes, from *offset on; 0: there are none. */
+size_t slabs_find_stale(struct slabs *p, uint32_t first, uint32_t most, size_t *offset);
 
 /* Returns the bytes of the slabs that hold places. */
 static inline uint64_t slabs_taken_bytes(const struct slabs *p)

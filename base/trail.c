@@ -15,6 +15,8 @@ enum {
     HEAD_BYTES = 256,
     BLOCK_SLOTS_FIRST = 8, /* each further block of the directory has twice as many */
     SPARE_FIRST = 256,
+    KEPT_SLABS = 64,      /* are never released */
+    SHRINK_SLABS = 128,   /* at a time: the kernel takes some ms for them */
     PREFETCH_BYTES = 256, /* of a place; the processor follows longer records by itself */
     MARGIN_SLABS =
         16, /* for sizes that have no slab yet, and records that outgrow their estimate */
@@ -160,6 +162,7 @@ static bool reserve(struct trail *t, size_t bytes)
     if (t->reserve != NULL && !t->reserve(t->reserve_data, bytes))
         return false;
     t->reserved = t->reserve == NULL ? t->bytes : bytes;
+    t->reach = t->reserved > t->reach ? t->reserved : t->reach;
     return true;
 }
 
@@ -230,10 +233,12 @@ bool trail_put(struct trail *t, trail_slot *slot, const struct record *record)
     size_t bytes = record_bytes(record);
     if (bytes > RECORD_BYTES_MAX || (*slot == 0 && t->spare_n == 0 && !add_slot(t)))
         return false;
+    uint32_t free_n = t->slabs.free_n;
     size_t offset = slabs_take(&t->slabs, bytes);
     if (offset == PLACE_NONE)
         return false;
-    if (!reserve(t, offset + bytes)) {
+    size_t slabs_end = (((offset + bytes - 1) >> t->slabs.slab_bits) + 1) << t->slabs.slab_bits;
+    if (t->slabs.free_n < free_n && !reserve(t, slabs_end)) {
         slabs_give(&t->slabs, offset);
         return false;
     }
@@ -253,6 +258,19 @@ void trail_drop(struct trail *t, trail_slot *slot)
     *slot = 0;
 }
 
+void trail_shrink(struct trail *t)
+{
+    uint32_t kept = 2 * (uint32_t)(slabs_taken_bytes(&t->slabs) >> t->slabs.slab_bits) + KEPT_SLABS;
+    size_t offset, bytes;
+    for (uint32_t left = SHRINK_SLABS;
+         t->release != NULL && left > 0 &&
+         (bytes = slabs_find_stale(&t->slabs, kept, left, &offset)) > 0;) {
+        left -= (uint32_t)(bytes >> t->slabs.slab_bits);
+        t->reserved = offset < t->reserved ? offset : t->reserved;
+        t->release(t->reserve_data, offset, bytes);
+    }
+}
+
 void trail_set_missing(struct trail *t, bool missing)
 {
     INVARIANT(t->begun);
@@ -264,7 +282,7 @@ struct troupe_bytes trail_get(const struct trail *t, trail_slot slot, struct rec
     uint32_t place;
     if (slot == 0 || !word_get(t->memory, slot_of(t, slot), &place))
         return troupe_bytes(NULL, 0);
-    return read_place(t->memory, t->reserved, place, record);
+    return read_place(t->memory, t->reach, place, record);
 }
 
 void trail_prefetch(const struct trail *t, trail_slot slot)
@@ -279,7 +297,7 @@ void trail_prefetch_place(const struct trail *t, trail_slot slot)
         return;
     uint32_t place = (uint32_t)atomic_load_explicit(slot_of(t, slot), memory_order_relaxed);
     uint64_t at = (uint64_t)place * PLACE_ALIGN;
-    if (at < t->reserved && t->bytes - at >= PREFETCH_BYTES)
+    if (at < t->reach && t->bytes - at >= PREFETCH_BYTES)
         prefetch_bytes(t->memory + at, PREFETCH_BYTES);
 }
 

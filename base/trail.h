@@ -16,7 +16,7 @@
  * keeps in memory of its own (base/slabs.h).
  *
  * All zeros is an empty trail. The memory is aligned to 8 bytes, and is read on the machine that
- * wrote it, when the writer is dead or stands still. Its front is enough, as far as it was
+ * wrote it, when the writer is dead or stands still. Its front is enough, as far as it was ever
  * reserved. */
 #ifndef TROUPE_BASE_TRAIL_H
 #define TROUPE_BASE_TRAIL_H
@@ -37,10 +37,15 @@ typedef uint32_t trail_slot;
 
 struct trail {
     uint8_t *memory;
-    size_t bytes, reserved;
+    size_t bytes;
+    size_t reserved; /* all up to here can be touched; behind it, the slots and slabs in use */
+    size_t reach;    /* the most that `reserved` has been */
     /* May be set before trail_begin. Makes sure that so many bytes from the front can be touched,
      * and returns whether they can. NULL: all can. */
     bool (*reserve)(void *data, size_t bytes);
+    /* May be set likewise. Gives the memory of these bytes back: whatever lies from `offset` on has
+     * to be reserved again. */
+    void (*release)(void *data, size_t offset, size_t bytes);
     void *reserve_data;
     struct slabs slabs;
     uint32_t slots_max, slots_n; /* slots that there is room for; that were used */
@@ -65,6 +70,9 @@ bool trail_has_room(struct trail *t, uint64_t bytes);
 bool trail_put(struct trail *t, trail_slot *slot, const struct record *record);
 /* Frees the entity's record, if it has one, and sets *slot to 0. */
 void trail_drop(struct trail *t, trail_slot *slot);
+/* Releases some of the memory that a larger number of records has left behind, 8 MiB at most.
+ * Twice as much as the records take stays, and a margin. */
+void trail_shrink(struct trail *t);
 /* Says whether changes were acknowledged that are neither here nor in the store. */
 void trail_set_missing(struct trail *t, bool missing);
 

@@ -96,6 +96,8 @@ struct runtime_config {
     /* Makes sure that the first `bytes` of the trail can be touched, and returns whether they can:
      * a file system may be full. NULL: all of it can. */
     bool (*trail_reserve)(void *data, size_t bytes);
+    /* Gives memory of the trail back: see trail.release. NULL: none is given back. */
+    void (*trail_release)(void *data, size_t offset, size_t bytes);
     void *trail_data;
     uint64_t copies_bytes_max;  /* [256 MiB] of records that it keeps as the backup of others */
     uint64_t warm_entities_max; /* [100,000] after a failover: loaded before they are called */

@@ -22,6 +22,7 @@ int trail__init(struct entities *es)
         return TROUPE_ENOMEM;
     int rc = trail_init(&t->trail, config->trail, config->trail_bytes);
     t->trail.reserve = config->trail_reserve;
+    t->trail.release = config->trail_release;
     t->trail.reserve_data = config->trail_data;
     return rc;
 }
@@ -42,7 +43,7 @@ void trail__end(struct entities *es)
     if (t == NULL || trail_records(&t->trail) > 0 || t->missing_n > 0)
         return;
     if (t->generation != 0)
-        trail_erase(t->trail.memory, t->trail.reserved);
+        trail_erase(t->trail.memory, t->trail.reach);
     trail__close(es);
 }
 

@@ -63,6 +63,7 @@ struct trailing {
     uint64_t booked_bytes, booked_ns;
     uint64_t room_bytes; /* so many can be booked without asking the trail */
     uint64_t missing_n, full_n;
+    uint64_t shrink_ns;                     /* the trail is not shrunk before */
     uint64_t told_ns;                       /* the log has told that the trail is full; 0: never */
     struct trail_cost costs[UINT8_MAX + 1]; /* by kind */
 };

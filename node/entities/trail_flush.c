@@ -4,6 +4,7 @@
 enum {
     /* A kind may turn slow without warning, and the lease has to be renewed. */
     SLOW_MS_MAX = 1000,
+    SHRINK_MS = 250,
     UNTIMED_N = 15, /* records that follow a quick one */
 };
 
@@ -78,13 +79,26 @@ static void prefetch(const struct trailing *t, uint32_t first)
     }
 }
 
+/* Only with nothing booked: a booking has counted on room that is reserved. A node has a turn each
+ * second at least, for its lease. */
+static void shrink(const struct entities *es, struct trailing *t)
+{
+    if (es->fx->now.mono_ns < t->shrink_ns)
+        return;
+    t->shrink_ns = es->fx->now.mono_ns + SHRINK_MS * NS_PER_MS;
+    t->room_bytes = 0;
+    trail_shrink(&t->trail);
+}
+
 void trail__flush(struct entities *es)
 {
     struct trailing *t = es->trailing;
     uint64_t slow_ns = 0;
     trail__begin(es, t);
-    if (t->changed_n == 0)
+    if (t->changed_n == 0) {
+        shrink(es, t);
         return;
+    }
     for (uint32_t i = 0; i < t->changed_n; i++) {
         struct entity *e = t->changed[i];
         if (i % PREFETCH_GROUP == 0)

@@ -81,6 +81,15 @@ bool trail_file_reserve(void *data, size_t bytes)
     return grow(file, bytes);
 }
 
+/* A file system that cannot punch holes keeps the pages, which does no harm. */
+void trail_file_release(void *data, size_t offset, size_t bytes)
+{
+    struct trail_file *file = data;
+    file->reserved = offset < file->reserved ? offset : file->reserved;
+    fallocate(file->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)(TRAIL_AT + offset),
+              (off_t)bytes);
+}
+
 /* ---- a file ---- */
 
 static void close_file(struct trail_file *file)

@@ -54,6 +54,8 @@ void trail_files_keep(struct trail_files *f, const char *why);
 void *trail_file_map(const struct trail_file *file);
 /* Is runtime_config.trail_reserve; data: the file. */
 bool trail_file_reserve(void *data, size_t bytes);
+/* Is runtime_config.trail_release, likewise. The file keeps its size. */
+void trail_file_release(void *data, size_t offset, size_t bytes);
 /* Maps for reading what was reserved of the trail. Returns none if that fails. */
 struct troupe_bytes trail_file_read(const struct trail_file *file);
 

@@ -302,6 +302,21 @@ def a_full_trail_loses_nothing(s: Stage) -> None:
     expect("it was full", int(s.lines(WRITTEN)[0]["entities"]) < 2500 and not s.lines(NOT_WHOLE))
 
 
+def a_trail_that_has_shrunk_loses_nothing(s: Stage) -> None:
+    def has_holes() -> bool:
+        status = os.stat(s.folder + "/trail")
+        return status.st_blocks * 512 < status.st_size - (128 << 10)
+
+    s.start("--trail-max", "1M", folder=True)
+    s.count(4200)  # more than half of it, so the node saves
+    wait("memory is given back", has_holes)
+    s.count(2500)
+    s.kill_both()
+    s.start(folder=True)
+    s.count(4200)
+    expect("the log", int(s.lines(WRITTEN)[0]["entities"]) > 0 and not s.lines(LOST) and not s.lines(NOT_WHOLE))
+
+
 def a_file_that_cannot_grow_loses_nothing(s: Stage) -> None:
     s.start(folder=True)
     size = os.stat(s.folder + "/trail").st_size
@@ -336,7 +351,8 @@ BOTH = [kills_under_load_lose_nothing, a_wild_pointer_costs_only_its_own_entity,
         the_trail_waits_for_the_store]
 TESTS = {"sqlite": [*BOTH, others_do_not_evict_a_run_that_is_being_buried, damage_costs_one_record, strange_trails_are_kept,
                     a_trail_of_a_cluster_that_is_gone_is_kept, a_late_trail_is_reported_in_short_lines,
-                    a_trail_of_an_earlier_boot_is_written_but_not_whole, a_full_trail_loses_nothing],
+                    a_trail_of_an_earlier_boot_is_written_but_not_whole, a_full_trail_loses_nothing,
+                    a_trail_that_has_shrunk_loses_nothing],
          "postgres": [*BOTH, a_stop_without_the_store_leaves_the_trail, a_file_that_cannot_grow_loses_nothing,
                       ids_reminders_and_rows_follow, who_waits_for_a_locked_row_names_the_session]}
 

@@ -16,6 +16,7 @@
 #include "tools/bench/node.h"
 
 enum { PERSIST_TIMEOUT_S = 600, ALONE_TIMEOUT_MS = 120000, BYTES_MAX = 400 };
+enum { SETTLE_S = 2, SETTLE_BYTES = 1 << 20 };
 
 /* ---- the runtime alone ---- */
 
@@ -87,6 +88,18 @@ static int run_alone(struct bench *b, double numbers[3])
 
 /* ---- a node ---- */
 
+/* Returns the resident memory once the trail has given back what the saved changes took. */
+static double settled_rss_bytes(pid_t pid)
+{
+    double before, now = process_rss_bytes(pid);
+    do {
+        before = now;
+        sleep_s(SETTLE_S);
+        now = process_rss_bytes(pid);
+    } while (now < before - SETTLE_BYTES);
+    return now;
+}
+
 static int measure_node(struct bench *b, unsigned flags, double *bytes)
 {
     struct node node;
@@ -105,7 +118,7 @@ static int measure_node(struct bench *b, unsigned flags, double *bytes)
     if (rc == 0 && figures.resident < entities)
         rc = bench_fail(b, "only %llu entities are resident", (unsigned long long)figures.resident);
     if (rc == 0)
-        *bytes = (process_rss_bytes(node.pid) - before) / entities;
+        *bytes = (settled_rss_bytes(node.pid) - before) / entities;
     node_stop(b, &node);
     return rc;
 }

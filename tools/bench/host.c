@@ -17,6 +17,7 @@ enum {
     TRAIL_BYTES = 256 << 20, /* the default of trail-max */
     TICK_MS = 250,
     TICKS_MAX = 2000,
+    SHRINK_TICKS = 64, /* in which the largest trail gives its memory back */
     POPULATE_BATCH = 512,
     CALL_ARENA_BYTES = 256 << 10,
 };
@@ -160,6 +161,11 @@ static void tick(struct host *h)
     host_collect(h);
 }
 
+static void release_trail(void *trail, size_t offset, size_t bytes)
+{
+    madvise((uint8_t *)trail + offset, bytes, MADV_REMOVE);
+}
+
 int host_open(struct bench *b, struct host *h, bool real_time, const struct troupe_kind *kind)
 {
     const struct troupe_kind *const kinds[] = {kind == NULL ? troupe_plugin()->kinds[0] : kind};
@@ -185,6 +191,8 @@ int host_open(struct bench *b, struct host *h, bool real_time, const struct trou
         .kinds = kinds,
         .kinds_n = 1,
         .trail = h->trail,
+        .trail_release = release_trail,
+        .trail_data = h->trail,
         .trail_bytes = h->trail != NULL ? TRAIL_BYTES : 0,
     };
     char errmsg[STORE_ERRMSG_BYTES];
@@ -210,8 +218,11 @@ int host_wait_persisted(struct bench *b, struct host *h)
     for (int i = 0; i < TICKS_MAX; i++) {
         tick(h);
         runtime_stats(h->rt, h->now, &stats);
-        if (stats.entities_dirty == 0)
-            return 0;
+        if (stats.entities_dirty > 0)
+            continue;
+        for (int k = 0; k < SHRINK_TICKS; k++)
+            tick(h);
+        return 0;
     }
     return bench_fail(b, "the runtime does not persist");
 }

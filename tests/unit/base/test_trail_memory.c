@@ -36,8 +36,15 @@ static bool reserve(void *data, size_t bytes)
     (void)data;
     if (bytes > w.reserve_max)
         return false;
-    w.reserved = bytes;
+    w.reserved = bytes > w.reserved ? bytes : w.reserved;
     return mprotect(w.memory, bytes, PROT_READ | PROT_WRITE) == 0;
+}
+
+static void release(void *data, size_t offset, size_t bytes)
+{
+    (void)data;
+    assert_int_equal(madvise(w.memory + offset, bytes, MADV_REMOVE), 0);
+    assert_int_equal(mprotect(w.memory + offset, bytes, PROT_NONE), 0);
 }
 
 static void open_trail(size_t bytes)
@@ -286,6 +293,45 @@ static void the_writer_may_die_at_any_instruction(void **state)
     assert_int_equal(read_all(w.memory, w.bytes, found).state, TRAIL_EMPTY);
 }
 
+static size_t resident_bytes(void)
+{
+    size_t page = (size_t)sysconf(_SC_PAGESIZE), n = 0;
+    unsigned char *pages = malloc(w.bytes / page);
+    assert_int_equal(mincore(w.memory, w.bytes, pages), 0);
+    for (size_t i = 0; i < w.bytes / page; i++)
+        n += pages[i] & 1;
+    free(pages);
+    return n * page;
+}
+
+/* Between floods a few records go on changing, wherever they lie. What is released faults. */
+static void memory_is_given_back_around_the_records_that_stay(void **state)
+{
+    (void)state;
+    struct dice dice = {3};
+    uint64_t found[ENTITIES];
+    open_trail(64 << 20);
+    w.trail.release = release;
+    for (int flood = 0; flood < 6; flood++) {
+        for (uint32_t i = 0; i < ENTITIES; i++)
+            assert_true(put(i, i % 50 == 49 ? 100 : STATE_BYTES_MAX - dice_below(&dice, 100)));
+        assert_true(resident_bytes() > 19 << 20);
+        for (uint32_t i = 0; i < ENTITIES; i++) {
+            uint32_t other = (uint32_t)dice_below(&dice, ENTITIES / 50) * 50 + 49;
+            if (i % 50 != 49)
+                drop(i);
+            assert_true(put(other, dice_below(&dice, 3) == 0 ? 100 : dice_below(&dice, 3000)));
+            trail_shrink(&w.trail);
+        }
+        assert_true(resident_bytes() < 7 << 20);
+        struct trail_reader r = read_all(w.memory, w.reserved, found);
+        assert_true(trail_is_whole(&r));
+        assert_memory_equal(found, w.versions, sizeof found);
+    }
+    trail_erase(w.memory, w.trail.reach);
+    assert_int_equal(read_all(w.memory, w.reserved, found).state, TRAIL_EMPTY);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -293,6 +339,7 @@ int main(void)
         cmocka_unit_test_teardown(growing_states_use_the_front_again_and_again, close_trail),
         cmocka_unit_test_teardown(room_that_was_promised_is_there_until_the_file_cannot_grow,
                                   close_trail),
+        cmocka_unit_test_teardown(memory_is_given_back_around_the_records_that_stay, close_trail),
         cmocka_unit_test_teardown(the_head_tells_of_the_run, close_trail),
         cmocka_unit_test_teardown(a_trail_that_has_lost_its_count_is_not_whole, close_trail),
         cmocka_unit_test_teardown(damage_costs_only_what_it_hits_and_is_told, close_trail),
