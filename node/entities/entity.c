@@ -60,18 +60,6 @@ struct entity *entity__new(struct entities *es, uint8_t kind, uint64_t hash, str
     return e;
 }
 
-struct entity_extra *entity__extra(struct entity *e)
-{
-    if (e->extra == NULL) {
-        e->extra = calloc(1, sizeof *e->extra);
-        if (e->extra != NULL) {
-            list_init(&e->extra->outcalls);
-            list_init(&e->extra->laters);
-        }
-    }
-    return e->extra;
-}
-
 void entity__set_bytes(struct entities *es, struct entity *e, size_t bytes)
 {
     uint32_t capped = bytes > UINT32_MAX ? UINT32_MAX : (uint32_t)bytes;

@@ -199,8 +199,6 @@ static inline struct dedup_time dedup_time(const struct entities *es, const stru
 /* Adds an entity to its partition's table, in phase LOADING. NULL: out of memory. */
 struct entity *entity__new(struct entities *es, uint8_t kind, uint64_t hash,
                            struct troupe_bytes id);
-/* Returns the entity's `extra`, which is made on first use. NULL: out of memory. */
-struct entity_extra *entity__extra(struct entity *e);
 /* Changes the entity's phase; there is no other way. The state must be there already, or be gone,
  * as the phase has it. */
 void entity__move(struct entities *es, struct entity *e, enum entity_phase phase);
@@ -222,6 +220,11 @@ void entity__forget_blame(struct entity *e);
 /* Drops an entity whose partition is lost, without persisting it. uncertain: see partition_drop. It
  * is freed when the load or save under way has come back. */
 void entity__drop(struct entities *es, struct entity *e, bool uncertain);
+
+/* ---- extra.c ---- */
+
+/* Returns the entity's `extra`, which is made on first use. NULL: out of memory. */
+struct entity_extra *entity__extra(struct entity *e);
 
 /* ---- state.c: callbacks about the state, or what the node does if it is a message ---- */
 
