@@ -20,7 +20,7 @@ struct state {
     uint64_t taken;
     uint64_t ghosts; /* answered and lost, but sent more than once */
     uint32_t depth, durable, fruitless;
-    uint32_t top; /* what has vanished is still in the stack up to here; 0: it cannot come back */
+    uint32_t top; /* vanished changes are still in the stack up to here; 0: none can come back */
     uint8_t stack[HISTORY_OPS_MAX]; /* ops, perhaps | FRUITLESS */
 };
 

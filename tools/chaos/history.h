@@ -59,8 +59,8 @@ struct history {
     uint32_t ops_n;
     struct history_loss losses[HISTORY_LOSSES_MAX]; /* ascending */
     uint32_t losses_n;
-    uint32_t copy_changes; /* so many has the state that a backup has written after a loss … */
-    uint64_t copy_ns;      /* … at that time; 0: none has */
+    uint32_t copy_changes; /* of the state that a backup has written after a loss */
+    uint64_t copy_ns;      /* the time of that write; 0: there was none */
 };
 
 enum history_verdict {
