@@ -67,17 +67,21 @@ static void keeps_state_over_a_clean_stop(void **state)
 
 /* ---- signals ---- */
 
-/* Whether main has begun: it ignores SIGHUP, and by then holds SIGTERM back. The dynamic linker's
- * time before that is not ours. */
-static bool has_begun(pid_t pid)
+static bool has_sighup(const char *status, const char *key)
 {
-    static const char key[] = "SigIgn:";
-    char path[64], status[4096];
-    snprintf(path, sizeof path, "/proc/%d/status", (int)pid);
-    assert_true(proc_read_file(path, status, sizeof status));
     const char *at = strstr(status, key);
     assert_non_null(at);
     return (strtoull(at + strlen(key), NULL, 16) >> (SIGHUP - 1) & 1) != 0;
+}
+
+/* Returns whether main has begun, and so holds SIGTERM back: it ignores SIGHUP at first, and
+ * catches it later. The dynamic linker's time before that is not ours. */
+static bool has_begun(pid_t pid)
+{
+    char path[64], status[4096];
+    snprintf(path, sizeof path, "/proc/%d/status", (int)pid);
+    assert_true(proc_read_file(path, status, sizeof status));
+    return has_sighup(status, "SigIgn:") || has_sighup(status, "SigCgt:");
 }
 
 static void stop_after(const char *guardian, int signum, int wait_ms)
