@@ -150,6 +150,9 @@ static void run(struct alone *a)
         deliver(a, calls_have_retried(&a->p.calls) ? calls_take_retried(&a->p.calls)
                                                    : calls_take_posted(&a->p.calls));
     entities_reap(&a->es);
+    /* Answers are read in their callers, which may go out of scope before the next one comes. */
+    a->p.calls.replies = NULL;
+    a->p.calls.replies_tail = &a->p.calls.replies;
 }
 
 void alone_tell(struct alone *a, const char *id)
