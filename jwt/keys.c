@@ -4,11 +4,13 @@
 #include <openssl/err.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/text.h"
 #include "jwt/jwt_impl.h"
 
-#define WANTED "a JWKS, {\"keys\": [...]}: save what the login service has at its jwks_uri"
+#define WANTED  "a JWKS, {\"keys\": [...]}: save what the login service has at its jwks_uri"
+#define DAMAGED "its numbers are missing or damaged: fetch it again"
 
 /* Enough for 65537, and for all that OpenSSL verifies with. */
 enum { RSA_EXPONENT_BYTES_MAX = 8 };
@@ -131,6 +133,20 @@ static const char *read_purpose(struct jwt_key *key, const json_t *json, const c
     return alg != NULL && key->only == NULL ? "its \"alg\" is not " JWT_ALGORITHMS : NULL;
 }
 
+/* Returns whether a number has an = that leaves a lone character before it. libcjose 0.6.2 ends the
+ * process over that, by an assertion. */
+static bool has_stray_padding(const json_t *json)
+{
+    static const char *const numbers[] = {"n", "e", "x", "y", "d", "p", "q", "dp", "dq", "qi"};
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
+        const char *text = json_string_value(member(json, numbers[i]));
+        const char *padding = text == NULL ? NULL : strchr(text, '=');
+        if (padding != NULL && (padding - text) % 4 == 1)
+            return true;
+    }
+    return false;
+}
+
 const char *jwt__key_read(struct jwt_key *key, json_t *json, const char *operation)
 {
     *key = (struct jwt_key){0};
@@ -138,6 +154,8 @@ const char *jwt__key_read(struct jwt_key *key, json_t *json, const char *operati
         return "it is no JSON object";
     const json_t *type = member(json, "kty");
     const char *why = read_purpose(key, json, operation);
+    if (why == NULL && has_stray_padding(json))
+        why = DAMAGED;
     if (why == NULL)
         why = is(type, "RSA")  ? measure_rsa(key, json)
               : is(type, "EC") ? measure_curve(key, json)
@@ -147,7 +165,7 @@ const char *jwt__key_read(struct jwt_key *key, json_t *json, const char *operati
     key->jwk = cjose_jwk_import_json(json, NULL);
     ERR_clear_error();
     if (key->jwk == NULL)
-        return "its numbers are missing or damaged: fetch it again";
+        return DAMAGED;
     if (jwt__key_algorithm(key) != NULL)
         return NULL;
     cjose_jwk_release(key->jwk);

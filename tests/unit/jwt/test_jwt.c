@@ -324,6 +324,8 @@ static void keys_of_no_use_are_left_out(void **state)
     assert_doubted(JSON("{'kid':'ec','kty':'RSA','e':'AQ','n':'%0400d'}", 1), "damaged");
     assert_doubted(JSON("{'kid':'ec','kty':'RSA','e':'AQAB','n':'%01400d'}", 1), "8192 bits");
     assert_doubted("{'kid':'ec','kty':'RSA'}", "missing or damaged");
+    assert_doubted("{'kid':'ec','kty':'RSA','e':'AQAB','n':'AAAAB=AB'}", "damaged");
+    assert_doubted("{'kid':'ec','kty':'EC','crv':'P-256','x':'AAAA','y':'B=AB'}", "damaged");
     assert_doubted("{'kid':'ec','kty':'oct','k':'c2VjcmV0'}", "shared secret");
     assert_doubted("{'kid':'ec','kty':'OKP','crv':'Ed25519','x':'AA'}", "neither RSA nor EC");
     assert_doubted("{'kid':'ec','kty':'EC','crv':'secp256k1'}", "'crv' is not");
