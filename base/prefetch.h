@@ -4,7 +4,12 @@
 
 #include <stddef.h>
 
-enum { PREFETCH_LINE_BYTES = 64 };
+enum {
+    PREFETCH_LINE_BYTES = 64,
+    PREFETCH_SMALL_BYTES = 2 * PREFETCH_LINE_BYTES, /* of a state, or a window of request ids */
+    PREFETCH_RECORD_BYTES =
+        4 * PREFETCH_LINE_BYTES, /* the processor follows longer ones by itself */
+};
 
 /* Fetches the cache line with that address. The empty asm counts as an effect: gcc 12 drops the
  * calls of a function that only reads and prefetches. */

@@ -15,9 +15,8 @@ enum {
     HEAD_BYTES = 256,
     BLOCK_SLOTS_FIRST = 8, /* each further block of the directory has twice as many */
     SPARE_FIRST = 256,
-    KEPT_SLABS = 64,      /* are never released */
-    SHRINK_SLABS = 128,   /* at a time: the kernel takes some ms for them */
-    PREFETCH_BYTES = 256, /* of a place; the processor follows longer records by itself */
+    KEPT_SLABS = 64,    /* are never released */
+    SHRINK_SLABS = 128, /* at a time: the kernel takes some ms for them */
     MARGIN_SLABS =
         16, /* for sizes that have no slab yet, and records that outgrow their estimate */
 };
@@ -261,10 +260,10 @@ void trail_drop(struct trail *t, trail_slot *slot)
 void trail_shrink(struct trail *t)
 {
     uint32_t kept = 2 * (uint32_t)(slabs_taken_bytes(&t->slabs) >> t->slabs.slab_bits) + KEPT_SLABS;
-    size_t offset, bytes;
-    for (uint32_t left = SHRINK_SLABS;
-         t->release != NULL && left > 0 &&
-         (bytes = slabs_find_stale(&t->slabs, kept, left, &offset)) > 0;) {
+    for (uint32_t left = SHRINK_SLABS; t->release != NULL && left > 0;) {
+        size_t offset, bytes = slabs_find_stale(&t->slabs, kept, left, &offset);
+        if (bytes == 0)
+            return;
         left -= (uint32_t)(bytes >> t->slabs.slab_bits);
         t->reserved = offset < t->reserved ? offset : t->reserved;
         t->release(t->reserve_data, offset, bytes);
@@ -297,8 +296,8 @@ void trail_prefetch_place(const struct trail *t, trail_slot slot)
         return;
     uint32_t place = (uint32_t)atomic_load_explicit(slot_of(t, slot), memory_order_relaxed);
     uint64_t at = (uint64_t)place * PLACE_ALIGN;
-    if (at < t->reach && t->bytes - at >= PREFETCH_BYTES)
-        prefetch_bytes(t->memory + at, PREFETCH_BYTES);
+    if (at < t->reach && t->bytes - at >= PREFETCH_RECORD_BYTES)
+        prefetch_bytes(t->memory + at, PREFETCH_RECORD_BYTES);
 }
 
 /* ---- who reads it ---- */

@@ -4,8 +4,6 @@
 #include "node/entities/copies_impl.h"
 #include "node/entities/trail.h"
 
-enum { PREFETCH_BYTES = 256 /* of a record; the processor follows longer ones by itself */ };
-
 static bool is_too_large(struct troupe_bytes record)
 {
     struct record r;
@@ -44,7 +42,7 @@ static void prefetch(const struct list *rest, bool sends)
     prefetch_line(&c->e->gate);
     prefetch_line(&c->e->copy);
     if (sends)
-        prefetch_bytes(c->record, PREFETCH_BYTES);
+        prefetch_bytes(c->record, PREFETCH_RECORD_BYTES);
 }
 
 struct troupe_bytes copies_take(struct entities *es, struct copy_queue *queue, struct list *flight)

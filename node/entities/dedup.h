@@ -116,7 +116,7 @@ int dedup_parse(struct dedup **d, struct troupe_bytes bytes, const struct dedup_
 /* Has the processor fetch the head of the window and its first entry: most have no other. */
 static inline void dedup_prefetch(const struct dedup *d)
 {
-    prefetch_bytes(d, 2 * (size_t)PREFETCH_LINE_BYTES);
+    prefetch_bytes(d, PREFETCH_SMALL_BYTES);
 }
 size_t dedup_memory(const struct dedup *d);
 void dedup_free(struct dedup *d);

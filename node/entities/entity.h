@@ -64,7 +64,7 @@ static inline struct troupe_bytes outcall_behalf(const struct outcall *call)
     return troupe_bytes(call->id + call->id_len, call->behalf_len);
 }
 
-/* What few entities need. */
+/* The part of an entity that few need. */
 struct entity_extra {
     struct list outcalls;
     struct list laters;      /* answers that it owes: later.h */

@@ -167,7 +167,7 @@ void entities_prefetch(const struct entities *es, struct message *const *group, 
     for (size_t i = 0; i < n; i++) {
         if (guesses[i] == NULL)
             continue;
-        prefetch_bytes(guesses[i]->state, 2 * (size_t)PREFETCH_LINE_BYTES);
+        prefetch_bytes(guesses[i]->state, PREFETCH_SMALL_BYTES);
         dedup_prefetch(guesses[i]->dedup);
         if (guesses[i]->has_copy)
             prefetch_line(guesses[i]->copy);

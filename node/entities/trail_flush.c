@@ -70,7 +70,7 @@ static void prefetch(const struct trailing *t, uint32_t first)
         if (e == NULL)
             continue;
         trail_prefetch(&t->trail, e->slot);
-        prefetch_bytes(e->state, 2 * (size_t)PREFETCH_LINE_BYTES);
+        prefetch_bytes(e->state, PREFETCH_SMALL_BYTES);
         dedup_prefetch(e->dedup);
     }
     for (uint32_t i = first; i < end; i++) {

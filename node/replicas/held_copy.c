@@ -10,8 +10,7 @@
 enum {
     DOUBTED_MS = 200, /* records of a suspected owner gather so long before they are written */
     TOLD_MS = 60000,
-    GROUP = 16,           /* records whose places are fetched together */
-    PREFETCH_BYTES = 256, /* of each place */
+    GROUP = 16, /* records whose places are fetched together */
 };
 
 /* A record of a Copy. */
@@ -126,11 +125,11 @@ static void prefetch(const struct held *h, const struct arrival *group, size_t n
     const struct held_record *firsts[GROUP];
     for (size_t i = 0; i < n; i++) {
         firsts[i] = buckets[i] == NULL ? NULL : *buckets[i];
-        prefetch_bytes(firsts[i], PREFETCH_BYTES);
+        prefetch_bytes(firsts[i], PREFETCH_RECORD_BYTES);
     }
     for (size_t i = 0; i < n; i++) {
         if (firsts[i] != NULL && firsts[i]->hash != group[i].hash)
-            prefetch_bytes(firsts[i]->next, PREFETCH_BYTES);
+            prefetch_bytes(firsts[i]->next, PREFETCH_RECORD_BYTES);
     }
 }
 
