@@ -27,6 +27,7 @@ class Machine:
 
     def __init__(self, number, name, address, namespace, folder):
         self.number, self.name, self.address, self.namespace, self.folder = number, name, address, namespace, folder
+        self.spawned = []
         os.makedirs(folder)
 
     def words(self, argv, user=None):
@@ -41,8 +42,9 @@ class Machine:
         """Starts a program; what it writes is added to the machine's file LOG.log, unless options say otherwise."""
         with open(os.path.join(self.folder, log + ".log"), "ab") as out:
             options = {"stdin": subprocess.DEVNULL, "stdout": out, "stderr": out, **options}
-            return subprocess.Popen(self.words(argv, user), cwd=cwd or self.folder, env=dict(os.environ, **(env or {})),
-                                    start_new_session=True, **options)
+            self.spawned.append(subprocess.Popen(self.words(argv, user), cwd=cwd or self.folder,
+                                                 env=dict(os.environ, **(env or {})), start_new_session=True, **options))
+        return self.spawned[-1]
 
     def run(self, argv, user=None, env=None, timeout=60, **options):
         """Runs a program to its end; output and errors are in .stdout."""
@@ -51,9 +53,11 @@ class Machine:
                               check=False, **options)
 
     def processes(self):
-        """All that run in here."""
+        """All that run in here. One that was just spawned may not have entered the namespace yet, and counts too: a fault
+        that missed it would wait for its end for ever."""
         done = subprocess.run(["ip", "netns", "pids", self.namespace], stdout=subprocess.PIPE, text=True, check=False)
-        return [int(pid) for pid in done.stdout.split()]
+        self.spawned = [process for process in self.spawned if process.poll() is None]
+        return sorted({int(pid) for pid in done.stdout.split()} | {process.pid for process in self.spawned})
 
     def close(self):
         deadline = time.monotonic() + 20
