@@ -10,6 +10,7 @@ enum {
     ATTEMPTS_MAX = 3, /* for a call of $keeper, while the store finds things changed */
     PAUSE_MS_MIN = 5, /* before a message tries again to take its entity; then twice as long */
     PAUSE_MS_MAX = 320,
+    LOOSE_AGAIN_MS = 1000, /* between two attempts to give a loose entity back */
 };
 
 /* Takes the call from the move; NULL: nobody waits. */
@@ -55,6 +56,14 @@ static void start_over(struct entities *es, struct entity *e, const struct keepe
     e->stop_idle = mv->visitor && e->mailbox_n <= 1;
 }
 
+/* Starts over after a move that may have left the entity loose, and has it woken for another
+ * attempt. Its row asks for that too, but the next look at the store may be a minute away. */
+static void try_later(struct entities *es, struct entity *e, const struct keeper_move *mv)
+{
+    UPCALL(es->fx->upcalls, must_wake, &mv->row.key, es->fx->now.wall_ms + LOOSE_AGAIN_MS);
+    start_over(es, e, mv);
+}
+
 void keeper__lost(struct entities *es, struct keeper_move *mv)
 {
     struct entity *e = mv->e;
@@ -63,7 +72,7 @@ void keeper__lost(struct entities *es, struct keeper_move *mv)
         entity__free(es, e);
     } else {
         mailbox__return(es, e);
-        start_over(es, e, mv);
+        try_later(es, e, mv);
     }
     call_again(es, take_call(es, mv));
     free_move(es, mv);
@@ -162,8 +171,8 @@ static void go_on(struct entities *es, struct entity *e, const struct keeper_mov
 {
     bool saves = mv->doubt_until_ns != 0 ||
                  (es->self->timeline_ns != 0 && mv->made_ns <= es->self->timeline_ns);
-    if (!mv->asked && !saves) { /* the store wakes a loose entity for another attempt */
-        start_over(es, e, mv);
+    if (!mv->asked && !saves) {
+        try_later(es, e, mv);
         return;
     }
     bool loose = keeper__is_loose(es, e);

@@ -41,6 +41,49 @@ static void a_name_goes_back_though_it_is_read(void **state)
     }
 }
 
+/* The trigger locks a name also for a write that it refuses, and applications repeat those. */
+static void a_name_goes_back_soon_after_a_lock(void **state)
+{
+    (void)state;
+    begin(1, false, true);
+    ask("x", "add");
+    store_memory_hold_keeper(t.store, "leaf", "x", true);
+    ask("x", "drop");
+    troop_run(&t, 5000);
+    assert_false(tables_keep("x"));
+    assert_in_range(asked[STORE_KEEPER], 2, 8);
+    store_memory_hold_keeper(t.store, "leaf", "x", false);
+    troop_run(&t, 1100);
+    assert_true(tables_keep("x"));
+    uint64_t wakes = stats_of(0).wakes;
+    troop_run(&t, 60000);
+    assert_int_equal(stats_of(0).wakes, wakes);
+}
+
+static uint64_t refused_until_ns;
+
+static void lose_then_refuse(const struct store_request *request, struct troop_fate *fate)
+{
+    if (request->op == STORE_KEEPER && t.now.mono_ns < refused_until_ns)
+        *fate = (struct troop_fate){
+            .lost = true, .error = asked[STORE_KEEPER] == 1 ? TROUPE_EOUTCOME : TROUPE_EINVAL};
+}
+
+static void a_name_goes_back_soon_after_a_doubt(void **state)
+{
+    (void)state;
+    begin(1, false, true);
+    ask("x", "add");
+    asked[STORE_KEEPER] = 0;
+    refused_until_ns = t.now.mono_ns + 25 * NS_PER_S;
+    meddle = lose_then_refuse;
+    ask("x", "drop");
+    troop_run(&t, 24000);
+    assert_false(tables_keep("x"));
+    troop_run(&t, 2100);
+    assert_true(tables_keep("x"));
+}
+
 static void a_change_makes_a_name_firm_before_it_is_saved(void **state)
 {
     (void)state;
@@ -97,6 +140,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         STORY(a_change_takes_the_name_and_nothing_else_does),
         STORY(a_name_goes_back_though_it_is_read),
+        STORY(a_name_goes_back_soon_after_a_lock),
+        STORY(a_name_goes_back_soon_after_a_doubt),
         STORY(a_change_makes_a_name_firm_before_it_is_saved),
         STORY(a_name_goes_back_after_a_crash),
         STORY(a_kind_may_have_250_methods),
