@@ -26,7 +26,7 @@ const places = {
   Tokyo: ["1850147", "JP", 8336599], Paris: ["2988507", "FR", 2138551], Rome: ["3169070", "IT", 2318895],
   Nairobi: ["184745", "KE", 2750547], Dubai: ["292223", "AE", 2956587], Lima: ["3936456", "PE", 7737002],
   Oslo: ["3143244", "NO", 580000], Quito: ["3652462", "EC", 1399814], Madrid: ["3117735", "ES", 3255944],
-  Cairo: ["360630", "EG", 7734614],
+  Cairo: ["360630", "EG", 7734614], Seoul: ["1835848", "KR", 10349312],
 };
 
 async function newVenue(name, options = {}) {
@@ -272,7 +272,7 @@ test("a_visitor_signs_up_books_and_logs_out", async () => {
 
 test("tokens_are_renewed_unseen", async () => {
   const venue = await newVenue("Madrid");
-  const [ann, port] = await Promise.all([browserOf("ann"), gigbook.anotherLogin("--valid", "3")]);
+  const [ann, port] = await Promise.all([browserOf("ann"), gigbook.anotherLogin("--valid", "5")]);
   await ann.route("**/login.txt", (route) => route.fulfill({ body: port }));
   await ann.goto(`${nodes[0].url}/app/?user=ann`);
   await ann.getByRole("heading", { name: "Inbox" }).waitFor();
@@ -281,6 +281,14 @@ test("tokens_are_renewed_unseen", async () => {
   await call(nodes[1], `venue/${venue}`, "book", { slot: `${dayIn(3)}T18:00Z`, user: "ann" });
   await ann.locator(".lines > li").getByRole("link", { name: "Madrid" }).click();
   await row(ann, "20:00").waitFor();
+  assertQuiet(ann);
+});
+
+// With tokens that last, so that no renewal is under way: Playwright clears one cookie by clearing all and adding the
+// others again, and a renewal in between would find no session.
+test("a_token_that_is_gone_is_replaced_unseen", async () => {
+  const ann = await visit(nodes[0], await newVenue("Seoul"), "ann");
+  await ann.getByText("You are ann").waitFor();
   await ann.context().clearCookies({ name: "troupe-token" }); // as after a night's sleep
   await book(ann, "20:00");
   await row(ann, "20:00").getByText("saved").waitFor();
