@@ -16,7 +16,7 @@ DEADLINE_S = 30
 
 
 class Busy(machines.Machine):
-    """Its programs stand still before they enter the namespace."""
+    """A machine whose programs stand still before they enter the namespace."""
 
     def words(self, argv, user=None):
         return ["sh", "-c", 'kill -STOP $$; exec "$@"', "sh", *super().words(argv, user)]
