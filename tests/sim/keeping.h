@@ -8,7 +8,9 @@
 #include "troupe/entity.h"
 
 static const struct troupe_kind leaf_kind;
+#ifndef STORIES_KINDS
 #define STORIES_KINDS &leaf_kind
+#endif
 #include "tests/sim/watching.h"
 
 typedef Sample__Leaf Leaf;

@@ -136,6 +136,26 @@ static void under_a_new_epoch_an_entity_counts_on_from_its_row(void **state)
     assert_int_equal(ask(0, "put").version, 2);
 }
 
+static uint64_t purged_up_to;
+
+static void note_purge(struct troop *troop, uint32_t n, const struct store_request *request,
+                       struct troop_fate *fate)
+{
+    (void)troop, (void)n, (void)fate;
+    if (request->op == STORE_PURGE)
+        purged_up_to = request->u.purge.version;
+}
+
+/* A rescue of a version above the mark would bring the entity back. */
+static void the_mark_of_a_purge_covers_unsaved_changes(void **state)
+{
+    (void)state;
+    start_calm(1);
+    t.on_store = note_purge;
+    lose_four_changes("$purge");
+    assert_int_equal(purged_up_to, 5);
+}
+
 static void a_second_purge_keeps_the_number_of_the_first(void **state)
 {
     (void)state;
@@ -197,6 +217,7 @@ int main(void)
         STORY(neighbours_that_do_not_change_keep_their_versions),
         STORY(a_lower_loss_leaves_the_higher_number),
         STORY(under_a_new_epoch_an_entity_counts_on_from_its_row),
+        STORY(the_mark_of_a_purge_covers_unsaved_changes),
         STORY(a_second_purge_keeps_the_number_of_the_first),
         STORY(to_be_written_again_is_no_change),
         STORY(an_entity_skips_while_it_waits_to_be_written_again),
