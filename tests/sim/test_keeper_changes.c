@@ -49,9 +49,15 @@ static void a_name_goes_back_soon_after_a_lock(void **state)
     ask("x", "add");
     store_memory_hold_keeper(t.store, "leaf", "x", true);
     ask("x", "drop");
+    for (int i = 0; i < 10; i++) { /* each read is followed by an attempt of its own */
+        troop_run(&t, 370);
+        assert_int_equal(ask("x", "price"), 0);
+    }
+    troop_run(&t, 2000);
+    asked[STORE_KEEPER] = 0;
     troop_run(&t, 5000);
     assert_false(tables_keep("x"));
-    assert_in_range(asked[STORE_KEEPER], 2, 8);
+    assert_in_range(asked[STORE_KEEPER], 4, 6);
     store_memory_hold_keeper(t.store, "leaf", "x", false);
     troop_run(&t, 1100);
     assert_true(tables_keep("x"));
