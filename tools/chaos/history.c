@@ -217,6 +217,11 @@ static bool explore_copy(struct search *s, const struct state *from, uint64_t ho
     if (h->copy_ns > horizon || from->depth >= h->copy_changes || from->top < h->copy_changes)
         return false;
     struct state next = *from;
+    for (uint32_t at = from->depth; at < h->copy_changes; at++) { /* none may happen once more */
+        if (!(from->taken & bit_of_op(from->stack[at])))
+            return false;
+        next.ghosts &= ~bit_of_op(from->stack[at]);
+    }
     next.depth = next.durable = h->copy_changes;
     next.top = 0;
     return explore(s, &next);

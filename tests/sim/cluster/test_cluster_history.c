@@ -229,6 +229,22 @@ static void a_backup_may_bring_lost_commits_back(void **state)
     assert_int_equal(history_judge(&changed), HISTORY_IMPOSSIBLE);
 }
 
+/* The write was sent twice, so it may happen again after its loss; but not on top of its copy. */
+static void what_a_backup_brings_back_counts_once(void **state)
+{
+    (void)state;
+    struct history h = {.losses = {{.at_ns = 5, .of_commits = true, .kept = 1}},
+                        .losses_n = 1,
+                        .copy_ns = 15,
+                        .copy_changes = 2};
+    add(&h, &(struct row)WRITE(1, 2, 1, 1, DURABLE));
+    add(&h, &(struct row)WRITE(3, 4, 2, 2, DURABLE));
+    h.ops[1].again = true;
+    add(&h, &(struct row)READ(6, 7, 1, 1, DURABLE));
+    add(&h, &(struct row)READ(20, 21, 2, 3, DURABLE));
+    assert_int_equal(history_judge(&h), HISTORY_IMPOSSIBLE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -241,6 +257,7 @@ int main(void)
         cmocka_unit_test(commits_that_vanish),
         cmocka_unit_test(a_lost_commit_may_happen_again),
         cmocka_unit_test(a_backup_may_bring_lost_commits_back),
+        cmocka_unit_test(what_a_backup_brings_back_counts_once),
     };
     return cmocka_run_group_tests_name("cluster_history", tests, NULL, NULL);
 }
