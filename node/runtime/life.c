@@ -94,7 +94,7 @@ void life__failed_over(struct runtime *rt)
             &rt->ownership_part); /* the map is read after the next renewal */
         rt->writing_again = false;
     }
-    /* A node that stops does not read the map again. */
+    /* A node that stops never resumes, so it does not check again what it owns. */
     rt->answers_void |= rt->self.phase == RUNTIME_STOPPING;
 }
 
@@ -134,8 +134,10 @@ void life__tick(struct runtime *rt)
     }
     if (rt->self.phase == RUNTIME_SUSPENDED)
         request_expire_held(&rt->calls);
+    /* A recheck that a refused transfer has asked for meanwhile must not be ended unread. */
     if (rt->self.phase == RUNTIME_SUSPENDED && rt->writing_again &&
-        !entities_are_writing_again(&rt->entities))
+        !entities_are_writing_again(&rt->entities) &&
+        !ownership_part_is_rechecking(&rt->ownership_part))
         life__rechecked(rt);
     if (!rt->lease.held) {
         register_tick(&rt->ownership_part);

@@ -146,7 +146,7 @@ void stop__tick(struct runtime *rt)
 {
     /* The map tells whether partitions that were frozen are ours to persist. A node that was
      * suspended has put that off until a renewal, which asks for no map once it stops. */
-    if (save_waits_for_partitions(&rt->entities) && rt->ownership.in[OWNERSHIP_FROZEN] > 0 &&
+    if (entities_dirty(&rt->entities) > 0 && rt->ownership.in[OWNERSHIP_FROZEN] > 0 &&
         !handoff_is_out(&rt->handoffs) && !ownership_part_is_rechecking(&rt->ownership_part))
         ownership_part_recheck(&rt->ownership_part);
     claims_tick_map(&rt->ownership_part, ownership_part_is_rechecking(&rt->ownership_part));

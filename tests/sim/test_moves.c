@@ -203,8 +203,18 @@ static bool is_suspended_now(struct troop *troop, uint32_t n)
     return troop->nodes[n].phase == RUNTIME_SUSPENDED;
 }
 
+static uint32_t saves_n;
+
+static void delay_first_save(struct troop *troop, uint32_t n, const struct store_request *r,
+                             struct troop_fate *fate)
+{
+    (void)troop, (void)n;
+    if (r->op == STORE_SAVE && saves_n++ == 0)
+        fate->back_ns = 4 * NS_PER_S;
+}
+
 /* The partitions stay frozen until the map is read, which a suspended node puts off until its next
- * renewal. */
+ * renewal. Their saves do not wait for those of the others. */
 static void a_stop_saves_what_a_refused_transfer_has_left_frozen(void **state)
 {
     (void)state;
@@ -215,11 +225,53 @@ static void a_stop_saves_what_a_refused_transfer_has_left_frozen(void **state)
     assert_true(troop_until(&t, is_suspended_now, 0, 20000));
     troop_crash(&t, 1);
     troop_stop(&t, 0);
-    t.on_store = NULL;
+    t.on_store = delay_first_save;
+    troop_run(&t, 3500);
+    assert_true(saves_n >= 2);
     assert_true(troop_until(&t, is_down, 0, 20000));
     troop_start(&t, 0);
     assert_true(troop_until(&t, has_all, 0, 20000));
     assert_tokens(0, 500, 1);
+}
+
+static uint64_t transfer_ns;
+
+/* After a failover the transfer is refused at 3 s, the save that is made again is answered at 4 s,
+ * and the map that the refusal has asked for at 5 s. */
+static void fail_over_in_transfer(struct troop *troop, uint32_t n, const struct store_request *r,
+                                  struct troop_fate *fate)
+{
+    (void)troop, (void)n;
+    uint64_t since_ns = t.now.mono_ns - transfer_ns;
+    if (transfer_ns == 0 && r->op == STORE_TRANSFER) {
+        transfer_ns = t.now.mono_ns;
+        store_memory_evict(t.store, t.nodes[1].name);
+        assert_true(store_memory_keep(t.store));
+        store_memory_fail_over(t.store);
+        fate->to_ns = 3 * NS_PER_S;
+    } else if (r->op == STORE_SAVE && since_ns < 4 * NS_PER_S) {
+        fate->back_ns = 4 * NS_PER_S - since_ns;
+    } else if (r->op == STORE_OWNERS && since_ns >= 3 * NS_PER_S && since_ns < 5 * NS_PER_S) {
+        fate->back_ns = 5 * NS_PER_S - since_ns;
+    }
+}
+
+/* With one bag at a time: of some the partition is not among the frozen ones, and is saved. */
+static void a_failover_leaves_nothing_frozen_by_a_refused_transfer(void **state)
+{
+    (void)state;
+    for (uint32_t saved = 0; saved < 6; saved++) {
+        begin_anew();
+        transfer_ns = 0;
+        start_calm(1);
+        assert_int_equal(give(0, saved, "put", 1).status, TROUPE_OK);
+        t.on_store = fail_over_in_transfer;
+        troop_start(&t, 1);
+        assert_true(troop_until(&t, is_suspended_now, 0, 20000));
+        troop_run(&t, 15000);
+        for (uint32_t bag = 0; bag < 1000; bag++)
+            assert_int_equal(tokens(0, bag), bag == saved);
+    }
 }
 
 #define TEST(name) STORY(name)
@@ -336,7 +388,8 @@ int main(void)
         STORY(a_slow_map_is_good_enough),
         STORY(what_loads_does_not_hold_a_move_up),
         STORY(a_late_fence_is_about_an_earlier_run),
-        TEST(a_stop_saves_what_a_refused_transfer_has_left_frozen),
+        STORY(a_stop_saves_what_a_refused_transfer_has_left_frozen),
+        STORY(a_failover_leaves_nothing_frozen_by_a_refused_transfer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
