@@ -32,6 +32,7 @@ struct flight {
     struct arena arena;         /* of the copy */
     int fault;                  /* what to answer, whatever happened; 0: the truth */
     uint32_t refs;
+    uint64_t sent_ns;
     uint64_t due_ns;        /* takes effect then, at the earliest */
     bool executes, answers; /* still to come */
     bool strays;            /* to a server that is deposed */
@@ -262,6 +263,7 @@ static void execute(struct flight *f)
         execute_astray(f, r);
         return;
     }
+    f->run->asked_ns = f->sent_ns;
     judge_before(w, f->run, r);
     traps_before(w, r);
     if (!mutant_executes(w, f->run, r))
@@ -453,6 +455,7 @@ static void take_off(struct run *run, struct store_request *request, bool buries
     *f = (struct flight){.w = w,
                          .run = run,
                          .request = request,
+                         .sent_ns = w->now_ns,
                          .executes = true,
                          .answers = true,
                          .buries = buries};

@@ -133,8 +133,9 @@ static void change_owner(struct world *w, const struct store_claimed *c, struct 
                    owner->epoch_max);
     /* A node gives away again the partitions that an earlier run of it has left, and those whose
      * giver has died during the handover: only a claim tells it whether these are its own. A
-     * handover that it has agreed to cannot be called off, however late the store commits it. */
-    bool agreed = !anew && run->accepted[pid];
+     * handover that it has agreed to cannot be called off, however late the store commits it; nor
+     * can a claim that it has sent. */
+    bool agreed = anew ? run->asked_ns <= run->lacks_ns : run->accepted[pid];
     run->accepted[pid] = false;
     if (run->lacks_ns != 0 && !agreed && owner->node != run->node->index &&
         !peek_is_orphan(run->rt, pid) && w->now_ns - run->lacks_ns > LACKS_MS * WORLD_MS)

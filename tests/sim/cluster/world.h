@@ -119,6 +119,7 @@ struct run {
     bool gave_up;      /* the run has stopped after an eviction, which drops what is unsaved */
     bool doomed;       /* it has died in a callback: nothing of it leaves any more */
     uint64_t lacks_ns; /* it has said then that it takes no partitions, for want of a kind; or 0 */
+    uint64_t asked_ns; /* when the request was sent that the store has executed last */
     bool lacks_a_kind;
     bool accepted[PARTITIONS]; /* handovers agreed to before lacks_ns */
     bool uncollected;          /* stepped, and the collect is still to come */
