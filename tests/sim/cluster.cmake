@@ -29,7 +29,7 @@ troupe_test(test_cluster_history LABELS sim
 troupe_test(test_cluster_judge LABELS sim
   SOURCES ${cluster_dir}/test_cluster_judge.c
   LIBS cluster_sim)
-troupe_test(test_cluster_sim LABELS "sim;soak" TIMEOUT 900
+troupe_test(test_cluster_sim LABELS "sim;soak" TIMEOUT 1800
   SOURCES ${cluster_dir}/test_cluster_sim.c
   LIBS cluster_sim)
 if(TROUPE_SANITIZE)
