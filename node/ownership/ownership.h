@@ -39,7 +39,7 @@ struct holder {
     uint32_t moves;           /* renewals that were seen */
     uint64_t until_ns;        /* it is waited for until then at the latest; 0: not known */
     uint64_t told_ns;         /* when the log last told of it */
-    uint64_t given_up; /* the generation of which an operator says that it is gone for good */
+    uint64_t given_up; /* a generation that is gone for good: an operator says so, or it was ours */
     char address[STORE_ADDR_BYTES_MAX + 1];
 };
 
@@ -60,6 +60,8 @@ struct ownership_part {
 
     /* Registering. */
     struct holder holder;
+    bool refused_run;       /* the last registration gave a generation from before a failover */
+    bool other_incarnation; /* registrations name a second incarnation: see register.c */
     uint64_t joined, joins_seen; /* see storage/store_runs.h, REGISTER and RENEW */
     bool supersede;              /* the next registration may take over from the holder */
     bool former_gone;            /* the holder does not live any more */

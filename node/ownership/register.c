@@ -25,7 +25,7 @@ void register_tick(struct ownership_part *st)
     const char *about = members_about(st->members, &st->reg.arena);
     st->reg.request.u.reg = (struct store_register){
         .name = st->self->config.name,
-        .incarnation = st->self->config.incarnation,
+        .incarnation = st->self->config.incarnation ^ (uint64_t)st->other_incarnation << 62,
         .addr = st->self->config.address,
         .gossip = st->self->config.gossip_address,
         .proof = about == NULL ? st->self->config.proof : about,
@@ -143,6 +143,20 @@ static void tell_made(const struct ownership_part *st, const struct store_regist
             NULL);
 }
 
+/* A failover can bring back a row of this process that was evicted. Other nodes keep the later
+ * generation that they have heard of, and their requests name it. So the node supersedes that row
+ * as another incarnation; once, as a restored store may have no higher generation to give. Returns
+ * whether it does. */
+static bool refuse_earlier_run(struct ownership_part *st, const struct store_register *reg)
+{
+    st->refused_run = !st->refused_run && reg->generation < st->self->generation;
+    if (!st->refused_run)
+        return false;
+    st->other_incarnation = !st->other_incarnation;
+    st->holder.given_up = reg->generation;
+    return true;
+}
+
 static void registered(struct ownership_part *st)
 {
     const struct store_register *reg = &st->reg.request.u.reg;
@@ -151,6 +165,8 @@ static void registered(struct ownership_part *st)
         fail_replaced(st, reg->cluster_uid);
         return;
     }
+    if (refuse_earlier_run(st, reg))
+        return;
     st->self->generation = reg->generation;
     st->joined = reg->joined;
     st->joins_seen = 0;

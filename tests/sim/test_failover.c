@@ -241,6 +241,35 @@ static void what_is_being_handed_over_is_not_waited_for(void **state)
     assert_tokens(0, BAGS, 1);
 }
 
+static uint64_t renewed_as;
+
+static void note_generation(struct troop *troop, uint32_t n, const struct store_request *request,
+                            struct troop_fate *fate)
+{
+    (void)troop, (void)fate;
+    if (n == 1 && request->op == STORE_RENEW)
+        renewed_as = request->u.renew.generation;
+}
+
+/* The standby lacks an eviction and the registration after it, and has the node's earlier row. The
+ * others know the later generation, and would name it in all that they ask of the node. */
+static void a_generation_never_goes_back(void **state)
+{
+    (void)state;
+    t.on_store = note_generation;
+    start_known(2);
+    assert_true(store_memory_keep(t.store));
+    assert_true(store_memory_evict(t.store, t.nodes[1].name));
+    troop_run(&t, 5000);
+    assert_int_equal(renewed_as, 2);
+    give_all(0, 100, "put", 1);
+    store_memory_fail_over(t.store);
+    troop_run(&t, 5000);
+    assert_true(renewed_as > 2 && serves(&t, 0) && serves(&t, 1));
+    assert_true(troop_until(&t, is_balanced, 2, 20000));
+    assert_tokens(0, 100, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -251,6 +280,7 @@ int main(void)
         STORY(what_is_lost_moves_along),
         STORY(who_comes_back_may_have_written),
         STORY(a_lost_registration_costs_no_memory),
+        STORY(a_generation_never_goes_back),
         STORY(a_refusal_before_the_recheck_costs_nothing),
         STORY(a_reply_vouches_for_no_lost_commit),
         STORY(what_is_being_handed_over_is_not_waited_for),
