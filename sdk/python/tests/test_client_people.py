@@ -162,7 +162,7 @@ class WithANode(unittest.TestCase):
         return client_cluster.troupe(*words.split(), folder=self.folder)
 
     def sign(self) -> str:
-        return self.command("token sign --for ann --valid 2s")
+        return self.command("token sign --for ann --valid 5s")
 
     def test_watches_go_on_when_a_token_has_ended(self) -> None:
         file, printed = self.folder / "ann.token", self.folder / "printed"

@@ -111,7 +111,7 @@ async function textsOf(watch: Watch): Promise<string[]> {
   return texts;
 }
 
-test("watches of a real node go on while tokens of two seconds come and go", { skip: lacksNodes }, async (t) => {
+test("watches of a real node go on while tokens of a few seconds come and go", { skip: lacksNodes }, async (t) => {
   const folder = newFolder();
   const [http, tokenFile] = [await freeAddress(), join(folder, "ann.token")];
   command("token key", folder);
@@ -120,7 +120,8 @@ test("watches of a real node go on while tokens of two seconds come and go", { s
   const options = `--acl acl --jwt-keys jwks.json --jwt-issuer troupe --jwt-audience troupe --http-listen ${http}`;
   const cluster = await Cluster.start(1, options, folder);
   t.after(() => cluster.stop());
-  const sign = () => command("token sign --for ann --valid 2s", folder).trim();
+  // Signing holds up all clients, and a token has to outlast that on a busy machine.
+  const sign = () => command("token sign --for ann --valid 5s", folder).trim();
 
   let cookie = "";
   const { fetch } = globalThis; // which keeps no cookies in Node.js
