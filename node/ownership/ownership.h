@@ -60,11 +60,11 @@ struct ownership_part {
 
     /* Registering. */
     struct holder holder;
-    bool refused_run;       /* the last registration gave a generation from before a failover */
-    bool other_incarnation; /* registrations name a second incarnation: see register.c */
     uint64_t joined, joins_seen; /* see storage/store_runs.h, REGISTER and RENEW */
     bool supersede;              /* the next registration may take over from the holder */
     bool former_gone;            /* the holder does not live any more */
+    bool refused_run;       /* the last registration gave a generation from before a failover */
+    bool other_incarnation; /* registrations name a second incarnation: see register.c */
 
     /* Claims. */
     store_pid claim_pids[CLAIM_PIDS_MAX];
