@@ -14,6 +14,7 @@
 
 #include <cmocka.h>
 
+#include "base/name.h"
 #include "kit/troop.h"
 #include "tests/sim/bag.h"
 
@@ -38,6 +39,11 @@ static inline int close_story(void **state)
     (void)state;
     troop_close(&t);
     return 0;
+}
+
+static inline uint32_t entity_pid(const char *kind, const char *id)
+{
+    return name_partition(name_hash(troupe_bytes_of(kind), troupe_bytes_of(id)), 8);
 }
 
 /* For a story that is told several times. */

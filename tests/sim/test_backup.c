@@ -57,7 +57,7 @@ static uint32_t pid_of(uint32_t bag)
 {
     char id[16];
     snprintf(id, sizeof id, "%u", bag);
-    return name_partition(name_hash(troupe_bytes_of("bag"), troupe_bytes_of(id)), 8);
+    return entity_pid("bag", id);
 }
 
 /* Adds the bag's k-th token, and wishes for level replica. Returns the level that was reached. */

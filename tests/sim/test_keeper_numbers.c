@@ -1,7 +1,6 @@
 /* Stories of version numbers (test_numbers.c) at a change of the keeper: its row is a change, and
  * skips what the partition has lost. */
 #define STORIES_KINDS &leaf_kind, &bag_kind
-#include "base/name.h"
 #include "tests/sim/keeping.h"
 
 static uint64_t moved_as; /* the version of the last row that was to change its keeper */
@@ -13,11 +12,6 @@ static void note_version(const struct store_request *request, struct troop_fate 
         moved_as = request->u.keeper.rows[0].version;
 }
 
-static uint32_t pid_of(const char *kind, const char *id)
-{
-    return name_partition(name_hash(troupe_bytes_of(kind), troupe_bytes_of(id)), 8);
-}
-
 /* Has a bag in the partition of leaf/x crash with five unsaved changes. */
 static void lose_five_numbers(void)
 {
@@ -25,7 +19,7 @@ static void lose_five_numbers(void)
     uint32_t bag = 0;
     do
         snprintf(id, sizeof id, "%u", ++bag);
-    while (pid_of("bag", id) != pid_of("leaf", "x"));
+    while (entity_pid("bag", id) != entity_pid("leaf", "x"));
     for (uint64_t token = 1; token <= 5; token++)
         assert_int_equal(call_bag(0, bag, "add", token, 5000).status, TROUPE_OK);
     call_bag(0, bag, "crash", 0, 5000);

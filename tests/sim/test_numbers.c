@@ -33,7 +33,7 @@ static uint32_t pid_of(uint32_t bag)
 {
     char id[16];
     snprintf(id, sizeof id, "%u", bag);
-    return name_partition(name_hash(troupe_bytes_of("bag"), troupe_bytes_of(id)), 8);
+    return entity_pid("bag", id);
 }
 
 /* Returns the next bag of the same partition. */

@@ -2,7 +2,6 @@
  * backups are slow, full or dead, the store is away, entities crash, move and are purged.
  * test_backup.c has those in which it dies. The nodes have no trail. Node 0
  * is the owner. */
-#include "base/name.h"
 #include "node/runtime/runtime_impl.h"
 
 #define STORIES_KINDS &bag_kind, &echo_kind
@@ -91,17 +90,12 @@ static uint32_t bag, backup;  /* the bag's number, and the node that is its back
 static uint32_t asked_n;      /* requests BACKUP */
 static uint64_t copies_bytes; /* copies-max of all nodes; 0: the default */
 
-static uint32_t pid_of(const char *kind, const char *id)
-{
-    return name_partition(name_hash(troupe_bytes_of(kind), troupe_bytes_of(id)), 8);
-}
-
 /* Returns the first number from this one on that is the id of an entity of node 0. */
 static uint32_t own_id(const char *kind, uint32_t from, char id[16])
 {
     for (;; from++) {
         snprintf(id, 16, "%u", from);
-        if (ownership_is_owned(&t.nodes[0].rt->ownership, pid_of(kind, id)))
+        if (ownership_is_owned(&t.nodes[0].rt->ownership, entity_pid(kind, id)))
             return from;
     }
 }
@@ -110,7 +104,7 @@ static uint32_t own_id(const char *kind, uint32_t from, char id[16])
 static uint32_t backup_now(void)
 {
     const struct runtime *rt = t.nodes[0].rt;
-    uint32_t node = replicas_backup(&rt->replicas, pid_of("bag", bag_id));
+    uint32_t node = replicas_backup(&rt->replicas, entity_pid("bag", bag_id));
     return node == NODE_NONE ? TROOP_NODES_MAX
                              : (uint32_t)atoi(members_node(&rt->members, node)->name + 1);
 }
@@ -421,7 +415,7 @@ static void a_pair_that_the_store_leaves_out_does_not_count(void **state)
 {
     struct arena arena;
     start(2);
-    uint32_t pid = pid_of("bag", bag_id);
+    uint32_t pid = entity_pid("bag", bag_id);
     struct store_backed partition = {pid, t.nodes[0].rt->ownership.entries[pid].epoch};
     struct store_request later = {.op = STORE_BACKUP,
                                   .arena = &arena,
@@ -667,7 +661,7 @@ static void a_locked_row_with_a_copy_stays(void **state)
     troop_lock(&t, bag_id);
     ask_node(0, "drain");
     troop_run(&t, 10000);
-    assert_true(ownership_is_held(&t.nodes[0].rt->ownership, pid_of("bag", bag_id)));
+    assert_true(ownership_is_held(&t.nodes[0].rt->ownership, entity_pid("bag", bag_id)));
     troop_lock(&t, NULL);
     assert_true(troop_until(&t, has_none, 0, 10000));
     assert_int_equal(tokens_in_store(), 2);
@@ -680,7 +674,7 @@ static void a_node_that_stops_moves_a_copied_row_that_stays_locked(void **state)
     troop_lock(&t, bag_id);
     troop_stop(&t, 0);
     troop_run(&t, 9000);
-    assert_true(ownership_is_held(&t.nodes[0].rt->ownership, pid_of("bag", bag_id)));
+    assert_true(ownership_is_held(&t.nodes[0].rt->ownership, entity_pid("bag", bag_id)));
     assert_true(troop_until(&t, is_down, 0, 10000));
     troop_run(&t, 60000);
     assert_int_equal(tokens(1, bag), 2);
@@ -758,7 +752,7 @@ static void what_a_backup_may_have_is_not_aborted(void **state)
     struct troop_peer *p = begin("add", 3, TROUPE_ACK_REPLICA);
     troop_run(&t, 10);
     t.answer_ns = 0;
-    partition_drop(&t.nodes[0].rt->entities, pid_of("bag", bag_id), false);
+    partition_drop(&t.nodes[0].rt->entities, entity_pid("bag", bag_id), false);
     troop_wake(&t, 0);
     assert_int_equal(finish(p).status, TROUPE_UNKNOWN);
 }
