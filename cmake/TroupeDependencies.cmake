@@ -1,4 +1,4 @@
-# The libraries of Debian bookworm that we stand on; tools/setup installs their packages.
+# The libraries that Troupe needs; tools/setup installs their packages.
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv>=1.44)

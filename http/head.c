@@ -111,7 +111,7 @@ static void understand(struct reading *r, const struct http_field *f)
 
 /* ---- all of it ---- */
 
-/* llhttp takes a bare line feed behind the first line, and a value that begins on the next one.
+/* llhttp 8 takes a bare line feed behind the first line, and a value that begins on the next one.
  * Others read such a head otherwise, or cannot see the header at all. */
 static bool has_whole_lines(const char *text, size_t len)
 {
@@ -156,11 +156,23 @@ static const llhttp_settings_t settings = {
     .on_headers_complete = on_head,
 };
 
-/* What llhttp has to say is for people who know HTTP. */
+static bool has_field(const struct http_head *head, const char *name)
+{
+    for (size_t i = 0; i < head->fields_n; i++) {
+        if (is(head->fields[i].name, name))
+            return true;
+    }
+    return false;
+}
+
+/* Turns llhttp's error into a status and a message. Versions of llhttp notice some errors at
+ * different points and report them by different codes; the status must not depend on that. */
 static void explain(struct reading *r, const llhttp_t *parser, llhttp_errno_t error)
 {
     if (error == HPE_INVALID_VERSION)
         fail(r, VERSION, "this port speaks HTTP/1.1");
+    else if (error == HPE_INVALID_TRANSFER_ENCODING && has_field(r->head, "content-length"))
+        fail(r, BAD, "a request has Content-Length or Transfer-Encoding, not both");
     else if (error == HPE_INVALID_TRANSFER_ENCODING)
         fail(r, NOT_IMPLEMENTED, "the only Transfer-Encoding here is chunked");
     else
@@ -178,12 +190,12 @@ unsigned http_head_read(char *text, size_t len, struct http_head *head, const ch
     llhttp_init(&parser, HTTP_REQUEST, &settings);
     parser.data = &r;
     llhttp_errno_t error = llhttp_execute(&parser, text, len);
-    if (error != HPE_PAUSED)
+    if (!has_whole_lines(text, len))
+        fail(&r, BAD, "each header must be on one line, which ends with CR LF");
+    else if (error != HPE_PAUSED)
         explain(&r, &parser, error);
     else if (llhttp_get_error_pos(&parser) != text + len)
         fail(&r, BAD, "an empty line in the midst of the head");
-    else if (!has_whole_lines(text, len))
-        fail(&r, BAD, "each header must be on one line, which ends with CR LF");
     const char *space = memchr(text, ' ', len);
     head->method = troupe_bytes(text, space == NULL ? 0 : (size_t)(space - text));
     if (r.status == 0 && (const char *)r.target.data != space + 1)

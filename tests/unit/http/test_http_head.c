@@ -106,11 +106,15 @@ static void what_is_not_clear_is_refused(void **state)
     };
     struct http_head h;
     (void)state;
+    int wrong = 0;
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         unsigned status = read_head(bad[i].text, &h);
-        if (status != bad[i].status)
-            fail_msg("%u, not %u: %s", status, bad[i].status, bad[i].text);
+        if (status != bad[i].status) {
+            print_error("%u, not %u: %s\n", status, bad[i].status, bad[i].text);
+            wrong++;
+        }
     }
+    assert_int_equal(wrong, 0);
 }
 
 static void there_may_be_64_headers(void **state)
