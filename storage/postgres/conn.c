@@ -155,6 +155,17 @@ void pg_conn_break(struct pg_conn *c, const char *why)
 
 /* ---- connecting ---- */
 
+/* Keeps the server's reason if the result says that it ends the connection. Returns whether so. */
+static bool keep_farewell(struct pg_conn *c, const PGresult *result)
+{
+    const char *severity = PQresultErrorField(result, PG_DIAG_SEVERITY_NONLOCALIZED);
+    const char *message = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
+    if (severity == NULL || strcmp(severity, "FATAL") != 0 || message == NULL)
+        return false;
+    snprintf(c->farewell, sizeof c->farewell, "%s", message);
+    return true;
+}
+
 static void on_notice(void *data, const PGresult *result)
 {
     struct pg_conn *c = data;
@@ -162,10 +173,7 @@ static void on_notice(void *data, const PGresult *result)
     const char *severity = PQresultErrorField(result, PG_DIAG_SEVERITY_NONLOCALIZED);
     const char *function = PQresultErrorField(result, PG_DIAG_SOURCE_FUNCTION);
     c->unreplicated |= pg_verdict_is_unreplicated(severity, function, text);
-    const char *message = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
-    if (severity != NULL && strcmp(severity, "FATAL") == 0 && message != NULL)
-        snprintf(c->farewell, sizeof c->farewell, "%s", message);
-    else if (severity != NULL && strcmp(severity, "NOTICE") != 0)
+    if (!keep_farewell(c, result) && severity != NULL && strcmp(severity, "NOTICE") != 0)
         pg_log_rarely(c->store, "postgres: the server says: %.*s", (int)strcspn(text, "\n"), text);
 }
 
@@ -434,6 +442,7 @@ static void on_result(struct pg_conn *c, PGresult *result)
     if (status == PGRES_PIPELINE_SYNC) {
         finish_head(c);
     } else if (status == PGRES_FATAL_ERROR || status == PGRES_BAD_RESPONSE) {
+        keep_farewell(c, result);
         on_error(c, r, result);
     } else if (status == PGRES_PIPELINE_ABORTED) {
         return; /* the error before it says why */
@@ -448,15 +457,19 @@ static void leave(struct pg_conn *c)
         pg_conn_break(c, c->leaving);
 }
 
-/* Why the connection is lost: in the server's words, if it has said so. libpq knows only that it
- * is. */
+/* Breaks a lost connection, with the server's reason if it gave one; libpq knows only that the
+ * connection is closed. The reason may still be in libpq's buffer: on an idle connection as a
+ * notice, otherwise as the next result. */
 static void lose(struct pg_conn *c)
 {
     char why[PG_TEXT_BYTES];
-    if (c->head == NULL)
-        PQisBusy(c->pg); /* what has come goes to on_notice */
-    snprintf(why, sizeof why, "%s", c->farewell[0] == '\0' ? PQerrorMessage(c->pg) : c->farewell);
-    pg_conn_break(c, why);
+    snprintf(why, sizeof why, "%s", PQerrorMessage(c->pg));
+    if (!PQisBusy(c->pg) && c->head != NULL) {
+        PGresult *result = PQgetResult(c->pg);
+        keep_farewell(c, result);
+        PQclear(result);
+    }
+    pg_conn_break(c, c->farewell[0] == '\0' ? why : c->farewell);
 }
 
 static void on_ready(struct pg_conn *c, int events)

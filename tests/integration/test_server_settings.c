@@ -18,6 +18,7 @@ static struct pg_fixture pg;
 static bool has_pg;
 static char dir[64];
 static struct proc node;
+static char address[NODE_ADDRESS_BYTES];
 
 static int set_up(void **state)
 {
@@ -47,7 +48,7 @@ static int end_node(void **state)
 
 static void start(const char *user)
 {
-    char url[256], address[NODE_ADDRESS_BYTES];
+    char url[256];
     snprintf(url, sizeof url, "postgresql://%s@/postgres?host=%s", user, pg.dir);
     node_start(
         &node, dir,
@@ -75,6 +76,31 @@ static void the_server_says_why_it_ends_a_connection(void **state)
     pg_fixture_sql(&pg, "postgres",
                    "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
                    " WHERE application_name = 'troupe' AND query NOT LIKE '%node_lease%'");
+    assert_non_null(proc_wait_line(
+        &node, "a connection has ended: terminating connection due to administrator command",
+        PROC_TIMEOUT_MS));
+}
+
+/* The reason then comes as the result of a statement, not as a notice. */
+static void so_it_does_during_a_request(void **state)
+{
+    (void)state;
+    char reply[NODE_REPLY_BYTES];
+    if (!has_pg)
+        skip();
+    start("postgres");
+    pg_fixture_sql(&pg, "postgres",
+                   "CREATE SEQUENCE saves;"
+                   "CREATE FUNCTION end_once() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN"
+                   "  IF nextval('public.saves') = 1 THEN"
+                   "    PERFORM pg_terminate_backend(pg_backend_pid()), pg_sleep(10);"
+                   "  END IF; RETURN NEW; END $$;"
+                   "CREATE TRIGGER end_once BEFORE INSERT ON troupe.entity"
+                   "  FOR EACH ROW EXECUTE FUNCTION end_once()");
+    nng_socket socket = node_dial(address);
+    node_call(socket, "counter/1", "incr_durable", "{}", reply);
+    nng_close(socket);
+    pg_fixture_sql(&pg, "postgres", "DROP FUNCTION end_once CASCADE");
     assert_non_null(proc_wait_line(
         &node, "a connection has ended: terminating connection due to administrator command",
         PROC_TIMEOUT_MS));
@@ -129,6 +155,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_sound_server_gets_no_warning, end_node),
         cmocka_unit_test_teardown(the_server_says_why_it_ends_a_connection, end_node),
+        cmocka_unit_test_teardown(so_it_does_during_a_request, end_node),
         cmocka_unit_test_teardown(a_limit_of_connections_is_told, end_node),
         cmocka_unit_test_teardown(unlogged_tables_are_told, end_node),
         cmocka_unit_test_teardown(settings_that_can_lose_commits_are_told, end_node),
