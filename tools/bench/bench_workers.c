@@ -349,13 +349,13 @@ static void share_processors(const cpu_set_t *given)
     sched_setaffinity(0, sizeof two, &two);
 }
 
-/* Whether there are Node.js 20 or later, and the package, which a build without npm does not have.
+/* Whether there are Node.js 18 or later, and the package, which a build without npm does not have.
  */
 static bool has_typescript(struct bench *b)
 {
     static const char *const look[] = {
         "/bin/sh", "-c",
-        "exec node -e 'process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)'", NULL};
+        "exec node -e 'process.exit(parseInt(process.versions.node) < 18 ? 1 : 0)'", NULL};
     char log[PATH_MAX];
     if (access(BENCH_TYPESCRIPT, R_OK) != 0)
         return false;
@@ -372,7 +372,7 @@ int bench_workers(struct bench *b)
     struct workers w = {.b = b, .languages = has_typescript(b) ? LANGUAGES : 1};
     cpu_set_t given;
     if (w.languages < LANGUAGES)
-        bench_say("workers: without TypeScript, as Node.js 20 or %s is missing", BENCH_TYPESCRIPT);
+        bench_say("workers: without TypeScript, as Node.js 18 or %s is missing", BENCH_TYPESCRIPT);
     for (size_t i = 0; i < w.languages; i++) {
         commands[2 * i] = languages[i].bare_worker;
         commands[2 * i + 1] = languages[i].worker;

@@ -14,10 +14,10 @@ enum { TSX_MISSING = 3, TOO_OLD = 4, LEVELS_MAX = 40 };
 
 /* Tells by the exit code whether this Node.js can run the file. */
 static const char look[] =
-    "const [file, needed] = [process.argv[1], 20];\n"
-    "if (parseInt(process.versions.node) < needed) {\n"
-    "  console.error(`troupe dev: this is Node.js ${process.versions.node}; version ${needed} is "
-    "needed, better 22.18 or later. Debian 12 has none: take it from https://nodejs.org`);\n"
+    "const [file, [major, minor]] = [process.argv[1], process.versions.node.split('.')];\n"
+    "if (major < 18 || (major == 18 && minor < 19)) {\n"
+    "  console.error(`troupe dev: this is Node.js ${process.versions.node}; version 18.19 is "
+    "needed, better 22.18 or later: get it from https://nodejs.org`);\n"
     "  process.exit(4);\n"
     "}\n"
     "if (file.endsWith('ts') && !process.features.typescript)\n"

@@ -14,6 +14,7 @@
  * Left out are members that are `undefined`, those whose key is a symbol, and what a list has beside its items. `-0` becomes
  * `0`, and an object that is in two places becomes two equal ones.
  */
+import { isWellFormed } from "./unicode.ts";
 
 const DEPTH_MAX = 100; // of objects and lists in each other; a node's frame may have 128
 const LARGE = 2 ** 53; // from there on a `number` cannot hold each whole number
@@ -62,7 +63,7 @@ export function isPlain(value: unknown, depth = DEPTH_MAX): boolean {
 function spell(value: unknown, name: string, around: object[]): string {
   switch (typeof value) {
     case "string":
-      if (!value.isWellFormed()) throw new TypeError(`${name} has half of a character that was cut in two`);
+      if (!isWellFormed(value)) throw new TypeError(`${name} has half of a character that was cut in two`);
       return JSON.stringify(value);
     case "boolean":
       return String(value);

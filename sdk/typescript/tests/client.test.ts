@@ -5,7 +5,7 @@ import { rm } from "node:fs/promises";
 import { createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, afterEach, beforeEach, suite, test } from "node:test";
+import { after, afterEach, beforeEach, describe, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { Client, type ClientOptions } from "../src/client/index.ts";
 import { Code } from "../src/client/rpc.ts";
@@ -56,7 +56,7 @@ const refused = (status: string, text: RegExp) => (error: unknown) =>
 const unanswered = (maybe: boolean, text: RegExp) => (error: unknown) =>
   error instanceof Unanswered && error.maybeExecuted === maybe && text.test(error.message);
 
-suite("calls", () => {
+describe("calls", () => {
   test("few travel alone, and many share", async () => {
     const mock = await node(echo);
     const troupe = client(mock);
@@ -187,7 +187,7 @@ suite("calls", () => {
       await client(mock).get("a", "1").b();
     };
     await assert.rejects(theAuthors(), (error: Error) => {
-      assert.match(error.stack!, /^Refused: seats are numbered\n( +at process.*\n)? +at async theAuthors/);
+      assert.match(error.stack!, /^Refused: seats are numbered\n( +at process.*\n)? +at (async )?theAuthors/);
       return refused("NOT_FOUND", /^seats are numbered$/)(error);
     });
     assert.equal(mock.asked.length, 1);
@@ -218,7 +218,7 @@ suite("calls", () => {
   });
 });
 
-suite("repeats", () => {
+describe("repeats", () => {
   test("a call is repeated with its id", async () => {
     for (const code of [Code.UNAVAILABLE, Code.ABORTED, Code.UNKNOWN]) {
       const mock = await node(script({ code }, { code }, { value: "done" }));
@@ -285,7 +285,7 @@ suite("repeats", () => {
   });
 });
 
-suite("no answer", () => {
+describe("no answer", () => {
   test("nobody is there", async () => {
     const address = `ipc://${ownPath()}`;
     const text = `no node answers (${address}: no such file or directory); the call was not executed`;
@@ -347,7 +347,7 @@ suite("no answer", () => {
   });
 });
 
-suite("which of several nodes is asked", () => {
+describe("which of several nodes is asked", () => {
   const { random } = Math;
   const usual = { ...times };
   beforeEach(() => {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, suite, test } from "node:test";
+import { after, describe, test } from "node:test";
 import { parseAddresses, textOf } from "../src/client/address.ts";
 import { Client, type ClientOptions } from "../src/client/index.ts";
 import { Keys } from "../src/client/keys.ts";
@@ -11,7 +11,7 @@ import { Keys } from "../src/client/keys.ts";
 /** Below a file there is nothing, so nothing could be sent. */
 const NOWHERE = "ipc:///dev/null/socket";
 
-suite("addresses", () => {
+describe("addresses", () => {
   test("as people write them", () => {
     for (const [text, meant] of [
       ["n1", "n1:7700"],

@@ -21,7 +21,7 @@ test("a seat that nobody buys is free again", needs("troupe-world"), async () =>
   await world.advance(60_000);
   await show.hold({ seat: "C7", guest: "Ben" });
   await assert.rejects(show.buy({ guest: "Ann" }), { status: "FAILED_PRECONDITION" });
-  assert.deepEqual((await show.buy({ guest: "Ben" })).toSorted(), ["C7", "C8"]);
+  assert.deepEqual((await show.buy({ guest: "Ben" })).sort(), ["C7", "C8"]);
   await world.advance(3_600_000);
   assert.deepEqual(await world.view(show), { C7: { guest: "Ben" }, C8: { guest: "Ben" } });
 });

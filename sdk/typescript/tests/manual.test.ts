@@ -50,7 +50,7 @@ describe("the pieces", needs("troupe-world"), () => {
   test("messages, questions", async () => {
     const world = new World(Desk, Guest);
     assert.equal(await world.get(Desk, "a").tell(), 0);
-    assert.deepEqual((await world.get(Guest, "ann").all()).toSorted(), ["somebody looks at you", "your seat is free"]);
+    assert.deepEqual((await world.get(Guest, "ann").all()).sort(), ["somebody looks at you", "your seat is free"]);
   });
 
   test("reminders with labels", async () => {
@@ -59,7 +59,7 @@ describe("the pieces", needs("troupe-world"), () => {
     for (const order of ["x", "y", "z"]) await desk.order({ order });
     await desk.forgetOrder({ order: "y" });
     await world.advance(15 * 60_000);
-    assert.deepEqual((await world.state(desk)).expired.toSorted(), ["x", "z"]);
+    assert.deepEqual((await world.state(desk)).expired.sort(), ["x", "z"]);
   });
 
   test("events", async () => {

@@ -35,7 +35,7 @@ function look(program: string): string {
   return `${status} ${stderr}`;
 }
 
-const missing = /^1 troupe: app\.ts: Node\.js 20\S* does not run TypeScript by itself: npm install --save-dev tsx, or /;
+const missing = /^1 troupe: app\.ts: Node\.js \d\S* does not run TypeScript by itself: npm install --save-dev tsx, or /;
 
 test("without an installation", () => {
   assert.match(

@@ -5,6 +5,7 @@ import { readFile } from "node:fs/promises";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
 import { type Calls, Entity, Refused } from "troupe";
 import { World } from "troupe/test";
 import { Chat, Guest, Limiter, Venue } from "./kinds/app.ts";
@@ -411,6 +412,6 @@ describe("async methods, in the world's time", needs("troupe-world"), () => {
     await once(server, "listening");
     const world = new World(Slow);
     const { port } = server.address() as AddressInfo;
-    assert.equal(await world.get(Slow, "a").fetch({ port, file: import.meta.filename }), "news/**");
+    assert.equal(await world.get(Slow, "a").fetch({ port, file: fileURLToPath(import.meta.url) }), "news/**");
   });
 });

@@ -4,6 +4,7 @@ import { snake } from "../names.ts";
 import type { Watch } from "../news.ts";
 import { Renewal, type TokenFunction } from "../renewal.ts";
 import type { AnyKinds, Proxy as Entity } from "../types.ts";
+import { isWellFormed } from "../unicode.ts";
 import { write } from "../values.ts";
 import { type Attempt, insist } from "./call.ts";
 import { cookieTimeLeft, withToken } from "./fresh.ts";
@@ -145,7 +146,7 @@ export class Client<Kinds = AnyKinds> {
    * the connection. All watches of a client share one.
    */
   watch(topic: string, options: PageWatchOptions = {}): Watch {
-    if (!topic.isWellFormed()) throw new TypeError("the topic has half of a character that was cut in two");
+    if (!isWellFormed(topic)) throw new TypeError("the topic has half of a character that was cut in two");
     return new PageWatch(this.#watching, topic, options);
   }
 

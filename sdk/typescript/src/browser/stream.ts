@@ -97,6 +97,8 @@ async function refusalFor(nodes: Nodes, address: string, response: Response, ear
 
 async function follow(body: ReadableStream<Uint8Array>, ear: Ear, signal: AbortSignal): Promise<Refused | undefined> {
   const reader = body.getReader();
+  // The fetch of Node.js 18 forgets its signal in a garbage collection, and would leave the connection open.
+  signal.addEventListener("abort", () => void reader.cancel().catch(() => {}), { once: true });
   const decoder = new TextDecoder();
   let refused: Refused | undefined;
   const put = messages(({ id, event, data, retry }) => {
@@ -110,6 +112,7 @@ async function follow(body: ReadableStream<Uint8Array>, ear: Ear, signal: AbortS
   });
   for (;;) {
     const { done, value } = await reader.read();
+    signal.throwIfAborted();
     if (done) return undefined;
     ear.alive();
     put(decoder.decode(value, { stream: true }));

@@ -1,5 +1,6 @@
 /** Whom a call is for: a method of an entity, checked and written once for many calls. */
 import { Refused } from "../errors.ts";
+import { isWellFormed } from "../unicode.ts";
 import { callHead, USER_BYTES_MAX } from "./rpc.ts";
 import { xxh3 } from "./xxh3.ts";
 
@@ -65,7 +66,7 @@ export function checkName(name: string, what: string): void {
 
 /** Throws `Refused` if a value is no name of a user. An empty one would mean the client itself, with all its rights. */
 export function checkUser(name: unknown): void {
-  if (typeof name !== "string" || !name || Buffer.byteLength(name) > USER_BYTES_MAX || !name.isWellFormed())
+  if (typeof name !== "string" || !name || Buffer.byteLength(name) > USER_BYTES_MAX || !isWellFormed(name))
     refuse(`a user's name is 1 to ${USER_BYTES_MAX} bytes of UTF-8`);
 }
 

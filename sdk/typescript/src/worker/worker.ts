@@ -3,6 +3,7 @@
  * one write. Handlers that wait go on when they can; their answers leave together with others of the same turn of the loop.
  */
 import { Refused } from "../errors.ts";
+import { toWellFormed } from "../unicode.ts";
 import { read, write } from "../values.ts";
 import type { Connection } from "./connection.ts";
 import { Errands } from "./errands.ts";
@@ -245,6 +246,6 @@ export class Worker implements Surroundings {
   }
 
   log(turn: Turn, level: Level, text: string): void {
-    this.node.send(`{"log":[[${turn.errand},"${level}",${write(text.toWellFormed(), "a line")}]]}`);
+    this.node.send(`{"log":[[${turn.errand},"${level}",${write(toWellFormed(text), "a line")}]]}`);
   }
 }

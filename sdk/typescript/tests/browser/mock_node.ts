@@ -4,6 +4,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from "node:net";
 import type { TestContext } from "node:test";
 import { Client, type ClientOptions } from "../../src/browser/index.ts";
+import "./globals.ts";
 
 /** A call that has come. */
 export interface Asked {

@@ -1,17 +1,19 @@
 /** Pages that sleep, or that nobody sees. Time passes when a test says so. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import FakeTimers from "@sinonjs/fake-timers";
 import { Client } from "../../src/browser/index.ts";
 
 /** A browser's tab, with a node that lets streams stand until they are ended. */
 class Tab {
   readonly streams: { after: string | null; body: ReadableStreamDefaultController; isOpen: boolean }[] = [];
-  readonly #timers: TestContext["mock"]["timers"];
+  readonly #timers = FakeTimers.install({
+    toFake: ["setTimeout", "clearTimeout", "setInterval", "clearInterval", "Date"],
+  });
   readonly #document = Object.assign(new EventTarget(), { visibilityState: "visible" });
 
   constructor(t: TestContext) {
-    this.#timers = t.mock.timers;
-    this.#timers.enable({ apis: ["setTimeout", "setInterval", "Date"] });
+    t.after(() => this.#timers.uninstall());
     t.mock.method(globalThis, "fetch", (_: string, init: RequestInit) => Promise.resolve(this.#answer(init)));
     Object.assign(globalThis, { document: this.#document });
     t.after(() => Reflect.deleteProperty(globalThis, "document"));
@@ -44,7 +46,7 @@ class Tab {
 
   /** All stands still meanwhile. */
   async sleep(seconds: number): Promise<void> {
-    this.#timers.setTime(Date.now() + seconds * 1000);
+    this.#timers.setSystemTime(Date.now() + seconds * 1000);
     await this.#settle();
   }
 

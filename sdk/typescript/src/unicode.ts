@@ -1,0 +1,14 @@
+/** Checks for lone surrogates, which UTF-8 cannot encode. Node.js 18 lacks the string methods of the same names. */
+
+const LONE_SURROGATE = /\p{Surrogate}/u;
+const LONE_SURROGATES = /\p{Surrogate}/gu;
+
+/** Returns whether the text has no lone surrogate. */
+export function isWellFormed(text: string): boolean {
+  return !LONE_SURROGATE.test(text);
+}
+
+/** Replaces each lone surrogate with U+FFFD. */
+export function toWellFormed(text: string): string {
+  return text.replace(LONE_SURROGATES, "\uFFFD");
+}
