@@ -42,6 +42,17 @@ function(troupe_plugin name)
   install(TARGETS ${name} LIBRARY DESTINATION lib/troupe COMPONENT runtime) # where a node looks for it
 endfunction()
 
+# troupe_test_program(target): there are hundreds of test programs, so they are built for a short build time.
+# Their own sources are not optimized; the product's libraries in them are. mold links them, if it is there.
+find_program(TROUPE_MOLD ld.mold)
+function(troupe_test_program target)
+  set_target_properties(${target} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+  target_compile_options(${target} PRIVATE -O0)
+  if(TROUPE_MOLD AND (CMAKE_C_COMPILER_ID STREQUAL Clang OR CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 12.1))
+    target_link_options(${target} PRIVATE -fuse-ld=mold)
+  endif()
+endfunction()
+
 # troupe_test(name LABELS l SOURCES ... LIBS ...): a cmocka program run by ctest. Sources are named from
 # the folder of the file that lists them.
 function(troupe_test name)
@@ -51,13 +62,25 @@ function(troupe_test name)
     cmake_path(ABSOLUTE_PATH source BASE_DIRECTORY ${CMAKE_CURRENT_LIST_DIR} NORMALIZE)
     target_sources(${name} PRIVATE ${source})
   endforeach()
-  target_link_libraries(${name} PRIVATE ${ARG_LIBS} PkgConfig::CMOCKA)
-  set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+  target_link_libraries(${name} PRIVATE ${ARG_LIBS} test_case_filter test_ports PkgConfig::CMOCKA)
+  troupe_test_program(${name})
   add_test(NAME ${name} COMMAND ${name})
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 300)
   endif()
   set_tests_properties(${name} PROPERTIES LABELS "${ARG_LABELS}" TIMEOUT ${ARG_TIMEOUT})
+endfunction()
+
+# troupe_test_cases(name PROGRAM p CASES pattern LABELS l): moves the cases of a troupe_test that match the pattern
+# into a test of their own, which can be in another tier. Once per program.
+function(troupe_test_cases name)
+  cmake_parse_arguments(ARG "" "PROGRAM;CASES" "LABELS" ${ARGN})
+  get_test_property(${ARG_PROGRAM} TIMEOUT timeout)
+  add_test(NAME ${name} COMMAND ${ARG_PROGRAM})
+  add_custom_target(${name} DEPENDS ${ARG_PROGRAM})
+  set_tests_properties(${name} PROPERTIES LABELS "${ARG_LABELS}" TIMEOUT ${timeout}
+    ENVIRONMENT "TEST_CASES=${ARG_CASES}")
+  set_property(TEST ${ARG_PROGRAM} APPEND PROPERTY ENVIRONMENT "TEST_CASES_EXCEPT=${ARG_CASES}")
 endfunction()
 
 # troupe_fuzz(name SOURCES ... LIBS ...): a fuzz target, LLVMFuzzerTestOneInput. Always a test that replays
@@ -66,7 +89,7 @@ function(troupe_fuzz name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LIBS" ${ARGN})
   add_executable(fuzz_${name}_replay ${ARG_SOURCES} ${CMAKE_SOURCE_DIR}/tests/fuzz/replay.c)
   target_link_libraries(fuzz_${name}_replay PRIVATE ${ARG_LIBS})
-  set_target_properties(fuzz_${name}_replay PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+  troupe_test_program(fuzz_${name}_replay)
   add_test(NAME fuzz_${name}_replay COMMAND fuzz_${name}_replay ${CMAKE_SOURCE_DIR}/tests/fuzz/corpus/${name})
   set_tests_properties(fuzz_${name}_replay PROPERTIES LABELS fuzz TIMEOUT 120)
   if(TROUPE_FUZZ)

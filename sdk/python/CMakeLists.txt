@@ -9,10 +9,11 @@ install(DIRECTORY src/troupe DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe/python 
 find_program(TROUPE_PYTHON3 python3 REQUIRED)
 file(GLOB tests CONFIGURE_DEPENDS tests/test_*.py)
 foreach(test ${tests})
-  cmake_path(GET test STEM name)
-  string(REPLACE test_ python_ name ${name})
-  add_test(NAME ${name} COMMAND ${TROUPE_PYTHON3} -m unittest ${test} WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/tests)
-  set_tests_properties(${name} PROPERTIES LABELS integration TIMEOUT 180
+  cmake_path(GET test STEM module)
+  string(REPLACE test_ python_ name ${module})
+  add_test(NAME ${name} COMMAND ${TROUPE_PYTHON3} reporter.py ${module} WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/tests)
+  set_tests_properties(${name} PROPERTIES LABELS sdk TIMEOUT 180
     ENVIRONMENT "PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}/src;PYTHONDONTWRITEBYTECODE=1"
     ENVIRONMENT_MODIFICATION PATH=path_list_prepend:${CMAKE_BINARY_DIR}/bin)
 endforeach()
+set_tests_properties(python_client_cluster python_worker PROPERTIES COST 100) # see cmake/TroupeTestTiers.cmake

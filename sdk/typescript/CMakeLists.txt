@@ -15,7 +15,7 @@ file(GLOB tests CONFIGURE_DEPENDS tests/*.test.ts)
 foreach(test ${tests})
   get_filename_component(name ${test} NAME_WE)
   add_test(NAME typescript_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tests/run ${test})
-  set_tests_properties(typescript_${name} PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77
+  set_tests_properties(typescript_${name} PROPERTIES LABELS sdk TIMEOUT 300 SKIP_RETURN_CODE 77
     ENVIRONMENT_MODIFICATION PATH=path_list_prepend:${CMAKE_BINARY_DIR}/bin)
 endforeach()
-set_tests_properties(typescript_worker PROPERTIES COST 100) # long: see tests/CMakeLists.txt
+set_tests_properties(typescript_worker PROPERTIES COST 100) # see cmake/TroupeTestTiers.cmake

@@ -23,7 +23,8 @@ import time
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(SOURCE / "tests/integration"))
-from doc_cluster import Database, free_ports  # noqa: E402
+from doc_cluster import Database  # noqa: E402
+from ports import free_ports  # noqa: E402
 
 LIMIT_S = 60
 FAULT_S = 75  # so long at least, for a second page to show

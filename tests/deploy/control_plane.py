@@ -14,7 +14,8 @@ import tempfile
 import time
 import urllib.request
 
-from manifests import find_program, free_ports
+from manifests import find_program
+from ports import free_ports
 
 PROGRAMS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl")
 START_S = 240  # a machine that is busy with other tests takes its time

@@ -1,6 +1,6 @@
 add_test(NAME deploy_watching
   COMMAND ${CMAKE_CURRENT_LIST_DIR}/watching.py ${CMAKE_SOURCE_DIR})
-set_tests_properties(deploy_watching PROPERTIES LABELS unit TIMEOUT 300 SKIP_RETURN_CODE 77)
+set_tests_properties(deploy_watching PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)
 
 # For alerts_trial.py, which takes minutes and is run by hand.
 add_library(moody MODULE ${CMAKE_CURRENT_LIST_DIR}/moody_plugin.c)

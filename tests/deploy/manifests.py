@@ -3,7 +3,6 @@ import json
 import os
 import re
 import shutil
-import socket
 import subprocess
 import sys
 
@@ -104,11 +103,3 @@ def page(name="kubernetes.md"):
 def example(name):
     """Returns the file of docs/kubernetes.md whose first line names it."""
     return re.search(r"^```yaml\n(# %s\b.*?)^```$" % re.escape(name), page(), re.M | re.S).group(1)
-
-
-def free_ports(n):
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(n)]
-    ports = [s.getsockname()[1] for s in sockets]
-    for s in sockets:
-        s.close()
-    return ports

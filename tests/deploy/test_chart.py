@@ -108,7 +108,7 @@ def check_refusals():
 
 def main():
     if HELM is None:
-        skip("there is no helm here; CONTRIBUTING.md tells from where to get it")
+        skip("Kubernetes or Helm is missing (tools/extra-programs)")
     run(HELM, "lint", "--strict", CHART)
     check_same()
     check_worker()

@@ -14,7 +14,8 @@ import tempfile
 import urllib.request
 
 from control_plane import wait_for
-from manifests import ROOT, environment, find_kubectl, free_ports, overlay, page, pod_of, run
+from manifests import ROOT, environment, find_kubectl, overlay, page, pod_of, run
+from ports import free_ports
 
 sys.path.insert(0, os.path.join(ROOT, "tests/integration"))
 from doc_cluster import Database  # noqa: E402

@@ -17,7 +17,8 @@ import time
 import urllib.error
 import urllib.request
 
-from manifests import CLUSTERS, environment, find_kubectl, free_ports, objects, only, overlay, page, pod_of, render, run
+from manifests import CLUSTERS, environment, find_kubectl, objects, only, overlay, page, pod_of, render, run
+from ports import free_ports
 
 SOURCE, NODE, TROUPE, KINDS = sys.argv[1:]
 GUARDIAN_S, SPARE_S = 5, 10  # the guardian's patience beyond stop-timeout, and what is left of the grace then

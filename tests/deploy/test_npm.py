@@ -12,25 +12,16 @@ import sys
 import tempfile
 
 from booted import run
-from manifests import ROOT, SKIPPED
+from manifests import ROOT, skip
 from repository import make_repository
 
 BIN = os.path.join(sys.argv[1], "bin")
-
-
-def skip(why, may_be=False):
-    """In CI nothing may be missing unnoticed, but a plain Debian 12 has Node.js 18."""
-    print("skipped: " + why)
-    sys.exit(1 if os.environ.get("CI") and not may_be else SKIPPED)
 
 
 def look_around():
     for tool in ("node", "npm", "git"):
         if shutil.which(tool) is None:
             skip("%s is missing; tools/setup --for test installs it" % tool)
-    version = run("node", "--version").strip()
-    if int(version[1:].split(".")[0]) < 20:
-        skip("Node.js %s is too old: the package needs 20 or later, from https://nodejs.org" % version, may_be=True)
 
 
 def make_archive(work):

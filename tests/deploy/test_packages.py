@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The Debian packages, on a plain Debian in which systemd runs: they install with apt, the service starts and serves, keeps
 its state, runs workers, runs as eight nodes, and cannot do what it need not; a kind is built against libtroupe-dev, one in
-Python runs with the package, the wheel, and what pip makes of a repository, and one for Node.js with this machine's; purge
+Python runs with the package, the wheel, and what pip makes of a repository, and one for Node.js with Debian's; purge
 leaves nothing.
 
     test_packages.py BUILD
@@ -21,7 +21,7 @@ from repository import make_repository
 PACKAGES = os.path.join(ROOT, "build/packages")
 BUILD = sys.argv[1]
 EXPOSURE_MAX = 2.5
-TOOLS = ("cmake", "gcc", "git", "libc6-dev", "ninja-build", "pkg-config", "python3-venv", "python3-wheel-whl")
+TOOLS = ("cmake", "gcc", "git", "libc6-dev", "ninja-build", "nodejs", "pkg-config", "python3-venv", "python3-wheel-whl")
 LEFT = ("/var/lib/troupe", "/run/troupe-node*", "/etc/troupe",
         "/etc/systemd/system/multi-user.target.wants/troupe-node.service", "/usr/bin/troupe-node")
 
@@ -84,19 +84,10 @@ def check_pip(machine):
         machine.run("sh", "/srv/tests/python", "/srv/%s/bin/python" % name)
 
 
-def give_node(root):
-    """Debian 12 has no Node.js that is new enough. This machine's may run there, too."""
-    node = shutil.which("node")
-    if node is not None:
-        shutil.copy(os.path.realpath(node), root + "/usr/local/bin/node")
-
-
 def check_node(machine, deb):
     machine.run("apt-get", "install", "-qq", "--no-install-recommends", deb)
     for name in ("typescript", "typescript-workers"):
-        said = machine.run("sh", "-c", "sh /srv/tests/%s || [ $? = 77 ]" % name)
-        if "skipped" in said:
-            print(said.strip())
+        machine.run("sh", "/srv/tests/" + name)
 
 
 def check_purge(machine, debs):
@@ -118,8 +109,6 @@ def test(machine):
         machine.run("sh", "/srv/tests/" + name)
     if "node-troupe" in debs:
         check_node(machine, debs["node-troupe"])
-    elif os.environ.get("CI"):
-        sys.exit("node-troupe has been left out: npm is missing")
     for name in ("service", "python"):  # the service goes on with a second node, which has no workers
         machine.run("sh", "/srv/tests/" + name)
     check_upgrade(machine, debs["troupe-node"])
@@ -141,12 +130,13 @@ def main():
         shutil.copytree(ROOT + "/debian/tests", root + "/srv/tests")
         for package in glob.glob(PACKAGES + "/*.deb") + glob.glob(PACKAGES + "/*.whl"):
             shutil.copy(package, root + "/srv")
-        give_node(root)
         make_repository(root + "/srv/troupe.git")
         booted.fetch(root, ["/srv/" + os.path.basename(deb) for deb in glob.glob(PACKAGES + "/*.deb")] + list(TOOLS))
         with booted.booted(root) as machine:
             exposure = test(machine)
     print("installed, started, stopped, built against, purged; the service's exposure is " + exposure)
+    if not glob.glob(PACKAGES + "/node-troupe_*.deb"):
+        skip("node-troupe was not built, as npm or its registry is missing")
 
 
 main()

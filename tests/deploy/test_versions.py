@@ -82,11 +82,11 @@ def tell_story(plane, kubelet, url):
 
 def main():
     if not OLD:
-        skip("OLD_RELEASE does not name a folder with the release before; CONTRIBUTING.md tells how to make it")
+        skip("the last release is not built (tools/old-release)")
     look_around(BUILD)
     bin = programs()
     if bin is None:
-        skip("the programs of Kubernetes are missing; CONTRIBUTING.md tells from where to get them")
+        skip("Kubernetes or Helm is missing (tools/extra-programs)")
     os.makedirs(WORK, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=WORK) as work:
         make_old_image(os.path.join(work, "old"))

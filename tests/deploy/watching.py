@@ -120,7 +120,7 @@ def check_routes(config):
 def main():
     source = pathlib.Path(sys.argv[1])
     if shutil.which("promtool") is None:
-        print("watching: skipped: promtool is missing (Debian's package prometheus): tools/setup")
+        print("skipped: promtool is missing (tools/setup --for ci)")
         sys.exit(77)
     alerts = source / "deploy/prometheus"
     dashboard_path = source / "deploy/grafana/troupe.json"

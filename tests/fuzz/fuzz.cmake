@@ -16,3 +16,6 @@ troupe_fuzz(gateway SOURCES ${CMAKE_CURRENT_LIST_DIR}/fuzz_gateway.c
   LIBS troupe_node_gateway troupe_test_sample)
 troupe_fuzz(http SOURCES ${CMAKE_CURRENT_LIST_DIR}/fuzz_http.c LIBS troupe_http)
 troupe_fuzz(jwt SOURCES ${CMAKE_CURRENT_LIST_DIR}/fuzz_jwt.c LIBS troupe_jwt)
+
+add_test(NAME fuzz COMMAND ${CMAKE_SOURCE_DIR}/tools/fuzz --seconds 30)
+set_tests_properties(fuzz PROPERTIES TIMEOUT 1800)

@@ -10,6 +10,7 @@ foreach(name test_cluster test_cluster_crash test_cluster_net test_cluster_outag
   troupe_test(${name} LABELS integration TIMEOUT 300
     SOURCES ${cluster_dir}/${name}.c LIBS test_cluster_fixture)
 endforeach()
+troupe_test_cases(test_cluster_kill PROGRAM test_cluster_crash CASES "*others_take_over*" LABELS smoke)
 troupe_test(test_cluster_ring LABELS integration TIMEOUT 240
   SOURCES ${cluster_dir}/test_cluster_ring.c LIBS test_cluster_fixture)
 troupe_test(test_cluster_failover LABELS integration TIMEOUT 240
@@ -24,6 +25,9 @@ troupe_test(test_ports_fuzz LABELS integration TIMEOUT 300
   SOURCES ${cluster_dir}/test_ports_fuzz.c ${cluster_dir}/sp.c ${cluster_dir}/tls_pipe.c
   LIBS test_cluster_fixture test_tls_fixture troupe_cluster)
 target_compile_definitions(test_ports_fuzz PRIVATE TEST_CORPUS="${CMAKE_SOURCE_DIR}/tests/fuzz/corpus")
+add_test(NAME ports_fuzz_soak COMMAND test_ports_fuzz)
+add_custom_target(ports_fuzz_soak DEPENDS test_ports_fuzz)
+set_tests_properties(ports_fuzz_soak PROPERTIES LABELS integration TIMEOUT 300 ENVIRONMENT FUZZ_PORTS_SECONDS=60)
 troupe_test(test_cluster_gone LABELS integration TIMEOUT 240
   SOURCES ${cluster_dir}/test_cluster_gone.c LIBS test_cluster_fixture PkgConfig::SQLITE)
 target_compile_definitions(test_cluster_gone PRIVATE TEST_CLI="$<TARGET_FILE:troupe_cli>")

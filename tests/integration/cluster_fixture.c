@@ -1,9 +1,7 @@
 /* See cluster_fixture.h. TROUPE_NODE_BIN and TROUPE_COUNTER are defined by CMake. */
 #include "cluster_fixture.h"
 
-#include <arpa/inet.h>
 #include <inttypes.h>
-#include <netinet/in.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -12,53 +10,20 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
 
 /* last: cmocka wants the ones above */
 #include <cmocka.h>
 
+#include "tests/support/ports.h"
+
 enum {
     ARGS_MAX = 48,
-    /* Below the ports that the system gives to outgoing connections: a node that is killed finds
-     * its own ports free again. */
-    PORT_FIRST = 20000,
-    PORT_LAST = 32000,
     PORTS_EACH = 3,
     ASK_MS = 1000,
     LOG_SHOWN_BYTES = 4000,
 };
-
-/* ---- ports ---- */
-
-static bool is_free(const char *host, int port)
-{
-    struct sockaddr_in addr = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
-    inet_pton(AF_INET, host, &addr.sin_addr);
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    assert_true(fd >= 0);
-    bool ok = bind(fd, (struct sockaddr *)&addr, sizeof addr) == 0;
-    close(fd);
-    return ok;
-}
-
-/* The first of three. Programs that run at the same time begin at different places. */
-static int take_ports(const char *host)
-{
-    static int next;
-    if (next == 0)
-        next = PORT_FIRST + (int)(getpid() % 100) * ((PORT_LAST - PORT_FIRST) / 100);
-    for (int tried = 0; tried < PORT_LAST - PORT_FIRST; tried++) {
-        int port = next;
-        next += PORTS_EACH;
-        if (next + PORTS_EACH > PORT_LAST)
-            next = PORT_FIRST;
-        if (is_free(host, port) && is_free(host, port + 1) && is_free(host, port + 2))
-            return port;
-    }
-    proc_give_up("no three free ports from %d to %d", PORT_FIRST, PORT_LAST);
-}
 
 /* ---- opening, closing ---- */
 
@@ -171,7 +136,7 @@ void cluster_start(struct cluster *c, size_t i)
     const char *argv[ARGS_MAX] = {0};
     char peer[64], gossip[64];
     if (n->port == 0)
-        n->port = take_ports(n->netns == NULL ? n->host : "127.0.0.1");
+        n->port = ports_reserve(PORTS_EACH);
     snprintf(n->address, sizeof n->address, "%s:%d", n->host, n->port);
     snprintf(peer, sizeof peer, "%s:%d", n->host, n->port + 1);
     snprintf(gossip, sizeof gossip, "%s:%d", n->host, n->port + 2);
@@ -318,14 +283,32 @@ const char *cluster_state(struct cluster *c, size_t i, size_t of)
 
 /* ---- waiting ---- */
 
+/* Returns a node that should run but has exited, or NULL. */
+static struct cluster_node *find_dead(struct cluster *c)
+{
+    for (size_t i = 0; i < c->n; i++) {
+        if (c->nodes[i].runs && proc_has_exited(&c->nodes[i].proc))
+            return &c->nodes[i];
+    }
+    return NULL;
+}
+
 bool cluster_wait(struct cluster *c, bool (*is_so)(struct cluster *c, void *data), void *data,
                   int timeout_ms)
 {
     long end = proc_now_ms() + timeout_ms;
     for (;;) {
+        /* Before the condition, which may be about the exit or the node's last lines. */
+        struct cluster_node *dead = find_dead(c);
         cluster_drain_logs(c);
         if (is_so(c, data))
             return true;
+        if (dead != NULL) {
+            int code = proc_wait_exit(&dead->proc, 0);
+            dead->runs = false;
+            cluster_show(c);
+            proc_give_up("node %s has exited with %d; its log is above", dead->name, code);
+        }
         if (proc_now_ms() >= end)
             return false;
         nanosleep(&(struct timespec){.tv_nsec = CLUSTER_POLL_MS * 1000000L}, NULL);

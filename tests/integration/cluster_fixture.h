@@ -85,7 +85,8 @@ const char *cluster_state(struct cluster *c, size_t i, size_t of);
 
 /* ---- waiting ---- */
 
-/* Asks every CLUSTER_POLL_MS until true; false when the time is over. Drains the logs. */
+/* Asks every CLUSTER_POLL_MS until true; false when the time is over. Drains the logs. Fails the
+ * test at once if a node that should run has exited. */
 bool cluster_wait(struct cluster *c, bool (*is_so)(struct cluster *c, void *data), void *data,
                   int timeout_ms);
 /* All that run serve, have one view of `runs` active members, of the ring and of the owners; every

@@ -15,18 +15,11 @@ import urllib.error
 import urllib.request
 
 BUILD = os.path.abspath(sys.argv[2])
-from http_node import free_address  # noqa: E402
+from children import Child, wait  # noqa: E402
+from ports import free_address  # noqa: E402
 from installed_tree import DEADLINE_S, fail  # noqa: E402
 
 TROUPE = os.path.join(BUILD, "bin", "troupe")
-
-
-def wait_for(what, condition):
-    end = time.monotonic() + DEADLINE_S
-    while not condition():
-        if time.monotonic() > end:
-            fail("in vain: " + what)
-        time.sleep(0.05)
 
 
 def get(address, path, body=None):
@@ -47,10 +40,10 @@ class Node:
         self.ready = os.path.join(work, "ready-" + self.probes)
         self.log = stack.enter_context(open(self.ready + ".log", "a+"))
         stack.callback(lambda: print(self.said()))
-        self.process = subprocess.Popen(
+        self.process = Child(
             [os.path.join(BUILD, "bin", "troupe-node"), "--name", name, "--kinds", "counter.so", "--listen", "127.0.0.1:0",
              "--probe-listen", self.probes, "--ready-file", self.ready, "--lease-ttl", "30s", *options],
-            cwd=work, stderr=self.log)
+            self.said, cwd=work, stderr=self.log)
         stack.callback(self.process.wait)
         stack.callback(self.process.kill)
 
@@ -59,7 +52,7 @@ class Node:
         return self.log.read()
 
     def address(self):
-        wait_for("the node serves", lambda: os.path.exists(self.ready))
+        wait("the node serves", lambda: os.path.exists(self.ready))
         with open(self.ready) as file:
             return file.read().split()[0]
 
@@ -76,7 +69,7 @@ class Node:
 
 
 def wait_together(*nodes):
-    wait_for("the nodes share the partitions", lambda: all(0 < (node.owned() or 0) < 4096 for node in nodes))
+    wait("the nodes share the partitions", lambda: all(0 < (node.owned() or 0) < 4096 for node in nodes))
 
 
 def a_node_serves_on_after_sigterm(stack, work):
@@ -85,9 +78,9 @@ def a_node_serves_on_after_sigterm(stack, work):
     one.address()
     two = Node(stack, work, "n2", "--stop-linger", "1h")
     wait_together(one, two)
-    wait_for("ready", lambda: get(one.probes, "/readyz")[0] == 200)
+    wait("ready", lambda: get(one.probes, "/readyz")[0] == 200)
     one.process.send_signal(signal.SIGTERM)
-    wait_for("not ready", lambda: get(one.probes, "/readyz")[0] == 503)
+    wait("not ready", lambda: get(one.probes, "/readyz")[0] == 503)
     end = time.monotonic() + 3  # some looks whether the time is over
     while time.monotonic() < end:
         status, text = get(http, "/v1/call/counter/%d/incr?timeout_ms=%d" % (time.monotonic_ns(), DEADLINE_S * 1000), b"{}")
@@ -99,7 +92,7 @@ def a_node_serves_on_after_sigterm(stack, work):
     # The time has an end; and a node does not wait at all if nobody asks whether it is ready.
     three = Node(stack, work, "n3", "--stop-linger", "1s")
     wait_together(two, three)
-    wait_for("ready", lambda: get(three.probes, "/readyz")[0] == 200)
+    wait("ready", lambda: get(three.probes, "/readyz")[0] == 200)
     four = Node(stack, work, "n4")
     wait_together(two, three, four)
     for node in three, two:
@@ -116,7 +109,7 @@ def who_waits_for_its_name_has_started(stack, work):
         one.process.send_signal(signal.SIGSTOP)
         os.waitid(os.P_PID, one.process.pid, os.WSTOPPED)
     two = Node(stack, work, "n1")
-    wait_for("started", lambda: get(two.probes, "/startupz")[0] == 200)
+    wait("started", lambda: get(two.probes, "/startupz")[0] == 200)
     if get(two.probes, "/livez")[0] != 200 or get(two.probes, "/readyz")[0] != 503:
         fail("a node that waits for its name is alive, and not ready")
 
@@ -142,11 +135,11 @@ def the_first_revocation_needs_no_restart(stack, work):
     def may_call(user):
         return troupe(work, "call", "counter/1", "incr", "--node", node.address(), *tls(user)).returncode == 0
 
-    wait_for("bob calls", lambda: may_call("bob"))
+    wait("bob calls", lambda: may_call("bob"))
     troupe(work, "cert", "revoke", "bob")
     node.process.send_signal(signal.SIGHUP)
-    wait_for("bob is refused", lambda: not may_call("bob"))
-    wait_for("ann calls", lambda: may_call("ann"))
+    wait("bob is refused", lambda: not may_call("bob"))
+    wait("ann calls", lambda: may_call("ann"))
 
 
 def renew(work, name, seconds):
@@ -169,15 +162,15 @@ def who_expires_gives_its_partitions_away(stack, work):
         refusals = two.said().count("cannot be read")
         renew(work, "n2", seconds)
         two.process.send_signal(signal.SIGHUP)
-        wait_for("n2 reads", lambda: "were read again" in two.said() or two.said().count("cannot be read") > refusals)
+        wait("n2 reads", lambda: "were read again" in two.said() or two.said().count("cannot be read") > refusals)
         seconds *= 2
-    wait_for("n1 has all partitions", lambda: one.owned() == 4096)
-    wait_for("n2 tells of it", lambda: 0 < two.metric("troupe_certificate_end_timestamp_seconds") <= time.time())
-    wait_for("n2 is not ready", lambda: get(two.probes, "/readyz")[0] == 503)
+    wait("n1 has all partitions", lambda: one.owned() == 4096)
+    wait("n2 tells of it", lambda: 0 < two.metric("troupe_certificate_end_timestamp_seconds") <= time.time())
+    wait("n2 is not ready", lambda: get(two.probes, "/readyz")[0] == 503)
     renew(work, "n2", 86400)
     two.process.send_signal(signal.SIGHUP)
     wait_together(one, two)
-    wait_for("n2 is ready", lambda: get(two.probes, "/readyz")[0] == 200)
+    wait("n2 is ready", lambda: get(two.probes, "/readyz")[0] == 200)
 
 
 def main():

@@ -7,12 +7,12 @@ import pwd
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import tempfile
 import time
 
 from installed_tree import DEADLINE_S, fail
+from ports import free_ports
 
 HOSTS = ("node-1", "node-2", "node-3", "node-4")
 COMMANDS = ("troupe", "troupe-node", "for", "ssh", "ss", "curl", "journalctl", "uptime")
@@ -32,16 +32,6 @@ systemctl() {
     (cd "$WORK/$HOST" && TROUPE_CONFIG=$WORK/$HOST.ini exec setsid troupe-node </dev/null >>log 2>&1 & echo $! >"$WORK/$HOST/pid")
 }
 """
-
-
-def free_ports(count):
-    taken = [socket.socket() for _ in range(count)]
-    for one in taken:
-        one.bind(("127.0.0.1", 0))
-    ports = [one.getsockname()[1] for one in taken]
-    for one in taken:
-        one.close()
-    return ports
 
 
 def blocks(page):

@@ -14,7 +14,8 @@ import time
 import urllib.request
 
 BUILD = os.path.abspath(sys.argv[2])
-from http_node import free_address, running_node  # noqa: E402
+from http_node import running_node  # noqa: E402
+from ports import free_address  # noqa: E402
 from installed_tree import DEADLINE_S, fail  # noqa: E402
 
 ROOMS = ["room %d/%d" % (i, i) for i in range(8)]  # some live on each node

@@ -12,7 +12,8 @@ import tempfile
 
 SOURCE, BUILD = os.path.abspath(sys.argv[1]), os.path.abspath(sys.argv[2])
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from http_node import free_address, running_node  # noqa: E402
+from http_node import running_node  # noqa: E402
+from ports import free_address  # noqa: E402
 from installed_tree import DEADLINE_S, fail  # noqa: E402
 
 PAGE_ADDRESS = "127.0.0.1:7780"

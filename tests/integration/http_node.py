@@ -2,23 +2,16 @@
 import contextlib
 import os
 import signal
-import socket
-import subprocess
 
+from children import Child
 from installed_tree import DEADLINE_S, fail, wait_ready
-
-
-def free_address():
-    with socket.socket() as taken:
-        taken.bind(("127.0.0.1", 0))
-        return "127.0.0.1:%d" % taken.getsockname()[1]
 
 
 @contextlib.contextmanager
 def running_node(build, options, work):
     """With these options, and any port for callers of other kinds. It has to end well."""
     ready = os.path.join(work, "ready")
-    node = subprocess.Popen([os.path.join(build, "bin", "troupe-node")] + options +
+    node = Child([os.path.join(build, "bin", "troupe-node")] + options +
                             ["--listen", "127.0.0.1:0", "--ready-file", ready, "--log-level", "warn"], cwd=work)
     try:
         wait_ready(node, ready)

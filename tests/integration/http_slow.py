@@ -13,7 +13,8 @@ import time
 import urllib.request
 
 BUILD = os.path.abspath(sys.argv[2])
-from http_node import free_address, running_node  # noqa: E402
+from http_node import running_node  # noqa: E402
+from ports import free_address  # noqa: E402
 from installed_tree import DEADLINE_S, fail  # noqa: E402
 
 CALLS = 64

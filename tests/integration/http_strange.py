@@ -9,7 +9,8 @@ import sys
 import tempfile
 
 BUILD = os.path.abspath(sys.argv[2])
-from http_node import free_address, running_node  # noqa: E402
+from http_node import running_node  # noqa: E402
+from ports import free_address  # noqa: E402
 from installed_tree import DEADLINE_S, fail  # noqa: E402
 
 LONG = "/v1/watch?" + "&".join("topic=" + "%C3%A4" * 120 + str(i) for i in range(9))

@@ -19,16 +19,13 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from ports import free_ports
+
 LANGUAGE, BUILD = sys.argv[1], Path(sys.argv[2]).resolve()
 SDK = Path(__file__).resolve().parents[2] / "sdk"
 DEADLINE_S = 60
 PASSWORD = "crème brûlée for two"
 ELSEWHERE = "https://elsewhere.example"
-
-
-def free_ports(n):
-    with contextlib.ExitStack() as stack:
-        return [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(n)]
 
 
 RPC, NODE, LOGIN, SECURE = free_ports(4)
@@ -37,10 +34,9 @@ RPC, NODE, LOGIN, SECURE = free_ports(4)
 def install_typescript(folder):
     """Does what `npm install` does, without a network."""
     package, tsx = BUILD / "share/troupe/typescript", SDK / "typescript/node_modules/tsx"
-    recent = shutil.which("node") and subprocess.check_output(["node", "--version"], text=True) >= "v20"
-    if not (recent and (package / "dist").exists() and tsx.exists()):
-        print("skipped: Node.js 20 or the package for TypeScript is missing")
-        sys.exit(1 if os.environ.get("CI") and recent else 77)
+    if not (shutil.which("node") and (package / "dist").exists() and tsx.exists()):
+        print("skipped: Node.js or the package for TypeScript is missing")
+        sys.exit(77)
     (folder / "node_modules/.bin").mkdir(parents=True)
     (folder / "node_modules/troupe").symlink_to(package)
     (folder / "node_modules/tsx").symlink_to(tsx)

@@ -12,7 +12,8 @@ import sys
 import urllib.parse
 import urllib.request
 
-from doc_cluster import blocks, free_ports
+from doc_cluster import blocks
+from ports import free_ports
 from tables_fixture import DEADLINE_S, expect, read, wait, write
 
 SOURCE = os.path.normpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
@@ -24,7 +25,7 @@ def python_with_django():
     for python in (sys.executable, "/usr/bin/python3"):
         if os.path.exists(python) and subprocess.run([python, "-c", "import django, psycopg2"], capture_output=True, check=False).returncode == 0:
             return python
-    print("skipped: no python3 has Django and psycopg2 (tools/setup --for test installs them)")
+    print("skipped: no python3 has Django and psycopg2 (tools/setup --for ci installs them)")
     raise SystemExit(77)
 
 

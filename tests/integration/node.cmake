@@ -1,7 +1,7 @@
 # Real processes: proc starts and watches them, node_proc starts nodes and calls them.
 add_library(test_proc STATIC ${CMAKE_CURRENT_LIST_DIR}/proc.c)
 target_include_directories(test_proc PUBLIC ${CMAKE_SOURCE_DIR})
-target_link_libraries(test_proc PUBLIC troupe_children PkgConfig::CMOCKA)
+target_link_libraries(test_proc PUBLIC test_ports troupe_children PkgConfig::CMOCKA)
 
 add_library(test_pg STATIC ${CMAKE_CURRENT_LIST_DIR}/pg_fixture.c)
 target_link_libraries(test_pg PUBLIC test_proc PkgConfig::PQ)
@@ -32,8 +32,8 @@ target_compile_definitions(test_closed PRIVATE TEST_CLI="$<TARGET_FILE:troupe_cl
 add_dependencies(test_closed troupe_cli)
 
 # A node that dies in all ways there are, under the real guardian.
-# In a release build, too: sanitizers take the signals by which a node has last words.
-troupe_test(test_guardian LABELS "integration;soak" SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_guardian.c
+# It has to run in a release build, too: sanitizers take the signals that a dying node reports.
+troupe_test(test_guardian LABELS smoke SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_guardian.c
   LIBS test_proc troupe_shell PkgConfig::SQLITE PkgConfig::UV)
 target_compile_options(test_guardian PRIVATE -fno-sanitize=undefined) # it means what it does
 add_library(slip_plugin MODULE ${CMAKE_CURRENT_LIST_DIR}/slip_plugin.c)

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """What a node tells at /v1/openapi.json is valid OpenAPI 3.1, as a public validator sees it (openapi/, from npm). Without
-Node.js and npm it is skipped; not where CI is set.
+Node.js and npm it is skipped.
 
     openapi.py SOURCE BUILD
 """
@@ -12,7 +12,8 @@ import tempfile
 import urllib.request
 
 SOURCE, BUILD = os.path.abspath(sys.argv[1]), os.path.abspath(sys.argv[2])
-from http_node import free_address, running_node  # noqa: E402
+from http_node import running_node  # noqa: E402
+from ports import free_address  # noqa: E402
 from installed_tree import fail, run  # noqa: E402
 
 KINDS = "gigbook.so,counter.so,chat.so,tables.so,nickname.so,limiter.so"
@@ -21,17 +22,14 @@ SKIPPED = 77
 
 def skip(why):
     print("skipped: %s. tools/setup --for test installs what is needed." % why)
-    sys.exit(1 if os.environ.get("CI") else SKIPPED)
+    sys.exit(SKIPPED)
 
 
 def validator():
     """The folder with the validator, as its lock file names it; below the build."""
     folder = os.path.join(BUILD, "openapi")
     shutil.copytree(os.path.join(SOURCE, "tests", "integration", "openapi"), folder, dirs_exist_ok=True)
-    done = subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=folder, check=False,
-                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    if done.returncode != 0:
-        print(done.stdout)
+    if subprocess.run([os.path.join(SOURCE, "tools", "npm-packages"), folder], check=False).returncode != 0:
         skip("the packages of tests/integration/openapi/package-lock.json cannot be had from npm")
     return folder
 

@@ -148,7 +148,7 @@ bool pg_fixture_can_run(const char *bin)
     }
     if (pid > 0 && waitpid(pid, &status, 0) == pid && status == 0)
         return true;
-    printf("skipped: the server's user cannot run %s (CONTRIBUTING.md)\n", path);
+    printf("skipped: the server's user cannot run %s (tools/extra-programs)\n", path);
     return false;
 }
 

@@ -81,7 +81,7 @@ bool pooler_fixture_open(struct pooler_fixture *f, const char *server_dir, unsig
 {
     *f = (struct pooler_fixture){0};
     if (access(POOLER, X_OK) != 0) {
-        printf("skipped: no pgbouncer is installed (tools/setup --for test installs it)\n");
+        printf("skipped: no pgbouncer is installed (tools/setup --for ci installs it)\n");
         return false;
     }
     proc_temp_dir(f->dir);

@@ -1,7 +1,6 @@
 /* See proc.h. */
 #include "proc.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
@@ -14,7 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -240,6 +238,13 @@ static bool reap(struct proc *p, int flags)
     return true;
 }
 
+bool proc_has_exited(const struct proc *p)
+{
+    siginfo_t info = {0};
+    return p->pid > 0 && waitid(P_PID, (id_t)p->pid, &info, WEXITED | WNOHANG | WNOWAIT) == 0 &&
+           info.si_pid != 0;
+}
+
 int proc_wait_exit(struct proc *p, int timeout_ms)
 {
     long deadline_ms = proc_now_ms() + timeout_ms;
@@ -294,33 +299,6 @@ static int remove_entry(const char *path, const struct stat *st, int type, struc
 void proc_remove_dir(const char *path)
 {
     nftw(path, remove_entry, 16, FTW_DEPTH | FTW_PHYS);
-}
-
-static bool is_free(int port)
-{
-    struct sockaddr_in addr = {.sin_family = AF_INET,
-                               .sin_port = htons((uint16_t)port),
-                               .sin_addr = {htonl(INADDR_LOOPBACK)}};
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (fd < 0)
-        proc_give_up("no socket: %s", strerror(errno));
-    bool free = bind(fd, (struct sockaddr *)&addr, sizeof addr) == 0;
-    close(fd);
-    return free;
-}
-
-int proc_free_port(void)
-{
-    enum { FIRST = 10000, LAST = 32000 }; /* the system lends those from 32768 on */
-    static uint32_t state;
-    state = state == 0 ? (uint32_t)getpid() * 2654435761U : state;
-    for (int i = 0; i < 1000; i++) {
-        state = state * 1664525U + 1013904223U;
-        int port = FIRST + (int)(state >> 8) % (LAST - FIRST);
-        if (is_free(port) && is_free(port + 1) && is_free(port + 2))
-            return port;
-    }
-    proc_give_up("no three free ports in a row on 127.0.0.1 between %d and %d", FIRST, LAST);
 }
 
 bool proc_read_file(const char *path, char *text, size_t size)

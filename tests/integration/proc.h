@@ -39,6 +39,8 @@ const char *proc_wait_line(struct proc *p, const char *text, int timeout_ms);
 /* Whether some line so far contains text. Reads what is there. */
 bool proc_has_line(struct proc *p, const char *text);
 void proc_signal(struct proc *p, int signum);
+/* Returns whether the child has exited and the test has not waited for that yet. */
+bool proc_has_exited(const struct proc *p);
 /* Exit code, or 128 + signal; -1 when it still runs after the time (its output is shown then). */
 int proc_wait_exit(struct proc *p, int timeout_ms);
 /* SIGKILL, if it still runs; reaps it and frees the log. Safe to call twice. */
@@ -52,9 +54,6 @@ void proc_give_up(const char *format, ...) __attribute__((format(printf, 1, 2), 
 void proc_temp_dir(char path[64]);
 /* Removes it with all that is in it. */
 void proc_remove_dir(const char *path);
-/* A port of the loopback interface that is free just now, with the two after it: a node takes them
- * for other nodes. The system lends none of them to outgoing connections. */
-int proc_free_port(void);
 /* CLOCK_MONOTONIC. For deadlines of tests. */
 long proc_now_ms(void);
 /* Waits until a file exists and is not empty; false when the time is over. */

@@ -16,7 +16,9 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from client_cluster import Counter, free_address, wait_for
+from children import Child, wait
+from client_cluster import Counter
+from ports import free_address
 from troupe import AsyncClient, Client
 
 TYPESCRIPT = Path(__file__).resolve().parents[2] / "sdk/typescript"
@@ -36,7 +38,7 @@ class Node:
         self.name, self.folder = name, folder
         self.address, self.web = free_address(), free_address()
         self.log = folder / f"{name}.log"
-        self.process: subprocess.Popen[bytes] | None = None
+        self.process: Child | None = None
 
     def start(self) -> None:
         ready = self.folder / f"{self.name}.ready"
@@ -45,13 +47,13 @@ class Node:
         words += " --peer-listen 127.0.0.1:0 --gossip-listen 127.0.0.1:0 --kinds counter.so"
         words += f" --store sqlite:store.db --ready-file {ready.name}"
         with self.log.open("ab") as log:
-            process = subprocess.Popen(words.split(), cwd=self.folder, stderr=log, process_group=0)
+            process = Child(words.split(), self.log, cwd=self.folder, stderr=log, process_group=0)
         self.process = process
-        wait_for(lambda: ready.exists() or process.poll() is not None, f"{self.name} ready")
-        assert process.poll() is None, self.log.read_text()
+        wait(f"{self.name} ready", ready.exists)
 
     def signal(self, number: signal.Signals) -> None:
         if self.process is not None:
+            self.process.release()
             os.killpg(self.process.pid, number)
 
     def kill(self) -> None:
@@ -103,7 +105,7 @@ class Replica(unittest.TestCase):
             whole = ring["settled"] and len(paired) == 3 and sum(paired) == ring["partitions"]
             return whole and self.count_all()["durable"] == 0
 
-        wait_for(is_paired, "that all partitions have a backup")
+        wait("that all partitions have a backup", is_paired)
 
     def by_command(self, entity: str) -> str:
         """The command is the client in C."""
@@ -139,6 +141,8 @@ class Replica(unittest.TestCase):
             "node",
             "--import",
             loader,
+            "--import",
+            (TYPESCRIPT / "tests/browser/globals.ts").as_uri(),
             "--input-type=module",
             "-e",
             SCRIPT,
@@ -156,11 +160,10 @@ class Replica(unittest.TestCase):
             "asyncio": self.by_asyncio,
         }
         installs = [TYPESCRIPT.parents[1] / "tools/npm-packages", TYPESCRIPT]
-        if shutil.which("npm") and subprocess.run(installs, check=False).returncode == 0:
-            clients["node"] = lambda e: self.typescript("client", self.last.address, e)
-            clients["browser"] = lambda e: self.typescript("browser", f"http://{self.last.web}", e)
-        else:
-            self.assertNotIn("CI", os.environ, "Node.js or npm's packages are missing")
+        if not shutil.which("npm") or subprocess.run(installs, check=False).returncode != 0:
+            self.skipTest("Node.js or the packages from npm are missing")
+        clients["node"] = lambda e: self.typescript("client", self.last.address, e)
+        clients["browser"] = lambda e: self.typescript("browser", f"http://{self.last.web}", e)
         return clients
 
     def check_clients(self) -> None:
@@ -172,7 +175,7 @@ class Replica(unittest.TestCase):
                 self.assertIn(level, ("replica", "durable"))  # durable: the backup was slow
                 return level == "replica"
 
-            wait_for(is_told, f"that {name} is told replica")
+            wait(f"that {name} is told replica", is_told)
 
     def status(self, *words: str) -> str:
         told = [""]
@@ -181,7 +184,7 @@ class Replica(unittest.TestCase):
             told.append(self.last.troupe("status", *words))
             return "verdict" in told[-1]
 
-        wait_for(is_told, "that status answers")
+        wait("that status answers", is_told)
         return told[-1]
 
     def why(self, *words: str) -> Any:
@@ -215,10 +218,7 @@ class Replica(unittest.TestCase):
             node.signal(signal.SIGSTOP)  # neither is to see the other one die
         for node in self.nodes[:2]:
             node.kill()
-        wait_for(
-            lambda: self.last.metric("troupe_partitions_owned") == len(partitions),
-            "that n3 has all",
-        )
+        wait("that n3 has all", lambda: self.last.metric("troupe_partitions_owned") == len(partitions))
         self.assertEqual(self.last.metric("troupe_copies_lost_total"), len(lost))
         self.assertEqual(self.last.metric('troupe_trouble{cause="copies_lost"}'), 1)
         said = "their owner n1 died, and their backup n2 died, too"
@@ -235,7 +235,7 @@ class Replica(unittest.TestCase):
             self.assertEqual(self.by_python("counter/alone"), "durable")
             return "there is no other node that could be the backup" in self.status()
 
-        wait_for(tells_why, "that status tells why replica is served as durable")
+        wait("that status tells why replica is served as durable", tells_why)
 
     def test_the_life_of_a_cluster(self) -> None:
         self.wait_paired()

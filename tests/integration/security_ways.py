@@ -14,7 +14,7 @@ import tempfile
 import textwrap
 import threading
 
-from http_node import free_address
+from ports import free_address
 from installed_tree import DEADLINE_S, fail
 
 SOURCE, BUILD = map(os.path.abspath, sys.argv[1:3])

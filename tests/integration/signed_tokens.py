@@ -18,7 +18,8 @@ import sys
 import tempfile
 import time
 
-from http_node import free_address
+from children import Child, wait
+from ports import free_address
 from installed_tree import DEADLINE_S, fail, wait_ready
 
 NODE, TROUPE = (os.path.join(os.path.abspath(sys.argv[1]), "bin", name) for name in ("troupe-node", "troupe"))
@@ -90,19 +91,12 @@ def expect(what, condition):
         fail("not so: %s" % (what,))
 
 
-def wait(what, look):
-    end = time.monotonic() + DEADLINE_S
-    while not look():
-        expect(what, time.monotonic() < end)
-        time.sleep(0.02)
-
-
 @contextlib.contextmanager
 def node(name, *options):
-    process = subprocess.Popen([NODE, "--name", name, "--listen", "127.0.0.1:0", "--ready-file", name + ".ready", "--kinds", "counter.so",
-                                "--gossip-listen", "127.0.0.1:0", "--peer-listen", "127.0.0.1:0", "--http-listen", WEB[name],
-                                "--log-file", name + ".log", "--log-level", "debug", "--lease-ttl", "30s", *options],
-                               start_new_session=True)
+    process = Child([NODE, "--name", name, "--listen", "127.0.0.1:0", "--ready-file", name + ".ready", "--kinds", "counter.so",
+                     "--gossip-listen", "127.0.0.1:0", "--peer-listen", "127.0.0.1:0", "--http-listen", WEB[name],
+                     "--log-file", name + ".log", "--log-level", "debug", "--lease-ttl", "30s", *options],
+                    name + ".log", start_new_session=True)
     try:
         os.environ["TROUPE_NODE"] = wait_ready(process, name + ".ready")
         yield process

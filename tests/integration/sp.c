@@ -1,5 +1,6 @@
 /* See sp.h. */
 #include "sp.h"
+#include "tests/support/receive.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -51,5 +52,5 @@ void sp_put_length(int fd, uint64_t len)
 
 void sp_read(int fd, void *out, size_t len)
 {
-    assert_int_equal(recv(fd, out, len, MSG_WAITALL), len);
+    assert_int_equal(receive_all(fd, out, len), len);
 }

@@ -19,7 +19,8 @@ import sqlite3
 import subprocess
 import sys
 import tempfile
-import time
+
+from children import Child, wait
 
 DEADLINE_S = 60
 MAPS = os.path.normpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "apps", "gigbook", "maps"))
@@ -32,15 +33,6 @@ class Refused(Exception):
 def expect(what, condition):
     if not condition:
         raise AssertionError(what)
-
-
-def wait(what, look):
-    """Return what `look` finds, as soon as it finds something."""
-    end = time.monotonic() + DEADLINE_S
-    while not (found := look()):
-        expect("in time: %s" % (what,), time.monotonic() < end)
-        time.sleep(0.02)
-    return found
 
 
 def write(name, text):
@@ -90,8 +82,8 @@ class Tables:
             subprocess.run([os.path.join(self.bin, "initdb"), "-D", "data", "-A", "trust", "-U", "postgres", "-N", "-E", "UTF8",
                             "--no-locale"], cwd=self.folder, stdout=subprocess.DEVNULL, check=True, **self.user)
         with open("server.log", "a", encoding="utf-8") as log:
-            self.server = subprocess.Popen([os.path.join(self.bin, "postgres"), "-D", "data", "-h", "", "-k", self.folder],
-                                           cwd=self.folder, stdout=log, stderr=log, **self.user)
+            self.server = Child([os.path.join(self.bin, "postgres"), "-D", "data", "-h", "", "-k", self.folder], "server.log",
+                                cwd=self.folder, stdout=log, stderr=log, **self.user)
         wait("the server starts", lambda: subprocess.run([os.path.join(self.bin, "pg_isready"), "-q", "-h", self.folder],
                                                          check=False).returncode == 0)
 
@@ -159,12 +151,11 @@ class Tables:
         with contextlib.suppress(FileNotFoundError):
             os.remove(name + ".ready")
         plugin = ["--kinds", os.path.join(self.build, "lib", kinds)] if kinds else []
-        process = self.nodes[name] = subprocess.Popen(
+        self.nodes[name] = Child(
             [os.path.join(self.build, "bin", "troupe-node"), "--name", name, "--store", self.url, *plugin, "--listen", "127.0.0.1:0",
              "--gossip-listen", "127.0.0.1:0", "--peer-listen", "127.0.0.1:0", "--ready-file", name + ".ready",
-             "--log-file", name + ".log", "--lease-ttl", "30s", *options], start_new_session=True)
-        wait("%s starts" % name, lambda: read(name + ".ready") or process.poll() is not None)
-        expect("%s runs" % name, process.poll() is None)
+             "--log-file", name + ".log", "--lease-ttl", "30s", *options], name + ".log", start_new_session=True)
+        wait("%s starts" % name, lambda: read(name + ".ready"))
         self.address[name] = read(name + ".ready").strip()
         return self.address[name]
 

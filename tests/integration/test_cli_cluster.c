@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "tests/integration/proc.h"
+#include "tests/support/ports.h"
 #include "tests/unit/cli/cli_fixture.h"
 #include "tests/unit/client/fake_node.h"
 
@@ -91,7 +92,7 @@ static int set_up(void **state)
     struct fixture *f = calloc(1, sizeof *f);
     f->cli.out = -1; /* not standard input, which proc_close would close */
     for (unsigned i = 0; i < NODES; i++)
-        f->ports[i] = fake_free_port();
+        f->ports[i] = ports_reserve(1);
     for (unsigned i = 0; i < NODES; i++) {
         struct cli_cluster *c = &f->fakes[i].cluster;
         cli_cluster_make(c, NODES);

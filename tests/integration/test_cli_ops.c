@@ -28,6 +28,20 @@ static int set_up(void **state)
     return 0;
 }
 
+static int set_up_long_lease(void **state)
+{
+    (void)state;
+    cli = (struct proc){.out = -1};
+    cluster_open(&c, NULL, NODES, false);
+    for (size_t i = 0; i < NODES; i++) {
+        c.nodes[i].args[0] = "--lease-ttl";
+        c.nodes[i].args[1] = "15s";
+    }
+    cluster_start_all(&c);
+    cluster_wait_agreed(&c, CLUSTER_AGREE_MS);
+    return 0;
+}
+
 static int tear_down(void **state)
 {
     (void)state;
@@ -146,17 +160,24 @@ static void of_all_nodes_that_drain_one_stays(void **state)
     expect(RUN(0, "call", "counter/7", "incr"), 0, "1"); /* it is served on */
 }
 
-/* A node that is stopped is silent first, and nothing proves its end; later the others have its
- * part.
- */
+static bool check_complains(struct cluster *cluster, void *data)
+{
+    (void)cluster;
+    (void)data;
+    int code = RUN(0, "check", "--timeout", "1s");
+    return code == 3 || code == 4;
+}
+
+/* A stopped node is silent first, then dead. A check that looks once before and once after that
+ * sees nothing twice, so the test asks until a check complains. The long lease keeps the others
+ * from taking over meanwhile. */
 static void check_finds_what_is_wrong(void **state)
 {
     (void)state;
     wait_fine(0, "check");
     expect(RUN(0, "check", "--json"), 0, "\"agree\":true");
     proc_signal(&c.nodes[2].proc, SIGSTOP);
-    int code = RUN(0, "check", "--timeout", "1s");
-    assert_true(code == 3 || code == 4);
+    assert_true(cluster_wait(&c, check_complains, NULL, CLUSTER_AGREE_MS));
     cluster_kill(&c, 2);
     wait_fine(0, "check");
     cluster_kill(&c, 0);
@@ -213,7 +234,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(who_dies_is_missed_until_it_is_evicted, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_name_is_forgotten, set_up, tear_down),
         cmocka_unit_test_setup_teardown(of_all_nodes_that_drain_one_stays, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(check_finds_what_is_wrong, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(check_finds_what_is_wrong, set_up_long_lease, tear_down),
     };
     return cmocka_run_group_tests_name("cli for operators, and nodes", tests, NULL, NULL);
 }

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "tests/integration/node_proc.h"
+#include "tests/support/ports.h"
 
 /* last: cmocka wants the ones above */
 #include <cmocka.h>
@@ -47,7 +48,7 @@ static void expect_output(const char *text)
 static int set_up(void **state)
 {
     (void)state;
-    int port = proc_free_port();
+    int port = ports_reserve(3);
     proc_temp_dir(dir);
     snprintf(address, sizeof address, "127.0.0.1:%d", port);
     snprintf(open_address, sizeof open_address, "0.0.0.0:%d", port);
@@ -203,8 +204,10 @@ static void nngcat_can_call(void **state)
     proc_close(&cli);
     proc_start(&cli, &(struct proc_options){.argv = argv, .dir = dir});
     int code = proc_wait_exit(&cli, CLI_TIMEOUT_MS);
-    if (code == 127)
-        skip(); /* it is not installed: package nng-utils */
+    if (code == 127) {
+        printf("skipped: nngcat is missing (tools/setup --for ci)\n");
+        skip();
+    }
     if (code != 0 || !proc_has_line(&cli, "\\\"value\\\":\\\"1\\\""))
         fail_msg("exit code %d:\n%s", code, cli.log);
 }

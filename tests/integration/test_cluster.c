@@ -172,8 +172,7 @@ static void all_restart_in_turn_under_load(void **state)
         store ": " #f, f, set_up, tear_down, (void *)(uintptr_t)store                              \
     }
 
-/* An argument is a pattern of the tests to run. */
-int main(int argc, char **argv)
+int main(void)
 {
     const struct CMUnitTest tests[] = {
         ON("sqlite", nodes_find_each_other),
@@ -183,7 +182,5 @@ int main(int argc, char **argv)
         ON("sqlite", all_restart_in_turn_under_load),
         ON("postgres", all_restart_in_turn_under_load),
     };
-    if (argc > 1)
-        cmocka_set_test_filter(argv[1]);
     return cmocka_run_group_tests(tests, cluster_group_open, cluster_group_close);
 }

@@ -358,8 +358,7 @@ static void all_learn_of_a_death_and_a_return(void **state)
         store ": " #f, f, set_up_as, tear_down, (void *)(uintptr_t)store                           \
     }
 
-/* An argument is a pattern of the tests to run. */
-int main(int argc, char **argv)
+int main(void)
 {
     const struct CMUnitTest tests[] = {
         ON("sqlite", guardians_heal_crashes, set_up_guarded),
@@ -371,7 +370,5 @@ int main(int argc, char **argv)
         ON("postgres", a_long_pause_costs_the_lease, set_up_plain),
         ON("sqlite", all_learn_of_a_death_and_a_return, set_up_many),
     };
-    if (argc > 1)
-        cmocka_set_test_filter(argv[1]);
     return cmocka_run_group_tests(tests, cluster_group_open, cluster_group_close);
 }

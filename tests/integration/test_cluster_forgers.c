@@ -323,8 +323,7 @@ static void all_counts_are_right(void **state)
 
 #define ATTACK(name) cmocka_unit_test_setup_teardown(name, open_attack, close_attack)
 
-/* An argument is a pattern of the tests to run. */
-int main(int argc, char **argv)
+int main(void)
 {
     const struct CMUnitTest tests[] = {
         ATTACK(a_node_is_said_to_have_left),       ATTACK(a_name_is_said_to_have_its_last_run),
@@ -333,7 +332,5 @@ int main(int argc, char **argv)
         ATTACK(all_is_said_to_have_another_owner), ATTACK(partitions_come_that_nobody_gives),
         ATTACK(connections_are_used_up),           cmocka_unit_test(all_counts_are_right),
     };
-    if (argc > 1)
-        cmocka_set_test_filter(argv[1]);
     return cmocka_run_group_tests(tests, open_group, close_group);
 }

@@ -1,7 +1,7 @@
 /* Clusters on a network that fails: each node has a network namespace of its own, joined to the
  * others by a bridge, and nftables drop what is to be lost. The test's process moves into new
  * namespaces first, so that nothing of it is seen outside or stays behind. It needs root, ip and
- * nft (tools/setup --for test); without them the tests are skipped. */
+ * nft (tools/setup --for ci); without them the tests are skipped. */
 #include <sched.h>
 #include <setjmp.h>
 #include <signal.h>
@@ -306,8 +306,7 @@ static void watchers_miss_nothing_over_a_cut(void **state)
     onlookers_end(&onlookers, &c, 0);
 }
 
-/* An argument is a pattern of the tests to run. */
-int main(int argc, char **argv)
+int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(watchers_miss_nothing_over_a_cut, tear_down),
@@ -315,7 +314,5 @@ int main(int argc, char **argv)
         cmocka_unit_test_teardown(a_node_that_is_cut_off_is_replaced_and_comes_back, tear_down),
         cmocka_unit_test_teardown(one_way_loss_removes_once_at_most, tear_down),
     };
-    if (argc > 1)
-        cmocka_set_test_filter(argv[1]);
     return cmocka_run_group_tests(tests, open_group, close_group);
 }

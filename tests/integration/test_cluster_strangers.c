@@ -468,8 +468,7 @@ static void all_of_it_is_told_now_and_then(void **state)
     }
 }
 
-/* An argument is a pattern of the tests to run. */
-int main(int argc, char **argv)
+int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_second_node_of_a_name_is_refused),
@@ -481,7 +480,5 @@ int main(int argc, char **argv)
         cmocka_unit_test(what_was_said_before_changes_nothing),
         cmocka_unit_test(all_of_it_is_told_now_and_then),
     };
-    if (argc > 1)
-        cmocka_set_test_filter(argv[1]);
     return cmocka_run_group_tests(tests, open_group, close_group);
 }

@@ -74,7 +74,7 @@ static void nothing_is_missed_when_nodes_are_killed(void **state)
     onlookers_end(&onlookers, &c, NODES);
 }
 
-int main(int argc, char **argv)
+int main(void)
 {
     static char sqlite[] = "sqlite", postgres[] = "postgres";
 #define ON(store, name)                                                                            \
@@ -86,7 +86,5 @@ int main(int argc, char **argv)
         ON(sqlite, nothing_is_missed_when_nodes_are_killed),
         ON(postgres, nothing_is_missed_when_nodes_are_killed),
     };
-    if (argc > 1)
-        cmocka_set_test_filter(argv[1]);
     return cmocka_run_group_tests(tests, cluster_group_open, cluster_group_close);
 }

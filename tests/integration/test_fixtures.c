@@ -122,6 +122,7 @@ static void a_server_that_does_not_start_shows_its_log(void **state)
     int code = proc_wait_exit(&p, 2 * PROC_TIMEOUT_MS);
     if (code == 0) {
         proc_close(&p);
+        printf("skipped: no PostgreSQL server is installed (tools/setup --for test)\n");
         skip();
     }
     bool told = proc_has_line(&p, "no_such_setting") &&

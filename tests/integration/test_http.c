@@ -12,6 +12,7 @@
 
 #include "tests/integration/http_client.h"
 #include "tests/integration/node_proc.h"
+#include "tests/support/ports.h"
 
 /* last: cmocka wants the ones above */
 #include <cmocka.h>
@@ -50,7 +51,7 @@ static void write_file(const char *name, const char *text)
 static void start(const char *option, const char *value)
 {
     char probe_listen[32];
-    probes = proc_free_port();
+    probes = ports_reserve(3);
     snprintf(probe_listen, sizeof probe_listen, "127.0.0.1:%d", probes);
     node_start(&node, dir,
                (const char *const[]){"--kinds", NODE_COUNTER, "--store", "memory:", "--http-listen",

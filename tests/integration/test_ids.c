@@ -11,6 +11,7 @@
 
 #include "base/name.h"
 #include "tests/integration/node_proc.h"
+#include "tests/support/ports.h"
 #include "troupe/status.h"
 
 /* last: cmocka wants the ones above */
@@ -44,7 +45,7 @@ static int set_up(void **state)
 {
     (void)state;
     proc_temp_dir(dir);
-    snprintf(listen_on, sizeof listen_on, "127.0.0.1:%d", proc_free_port());
+    snprintf(listen_on, sizeof listen_on, "127.0.0.1:%d", ports_reserve(3));
     start_node();
     return 0;
 }

@@ -461,7 +461,7 @@ static void saves_that_hang_are_told(void **state)
     pg_fixture_close(&pg);
 }
 
-int main(int argc, char **argv)
+int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
@@ -478,7 +478,5 @@ int main(int argc, char **argv)
         TEST(a_postgres_that_comes_and_goes),
         TEST(saves_that_hang_are_told),
     };
-    if (argc > 1)
-        cmocka_set_test_filter(argv[1]);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,5 @@
 /* The five commands of docs/security.md, "From nothing to a cluster with TLS", as they stand there,
  * but on ports that are free. Then there are three nodes, and alice may read and nothing else. */
-#include <arpa/inet.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -12,6 +11,7 @@
 #include <unistd.h>
 
 #include "tests/integration/proc.h"
+#include "tests/support/ports.h"
 
 /* last: cmocka wants the ones above */
 #include <cmocka.h>
@@ -35,14 +35,7 @@ static struct proc shell = {.out = -1}, cli = {.out = -1};
 static bool are_free(int prefix)
 {
     for (int i = 0; i < 3 * NODES; i++) {
-        struct sockaddr_in addr = {.sin_family = AF_INET,
-                                   .sin_port =
-                                       htons((uint16_t)(prefix * 100 + 10 + i / 3 * 10 + i % 3)),
-                                   .sin_addr = {htonl(INADDR_LOOPBACK)}};
-        int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-        bool taken = bind(fd, (struct sockaddr *)&addr, sizeof addr) != 0;
-        close(fd);
-        if (taken)
+        if (!ports_try(prefix * 100 + 10 + i / 3 * 10 + i % 3))
             return false;
     }
     return true;
@@ -52,7 +45,7 @@ static int free_prefix(void)
 {
     int prefix;
     do
-        prefix = proc_free_port() / 100;
+        prefix = ports_reserve(1) / 100;
     while (!are_free(prefix));
     return prefix;
 }

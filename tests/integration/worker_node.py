@@ -4,7 +4,6 @@ import json
 import os
 import shutil
 import signal
-import subprocess
 import sys
 import tempfile
 import threading
@@ -13,7 +12,8 @@ import urllib.error
 import urllib.request
 
 BUILD = os.path.abspath(sys.argv[2])
-from http_node import free_address  # noqa: E402
+from children import Child, wait  # noqa: E402
+from ports import free_address  # noqa: E402
 from installed_tree import DEADLINE_S, fail, run, wait_ready  # noqa: E402, F401
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -22,18 +22,6 @@ SDK = os.path.join(HERE, "..", "..", "sdk", "python", "src")
 LOOK_S = 0.05
 NO_WORKERS, WRONG_KINDS = 7, 6  # exit codes
 NO_PROXY = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-
-
-def wait(what, condition):
-    """Wait until the condition is true, and return what it has returned."""
-    end = time.monotonic() + DEADLINE_S
-    while True:
-        value = condition()
-        if value:
-            return value
-        if time.monotonic() > end:
-            fail("%s: not within %d s" % (what, DEADLINE_S))
-        time.sleep(LOOK_S)
 
 
 def processes(folder):
@@ -81,7 +69,7 @@ class Node:
         if "--worker-listen" not in options:
             command += ["--worker", (worker or sys.executable + " " + WORKER + " {folder} " + mode).format(folder=self.folder)]
         with open(os.path.join(self.folder, "log"), "wb") as log:
-            self.process = subprocess.Popen(command, cwd=self.folder, stderr=log, env=dict(os.environ, PYTHONPATH=SDK, PYTHONDONTWRITEBYTECODE="1"))
+            self.process = Child(command, self.log, cwd=self.folder, stderr=log, env=dict(os.environ, PYTHONPATH=SDK, PYTHONDONTWRITEBYTECODE="1"))
         if starts:
             self.wait_ready()
 
@@ -194,7 +182,7 @@ class Load:
                     self.node.ask("e%d" % i, "put", {"n": self.counts[i]})
                 self.longest_s = max(self.longest_s, time.monotonic() - began)
                 self.counts[i] += 1
-        except (OSError, Refused, SystemExit) as failure:
+        except (OSError, Refused, SystemExit, AssertionError) as failure:
             self.failure = failure
 
     def __enter__(self):

@@ -12,7 +12,7 @@ import subprocess
 import sys
 import tempfile
 
-from http_node import free_address
+from ports import free_address
 from installed_tree import DEADLINE_S, fail, wait_ready
 
 SOURCE, BUILD = os.path.abspath(sys.argv[1]), os.path.abspath(sys.argv[2])

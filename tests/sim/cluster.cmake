@@ -29,12 +29,9 @@ troupe_test(test_cluster_history LABELS sim
 troupe_test(test_cluster_judge LABELS sim
   SOURCES ${cluster_dir}/test_cluster_judge.c
   LIBS cluster_sim)
-troupe_test(test_cluster_sim LABELS "sim;soak" TIMEOUT 1800
-  SOURCES ${cluster_dir}/test_cluster_sim.c
-  LIBS cluster_sim)
-if(TROUPE_SANITIZE)
-  target_compile_definitions(test_cluster_sim PRIVATE FEW_STORIES)
-endif()
+troupe_test(test_cluster_sim LABELS sim TIMEOUT 900 SOURCES ${cluster_dir}/test_cluster_sim.c LIBS cluster_sim)
+target_compile_definitions(test_cluster_sim PRIVATE FEW_STORIES)
+troupe_test(test_cluster_sim_soak TIMEOUT 1800 SOURCES ${cluster_dir}/test_cluster_sim.c LIBS cluster_sim)
 
 add_test(NAME cluster_sim_command COMMAND troupe-sim --seeds 1..3 --nodes 3)
 set_tests_properties(cluster_sim_command PROPERTIES LABELS sim TIMEOUT 60

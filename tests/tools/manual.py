@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """The man pages and completions that a build makes: they know each command and each option that --help names, and
-man, groff and the shells have nothing to say against them. A shell that is not here is left out, and named.
+man, groff and the shells have nothing to say against them. If a shell is missing, the rest is checked and the test counts as skipped.
 
     manual.py BUILD
 """
@@ -88,6 +88,9 @@ def check():
     here = [ask for ask in (bash, zsh, fish) if shutil.which(ask.__name__)]
     for ask in here:
         check_shell(ask, lines)
+    if len(here) < 3:
+        print("skipped: bash, zsh or fish is missing (tools/setup --for ci)")
+        sys.exit(77)
     print("%d pages; %d lines completed by %s" % (len(pages), len(lines), ", ".join(ask.__name__ for ask in here)))
 
 

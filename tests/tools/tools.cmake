@@ -30,3 +30,15 @@ add_test(NAME subproject COMMAND ${CMAKE_COMMAND} --fresh -G Ninja -S ${outer} -
 set_tests_properties(subproject PROPERTIES LABELS unit TIMEOUT 60
   PASS_REGULAR_EXPRESSION "install it, and use find_package\\(Troupe REQUIRED\\)")
 add_custom_target(subproject)
+
+# The README's two commands on bare systems. One runs as root, the other as a user with sudo.
+add_test(NAME fresh_debian_12 COMMAND ${CMAKE_SOURCE_DIR}/tools/check-fresh --release 12 --as user)
+add_test(NAME fresh_debian_13 COMMAND ${CMAKE_SOURCE_DIR}/tools/check-fresh --release 13 --as root)
+set_tests_properties(fresh_debian_12 fresh_debian_13 PROPERTIES TIMEOUT 2400 SKIP_RETURN_CODE 3 RUN_SERIAL ON)
+add_custom_target(fresh_debian_12)
+add_custom_target(fresh_debian_13)
+
+# CI gives only the latest changes to the static analyzer; this gives it every file.
+add_test(NAME static_analysis COMMAND nice -n 19 ${CMAKE_SOURCE_DIR}/tools/check-lint)
+set_tests_properties(static_analysis PROPERTIES TIMEOUT 3600)
+add_custom_target(static_analysis)

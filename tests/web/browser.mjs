@@ -14,7 +14,7 @@ let running;
 
 async function browser() {
   if (!running) {
-    const args = ["--no-sandbox", "--disable-dev-shm-usage"]; // containers have neither
+    const args = ["--disable-gpu"]; // drawing in software is cheaper than emulating a GPU
     running = await chromium.launch({ executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium", args });
     cleanup(() => running.close());
   }

@@ -1,10 +1,10 @@
 // Real nodes on loopback, with HTTP, and a store that they share. All are stopped at the end.
 import { spawn } from "node:child_process";
 import fs from "node:fs";
-import net from "node:net";
 import os from "node:os";
 import path from "node:path";
-import { cleanup, until } from "./harness.mjs";
+import { freePort } from "../../sdk/typescript/tests/ports.mjs";
+import { abort, cleanup, until } from "./harness.mjs";
 
 const build = path.resolve(process.env.TROUPE_BUILD ?? "build/release");
 // A node takes TROUPE_… for its settings.
@@ -13,16 +13,6 @@ const env = {
   TROUPE_SLOW_CALL: "0", // on a machine that does much else, a cluster is slow without being ill
   TROUPE_SLOW_COMMIT: "0",
 };
-
-function freePort() {
-  return new Promise((resolve, reject) => {
-    const server = net.createServer().on("error", reject);
-    server.listen(0, "127.0.0.1", () => {
-      const { port } = server.address();
-      server.close(() => resolve(port));
-    });
-  });
-}
 
 // Threads have children of their own.
 function childrenOf(pid) {
@@ -47,14 +37,14 @@ class Node {
     const command = ["--pdeathsig", "KILL", path.join(build, "bin", "troupe-node"), ...this.options];
     this.process = spawn("setpriv", command, { stdio: ["ignore", log, log], env });
     fs.closeSync(log);
+    this.process.once("exit", (code, signal) => {
+      if (!this.process.killed) abort(`${this.name} exited with ${signal ?? code}:\n${fs.readFileSync(this.log, "utf8")}`);
+    });
     return this.ready();
   }
 
   async ready() {
-    await until(() => {
-      if (this.process.exitCode !== null) throw new Error(`${this.name} has ended:\n${fs.readFileSync(this.log, "utf8")}`);
-      return fs.existsSync(this.readyFile);
-    }, `${this.name} serves`, 60000);
+    await until(() => fs.existsSync(this.readyFile), `${this.name} serves`, 60000);
   }
 
   // kill -9 of the node proper.

@@ -14,21 +14,19 @@ const build = path.resolve(process.env.TROUPE_BUILD ?? path.join(root, "build/re
 const troupe = path.join(build, "bin/troupe");
 let shop, address;
 
-function skip(why, code = 77) {
+function skip(why) {
   console.log(`skipped: ${why}`);
-  process.exit(code);
+  process.exit(77);
 }
 
 async function start() {
-  const { node } = process.versions;
-  if (parseInt(node) < 20) skip(`Node.js ${node} is too old: the package needs 20 or later, from https://nodejs.org`);
   if (!fs.existsSync(path.join(build, "share/troupe/typescript/package.json")))
-    skip("this build has no package for TypeScript: `cmake --build` says why", process.env.CI ? 1 : 77);
+    skip("this build has no package for TypeScript: `cmake --build` says why");
   const work = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-"));
   cleanup(() => fs.rmSync(work, { recursive: true }));
   shop = path.join(work, "shop");
   execFileSync(troupe, ["new-kind", "shop", "--typescript"], { cwd: work });
-  fs.symlinkSync(path.join(root, "sdk/typescript/node_modules/tsx"), path.join(shop, "node_modules/tsx")); // for Node.js 20
+  fs.symlinkSync(path.join(root, "sdk/typescript/node_modules/tsx"), path.join(shop, "node_modules/tsx")); // for Node.js before 22.18
   const dev = spawn(troupe, ["dev", "app.ts"], { cwd: shop, stdio: ["ignore", "pipe", "inherit"] });
   const end = new Promise((resolve) => dev.once("exit", resolve));
   cleanup(() => (dev.kill("SIGINT"), end));

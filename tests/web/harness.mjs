@@ -18,6 +18,12 @@ export function cleanup(undo) {
   cleanups.push(undo);
 }
 
+// Ends the whole run as failed: a process that all tests need has died.
+export function abort(why) {
+  console.log(why);
+  void undo().finally(() => process.exit(1));
+}
+
 async function within(ms, promise, what) {
   let timer;
   const late = new Promise((_, reject) => {

@@ -72,7 +72,7 @@ def missing(pooler=False):
     """Why there can be no such pair here; "": there can."""
     wanted = ["patroni", "etcd", "haproxy", "curl"] + ["pgbouncer"] * pooler
     lacking = [name for name in wanted if find(name) is None] + ["postgres"] * (programs() == "")
-    return lacking and "there is no %s here (tools/setup --for test installs it)" % " and no ".join(lacking) or ""
+    return lacking and "there is no %s here (tools/setup installs it)" % " and no ".join(lacking) or ""
 
 
 def find(name):

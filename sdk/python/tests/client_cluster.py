@@ -4,26 +4,24 @@ from __future__ import annotations
 
 import contextlib
 import os
-import random
 import shutil
 import signal
-import socket
 import sqlite3
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
-from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
+
+from children import Child, wait
+from ports import free_address
 
 from troupe import Client, Entity, Refused, Unanswered, durable, read, soon
 
 if TYPE_CHECKING:
     from typing_extensions import Self
 
-DEADLINE_S = 60
 needs_nodes = unittest.skipUnless(shutil.which("troupe-node"), "troupe-node is not on the PATH")
 
 
@@ -47,23 +45,6 @@ class Chat(Entity):
     def say(self, name: str, text: str) -> Any: ...
 
 
-def wait_for(condition: Callable[[], bool], what: str) -> None:
-    """Wait until it is so."""
-    end = time.monotonic() + DEADLINE_S
-    while not condition():
-        if time.monotonic() > end:
-            raise TimeoutError(f"after {DEADLINE_S} s {what} is not so")
-        time.sleep(0.01)
-
-
-def free_address() -> str:
-    """Return one that stays free: the system gives outgoing connections higher ports."""
-    while True:
-        port = random.randrange(20000, 32000)
-        with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
-            return f"127.0.0.1:{port}"
-
-
 def troupe(*words: str, folder: Path) -> str:
     """Run the command in a folder, and return what it prints."""
     return subprocess.run(
@@ -79,7 +60,7 @@ class Cluster:
         self.log = self.folder / "log"
         self.options = options
         self.addresses = [free_address() for _ in range(size)]
-        self.nodes: list[subprocess.Popen[bytes] | None] = [None] * size
+        self.nodes: list[Child | None] = [None] * size
 
     @property
     def address(self) -> str:
@@ -108,15 +89,14 @@ class Cluster:
         words += " --peer-listen 127.0.0.1:0 --gossip-listen 127.0.0.1:0 --guardian off"
         words += " --kinds counter.so,chat.so --store sqlite:store.db --log-level error"
         with self.log.open("ab") as log:
-            node = subprocess.Popen(
+            node = Child(
                 ["troupe-node", *words.split(), *self.options],
+                self.log,
                 cwd=self.folder,
                 stderr=log,
             )
         self.nodes[i] = node
-        wait_for(lambda: ready.exists() or node.poll() is not None, f"{name} ready")
-        if node.poll() is not None:
-            raise RuntimeError(f"{name} ended with {node.returncode}: {self.log.read_text()}")
+        wait(f"{name} is ready", ready.exists)
 
     def signal(self, i: int, number: signal.Signals) -> None:
         node = self.nodes[i]
@@ -155,4 +135,4 @@ class Cluster:
                     return False
                 return 0 < int(owned) < 4096
 
-        wait_for(lambda: all(map(owns, self.addresses)), "that the nodes share the partitions")
+        wait("that the nodes share the partitions", lambda: all(map(owns, self.addresses)))

@@ -7,19 +7,21 @@ from __future__ import annotations
 
 import json
 import os
+import select
 import socket
 import subprocess
 import sys
 import tempfile
 import threading
 from collections import deque
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
+
+from children import Child, wait
 
 PATIENCE = 30  # s, after which something has gone wrong
 SOURCE = Path(__file__).parent.parent / "src"
-T = TypeVar("T")
 
 
 class Refused(Exception):
@@ -49,23 +51,34 @@ class Node:
         self.printed = ""
         self.process = self.start(*files)
         if welcome:
-            self.accept()
+            try:
+                self.accept()
+            except BaseException:
+                self.process.kill()
+                self.close()
+                raise
 
     # ---- the process ----
 
-    def start(self, *files: str | Path, options: Iterable[str] = ()) -> subprocess.Popen[str]:
+    def start(self, *files: str | Path, options: Iterable[str] = ()) -> Child:
         """Start a worker process, whose output is gathered."""
-        process = subprocess.Popen(
+        process = Child(
             [sys.executable, "-m", "troupe", *map(str, files), *options],
+            self._all_printed,
             env={**os.environ, "PYTHONPATH": str(SOURCE), "TROUPE_WORKER_SOCKET": self.address},
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,
         )
-        threading.Thread(target=self._gather, args=(process,), daemon=True).start()
+        self._gatherer = threading.Thread(target=self._gather, args=(process,), daemon=True)
+        self._gatherer.start()
         return process
 
-    def _gather(self, process: subprocess.Popen[str]) -> None:
+    def _all_printed(self) -> str:
+        self._gatherer.join(PATIENCE)
+        return self.printed
+
+    def _gather(self, process: Child) -> None:
         assert process.stdout is not None
         for line in process.stdout:
             self.printed += line
@@ -73,7 +86,7 @@ class Node:
 
     def accept(self, welcome: bool = True) -> None:
         """Take the worker's connection, and its hello."""
-        self.door.settimeout(PATIENCE)
+        wait("the worker connects", lambda: select.select([self.door], [], [], 0.05)[0])
         self.link, _ = self.door.accept()
         self.link.settimeout(PATIENCE)
         self.input = self.link.makefile("rb")
@@ -198,13 +211,3 @@ class Node:
                 del self.plans[entity, kind, name]
             self.run(entity, self.request(name, kind, None, **request))
         self.now_ms = until
-
-
-def until(condition: Callable[[], T]) -> T:
-    """Wait for a condition, and return its value."""
-    over = threading.Event()
-    for _ in range(PATIENCE * 100):
-        if value := condition():
-            return value
-        over.wait(0.01)
-    raise AssertionError("this has not come true in time")

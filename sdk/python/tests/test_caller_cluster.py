@@ -6,7 +6,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from client_cluster import Cluster, needs_nodes, wait_for
+from children import wait
+from client_cluster import Cluster, needs_nodes
 
 from troupe import Client, Entity, PermissionDenied, durable, read
 
@@ -58,7 +59,7 @@ class OnRealNodes(unittest.TestCase):
             Client(cluster.addresses[0], token=TOKENS["ann"]) as ann,
             Client(cluster.addresses[1], token=TOKENS["bob"]) as bob,
         ):
-            wait_for(lambda: shares(ann), "both nodes have partitions")
+            wait("both nodes have partitions", lambda: shares(ann))
             for i in range(RELAYS):
                 for name, client in (("ann", ann), ("bob", bob)):
                     self.assertEqual(f"{name} token", client(Relay, f"a{i}").who())
@@ -66,5 +67,5 @@ class OnRealNodes(unittest.TestCase):
             with self.assertRaises(PermissionDenied):
                 ann(Relay, "b0").inner()
             for relay in (ann(Relay, f"b{i}") for i in range(RELAYS)):
-                wait_for(lambda relay=relay: len(relay.all()) == 6, "all messages have come")  # type: ignore[misc]
+                wait("all messages have come", lambda relay=relay: len(relay.all()) == 6)  # type: ignore[misc]
                 self.assertEqual(["ann token+"] * 3 + ["bob token+"] * 3, relay.all())

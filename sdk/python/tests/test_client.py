@@ -10,6 +10,7 @@ import unittest
 from unittest import mock
 
 from client_mock import Asked, MockNode, Told
+from ports import free_port
 
 from troupe import errors
 from troupe.client import AsyncClient, Unanswered, link, nodes, rpc
@@ -34,11 +35,6 @@ class Script:
     async def __call__(self, call: Asked) -> Told | None:
         self.asked.append(call)
         return self.told.pop(0) if len(self.told) > 1 else self.told[0]
-
-
-def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        return int(server.getsockname()[1])
 
 
 class Calls(unittest.IsolatedAsyncioTestCase):

@@ -11,7 +11,8 @@ import unittest
 from pathlib import Path
 from typing import Any
 
-from client_cluster import DEADLINE_S, Chat, Cluster, Counter, needs_nodes, troupe
+from children import DEADLINE_S
+from client_cluster import Chat, Cluster, Counter, needs_nodes, troupe
 
 from troupe import errors
 from troupe.client import AsyncClient, Client, Unanswered
@@ -165,12 +166,15 @@ class Keys(WithNodes):
             with self.subTest(why), self.assertRaisesRegex(Unanswered, why):
                 client(Counter, "a").read()
 
-    @unittest.skipIf(sys.version_info < (3, 13), "ssl has no pre-shared keys before Python 3.13")
     def test_a_secret(self) -> None:
         secret, wrong = self.folder / "secret", self.folder / "wrong"
         for path, text in ((secret, "s" * 64), (wrong, "w" * 64)):
             path.write_text(text)
             path.chmod(0o600)
+        if sys.version_info < (3, 13):  # ssl has no pre-shared keys
+            with self.assertRaisesRegex(Exception, "needs Python 3.13"):
+                Client("127.0.0.1:1", cluster_secret_file=secret)
+            return
         cluster = self.cluster(1, "--cluster-secret-file", "secret", folder=self.folder)
         with Client(cluster.address, cluster_secret_file=secret) as client:
             self.assertEqual(client(Counter, "a").incr(), {"value": "1"})

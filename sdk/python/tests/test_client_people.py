@@ -17,7 +17,8 @@ from typing import Any
 from unittest import mock
 
 import client_cluster
-from client_cluster import Cluster, needs_nodes, wait_for
+from children import wait
+from client_cluster import Cluster, needs_nodes
 from client_mock import Asked, MockNode, Told
 
 from troupe import errors
@@ -190,13 +191,13 @@ class WithANode(unittest.TestCase):
                     return True
                 return False
 
-            wait_for(is_refused, "that the file's token has ended")
+            wait("that the file's token has ended", is_refused)
             file.write_text(self.sign())
             self.assertFalse(is_refused())
             for watch in watches:
                 texts = (news.event["text"] for news in watch if news.event)
                 self.assertEqual(list(itertools.islice(texts, len(said))), said)
-            wait_for(lambda: said[-1] in printed.read_text(), "that the command has heard all")
+            wait("that the command has heard all", lambda: said[-1] in printed.read_text())
 
     def test_a_user_has_his_own_rights(self) -> None:
         with self.assertRaisesRegex(errors.PermissionDenied, "bob"):

@@ -9,7 +9,8 @@ import unittest
 from contextlib import closing
 from pathlib import Path
 
-from node import SOURCE, Node, until
+from children import wait
+from node import SOURCE, Node
 
 # Texts of files, each with what the command says of it.
 MISTAKES = {
@@ -104,7 +105,7 @@ class Command(unittest.TestCase):
             node.accept(welcome=False)
             node.send({"refused": "another worker has other kinds"})
             self.assertEqual(1, node.process.wait(10))
-            until(lambda: "another worker has other kinds" in node.printed)
+            wait("the output", lambda: "another worker has other kinds" in node.printed)
 
 
 if __name__ == "__main__":

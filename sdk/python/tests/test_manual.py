@@ -11,8 +11,10 @@ from concurrent.futures import ThreadPoolExecutor
 from http.client import HTTPConnection
 from pathlib import Path
 
-from client_cluster import DEADLINE_S, Cluster, free_address, needs_nodes, troupe, wait_for
+from children import DEADLINE_S, wait
+from client_cluster import Cluster, needs_nodes, troupe
 from manual import Page
+from ports import free_address
 
 from troupe import (
     AsyncClient,
@@ -100,10 +102,10 @@ class Manual(unittest.TestCase):
     def test_messages(self) -> None:
         other = self.client(Page, "other")
         self.page().tell(page="other", text="hello")
-        wait_for(lambda: other.all() == ["hello"] * 2, "that both have come")
+        wait("that both have come", lambda: other.all() == ["hello"] * 2)
         self.page().tell(page="other", text="")
         why = ["page/other write: NOT_FOUND there is no text"]
-        wait_for(lambda: self.page().all() == why, "that the sender hears of it")
+        wait("that the sender hears of it", lambda: self.page().all() == why)
 
     def test_asking(self) -> None:
         one, other = self.page(), self.client(Page, "asked")
@@ -115,7 +117,7 @@ class Manual(unittest.TestCase):
     def test_reminders_and_timers(self) -> None:
         self.page().plan(text="a reminder", after=0.1)
         both = ["a reminder", "a timer"]
-        wait_for(lambda: sorted(self.page().all()) == both, "that both are due")
+        wait("that both are due", lambda: sorted(self.page().all()) == both)
 
     def test_states(self) -> None:
         self.page().write("first")
@@ -141,12 +143,12 @@ class Manual(unittest.TestCase):
             self.page().write("second")
             self.assertEqual("second", next(watch).event)
         self.client(Page, "news").write("rain")
-        wait_for(lambda: self.page().all()[-1] == "page:news: rain", "that the event has come")
+        wait("that the event has come", lambda: self.page().all()[-1] == "page:news: rain")
 
     def test_an_answer_that_comes_later(self) -> None:
         with ThreadPoolExecutor(1) as thread:
             answer = thread.submit(self.page().wait)
-            wait_for(lambda: self.page().let_go("now") == 1, "that somebody waits")
+            wait("that somebody waits", lambda: self.page().let_go("now") == 1)
             self.assertEqual("now", answer.result())
 
     def test_requests_to_copy(self) -> None:

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import http.client
 import os
-import socket
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
-from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
+
+from children import Child, wait
+from ports import free_port
 
 from troupe import Client, ResourceExhausted
 
@@ -50,12 +50,6 @@ class Door(Entity):
 """
 
 
-def free_port() -> int:
-    with socket.socket() as taken:
-        taken.bind(("127.0.0.1", 0))
-        return int(taken.getsockname()[1])
-
-
 class Shares(unittest.TestCase):
     def setUp(self) -> None:
         folder = tempfile.TemporaryDirectory()
@@ -83,12 +77,12 @@ class Shares(unittest.TestCase):
             "log-level": "error",
         }
         words = [f"--{name}={value}" for name, value in settings.items()]
-        self.node = subprocess.Popen(["troupe-node", *words], cwd=self.work)
+        self.node = Child(["troupe-node", *words], cwd=self.work)
         self.addCleanup(self.stop)
         self.tokens = {
             name: self.command("token", "sign", "--for", name) for name in ("ann", "bob", "shop")
         }
-        self.until((self.work / "ready").exists)
+        wait("the node is ready", (self.work / "ready").exists)
 
     def stop(self) -> None:
         self.node.terminate()
@@ -97,12 +91,6 @@ class Shares(unittest.TestCase):
     def command(self, *words: str) -> str:
         done = subprocess.run(["troupe", *words], cwd=self.work, capture_output=True, check=True)
         return done.stdout.decode().strip()
-
-    def until(self, holds: Callable[[], bool]) -> None:
-        end = time.monotonic() + PATIENCE
-        while not holds():
-            self.assertLess(time.monotonic(), end, "it does not come about")
-            time.sleep(0.02)
 
     def client(self, name: str) -> Client:
         client = Client(f"127.0.0.1:{self.port}", token=self.tokens[name], timeout=PATIENCE)
@@ -126,7 +114,7 @@ class Shares(unittest.TestCase):
                 pool.submit(self.http, "ann", "/v1/call/door/1/knock?timeout_ms=30000", "POST"),
             ]
             try:
-                self.until(lambda: bob.call("door/1", "count") == CALLS_MAX)
+                wait("the limit applies", lambda: bob.call("door/1", "count") == CALLS_MAX)
                 for caller in (ann, shop.as_user("ann")):
                     with self.assertRaisesRegex(ResourceExhausted, "ann has 3 .*user-calls-max"):
                         caller.call("door/2", "count", timeout=1)
@@ -138,7 +126,7 @@ class Shares(unittest.TestCase):
         self.assertEqual(slow[2].result().status, 200)
         self.assertEqual(ann.call("door/1", "count"), 0)
         counted = b"\ntroupe_user_limit_refusals_total 3\n"
-        self.until(lambda: counted in self.http("shop", "/metrics").read())
+        wait("the limit applies", lambda: counted in self.http("shop", "/metrics").read())
 
     def test_by_default_one_user_does_not_fill_a_worker(self) -> None:
         ann, bob = self.client("ann"), self.client("bob")
@@ -146,7 +134,9 @@ class Shares(unittest.TestCase):
             slow = [pool.submit(ann.call, f"door/{i}", "doze") for i in range(WORKER_SLOTS + 1)]
             try:
                 refused = b"\ntroupe_user_limit_refusals_total 0\n"
-                self.until(lambda: refused not in self.http("shop", "/metrics").read())
+                wait(
+                    "the limit applies", lambda: refused not in self.http("shop", "/metrics").read()
+                )
                 self.assertEqual(bob.call("door/bob", "count"), 0)
                 self.assertFalse(any(call.done() and not call.exception() for call in slow))
             finally:
@@ -167,6 +157,6 @@ class Shares(unittest.TestCase):
             for _ in range(CONNECTIONS_MAX + 1):
                 self.assertEqual(self.http("shop", watch).status, 200)
             self.assertEqual(ann.call("door/1", "count"), 0)
-        self.until(lambda: self.http("ann", watch).status == 200)
+        wait("the limit applies", lambda: self.http("ann", watch).status == 200)
         ann.close()
-        self.until(lambda: self.http("ann", watch).status == 200)
+        wait("the limit applies", lambda: self.http("ann", watch).status == 200)

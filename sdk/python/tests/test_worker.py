@@ -7,7 +7,8 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
-from node import Node, Refused, until
+from children import wait
+from node import Node, Refused
 
 TROUBLE = Path(__file__).parent / "trouble.py"
 
@@ -354,7 +355,7 @@ class Life(unittest.TestCase):
             node.call("plain/a", "talk")
             said = [[1, "info", "printed"], [1, "info", "told 0"], [1, "warn", "warned"]]
             self.assertEqual(said, node.logs)
-            until(lambda: "from a thread\n" in node.printed)
+            wait("the output", lambda: "from a thread\n" in node.printed)
 
     def test_pings_and_messages_of_newer_nodes(self) -> None:
         with closing(Node(TROUBLE)) as node:
@@ -399,7 +400,7 @@ class Life(unittest.TestCase):
             with self.assertRaises(EOFError):
                 node.call("plain/a", "abort")
             self.assertEqual(-signal.SIGABRT, node.process.wait(10))
-            until(lambda: "in abort" in node.printed)
+            wait("the output", lambda: "in abort" in node.printed)
 
 
 if __name__ == "__main__":

@@ -6,7 +6,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { Client } from "../src/client/index.ts";
-import { Cluster, lacksNodes, newFolder, waitFor } from "./client_cluster.ts";
+import { until } from "./children.ts";
+import { Cluster, lacksNodes, newFolder } from "./client_cluster.ts";
 import { kinds } from "./node.ts";
 
 const MAIN = fileURLToPath(new URL("../dist/worker/main.js", import.meta.url));
@@ -55,7 +56,7 @@ test("name, claims and impersonation reach handlers on either node", { skip: lac
       const heard = () => client.call(`relay/${to}`, "all");
       assert.deepEqual(await client.call(`relay/${i}`, "who"), { ...caller, onBehalf: false });
       await client.call(`relay/${i}`, "relay", { to });
-      await waitFor(async () => (await heard()).length === 3, "that all messages have come");
+      await until(async () => (await heard()).length === 3, "that all messages have come");
       assert.deepEqual(await heard(), Array(3).fill({ ...caller, onBehalf: true }));
     }
   }

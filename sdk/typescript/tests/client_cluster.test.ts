@@ -3,12 +3,13 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterEach, suite, test } from "node:test";
+import { afterEach, describe, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { promisify } from "node:util";
 import { Client, type ClientOptions } from "../src/client/index.ts";
 import { Refused, Unanswered } from "../src/errors.ts";
-import { Cluster, DEADLINE_MS, lacksNodes, newFolder, troupe as run } from "./client_cluster.ts";
+import { DEADLINE_MS } from "./children.ts";
+import { Cluster, lacksNodes, newFolder, troupe as run } from "./client_cluster.ts";
 
 /** The kinds of `apps/counter` and `apps/chat`, as callers see them. */
 interface Kinds {
@@ -39,7 +40,7 @@ function client(cluster: Cluster, options?: ClientOptions): Client<Kinds> {
 
 const refused = (status: string) => (error: unknown) => error instanceof Refused && error.status === status;
 
-suite("one node", { skip: lacksNodes }, () => {
+describe("one node", { skip: lacksNodes }, () => {
   test("calls", async () => {
     const troupe = client(await startCluster(1));
     const counter = troupe.get("counter", "a/ü");
@@ -79,7 +80,7 @@ suite("one node", { skip: lacksNodes }, () => {
   });
 });
 
-suite("three nodes", { skip: lacksNodes }, () => {
+describe("three nodes", { skip: lacksNodes }, () => {
   test("each call counts once while nodes are killed", async () => {
     const cluster = await startCluster(3);
     const troupe = client(cluster, { timeout: DEADLINE_MS });
@@ -123,7 +124,7 @@ suite("three nodes", { skip: lacksNodes }, () => {
   });
 });
 
-suite("keys", { skip: lacksNodes }, () => {
+describe("keys", { skip: lacksNodes }, () => {
   const filesOf = (folder: string, name: string) => ({
     tlsCa: join(folder, "ca.pem"),
     tlsCert: join(folder, `${name}.pem`),

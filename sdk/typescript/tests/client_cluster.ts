@@ -2,13 +2,11 @@
 import { execFileSync, spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { setTimeout as pause } from "node:timers/promises";
 import { Client } from "../src/client/index.ts";
-
-export const DEADLINE_MS = 60_000;
+import { need, release, until } from "./children.ts";
+import { freePort } from "./ports.mjs";
 
 /** Says why there can be no real node; false: there can. */
 export const lacksNodes = (process.env["PATH"] ?? "")
@@ -17,28 +15,8 @@ export const lacksNodes = (process.env["PATH"] ?? "")
   ? false
   : "troupe-node is not on the PATH";
 
-/** Waits until something is so. */
-export async function waitFor(condition: () => unknown, what: string): Promise<void> {
-  const end = performance.now() + DEADLINE_MS;
-  while (!(await condition())) {
-    if (performance.now() > end) throw new Error(`after ${DEADLINE_MS / 1000} s ${what} is not so`);
-    await pause(10);
-  }
-}
-
-/** Returns an address that stays free: the system gives outgoing connections higher ports. */
-export async function freeAddress(): Promise<string> {
-  for (;;) {
-    const port = 20_000 + Math.floor(Math.random() * 12_000);
-    const server = createServer();
-    const isFree = await new Promise<boolean>((resolve) =>
-      server.once("error", () => resolve(false)).listen(port, "127.0.0.1", () => resolve(true)),
-    );
-    if (!isFree) continue;
-    await new Promise((resolve) => server.close(resolve));
-    return `127.0.0.1:${port}`;
-  }
-}
+/** Reserves a port, and returns it as HOST:PORT. */
+export const freeAddress = async () => `127.0.0.1:${await freePort()}`;
 
 /** Returns a new folder for nodes and their files. */
 export const newFolder = () => mkdtempSync(join(tmpdir(), "troupe-"));
@@ -94,15 +72,15 @@ export class Cluster {
     });
     closeSync(log);
     this.#nodes[i] = node;
-    await waitFor(() => existsSync(ready) || node.exitCode !== null, `${name} ready`);
-    if (node.exitCode !== null)
-      throw new Error(`${name} ended with ${node.exitCode}: ${readFileSync(join(this.folder, "log"), "utf8")}`);
+    need(node, () => readFileSync(join(this.folder, "log"), "utf8"));
+    await until(() => existsSync(ready), `the start of ${name}`);
   }
 
   /** Ends a node without a warning. */
   async kill(i: number): Promise<void> {
     const node = this.#nodes[i];
     this.#nodes[i] = undefined;
+    if (node) release(node);
     if (!node || node.exitCode !== null || node.signalCode !== null) return;
     const over = once(node, "exit");
     node.kill("SIGKILL");
@@ -122,7 +100,7 @@ export class Cluster {
       const owned = Number(status?.partitions_owned);
       return owned > 0 && owned < 4096;
     };
-    await waitFor(
+    await until(
       async () => (await Promise.all(this.#addresses.map(owns))).every(Boolean),
       "that nodes share partitions",
     );

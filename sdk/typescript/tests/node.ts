@@ -6,44 +6,21 @@ import { type AddressInfo, createServer, type Server, type Socket } from "node:n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { need, release, soon } from "./children.ts";
 
-const PATIENCE = 30_000; // ms, after which something has gone wrong
 const MAIN = fileURLToPath(new URL("../dist/worker/main.js", import.meta.url));
 
 export type Result = [keep: string, reply: any, state: any, effects: any[][]];
 type Call = [type: string, name: string, request: unknown, now: number, random: number, extra: object];
 
-/** Returns the options of tests that need one of Troupe's programs: without it they are skipped, but not in CI. */
+/** Returns the options of tests that need one of Troupe's programs: without it they are skipped. */
 export function needs(program: string): { skip: string | false } {
-  const isThere = spawnSync(program, ["--version"]).status === 0 || Boolean(process.env["CI"]);
-  return { skip: isThere ? false : `${program} is not on the PATH` };
+  return { skip: spawnSync(program, ["--version"]).status === 0 ? false : `${program} is not on the PATH` };
 }
 
 /** Returns the path of a file of kinds beside this one. */
 export function kinds(file: string): string {
   return fileURLToPath(new URL(`kinds/${file}`, import.meta.url));
-}
-
-/** Waits for something, and fails when it takes too long. */
-export async function soon<T>(wait: Promise<T>, what: () => string): Promise<T> {
-  let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`this has not come in time: ${what()}`)), PATIENCE);
-  });
-  try {
-    return await Promise.race([wait, late]);
-  } finally {
-    clearTimeout(timer);
-  }
-}
-
-/** Waits until a condition is true. */
-export async function until(condition: () => boolean, what: () => string): Promise<void> {
-  const end = Date.now() + PATIENCE;
-  while (!condition()) {
-    if (Date.now() > end) throw new Error(`this has not come true in time: ${what()}`);
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
 }
 
 /** Starts a worker for some files, and is its node. */
@@ -72,7 +49,13 @@ export class Node {
     const node = new Node();
     await node.listen();
     node.launch(words);
-    await node.accept();
+    try {
+      await node.accept();
+    } catch (error) {
+      node.process.kill("SIGKILL");
+      await node.close(); // an open server would keep the test program running
+      throw error;
+    }
     return node;
   }
 
@@ -95,7 +78,9 @@ export class Node {
 
   /** Takes the worker's connection, and its hello. */
   async accept(): Promise<void> {
-    const [link] = (await soon(once(this.#door, "connection"), () => `a connection\n${this.printed}`)) as [Socket];
+    need(this.process, () => this.printed);
+    const connection = soon(once(this.#door, "connection"), () => `a connection\n${this.printed}`);
+    const [link] = (await connection.finally(() => release(this.process))) as [Socket];
     this.#link = link;
     this.#rest = Buffer.alloc(0);
     link.on("data", (data: Buffer) => this.#take(data));

@@ -2,13 +2,14 @@
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { read } from "../src/values.ts";
-import { kinds, needs, until } from "./node.ts";
+import { need, release, until } from "./children.ts";
+import { kinds, needs } from "./node.ts";
+import { freePort } from "./ports.mjs";
 
 const folder = mkdtempSync(join(tmpdir(), "troupe-"));
 const main = fileURLToPath(new URL("../dist/worker/main.js", import.meta.url));
@@ -16,15 +17,6 @@ let node: ChildProcess;
 let port = 0;
 
 const log = () => readFileSync(join(folder, "log"), "utf8");
-
-/** Returns a port that is free. */
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await new Promise((resolve) => server.once("listening", resolve));
-  const { port } = server.address() as { port: number };
-  await new Promise((resolve) => server.close(resolve));
-  return port;
-}
 
 /** Starts the node, and waits until it serves. */
 async function start(): Promise<void> {
@@ -43,11 +35,13 @@ async function start(): Promise<void> {
     "--worker",
     worker,
   ]);
-  await until(() => existsSync(ready) || node.exitCode !== null, log);
-  assert.equal(node.exitCode, null, log());
+  need(node, log);
+  await until(() => existsSync(ready), log);
 }
 
 async function stop(signal: NodeJS.Signals): Promise<void> {
+  release(node);
+  if (node.exitCode !== null || node.signalCode !== null) return;
   const end = new Promise((resolve) => node.once("exit", resolve));
   node.kill(signal);
   await end;

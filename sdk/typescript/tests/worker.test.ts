@@ -4,13 +4,16 @@ import { execFileSync } from "node:child_process";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
+import { fileURLToPath } from "node:url";
 import { z } from "zod";
 import { read, write } from "../src/values.ts";
 import { hintFor } from "../src/worker/hints.ts";
 import { jsonSchemaLike, jsonSchemaOf } from "../src/worker/jsonschema.ts";
-import { kinds, Node, until } from "./node.ts";
+import { until } from "./children.ts";
+import { kinds, Node } from "./node.ts";
 import { values } from "./random.ts";
 
+const HERE = fileURLToPath(new URL(".", import.meta.url));
 const TROUBLE = kinds("trouble.ts");
 
 /** Returns an expression for a line of that file, by what is in it. */
@@ -507,9 +510,9 @@ describe("how workers begin and end", () => {
 
   test("faults of compiled files are shown in their sources", async () => {
     const node = new Node();
-    const folder = join(import.meta.dirname, "kinds", `${process.pid}.js`);
+    const folder = join(HERE, "kinds", `${process.pid}.js`);
     try {
-      const tsc = join(import.meta.dirname, "../node_modules/.bin/tsc");
+      const tsc = join(HERE, "../node_modules/.bin/tsc");
       const options =
         "--rootDir ROOT --outDir X --sourceMap --noCheck --module nodenext --target es2022 --ignoreConfig";
       execFileSync(tsc, [...options.replace("ROOT", kinds("")).replace("X", folder).split(" "), TROUBLE]);
@@ -554,7 +557,7 @@ describe("how workers begin and end", () => {
       "throw new Error('too early')": /app\.ts: Error: too early\n +at .*app\.ts:1:7/,
       "let x = ;": /app\.ts[^]*Expression expected|app\.ts.*Unexpected/,
     };
-    const file = join(import.meta.dirname, "kinds", `${process.pid}.app.ts`);
+    const file = join(HERE, "kinds", `${process.pid}.app.ts`);
     t.after(() => rmSync(file, { force: true }));
     for (const [code, text] of Object.entries(cases)) {
       writeFileSync(file, code);
@@ -579,7 +582,7 @@ describe("how workers begin and end", () => {
       "import { Calls } from 'troupe'": /if Calls is a type, write `import { type Calls }`/,
       "let x;\nlet y = ;": /app\.mjs:2\nlet y = ;\n +\^\n+SyntaxError: Unexpected token/,
     };
-    const file = join(import.meta.dirname, "kinds", `${process.pid}.app.mjs`);
+    const file = join(HERE, "kinds", `${process.pid}.app.mjs`);
     t.after(() => rmSync(file, { force: true }));
     for (const [code, text] of Object.entries(cases)) {
       writeFileSync(file, code);

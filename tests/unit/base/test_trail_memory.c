@@ -276,8 +276,10 @@ static void the_writer_may_die_at_any_instruction(void **state)
     if (child == 0)
         write_stages();
     assert_int_equal(waitpid(child, &status, 0), child);
-    if (!WIFSTOPPED(status))
-        skip(); /* this system allows no tracing */
+    if (!WIFSTOPPED(status)) {
+        print_message("skipped: this system does not allow ptrace\n");
+        skip();
+    }
     bool sound = true;
     do {
         struct trail_reader r = read_all(w.memory, w.bytes, found);

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "status.pb-c.h"
+#include "tests/support/ports.h"
 #include "tests/unit/client/fake_node.h"
 #include "tools/cli/cli.h"
 #include "tools/cli/duration.h"
@@ -528,7 +529,7 @@ static void errors_have_their_exit_codes(void **state)
     assert_int_equal(RUN(f, command_call, "call", "venue/1", "x", "--timeout"), EXIT_USAGE);
     assert_non_null(strstr(f->err, "needs a value"));
     char address[32];
-    snprintf(address, sizeof address, "127.0.0.1:%d", fake_free_port());
+    snprintf(address, sizeof address, "127.0.0.1:%d", ports_reserve(1));
     assert_int_equal(RUN(f, command_get, "get", "venue/1", "--timeout=200ms", "--node", address),
                      EXIT_UNREACHED);
     assert_non_null(strstr(f->err, "is it running?"));
@@ -873,7 +874,7 @@ static void load_stops_when_nobody_answers(void **state)
     for (int i = 0; i < 5000; i++)
         fprintf(file, "{\"entity\": \"venue/%d\", \"method\": \"echo\"}\n", i);
     fclose(file);
-    snprintf(address, sizeof address, "127.0.0.1:%d", fake_free_port());
+    snprintf(address, sizeof address, "127.0.0.1:%d", ports_reserve(1));
     assert_int_equal(RUN(f, command_load, "load", path, "--node", address, "--timeout", "200ms",
                          "--batch", "10", "--in-flight", "4"),
                      EXIT_UNREACHED);

@@ -182,13 +182,6 @@ int fake_listen(int port, int *bound_port)
     return fd;
 }
 
-int fake_free_port(void)
-{
-    int port;
-    close(fake_listen(0, &port));
-    return port;
-}
-
 static int listen_unix(const char *path)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};

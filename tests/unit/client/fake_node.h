@@ -37,8 +37,6 @@ void fake_node_stop(struct fake_node *node);
 
 /* A listening socket on a free port of the loopback interface, and its number. */
 int fake_listen(int port, int *bound_port);
-/* A port of the loopback interface that nobody listens on just now. */
-int fake_free_port(void);
 
 /* True on a thread that is the fake node's. */
 extern _Thread_local bool fake_node_thread;

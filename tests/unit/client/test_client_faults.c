@@ -16,6 +16,7 @@
 
 #include "client/engine.h"
 #include "fake_node.h"
+#include "tests/support/ports.h"
 #include "troupe/client.h"
 
 enum { SEEN_MAX = 4096, WAIT_MS = 20000 };
@@ -394,7 +395,7 @@ static void nobody_there_is_said_so(void **state)
 {
     (void)state;
     char address[64];
-    snprintf(address, sizeof address, "127.0.0.1:%d", fake_free_port());
+    snprintf(address, sizeof address, "127.0.0.1:%d", ports_reserve(1));
     struct troupe_client *client = open_client(address, 0, 0);
     struct troupe_batch *batch = troupe_batch_new(client);
     add(batch, "x", 0);
@@ -436,7 +437,7 @@ static void a_node_that_comes_late_gets_what_waits(void **state)
 {
     (void)state;
     char address[64];
-    int port = fake_free_port();
+    int port = ports_reserve(1);
     snprintf(address, sizeof address, "127.0.0.1:%d", port);
     struct script script = {0};
     struct answered answered = {0};
@@ -474,7 +475,7 @@ static void a_node_that_was_of_use_is_waited_for_as_at_first(void **state)
 {
     (void)state;
     char address[64];
-    int port = fake_free_port();
+    int port = ports_reserve(1);
     snprintf(address, sizeof address, "127.0.0.1:%d", port);
     struct script script = {.actions = {FAKE_REPLY, FAKE_HANG_UP}};
     struct troupe_client *client = open_client(address, 0, 0);
@@ -500,7 +501,7 @@ static void the_next_address_is_tried(void **state)
 {
     struct fixture *f = *state;
     char addresses[128];
-    snprintf(addresses, sizeof addresses, "127.0.0.1:%d, %s", fake_free_port(),
+    snprintf(addresses, sizeof addresses, "127.0.0.1:%d, %s", ports_reserve(1),
              fake_node_address(f->node));
     struct troupe_client *client = open_client(addresses, 0, 0);
     struct troupe_batch *batch = troupe_batch_new(client);
@@ -576,7 +577,7 @@ static void the_queue_is_bounded(void **state)
 {
     (void)state;
     char address[64];
-    snprintf(address, sizeof address, "127.0.0.1:%d", fake_free_port());
+    snprintf(address, sizeof address, "127.0.0.1:%d", ports_reserve(1));
     struct troupe_client *client = open_client(address, 2, 3);
     struct troupe_batch *batches[8];
     struct answered answered = {0};

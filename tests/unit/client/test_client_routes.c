@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "fake_troop.h"
+#include "tests/support/ports.h"
 #include "troupe/client.h"
 
 enum { WAIT_MS = 20000, IDS = 64 };
@@ -341,7 +342,7 @@ static void advertise_port(struct fake_troop *troop, unsigned i, int port)
 static void an_address_where_nobody_listens_does_no_harm(void **state)
 {
     struct fixture *f = *state;
-    advertise_port(&f->troop, 1, fake_free_port());
+    advertise_port(&f->troop, 1, ports_reserve(1));
     unsigned forwards = fake_troop_forwards(&f->troop);
     for (unsigned round = 0; round < 50; round++)
         call_all(f);

@@ -12,6 +12,7 @@
 #include "http/http.h"
 #include "tests/integration/http_client.h"
 #include "tests/integration/proc.h"
+#include "tests/support/receive.h"
 
 /* last: cmocka wants the ones above */
 #include <cmocka.h>
@@ -308,11 +309,11 @@ static size_t skip_large(int fd)
     assert_int_equal(recv(fd, frame, 2, MSG_PEEK | MSG_WAITALL), 2);
     if (frame[0] != 0x81 || frame[1] != 127)
         return 0;
-    assert_int_equal(recv(fd, frame, 10, MSG_WAITALL), 10);
+    assert_int_equal(receive_all(fd, frame, 10), 10);
     for (size_t i = 2; i < 10; i++)
         len = len << 8 | frame[i];
     assert_in_range(len, 1, sizeof frame);
-    assert_int_equal(recv(fd, frame, len, MSG_WAITALL), len);
+    assert_int_equal(receive_all(fd, frame, len), len);
     return len;
 }
 

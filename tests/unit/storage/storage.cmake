@@ -12,6 +12,7 @@ foreach(name test_store_sqlite_faults test_store_sqlite_log test_store_sqlite_no
   troupe_test(${name} LABELS unit TIMEOUT 300 SOURCES ${name}.c sqlite_faults.c sqlite_fixture.c
     LIBS store_contract PkgConfig::SQLITE)
 endforeach()
+troupe_test_cases(test_store_sqlite_mounts PROGRAM test_store_sqlite_names CASES "*mounted*" LABELS integration)
 troupe_test(test_url LABELS unit SOURCES test_url.c LIBS troupe_storage PkgConfig::CMOCKA)
 troupe_test(test_checkpoint LABELS unit SOURCES test_checkpoint.c
   LIBS troupe_storage_sqlite PkgConfig::SQLITE PkgConfig::UV PkgConfig::CMOCKA)

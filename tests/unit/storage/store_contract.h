@@ -29,11 +29,10 @@ struct store_fixture {
     void (*create)(const struct store_fixture *fixture, char url[CONTRACT_URL_BYTES]);
     /* After each test, when all handles are closed. */
     void (*destroy)(const struct store_fixture *fixture, const char *url);
-    /* Sets the state of a node's row to STORE_NODE_DEAD, behind the stores' backs. NULL: tests that
-     * need it are skipped. */
+    /* Sets the state of a node's row to STORE_NODE_DEAD, behind the stores' backs. */
     void (*evict)(const struct store_fixture *fixture, const char *url, const char *cluster,
                   const char *name);
-    /* The store's clock is set back by so much, as a node's row sees it. NULL: as above. */
+    /* The store's clock is set back by so much, as a node's row sees it. */
     void (*set_back)(const struct store_fixture *fixture, const char *url, const char *cluster,
                      const char *name, uint64_t ms);
     bool without_loop;  /* memory only: options.loop is NULL, handles are polled */

@@ -145,8 +145,6 @@ static void a_clock_that_was_ahead_keeps_no_lease(void **state)
     struct contract_store s;
     struct contract_request q;
     struct store_node b;
-    if (bed->fixture->set_back == NULL)
-        skip();
     bed_open(&s, bed);
     contract_must_register(&s, "a", 7);
     contract_must_register(&s, "b", 8);

@@ -128,10 +128,7 @@ static void start(void **state)
 
 static void use_taking_map(void)
 {
-    if (rig.tables->use_taking_map == NULL)
-        skip();
-    else
-        rig.tables->use_taking_map(rig.bed.fixture, rig.bed.url);
+    rig.tables->use_taking_map(rig.bed.fixture, rig.bed.url);
 }
 
 /* ---- to Troupe ---- */
@@ -464,10 +461,6 @@ static void another_revision_moves_nothing_but_knows_a_retry(void **state)
 static void an_open_transaction_makes_its_entity_busy(void **state)
 {
     start(state);
-    if (rig.tables->hold == NULL) {
-        skip();
-        return;
-    }
     assert_true(rig_set("y", 1));
     rig.tables->hold(rig.bed.fixture, rig.bed.url, "x");
     int held = take("x", 1), other = take("y", 1);
@@ -602,12 +595,17 @@ int store_contract_keeper_run(void)
         RIG_TEST(the_next_owner_gives_back_what_the_former_has_taken),
         RIG_TEST(nothing_moves_without_a_map_that_has_in),
         RIG_TEST(another_revision_moves_nothing_but_knows_a_retry),
-        RIG_TEST(an_open_transaction_makes_its_entity_busy),
         RIG_TEST(each_of_a_batch_has_its_own_end),
         RIG_TEST(a_rescue_undoes_no_give_back_and_takes_nothing),
         RIG_TEST(a_newer_rescued_row_is_behind),
         RIG_TEST(without_in_a_new_entity_is_rescued),
         RIG_TEST(moves_that_break_the_specification_are_refused),
     };
-    return cmocka_run_group_tests_name("keeper", tests, NULL, NULL);
+    static const struct CMUnitTest with_concurrent_writers[] = {
+        RIG_TEST(an_open_transaction_makes_its_entity_busy),
+    };
+    int failed = cmocka_run_group_tests_name("keeper", tests, NULL, NULL);
+    if (rig.tables->hold != NULL)
+        failed += cmocka_run_group_tests(with_concurrent_writers, NULL, NULL);
+    return failed;
 }

@@ -181,8 +181,6 @@ static void register_after_eviction_is_a_new_generation(void **state)
     struct contract_bed *bed = *state;
     struct contract_store s;
     struct contract_request q;
-    if (bed->fixture->evict == NULL)
-        skip();
     bed_open(&s, bed);
     contract_must_register(&s, "a", 7);
     uint64_t epoch = contract_must_claim(&s, "a", 1, 5);

@@ -20,7 +20,7 @@ struct store_tables_fixture {
     /* Returns the row's n, or TABLES_NO_ROW. */
     int (*get)(const struct store_fixture *fixture, const char *url, const char *id);
     /* Replaces that map, at the next revision, by one with `-- changes: take`, its `in`, and no
-     * `out`. NULL: tests that need it are skipped. */
+     * `out`. */
     void (*use_taking_map)(const struct store_fixture *fixture, const char *url);
     /* Opens a transaction of the application that has updated the row of that id, and changed
      * nothing by it; id NULL commits it. NULL: the database has one writer at a time. */

@@ -417,9 +417,13 @@ static void a_slow_take_lets_go_of_the_lock_and_goes_on_when_repeated(void **sta
     static struct store_keeper_move moves[SLOW_N];
     static char ids[SLOW_N][12];
     (void)state;
-    use(T_WITH("") ROWS_2000("i, 200000"),
-        HEAD "-- rows: t r: r.id\n-- in\nSELECT id, (WITH c (i) AS (SELECT 1 UNION ALL"
-             " SELECT i + 1 FROM c WHERE i < t.n) SELECT min(i) FROM c) AS n FROM t");
+    sqlite_fixture_exec(url, T_WITH("") ROWS_2000("i, 200000"));
+    const char *said = sqlite_maps_use(
+        url, HEAD "-- rows: t r: r.id\n-- in\nSELECT id, (WITH c (i) AS (SELECT 1 UNION ALL"
+                  " SELECT i + 1 FROM c WHERE i < t.n) SELECT min(i) FROM c) AS n FROM t");
+    if (said[0] !=
+        '\0') /* SQLite 3.46 counts the steps of the recursion as a scan; 3.40 does not */
+        assert_has(said, "Reading one entity goes through");
     assert_string_equal(read_state("1000"), "{\"n\":1}");
     uint32_t revision = q.r.u.tables_read.revision;
     for (int i = 0; i < SLOW_N; i++) {

@@ -135,11 +135,12 @@ static void a_link_made_later_is_told_of_and_opened_by_nobody(void **state)
 
 /* ---- mounts ---- */
 
-static bool is_permitted(int code)
+static void skip_unless_permitted(int code)
 {
-    if (code == NOT_PERMITTED)
-        fprintf(stderr, "skipped: this user may mount nothing\n");
-    return code != NOT_PERMITTED;
+    if (code == NOT_PERMITTED) {
+        print_message("skipped: this user may not mount files\n");
+        skip();
+    }
 }
 
 /* As a container is given a single file. */
@@ -157,7 +158,7 @@ static void the_file_alone_mounted_elsewhere_is_refused(void **state)
     contract_must_register(&a, "a", 1);
     contract_must_register(&b, "b", 1);
     int code = in_another_process(second, second, path);
-    if (is_permitted(code)) {
+    if (code != NOT_PERMITTED) {
         assert_int_equal(code, REFUSED);
         contract_close(&a); /* the lock is both stores' */
         assert_int_equal(in_another_process(second, second, path), REFUSED);
@@ -168,6 +169,7 @@ static void the_file_alone_mounted_elsewhere_is_refused(void **state)
         contract_close(&b);
     }
     assert_int_equal(unlink(second), 0);
+    skip_unless_permitted(code);
 }
 
 /* Nobody has it open any more, but what was committed last is in the log beside the other name. */
@@ -182,15 +184,31 @@ static void the_file_alone_mounted_after_a_crash_is_refused(void **state)
     close(fd);
     sqlite_fixture_crash(bed->url, 1);
     int code = in_another_process(second, second, path);
-    if (is_permitted(code)) {
+    if (code != NOT_PERMITTED) {
         assert_int_equal(code, REFUSED);
         assert_int_equal(store_migrate(bed->url, false, NULL, NULL, errmsg), 0); /* and closes it */
         assert_int_equal(in_another_process(second, second, path), OPENED);
     }
     assert_int_equal(unlink(second), 0);
+    skip_unless_permitted(code);
 }
 
-static void other_ways_to_the_same_log_are_fine(void **state)
+static void a_symbolic_link_is_fine(void **state)
+{
+    struct contract_bed *bed = *state;
+    struct contract_store s;
+    const char *path = sqlite_fixture_path(bed->url);
+    contract_open(&s, &sqlite_fixture, bed->url, "c", CONTRACT_PARTITIONS);
+    contract_must_register(&s, "a", 1);
+    assert_int_equal(in_another_process(path, NULL, NULL), OPENED);
+    snprintf(second, sizeof second, "%s.symlink", path);
+    assert_int_equal(symlink(path, second), 0);
+    assert_int_equal(in_another_process(second, NULL, NULL), OPENED);
+    assert_int_equal(unlink(second), 0);
+    contract_close(&s);
+}
+
+static void the_folder_mounted_elsewhere_is_fine(void **state)
 {
     struct contract_bed *bed = *state;
     struct contract_store s;
@@ -200,21 +218,14 @@ static void other_ways_to_the_same_log_are_fine(void **state)
     *strrchr(directory, '/') = '\0';
     contract_open(&s, &sqlite_fixture, bed->url, "c", CONTRACT_PARTITIONS);
     contract_must_register(&s, "a", 1);
-    assert_int_equal(in_another_process(path, NULL, NULL), OPENED);
-
-    snprintf(second, sizeof second, "%s.symlink", path);
-    assert_int_equal(symlink(path, second), 0);
-    assert_int_equal(in_another_process(second, NULL, NULL), OPENED);
-    assert_int_equal(unlink(second), 0);
-
     snprintf(second, sizeof second, "%s.d", path);
     snprintf(inside, sizeof inside, "%s%s", second, strrchr(path, '/'));
     assert_int_equal(mkdir(second, 0755), 0);
     int code = in_another_process(inside, second, directory);
     assert_int_equal(rmdir(second), 0);
-    if (is_permitted(code))
-        assert_int_equal(code, OPENED);
     contract_close(&s);
+    skip_unless_permitted(code);
+    assert_int_equal(code, OPENED);
 }
 
 int main(int argc, char **argv)
@@ -228,7 +239,8 @@ int main(int argc, char **argv)
         CASE(a_link_made_later_is_told_of_and_opened_by_nobody),
         CASE(the_file_alone_mounted_elsewhere_is_refused),
         CASE(the_file_alone_mounted_after_a_crash_is_refused),
-        CASE(other_ways_to_the_same_log_are_fine),
+        CASE(a_symbolic_link_is_fine),
+        CASE(the_folder_mounted_elsewhere_is_fine),
     };
 #undef CASE
     return cmocka_run_group_tests_name("sqlite names", tests, NULL, NULL);

@@ -165,7 +165,7 @@ static void promtool_finds_nothing_to_say(void **state)
 {
     (void)state;
     if (system("command -v promtool >/dev/null") != 0) {
-        print_message("promtool is missing (Debian's package prometheus): tools/setup\n");
+        print_message("skipped: promtool is missing (tools/setup --for ci)\n");
         skip();
     }
     answered(0, TROUPE_OK, 3, 150);

@@ -4,6 +4,7 @@ foreach(name test_discover test_config test_death test_log test_log_tail test_no
     test_source_line test_shares)
   troupe_test(${name} LABELS unit SOURCES ${name}.c LIBS troupe_shell PkgConfig::UV Threads::Threads)
 endforeach()
+target_link_options(test_proof PRIVATE LINKER:--wrap=stat,--wrap=fopen)
 add_dependencies(test_source_line mistake)
 target_compile_definitions(test_source_line PRIVATE PLUGIN="$<TARGET_FILE:mistake>")
 foreach(name test_core test_listener test_listener_limits test_listener_places

@@ -13,6 +13,7 @@
 
 #include "gossip_link_fixture.h"
 #include "node/shell/log_tail.h"
+#include "tests/support/receive.h"
 
 /* last: cmocka wants the ones above */
 #include <cmocka.h>
@@ -129,7 +130,7 @@ static void *flood(void *address)
         whole = send(fd, frame, sizeof frame, MSG_NOSIGNAL) == sizeof frame;
     }
     /* A socket closed with something unread takes back what has not arrived. */
-    whole = whole && recv(fd, theirs, sizeof theirs, MSG_WAITALL) == sizeof theirs;
+    whole = whole && receive_all(fd, theirs, sizeof theirs) == sizeof theirs;
     close(fd);
     return whole ? address : NULL;
 }

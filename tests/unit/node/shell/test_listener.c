@@ -15,6 +15,7 @@
 
 #include "node/shell/log.h"
 #include "shell_fixture.h"
+#include "tests/support/receive.h"
 
 /* last: cmocka wants the ones above */
 #include <cmocka.h>
@@ -168,7 +169,7 @@ static void it_listens_on_unix_sockets(void **state)
     size_t len = shell_frame(frame + 1, sizeof frame - 1, 5, "echo", "x", 1);
     shell_write(fd, frame, len + 1);
     uint8_t kind;
-    assert_int_equal(recv(fd, &kind, 1, MSG_WAITALL), 1);
+    assert_int_equal(receive_all(fd, &kind, 1), 1);
     assert_int_equal(kind, 1);
     expect_ok(fd, 5, 1);
     frame[0] = 2; /* no such kind of frame */

@@ -8,6 +8,7 @@
 #include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -18,6 +19,7 @@
 
 #include "node/shell/rpc_impl.h"
 #include "shell_fixture.h"
+#include "tests/support/receive.h"
 #include "troupe/client.h"
 
 /* last: cmocka wants the ones above */
@@ -95,7 +97,7 @@ static void of_a_crowd_that_has_spoken_the_silent_one_goes(void **state)
         assert_true(ms < SHELL_WAIT_MS);
         uint8_t hello[8];
         int fd = shell_connect(&node);
-        served = recv(fd, hello, sizeof hello, MSG_WAITALL) == sizeof hello;
+        served = receive_all(fd, hello, sizeof hello) == sizeof hello;
         close(fd);
         poll(NULL, 0, 10);
     }
@@ -150,18 +152,29 @@ static void libtroupe_connects_again_without_a_word(void **state)
     shell_stop(&node);
 }
 
+static void count_pipe(nng_pipe pipe, nng_pipe_ev event, void *count)
+{
+    atomic_fetch_add((atomic_int *)count, 1);
+}
+
+/* nng 1.5 has two leaks, which this test stays clear of: a message that is sent while nng closes
+ * the pipe, and a connection that is being made while the socket is closed. So each round waits
+ * until nng has removed the pipe, and after the last round nng does not dial again. */
 static void nng_connects_again_without_a_word(void **state)
 {
     (void)state;
     char url[RPC_ADDRESS_BYTES + 8];
     uint8_t frame[256];
     nng_socket s;
+    nng_dialer dialer;
+    static atomic_int removed;
     shell_start(&node, (struct rpc_options){.idle_ms = IDLE_MS});
     snprintf(url, sizeof url, "tcp://%s", node.address);
     assert_int_equal(nng_req0_open(&s), 0);
     assert_int_equal(nng_socket_set_ms(s, NNG_OPT_RECVTIMEO, SHELL_WAIT_MS), 0);
     assert_int_equal(nng_socket_set_ms(s, NNG_OPT_RECONNMINT, 2 * IDLE_MS), 0); /* not at once */
-    assert_int_equal(nng_dial(s, url, NULL, 0), 0);
+    assert_int_equal(nng_pipe_notify(s, NNG_PIPE_EV_REM_POST, count_pipe, &removed), 0);
+    assert_int_equal(nng_dial(s, url, &dialer, 0), 0);
     for (int i = 0; i < ROUNDS; i++) {
         size_t n, head = 12;
         uint8_t *reply;
@@ -169,7 +182,13 @@ static void nng_connects_again_without_a_word(void **state)
         assert_int_equal(nng_send(s, frame + head, len - head, 0), 0);
         assert_int_equal(nng_recv(s, &reply, &n, NNG_FLAG_ALLOC), 0);
         nng_free(reply, n);
-        wait_for_places(0);
+        int before = atomic_load(&removed);
+        if (i == ROUNDS - 1)
+            assert_int_equal(nng_dialer_set_ms(dialer, NNG_OPT_RECONNMINT, INT32_MAX / 2), 0);
+        for (int ms = 0; atomic_load(&removed) == before; ms++) {
+            assert_true(ms < SHELL_WAIT_MS);
+            poll(NULL, 0, 1);
+        }
     }
     nng_close(s);
     shell_stop(&node);
@@ -211,7 +230,7 @@ static void greet_late(int fd)
     struct pollfd p = {.fd = fd, .events = POLLIN};
     shell_write(fd, hello, sizeof hello);
     assert_int_equal(poll(&p, 1, SHELL_WAIT_MS), 1);
-    assert_int_equal(recv(fd, theirs, sizeof theirs, MSG_WAITALL), sizeof theirs);
+    assert_int_equal(receive_all(fd, theirs, sizeof theirs), sizeof theirs);
 }
 
 static void out_of_descriptors_silent_ones_go(void **state)

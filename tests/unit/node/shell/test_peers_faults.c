@@ -15,6 +15,8 @@
 #include <unistd.h>
 
 #include "peers_fixture.h"
+#include "tests/support/ports.h"
+#include "tests/support/receive.h"
 #include "tests/unit/random.h"
 #include "troupe/error.h"
 
@@ -30,7 +32,7 @@ static void a_refusal_fails_at_once(void **state)
     (void)state;
     struct peers_fixture f;
     char address[64];
-    int port = fake_free_port();
+    int port = ports_reserve(1);
     loopback(address, port);
     peers_start(&f, (struct peers_options){0});
     for (unsigned i = 0; i < 10; i++)
@@ -177,7 +179,7 @@ static int accept_with_hello(int listener)
     struct timeval limit = {.tv_sec = PEERS_WAIT_MS / 1000};
     setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
     assert_int_equal(write(fd, ours, 8), 8);
-    assert_int_equal(recv(fd, theirs, 8, MSG_WAITALL), 8);
+    assert_int_equal(receive_all(fd, theirs, 8), 8);
     return fd;
 }
 
@@ -305,13 +307,13 @@ static unsigned read_request(int fd, uint8_t id[4])
     struct rpc_request request;
     const char *why = "";
     arena_init(&arena, 0, 0);
-    assert_int_equal(recv(fd, head, sizeof head, MSG_WAITALL), sizeof head);
+    assert_int_equal(receive_all(fd, head, sizeof head), sizeof head);
     memcpy(id, head + 8, 4);
     size_t len =
         ((size_t)head[4] << 24 | (size_t)head[5] << 16 | (size_t)head[6] << 8 | head[7]) - 4;
     uint8_t *body = malloc(len);
     assert_non_null(body);
-    assert_int_equal(recv(fd, body, len, MSG_WAITALL), len);
+    assert_int_equal(receive_all(fd, body, len), len);
     assert_int_equal(rpc_request_decode(&arena, troupe_bytes(body, len), &request, &why), 0);
     if (request.calls_n == 0) { /* a ping, after a silence that a busy machine makes long */
         free(body);
@@ -443,7 +445,7 @@ static void replies_that_nobody_asked_for(void **state)
     struct ask *ask = ask_new(0, address, PEERS_NO_DEADLINE_MS, 0);
     ask_send(&f, &ask, 1);
     int fd = accept_with_hello(listener);
-    assert_true(recv(fd, rest, 1, MSG_WAITALL) == 1); /* the request is here */
+    assert_true(receive_all(fd, rest, 1) == 1); /* the request is here */
     assert_int_equal(write(fd, unknown, sizeof unknown), sizeof unknown);
     assert_int_equal(write(fd, unknown, sizeof unknown), sizeof unknown);
     assert_int_equal(write(fd, too_long, sizeof too_long), sizeof too_long);

@@ -12,6 +12,7 @@
 #include "peers_fixture.h"
 #include "tests/integration/sp.h"
 #include "tests/integration/tls_pipe.h"
+#include "tests/support/receive.h"
 #include "tls_fixture.h"
 #include "troupe/error.h"
 
@@ -69,7 +70,7 @@ static ssize_t greeting_for(const char *node, int *error)
     snprintf(ask->request.node, sizeof ask->request.node, "%s", node);
     ask_send(&f, &ask, 1);
     int fd = tls_pipe_open(n3, accept(listener, NULL, NULL), TLS_PORT_PEERS, true);
-    ssize_t n = recv(fd, hello, sizeof hello, MSG_WAITALL);
+    ssize_t n = receive_all(fd, hello, sizeof hello);
     close(fd);
     close(listener);
     ask_wait(&f, 1);

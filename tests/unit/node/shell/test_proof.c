@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -99,14 +100,38 @@ static void a_pod_that_was_restarted_is_gone(void **state)
     assert_false(proof_is_gone(text, true));
 }
 
-/* Not in a container, where a machine's name for itself is the image's. */
+/* While is_on_host is set, this process seems to run outside of any container: it is in the first
+ * pid namespace, and has a machine id. */
+static bool is_on_host;
+
+int __real_stat(const char *path, struct stat *st);
+int __wrap_stat(const char *path, struct stat *st);
+FILE *__real_fopen(const char *path, const char *mode);
+FILE *__wrap_fopen(const char *path, const char *mode);
+
+int __wrap_stat(const char *path, struct stat *st)
+{
+    int rc = __real_stat(path, st);
+    if (is_on_host && strcmp(path, "/proc/self/ns/pid") == 0)
+        st->st_ino = 0xEFFFFFFC;
+    return rc;
+}
+
+FILE *__wrap_fopen(const char *path, const char *mode)
+{
+    static char id[] = "00112233445566778899aabbccddeeff\n";
+    if (is_on_host && strcmp(path, "/etc/machine-id") == 0)
+        return fmemopen(id, strlen(id), "r");
+    return __real_fopen(path, mode);
+}
+
 static void a_machine_that_was_booted_again_ends_its_runs(void **state)
 {
     (void)state;
     char text[TEXT_BYTES], inside[TEXT_BYTES];
+    is_on_host = true;
     proof_make(text);
-    if (!has(text, " machine="))
-        skip();
+    assert_true(has(text, " machine="));
     with(text, "boot=", other_boot);
     assert_true(proof_is_gone(text, true));
     memcpy(inside, text, sizeof inside);
@@ -114,6 +139,7 @@ static void a_machine_that_was_booted_again_ends_its_runs(void **state)
     assert_false(proof_is_gone(inside, true));
     with(text, " machine=", "0123456789abcdef");
     assert_false(proof_is_gone(text, true));
+    is_on_host = false;
 }
 
 static void what_is_no_proof_proves_nothing(void **state)
