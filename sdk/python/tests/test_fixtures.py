@@ -1,10 +1,14 @@
 """The fixtures of these tests: a dead child fails a test at once, and ports stay reserved."""
 
+import os
+import signal
 import socket
+import subprocess
 import sys
 import tempfile
 import unittest
 from pathlib import Path
+from unittest import mock
 
 from children import Child, wait
 from node import Node
@@ -25,6 +29,20 @@ class Children(unittest.TestCase):
         with self.assertRaisesRegex(AssertionError, "timed out"):
             wait("nothing", lambda: False, 0)
 
+    def test_a_child_is_still_needed_after_a_signal_that_should_not_end_it(self) -> None:
+        child = Child(["cat"], stdin=subprocess.PIPE)
+        child.send_signal(signal.SIGCONT)
+        assert child.stdin
+        child.stdin.close()
+        with self.assertRaisesRegex(AssertionError, "exited with 0"):
+            wait("nothing", lambda: False)
+
+    def test_a_true_condition_wins_over_a_dead_child(self) -> None:
+        child = Child(["true"])
+        self.addCleanup(child.wait)
+        os.waitid(os.P_PID, child.pid, os.WEXITED | os.WNOWAIT)
+        self.assertEqual(wait("a value", lambda: 7), 7)
+
     def test_a_worker_that_cannot_start_shows_why(self) -> None:
         with tempfile.TemporaryDirectory() as folder:
             file = Path(folder, "broken.py")
@@ -39,3 +57,11 @@ class Ports(unittest.TestCase):
         socket.create_server(address).close()
         with socket.socket(type=socket.SOCK_DGRAM) as other, self.assertRaises(OSError):
             other.bind(address)
+
+    def test_a_port_with_a_listener_is_not_chosen(self) -> None:
+        with (
+            socket.create_server(("127.0.0.1", 0)) as server,
+            mock.patch("random.SystemRandom.randrange", return_value=server.getsockname()[1]),
+            self.assertRaisesRegex(OSError, "no free port"),
+        ):
+            free_port()
