@@ -21,8 +21,8 @@ function(embed name folder)
 endfunction()
 embed(embedded_kind apps/new-kind .gitignore CMakeLists.txt.in README.md.in sample.c sample.proto test_sample.c)
 embed(embedded_python apps/new-kind/python .gitignore README.md.in app.py test_app.py)
-embed(embedded_typescript apps/new-kind/typescript .gitignore README.md.in app.test.ts app.ts package.json.in page/index.html
-  page/page.ts tsconfig.json.in)
+embed(embedded_typescript apps/new-kind/typescript .gitignore .npmrc README.md.in app.test.ts app.ts package.json.in
+  page/index.html page/page.ts tsconfig.json.in)
 embed(embedded_messages docs messages.md)
 
 add_executable(troupe_cli main.c)
