@@ -2,7 +2,7 @@
 
 set(old_release_tests kubernetes_versions test_cluster_versions test_earlier_mains)
 set(extra_program_tests kubernetes_chart kubernetes_database kubernetes_pods kubernetes_server kubernetes_settings
-  kubernetes_versions newer_cli_verdict newer_migrate newer_server_settings newer_store_server test_restore)
+  kubernetes_versions newer_cli_verdict newer_migrate newer_restore newer_server_settings newer_store_server)
 # These need a build without sanitizers, or make their own builds.
 set(release_tests fresh_debian_12 fresh_debian_13 fuzz image kubernetes_pods kubernetes_versions packages
   static_analysis test_cluster_sim_soak)
@@ -19,7 +19,7 @@ set_property(TEST ${release_tests} APPEND PROPERTY LABELS release)
 set(slow_tests old_releases extra_programs ${old_release_tests} ${extra_program_tests} ${release_tests}
   chaos_command chaos_cuts chaos_matrix chaos_planted chaos_workers # chaos
   all_places ports_fuzz_soak test_cluster_saga                      # soak
-  patroni test_cluster_failover test_cluster_pooler                 # failovers
+  patroni test_cluster_failover test_cluster_pooler test_restore    # failovers
   npm_package old_schemas)
 list(REMOVE_DUPLICATES slow_tests)
 set_property(TEST ${slow_tests} APPEND PROPERTY LABELS slow)

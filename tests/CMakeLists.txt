@@ -11,6 +11,6 @@ endforeach()
 
 # The programs that tests in other languages than C run. tools/test builds this for a test that is no target.
 add_custom_target(test_helpers)
-add_dependencies(test_helpers product mistake memo blab faulty_kind troupe-membership-sim)
+add_dependencies(test_helpers product mistake memo blab faulty faulty_kind troupe-membership-sim)
 
 include(TroupeTestTiers)

@@ -14,6 +14,7 @@ import tempfile
 import time
 import urllib.request
 
+from children import Child, wait
 from manifests import find_program
 from ports import free_ports
 
@@ -29,16 +30,22 @@ def programs():
 
 def wait_for(what, condition, seconds):
     """The first true value of condition(). Errors of commands count as "not yet"."""
-    end, last = time.monotonic() + seconds, None
-    while time.monotonic() < end:
+    errors = []
+
+    def attempt():
         try:
             value = condition()
-            if value:
-                return value
         except subprocess.CalledProcessError as error:
-            last = error.stderr
-        time.sleep(0.2)
-    raise SystemExit("after %d s still not: %s\n%s" % (seconds, what, last or ""))
+            value = None
+            errors.append(error.stderr)
+        if not value:
+            time.sleep(0.2)  # kubectl is expensive
+        return value
+
+    try:
+        return wait(what, attempt, seconds)
+    except AssertionError as error:
+        raise SystemExit("%s\n%s" % (error, errors[-1] if errors else "")) from None
 
 
 def refused(action, *args, **more):
@@ -99,7 +106,7 @@ def control_plane(bin):
     with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
         def start(name, *args):
             log = stack.enter_context(open(os.path.join(folder, name + ".log"), "w", encoding="utf-8"))
-            process = subprocess.Popen([bin[name], *args], cwd=folder, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            process = Child([bin[name], *args], log.name, cwd=folder, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
             stack.callback(process.wait)
             stack.callback(process.kill)
 

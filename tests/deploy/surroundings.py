@@ -10,6 +10,7 @@ import tempfile
 import threading
 import time
 
+from children import Child
 from control_plane import wait_for
 from machines import SUBNET
 
@@ -27,8 +28,9 @@ def postgres(port):
         subprocess.run([bin + "/initdb", "-D", folder + "/data", "-A", "trust", "-N"], check=True, **as_user)
         with open(folder + "/data/pg_hba.conf", "a", encoding="utf-8") as file:
             file.write("host all all %s.0/24 trust\n" % SUBNET)
-        server = subprocess.Popen([bin + "/postgres", "-D", folder + "/data", "-p", str(port), "-h", SUBNET + ".1", "-k", folder,
-                                   "-c", "fsync=off"], stderr=subprocess.DEVNULL, **as_user)
+        with open(folder + "/log", "wb") as log:
+            server = Child([bin + "/postgres", "-D", folder + "/data", "-p", str(port), "-h", SUBNET + ".1", "-k", folder,
+                            "-c", "fsync=off"], log.name, stderr=log, **as_user)
         try:
             yield "postgres://postgres@%s.1:%d/postgres" % (SUBNET, port)
         finally:

@@ -81,7 +81,7 @@ def tell_story(plane, kubelet, url):
 
 
 def main():
-    if not OLD:
+    if not os.path.exists(OLD + "/bin/troupe-node"):
         skip("the last release is not built (tools/old-release)")
     look_around(BUILD)
     bin = programs()

@@ -104,6 +104,7 @@ troupe_test(test_replaced LABELS integration TIMEOUT 240
   SOURCES ${cluster_dir}/test_replaced.c LIBS test_documented)
 troupe_test(test_new_clusters LABELS integration TIMEOUT 240
   SOURCES ${cluster_dir}/test_new_clusters.c LIBS test_documented)
+troupe_test_cases(newer_restore PROGRAM test_restore CASES a_newer_server LABELS integration)
 add_dependencies(test_restore troupe_cli)
 target_compile_definitions(test_restore PRIVATE TEST_CLI="$<TARGET_FILE:troupe_cli>"
   TEST_NEWER_POSTGRES="${CMAKE_SOURCE_DIR}/build/postgres/bin")

@@ -11,6 +11,7 @@ import subprocess
 import tempfile
 import time
 
+from children import Child, wait
 from installed_tree import DEADLINE_S, fail
 from ports import free_ports
 
@@ -89,14 +90,11 @@ class Database:
 
     def start(self):
         with open(os.path.join(self.folder, "log"), "a", encoding="utf-8") as log:
-            self.server = subprocess.Popen(
+            self.server = Child(
                 [os.path.join(self.bin, "postgres"), "-D", "data", "-p", str(self.port), "-h", "127.0.0.1", "-k", self.folder],
-                cwd=self.folder, stdout=log, stderr=log, **self.user)
-        end = time.monotonic() + DEADLINE_S
-        while subprocess.run(["pg_isready", "-q", "-h", "127.0.0.1", "-p", str(self.port)], check=False).returncode != 0:
-            if time.monotonic() > end or self.server.poll() is not None:
-                fail("the database does not start: see %s/log" % self.folder)
-            time.sleep(0.05)
+                log.name, cwd=self.folder, stdout=log, stderr=log, **self.user)
+        ask = ["pg_isready", "-q", "-h", "127.0.0.1", "-p", str(self.port)]
+        wait("the database starts", lambda: subprocess.run(ask, check=False).returncode == 0)
 
     def stop(self):
         """At once, as in a crash."""

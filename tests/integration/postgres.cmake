@@ -28,6 +28,7 @@ troupe_test(test_server_settings LABELS integration TIMEOUT 300
 # The same on a newer PostgreSQL than Debian's, if there is one: its catalogs and messages may differ.
 foreach(name store_server migrate server_settings cli_verdict)
   add_test(NAME newer_${name} COMMAND test_${name})
+  add_custom_target(newer_${name} DEPENDS test_${name})
   set_tests_properties(newer_${name} PROPERTIES LABELS integration TIMEOUT 300
     ENVIRONMENT "POSTGRES_PROGRAMS=${CMAKE_SOURCE_DIR}/build/postgres/bin")
 endforeach()

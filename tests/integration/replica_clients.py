@@ -161,7 +161,9 @@ class Replica(unittest.TestCase):
         }
         installs = [TYPESCRIPT.parents[1] / "tools/npm-packages", TYPESCRIPT]
         if not shutil.which("npm") or subprocess.run(installs, check=False).returncode != 0:
-            self.skipTest("Node.js or the packages from npm are missing")
+            with self.subTest("TypeScript"):
+                self.skipTest("Node.js or the packages from npm are missing")
+            return clients
         clients["node"] = lambda e: self.typescript("client", self.last.address, e)
         clients["browser"] = lambda e: self.typescript("browser", f"http://{self.last.web}", e)
         return clients

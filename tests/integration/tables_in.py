@@ -6,11 +6,11 @@
 import http.client
 import json
 import os
-import socket
 import subprocess
 import sys
 import time
 
+from ports import free_port
 from tables_fixture import expect, tables, wait, write
 
 SDK = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "sdk", "python", "src")
@@ -97,8 +97,7 @@ def tell(what, seconds):
 
 
 def figures(t):
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        port = probe.getsockname()[1]
+    port = free_port()
     t.sample(venues=5000)
     t.node("n1", "--http-listen", "127.0.0.1:%d" % port)
     t.troupe("map", "use", t.map("venue"))

@@ -7,7 +7,7 @@ import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { checkAccessible, open } from "./browser.mjs";
-import { cleanup, run, test, until } from "./harness.mjs";
+import { abort, cleanup, run, test, until } from "./harness.mjs";
 
 const root = path.join(path.dirname(fileURLToPath(import.meta.url)), "../..");
 const build = path.resolve(process.env.TROUPE_BUILD ?? path.join(root, "build/release"));
@@ -32,6 +32,7 @@ async function start() {
   cleanup(() => (dev.kill("SIGINT"), end));
   let said = "";
   dev.stdout.on("data", (data) => (said += data));
+  dev.once("close", (code, signal) => dev.killed || abort(`troupe dev exited with ${signal ?? code}:\n${said}`));
   address = await until(() => /http:\S+\/app\//.exec(said)?.[0], "the page's address", 60000);
 }
 

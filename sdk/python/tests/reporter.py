@@ -26,12 +26,18 @@ def name_of(test: unittest.TestCase) -> str:
 
 def main() -> int:
     runner = unittest.TextTestRunner(stream=sys.stdout, resultclass=Result, warnings="default")
-    result = runner.run(unittest.defaultTestLoader.loadTestsFromNames(sys.argv[1:]))
+    try:
+        result = runner.run(unittest.defaultTestLoader.loadTestsFromNames(sys.argv[1:]))
+    except SystemExit as exit:
+        print(f"the tests have called sys.exit({exit.code!r})")
+        return 1
     assert isinstance(result, Result)
     verdicts = {name_of(test): "[       OK ]" for test in result.started}
     for test, reason in result.skipped:
         verdicts[name_of(test)] = f"skipped: {reason}\n[  SKIPPED ]"
-    for test, _ in result.errors + result.failures:
+    for test, _ in result.expectedFailures:
+        verdicts[name_of(test)] = "skipped: the test is expected to fail\n[  SKIPPED ]"
+    for test in [test for test, _ in result.errors + result.failures] + result.unexpectedSuccesses:
         verdicts[name_of(test)] = "[  FAILED  ]"
     print(f"[==========] Running {len(verdicts)} test(s).")
     for name, verdict in verdicts.items():

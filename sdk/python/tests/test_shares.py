@@ -126,7 +126,7 @@ class Shares(unittest.TestCase):
         self.assertEqual(slow[2].result().status, 200)
         self.assertEqual(ann.call("door/1", "count"), 0)
         counted = b"\ntroupe_user_limit_refusals_total 3\n"
-        wait("the limit applies", lambda: counted in self.http("shop", "/metrics").read())
+        wait("the refusals are counted", lambda: counted in self.http("shop", "/metrics").read())
 
     def test_by_default_one_user_does_not_fill_a_worker(self) -> None:
         ann, bob = self.client("ann"), self.client("bob")
@@ -157,6 +157,6 @@ class Shares(unittest.TestCase):
             for _ in range(CONNECTIONS_MAX + 1):
                 self.assertEqual(self.http("shop", watch).status, 200)
             self.assertEqual(ann.call("door/1", "count"), 0)
-        wait("the limit applies", lambda: self.http("ann", watch).status == 200)
+        wait("a connection is free", lambda: self.http("ann", watch).status == 200)
         ann.close()
-        wait("the limit applies", lambda: self.http("ann", watch).status == 200)
+        wait("a connection is free", lambda: self.http("ann", watch).status == 200)

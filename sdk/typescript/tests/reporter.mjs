@@ -4,13 +4,13 @@ export default async function* report(events) {
   for await (const { type, data } of events) {
     if (type === "test:stdout" || type === "test:stderr") yield data.message;
     if (type !== "test:pass" && type !== "test:fail") continue;
-    // A skipped suite reports none of its tests, and a failed hook fails only the suite.
-    if (data.details.type === "suite" && !data.skip && data.details.error?.failureType !== "hookFailed") continue;
-    const name = data.name.replace(/\W+/g, "_");
     const { error } = data.details;
+    const isSkipped = !error && [data.skip, data.todo].some((mark) => mark !== undefined && mark !== false);
+    // A suite counts only if it is skipped or fails by itself: then it reports none of its tests.
+    if (data.details.type === "suite" && !isSkipped && (!error || error.failureType === "subtestsFailed")) continue;
     if (error) lines.push(String(error.cause?.stack ?? error.cause ?? error));
-    if (data.skip) lines.push(`skipped: ${data.skip}`);
-    lines.push(`${data.skip ? "[  SKIPPED ]" : error ? "[  FAILED  ]" : "[       OK ]"} ${name}`);
+    if (isSkipped) lines.push(`skipped: ${data.skip || "the test is not written yet"}`);
+    lines.push(`${error ? "[  FAILED  ]" : isSkipped ? "[  SKIPPED ]" : "[       OK ]"} ${data.name.replace(/\W+/g, "_")}`);
   }
   const count = lines.filter((line) => /^\[ /.test(line)).length;
   yield `[==========] Running ${count} test(s).\n${lines.join("\n")}\n[==========] ${count} test(s) run.\n`;

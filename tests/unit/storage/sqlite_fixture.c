@@ -44,8 +44,11 @@ void sqlite_fixture_exec(const char *url, const char *sql)
 
 static void create(const struct store_fixture *fixture, char url[CONTRACT_URL_BYTES])
 {
-    char dir[] = "/tmp/troupe-sqlite-XXXXXX";
+    char dir[64];
+    const char *base = getenv("TMPDIR");
     (void)fixture;
+    snprintf(dir, sizeof dir, "%s/troupe-sqlite-XXXXXX",
+             base == NULL || strlen(base) > 40 ? "/tmp" : base);
     assert_non_null(mkdtemp(dir));
     snprintf(url, CONTRACT_URL_BYTES, "sqlite:%s/troupe.db", dir);
 }
