@@ -409,15 +409,16 @@ static void nothing_is_given_back_before_use_has_noted_what_is_behind(void **sta
     assert_int_equal(give_back(), STORE_KEEPER_MOVED);
 }
 
-/* Each entity's `in` counts for some 50 ms, so all of them would keep the lock for seconds. */
+/* Each entity's `in` counts for about 6 ms, so all of them would keep the lock for seconds. A
+ * single one stays below its time limit, also with sanitizers on a busy machine. */
 static void a_slow_take_lets_go_of_the_lock_and_goes_on_when_repeated(void **state)
 {
-    enum { SLOW_N = 400 };
+    enum { SLOW_N = 1000 };
     static struct store_row rows[SLOW_N];
     static struct store_keeper_move moves[SLOW_N];
     static char ids[SLOW_N][12];
     (void)state;
-    sqlite_fixture_exec(url, T_WITH("") ROWS_2000("i, 200000"));
+    sqlite_fixture_exec(url, T_WITH("") ROWS_2000("i, 25000"));
     const char *said = sqlite_maps_use(
         url, HEAD "-- rows: t r: r.id\n-- in\nSELECT id, (WITH c (i) AS (SELECT 1 UNION ALL"
                   " SELECT i + 1 FROM c WHERE i < t.n) SELECT min(i) FROM c) AS n FROM t");
