@@ -4,9 +4,9 @@ on calling. No call may fail, and each has to count once.
 
     OLD_RELEASE=FOLDER test_versions.py BUILD
 
-FOLDER has bin/troupe-node, bin/troupe and lib/counter.so of the release before. CONTRIBUTING.md tells how to make it; without
-it there is nothing to do.
+FOLDER has bin/troupe-node, bin/troupe and lib/counter.so of the release before. tools/old-release builds it.
 """
+import glob
 import json
 import os
 import shutil
@@ -31,6 +31,7 @@ def make_old_image(stage):
     os.makedirs(stage + "/product/usr/lib/troupe")
     shutil.copytree(OLD + "/bin", stage + "/product/usr/bin")
     shutil.copy(OLD + "/lib/counter.so", stage + "/product/usr/lib/troupe")
+    shutil.copy(glob.glob("/usr/lib/*/libinih.so.1")[0], stage + "/product/usr/lib")  # only that release needs it
     make_node("troupe-old", stage)
 
 
