@@ -85,7 +85,7 @@ def check_pip(machine):
 
 
 def check_node(machine, deb):
-    machine.run("apt-get", "install", "-qq", "--no-install-recommends", deb)
+    machine.run("apt-get", "install", "-qq", "--no-install-recommends", deb, "nodejs")
     for name in ("typescript", "typescript-workers"):
         machine.run("sh", "/srv/tests/" + name)
 
