@@ -45,11 +45,15 @@ test("without an installation", () => {
 });
 
 test("installed from its archive", () => {
-  execFileSync("npm", ["pack", "--ignore-scripts", "--pack-destination", folder], { cwd: root, stdio: "pipe" });
-  const [, name, version] = /"name": "(.*?)",\s+"version": "(.*?)"/.exec(
-    readFileSync(join(root, "package.json"), "utf8"),
-  )!;
-  const installed = join(app, "node_modules", name!);
+  // A copy without scripts is packed: npm 9 runs `prepare` despite --ignore-scripts, which would rewrite the files in
+  // dist while other tests read them.
+  const copy = join(folder, "package");
+  const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+  const { name, version } = manifest as { name: string; version: string };
+  for (const each of ["dist", "src", "README.md"]) cpSync(join(root, each), join(copy, each), { recursive: true });
+  writeFileSync(join(copy, "package.json"), JSON.stringify({ ...manifest, scripts: undefined }));
+  execFileSync("npm", ["pack", "--pack-destination", folder], { cwd: copy, stdio: "pipe" });
+  const installed = join(app, "node_modules", name);
   mkdirSync(installed, { recursive: true });
   execFileSync("tar", ["xzf", join(folder, `${name}-${version}.tgz`), "--strip-components=1", "-C", installed]);
   for (const file of ["dist/index.d.ts", "dist/test/index.js", "dist/worker/main.js", "src/index.ts"])
