@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "node/shell/log.h"
+#include "node/shell/rpc_impl.h"
 #include "shell_fixture.h"
 #include "tests/support/receive.h"
 
@@ -398,6 +399,10 @@ static void unsent_replies_count_as_memory(void **state)
         shell_frame_free(&got);
     }
     assert_in_range(refused, 1, REQUESTS - (1 << 20) / BYTES);
+    /* The node gives the memory back in the send callback, which may run after our last read. */
+    for (int i = 0; atomic_load(&node.rpc->memory.used) > 0 && i < SHELL_WAIT_MS; i++)
+        poll(NULL, 0, 1);
+    assert_int_equal(atomic_load(&node.rpc->memory.used), 0);
     shell_send(fd, 1, "make", "50000", 5);
     expect_ok(fd, 1, BYTES);
     close(fd);
