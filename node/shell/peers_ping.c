@@ -97,6 +97,9 @@ bool peers__ping_is_answer(struct peer *peer, uint32_t id)
     bool is = peer->ping_out && id == peer->ping_id;
     peer->ping_out = peer->ping_out && !is;
     if (is) {
+        /* heard_ns has whole milliseconds only: by it, a quick answer can seem older than its ping.
+         */
+        peer->ping_ns = 0;
         peer->answered = true;
         peer->failures = 0;
     }
