@@ -226,6 +226,28 @@ static void whoever_is_told_of_a_send_waits_for_its_turn(void **state)
     assert_int_equal(hands.changed_n, 0);
 }
 
+/* Events keep coming for subscribers that have errands out while their partitions are frozen. */
+static void events_are_missed_while_a_partition_is_frozen(void **state)
+{
+    (void)state;
+    do_all("put", 0, ""); /* `start` subscribes to "news" */
+    troop_run(&t, 100);
+    hands.answer_ns = 200 * TROOP_MS;
+    start(1);
+    for (uint32_t k = 0; k < 200; k++) {
+        char id[16];
+        snprintf(id, sizeof id, "t%u", k);
+        struct rpc_call call = {.kind = troupe_bytes_of("jar"),
+                                .id = troupe_bytes_of(id),
+                                .method = troupe_bytes_of("tell"),
+                                .payload = troupe_bytes_of("{\"topic\":\"news\",\"n\":4}"),
+                                .sequence = ++sequence};
+        troop_begin(&t, 0, &call, 1, CALL_MS);
+        troop_run(&t, 30);
+    }
+    assert_true(has_half(&t, 1)); /* the events have not held up the moves */
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -234,6 +256,7 @@ int main(void)
         TEST(timers_and_reminders_move),
         TEST(a_move_that_is_given_up_changes_nothing),
         TEST(whoever_is_told_of_a_send_waits_for_its_turn),
+        TEST(events_are_missed_while_a_partition_is_frozen),
     };
     return cmocka_run_group_tests_name("workers_moves", tests, NULL, NULL);
 }
