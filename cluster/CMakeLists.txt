@@ -1,4 +1,4 @@
-# PURE: see tools/check-purity.
+# PURE: see tools/dev/check-purity.
 file(GLOB swim_source CONFIGURE_DEPENDS swim*.c)
 file(GLOB owner_map_source CONFIGURE_DEPENDS owner_map*.c)
 troupe_library(troupe_cluster

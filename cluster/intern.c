@@ -4,7 +4,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 #include "troupe/error.h"
 
 int intern_init(struct intern *in, uint32_t slots_n, uint16_t bytes_max)

@@ -1,7 +1,7 @@
 /* See lease.h. */
 #include "cluster/lease.h"
 
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 
 enum { NS_PER_MS = 1000000 };
 

@@ -35,8 +35,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/name.h"
 #include "cluster/intern.h"
+#include "common/base/name.h"
 #include "proto/gossip.h"
 
 enum {

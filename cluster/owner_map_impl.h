@@ -2,8 +2,8 @@
 #ifndef TROUPE_CLUSTER_OWNER_MAP_IMPL_H
 #define TROUPE_CLUSTER_OWNER_MAP_IMPL_H
 
-#include "base/invariant.h"
 #include "cluster/owner_map.h"
+#include "common/base/invariant.h"
 #include "proto/wire.h"
 
 enum owner_map_flag {

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 #include "troupe/error.h"
 
 int ownership_init(struct ownership *o, uint32_t partitions)

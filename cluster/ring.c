@@ -5,9 +5,9 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "base/invariant.h"
-#include "base/name.h"
 #include "cluster/ring_turn.h"
+#include "common/base/invariant.h"
+#include "common/base/name.h"
 #include "troupe/error.h"
 
 enum {

@@ -102,7 +102,7 @@ struct ring {
     uint8_t now;  /* the table that is complete; the other one is being built */
 };
 
-/* Takes all memory for a ring, which has no members at first. partitions: see base/name.h;
+/* Takes all memory for a ring, which has no members at first. partitions: see common/base/name.h;
  * members_max at most RING_MEMBERS_MAX. Errors: TROUPE_EINVAL, TROUPE_ENOMEM. */
 int ring_init(struct ring *ring, uint32_t partitions, uint32_t members_max);
 void ring_close(struct ring *ring);

@@ -8,9 +8,9 @@
  * all over again for backups: whoever is the first to ask, is not the owner and is in another zone.
  * Who cannot get anything any more drops out, and so most partitions cost a few claims only: some
  * ten per partition all told, however many members there are. */
-#include "base/invariant.h"
 #include "cluster/ring.h"
 #include "cluster/ring_turn.h"
+#include "common/base/invariant.h"
 
 /* Everybody asks again from the first turn on, the heaviest first. */
 static void first_turn(struct ring *ring, const struct ring_table *t)

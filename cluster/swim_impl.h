@@ -2,8 +2,8 @@
 #ifndef TROUPE_CLUSTER_SWIM_IMPL_H
 #define TROUPE_CLUSTER_SWIM_IMPL_H
 
-#include "base/invariant.h"
 #include "cluster/swim.h"
+#include "common/base/invariant.h"
 
 enum {
     SWIM_TOLD_MAX = 64,          /* the limit of retransmissions, whatever the multiplier */

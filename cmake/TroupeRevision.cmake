@@ -22,7 +22,7 @@ endif()
 string(REGEX REPLACE "[^0-9A-Za-z.+_-]" "" REVISION "${REVISION}")
 string(SUBSTRING "${REVISION}" 0 20 REVISION)
 file(CONFIGURE OUTPUT ${OUT} @ONLY CONTENT [[/* Made by cmake/TroupeRevision.cmake. */
-#include "os/revision.h"
+#include "common/os/revision.h"
 
 const char revision[] = "@REVISION@";
 ]])

@@ -53,15 +53,35 @@ function(troupe_test_program target)
   endif()
 endfunction()
 
-# troupe_test(name LABELS l SOURCES ... LIBS ...): a cmocka program run by ctest. Sources are named from
-# the folder of the file that lists them.
+# troupe_test_sources(target sources...): adds sources, named from the folder of the file that lists them.
+function(troupe_test_sources target)
+  foreach(source IN LISTS ARGN)
+    cmake_path(ABSOLUTE_PATH source BASE_DIRECTORY ${CMAKE_CURRENT_LIST_DIR} NORMALIZE)
+    target_sources(${target} PRIVATE ${source})
+  endforeach()
+endfunction()
+
+# troupe_fixture(name SOURCES ... LIBS ...): a library that several test programs share.
+function(troupe_fixture name)
+  cmake_parse_arguments(ARG "" "" "SOURCES;LIBS" ${ARGN})
+  troupe_library(${name} PUBLIC ${ARG_LIBS} test_ports PkgConfig::CMOCKA)
+  troupe_test_sources(${name} ${ARG_SOURCES})
+endfunction()
+
+# troupe_test_paths(target MACRO built...): builds each of these targets first, and defines MACRO as its path.
+function(troupe_test_paths target)
+  while(ARGN)
+    list(POP_FRONT ARGN macro built)
+    target_compile_definitions(${target} PRIVATE ${macro}="$<TARGET_FILE:${built}>")
+    add_dependencies(${target} ${built})
+  endwhile()
+endfunction()
+
+# troupe_test(name LABELS l SOURCES ... LIBS ...): a cmocka program run by ctest.
 function(troupe_test name)
   cmake_parse_arguments(ARG "" "TIMEOUT" "SOURCES;LIBS;LABELS" ${ARGN})
   add_executable(${name})
-  foreach(source IN LISTS ARG_SOURCES)
-    cmake_path(ABSOLUTE_PATH source BASE_DIRECTORY ${CMAKE_CURRENT_LIST_DIR} NORMALIZE)
-    target_sources(${name} PRIVATE ${source})
-  endforeach()
+  troupe_test_sources(${name} ${ARG_SOURCES})
   target_link_libraries(${name} PRIVATE ${ARG_LIBS} test_case_filter test_ports PkgConfig::CMOCKA)
   troupe_test_program(${name})
   add_test(NAME ${name} COMMAND ${name})
@@ -69,6 +89,19 @@ function(troupe_test name)
     set(ARG_TIMEOUT 300)
   endif()
   set_tests_properties(${name} PROPERTIES LABELS "${ARG_LABELS}" TIMEOUT ${ARG_TIMEOUT} SKIP_RETURN_CODE 77)
+endfunction()
+
+# troupe_script_test(name [TIMEOUT s] SCRIPT file.py arguments...): an integration test in Python. It can import the
+# modules of tests/integration/fixtures.
+function(troupe_script_test name)
+  cmake_parse_arguments(ARG "" "TIMEOUT" "SCRIPT" ${ARGN})
+  if(NOT ARG_TIMEOUT)
+    set(ARG_TIMEOUT 300)
+  endif()
+  list(POP_FRONT ARG_SCRIPT script)
+  add_test(NAME ${name} COMMAND ${TROUPE_PYTHON3} -B ${CMAKE_CURRENT_LIST_DIR}/${script} ${ARG_SCRIPT})
+  set_tests_properties(${name} PROPERTIES LABELS integration TIMEOUT ${ARG_TIMEOUT} SKIP_RETURN_CODE 77
+    ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/integration/fixtures)
 endfunction()
 
 # troupe_test_cases(name PROGRAM p CASES pattern LABELS l): moves the cases of a troupe_test that match the pattern
@@ -84,7 +117,7 @@ function(troupe_test_cases name)
 endfunction()
 
 # troupe_fuzz(name SOURCES ... LIBS ...): a fuzz target, LLVMFuzzerTestOneInput. Always a test that replays
-# its corpus, tests/fuzz/corpus/<name>; with TROUPE_FUZZ also a libFuzzer program for tools/fuzz.
+# its corpus, tests/fuzz/corpus/<name>; with TROUPE_FUZZ also a libFuzzer program for tools/dev/fuzz.
 function(troupe_fuzz name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LIBS" ${ARGN})
   add_executable(fuzz_${name}_replay ${ARG_SOURCES} ${CMAKE_SOURCE_DIR}/tests/fuzz/replay.c)

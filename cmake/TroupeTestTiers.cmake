@@ -8,8 +8,8 @@ set(release_tests fresh_debian_12 fresh_debian_13 fuzz image kubernetes_pods kub
   static_analysis test_cluster_sim_soak)
 
 # ctest runs these two before the tests that need them, also when a filter selects only those.
-add_test(NAME old_releases COMMAND ${CMAKE_SOURCE_DIR}/tools/old-release)
-add_test(NAME extra_programs COMMAND ${CMAKE_SOURCE_DIR}/tools/extra-programs)
+add_test(NAME old_releases COMMAND ${CMAKE_SOURCE_DIR}/tools/dev/old-release)
+add_test(NAME extra_programs COMMAND ${CMAKE_SOURCE_DIR}/tools/dev/extra-programs)
 set_tests_properties(old_releases PROPERTIES FIXTURES_SETUP old_releases TIMEOUT 1800 SKIP_RETURN_CODE 3)
 set_tests_properties(extra_programs PROPERTIES FIXTURES_SETUP extra_programs TIMEOUT 900 SKIP_RETURN_CODE 77)
 set_property(TEST ${old_release_tests} APPEND PROPERTY FIXTURES_REQUIRED old_releases)

@@ -1,5 +1,5 @@
-# PURE: see tools/check-purity.
-file(GLOB json_source CONFIGURE_DEPENDS json*.c)
+# PURE: see tools/dev/check-purity.
+file(GLOB json_source CONFIGURE_DEPENDS json/*.c)
 troupe_library(troupe_proto
   SOURCES behalf.c borrowed.c gossip.c owned.c pack.c rpc_frame.c rpc_reply.c rpc_request.c unpack.c ${json_source}
   PUBLIC troupe_base PkgConfig::PROTOBUF_C

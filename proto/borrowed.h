@@ -9,7 +9,7 @@
 
 #include <protobuf-c/protobuf-c.h>
 
-#include "base/arena.h"
+#include "common/base/arena.h"
 
 /* A list or a message in a message. */
 struct borrowed_branch {

@@ -4,7 +4,7 @@
  * costs nothing. */
 #include "proto/gossip.h"
 
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 #include "proto/wire.h"
 #include "troupe/error.h"
 

@@ -5,7 +5,7 @@
 
 #include <protobuf-c/protobuf-c.h>
 
-#include "base/arena.h"
+#include "common/base/arena.h"
 #include "troupe/bytes.h"
 
 /* Packs a message in the arena. data NULL: out of memory. An empty message has no bytes, and data

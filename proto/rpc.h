@@ -4,7 +4,7 @@
 #ifndef TROUPE_PROTO_RPC_H
 #define TROUPE_PROTO_RPC_H
 
-#include "base/arena.h"
+#include "common/base/arena.h"
 #include "troupe/bytes.h"
 #include "troupe/status.h"
 

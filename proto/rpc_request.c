@@ -1,5 +1,5 @@
 /* Requests: see rpc.h, and rpc.proto for the numbers. */
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 #include "proto/rpc_frame.h"
 #include "troupe/error.h"
 

@@ -6,7 +6,7 @@
 
 #include <protobuf-c/protobuf-c.h>
 
-#include "base/arena.h"
+#include "common/base/arena.h"
 #include "troupe/bytes.h"
 
 enum { UNPACK_DEPTH_MAX = 100 }; /* of messages in messages; protobuf's own custom */

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/name.h"
-#include "base/utf8.h"
+#include "common/base/name.h"
+#include "common/base/utf8.h"
 
 int store__fail(struct store_request *request, int error, const char *format, ...)
 {

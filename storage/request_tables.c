@@ -1,5 +1,5 @@
 /* The checks of the requests of store_tables.h; see request.h. */
-#include "base/name.h"
+#include "common/base/name.h"
 #include "storage/request.h"
 
 static int check_names(struct store_request *r, struct troupe_bytes kind,

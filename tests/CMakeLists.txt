@@ -1,8 +1,14 @@
-# Every area of tests lists its programs in a file of its own, beside them: unit/storage/storage.cmake …
+# Every area of tests lists its programs in a file of its own, beside them: unit/proto/proto.cmake …
 # tools/test selects tests by their labels, which CONTRIBUTING.md explains.
 add_library(test_case_filter OBJECT support/case_filter.c)
 target_link_libraries(test_case_filter PRIVATE PkgConfig::CMOCKA)
 troupe_library(test_ports SOURCES support/ports.c)
+
+# Programs that a test builds against this build need the sanitizers' runtime if the build has it.
+set(sanitizer_option)
+if(TROUPE_SANITIZE)
+  set(sanitizer_option -fsanitize=${TROUPE_SANITIZE})
+endif()
 
 file(GLOB_RECURSE TROUPE_TEST_AREAS CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cmake)
 foreach(area ${TROUPE_TEST_AREAS})

@@ -3,7 +3,7 @@
  *
  * A request that has such calls keeps a set of their entities: open addressing, by the hash of the
  * name, in the request's arena. */
-#include "base/name.h"
+#include "common/base/name.h"
 #include "node/calls/calls.h"
 
 _Static_assert(RPC_CALLS_MAX < UINT16_MAX, "a place of the set holds the number of a call");

@@ -12,8 +12,8 @@
 #ifndef TROUPE_NODE_EFFECTS_H
 #define TROUPE_NODE_EFFECTS_H
 
-#include "base/invariant.h"
-#include "base/wheel.h"
+#include "common/base/invariant.h"
+#include "common/base/wheel.h"
 #include "node/effects/self.h"
 #include "node/effects/turn.h"
 #include "node/effects/upcalls.h"

@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/arena.h"
+#include "common/base/arena.h"
 
 enum outside_port { PORT_CLIENTS, PORT_NODES, PORT_WEB, PORTS_N };
 

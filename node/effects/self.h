@@ -4,8 +4,8 @@
 #ifndef TROUPE_NODE_SELF_H
 #define TROUPE_NODE_SELF_H
 
-#include "base/arena.h"
-#include "base/sm.h"
+#include "common/base/arena.h"
+#include "common/base/sm.h"
 #include "storage/store.h"
 
 struct black_box;
@@ -75,7 +75,8 @@ struct runtime_config {
      * NULL: there is none, and no step takes any time. See node/effects/turn.h. */
     uint64_t (*clock_ns)(void *data);
     void *clock_data;
-    /* Returns the memory of the plug-in that has this address, as os/image.h does. NULL: unknown.
+    /* Returns the memory of the plug-in that has this address, as common/os/image.h does. NULL:
+     * unknown.
      */
     struct troupe_bytes (*image_of)(const void *address);
     /* By kind: the TROUPE_ENTITY_ABI with which it was compiled. NULL: all have the present one. */
@@ -89,8 +90,8 @@ struct runtime_config {
     /* The history of the runs before, to which this one's is added; must outlive the runtime. NULL:
      * the history ends with the run. */
     struct history_kept *history;
-    /* Where records of unsaved changes outlive the process (base/trail.h): all zeros, or an empty
-     * trail; aligned to 16, and it must outlive the runtime. NULL: there is no trail. */
+    /* Where records of unsaved changes outlive the process (common/base/trail.h): all zeros, or an
+     * empty trail; aligned to 16, and it must outlive the runtime. NULL: there is no trail. */
     void *trail;
     size_t trail_bytes;
     /* Makes sure that the first `bytes` of the trail can be touched, and returns whether they can:

@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <string.h>
 
-#include "base/histogram.h"
+#include "common/base/histogram.h"
 #include "node/effects/copies.h"
 #include "node/effects/outside.h"
 #include "node/effects/self.h"

@@ -1,5 +1,5 @@
-# PURE: see tools/check-purity.
-file(GLOB sources CONFIGURE_DEPENDS *.c)
+# PURE: see tools/dev/check-purity.
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.c)
 troupe_library(troupe_node_entities
   SOURCES ${sources}
   PUBLIC troupe_node_kinds

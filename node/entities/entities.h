@@ -13,8 +13,8 @@
 #ifndef TROUPE_NODE_ENTITIES_H
 #define TROUPE_NODE_ENTITIES_H
 
-#include "base/black_box.h"
 #include "cluster/ownership.h"
+#include "common/base/black_box.h"
 #include "node/calls/calls.h"
 #include "node/entities/table.h"
 #include "node/kinds/kinds.h"
@@ -260,7 +260,7 @@ struct entities {
     struct ownership *ownership;
     struct table *partitions;           /* the entities, by partition */
     struct stray *strays;               /* likewise: see planning.h */
-    struct lost_numbers *lost;          /* by partition: see numbers.c */
+    struct lost_numbers *lost;          /* by partition: see persist/versions.c */
     struct black_box *box;              /* where callbacks are written down … */
     void *own_box;                      /* … made here if the driver has given none */
     const struct entities_watch *watch; /* NULL in a node */
@@ -281,7 +281,7 @@ struct entities {
         char by[128];      /* the holder of the last lock that was found */
     } locked;
 
-    /* See turns.c: a ring of active entities that have something to do. */
+    /* See run/runqueue.c: a ring of active entities that have something to do. */
     struct {
         struct entity **ring;
         uint32_t mask, first, end;    /* counted on; a place is that number and the mask */
@@ -293,7 +293,7 @@ struct entities {
     struct workers *workers;
     struct list away_wanting; /* entities that look for what is next */
     struct away *away;        /* of the entity that runs; NULL: none does, or it has ended */
-    struct list questions;    /* see errand_ask.c */
+    struct list questions;    /* see errands/ask.c */
     uint64_t away_asked;      /* errands that were written, so far */
     uint32_t saved_version;   /* of the state that is being started from */
 
@@ -301,13 +301,13 @@ struct entities {
     uint32_t loads_came_n;    /* of these: the store has answered, not all is started */
     uint64_t load_retry_ns;   /* no load before */
     uint32_t load_failures;   /* in a row */
-    uint32_t load_window;     /* keys of one request at most: see window.c */
+    uint32_t load_window;     /* keys of one request at most: see persist/batch_size.c */
     struct save_batch *saves; /* saves_in_flight_max of them */
     uint32_t saves_used;
     bool hurried;         /* saves have become due behind entities_collect */
     uint8_t kinds_held_n; /* kinds with a tripped breaker */
     bool breaker_stops;   /* entities of some kind are to be stopped */
-    uint32_t save_window; /* rows of one request at most: see window.c */
+    uint32_t save_window; /* rows of one request at most: see persist/batch_size.c */
     struct warm *warm;
     struct tables_in *tables_in; /* see tables_in.h */
     struct behind *behind;       /* see tables_out.h */
@@ -316,8 +316,9 @@ struct entities {
     struct trailing *trailing;   /* see trail.h; NULL: the node has no trail */
     struct copies *copies;       /* see copies.h */
     struct arena record_arena;   /* of the last record that was made */
-    uint64_t doubt_ns;   /* when the store last did not say what became of a change; 0: never */
-    uint64_t doubted_ns; /* when replies from before a failover were given up: see again.c */
+    uint64_t doubt_ns; /* when the store last did not say what became of a change; 0: never */
+    uint64_t
+        doubted_ns; /* when replies from before a failover were given up: see persist/resave.c */
 
     uint32_t callbacks;   /* under way, one inside the other: save within $get */
     struct arena scratch; /* of one callback */

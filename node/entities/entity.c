@@ -24,11 +24,11 @@
  * checks the epoch. `stop` may run at any time: it ends what is in memory. */
 #include <stdlib.h>
 
-#include "node/entities/copies_impl.h"
-#include "node/entities/later.h"
-#include "node/entities/planning.h"
-#include "node/entities/tables_in.h"
-#include "node/entities/trail.h"
+#include "node/entities/copies/copies_impl.h"
+#include "node/entities/copies/trail.h"
+#include "node/entities/deferred/deferred.h"
+#include "node/entities/plans/planning.h"
+#include "node/entities/tables/tables_in.h"
 
 /* ---- making and freeing ---- */
 

@@ -2,7 +2,7 @@
 #ifndef TROUPE_NODE_ENTITIES_ENTITY_H
 #define TROUPE_NODE_ENTITIES_ENTITY_H
 
-#include "node/entities/dedup.h"
+#include "node/entities/dedup/dedup.h"
 #include "node/entities/entities.h"
 #include "proto/pack.h"
 
@@ -67,7 +67,7 @@ static inline struct troupe_bytes outcall_behalf(const struct outcall *call)
 /* The part of an entity that few need. */
 struct entity_extra {
     struct list outcalls;
-    struct list laters;      /* answers that it owes: later.h */
+    struct list laters;      /* answers that it owes: deferred/deferred.h */
     uint64_t laters_newest;  /* no request id of theirs has a higher sequence */
     uint64_t laters_tidy_ns; /* when later__tidy is due, while there are any */
     uint32_t laters_n;
@@ -85,8 +85,9 @@ struct entity_extra {
     struct subscription *subscriptions; /* topics whose events it wants */
     uint32_t subscriptions_n;
     uint64_t quarantined_until_ns;
-    uint64_t purged_version;   /* the highest that its name had before a purge: see numbers.c */
-    struct blame *blame;       /* quarantined for that, not for its crashes */
+    uint64_t
+        purged_version;  /* the highest that its name had before a purge: see persist/versions.c */
+    struct blame *blame; /* quarantined for that, not for its crashes */
     struct planning *planning; /* see planning.h */
     char *rows_error;          /* quarantined for that: see tables_in.h; on the heap */
     struct buried *buried;     /* see tables_in.h; NULL: the store has nothing of it */
@@ -112,7 +113,7 @@ struct entity {
     bool absent : 1;    /* nothing was ever written to it, or not since it was deleted */
     bool transient : 1; /* has changed since in what may be lost: see TROUPE_TRANSIENT */
     bool large : 1;     /* its state has STATE_LARGE_BYTES at least */
-    bool owes : 1;      /* answers to calls that came before: see later.h */
+    bool owes : 1;      /* answers to calls that came before: see deferred/deferred.h */
     bool locked : 1;    /* somebody has its row: see locked.c … */
     bool told : 1;      /* … and the log says so */
     bool has_copy : 1;  /* see copies.h */
@@ -132,7 +133,7 @@ struct entity {
     uint32_t bytes;       /* estimated memory of state and dedup */
     uint32_t state_bytes; /* of its state as it is saved, and what calls have brought since */
     uint32_t waiting_ms;  /* since when in durable_queue, by the low bits of the clock */
-    uint32_t turn;        /* place in the queue of turns.c */
+    uint32_t turn;        /* place in the queue of run/runqueue.c */
     bool again : 1;  /* was committed before a failover of the store, and is being written again */
     bool late : 1;   /* is written last of those, as its change is old and nobody asks */
     bool unsure : 1; /* a save of it was fenced that an earlier attempt may have applied */
@@ -148,7 +149,7 @@ struct entity {
     bool ours : 1;               /* not kept by tables, as the last read has said */
     bool looked : 1;             /* was loaded on this node, so `buried` tells the truth */
     bool moving : 1;             /* stands still to change its keeper: see keeper.h */
-    bool skips : 1;              /* skips lost versions when it changes: see numbers.c */
+    bool skips : 1;              /* skips lost versions when it changes: see persist/versions.c */
     struct copy *copy;           /* see copies.h */
     uint32_t slot;               /* of its record in the trail; 0: it has none. See trail.h */
     uint32_t changed_at : 30;    /* place in the list of records to be written, from 1; 0: none */
@@ -242,7 +243,7 @@ void entity__end_state(struct entities *es, struct entity *e, enum troupe_stop_r
  * not say. */
 void entity__measure(struct entities *es, struct entity *e, size_t saved_bytes);
 
-/* ---- numbers.c ---- */
+/* ---- persist/versions.c ---- */
 
 struct lost_numbers {
     uint64_t epoch, version;

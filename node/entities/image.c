@@ -1,9 +1,9 @@
 /* An entity on its way between nodes: all of it that is in memory, as a message. */
 #include <stdlib.h>
 
-#include "node/entities/later.h"
-#include "node/entities/planning.h"
-#include "node/entities/tables_in.h"
+#include "node/entities/deferred/deferred.h"
+#include "node/entities/plans/planning.h"
+#include "node/entities/tables/tables_in.h"
 
 /* False: out of memory. */
 static bool capture_timers(struct entities *es, struct arena *a, const struct entity *e,

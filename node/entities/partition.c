@@ -1,9 +1,9 @@
 /* The entities of one partition, together: they go on, come to rest before they move, or are lost.
  */
-#include "node/entities/copies_impl.h"
-#include "node/entities/errand.h"
-#include "node/entities/later.h"
-#include "node/entities/trail.h"
+#include "node/entities/copies/copies_impl.h"
+#include "node/entities/copies/trail.h"
+#include "node/entities/deferred/deferred.h"
+#include "node/entities/errands/errand.h"
 
 enum { LOCK_PATIENCE_MS = 10000 }; /* as long as a burial waits for a locked row */
 

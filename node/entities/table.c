@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 #include "node/entities/entities_impl.h"
 
 enum { SLOTS_MIN = 4 };

@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/prefetch.h"
+#include "common/base/prefetch.h"
 #include "troupe/bytes.h"
 
 struct entity;

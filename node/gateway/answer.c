@@ -5,8 +5,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "base/invariant.h"
-#include "base/utf8.h"
+#include "common/base/invariant.h"
+#include "common/base/utf8.h"
 #include "node/gateway/gateway_impl.h"
 
 enum { SHOWN_BYTES_MAX = 80 };

@@ -1,7 +1,7 @@
 /* Requests that become a call: of an entity, its state or its view. */
 #include <strings.h>
 
-#include "base/name.h"
+#include "common/base/name.h"
 #include "node/gateway/gateway_impl.h"
 
 static bool text_is(struct troupe_bytes text, const char *other)

@@ -1,5 +1,5 @@
 /* Requests to the node itself and to topics: the kinds $node and $topic. */
-#include "base/utf8.h"
+#include "common/base/utf8.h"
 #include "node/gateway/gateway_impl.h"
 #include "troupe/caller.h"
 

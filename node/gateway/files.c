@@ -1,7 +1,7 @@
 /* Files: the dashboard, which the program brings with it, and the application's pages in a folder
  * of the machine. A path that leads out of its folder cannot be made: what has a "..", an empty
  * part, a part that begins with a dot, a backslash or a control character is no path of a file. */
-#include "base/utf8.h"
+#include "common/base/utf8.h"
 #include "node/gateway/gateway_impl.h"
 
 enum { FILE_BYTES_MAX = 1024 };

@@ -38,7 +38,7 @@ struct gateway_config {
     const char
         *cors; /* origins that pages may come from, with commas; "*": all; "" or NULL: none */
     /* Only this machine reaches the node, and so it asks nobody who he is. Then what comes under
-     * another name than localhost is a page's trick; see door.c. */
+     * another name than localhost is a page's trick; see origin.c. */
     bool trusts_machine;
     const char *version; /* of the program, for openapi.json */
     /* runtime_method: the messages of a method. */

@@ -3,8 +3,8 @@
 #define TROUPE_NODE_GATEWAY_IMPL_H
 
 #include "node/gateway/gateway.h"
-#include "proto/json_text.h"
-#include "proto/json_type.h"
+#include "proto/json/text.h"
+#include "proto/json/type.h"
 
 enum {
     PARTS_MAX = 6,    /* of a path: /v1/call/KIND/ID/METHOD, and one that is too many */
@@ -66,7 +66,7 @@ const char *gateway__ack_name(unsigned ack);
 /* Returns a part of an error text: at most 80 bytes, and printable. */
 const char *gateway__show(struct arena *arena, struct troupe_bytes text);
 
-/* ---- door.c: who asks, and from where ---- */
+/* ---- origin.c: who asks, and from where ---- */
 
 /* Returns whether the page that asks comes from this node, or from an origin that is allowed. */
 bool gateway__is_welcome(const struct gateway_config *config,

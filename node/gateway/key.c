@@ -14,7 +14,7 @@
  * id, of which an entity knows that it may have forgotten it: then the retry is refused. */
 #include <ctype.h>
 
-#include "base/name.h"
+#include "common/base/name.h"
 #include "node/gateway/gateway_impl.h"
 
 /* RFC 8941 has strings in quotes, and most programs send the key as it is. */

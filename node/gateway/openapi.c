@@ -1,7 +1,7 @@
 /* GET /v1/openapi.json: what this node can be asked, made from the descriptors of its kinds
  * (https://spec.openapis.org/oas/v3.1.0). */
 #include "node/gateway/gateway_impl.h"
-#include "proto/json_schema.h"
+#include "proto/json/schema.h"
 
 /* Parts that are the same for all paths. */
 static const char COMPONENTS[] =

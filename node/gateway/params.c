@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "node/gateway/gateway_impl.h"
-#include "proto/json_scan.h"
+#include "proto/json/scan.h"
 
 bool gateway__read_params(struct work *w)
 {

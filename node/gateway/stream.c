@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "base/name.h"
-#include "base/utf8.h"
+#include "common/base/name.h"
+#include "common/base/utf8.h"
 #include "node/gateway/stream.h"
 
 static const char *const lags[] = {"resync", "latest", "close"};

@@ -1,6 +1,6 @@
 /* Percent-encoding (RFC 3986 §2.1). An id may be any text, so a name that is encoded and decoded
  * must be the same byte for byte, a slash in it included. */
-#include "base/utf8.h"
+#include "common/base/utf8.h"
 #include "node/gateway/gateway_impl.h"
 
 static int hex(uint8_t c)

@@ -1,7 +1,7 @@
 /* What a batch of partitions holds, on its way to the other node: resident entities with their
  * states, unsaved changes, request ids and timers, captured at once while the batch is frozen, and
  * cut into parts that are small enough to pass between other frames. */
-#include "node/entities/dedup.h"
+#include "node/entities/dedup/dedup.h"
 #include "node/handoff/handoff_impl.h"
 
 enum {

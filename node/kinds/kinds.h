@@ -21,8 +21,8 @@
 #ifndef TROUPE_NODE_KINDS_H
 #define TROUPE_NODE_KINDS_H
 
-#include "base/list.h"
 #include "cluster/lease.h"
+#include "common/base/list.h"
 #include "node/calls/calls.h"
 #include "node/kinds/slow.h"
 #include "node/workers/workers.h"
@@ -62,7 +62,7 @@ struct kinds;
 
 /* ---- the kinds of this node ---- */
 
-/* Of a kind whose entities crash in numbers: see node/entities/breaker.c. */
+/* Of a kind whose entities crash in numbers: see node/entities/lifecycle/breaker.c. */
 struct breaker {
     bool tripped;       /* calls are refused; all that follows tells of it, or leads there */
     bool stops;         /* its entities are still to be stopped */
@@ -93,12 +93,12 @@ struct kind {
 
     /* Of node/entities. */
     struct breaker breaker;
-    /* Of a state that is a message with pointers, else NULL; see node/entities/lent.h. */
+    /* Of a state that is a message with pointers, else NULL; see node/entities/run/dangling.h. */
     const struct borrowed_layout *layout;
     struct troupe_bytes image; /* of its plug-in, if the state must not point there */
     uint64_t *search_ns;       /* by method, then for other callbacks: when a whole search is due */
     bool borrows;              /* a search has found something */
-    /* Time in slow callbacks; see node/entities/turns.c. */
+    /* Time in slow callbacks; see node/entities/run/runqueue.c. */
     struct {
         uint64_t ns;      /* in all */
         uint64_t from_ns; /* in all before this second */

@@ -12,7 +12,7 @@
 #ifndef TROUPE_NODE_SLOW_H
 #define TROUPE_NODE_SLOW_H
 
-#include "base/name.h"
+#include "common/base/name.h"
 #include "node/calls/calls.h"
 
 struct kinds;

@@ -5,7 +5,7 @@
 #ifndef TROUPE_NODE_TALLY_H
 #define TROUPE_NODE_TALLY_H
 
-#include "base/histogram.h"
+#include "common/base/histogram.h"
 #include "node/kinds/kinds.h"
 
 /* Methods that every kind has come first; a power of two is there for statuses, so that no number

@@ -60,7 +60,7 @@ void members_evidence(struct members *m, const char *address)
 }
 
 /* The others learn from the timeline whether they have missed a failover of the store
- * (node/store/doubt.c). */
+ * (node/store/stale_primary.c). */
 static void tell_timeline(struct members *m)
 {
     if (m->timeline_told == m->self->timeline)

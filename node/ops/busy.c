@@ -1,13 +1,13 @@
 /* Tells in a sentence what keeps the node busy, for whoever asks why others wait. Kinds whose
- * callbacks take long are known by node/entities/turns.c; the entity that they are mostly about by
- * hot.h, which counts since the first of them. */
+ * callbacks take long are known by node/entities/run/runqueue.c; the entity that they are mostly
+ * about by hot.h, which counts since the first of them. */
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "node/entities/hot.h"
+#include "node/entities/admin/hot.h"
 #include "node/ops/ops_impl.h"
 
-enum { BUSY_MS = 250 }; /* of a second: as turns.c has it */
+enum { BUSY_MS = 250 }; /* of a second: as run/runqueue.c has it */
 
 /* Returns the kind whose slow callbacks have taken most of the last second; NULL: none took much.
  */

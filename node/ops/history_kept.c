@@ -5,7 +5,7 @@
 #include <stdatomic.h>
 #include <string.h>
 
-#include "base/name.h"
+#include "common/base/name.h"
 
 /* ---- writing ---- */
 

@@ -1,12 +1,12 @@
 /* What the store has of entities (`troupe list`, `troupe export`), and tombstones that nobody needs
  * any more (`troupe purge --tombstones`). One entity is purged by its own method, $purge:
- * node/entities/purge.h.
+ * node/entities/admin/purge.h.
  *
  * Each question is for one page, which the caller chooses small: entities wait while this node
  * packs it. */
 #include "inventory.pb-c.h"
-#include "node/entities/look.h"
-#include "node/entities/unsaved.h"
+#include "node/entities/admin/inspect.h"
+#include "node/entities/persist/unsaved.h"
 #include "node/ops/ops_impl.h"
 #include "proto/unpack.h"
 

@@ -4,8 +4,8 @@
 #include <stdio.h>
 
 #include "node/ops/ops_impl.h"
-#include "proto/json_schema.h"
-#include "proto/json_type.h"
+#include "proto/json/schema.h"
+#include "proto/json/type.h"
 #include "proto/unpack.h"
 
 static void refuse_kind(struct ops *ops, struct message *m, const char *name)

@@ -1,7 +1,7 @@
-/* $node top: which entities and methods cost most, see node/entities/hot.h. */
+/* $node top: which entities and methods cost most, see node/entities/admin/hot.h. */
 #include <stdlib.h>
 
-#include "node/entities/hot.h"
+#include "node/entities/admin/hot.h"
 #include "node/ops/ops_impl.h"
 
 enum { LIMIT_DEFAULT = 20, LIMIT_MAX = 100, METHODS_SHOWN_MAX = 100 };

@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/arena.h"
+#include "common/base/arena.h"
 
 enum cause {
     CAUSE_STORE_AWAY,

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "base/list.h"
+#include "common/base/list.h"
 
 /* Tags, a varint of 32 bits, a fixed64, a varint of 8 bits, and uid, caller and trace with their
  * lengths. */

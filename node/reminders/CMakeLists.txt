@@ -1,4 +1,4 @@
-# PURE: see tools/check-purity.
+# PURE: see tools/dev/check-purity.
 troupe_library(troupe_node_reminders
   SOURCES reminders.c look.c
   PUBLIC troupe_node_ownership)

@@ -1,5 +1,5 @@
 /* Entities wake in time for what they have planned: reminders, and durable sends that are not
- * executed yet (node/entities/planning.h).
+ * executed yet (node/entities/plans/planning.h).
  *
  * An entity that is in memory sees to its plans by itself. For all others the store has a row that
  * says when they must wake (storage/store_rows.h, store_wake). This part reads these rows a

@@ -1,4 +1,4 @@
-# PURE: see tools/check-purity.
+# PURE: see tools/dev/check-purity.
 file(GLOB sources CONFIGURE_DEPENDS *.c)
 troupe_library(troupe_node_replicas
   SOURCES ${sources}

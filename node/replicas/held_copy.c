@@ -3,7 +3,7 @@
  * says up to which version or which Copy. A record that is kept and not confirmed does no harm. */
 #include <stdlib.h>
 
-#include "base/prefetch.h"
+#include "common/base/prefetch.h"
 #include "node/replicas/held_impl.h"
 #include "proto/pack.h"
 

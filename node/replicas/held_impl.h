@@ -4,9 +4,9 @@
 #ifndef TROUPE_NODE_HELD_IMPL_H
 #define TROUPE_NODE_HELD_IMPL_H
 
-#include "base/list.h"
-#include "base/name.h"
-#include "base/record.h"
+#include "common/base/list.h"
+#include "common/base/name.h"
+#include "common/base/record.h"
 #include "node/replicas/held.h"
 
 struct held_record {

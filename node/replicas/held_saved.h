@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 #include "troupe/bytes.h"
 
 struct held_saved {

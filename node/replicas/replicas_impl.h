@@ -2,7 +2,7 @@
 #ifndef TROUPE_NODE_REPLICAS_IMPL_H
 #define TROUPE_NODE_REPLICAS_IMPL_H
 
-#include "node/entities/copies.h"
+#include "node/entities/copies/copies.h"
 #include "node/replicas/replicas.h"
 
 /* Bytes on the heap that grow. */

@@ -5,8 +5,8 @@
 
 #include <stdio.h>
 
-#include "base/invariant.h"
-#include "base/list.h"
+#include "common/base/invariant.h"
+#include "common/base/list.h"
 
 #define MS UINT64_C(1000000)
 

@@ -1,5 +1,6 @@
-/* $later: a node asks for an answer that an entity owes (node/entities/later.h). The call that
- * waits for it was executed before; that must not happen again, wherever this message comes to. */
+/* $later: a node asks for an answer that an entity owes (node/entities/deferred/deferred.h). The
+ * call that waits for it was executed before; that must not happen again, wherever this message
+ * comes to. */
 #include "node/routing/routing_impl.h"
 #include "peer.pb-c.h"
 #include "proto/unpack.h"

@@ -3,7 +3,7 @@
  */
 #include <stdio.h>
 
-#include "node/entities/copies.h"
+#include "node/entities/copies/copies.h"
 #include "node/routing/routing_impl.h"
 
 enum {

@@ -1,4 +1,4 @@
-# PURE: see tools/check-purity.
+# PURE: see tools/dev/check-purity.
 troupe_library(troupe_runtime
   SOURCES config.c life.c peer_methods.c upcalls.c runtime.c stop.c wire.c
   PUBLIC troupe_node_ops)

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/shell/log.h"
+#include "node/shell/log/log.h"
 #include "troupe/error.h"
 
 static void on_frame(void *data, struct troupe_bytes frame, const char *speaker)

@@ -4,11 +4,11 @@
 #ifndef TROUPE_SHELL_CLUSTER_H
 #define TROUPE_SHELL_CLUSTER_H
 
-#include "node/shell/core.h"
-#include "node/shell/discover.h"
-#include "node/shell/gossip.h"
-#include "node/shell/peers.h"
-#include "node/shell/rpc.h"
+#include "node/shell/core/core.h"
+#include "node/shell/gossip/gossip.h"
+#include "node/shell/peers/discover.h"
+#include "node/shell/peers/peers.h"
+#include "node/shell/rpc/rpc.h"
 
 enum {
     CLUSTER_ERRMSG_BYTES = 512,

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/shell/config.h"
+#include "node/shell/config/config.h"
 #include "node/shell/maintenance.h"
 #include "storage/store.h"
 #include "storage/url.h"

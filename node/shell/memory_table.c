@@ -7,13 +7,13 @@
 #include <string.h>
 #include <sys/vfs.h>
 
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 #include "node/calls/calls.h"
-#include "node/shell/guard_limits.h"
-#include "node/shell/log.h"
-#include "node/shell/peers.h"
-#include "node/shell/regions.h"
-#include "node/shell/trail_file.h"
+#include "node/shell/auth/limits.h"
+#include "node/shell/log/log.h"
+#include "node/shell/peers/peers.h"
+#include "node/shell/system/regions.h"
+#include "node/shell/system/trail_file.h"
 #include "node/topics/topics.h"
 
 enum {

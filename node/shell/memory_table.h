@@ -5,7 +5,7 @@
 #ifndef TROUPE_SHELL_MEMORY_TABLE_H
 #define TROUPE_SHELL_MEMORY_TABLE_H
 
-#include "node/shell/config.h"
+#include "node/shell/config/config.h"
 
 enum { MEMORY_ROWS_MAX = 18 };
 

@@ -12,11 +12,11 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "node/shell/clock.h"
-#include "node/shell/last_words.h"
-#include "node/shell/log.h"
+#include "node/shell/log/log.h"
 #include "node/shell/node_impl.h"
-#include "node/shell/notify.h"
+#include "node/shell/system/clock.h"
+#include "node/shell/system/last_words.h"
+#include "node/shell/system/notify.h"
 #include "storage/url.h"
 
 enum {

@@ -2,8 +2,8 @@
 #ifndef TROUPE_SHELL_NODE_H
 #define TROUPE_SHELL_NODE_H
 
-#include "base/black_box.h"
-#include "node/shell/config.h"
+#include "common/base/black_box.h"
+#include "node/shell/config/config.h"
 #include "storage/store.h"
 
 struct burial_board;

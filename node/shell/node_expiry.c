@@ -5,9 +5,9 @@
  * Certificates that were made together end together, as do all with their CA. The nodes must not
  * leave everything to the last of them then: half of them stay active. They take turns in the order
  * of their names, so that each has heard of the drains before its own. */
-#include "node/shell/clock.h"
-#include "node/shell/log.h"
+#include "node/shell/log/log.h"
 #include "node/shell/node_impl.h"
+#include "node/shell/system/clock.h"
 
 enum { TURN_S = 3 }; /* for the store's answer to a drain, and for gossip to tell of it */
 

@@ -3,14 +3,14 @@
 #ifndef TROUPE_SHELL_NODE_IMPL_H
 #define TROUPE_SHELL_NODE_IMPL_H
 
+#include "node/shell/auth/security.h"
 #include "node/shell/cluster.h"
-#include "node/shell/core.h"
-#include "node/shell/kinds.h"
+#include "node/shell/core/core.h"
+#include "node/shell/core/kinds.h"
 #include "node/shell/node.h"
-#include "node/shell/rpc.h"
-#include "node/shell/security.h"
-#include "node/shell/web.h"
-#include "node/shell/worker_pool.h"
+#include "node/shell/rpc/rpc.h"
+#include "node/shell/web/web.h"
+#include "node/shell/workers/pool.h"
 
 /* A call of the shell to its own node. */
 struct own_call {

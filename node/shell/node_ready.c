@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "node/shell/log.h"
+#include "node/shell/log/log.h"
 #include "node/shell/node_impl.h"
 
 void node_is_not_ready(const struct config *config)

@@ -5,11 +5,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "node/shell/burial.h"
-#include "node/shell/clock.h"
-#include "node/shell/log.h"
+#include "node/shell/guardian/crash_recovery.h"
+#include "node/shell/log/log.h"
 #include "node/shell/node_impl.h"
-#include "node/shell/proof.h"
+#include "node/shell/system/clock.h"
+#include "node/shell/system/proof.h"
 
 enum {
     SILENT_MS = 1200, /* a run that renews each second is younger: its proof need not be read */

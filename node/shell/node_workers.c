@@ -1,5 +1,5 @@
 /* Between the core and the workers of the node. */
-#include "node/shell/log.h"
+#include "node/shell/log/log.h"
 #include "node/shell/node_impl.h"
 
 enum node_exit node__open_workers(struct node *n)

@@ -1,4 +1,4 @@
-# PURE: see tools/check-purity.
+# PURE: see tools/dev/check-purity.
 troupe_library(troupe_node_store
-  SOURCES doubt.c health.c verdict.c
+  SOURCES stale_primary.c health.c verdict.c
   PUBLIC troupe_node_effects)

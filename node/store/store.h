@@ -3,8 +3,8 @@
  * Health (health.c): whether the store does what this node needs. `troupe status` and the log tell
  * it, and calls that would wait in vain are refused at once because of it.
  *
- * Doubt (doubt.c): whether our connections lead to the server that counts. Other nodes may know of
- * a failover that this one has missed; then the driver looks where a new connection leads.
+ * Doubt (stale_primary.c): whether our connections lead to the server that counts. Other nodes may
+ * know of a failover that this one has missed; then the driver looks where a new connection leads.
  *
  * This part asks the store for nothing, and repeats nothing: who asked does. Which server of the
  * store has answered is judged in node/ownership/server.c. */

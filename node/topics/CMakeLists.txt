@@ -1,4 +1,4 @@
-# PURE: see tools/check-purity.
+# PURE: see tools/dev/check-purity.
 troupe_library(troupe_node_topics
   SOURCES copy.c events.c follow.c hear.c interest.c listen.c news.c publish.c read.c source.c subscribe.c table.c token.c
     topics.c view.c watch.c

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "node/topics/topics_impl.h"
-#include "proto/json.h"
+#include "proto/json/json.h"
 #include "proto/pack.h"
 #include "proto/unpack.h"
 #include "troupe/error.h"

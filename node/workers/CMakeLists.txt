@@ -1,4 +1,4 @@
-# PURE: see tools/check-purity.
+# PURE: see tools/dev/check-purity.
 troupe_library(troupe_node_workers
   SOURCES errands.c hello.c watch.c workers.c
   PUBLIC troupe_node_effects troupe_proto

@@ -4,7 +4,7 @@
 #include <jansson.h>
 #include <stdio.h>
 
-#include "base/name.h"
+#include "common/base/name.h"
 #include "troupe/error.h"
 
 const char *const worker_type_names[WORKER_TYPES_N] = {

@@ -3,8 +3,8 @@
 #ifndef TROUPE_NODE_HELLO_H
 #define TROUPE_NODE_HELLO_H
 
-#include "base/arena.h"
-#include "proto/json_type.h"
+#include "common/base/arena.h"
+#include "proto/json/type.h"
 #include "troupe/entity.h"
 
 enum {

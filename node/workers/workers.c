@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "base/utf8.h"
+#include "common/base/utf8.h"
 
 /* ---- frames ---- */
 

@@ -15,11 +15,11 @@
 #ifndef TROUPE_NODE_WORKERS_H
 #define TROUPE_NODE_WORKERS_H
 
-#include "base/list.h"
+#include "common/base/list.h"
 #include "node/effects/effects.h"
 #include "node/workers/hello.h"
-#include "proto/json_scan.h"
-#include "proto/json_text.h"
+#include "proto/json/scan.h"
+#include "proto/json/text.h"
 
 enum {
     WORKER_FRAME_BYTES_MAX = 16 << 20,

@@ -5,8 +5,7 @@ file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/src ${CMAKE_BINARY_DIR}/share/troup
 install(DIRECTORY src/troupe DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe/python COMPONENT runtime
   PATTERN __pycache__ EXCLUDE)
 
-# The tests, a program for each file. tools/check-python has the type checkers.
-find_program(TROUPE_PYTHON3 python3 REQUIRED)
+# The tests, a program for each file. tools/dev/check-python has the type checkers.
 file(GLOB tests CONFIGURE_DEPENDS tests/test_*.py)
 foreach(test ${tests})
   cmake_path(GET test STEM module)

@@ -10,7 +10,7 @@ add_custom_target(typescript ALL DEPENDS ${package}/package.json)
 install(DIRECTORY ${package} DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe COMPONENT runtime USE_SOURCE_PERMISSIONS OPTIONAL)
 
 # Tests of the package for TypeScript that need Troupe's programs, a program for each file: workers, worlds, clusters.
-# Those of pages are in tests/unit/typescript. tools/check-typescript has the compiler's and ESLint's checks.
+# Those of pages are in tests/unit/sdk/typescript. tools/dev/check-typescript has the compiler's and ESLint's checks.
 file(GLOB tests CONFIGURE_DEPENDS tests/*.test.ts)
 foreach(test ${tests})
   get_filename_component(name ${test} NAME_WE)

@@ -12,7 +12,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 #include "storage/request.h"
 
 struct database {

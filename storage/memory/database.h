@@ -3,7 +3,7 @@
 #ifndef TROUPE_STORAGE_MEMORY_DATABASE_H
 #define TROUPE_STORAGE_MEMORY_DATABASE_H
 
-#include "base/name.h"
+#include "common/base/name.h"
 #include "storage/memory/memory.h"
 #include "storage/memory/tables.h"
 

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <uv.h>
 
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 #include "storage/memory/database.h"
 #include "storage/request.h"
 #include "storage/store_impl.h"

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/invariant.h"
-#include "base/name.h"
+#include "common/base/invariant.h"
+#include "common/base/name.h"
 
 enum { SLOTS_MIN = 64 };
 

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 #include "storage/memory/database.h"
 #include "storage/request.h"
 

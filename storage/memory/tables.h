@@ -3,7 +3,7 @@
 #ifndef TROUPE_STORAGE_MEMORY_TABLES_H
 #define TROUPE_STORAGE_MEMORY_TABLES_H
 
-#include "base/name.h"
+#include "common/base/name.h"
 #include "storage/memory/rows.h"
 
 enum { TABLES_MAPS_MAX = 8 };

@@ -17,8 +17,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/invariant.h"
-#include "storage/postgres/tables.h"
+#include "common/base/invariant.h"
+#include "storage/postgres/ops/tables.h"
 
 static void on_poll(uv_poll_t *poll, int status, int events);
 

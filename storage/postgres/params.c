@@ -1,7 +1,7 @@
 /* See params.h. */
 #include "storage/postgres/params.h"
 
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 
 enum { ARRAY_HEAD_BYTES = 20, ELEMENT_HEAD_BYTES = 4 };
 

@@ -7,7 +7,7 @@
 #include <libpq-fe.h>
 #include <stdbool.h>
 
-#include "base/arena.h"
+#include "common/base/arena.h"
 
 enum { PG_PARAMS_MAX = 24 };
 

@@ -16,8 +16,8 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "base/invariant.h"
-#include "base/name.h"
+#include "common/base/invariant.h"
+#include "common/base/name.h"
 #include "storage/request.h"
 #include "storage/sqlite/migrate.h"
 #include "storage/sqlite/names.h"

@@ -1,7 +1,7 @@
 /* See gate.h. */
 #include "storage/sqlite/gate.h"
 
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 #include "troupe/error.h"
 
 int sqlite__gate_init(struct sqlite_gate *gate)

@@ -17,8 +17,8 @@
 #include <unistd.h>
 #include <xxhash.h>
 
-#include "base/invariant.h"
-#include "base/list.h"
+#include "common/base/invariant.h"
+#include "common/base/list.h"
 #include "storage/request.h"
 
 /* SQLite's locks end at 2^30 + 512, its files at 2^48. */

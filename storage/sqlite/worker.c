@@ -17,7 +17,7 @@
 #include <string.h>
 #include <sys/statvfs.h>
 
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 #include "storage/request.h"
 #include "storage/sqlite/names.h"
 #include "storage/sqlite/restored.h"

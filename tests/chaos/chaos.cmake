@@ -1,8 +1,8 @@
 # The chaos suite: its short matrix, its longer scenes, and whether it finds faults that were planted.
-find_program(TROUPE_PYTHON3 python3 REQUIRED)
 set(chaos_dir ${CMAKE_CURRENT_LIST_DIR})
 set(chaos_tool ${CMAKE_SOURCE_DIR}/tools/chaos)
-add_library(chaos_planted MODULE ${chaos_dir}/planted_plugin.c ${chaos_tool}/desk.c ${chaos_tool}/ledger.c)
+add_library(chaos_planted MODULE ${chaos_dir}/planted_plugin.c ${chaos_tool}/clients/desk.c
+  ${chaos_tool}/clients/ledger.c)
 target_include_directories(chaos_planted PRIVATE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/include)
 target_link_libraries(chaos_planted PRIVATE PkgConfig::PROTOBUF_C)
 target_link_options(chaos_planted PRIVATE -Wl,--wrap=troupe_publish)

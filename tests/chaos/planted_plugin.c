@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tools/chaos/desk.h"
-#include "tools/chaos/ledger.h"
+#include "tools/chaos/clients/desk.h"
+#include "tools/chaos/clients/ledger.h"
 
 enum { NOW_AND_THEN = 60 };
 

@@ -1,5 +1,4 @@
 # The page of a chaos run.
-find_program(TROUPE_PYTHON3 python3 REQUIRED)
 add_test(NAME chaos_report COMMAND ${TROUPE_PYTHON3} ${CMAKE_CURRENT_LIST_DIR}/test_report.py ${CMAKE_SOURCE_DIR})
 set_tests_properties(chaos_report PROPERTIES LABELS unit TIMEOUT 60)
 add_custom_target(chaos_report)

@@ -22,7 +22,7 @@ import threading
 import time
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(SOURCE / "tests/integration"))
+sys.path.insert(0, str(SOURCE / "tests/integration/fixtures"))
 from doc_cluster import Database  # noqa: E402
 from ports import free_ports  # noqa: E402
 

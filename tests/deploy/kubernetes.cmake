@@ -1,5 +1,4 @@
 # What brings Troupe to others' machines. The tests say what they need and is not there, and are skipped then.
-find_program(TROUPE_PYTHON3 python3 REQUIRED)
 set(deploy_dir ${CMAKE_CURRENT_LIST_DIR})
 add_test(NAME yaml COMMAND sh -c "command -v yamllint >/dev/null || { echo 'skipped: there is no yamllint here'; exit 77; }
   yamllint --strict -c ${deploy_dir}/yamllint.yaml ${CMAKE_SOURCE_DIR}/deploy ${deploy_dir}")

@@ -1,4 +1,3 @@
 # The package for Node.js, installed by npm away from the sources.
-find_program(TROUPE_PYTHON3 python3 REQUIRED)
 add_test(NAME npm_package COMMAND ${TROUPE_PYTHON3} ${CMAKE_CURRENT_LIST_DIR}/test_npm.py ${CMAKE_BINARY_DIR})
 set_tests_properties(npm_package PROPERTIES LABELS integration TIMEOUT 600 SKIP_RETURN_CODE 77)

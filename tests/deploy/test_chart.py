@@ -108,7 +108,7 @@ def check_refusals():
 
 def main():
     if HELM is None:
-        skip("Kubernetes or Helm is missing (tools/extra-programs)")
+        skip("Kubernetes or Helm is missing (tools/dev/extra-programs)")
     run(HELM, "lint", "--strict", CHART)
     check_same()
     check_worker()

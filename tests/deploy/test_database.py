@@ -17,7 +17,7 @@ from control_plane import wait_for
 from manifests import ROOT, environment, find_kubectl, overlay, page, pod_of, run
 from ports import free_ports
 
-sys.path.insert(0, os.path.join(ROOT, "tests/integration"))
+sys.path.insert(0, os.path.join(ROOT, "tests/integration/fixtures"))
 from doc_cluster import Database  # noqa: E402
 
 NODE, TROUPE, KINDS = sys.argv[1:]

@@ -190,7 +190,7 @@ def each_selects_its_own(plane, name):
 def main():
     bin = programs()
     if bin is None:
-        skip("Kubernetes or Helm is missing (tools/extra-programs)")
+        skip("Kubernetes or Helm is missing (tools/dev/extra-programs)")
     with control_plane(bin) as plane:
         with open(os.path.join(SOURCE, "tests/deploy/custom-resources.yaml"), encoding="utf-8") as file:
             plane.kubectl("apply", "-f", "-", text=file.read())

@@ -107,7 +107,7 @@ def main():
     look_around(BUILD)
     bin = programs()
     if bin is None:
-        skip("Kubernetes or Helm is missing (tools/extra-programs)")
+        skip("Kubernetes or Helm is missing (tools/dev/extra-programs)")
     os.makedirs(WORK, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=WORK) as work:
         make_image(BUILD, work)

@@ -4,7 +4,7 @@ on calling. No call may fail, and each has to count once.
 
     OLD_RELEASE=FOLDER test_versions.py BUILD
 
-FOLDER has bin/troupe-node, bin/troupe and lib/counter.so of the release before. tools/old-release builds it.
+FOLDER has bin/troupe-node, bin/troupe and lib/counter.so of the release before. tools/dev/old-release builds it.
 """
 import glob
 import json
@@ -83,11 +83,11 @@ def tell_story(plane, kubelet, url):
 
 def main():
     if not os.path.exists(OLD + "/bin/troupe-node"):
-        skip("the last release is not built (tools/old-release)")
+        skip("the last release is not built (tools/dev/old-release)")
     look_around(BUILD)
     bin = programs()
     if bin is None:
-        skip("Kubernetes or Helm is missing (tools/extra-programs)")
+        skip("Kubernetes or Helm is missing (tools/dev/extra-programs)")
     os.makedirs(WORK, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=WORK) as work:
         make_old_image(os.path.join(work, "old"))

@@ -17,5 +17,5 @@ troupe_fuzz(gateway SOURCES ${CMAKE_CURRENT_LIST_DIR}/fuzz_gateway.c
 troupe_fuzz(http SOURCES ${CMAKE_CURRENT_LIST_DIR}/fuzz_http.c LIBS troupe_http)
 troupe_fuzz(jwt SOURCES ${CMAKE_CURRENT_LIST_DIR}/fuzz_jwt.c LIBS troupe_jwt)
 
-add_test(NAME fuzz COMMAND ${CMAKE_SOURCE_DIR}/tools/fuzz --seconds 30)
+add_test(NAME fuzz COMMAND ${CMAKE_SOURCE_DIR}/tools/dev/fuzz --seconds 30)
 set_tests_properties(fuzz PROPERTIES TIMEOUT 1800)

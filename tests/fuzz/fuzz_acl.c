@@ -1,7 +1,7 @@
 /* An ACL file and a call: the first line is CALLER KIND ID METHOD, the rest the file. The table and
  * the rules must come to the same decision. */
-#include "acl/acl.h"
-#include "base/invariant.h"
+#include "common/acl/acl.h"
+#include "common/base/invariant.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,8 +1,8 @@
 /* The window of request ids as it comes back from the database: damaged bytes are refused, and what
  * is accepted can be asked, added to, and written so that it reads back the same. */
-#include "node/entities/dedup.h"
+#include "node/entities/dedup/dedup.h"
 
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,8 +1,8 @@
 /* An HTTP request: lines of method, address, and headers as "name: value"; an empty line, the body.
  * Whatever comes, there is a plan; what it points to can be read, fields have no line breaks, and a
  * file's path stays in its folder. Streams and sockets go on with what the body says. */
-#include "base/invariant.h"
-#include "base/utf8.h"
+#include "common/base/invariant.h"
+#include "common/base/utf8.h"
 #include "node/gateway/gateway.h"
 #include "sample.pb-c.h"
 

@@ -1,7 +1,7 @@
 /* A gossip frame from anybody: the codec takes what protobuf-c takes and the limits allow, reads
  * the same out of it, and what it took is encoded and decoded to the same again. What was decoded
  * is inside the frame. */
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 #include "tests/unit/proto/gossip_oracle.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/invariant.h"
-#include "http/body.h"
-#include "http/head.h"
+#include "common/base/invariant.h"
+#include "common/http/body.h"
+#include "common/http/head.h"
 
 static void read_head(uint8_t *bytes, size_t len)
 {

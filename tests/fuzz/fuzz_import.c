@@ -1,11 +1,11 @@
 /* Files that are imported: whatever the text, each row or line is refused with a reason in UTF-8,
  * or gives a name and a state that is JSON. */
-#include "base/invariant.h"
-#include "base/name.h"
-#include "base/utf8.h"
-#include "proto/json_scan.h"
-#include "tools/cli/import_errors.h"
-#include "tools/cli/import_line.h"
+#include "common/base/invariant.h"
+#include "common/base/name.h"
+#include "common/base/utf8.h"
+#include "proto/json/scan.h"
+#include "tools/cli/data/import_errors.h"
+#include "tools/cli/data/import_line.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,9 +2,9 @@
  * reason; and what is printed is understood, as a message that comes back from then on. (Not the
  * first message: fields may come in any order and more than once, and protobuf-c does not pack a
  * -0.0.) */
-#include "base/invariant.h"
-#include "base/utf8.h"
-#include "proto/json.h"
+#include "common/base/invariant.h"
+#include "common/base/utf8.h"
+#include "proto/json/json.h"
 #include "sample.pb-c.h"
 #include "sample2.pb-c.h"
 #include "troupe/error.h"

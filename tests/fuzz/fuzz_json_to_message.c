@@ -1,8 +1,8 @@
 /* JSON text from a client. What becomes a message must go to JSON and come back as the same
  * message; what does not must have a reason, in one line of UTF-8. */
-#include "base/invariant.h"
-#include "base/utf8.h"
-#include "proto/json.h"
+#include "common/base/invariant.h"
+#include "common/base/utf8.h"
+#include "proto/json/json.h"
 #include "sample.pb-c.h"
 #include "sample2.pb-c.h"
 #include "troupe/error.h"

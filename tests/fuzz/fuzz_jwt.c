@@ -1,9 +1,9 @@
 /* The first byte says what the rest is: 'k' a file of keys, 't' a token, 'h' a token's header,
  * anything else a claim's path, a line break, and claims, which are signed so that they are read.
  * Only those may be taken, and every message is fit for a log. */
-#include "base/invariant.h"
-#include "base/utf8.h"
-#include "jwt/jwt.h"
+#include "common/base/invariant.h"
+#include "common/base/utf8.h"
+#include "common/jwt/jwt.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

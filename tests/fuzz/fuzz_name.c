@@ -1,9 +1,9 @@
 /* Names as a client gives them: whatever the bytes, parsing ends with parts that obey the limits,
  * or with a reason. */
-#include "base/name.h"
-#include "base/utf8.h"
+#include "common/base/name.h"
+#include "common/base/utf8.h"
 
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,8 +3,8 @@
  * counted rightly, and its hash is that of a map that has been told the same entries. */
 #include <stdlib.h>
 
-#include "base/invariant.h"
 #include "cluster/owner_map.h"
+#include "common/base/invariant.h"
 #include "troupe/error.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -1,5 +1,5 @@
 /* A reply frame from a node that may be anything: the client's side of fuzz_rpc_request.c. */
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 #include "tests/unit/proto/rpc_oracle.h"
 #include "troupe/error.h"
 

@@ -1,6 +1,6 @@
 /* A request frame from anybody: the codec and protobuf-c accept the same frames and read the same
  * out of them, and a full arena is an error. */
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 #include "tests/unit/proto/rpc_oracle.h"
 #include "troupe/error.h"
 

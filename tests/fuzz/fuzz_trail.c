@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/invariant.h"
-#include "base/trail.h"
+#include "common/base/crc32c.h"
+#include "common/base/invariant.h"
+#include "common/base/trail.h"
 
 enum { TRAIL_BYTES = 16384, RECORDS = 30 };
 

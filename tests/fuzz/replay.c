@@ -1,7 +1,7 @@
 /* Runs a fuzz target without a fuzzer: over each file of its corpus, each beginning of it, and each
  * of its bytes changed in a few ways. It is how every ordinary test run exercises the targets, with
- * any compiler; libFuzzer (tools/fuzz) goes on from there. Every input stands in a block of exactly
- * its size, so that the address sanitizer sees a read beyond the end. */
+ * any compiler; libFuzzer (tools/dev/fuzz) goes on from there. Every input stands in a block of
+ * exactly its size, so that the address sanitizer sees a read beyond the end. */
 #include <dirent.h>
 #include <errno.h>
 #include <limits.h>

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Tests tools/test, tools/setup, tools/npm-packages, and the report on Python tests.
+"""Tests tools/test, tools/setup, tools/dev/npm-packages, and the report on Python tests.
 
 The PATH of each script has only mocks and a few basic commands, so nothing can be installed.
 sdk/typescript/tests/fixtures.test.ts tests the report on TypeScript tests.

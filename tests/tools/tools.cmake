@@ -1,15 +1,14 @@
 # The checkers check themselves: each must catch what it exists to catch.
 foreach(tool test-report check-purity check-arrows check-comments messages)
-  add_test(NAME tools_${tool} COMMAND ${CMAKE_SOURCE_DIR}/tools/${tool} --self-test)
+  add_test(NAME tools_${tool} COMMAND ${CMAKE_SOURCE_DIR}/tools/dev/${tool} --self-test)
   set_tests_properties(tools_${tool} PROPERTIES LABELS unit TIMEOUT 60)
 endforeach()
 # Each warning and error of the sources is explained in docs/messages.md.
-add_test(NAME messages COMMAND ${CMAKE_SOURCE_DIR}/tools/messages)
+add_test(NAME messages COMMAND ${CMAKE_SOURCE_DIR}/tools/dev/messages)
 add_test(NAME links COMMAND ${CMAKE_CURRENT_LIST_DIR}/links.py ${CMAKE_SOURCE_DIR})
 set_tests_properties(messages links PROPERTIES LABELS unit TIMEOUT 60)
 
 # Each page and shell knows what --help names. bash, zsh and fish are asked as far as they are here.
-find_program(TROUPE_PYTHON3 python3 REQUIRED)
 add_test(NAME manual COMMAND ${TROUPE_PYTHON3} ${CMAKE_CURRENT_LIST_DIR}/manual.py ${CMAKE_BINARY_DIR})
 set_tests_properties(manual PROPERTIES LABELS integration TIMEOUT 120 SKIP_RETURN_CODE 77)
 
@@ -32,13 +31,13 @@ set_tests_properties(subproject PROPERTIES LABELS unit TIMEOUT 60
 add_custom_target(subproject)
 
 # The README's two commands on bare systems. One runs as root, the other as a user with sudo.
-add_test(NAME fresh_debian_12 COMMAND ${CMAKE_SOURCE_DIR}/tools/check-fresh --release 12 --as user)
-add_test(NAME fresh_debian_13 COMMAND ${CMAKE_SOURCE_DIR}/tools/check-fresh --release 13 --as root)
+add_test(NAME fresh_debian_12 COMMAND ${CMAKE_SOURCE_DIR}/tools/dev/check-fresh --release 12 --as user)
+add_test(NAME fresh_debian_13 COMMAND ${CMAKE_SOURCE_DIR}/tools/dev/check-fresh --release 13 --as root)
 set_tests_properties(fresh_debian_12 fresh_debian_13 PROPERTIES TIMEOUT 2400 SKIP_RETURN_CODE 3 RUN_SERIAL ON)
 add_custom_target(fresh_debian_12)
 add_custom_target(fresh_debian_13)
 
 # CI gives only the latest changes to the static analyzer; this gives it every file.
-add_test(NAME static_analysis COMMAND nice -n 19 ${CMAKE_SOURCE_DIR}/tools/check-lint)
+add_test(NAME static_analysis COMMAND nice -n 19 ${CMAKE_SOURCE_DIR}/tools/dev/check-lint)
 set_tests_properties(static_analysis PROPERTIES TIMEOUT 3600)
 add_custom_target(static_analysis)

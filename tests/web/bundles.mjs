@@ -9,7 +9,7 @@ import { promisify } from "node:util";
 import { cleanup, run, test } from "./harness.mjs";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
-const bundles = { dashboard: ["web/dashboard", "web/dist"], gigbook: ["apps/gigbook/web", "apps/gigbook/web/dist"] };
+const bundles = { dashboard: ["node/dashboard", "node/dashboard/dist"], gigbook: ["apps/gigbook/web", "apps/gigbook/web/dist"] };
 
 async function command(folder, ...words) {
   const [program, ...rest] = words;
@@ -26,7 +26,7 @@ async function copyOf(source) {
   cleanup(() => fs.rmSync(place, { recursive: true }));
   const skip = /node_modules|[/]dist$/;
   const client = ["sdk/typescript/src", "sdk/typescript/package.json"];
-  for (const part of new Set([source, "web", "apps/gigbook/data", ...client]))
+  for (const part of new Set([source, "node/dashboard/style", "apps/gigbook/data", ...client]))
     fs.cpSync(path.join(root, part), path.join(place, part), {
       recursive: true,
       filter: (file) => !skip.test(file),

@@ -1,4 +1,4 @@
-// Runs tests one after the other and prints what cmocka prints, so that tools/test-report counts them.
+// Runs tests one after the other and prints what cmocka prints, so that tools/dev/test-report counts them.
 //
 //     import { test, run } from './harness.mjs'
 //     test('two_browsers_see_the_same', async () => { … })   // throws: failed

@@ -6,12 +6,8 @@ add_custom_command(OUTPUT ${gen}/gigbook.pb-c.c ${gen}/gigbook.pb-c.h
   DEPENDS ${CMAKE_SOURCE_DIR}/apps/gigbook/gigbook.proto VERBATIM)
 set_source_files_properties(${gen}/gigbook.pb-c.c PROPERTIES COMPILE_OPTIONS "-w")
 
-add_executable(troupe-bench
-  main.c say.c options.c machine.c report.c sandbox.c echo.c load.c node.c host.c places.c tally.c upsert.c
-  upsert_postgres.c upsert_sqlite.c postgres_server.c
-  bench_single.c bench_batch.c bench_memory.c bench_durable.c bench_cold.c bench_runtime.c bench_join.c bench_warm.c pace.c redis.c bench_forward.c bench_tell.c bench_tls.c bench_acl.c bench_jwt.c newcomers.c proof.c bench_remember.c bench_http.c http_load.c bench_workers.c
-  bench_replica.c deaths.c
-  ${gen}/gigbook.pb-c.c)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.c)
+add_executable(troupe-bench ${sources} ${gen}/gigbook.pb-c.c)
 target_include_directories(troupe-bench SYSTEM PRIVATE ${gen})
 target_compile_definitions(troupe-bench PRIVATE
   BENCH_BUILD="${CMAKE_BUILD_TYPE}" BENCH_SANITIZE="${TROUPE_SANITIZE}"

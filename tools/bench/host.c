@@ -7,7 +7,7 @@
 #include <sys/mman.h>
 #include <time.h>
 
-#include "base/name.h"
+#include "common/base/name.h"
 #include "tools/bench/bench.h"
 #include "tools/bench/load.h"
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "os/descriptors.h"
+#include "common/os/descriptors.h"
 #include "tools/bench/bench.h"
 #include "tools/bench/machine.h"
 

@@ -11,7 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 #include "status.pb-c.h"
 #include "tools/bench/bench.h"
 #include "tools/bench/load.h"

@@ -3,7 +3,7 @@
 #ifndef TROUPE_BENCH_PLACES_H
 #define TROUPE_BENCH_PLACES_H
 
-#include "base/arena.h"
+#include "common/base/arena.h"
 
 struct bench;
 

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "tools/bench/bench.h"
-#include "tools/common/pg_programs.h"
+#include "tools/spawn/pg_programs.h"
 
 enum { INITDB_TIMEOUT_MS = 120000, START_TIMEOUT_S = 60, PATH_BYTES = PG_PROGRAMS_BYTES + 16 };
 

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "tls/mint.h"
+#include "common/tls/mint.h"
 #include "tools/bench/bench.h"
 
 enum { DAY_S = 86400 };

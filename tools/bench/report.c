@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 
 /* ---- series ---- */
 

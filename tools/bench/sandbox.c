@@ -20,7 +20,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "tools/common/child.h"
+#include "tools/spawn/child.h"
 
 enum { END_TIMEOUT_MS = 10000, FTW_FDS = 16 };
 

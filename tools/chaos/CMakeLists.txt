@@ -1,15 +1,15 @@
 # docs/chaos.md. The simulator judges with the same code.
-troupe_library(troupe_chaos_history SOURCES history.c ledger.c PUBLIC troupe_base PkgConfig::PROTOBUF_C)
-troupe_library(troupe_chaos_calls SOURCES call_file.c call_text.c PUBLIC troupe_os troupe_proto)
+troupe_library(troupe_chaos_history SOURCES clients/history.c clients/ledger.c PUBLIC troupe_base PkgConfig::PROTOBUF_C)
+troupe_library(troupe_chaos_calls SOURCES clients/call_file.c clients/call_text.c PUBLIC troupe_os troupe_proto)
 
-add_library(chaos MODULE plugin.c desk.c ledger.c)
+add_library(chaos MODULE clients/plugin.c clients/desk.c clients/ledger.c)
 target_include_directories(chaos PRIVATE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/include)
 target_link_libraries(chaos PRIVATE PkgConfig::PROTOBUF_C)
 set_target_properties(chaos PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
 
 # What the runner in Python starts: the network, and the clients.
-add_executable(troupe-chaos-net net.c)
-add_executable(troupe-chaos-clients clients.c json_form.c pulses.c say.c counters.c acks.c registers.c sends.c watches.c bookings.c own.c)
+add_executable(troupe-chaos-net clients/net.c)
+add_executable(troupe-chaos-clients clients/clients.c clients/json_form.c clients/pulses.c clients/say.c clients/counters.c clients/acks.c clients/registers.c clients/sends.c clients/watches.c clients/bookings.c clients/own.c)
 # An author's plug-ins find troupe_reply and its like in the executable, as in troupe-node.
 target_link_libraries(troupe-chaos-clients PRIVATE troupe_chaos_history troupe_chaos_calls troupe_client troupe_shell
   PkgConfig::JANSSON Threads::Threads ${CMAKE_DL_LIBS} -Wl,--whole-archive troupe_node_entities -Wl,--no-whole-archive)
@@ -19,6 +19,6 @@ configure_file(troupe-chaos ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/troupe-chaos COPYO
 install(TARGETS chaos LIBRARY DESTINATION lib/troupe COMPONENT runtime) # where a node looks for it
 install(TARGETS troupe-chaos-net troupe-chaos-clients RUNTIME COMPONENT dev)
 install(PROGRAMS troupe-chaos TYPE BIN COMPONENT dev)
-install(FILES ${CMAKE_SOURCE_DIR}/web/style/troupe.css DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe/chaos COMPONENT dev)
+install(FILES ${CMAKE_SOURCE_DIR}/node/dashboard/style/troupe.css DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe/chaos COMPONENT dev)
 install(DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/ DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe/chaos COMPONENT dev
   USE_SOURCE_PERMISSIONS FILES_MATCHING PATTERN "*.py" PATTERN "*.css" PATTERN "hooks/*" PATTERN "__pycache__" EXCLUDE)

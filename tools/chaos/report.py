@@ -14,7 +14,7 @@ from record_reader import read_scenes
 from timeline import Timeline, history
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-STYLES = [[os.path.join(HERE, "troupe.css"), os.path.join(HERE, "..", "..", "web", "style", "troupe.css")],
+STYLES = [[os.path.join(HERE, "troupe.css"), os.path.join(HERE, "..", "..", "node", "dashboard", "style", "troupe.css")],
           [os.path.join(HERE, "report.css")]]
 PICTURES_MAX = 12  # of scenes in which all was well; those in which something was wrong are all shown
 

@@ -1,11 +1,7 @@
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.c)
+list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.c)
 troupe_library(troupe_cli_parts
-  SOURCES acl.c acl_file.c call.c cert.c check.c cluster_layout.c copies_layout.c compare.c connect.c dev.c dev_files.c dev_log.c dev_node.c dev_python.c dev_run.c dev_typescript.c drain.c duration.c evict.c forget.c get.c judge.c kinds.c streams.c line_reader.c load.c load_line.c load_report.c
-    map.c members.c members_layout.c methods.c nagios.c near.c new_kind.c options.c output.c plans.c plans_layout.c progress.c publish.c quarantine.c quarantine_layout.c reload.c ring.c ring_layout.c settings.c share.c status.c status_layout.c fresh.c inventory.c list.c purge.c catalogue.c explain.c
-    csv.c csv_field.c csv_header.c csv_number.c csv_sheet.c csv_time.c csv_value.c
-    import.c import_errors.c import_input.c import_line.c import_seen.c import_shape.c load_run.c
-    export_all.c export_lines.c import_folder.c manifest.c private_file.c purge_record.c
-    log_level.c question.c report.c report_layout.c report_scrub.c
-    survey.c table.c terminal.c token.c token_check.c token_keys.c token_sign.c top.c topic_lines.c topics.c transfers.c transfers_layout.c types.c typescript.c typescript_value.c view.c watch.c watch_topics.c why.c why_layout.c
+  SOURCES ${sources}
   PUBLIC troupe_os troupe_client troupe_tls troupe_acl troupe_jwt troupe_proto PkgConfig::JANSSON Threads::Threads)
 target_compile_definitions(troupe_cli_parts PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 

@@ -3,12 +3,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "os/descriptors.h"
-#include "os/revision.h"
-#include "tools/cli/cli.h"
-#include "tools/cli/near.h"
-#include "tools/cli/options.h"
-#include "tools/cli/terminal.h"
+#include "common/os/descriptors.h"
+#include "common/os/revision.h"
+#include "tools/cli/common/cli.h"
+#include "tools/cli/common/near.h"
+#include "tools/cli/common/options.h"
+#include "tools/cli/common/terminal.h"
 
 static const struct {
     const char *name;

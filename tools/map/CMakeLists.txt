@@ -1,7 +1,7 @@
 # Pure: the files of maps, and SQL as tokens.
-troupe_library(troupe_sqlmap SOURCES sqlmap.c sqlmap_needs.c sqlmap_scan.c PUBLIC troupe_base)
+troupe_library(troupe_sqlmap SOURCES common/sqlmap.c common/sqlmap_needs.c common/sqlmap_scan.c PUBLIC troupe_base)
 
-file(GLOB sources CONFIGURE_DEPENDS *.c)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.c)
 list(FILTER sources EXCLUDE REGEX "/(main|sqlmap|sqlmap_needs|sqlmap_scan)\\.c$")
 troupe_library(troupe_map_parts
   SOURCES ${sources}

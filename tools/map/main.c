@@ -4,11 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "os/descriptors.h"
-#include "os/revision.h"
-#include "tools/cli/near.h"
-#include "tools/cli/terminal.h"
-#include "tools/map/map.h"
+#include "common/os/descriptors.h"
+#include "common/os/revision.h"
+#include "tools/cli/common/near.h"
+#include "tools/cli/common/terminal.h"
+#include "tools/map/common/map.h"
 
 struct command {
     const char *name;

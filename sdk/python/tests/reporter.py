@@ -1,4 +1,4 @@
-"""Runs unittest modules, and prints the results as cmocka does so that tools/test-report counts
+"""Runs unittest modules, and prints the results as cmocka does so that tools/dev/test-report counts
 them: python3 reporter.py MODULE...
 """
 

@@ -14,9 +14,9 @@ import { Node } from "./node.ts";
 import { freePort } from "./ports.mjs";
 
 const REPORTER = fileURLToPath(new URL("reporter.mjs", import.meta.url));
-const TEST_REPORT = fileURLToPath(new URL("../../../tools/test-report", import.meta.url));
+const TEST_REPORT = fileURLToPath(new URL("../../../tools/dev/test-report", import.meta.url));
 
-/** Runs the code as a test file, and returns the lines that tools/test-report prints for it. */
+/** Runs the code as a test file, and returns the lines that tools/dev/test-report prints for it. */
 function report(code: string): string[] {
   const folder = mkdtempSync(join(tmpdir(), "troupe-"));
   // With NODE_TEST_CONTEXT, the inner run would report to this one.

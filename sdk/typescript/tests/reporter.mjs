@@ -1,4 +1,4 @@
-// Prints results as cmocka does, so that tools/test-report counts the tests.
+// Prints results as cmocka does, so that tools/dev/test-report counts the tests.
 export default async function* report(events) {
   const lines = [];
   for await (const { type, data } of events) {

@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "status.pb-c.h"
-#include "tools/chaos/call_file.h"
+#include "tools/chaos/clients/call_file.h"
 
 static const struct troupe_method typed[] = {
     {.name = "read"},

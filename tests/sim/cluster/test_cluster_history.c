@@ -6,8 +6,8 @@
 
 #include <cmocka.h>
 
-#include "tools/chaos/history.h"
-#include "tools/chaos/ledger.h"
+#include "tools/chaos/clients/history.h"
+#include "tools/chaos/clients/ledger.h"
 
 #define OPEN UINT64_MAX
 

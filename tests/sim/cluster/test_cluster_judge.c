@@ -7,9 +7,9 @@
 
 #include <cmocka.h>
 
-#include "tests/sim/cluster/deposed.h"
-#include "tests/sim/cluster/disk.h"
-#include "tools/chaos/ledger.h"
+#include "tools/chaos/clients/ledger.h"
+#include "tools/sim/faults/deposed.h"
+#include "tools/sim/faults/disk.h"
 
 static struct world w;
 static struct arena arena;

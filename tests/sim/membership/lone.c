@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 
 static const uint8_t uid[GOSSIP_UID_BYTES] = "a lone member's.";
 

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "os/descriptors.h"
+#include "common/os/descriptors.h"
 #include "tests/sim/membership/mutants.h"
 #include "tests/sim/membership/runner.h"
 

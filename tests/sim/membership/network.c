@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 
 struct sim_frame *sim_frame_new(const uint8_t *bytes, uint32_t len)
 {

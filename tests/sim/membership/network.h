@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "tests/unit/random.h"
+#include "tools/sim/random.h"
 
 enum {
     SIM_GROUPS_MAX = 3,

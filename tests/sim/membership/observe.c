@@ -1,5 +1,5 @@
 /* Looking on: what nodes think of each other, held against what is true. */
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 #include "tests/sim/membership/sim.h"
 
 struct sim_pair *sim_pair(const struct sim *sim, uint32_t observer, uint32_t subject)

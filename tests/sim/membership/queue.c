@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 
 enum { CHILDREN = 4, ROOM_MIN = 1024 };
 

@@ -4,7 +4,7 @@
 #include <math.h>
 #include <stdlib.h>
 
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 
 void samples_add(struct samples *s, uint64_t ns)
 {

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 
 bool sim_verbose;
 

@@ -3,7 +3,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 #include "tests/sim/membership/sim.h"
 
 enum { JOIN_AGAIN_MS = 500 };

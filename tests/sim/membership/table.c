@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/invariant.h"
+#include "common/base/invariant.h"
 
 enum { WORDS = 3 }; /* the first columns, to the left */
 

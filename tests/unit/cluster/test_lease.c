@@ -8,7 +8,7 @@
 
 #include "cluster/lease.h"
 #include "cluster/ownership.h"
-#include "tests/unit/random.h"
+#include "tools/sim/random.h"
 
 #define MS UINT64_C(1000000)
 

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "cluster/owner_map.h"
-#include "tests/unit/random.h"
+#include "tools/sim/random.h"
 #include "troupe/error.h"
 
 enum { SIZE = OWNER_MAP_PAYLOAD_BYTES_MAX, MULT = 3 };

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "cluster/owner_map.h"
-#include "tests/unit/random.h"
+#include "tools/sim/random.h"
 #include "troupe/error.h"
 
 enum {

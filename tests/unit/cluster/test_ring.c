@@ -9,10 +9,10 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "base/name.h"
 #include "cluster/ring.h"
 #include "cluster/ring_turn.h"
-#include "tests/unit/random.h"
+#include "common/base/name.h"
+#include "tools/sim/random.h"
 #include "troupe/error.h"
 
 enum { MEMBERS_MAX = 1200 };

@@ -1,7 +1,7 @@
 /* See node_all.h. */
 #include "tests/unit/node/node_all.h"
 
-#include "tests/sim/note.h"
+#include "tests/sim/fixtures/note.h"
 
 void node_all_open(struct node_all *h, bool gossip)
 {

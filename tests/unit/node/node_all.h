@@ -1,5 +1,6 @@
 /* Entities, ownership and topics on top of node_parts.h: for their tests, and of what stands on
- * them. The node is n1 and has the kind note (tests/sim/note.h). With them come calls to notes. */
+ * them. The node is n1 and has the kind note (tests/sim/fixtures/note.h). With them come calls to
+ * notes. */
 #ifndef TROUPE_TESTS_NODE_HOUSE_H
 #define TROUPE_TESTS_NODE_HOUSE_H
 
@@ -9,7 +10,7 @@
 
 enum { NODE_ALL_CALLS_MAX = 32 };
 
-enum { NOTE_SET, NOTE_ANNOTATE, NOTE_READ }; /* the methods of tests/sim/note.c */
+enum { NOTE_SET, NOTE_ANNOTATE, NOTE_READ }; /* the methods of tests/sim/fixtures/note.c */
 
 /* A request with one call, and later its answer. */
 struct node_all_call {

@@ -2,8 +2,8 @@
 #ifndef TROUPE_TESTS_WIN_PARTITION_H
 #define TROUPE_TESTS_WIN_PARTITION_H
 
-#include "base/invariant.h"
 #include "cluster/ownership.h"
+#include "common/base/invariant.h"
 
 /* The node claims the partition and gets it, at that epoch. */
 static inline void win_partition(struct ownership *ownership, uint32_t pid, uint64_t epoch)

@@ -11,7 +11,7 @@
 #include "proto/borrowed.h"
 #include "proto/owned.h"
 #include "sample.pb-c.h"
-#include "tests/unit/random.h"
+#include "tools/sim/random.h"
 
 static _Alignas(16) uint8_t lent[64];
 

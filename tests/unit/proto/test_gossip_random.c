@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "tests/unit/proto/gossip_oracle.h"
-#include "tests/unit/random.h"
+#include "tools/sim/random.h"
 
 enum { ROUNDS = 2000, RECORDS_MAX = 10, DIGEST_BYTES = GOSSIP_BUCKETS * 4 };
 

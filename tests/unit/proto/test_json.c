@@ -9,14 +9,14 @@
 #include <math.h>
 #include <stdio.h>
 
-#include "base/utf8.h"
-#include "proto/json.h"
-#include "proto/json_base64.h"
+#include "common/base/utf8.h"
+#include "proto/json/base64.h"
+#include "proto/json/json.h"
 #include "proto/unpack.h"
 #include "proto/wire.h"
 #include "sample.pb-c.h"
 #include "sample2.pb-c.h"
-#include "tests/unit/random.h"
+#include "tools/sim/random.h"
 #include "troupe/error.h"
 
 enum { ROUNDS = 2000 };

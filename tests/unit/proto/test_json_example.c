@@ -6,8 +6,8 @@
 
 #include <cmocka.h>
 
-#include "proto/json.h"
-#include "proto/json_type.h"
+#include "proto/json/json.h"
+#include "proto/json/type.h"
 #include "sample.pb-c.h"
 #include "sample2.pb-c.h"
 

@@ -9,7 +9,7 @@
 #include <jansson.h>
 #include <stdlib.h>
 
-#include "proto/json_scan.h"
+#include "proto/json/scan.h"
 
 static struct arena arena;
 

@@ -9,7 +9,7 @@
 #include "proto/rpc.h"
 #include "proto/wire.h"
 #include "tests/unit/proto/rpc_oracle.h"
-#include "tests/unit/random.h"
+#include "tools/sim/random.h"
 #include "troupe/error.h"
 
 #define BYTES(literal) troupe_bytes(literal, sizeof(literal) - 1)

@@ -8,7 +8,7 @@ import { AnotherToken, AskToken } from "./token.js";
 import { known } from "./troupe.js";
 import { NobodyPage, UserPage } from "./user.js";
 import { VenuePage } from "./venue.js";
-import "../../../../web/style/troupe.css";
+import "../../../../node/dashboard/style/troupe.css";
 import "./style.css";
 
 // Its place in the bar is kept, so that nothing moves.

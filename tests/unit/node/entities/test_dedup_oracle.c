@@ -16,9 +16,9 @@
 
 #include <cmocka.h>
 
-#include "node/entities/dedup.h"
+#include "node/entities/dedup/dedup.h"
 #include "proto/rpc.h"
-#include "tests/unit/random.h"
+#include "tools/sim/random.h"
 #include "troupe/status.h"
 
 enum { CLIENTS = 60, CALLS = 6000, LATE = 64, SEEDS = 8 };

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "node/entities/dedup.h"
+#include "node/entities/dedup/dedup.h"
 #include "proto/rpc.h"
 #include "troupe/status.h"
 

@@ -9,7 +9,7 @@
 
 #include "node/entities/entities_impl.h"
 #include "node/runtime/runtime_impl.h"
-#include "tests/unit/random.h"
+#include "tools/sim/random.h"
 
 enum { ENTITIES = 300 };
 

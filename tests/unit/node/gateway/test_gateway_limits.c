@@ -1,7 +1,7 @@
 /* Limits: the most that is taken, and that one more is refused. */
 #include "door.h"
 
-#include "base/name.h"
+#include "common/base/name.h"
 
 /* That many times the same text. */
 static const char *times(size_t n, const char *text)

@@ -6,8 +6,8 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "base/trail.h"
-#include "node/rescue/estate.h"
+#include "common/base/trail.h"
+#include "node/rescue/redo.h"
 #include "storage/memory/memory.h"
 
 /* last: cmocka wants the ones above */

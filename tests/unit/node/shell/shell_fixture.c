@@ -15,7 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "node/shell/clock.h"
+#include "node/shell/system/clock.h"
 #include "proto/rpc.h"
 
 /* last: cmocka wants the ones above */

@@ -6,8 +6,8 @@
 #ifndef TROUPE_TESTS_SHELL_FIXTURE_H
 #define TROUPE_TESTS_SHELL_FIXTURE_H
 
-#include "node/shell/core.h"
-#include "node/shell/rpc.h"
+#include "node/shell/core/core.h"
+#include "node/shell/rpc/rpc.h"
 
 struct shell_fixture {
     uv_loop_t loop;

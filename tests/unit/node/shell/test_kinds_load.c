@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "node/shell/kinds.h"
+#include "node/shell/core/kinds.h"
 
 static struct kinds loaded[3]; /* they stay until the process ends */
 static size_t loaded_n;

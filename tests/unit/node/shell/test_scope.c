@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "client/address.h"
+#include "common/net/address.h"
 #include "troupe/error.h"
 
 /* last: cmocka wants the ones above */

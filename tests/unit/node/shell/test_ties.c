@@ -10,8 +10,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "gossip_link_fixture.h"
 #include "node/shell/cluster.h"
+#include "tests/unit/node/shell/gossip/gossip_link_fixture.h"
 #include "troupe/error.h"
 
 /* last: cmocka wants the ones above */

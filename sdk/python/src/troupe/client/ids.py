@@ -9,7 +9,7 @@ their ids were drawn. Nothing below the first span with an open call is under wa
 
 The time is this machine's until a node says that it is wrong (``learn``). From then on it is that
 node's. If that time is behind what has been drawn already, the client takes a new random number;
-calls that have ids of the old one are repeated as they are. ``client/ids.h`` does the same in C.
+calls that have ids of the old one are repeated as they are. ``sdk/c/ids.h`` does the same in C.
 """
 
 from __future__ import annotations

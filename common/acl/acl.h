@@ -1,0 +1,122 @@
+/* Who may do what: the rules of an ACL file, and the decision about a call. docs/security.md has
+ * the file's language.
+ *
+ * Rules speak of roles, and callers have roles. For each method that is known beforehand, a table
+ * has the set of roles that may call it, as bits, so that a decision is one look-up. Ids that rules
+ * name, callers and tokens are found by hash: no decision costs more because the file is long.
+ *
+ * Callers have names: a user's (alice), "uid:1000" for a program on the same machine, "node:n1",
+ * "@secret" for who only knows the cluster's secret, and "@anybody". Pure. */
+#ifndef TROUPE_COMMON_ACL_ACL_H
+#define TROUPE_COMMON_ACL_ACL_H
+
+#include <stdbool.h>
+
+#include "troupe/bytes.h"
+
+enum {
+    ACL_ROLES_MAX = 64, /* the ready-made ones included */
+    ACL_ROLE_BYTES = 64,
+    ACL_FILE_BYTES_MAX = 64 << 20,
+    ACL_CALLER_BYTES = 80, /* a caller's name, with the zero */
+    ACL_TOKEN_HASH_BYTES = 32,
+    ACL_ERRMSG_BYTES = 256,
+};
+
+#define ACL_ANYBODY "@anybody"
+#define ACL_SECRET  "@secret"
+/* In binds: the user of a signed token, and who has that role in it. */
+#define ACL_JWT   "jwt:"
+#define ACL_CLAIM "role:"
+
+struct acl;
+
+/* A method that there is. */
+struct acl_method {
+    const char *kind, *method;
+    bool reads; /* it changes nothing */
+};
+
+/* Reads a file, whose lines common/base/text.h has made plain. Errors: TROUPE_EINVAL, and errmsg
+ * says line, column and what is wrong; TROUPE_ENOMEM. */
+int acl_open(struct acl **acl, struct troupe_bytes file, char errmsg[ACL_ERRMSG_BYTES]);
+/* Makes the table. May be left out: then decisions take longer, and nobody knows which methods
+ * read. TROUPE_ENOMEM. */
+int acl_compile(struct acl *acl, const struct acl_method *methods, size_t n);
+/* Returns whether the file has no statement, but at most comments. */
+bool acl_is_empty(const struct acl *acl);
+/* Finds the next line that is probably not what was meant, and says why. methods: all that there
+ * are; n = 0: nothing is known of them. *next is 0 at first. False: there is no more. */
+bool acl_doubt(const struct acl *acl, const struct acl_method *methods, size_t n, size_t *next,
+               char text[ACL_ERRMSG_BYTES]);
+/* Frees the rules. NULL is fine. */
+void acl_close(struct acl *acl);
+
+/* ---- callers ---- */
+
+/* Returns whether a caller may come with that name: a name as above. */
+bool acl_caller_is_valid(struct troupe_bytes name);
+/* Returns the roles of that caller, as bits; 0: none. */
+uint64_t acl_roles(const struct acl *acl, const char *caller);
+/* Returns whose token has that SHA-256; NULL: nobody's. Of two lines with one hash the later
+ * counts. The time it takes can tell something of the hashes, from which no token follows. */
+const char *acl_token_owner(const struct acl *acl, const uint8_t hash[ACL_TOKEN_HASH_BYTES]);
+
+/* ---- users whom somebody else vouches for, see users.c ---- */
+
+#define ACL_USER_RULE                                                                              \
+    "a user's name has 1 to 79 bytes of UTF-8, without blanks and *, and does not begin with @, "  \
+    "uid:, node:, jwt: or role:"
+
+enum acl_way {
+    ACL_HIMSELF, /* by a certificate, a token of the file, and so on */
+    ACL_SIGNED,
+    ACL_IMPERSONATED,
+};
+
+struct acl_standing {
+    uint64_t roles;
+    uint64_t withheld; /* roles of the name that he does not get; their denials hold for him */
+};
+
+/* Returns whether a signed token, or somebody who impersonates, may bring that name. */
+bool acl_user_is_valid(struct troupe_bytes name);
+/* Returns the roles that a role of a signed token gives; 0: the file does not know it. */
+uint64_t acl_claimed(const struct acl *acl, struct troupe_bytes role);
+/* Returns the roles of a caller who comes that way. claimed: the roles of his signed token, with
+ * blanks between. */
+struct acl_standing acl_standing(const struct acl *acl, const char *caller, enum acl_way way,
+                                 struct troupe_bytes claimed);
+bool acl_may_impersonate(const struct acl *acl, uint64_t roles);
+/* Tells acl_doubt that signed tokens bring roles, so that a role needs no bind. */
+void acl_expect_claims(struct acl *acl);
+
+/* ---- decisions ---- */
+
+enum acl_verdict {
+    ACL_DENIED,
+    ACL_ALLOWED,
+    ACL_DEPENDS, /* on whether the method changes something, which only who has the kind knows */
+};
+
+struct acl_call {
+    struct troupe_bytes kind, id, method; /* whatever a client sends */
+};
+
+enum acl_verdict acl_decide(const struct acl *acl, const char *caller, uint64_t roles,
+                            const struct acl_call *call);
+
+/* Which line decides. */
+struct acl_reason {
+    uint32_t line;               /* 0: none of the file, but a ready-made role, or no rule at all */
+    char rule[ACL_ERRMSG_BYTES]; /* as it would be written; "" = no rule allows it */
+};
+
+enum acl_verdict acl_explain(const struct acl *acl, const char *caller, uint64_t roles,
+                             const struct acl_call *call, struct acl_reason *reason);
+/* Returns whether a rule or a bind names that role. */
+bool acl_has_role(const struct acl *acl, const char *role);
+/* Writes the names of those roles, "read, write"; "" = none. Cut if need be. */
+void acl_roles_text(const struct acl *acl, uint64_t roles, char *text, size_t size);
+
+#endif

@@ -1,0 +1,265 @@
+/* Decisions, by the table where that is possible, else by the groups of rules. What is denied is
+ * denied, whatever else allows it. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/acl/acl_impl.h"
+#include "common/base/invariant.h"
+#include "troupe/error.h"
+
+enum reads { READS_NOT, READS, READS_MAYBE };
+
+/* Every kind has them. */
+static const char *const BUILT_IN[] = {"$get", "$view"};
+
+static bool is_built_in(struct troupe_bytes method)
+{
+    for (size_t i = 0; i < sizeof BUILT_IN / sizeof BUILT_IN[0]; i++)
+        if (troupe_bytes_equal(method, troupe_bytes_of(BUILT_IN[i])))
+            return true;
+    return false;
+}
+
+/* ---- the table ---- */
+
+/* Some of a name's bytes, without a branch: lengths come in no order, and a wrong guess of the
+ * processor's costs more than all of this. Names that are the same in them cost a comparison more.
+ */
+static inline uint64_t sample(struct troupe_bytes name)
+{
+    const uint8_t *p = name.data;
+    return (uint64_t)p[0] | (uint64_t)p[name.len / 4] << 8 | (uint64_t)p[name.len / 2] << 16 |
+           (uint64_t)p[name.len - 1] << 24 | (uint64_t)name.len << 32;
+}
+
+/* As troupe_bytes_equal. Most names have 4 to 16 bytes: two words that may overlap, and no call. */
+static inline bool is_same(struct troupe_bytes a, struct troupe_bytes b)
+{
+    uint64_t x[2], y[2];
+    uint32_t v[2], w[2];
+    if (a.len != b.len)
+        return false;
+    if (a.len >= sizeof *x && a.len <= sizeof x) {
+        memcpy(&x[0], a.data, sizeof *x);
+        memcpy(&y[0], b.data, sizeof *x);
+        memcpy(&x[1], a.data + a.len - sizeof *x, sizeof *x);
+        memcpy(&y[1], b.data + a.len - sizeof *x, sizeof *x);
+        return ((x[0] ^ y[0]) | (x[1] ^ y[1])) == 0;
+    }
+    if (a.len < sizeof *v || a.len > sizeof x)
+        return troupe_bytes_equal(a, b);
+    memcpy(&v[0], a.data, sizeof *v);
+    memcpy(&w[0], b.data, sizeof *v);
+    memcpy(&v[1], a.data + a.len - sizeof *v, sizeof *v);
+    memcpy(&w[1], b.data + a.len - sizeof *v, sizeof *v);
+    return ((v[0] ^ w[0]) | (v[1] ^ w[1])) == 0;
+}
+
+static inline struct acl_cell *place_of(const struct acl *acl, struct troupe_bytes kind,
+                                        struct troupe_bytes method)
+{
+    uint64_t h =
+        sample(kind) * UINT64_C(0x9E3779B97F4A7C15) ^ sample(method) * UINT64_C(0xC2B2AE3D27D4EB4F);
+    for (size_t i = (size_t)(h >> 32);; i++) {
+        struct acl_cell *c = &acl->cells[i & acl->cells_mask];
+        if (c->kind.len == 0 || (is_same(c->method, method) && is_same(c->kind, kind)))
+            return c;
+    }
+}
+
+/* The groups that name ids are noted, so that only they are asked. */
+static bool note(struct acl *acl, struct acl_cell *c, uint32_t group)
+{
+    uint32_t *index = acl__grow(acl->index, acl->index_n, sizeof *index);
+    if (index == NULL)
+        return false;
+    acl->index = index;
+    index[acl->index_n++] = group;
+    c->groups_n++;
+    return true;
+}
+
+static bool fill(struct acl *acl, struct acl_cell *c)
+{
+    struct acl_search search = acl__search(c->kind, c->method);
+    c->groups_at = acl->index_n;
+    for (const struct acl_group *g; (g = acl__search_next(acl, &search)) != NULL;) {
+        const struct acl_rule *r = &g->first;
+        if ((r->reads && !c->reads) || !acl__is_for(r, c->kind, c->method))
+            continue;
+        if (!r->names_ids)
+            *(r->denies ? &c->denied : &c->allowed) |= g->roles;
+        else if (!note(acl, c, r->group))
+            return false;
+        else if (r->denies)
+            c->denied_ids |= g->roles;
+    }
+    return true;
+}
+
+static bool add(struct acl *acl, char **names, const char *kind, const char *method, bool reads)
+{
+    size_t kind_len = strlen(kind), method_len = strlen(method);
+    INVARIANT(kind_len > 0 && method_len > 0);
+    struct acl_cell *c = place_of(acl, troupe_bytes(kind, kind_len), troupe_bytes_of(method));
+    if (c->kind.len > 0)
+        return true;
+    memcpy(*names, kind, kind_len);
+    memcpy(*names + kind_len, method, method_len);
+    *c = (struct acl_cell){.kind = {(const uint8_t *)*names, kind_len},
+                           .method = {(const uint8_t *)*names + kind_len, method_len},
+                           .reads = reads};
+    *names += kind_len + method_len;
+    return fill(acl, c);
+}
+
+int acl_compile(struct acl *acl, const struct acl_method *methods, size_t n)
+{
+    size_t bytes = 1, places = 16;
+    for (size_t i = 0; i < n; i++)
+        bytes += 3 * strlen(methods[i].kind) + strlen(methods[i].method) + 2 * sizeof "$view";
+    while (places < 6 * n) /* each may bring the built-in ones of its kind; half full at most */
+        places *= 2;
+    char *names = malloc(bytes);
+    struct acl_cell *cells = calloc(places, sizeof *cells);
+    if (names == NULL || cells == NULL) {
+        free(names);
+        free(cells);
+        return TROUPE_ENOMEM;
+    }
+    free(acl->names);
+    free(acl->cells);
+    acl->index_n = 0;
+    acl->names = names;
+    acl->cells = cells;
+    acl->cells_mask = places - 1;
+    bool all = true;
+    for (size_t i = 0; i < n && all; i++) {
+        all = add(acl, &names, methods[i].kind, methods[i].method, methods[i].reads);
+        for (size_t k = 0; k < sizeof BUILT_IN / sizeof BUILT_IN[0] && all; k++)
+            all = add(acl, &names, methods[i].kind, BUILT_IN[k], true);
+    }
+    return all ? 0 : TROUPE_ENOMEM;
+}
+
+static const struct acl_cell *find(const struct acl *acl, const struct acl_call *call)
+{
+    if (acl->cells == NULL || call->kind.len == 0 || call->method.len == 0)
+        return NULL;
+    const struct acl_cell *c = place_of(acl, call->kind, call->method);
+    return c->kind.len == 0 ? NULL : c;
+}
+
+/* ---- the rules ---- */
+
+/* Returns whether the call only reads. Who does not have the kind cannot tell. Of the node's own
+ * kinds no method counts as reading. */
+static enum reads reads_of(const struct acl_cell *cell, const struct acl_call *call)
+{
+    if (cell != NULL)
+        return cell->reads ? READS : READS_NOT;
+    if (call->kind.len > 0 && call->kind.data[0] == '$')
+        return READS_NOT;
+    if (call->method.len > 0 && call->method.data[0] == '$')
+        return is_built_in(call->method) ? READS : READS_NOT;
+    return READS_MAYBE;
+}
+
+/* The first rules of each sort that are for a call. */
+struct findings {
+    const struct acl_rule *denies, *allows, *maybe;
+    bool may_deny; /* if the method reads */
+};
+
+/* Takes note of a rule that is for the caller, the entity and the method. */
+static void weigh(struct findings *f, const struct acl_rule *r, enum reads reads)
+{
+    bool sure = !r->reads || reads == READS;
+    if (!sure && reads == READS_NOT)
+        return;
+    const struct acl_rule **first = r->denies ? &f->denies : sure ? &f->allows : &f->maybe;
+    if (r->denies && !sure)
+        f->may_deny = true;
+    else if (*first == NULL)
+        *first = r;
+}
+
+static enum acl_verdict verdict(const struct findings *f)
+{
+    if (f->denies != NULL || (f->allows == NULL && f->maybe == NULL))
+        return ACL_DENIED;
+    return f->allows != NULL && !f->may_deny ? ACL_ALLOWED : ACL_DEPENDS;
+}
+
+static bool has_id(const struct acl_group *g, const char *caller, uint64_t roles,
+                   struct troupe_bytes id)
+{
+    return (acl__patterns_roles(&g->ids, caller, id) & roles) != 0;
+}
+
+/* Decides about a method that is not in the table. */
+static enum acl_verdict by_groups(const struct acl *acl, const char *caller, uint64_t roles,
+                                  const struct acl_call *call)
+{
+    struct findings f = {0};
+    enum reads reads = reads_of(NULL, call);
+    struct acl_search search = acl__search(call->kind, call->method);
+    for (const struct acl_group *g; (g = acl__search_next(acl, &search)) != NULL;)
+        if ((g->roles & roles) != 0 && acl__is_for(&g->first, call->kind, call->method) &&
+            (!g->first.names_ids || has_id(g, caller, roles, call->id)))
+            weigh(&f, &g->first, reads);
+    return verdict(&f);
+}
+
+/* Rules for some ids can matter: they deny, or no other rule allows it. */
+static enum acl_verdict by_id(const struct acl *acl, const struct acl_cell *c, const char *caller,
+                              uint64_t roles, struct troupe_bytes id)
+{
+    bool allowed = (c->allowed & roles) != 0;
+    for (size_t i = 0; i < c->groups_n; i++) {
+        const struct acl_group *g = &acl->groups[acl->index[c->groups_at + i]];
+        if ((g->roles & roles) == 0 || (allowed && !g->first.denies) ||
+            !has_id(g, caller, roles, id))
+            continue;
+        if (g->first.denies)
+            return ACL_DENIED;
+        allowed = true;
+    }
+    return allowed ? ACL_ALLOWED : ACL_DENIED;
+}
+
+enum acl_verdict acl_decide(const struct acl *acl, const char *caller, uint64_t roles,
+                            const struct acl_call *call)
+{
+    const struct acl_cell *c = find(acl, call);
+    if (c == NULL)
+        return by_groups(acl, caller, roles, call);
+    if ((c->denied & roles) != 0)
+        return ACL_DENIED;
+    if ((c->denied_ids & roles) == 0 && (c->allowed & roles) != 0)
+        return ACL_ALLOWED;
+    return by_id(acl, c, caller, roles, call->id);
+}
+
+/* Goes through all rules, as groups do not know their lines. */
+enum acl_verdict acl_explain(const struct acl *acl, const char *caller, uint64_t roles,
+                             const struct acl_call *call, struct acl_reason *reason)
+{
+    struct findings f = {0};
+    enum reads reads = reads_of(find(acl, call), call);
+    for (size_t i = 0; i < acl->rules_n; i++) {
+        const struct acl_rule *rule = &acl->rules[i];
+        if ((rule->roles & roles) != 0 && acl__is_for(rule, call->kind, call->method) &&
+            (!rule->names_ids || acl__glob(rule->id, caller, call->id)))
+            weigh(&f, rule, reads);
+    }
+    const struct acl_rule *r = f.denies != NULL ? f.denies : f.allows != NULL ? f.allows : f.maybe;
+    *reason = (struct acl_reason){0};
+    if (r != NULL) {
+        reason->line = r->line;
+        snprintf(reason->rule, sizeof reason->rule, "%s %s %s%s%s %s", r->denies ? "deny" : "allow",
+                 r->role, r->kind, r->names_ids ? " " : "", r->names_ids ? r->id : "", r->method);
+    }
+    return verdict(&f);
+}

@@ -1,0 +1,125 @@
+/* Users whom somebody else vouches for: a login service by a signed token, or a server that calls
+ * in their name. They may have chosen their names themselves, so a name that the file has for
+ * somebody else must not bring his power:
+ *
+ * - A mighty role, which reaches `$node`, `$purge`, `$import` or `$keeper`, or impersonates, comes
+ * only by a bind that says `jwt:NAME` or `role:NAME`, or by a claim; and never to somebody who is
+ * impersonated.
+ * - A name that has a mighty role is taken, and for signed tokens so is the owner of a `token`
+ *   line. Its namesake gets only what every user gets.
+ *
+ * Roles that are withheld in this way still deny what they deny. */
+#include <string.h>
+
+#include "common/acl/acl_impl.h"
+#include "common/base/utf8.h"
+
+static bool begins(struct troupe_bytes name, const char *with)
+{
+    return name.len >= strlen(with) && memcmp(name.data, with, strlen(with)) == 0;
+}
+
+/* Returns whether the text is one word of UTF-8, without control characters. */
+static bool is_word(struct troupe_bytes text)
+{
+    for (size_t i = 0; i < text.len; i++) {
+        uint8_t c = text.data[i];
+        if (c <= ' ' || c == 0x7F || (i > 0 && text.data[i - 1] == 0xC2 && c <= 0xA0))
+            return false;
+    }
+    return text.len > 0 && utf8_is_valid(text);
+}
+
+bool acl_user_is_valid(struct troupe_bytes name)
+{
+    return name.len < ACL_CALLER_BYTES && is_word(name) && name.data[0] != '@' &&
+           memchr(name.data, '*', name.len) == NULL && !begins(name, "uid:") &&
+           !begins(name, "node:") && !begins(name, ACL_JWT) && !begins(name, ACL_CLAIM);
+}
+
+/* ---- when the file has been read ---- */
+
+static uint64_t role_named(const struct acl *acl, struct troupe_bytes name)
+{
+    for (size_t i = 0; i < acl->roles_n; i++)
+        if (troupe_bytes_equal(name, troupe_bytes_of(acl->roles[i])))
+            return UINT64_C(1) << i;
+    return 0;
+}
+
+static bool is_mighty(const struct acl_rule *r)
+{
+    static const char *const harmless[] = {"status", "methods", "poll", "publish", "@read"};
+    if (r->denies || r->roles == UINT64_MAX)
+        return false;
+    if (r->kind[0] != '$')
+        return r->method[0] == '$' && (acl__glob(r->method, NULL, troupe_bytes_of("$purge")) ||
+                                       acl__glob(r->method, NULL, troupe_bytes_of("$import")) ||
+                                       acl__glob(r->method, NULL, troupe_bytes_of("$keeper")));
+    for (size_t i = 0; i < sizeof harmless / sizeof harmless[0]; i++)
+        if (strcmp(r->method, harmless[i]) == 0)
+            return false;
+    return acl__glob_kind(r->kind, troupe_bytes_of("$node"));
+}
+
+/* A file whose rules name `impersonate` has a role of its own by that name, which stays one. */
+void acl__weigh_roles(struct acl *acl)
+{
+    acl->impersonate = role_named(acl, troupe_bytes_of(ACL_IMPERSONATE));
+    for (size_t i = 0; i < acl->rules_n; i++) {
+        if (acl->rules[i].roles == acl->impersonate)
+            acl->impersonate = 0;
+        if (is_mighty(&acl->rules[i]))
+            acl->mighty |= acl->rules[i].roles;
+    }
+    acl->mighty |= acl->impersonate;
+    acl->unclaimable = acl->impersonate | role_named(acl, troupe_bytes_of("observe")) |
+                       role_named(acl, troupe_bytes_of("operate"));
+}
+
+void acl_expect_claims(struct acl *acl)
+{
+    acl->expects_claims = true;
+}
+
+/* ---- roles ---- */
+
+uint64_t acl_claimed(const struct acl *acl, struct troupe_bytes role)
+{
+    if (!is_word(role))
+        return 0;
+    return (role_named(acl, role) & ~acl->unclaimable) |
+           acl__patterns_roles(&acl->claims, NULL, role);
+}
+
+static uint64_t all_claimed(const struct acl *acl, struct troupe_bytes names)
+{
+    uint64_t roles = 0;
+    for (size_t from = 0, at = 0; from < names.len; at++) {
+        if (at < names.len && names.data[at] != ' ')
+            continue;
+        roles |= acl_claimed(acl, troupe_bytes(names.data + from, at - from));
+        from = at + 1;
+    }
+    return roles;
+}
+
+struct acl_standing acl_standing(const struct acl *acl, const char *caller, enum acl_way way,
+                                 struct troupe_bytes claimed)
+{
+    if (way == ACL_HIMSELF)
+        return (struct acl_standing){acl_roles(acl, caller), 0};
+    struct troupe_bytes name = troupe_bytes_of(caller);
+    uint64_t plain = acl__patterns_roles(&acl->users, NULL, name);
+    uint64_t vouched = acl__patterns_roles(&acl->signed_users, NULL, name);
+    bool taken = (plain & acl->mighty & ~acl->all_users) != 0 ||
+                 (way == ACL_SIGNED && acl__patterns_roles(&acl->token_owners, NULL, name) != 0);
+    uint64_t roles = acl->anybody | ((taken ? acl->all_users : plain) & ~acl->mighty);
+    roles |= way == ACL_SIGNED ? vouched | all_claimed(acl, claimed) : vouched & ~acl->mighty;
+    return (struct acl_standing){roles, (plain | vouched) & ~roles};
+}
+
+bool acl_may_impersonate(const struct acl *acl, uint64_t roles)
+{
+    return (roles & acl->impersonate) != 0;
+}

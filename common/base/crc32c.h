@@ -1,0 +1,12 @@
+/* CRC32C (Castagnoli, RFC 3720 B.4): by the processor's instruction, or by a table without one. */
+#ifndef TROUPE_COMMON_BASE_CRC32C_H
+#define TROUPE_COMMON_BASE_CRC32C_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+uint32_t crc32c(const void *data, size_t len);
+/* Returns what crc32c does, always by the table. */
+uint32_t crc32c_portable(const void *data, size_t len);
+
+#endif

@@ -1,0 +1,180 @@
+/* See http.h. The server's life: it listens, and it ends when its last connection has. */
+#include <errno.h>
+#include <netdb.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/http/http_impl.h"
+#include "troupe/error.h"
+
+enum { BACKLOG = 1024, TICK_MS = 1000, HEAD_MS = 10000, STALLED_MS = 30000 };
+
+static int fail(char errmsg[HTTP_ERRMSG_BYTES], int code, const char *address, const char *why)
+{
+    snprintf(errmsg, HTTP_ERRMSG_BYTES, "%.200s: %s", address, why);
+    return code;
+}
+
+/* HOST:PORT or [HOST]:PORT, to be looked up. */
+static int resolve(const char *address, struct sockaddr_storage *to, char errmsg[HTTP_ERRMSG_BYTES])
+{
+    char host[256];
+    const char *colon = strrchr(address, ':'), *begin = address, *end = colon;
+    if (colon == NULL || colon == address || (size_t)(colon - address) >= sizeof host)
+        return fail(errmsg, TROUPE_EINVAL, address, "the address must be HOST:PORT");
+    if (*begin == '[' && end[-1] == ']') {
+        begin++;
+        end--;
+    }
+    snprintf(host, sizeof host, "%.*s", (int)(end - begin), begin);
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE}, *found = NULL;
+    int rc = getaddrinfo(host, colon + 1, &hints, &found);
+    if (rc != 0)
+        return fail(errmsg, TROUPE_EINVAL, address, gai_strerror(rc));
+    memcpy(to, found->ai_addr, found->ai_addrlen);
+    freeaddrinfo(found);
+    return 0;
+}
+
+static void tell_bound(struct http_server *s, const char *address, char bound[HTTP_ADDRESS_BYTES])
+{
+    struct sockaddr_storage at;
+    int len = sizeof at, port = 0;
+    if (uv_tcp_getsockname(&s->listener, (struct sockaddr *)&at, &len) == 0)
+        port = ntohs(at.ss_family == AF_INET6 ? ((struct sockaddr_in6 *)&at)->sin6_port
+                                              : ((struct sockaddr_in *)&at)->sin_port);
+    snprintf(bound, HTTP_ADDRESS_BYTES, "%.*s:%d", (int)(strrchr(address, ':') - address), address,
+             port);
+}
+
+static void set_options(struct http_server *s, const struct http_options *options)
+{
+    struct http_options *o = &s->options;
+    *o = *options;
+    o->host_max = o->host_max != 0 ? o->host_max : (o->connections_max + 3) / 4;
+    o->head_ms = o->head_ms != 0 ? o->head_ms : HEAD_MS;
+    o->stalled_ms = o->stalled_ms != 0 ? o->stalled_ms : STALLED_MS;
+    s->memory.max = s->unread.max = (size_t)o->memory_max;
+}
+
+static struct http_server *new_server(uv_loop_t *loop, const struct http_options *options)
+{
+    struct http_server *s = calloc(1, sizeof *s);
+    if (s == NULL)
+        return NULL;
+    set_options(s, options);
+    list_init(&s->conns);
+    http__places_init(s);
+    uv_tcp_init(loop, &s->listener);
+    uv_timer_init(loop, &s->tick);
+    s->listener.data = s->tick.data = s;
+    s->handles = 2;
+    uv_update_time(loop);
+    http__set_date(s);
+    return s;
+}
+
+int http_listen(struct http_server **server, uv_loop_t *loop, const struct http_options *options,
+                char bound[HTTP_ADDRESS_BYTES], char errmsg[HTTP_ERRMSG_BYTES])
+{
+    struct sockaddr_storage at;
+    int rc = resolve(options->address, &at, errmsg);
+    if (rc != 0)
+        return rc;
+    struct http_server *s = new_server(loop, options);
+    if (s == NULL)
+        return fail(errmsg, TROUPE_ENOMEM, options->address, "out of memory");
+    rc = uv_tcp_bind(&s->listener, (struct sockaddr *)&at, 0);
+    if (rc == 0)
+        rc = uv_listen((uv_stream_t *)&s->listener, BACKLOG, http__accept);
+    if (rc != 0) {
+        http_close(s, NULL, NULL);
+        return rc == UV_EADDRINUSE ? fail(errmsg, TROUPE_EBUSY, options->address,
+                                          "the address is in use. Is another node running?")
+                                   : fail(errmsg, TROUPE_EIO, options->address, uv_strerror(rc));
+    }
+    tell_bound(s, options->address, bound);
+    uv_timer_start(&s->tick, http__tick, TICK_MS, TICK_MS);
+    *server = s;
+    return 0;
+}
+
+/* ---- the end ---- */
+
+void http_look_again(struct http_server *s)
+{
+    for (struct list *l = s->conns.next; l != &s->conns; l = l->next) {
+        struct http_conn *c = LIST_ENTRY(l, struct http_conn, link);
+        if (c->closing || c->tls == NULL || c->phase == HTTP_SHAKES || c->phase == HTTP_ENDS ||
+            tls_session_is_welcome(c->tls, s->options.tls))
+            continue;
+        http__say(c, tls_session_why(c->tls));
+        if (c->exchange != NULL)
+            c->exchange->head.keeps = false;
+        else
+            http__end(c);
+    }
+}
+
+static void free_pool(struct http_server *s)
+{
+    while (s->pool != NULL) {
+        struct http_exchange *e = s->pool;
+        s->pool = e->next;
+        free(e);
+    }
+}
+
+void http__handle_closed(struct http_server *s)
+{
+    void (*on_closed)(void *data) = s->on_closed;
+    void *data = s->closed_data;
+    if (--s->handles > 0)
+        return;
+    free_pool(s);
+    free(s);
+    if (on_closed != NULL)
+        on_closed(data);
+}
+
+static void on_handle_closed(uv_handle_t *handle)
+{
+    http__handle_closed(handle->data);
+}
+
+void http_stop(struct http_server *s)
+{
+    if (s->stops)
+        return;
+    s->stops = true;
+    uv_close((uv_handle_t *)&s->listener, on_handle_closed);
+    while (!list_is_empty(&s->places.strangers))
+        http__end(LIST_ENTRY(s->places.strangers.next, struct http_conn, place.link));
+}
+
+void http_close(struct http_server *s, void (*on_closed)(void *data), void *data)
+{
+    INVARIANT(!s->closes);
+    s->on_closed = on_closed;
+    s->closed_data = data;
+    s->closes = true;
+    http_stop(s);
+    uv_close((uv_handle_t *)&s->tick, on_handle_closed);
+    for (struct list *l = s->conns.next; l != &s->conns; l = l->next)
+        http__close(LIST_ENTRY(l, struct http_conn, link));
+}
+
+void http_look(const struct http_server *s, struct http_figures *figures)
+{
+    *figures = s->figures;
+    figures->connections = s->places.n;
+}
+
+void http__say(const struct http_conn *c, const char *why)
+{
+    struct http_server *s = c->server;
+    s->figures.refused++;
+    if (s->options.on_refused != NULL)
+        s->options.on_refused(s->options.data, why, c->place.host, c->phase == HTTP_SHAKES);
+}

@@ -1,0 +1,264 @@
+/* From a token to its claims: its form, its header, the key, the signature. Cheap checks come
+ * first, and each fault has words of its own, as libcjose only says "invalid argument". */
+#include <openssl/err.h>
+#include <strings.h>
+
+#include "common/jwt/jwt_impl.h"
+
+#define SEND_WHOLE "send it whole, just as the login service gave it"
+
+struct parts {
+    struct troupe_bytes header, signature;
+};
+
+struct header {
+    const struct jwt_algorithm *algorithm;
+    const char *key_id; /* NULL: none */
+};
+
+bool jwt_looks_like(struct troupe_bytes token)
+{
+    /* In base64, '{' and then a quote or a space begin with "ey"; with a line break, "ew". */
+    if (token.len < 3 || token.data[0] != 'e')
+        return false;
+    return token.data[1] == 'y'
+               ? strchr("JIA", token.data[2]) != NULL && token.data[2] != 0
+               : token.data[1] == 'w' && (token.data[2] == 'o' || token.data[2] == '0');
+}
+
+/* Returns the six bits of a digit of base64url; -1: it is none. */
+static int digit(uint8_t c)
+{
+    return c >= 'a' && c <= 'z'   ? c - 'a' + 26
+           : c >= 'A' && c <= 'Z' ? c - 'A'
+           : c >= '0' && c <= '9' ? c - '0' + 52
+           : c == '-'             ? 62
+           : c == '_'             ? 63
+                                  : -1;
+}
+
+static int split(struct parts *parts, struct troupe_bytes token, char refusal[JWT_ERRMSG_BYTES])
+{
+    size_t dots[2] = {0}, n = 0;
+    if (token.len > JWT_TOKEN_BYTES_MAX)
+        return jwt__fail(refusal, TROUPE_ELIMIT,
+                         "the token has %zu bytes, and may have %d: have the login service put "
+                         "fewer claims or groups into it",
+                         token.len, JWT_TOKEN_BYTES_MAX);
+    for (size_t i = 0; i < token.len; i++) {
+        if (digit(token.data[i]) >= 0)
+            continue;
+        if (token.data[i] != '.')
+            return jwt__fail(refusal, TROUPE_EINVAL,
+                             "byte %zu of the token is not base64url: send it without quotes, "
+                             "blanks, line breaks or padding",
+                             i + 1);
+        if (n++ < 2)
+            dots[n - 1] = i;
+    }
+    if (n == 4)
+        return jwt__fail(refusal, TROUPE_EINVAL,
+                         "the token is encrypted (JWE): have the login service sign it only, as "
+                         "most do for an access token that names an audience");
+    if (n != 2)
+        return jwt__fail(refusal, TROUPE_EINVAL,
+                         "the token is cut, or no JWT, which has 3 parts and not %zu: " SEND_WHOLE,
+                         n + 1);
+    *parts = (struct parts){troupe_bytes(token.data, dots[0]),
+                            troupe_bytes(token.data + dots[1] + 1, token.len - dots[1] - 1)};
+    return 0;
+}
+
+/* Reads the header or the claims, which the caller then owns. */
+static int parse_object(json_t **json, const uint8_t *text, size_t len, const char *part,
+                        char refusal[JWT_ERRMSG_BYTES])
+{
+    json_error_t error;
+    *json = json_loadb((const char *)text, len, JSON_REJECT_DUPLICATES | JSON_DECODE_ANY, &error);
+    if (json_is_object(*json))
+        return 0;
+    return jwt__fail(refusal, TROUPE_EINVAL,
+                     "the token's %s cannot be read, as %s: mend what makes the tokens", part,
+                     *json == NULL ? jwt__json_fault(&error) : "it is no JSON object");
+}
+
+static int parse_header(json_t **json, struct troupe_bytes text, char refusal[JWT_ERRMSG_BYTES])
+{
+    uint8_t *bytes = NULL;
+    size_t len = 0;
+    if (text.len == 0 ||
+        !cjose_base64url_decode((const char *)text.data, text.len, &bytes, &len, NULL))
+        return jwt__fail(refusal, TROUPE_EINVAL, "the token's header is cut: " SEND_WHOLE);
+    int rc = parse_object(json, bytes, len, "header", refusal);
+    cjose_get_dealloc()(bytes);
+    return rc;
+}
+
+static int refuse_algorithm(const char *name, char refusal[JWT_ERRMSG_BYTES])
+{
+    const char *advice = "have it signed with " JWT_ALGORITHMS;
+    if (name == NULL)
+        return jwt__fail(refusal, TROUPE_EINVAL, "the token's header has no \"alg\": %s", advice);
+    if (strcasecmp(name, "none") == 0)
+        return jwt__fail(refusal, TROUPE_EINVAL, "the token is not signed (alg \"none\"): %s",
+                         advice);
+    return jwt__fail(refusal, TROUPE_EINVAL, "the token's alg %s %s: %s", SHOW(name),
+                     strncmp(name, "HS", 2) == 0 ? "needs a shared secret, and nodes have none"
+                                                 : "is not taken",
+                     advice);
+}
+
+/* Returns whether "typ" says that the token is for something else than to call with, as
+ * "logout+jwt" does. The same keys sign those (RFC 8725, 3.11). */
+static bool has_other_purpose(const char *type)
+{
+    const char *plus = type != NULL ? strrchr(type, '+') : NULL;
+    return plus != NULL && strcasecmp(plus, "+jwt") == 0 && strcasecmp(type, "at+jwt") != 0 &&
+           strcasecmp(type, "application/at+jwt") != 0;
+}
+
+static int read_header(struct header *header, const json_t *json, char refusal[JWT_ERRMSG_BYTES])
+{
+    const char *algorithm = json_string_value(json_object_get(json, "alg"));
+    const char *type = json_string_value(json_object_get(json, "typ"));
+    const json_t *id = json_object_get(json, "kid");
+    *header = (struct header){jwt__algorithm(algorithm), json_string_value(id)};
+    if (header->algorithm == NULL)
+        return refuse_algorithm(algorithm, refusal);
+    if (json_object_get(json, "crit") != NULL)
+        return jwt__fail(refusal, TROUPE_EINVAL,
+                         "the token's header asks for extensions (\"crit\"), and nodes know none: "
+                         "have it made without");
+    if (id != NULL && !json_is_string(id))
+        return jwt__fail(refusal, TROUPE_EINVAL,
+                         "the token's \"kid\" is no text: mend what makes the tokens");
+    if (has_other_purpose(type))
+        return jwt__fail(refusal, TROUPE_EINVAL,
+                         "the token's typ is %s, which is not for calls: send an access token",
+                         SHOW(type));
+    return 0;
+}
+
+/* Returns whether the token may mean the key. One without an id is meant by every token. */
+static bool is_meant(const struct jwt_key *key, const struct header *header)
+{
+    return header->key_id == NULL || key->id[0] == 0 || strcmp(key->id, header->key_id) == 0;
+}
+
+static int refuse_key(const struct jwt_keys *keys, const struct header *header,
+                      char refusal[JWT_ERRMSG_BYTES])
+{
+    const char *id = header->key_id, *algorithm = header->algorithm->name;
+    if (id == NULL)
+        return jwt__fail(refusal, TROUPE_ENOTFOUND,
+                         "the token has no \"kid\", and jwt-keys has no key for %s: log in again, "
+                         "or give the nodes the login service's present keys",
+                         algorithm);
+    for (size_t i = 0; i < keys->keys_n; i++)
+        if (strcmp(keys->keys[i].id, id) == 0)
+            return jwt__fail(refusal, TROUPE_EINVAL,
+                             "the token's alg is %s, and its key %s is for %s: have it signed so",
+                             algorithm, SHOW(id), jwt__key_algorithm(&keys->keys[i])->name);
+    for (size_t i = 0; i < keys->doubts_n; i++)
+        if (id[0] != 0 && strcmp(keys->doubts[i].id, id) == 0)
+            return jwt__fail(refusal, TROUPE_EINVAL,
+                             "have the token signed with another key; in jwt-keys, %s",
+                             keys->doubts[i].text);
+    return jwt__fail(refusal, TROUPE_ENOTFOUND,
+                     "the token's key %s is not in jwt-keys: if it is withdrawn, log in again; if "
+                     "it is new, give the nodes the login service's present keys",
+                     SHOW(id));
+}
+
+/* Returns whether the signature is as long as the key makes them, and written in the one way:
+ * libcjose asks neither, and would take several texts for one token. */
+static bool is_whole(struct troupe_bytes signature, const struct jwt_key *key)
+{
+    if (signature.len == 0 || signature.len != (key->signature_bytes * 8 + 5) / 6)
+        return false;
+    int spare_bits = (int)(signature.len * 6 % 8);
+    return (digit(signature.data[signature.len - 1]) & ((1 << spare_bits) - 1)) == 0;
+}
+
+struct candidates {
+    const struct jwt_key *keys[JWT_KEYS_TRIED_MAX];
+    size_t n;
+};
+
+static int find_keys(struct candidates *found, const struct jwt_keys *keys,
+                     const struct header *header, struct troupe_bytes signature,
+                     char refusal[JWT_ERRMSG_BYTES])
+{
+    bool fits = false;
+    for (const struct jwt_key *key = keys->keys; key < keys->keys + keys->keys_n; key++) {
+        if (!is_meant(key, header) || !jwt__key_fits(key, header->algorithm))
+            continue;
+        fits = true;
+        if (!is_whole(signature, key))
+            continue;
+        if (found->n == JWT_KEYS_TRIED_MAX)
+            return jwt__fail(refusal, TROUPE_EINVAL,
+                             "more than %d keys in jwt-keys could have signed the token: give each "
+                             "key a \"kid\" of its own, and have tokens name it",
+                             JWT_KEYS_TRIED_MAX);
+        found->keys[found->n++] = key;
+    }
+    if (!fits)
+        return refuse_key(keys, header, refusal);
+    if (found->n == 0)
+        return jwt__fail(
+            refusal, TROUPE_EINVAL,
+            "the token's signature is cut, or has not the form that its key gives: " SEND_WHOLE);
+    return 0;
+}
+
+/* Verifies the signature, and reads the claims that it vouches for, which the caller then owns. */
+static int verify(json_t **claims, const struct candidates *candidates, struct troupe_bytes token,
+                  struct jwt_identity *who, char refusal[JWT_ERRMSG_BYTES])
+{
+    const struct jwt_key *signer = NULL;
+    uint8_t *text = NULL;
+    size_t len = 0;
+    int rc;
+    cjose_jws_t *jws = cjose_jws_import((const char *)token.data, token.len, NULL);
+    for (size_t i = 0; jws != NULL && signer == NULL && i < candidates->n; i++)
+        if (cjose_jws_verify(jws, candidates->keys[i]->jwk, NULL))
+            signer = candidates->keys[i];
+    ERR_clear_error(); /* or TLS on this thread would take them for its own */
+    if (signer != NULL && cjose_jws_get_plaintext(jws, &text, &len, NULL)) {
+        memcpy(who->key_id, signer->id, sizeof who->key_id);
+        rc = parse_object(claims, text, len, "payload", refusal);
+    } else {
+        rc = jwt__fail(refusal, TROUPE_EINVAL,
+                       "the token's signature is wrong: it was changed, or signed by another key "
+                       "than jwt-keys has. Log in again, and " SEND_WHOLE);
+    }
+    cjose_jws_release(jws);
+    return rc;
+}
+
+int jwt_check(const struct jwt_keys *keys, const struct jwt_policy *policy,
+              struct troupe_bytes token, int64_t now_ms, struct jwt_identity *who,
+              char refusal[JWT_ERRMSG_BYTES])
+{
+    struct parts parts = {0};
+    struct header header = {0};
+    struct candidates candidates = {0};
+    json_t *header_json = NULL, *claims = NULL;
+    int rc = split(&parts, token, refusal);
+    if (rc == 0)
+        rc = parse_header(&header_json, parts.header, refusal);
+    if (rc == 0)
+        rc = read_header(&header, header_json, refusal);
+    if (rc == 0)
+        rc = find_keys(&candidates, keys, &header, parts.signature, refusal);
+    if (rc == 0)
+        rc = verify(&claims, &candidates, token, who, refusal);
+    if (rc == 0)
+        rc = jwt__claims_check(claims, policy, now_ms, who, refusal);
+    json_decref(header_json);
+    json_decref(claims);
+    if (rc != 0)
+        memset(who, 0, sizeof *who);
+    return rc;
+}

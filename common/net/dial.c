@@ -1,0 +1,190 @@
+/* See dial.h. One operation is under way at a time, on the same aio: the dial, then pieces of the
+ * greeting. */
+#include "common/net/dial.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/net/monotonic.h"
+#include "common/net/reach.h"
+
+/* Addresses pass from node to node, and some who answer should not. */
+static bool is_another_node(struct dial *d)
+{
+    const char *node = tls_stream_node(&d->stream), *meant = d->options.node;
+    if (meant[0] == '\0' || node == NULL || strcmp(node, meant) == 0)
+        return false;
+    snprintf(d->why, sizeof d->why, "node %s answers there, and %s is meant", node, meant);
+    return true;
+}
+
+/* Begins the next operation: without a stream the dial; then TLS comes about, if it is wanted,
+ * which receiving does; then our bytes go out, and theirs come in. Returns 0 or an error. */
+static int go_on(struct dial *d)
+{
+    bool dials = d->stream.nng == NULL;
+    uint64_t spent_ms = dials ? 0 : monotonic_ms() - d->since_ms;
+    if (spent_ms >= d->options.timeout_ms)
+        return NNG_ETIMEDOUT;
+    if (is_another_node(d))
+        return NNG_EPEERAUTH;
+    d->greets = !dials && d->sent < WIRE_HELLO_BYTES && tls_stream_is_ready(&d->stream);
+    nng_aio_set_timeout(d->aio, (nng_duration)(d->options.timeout_ms - spent_ms));
+    pthread_mutex_lock(&d->mu);
+    bool closed = d->closed;
+    if (!closed && dials)
+        nng_stream_dialer_dial(d->dialer, d->aio);
+    else if (!closed && d->greets)
+        tls_stream_send(&d->stream, d->aio, d->ours + d->sent, WIRE_HELLO_BYTES - d->sent);
+    else if (!closed)
+        tls_stream_recv(&d->stream, d->aio, d->theirs + d->got, WIRE_HELLO_BYTES - d->got);
+    pthread_mutex_unlock(&d->mu);
+    return closed ? NNG_ECANCELED : 0;
+}
+
+/* Takes the stream, also of a closed dial: dial_end has to free it. */
+static int on_stream(struct dial *d)
+{
+    int rc = nng_aio_result(d->aio);
+    if (rc != 0)
+        return rc;
+    nng_stream *stream = nng_aio_get_output(d->aio, 0);
+    struct tls_context *tls = d->plain ? NULL : d->options.tls;
+    pthread_mutex_lock(&d->mu);
+    bool open = tls_stream_open(&d->stream, stream, tls, d->options.port, false);
+    d->stream.nng = stream;
+    pthread_mutex_unlock(&d->mu);
+    d->since_ms = monotonic_ms();
+    return open ? 0 : NNG_ENOMEM;
+}
+
+static int on_greeting(struct dial *d)
+{
+    size_t n = 0;
+    int rc = d->greets ? tls_stream_sent(&d->stream, d->aio, &n)
+                       : tls_stream_received(&d->stream, d->aio, &n);
+    if (rc != 0 && d->greets && d->stream.side != NULL) { /* it has hung up, and may say why */
+        d->sent = WIRE_HELLO_BYTES;
+        return 0;
+    }
+    *(d->greets ? &d->sent : &d->got) += n;
+    if (rc == 0 || !tls_stream_met_plain(&d->stream) ||
+        tls_context_policy(d->options.tls) != TLS_ACCEPT)
+        return rc;
+    pthread_mutex_lock(&d->mu);
+    tls_stream_close(&d->stream);
+    d->first = d->stream; /* nng's timer thread may be inside it */
+    d->stream = (struct tls_stream){0};
+    pthread_mutex_unlock(&d->mu);
+    d->plain = true;
+    d->sent = d->got = 0;
+    return 0;
+}
+
+static int check_greeting(struct dial *d)
+{
+    if (memcmp(d->theirs, (uint8_t[])WIRE_HELLO((uint8_t)d->options.theirs), WIRE_HELLO_BYTES) == 0)
+        return 0;
+    snprintf(d->why, sizeof d->why, "%s",
+             d->theirs[0] == TLS_ALERT_BYTE
+                 ? "the node there takes TLS only: a CA and a certificate are needed, or the "
+                   "cluster's secret"
+             : d->options.port == TLS_PORT_GOSSIP
+                 ? "what answers there does not speak Troupe's gossip; is it the right port?"
+                 : "what answers there does not speak Troupe's RPC; is it the right port?");
+    return NNG_EPROTO;
+}
+
+static void on_operation(void *data)
+{
+    struct dial *d = data;
+    int rc = d->stream.nng == NULL ? on_stream(d) : on_greeting(d);
+    bool greeted = rc == 0 && d->got == WIRE_HELLO_BYTES;
+    if (rc == 0)
+        rc = greeted ? check_greeting(d) : go_on(d);
+    if (rc == 0 && !greeted)
+        return;
+    if (rc != 0 && tls_stream_why(&d->stream) != NULL)
+        snprintf(d->why, sizeof d->why, "%s", tls_stream_why(&d->stream));
+    d->rc = rc;
+    d->options.done(d->options.data, rc);
+}
+
+/* ---- the owner's ---- */
+
+void dial_init(struct dial *d)
+{
+    *d = (struct dial){.closed = true};
+    pthread_mutex_init(&d->mu, NULL);
+}
+
+int dial_begin(struct dial *d, const struct address *to, const struct dial_options *options)
+{
+    char url[REACH_URL_BYTES];
+    reach_url(to->url, url);
+    int rc = nng_stream_dialer_alloc(&d->dialer, url);
+    if (rc != 0)
+        return rc;
+    rc = nng_aio_alloc(&d->aio, on_operation, d);
+    if (rc != 0) {
+        nng_stream_dialer_free(d->dialer);
+        return rc;
+    }
+    if (!to->ipc) {
+        nng_stream_dialer_set_bool(d->dialer, NNG_OPT_TCP_NODELAY, true);
+        nng_stream_dialer_set_bool(d->dialer, NNG_OPT_TCP_KEEPALIVE, true);
+    }
+    memcpy(d->ours, (uint8_t[])WIRE_HELLO((uint8_t)options->ours), sizeof d->ours);
+    d->options = *options;
+    d->plain = to->ipc;
+    d->sent = d->got = 0;
+    d->why[0] = '\0';
+    pthread_mutex_lock(&d->mu);
+    d->closed = false;
+    pthread_mutex_unlock(&d->mu);
+    return go_on(d);
+}
+
+void dial_close(struct dial *d)
+{
+    pthread_mutex_lock(&d->mu);
+    d->number += !d->closed;
+    d->closed = true;
+    if (d->stream.nng != NULL)
+        tls_stream_close(&d->stream);
+    pthread_mutex_unlock(&d->mu);
+    if (d->aio != NULL)
+        nng_aio_cancel(d->aio);
+}
+
+/* The order matters: at a timeout nng 1.5.2's timer thread is inside the dialer or the stream for a
+ * moment longer than the callback takes, and may even begin to when the operation has just
+ * succeeded. nng_aio_wait does not wait for that thread, nng_aio_free does. */
+void dial_end(struct dial *d)
+{
+    dial_close(d);
+    if (d->aio == NULL)
+        return;
+    nng_aio_wait(d->aio);
+    nng_aio_free(d->aio);
+    tls_stream_free(&d->stream);
+    tls_stream_free(&d->first);
+    nng_stream_dialer_free(d->dialer);
+    d->aio = NULL;
+}
+
+void dial_send(struct dial *d, uint32_t number, nng_aio *aio, void *bytes, size_t len)
+{
+    pthread_mutex_lock(&d->mu);
+    if (!d->closed && d->number == number)
+        tls_stream_send(&d->stream, aio, bytes, len);
+    pthread_mutex_unlock(&d->mu);
+}
+
+void dial_recv(struct dial *d, nng_aio *aio, void *to, size_t room)
+{
+    pthread_mutex_lock(&d->mu);
+    if (!d->closed)
+        tls_stream_recv(&d->stream, aio, to, room);
+    pthread_mutex_unlock(&d->mu);
+}

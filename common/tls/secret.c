@@ -1,0 +1,85 @@
+/* The file with the cluster's secrets. What TLS gets is not the secret but a key made from it, and
+ * an id that only who knows the secret can tell. */
+#include <openssl/crypto.h>
+#include <openssl/evp.h>
+#include <openssl/hmac.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/text.h"
+#include "common/os/text_file.h"
+#include "common/tls/keys.h"
+
+enum { FILE_BYTES_MAX = 64 << 10 };
+
+static void derive(const char *secret, size_t len, const char *purpose, uint8_t out[32])
+{
+    unsigned n = 32;
+    HMAC(EVP_sha256(), secret, (int)len, (const uint8_t *)purpose, strlen(purpose), out, &n);
+}
+
+static void add_secret(struct tls_keys *keys, const char *secret, size_t len)
+{
+    uint8_t id[32];
+    struct tls_secret *s = &keys->secrets[keys->secrets_n++];
+    _Static_assert(sizeof s->key == 32, "SHA-256");
+    derive(secret, len, "troupe 1 key", s->key);
+    derive(secret, len, "troupe 1 id", id);
+    for (size_t i = 0; i < TLS_PSK_ID_BYTES / 2; i++)
+        snprintf(s->id + 2 * i, 3, "%02x", id[i]);
+}
+
+/* A byte-order mark was a part of the first secret once. Whose file has it still shows that secret,
+ * so that older programs with the same file know him, and everybody takes each secret in both
+ * forms. */
+static void add_both(struct tls_keys *keys, const char *secret, size_t len, bool marked)
+{
+    char text[sizeof TEXT_MARK + TLS_SECRET_BYTES_MAX] = TEXT_MARK;
+    size_t mark = sizeof TEXT_MARK - 1;
+    memcpy(text + mark, secret, len);
+    add_secret(keys, text + (marked ? 0 : mark), len + (marked ? mark : 0));
+    add_secret(keys, text + (marked ? mark : 0), len + (marked ? 0 : mark));
+    OPENSSL_cleanse(text, sizeof text);
+}
+
+/* An empty line and a comment are no secrets, even if they are indented. */
+static int take_line(struct tls_keys *keys, char *line, bool marked, const char *path,
+                     unsigned number, char errmsg[TLS_ERRMSG_BYTES])
+{
+    size_t len = strlen(line);
+    while (len > 0 && (line[len - 1] == ' ' || line[len - 1] == '\t'))
+        len--;
+    if (*text_skip(line) == '\0' || *text_skip(line) == '#')
+        return 0;
+    if (len < TLS_SECRET_BYTES_MIN || len >= TLS_SECRET_BYTES_MAX)
+        return tls__fail(errmsg,
+                         "%.200s: line %u has %zu characters, and a secret needs %d to %d: openssl "
+                         "rand -hex 32",
+                         path, number, len, TLS_SECRET_BYTES_MIN, TLS_SECRET_BYTES_MAX - 1);
+    if (keys->secrets_n == (size_t)2 * TLS_SECRETS_MAX)
+        return tls__fail(errmsg, "%.200s: more than %d secrets", path, TLS_SECRETS_MAX);
+    add_both(keys, line, len, marked);
+    return 0;
+}
+
+int tls__read_secrets(struct tls_keys *keys, const char *path, char errmsg[TLS_ERRMSG_BYTES])
+{
+    char *text, *rest, *line;
+    bool marked;
+    int rc = text_file_check_private(path, errmsg);
+    if (rc == 0)
+        rc = text_file_read_marked(path, FILE_BYTES_MAX, &text, &marked, errmsg);
+    if (rc != 0)
+        return rc;
+    size_t len = strlen(text);
+    rest = text;
+    for (unsigned number = 1; rc == 0 && (line = strsep(&rest, "\n")) != NULL; number++)
+        rc = take_line(keys, line, marked && number == 1, path, number, errmsg);
+    OPENSSL_cleanse(text, len);
+    free(text);
+    if (rc == 0 && keys->secrets_n == 0)
+        return tls__fail(errmsg, "%.200s: there is no secret in it: openssl rand -hex 32 >%.200s",
+                         path, path);
+    return rc;
+}

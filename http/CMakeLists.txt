@@ -1,4 +1,0 @@
-troupe_library(troupe_http
-  SOURCES answer.c body.c conn.c head.c in.c out.c places.c server.c socket.c sweep.c
-  PUBLIC troupe_base troupe_tls PkgConfig::UV llhttp wslay
-  PRIVATE PkgConfig::OPENSSL)

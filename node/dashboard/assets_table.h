@@ -1,0 +1,9 @@
+/* What EmbedAssets.cmake generates out of node/dashboard/dist. */
+#ifndef TROUPE_NODE_DASHBOARD_ASSETS_TABLE_H
+#define TROUPE_NODE_DASHBOARD_ASSETS_TABLE_H
+
+#include "node/dashboard/assets.h"
+
+extern const struct web_asset web_assets[]; /* the last has no path */
+
+#endif

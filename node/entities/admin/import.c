@@ -1,0 +1,212 @@
+/* $import, a method of every entity: it is to have this state (proto/inventory.proto). The state is
+ * offered to the kind (replace.h), and saved like any durable change.
+ *
+ * An import can be repeated, as an entity that has the state already stays as it is. Since the kind
+ * may change a state when it is told of it, by the time of day even, "already" is asked of what the
+ * kind makes of both.
+ *
+ * An entity that has come into memory for an import has the mark `stop_idle` (inbox.c), and an
+ * import is no use that would clear it: so it leaves with its commit. */
+#include "inventory.pb-c.h"
+#include "node/entities/admin/form.h"
+#include "node/entities/admin/replace.h"
+#include "node/entities/tables/tables_in.h"
+
+struct import {
+    struct troupe_ctx ctx;
+    const Troupe__Rpc__ImportRequest *request;
+    struct offer offer;
+    Troupe__Rpc__Import reply;
+};
+
+/* ---- the request ---- */
+
+bool import__only_judges(const struct message *m)
+{
+    if (m->method != METHOD_IMPORT || m->type != MESSAGE_REQUEST)
+        return false;
+    struct troupe_bytes payload = message_payload(m);
+    Troupe__Rpc__ImportRequest *r =
+        troupe__rpc__import_request__unpack(NULL, payload.len, payload.data);
+    bool judges = r != NULL && r->judge_only && r->dry_run;
+    troupe__rpc__import_request__free_unpacked(r, NULL);
+    return judges;
+}
+
+static bool check_version(struct troupe_ctx *ctx, uint32_t version)
+{
+    const struct kind *k = ctx->kind;
+    if (version > k->def->state_version)
+        troupe_fail(ctx, TROUPE_FAILED_PRECONDITION,
+                    "the state is of version %u, and node %s knows kind %s up to version %u: "
+                    "upgrade the kind first",
+                    version, ctx->es->self->config.name, k->def->name, k->def->state_version);
+    else if (version > k->write_version && k->worker == NULL)
+        troupe_fail(ctx, TROUPE_FAILED_PRECONDITION,
+                    "the state is of version %u, and kind %s is saved in version %u while some "
+                    "nodes know only that: upgrade all nodes first",
+                    version, k->def->name, k->write_version);
+    return ctx->status == TROUPE_OK;
+}
+
+static bool read_json(struct troupe_ctx *ctx, struct troupe_bytes json, struct offer *o)
+{
+    char why[JSON_WHY_BYTES];
+    int rc = form_from_json(ctx->kind, o->version, json, &ctx->es->scratch, &o->given, why);
+    if (rc == TROUPE_EVERSION)
+        troupe_fail(ctx, TROUPE_FAILED_PRECONDITION,
+                    "the kind reads states of version %u only as they were saved, not as JSON. If "
+                    "the state has the fields of version %u, leave its version out",
+                    o->version, ctx->kind->def->state_version);
+    else if (rc == TROUPE_EINVAL)
+        troupe_fail(ctx, TROUPE_FAILED_PRECONDITION, "%s: give the state as it is saved", why);
+    else if (rc != 0)
+        troupe_fail(ctx,
+                    rc == TROUPE_EMALFORMED ? TROUPE_INVALID_ARGUMENT : TROUPE_RESOURCE_EXHAUSTED,
+                    "%s", why);
+    return rc == 0;
+}
+
+static bool read_state(struct import *im)
+{
+    struct troupe_ctx *ctx = &im->ctx;
+    const Troupe__Rpc__ImportRequest *r = im->request;
+    struct troupe_bytes json = troupe_bytes_of(r->state_json);
+    im->offer = (struct offer){.given = troupe_bytes(r->saved.data, r->saved.len),
+                               .version = r->state_version_1 == 0 ? ctx->kind->def->state_version
+                                                                  : r->state_version_1 - 1,
+                               .news = TROUPE_INFO_TAKEN};
+    if (json.len > 0 && r->saved.len > 0) {
+        troupe_fail(ctx, TROUPE_INVALID_ARGUMENT,
+                    "give the state as state_json or as saved, not both");
+        return false;
+    }
+    if (!check_version(ctx, im->offer.version))
+        return false;
+    if (json.len == 0 && ctx->kind->worker == NULL)
+        return true;
+    return read_json(ctx, json.len > 0 ? json : im->offer.given, &im->offer);
+}
+
+/* ---- comparing ---- */
+
+/* Finds out whether the entity has the offered state already, which the kind has taken. */
+static enum offer_end compare(struct import *im, bool *same)
+{
+    struct troupe_ctx *ctx = &im->ctx;
+    const struct offer *o = &im->offer;
+    uint32_t version = errands__state_version(ctx->es, ctx->e);
+    /* A worker's entity may not have upgraded its state yet: the same text means another thing. */
+    bool comparable = ctx->kind->worker == NULL || version == ctx->kind->def->state_version;
+    *same = comparable && (form_is_same(ctx->kind, o->told, o->before) ||
+                           form_is_same(ctx->kind, o->read, o->before));
+    if (*same)
+        return OFFER_TAKEN;
+    struct offer own = {
+        .given = o->before, .version = version, .news = TROUPE_INFO_TAKEN, .before = o->before};
+    enum offer_end end = replace__offer(ctx, &own);
+    *same = end == OFFER_TAKEN && form_is_same(ctx->kind, o->told, own.told);
+    if (end != OFFER_REFUSED)
+        return end;
+    ctx->status = TROUPE_OK; /* then the states differ, which is all that was asked */
+    ctx->text = NULL;
+    return OFFER_TAKEN;
+}
+
+/* ---- the three cases ---- */
+
+static enum offer_end only_judge(struct import *im)
+{
+    struct troupe_ctx *ctx = &im->ctx;
+    struct troupe_bytes json;
+    char why[JSON_WHY_BYTES];
+    enum offer_end end = replace__offer(ctx, &im->offer);
+    if (end == OFFER_TAKEN && form_to_json(ctx->kind, ctx->kind->write_version, im->offer.told,
+                                           &ctx->es->scratch, &json, why) == 0)
+        im->reply.state_json = (char *)(uintptr_t)json.data;
+    return end;
+}
+
+static enum offer_end create(struct import *im)
+{
+    im->offer.keeps = !im->request->dry_run;
+    return replace__offer(&im->ctx, &im->offer);
+}
+
+static enum offer_end meet(struct import *im)
+{
+    struct troupe_ctx *ctx = &im->ctx;
+    bool same = false;
+    if (!replace__look_before(ctx, &im->offer))
+        return OFFER_CRASHED;
+    enum offer_end end = replace__offer(ctx, &im->offer);
+    if (end == OFFER_TAKEN)
+        end = compare(im, &same);
+    if (end != OFFER_TAKEN)
+        return end;
+    im->reply.outcome =
+        same ? TROUPE__RPC__IMPORT__OUTCOME__SAME : TROUPE__RPC__IMPORT__OUTCOME__REPLACED;
+    if (same)
+        return OFFER_TAKEN;
+    if (im->request->replace)
+        return create(im);
+    troupe_fail(ctx, TROUPE_ALREADY_EXISTS,
+                "%s exists with another state, and keeps it; --replace would overwrite it",
+                entity__name(ctx->es, ctx->e));
+    return OFFER_REFUSED;
+}
+
+/* ---- the call ---- */
+
+/* Returns whether the entity is one that an import can change; else the call is answered. */
+static bool may_import(struct import *im)
+{
+    const Troupe__Rpc__ImportRequest *r = im->request;
+    if (r->judge_only && !r->dry_run)
+        troupe_fail(&im->ctx, TROUPE_INVALID_ARGUMENT, "judge_only needs dry_run");
+    return im->ctx.status == TROUPE_OK;
+}
+
+/* Returns the outcome, as a handler does. */
+static int run(struct import *im)
+{
+    struct troupe_ctx *ctx = &im->ctx;
+    const Troupe__Rpc__ImportRequest *r = im->request =
+        troupe_parse(ctx, &troupe__rpc__import_request__descriptor, message_payload(ctx->m));
+    if (r == NULL || !may_import(im))
+        return TROUPE_UNCHANGED;
+    /* Only a retry that replaces could undo what has happened since its first attempt. */
+    bool once = r->replace && !r->dry_run && message_bears_id(ctx->m);
+    if ((once && once__answer(ctx)) || !read_state(im))
+        return TROUPE_UNCHANGED;
+    enum offer_end end = r->judge_only ? only_judge(im) : ctx->e->absent ? create(im) : meet(im);
+    if (end != OFFER_TAKEN)
+        return end == OFFER_ASKED     ? ERRAND_ASKED
+               : end == OFFER_CRASHED ? TROUPE_CRASH
+                                      : TROUPE_UNCHANGED;
+    troupe_reply_message(ctx, &im->reply.base);
+    if (im->offer.keeps && once)
+        once__remember(ctx, true);
+    if (r->dry_run)
+        return TROUPE_UNCHANGED;
+    if (im->offer.keeps || ctx->e->transient) /* the store may lack the state for good */
+        return TROUPE_DURABLE;
+    if (!entity__is_clean(ctx->e))
+        save__want_durable(ctx->es, ctx->e); /* the same state, but only in memory so far */
+    return TROUPE_UNCHANGED;
+}
+
+void import__run(struct entities *es, struct entity *e, struct message *m)
+{
+    INVARIANT(e->phase == ENTITY_ACTIVE && entity__may_run(es, m->pid));
+    INVARIANT(m->type == MESSAGE_REQUEST); /* node/routing has refused letters */
+    struct import im;
+    troupe__rpc__import__init(&im.reply);
+    m->ran_at = message_ticks(es->fx->now.mono_ns);
+    context__open(&im.ctx, es, e, m);
+    int outcome = run(&im);
+    if (outcome == TROUPE_UNCHANGED && (e->stop_idle || tables_in__is_judge(e)) &&
+        entity__is_clean(e) && list_is_empty(&e->mailbox))
+        outcome |= TROUPE_STOP;
+    handler__conclude(&im.ctx, outcome);
+}

@@ -1,0 +1,105 @@
+#include "node/entities/admin/inspect.h"
+
+#include "node/entities/deferred/deferred.h"
+#include "node/entities/plans/planning.h"
+
+static struct entity *find(const struct entities *es, struct troupe_bytes kind,
+                           struct troupe_bytes id)
+{
+    const struct kind *k = kinds_named(es->kinds, kind);
+    uint64_t hash = name_hash(kind, id);
+    if (k == NULL)
+        return NULL;
+    return table_find(&es->partitions[name_partition(hash, es->self->partition_bits)], hash,
+                      (uint8_t)(k - es->kinds->all), id);
+}
+
+static uint32_t count(const struct list *l)
+{
+    uint32_t n = 0;
+    for (const struct list *node = l->next; node != l; node = node->next)
+        n++;
+    return n;
+}
+
+static bool look_at_timers(const struct entity_extra *x, struct arena *arena,
+                           struct entity_look *out)
+{
+    struct entity_look_timer *all = arena_calloc(arena, x->timers_n + 1, sizeof *all);
+    for (uint32_t i = 0; all != NULL && i < x->timers_n; i++) {
+        const struct entity_timer *t = &x->timers[i];
+        all[i].due_ns = t->due_ns;
+        all[i].name = t->label != NULL ? t->label->name
+                                       : arena_printf(arena, "%llu", (unsigned long long)t->tag);
+        if (all[i].name == NULL)
+            return false;
+    }
+    out->timers = all;
+    out->timers_n = x->timers_n;
+    return all != NULL;
+}
+
+static void look_at_quarantine(const struct entity *e, struct entity_look *out)
+{
+    const struct entity_extra *x = e->extra;
+    if (e->phase != ENTITY_QUARANTINED)
+        return;
+    out->held = x->crash_text;
+    out->held_until_ns = x->quarantined_until_ns;
+    if (x->blame != NULL)
+        out->held = blame__why(x->blame, &out->held_until_ns);
+}
+
+static bool look_at_extra(const struct entity *e, struct arena *arena, struct entity_look *out)
+{
+    const struct entity_extra *x = e->extra;
+    const struct plans *plans = entity__plans(e);
+    if (x == NULL)
+        return true;
+    out->calls_out = count(&x->outcalls);
+    out->owed = x->laters_n;
+    out->subscriptions = x->subscriptions_n;
+    out->crashes = x->crashes;
+    out->reminders = plans == NULL ? 0 : plans->reminders_n;
+    out->sends = plans == NULL ? 0 : plans->sends_n;
+    look_at_quarantine(e, out);
+    return look_at_timers(x, arena, out);
+}
+
+bool entities_look(const struct entities *es, struct troupe_bytes kind, struct troupe_bytes id,
+                   struct arena *arena, struct entity_look *out)
+{
+    const struct entity *e = find(es, kind, id);
+    *out = (struct entity_look){.phase = "absent"};
+    if (e == NULL)
+        return true;
+    *out = (struct entity_look){
+        .phase = entity__phase_name(e),
+        .version = e->version,
+        .saved = e->saved,
+        .dirty_ns = entity__is_clean(e) ? 0 : e->dirty_ns,
+        .used_ns = e->used_ns,
+        .mailbox = e->mailbox_n,
+        .gated = count(&e->gate),
+        .bytes = e->bytes,
+    };
+    return look_at_extra(e, arena, out);
+}
+
+bool entities_save_one(struct entities *es, struct troupe_bytes kind, struct troupe_bytes id)
+{
+    struct entity *e = find(es, kind, id);
+    if (e == NULL || e->phase != ENTITY_ACTIVE || entity__is_clean(e))
+        return false;
+    save__want_soon(es, e);
+    return true;
+}
+
+bool entities_stop_one(struct entities *es, struct troupe_bytes kind, struct troupe_bytes id)
+{
+    struct entity *e = find(es, kind, id);
+    if (e == NULL || e->phase != ENTITY_ACTIVE || !entity__may_run(es, entity__pid(es, e)))
+        return false;
+    entity__stop_soon(es, e);
+    return true;
+}

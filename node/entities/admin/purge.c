@@ -1,0 +1,299 @@
+/* See purge.h. */
+#include "node/entities/admin/purge.h"
+
+#include <stdlib.h>
+
+#include "inventory.pb-c.h"
+#include "node/entities/copies/copies_impl.h"
+
+enum {
+    PURGES_MAX = 8, /* under way */
+    LOOK_AGAIN_MS = 20,
+    DOUBT_MS = 15000, /* three times what the store gives a statement */
+};
+
+struct purge {
+    struct store_slot slot;
+    struct message *m;       /* NULL: nobody waits for the answer any more */
+    struct entity *e;        /* it stands for what is being removed */
+    uint64_t doubt_until_ns; /* the store may still do it until then; 0: it has said what it did */
+    uint64_t hash;
+    uint8_t kind, id_len;
+    uint8_t id[NAME_ID_BYTES_MAX];
+    bool in_memory;
+};
+
+/* ---- the call ---- */
+
+static void forget(struct message *m)
+{
+    struct purge *p = m->kept_in;
+    INVARIANT(p->m == m);
+    p->m = NULL;
+    m->waiter = NULL;
+}
+
+static const struct waiter waiter = {.let_go = forget, .what = KEPT_FOR_STORE};
+
+static void answer(struct entities *es, const struct purge *p, struct message *m)
+{
+    const struct store_purge *gone = &p->slot.request.u.purge;
+    Troupe__Rpc__Purge out = TROUPE__RPC__PURGE__INIT;
+    if (gone->found) {
+        out.saved = true;
+        out.deleted = gone->deleted;
+        out.version = gone->was.version;
+        out.state_bytes = gone->was.state_bytes;
+        out.ids_bytes = gone->was.dedup_bytes;
+        out.plans_bytes = gone->was.plans_bytes;
+    }
+    out.reminders = gone->wake.reminders_n;
+    out.messages = gone->wake.sends_n;
+    out.parked = gone->wake.parked_n;
+    out.blamed = gone->blamed;
+    out.in_memory = p->in_memory;
+    request_finish_packed(es->calls, m, pack_message(m->request->arena, &out.base));
+}
+
+static void tell(struct entities *es, const struct purge *p, struct message *m)
+{
+    const struct store_request *request = &p->slot.request;
+    m->waiter = NULL;
+    if (request->error == TROUPE_EOUTCOME)
+        message_refuse(
+            es->calls, m, TROUPE_UNKNOWN,
+            "nobody knows whether the store has removed it (%s), and it might do so yet. "
+            "Calls of the entity wait for %d s: purge it again then",
+            request->errmsg, DOUBT_MS / 1000);
+    else if (request->error != 0)
+        message_refuse(es->calls, m, TROUPE_UNAVAILABLE, "the store has removed nothing: %s",
+                       request->errmsg);
+    else if (request->u.purge.fenced)
+        message_refuse(es->calls, m, TROUPE_UNAVAILABLE,
+                       "nothing was removed: the entity has moved to another node meanwhile. "
+                       "Purge it again");
+    else
+        answer(es, p, m);
+}
+
+/* ---- the entity ---- */
+
+/* Frees the entity as if it had never been there. What has waited for it looks for it anew. */
+static void let_go(struct entities *es, struct entity *e)
+{
+    e->loading = false;
+    if (e->phase == ENTITY_DROPPED) {
+        entity__free(es, e);
+        return;
+    }
+    mailbox__return(es, e);
+    entity__remove(es, e);
+}
+
+/* ---- what must not be loaded yet ---- */
+
+/* Whether the store may still remove the entity: under a later epoch it does not. */
+static bool may_remove(const struct entities *es, const struct purge *p, uint64_t hash,
+                       uint8_t kind, struct troupe_bytes id)
+{
+    const struct store_purge *request = &p->slot.request.u.purge;
+    return (p->slot.out || p->doubt_until_ns != 0) && p->hash == hash && p->kind == kind &&
+           troupe_bytes_equal(troupe_bytes(p->id, p->id_len), id) &&
+           request->epoch == es->ownership->entries[request->key.pid].epoch;
+}
+
+bool purge__holds(const struct entities *es, const struct entity *e)
+{
+    for (int i = 0; i < PURGES_MAX; i++) {
+        if (may_remove(es, &es->purges[i], e->hash, e->kind, troupe_bytes(e->id, e->id_len)))
+            return true;
+    }
+    return false;
+}
+
+/* Ends the purge, and loads the entity if somebody has called it meanwhile. */
+static void release(struct entities *es, struct purge *p)
+{
+    const struct table *t = &es->partitions[p->slot.request.u.purge.key.pid];
+    struct entity *e = table_find(t, p->hash, p->kind, troupe_bytes(p->id, p->id_len));
+    p->doubt_until_ns = 0;
+    if (e != NULL && e->phase == ENTITY_LOADING && !e->loading)
+        entity__load(es, e);
+}
+
+void purge__tick(struct entities *es)
+{
+    for (int i = 0; i < PURGES_MAX; i++) {
+        struct purge *p = &es->purges[i];
+        if (p->doubt_until_ns != 0 && es->fx->now.mono_ns >= p->doubt_until_ns)
+            release(es, p);
+    }
+}
+
+uint64_t purge__next_ns(const struct entities *es)
+{
+    uint64_t next = UINT64_MAX;
+    for (int i = 0; i < PURGES_MAX; i++) {
+        uint64_t until = es->purges[i].doubt_until_ns;
+        next = until != 0 && until < next ? until : next;
+    }
+    return next;
+}
+
+uint32_t entities_purge_left_ms(const struct entities *es, const struct message *m)
+{
+    for (int i = 0; i < PURGES_MAX; i++) {
+        const struct purge *p = &es->purges[i];
+        if (p->doubt_until_ns > es->fx->now.mono_ns &&
+            may_remove(es, p, m->hash, m->kind, message_id(m)))
+            return (uint32_t)((p->doubt_until_ns - es->fx->now.mono_ns) / NS_PER_MS) + 1;
+    }
+    return 0;
+}
+
+/* ---- the store has answered ---- */
+
+static void done(void *owner, struct store_slot *slot)
+{
+    struct entities *es = owner;
+    struct purge *p = LIST_ENTRY(slot, struct purge, slot);
+    struct message *m = p->m;
+    p->m = NULL;
+    if (slot->request.error == 0 && !slot->request.u.purge.fenced)
+        view__reset(es, p->e);
+    let_go(es, p->e);
+    p->e = NULL;
+    if (slot->request.error == TROUPE_EOUTCOME) {
+        es->doubt_ns = es->fx->now.mono_ns;
+        p->doubt_until_ns = es->doubt_ns + DOUBT_MS * NS_PER_MS;
+    } else {
+        release(es, p);
+    }
+    if (m != NULL)
+        tell(es, p, m);
+    arena_reset(&slot->arena);
+}
+
+/* Something of it is on its way to or from the store. */
+static bool is_busy(const struct entity *e)
+{
+    return e->loading || e->saving != 0 || e->phase == ENTITY_CRASHED;
+}
+
+/* Drops what the entity has in memory, and keeps it from being loaded. */
+static void clear(struct entities *es, struct entity *e)
+{
+    if (e->phase == ENTITY_ACTIVE || e->phase == ENTITY_STOPPING) {
+        save__abort_gate(es, e, 0, TROUPE_ABORTED, "an operator has purged the entity");
+        e->tombstone = true; /* whoever has a copy of its view is told */
+        entity__forget_state(es, e, TROUPE_STOP_REQUEST);
+    }
+    if (e->phase != ENTITY_LOADING)
+        entity__move(es, e, ENTITY_LOADING);
+    list_remove(&e->ready);
+    e->loading = true;
+}
+
+/* ---- beginning ---- */
+
+static struct purge *free_purge(struct entities *es)
+{
+    for (int i = 0; i < PURGES_MAX; i++) {
+        if (!es->purges[i].slot.out && es->purges[i].doubt_until_ns == 0)
+            return &es->purges[i];
+    }
+    return NULL;
+}
+
+/* Whether it is refused; or it will come again. */
+static bool must_wait(struct entities *es, struct message *m, struct entity *e)
+{
+    uint64_t since_ms = (es->fx->now.mono_ns - es->doubt_ns) / NS_PER_MS;
+    if (m->type != MESSAGE_REQUEST) {
+        message_refuse(es->calls, m, TROUPE_PERMISSION_DENIED, "only operators purge entities");
+        return true;
+    }
+    if (es->doubt_ns != 0 && since_ms < DOUBT_MS) {
+        message_refuse(es->calls, m, TROUPE_UNAVAILABLE,
+                       "nothing was removed: %llu ms ago the store did not say what has become of "
+                       "a change, and might write it yet. Purge it in %llu s",
+                       (unsigned long long)since_ms,
+                       (unsigned long long)((DOUBT_MS - since_ms) / 1000 + 1));
+        return true;
+    }
+    if (free_purge(es) != NULL && entity__may_run(es, m->pid) &&
+        (e == NULL || (!copies__holds_purge(es, e) && !is_busy(e))))
+        return false;
+    calls_park(es->calls, m);
+    calls_retry_at(es->calls, es->fx->now.mono_ns + LOOK_AGAIN_MS * NS_PER_MS);
+    return true;
+}
+
+static void ask(struct entities *es, struct purge *p, const struct message *m, uint64_t version)
+{
+    struct troupe_bytes id = message_id(m);
+    memcpy(p->id, id.data, id.len);
+    p->id_len = (uint8_t)id.len;
+    p->hash = m->hash;
+    p->kind = m->kind;
+    p->slot.request.u.purge = (struct store_purge){
+        .name = es->self->config.name,
+        .generation = es->self->generation,
+        .epoch = es->ownership->entries[m->pid].epoch,
+        .version = version,
+        .mark_secret = purge__mark_secret(es),
+        .key = {.pid = m->pid, .kind = es->kinds->all[m->kind].name, .id = {p->id, id.len}}};
+    slot_submit(es->fx, &p->slot, STORE_PURGE);
+}
+
+void purge__run(struct entities *es, struct message *m)
+{
+    struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
+    if (must_wait(es, m, e))
+        return;
+    struct purge *p = free_purge(es);
+    p->in_memory = e != NULL && !entity__is_blank(e); /* else it was only looked for */
+    if (e == NULL)
+        e = entity__new(es, m->kind, m->hash, message_id(m));
+    if (e == NULL) {
+        message_refuse(es->calls, m, TROUPE_RESOURCE_EXHAUSTED, "out of memory: retry later");
+        return;
+    }
+    clear(es, e);
+    p->e = e;
+    p->m = m;
+    m->waiter = &waiter;
+    m->kept_in = p;
+    ask(es, p, m, numbers__lost(es, m->pid));
+}
+
+/* ---- the part ---- */
+
+int purge__init(struct entities *es)
+{
+    es->purges = calloc(PURGES_MAX, sizeof *es->purges);
+    for (int i = 0; es->purges != NULL && i < PURGES_MAX; i++)
+        slot_init(&es->purges[i].slot, done, es);
+    return es->purges == NULL ? TROUPE_ENOMEM : 0;
+}
+
+/* Entities that were dropped meanwhile are in no table: nobody else knows them. */
+void purge__close(struct entities *es)
+{
+    for (int i = 0; es->purges != NULL && i < PURGES_MAX; i++) {
+        struct purge *p = &es->purges[i];
+        if (p->e != NULL && p->e->phase == ENTITY_DROPPED)
+            entity__free(es, p->e);
+        arena_close(&p->slot.arena);
+    }
+    free(es->purges);
+}
+
+bool purge__is_out(const struct entities *es)
+{
+    for (int i = 0; i < PURGES_MAX; i++) {
+        if (es->purges[i].slot.out)
+            return true;
+    }
+    return false;
+}

@@ -1,0 +1,190 @@
+/* See replace.h. */
+#include "node/entities/admin/replace.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/entities/deferred/deferred.h"
+#include "node/entities/plans/planning.h"
+
+uint8_t replace__bars(const struct offer *o)
+{
+    return BAR_SEND | BAR_CAST | (o->news == TROUPE_INFO_TAKEN ? BAR_PUBLISH : BAR_REMIND);
+}
+
+bool replace__look_before(struct troupe_ctx *ctx, struct offer *o)
+{
+    return ctx->e->absent || context__capture(ctx->es, ctx->e, &ctx->es->scratch, &o->before,
+                                              ctx->crash, sizeof ctx->crash) == 0;
+}
+
+/* ---- a kind in C ---- */
+
+/* Turns what would have crashed the entity into a refusal. Returns false. */
+static bool refuse(struct troupe_ctx *ctx, enum troupe_status status, const char *callback)
+{
+    if (ctx->crash[0] != '\0')
+        troupe_fail(ctx, status, "%s", ctx->crash);
+    else if (ctx->status == TROUPE_OK)
+        troupe_fail(ctx, status, "the kind's `%s` refuses the state", callback);
+    ctx->crash[0] = '\0';
+    return false;
+}
+
+static bool start(struct troupe_ctx *ctx, const struct offer *o)
+{
+    struct troupe_bytes saved = o->given;
+    ctx->barred = BAR_REMIND | BAR_SEND;
+    if (!o->gone && state_version__upgrade(ctx, o->version, &saved) != 0)
+        return refuse(ctx, TROUPE_INVALID_ARGUMENT, "upgrade");
+    if (entity__run_start(ctx, saved, o->gone) != 0) {
+        ctx->e->state = NULL; /* start frees what it made when it fails */
+        return refuse(ctx, TROUPE_INVALID_ARGUMENT, "start");
+    }
+    ctx->status = TROUPE_OK;
+    return true;
+}
+
+static bool capture(struct troupe_ctx *ctx, struct troupe_bytes *to)
+{
+    int rc =
+        context__capture(ctx->es, ctx->e, &ctx->es->scratch, to, ctx->crash, sizeof ctx->crash);
+    return rc == 0 ||
+           refuse(ctx, rc == TROUPE_ELIMIT ? TROUPE_RESOURCE_EXHAUSTED : TROUPE_INVALID_ARGUMENT,
+                  "save");
+}
+
+static bool tell(struct troupe_ctx *ctx, const struct offer *o)
+{
+    enum { FIRST_INTERFACE = 6 }; /* older plug-ins would take the news for a timer, say */
+    const uint32_t *interfaces = ctx->es->self->config.kind_interfaces;
+    struct troupe_info info = {
+        .type = o->news, .payload = o->before, .name = "", .kind = "", .method = ""};
+    if (ctx->kind->def->info == NULL ||
+        (interfaces != NULL && interfaces[ctx->e->kind] < FIRST_INTERFACE))
+        return true;
+    ctx->barred = replace__bars(o);
+    return (handler__call_info(ctx, &info) >= 0 && ctx->status == TROUPE_OK) ||
+           refuse(ctx, TROUPE_INVALID_ARGUMENT, "info");
+}
+
+/* Has the kind make the state, and ends the one of the two that is not kept. */
+static bool run_here(struct troupe_ctx *ctx, struct offer *o)
+{
+    struct entity *e = ctx->e;
+    void *own = e->state;
+    e->state = NULL;
+    bool taken = start(ctx, o) && (o->keeps || capture(ctx, &o->read)) && tell(ctx, o) &&
+                 capture(ctx, &o->told);
+    void *kept = taken && o->keeps ? e->state : own;
+    if (taken && o->keeps)
+        e->state = own;
+    entity__end_state(ctx->es, e, TROUPE_STOP_REQUEST);
+    e->state = kept;
+    return taken;
+}
+
+static bool run_in_worker(struct troupe_ctx *ctx, struct offer *o)
+{
+    if (!errands__run_offer(ctx, o))
+        return false;
+    if (!o->keeps || errands__keep_offer(ctx, o))
+        return true;
+    troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node has no memory for the state");
+    return false;
+}
+
+/* ---- what the state before had wanted ---- */
+
+/* Ends reminders, timers and subscriptions in a way that undo__effects takes back. Messages that
+ * are sent stay sent, and request ids remembered: a late retry must not run on the new state. */
+static void end_wishes(struct troupe_ctx *ctx, const struct offer *o)
+{
+    struct entity_extra *x = ctx->e->extra;
+    const struct plans *p = entity__plans(ctx->e);
+    while (p != NULL && p->reminders_n > 0)
+        troupe_remind_cancel(ctx, LIST_ENTRY(p->reminders.next, struct plan_reminder, link)->name);
+    while (x != NULL && x->timers_n > 0)
+        free(timers__take(x, x->timers_n - 1).label);
+    while (x != NULL && o->keeps && x->subscriptions != NULL)
+        tell__unsubscribe(ctx->es, ctx->e, &x->subscriptions);
+}
+
+static size_t count_outcalls(const struct entity *e)
+{
+    size_t n = 0;
+    if (e->extra != NULL)
+        for (const struct list *l = e->extra->outcalls.next; l != &e->extra->outcalls; l = l->next)
+            n++;
+    return n;
+}
+
+/* Gives up the first calls that the entity waits for, and the answers that it owes: the new state
+ * knows of neither. */
+static void end_waiting(struct troupe_ctx *ctx, size_t outcalls_n)
+{
+    struct entity *e = ctx->e;
+    for (size_t i = 0; i < outcalls_n; i++) {
+        const struct outcall *first = LIST_ENTRY(e->extra->outcalls.next, struct outcall, link);
+        free(timers__take_outcall(ctx->es, e, first->call_id));
+    }
+    if (e->owes && ctx->laters == NULL)
+        later__forget(ctx->es, e);
+}
+
+/* ---- the offer ---- */
+
+static void settle(struct troupe_ctx *ctx, const struct offer *o)
+{
+    ctx->payload = troupe_bytes(NULL, 0);
+    ctx->text = NULL;
+    entity__measure(ctx->es, ctx->e, o->told.len);
+    limit__saved(ctx->es, ctx->e, o->told.len);
+    if (ctx->view == NULL)
+        view__withdraw(ctx->es, ctx->e);
+}
+
+static enum offer_end run(struct troupe_ctx *ctx, struct offer *o, const struct undo *undo)
+{
+    struct message *m = ctx->m;
+    bool takes = o->news == TROUPE_INFO_TAKEN;
+    size_t outcalls_n = count_outcalls(ctx->e);
+    ctx->m = NULL; /* the kind's callbacks run for no caller */
+    if (takes)
+        end_wishes(ctx, o);
+    bool taken = ctx->kind->worker == NULL ? run_here(ctx, o) : run_in_worker(ctx, o);
+    ctx->barred = 0;
+    ctx->m = m;
+    if (taken && o->keeps) {
+        if (takes)
+            end_waiting(ctx, outcalls_n);
+        settle(ctx, o);
+        return OFFER_TAKEN;
+    }
+    int rc = undo__effects(undo, ctx);
+    ctx->planned = false;
+    if (rc == 0)
+        return taken ? OFFER_TAKEN : OFFER_REFUSED;
+    troupe_crash(ctx, "there is no memory to take back what an offered state has done");
+    return OFFER_CRASHED;
+}
+
+enum offer_end replace__offer(struct troupe_ctx *ctx, struct offer *o)
+{
+    struct entities *es = ctx->es;
+    struct undo undo;
+    INVARIANT(ctx->e->phase == ENTITY_ACTIVE && ctx->letters_n == 0 && !ctx->planned);
+    if (o->given.len > es->self->config.state_bytes_max) {
+        troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the state has %zu bytes; %u is the limit",
+                    o->given.len, es->self->config.state_bytes_max);
+        return OFFER_REFUSED;
+    }
+    if (o->given.data == NULL)
+        o->given = troupe_bytes("", 0);
+    if (ctx->kind->worker != NULL && !errands__know_offer(es, ctx->e, o))
+        return OFFER_ASKED;
+    if (undo__begin_effects(&undo, ctx, &es->scratch) == 0)
+        return run(ctx, o, &undo);
+    troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node is out of memory: retry later");
+    return OFFER_REFUSED;
+}

@@ -1,0 +1,182 @@
+/* What a kind's callbacks say of answers that come later: include/troupe/entity.h, the node's side
+ * of it. Nothing leaves before the callback has ended: see deferred/deferred.h. */
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/entities/deferred/deferred.h"
+
+/* ---- owing ---- */
+
+/* Returns whether all callers of the answer are gone, and none will come. */
+static bool is_forsaken(const struct entities *es, const struct later *l)
+{
+    bool coming = l->coming_n > 0 && l->coming_until_ns > es->fx->now.mono_ns;
+    bool settled = l->phase == LATER_OWED || l->phase == LATER_KEPT;
+    return settled && list_is_empty(&l->waiting) && !coming;
+}
+
+/* The oldest answer that nobody waits for goes. Not if the callback under way has to do with it. */
+static bool make_room(struct entities *es, struct entity *e)
+{
+    struct list *laters = &e->extra->laters;
+    later__tidy(es, e);
+    for (struct list *at = laters->next; at != laters; at = at->next) {
+        struct later *l = LIST_ENTRY(at, struct later, link);
+        if (is_forsaken(es, l)) {
+            later__free(e, l);
+            return true;
+        }
+    }
+    return false;
+}
+
+static struct later *own(const struct troupe_ctx *ctx)
+{
+    struct later *l = ctx->laters;
+    while (l != NULL && l->phase != LATER_NEW)
+        l = l->next;
+    return l;
+}
+
+/* Never drawn again: one that was kept for too long is known as such. */
+static uint64_t draw_number(const struct troupe_ctx *ctx)
+{
+    uint64_t number = errands__later_number(ctx);
+    if (number == 0)
+        number = effects_random(ctx->es->fx);
+    return number == 0 ? 1 : number;
+}
+
+static struct later *make_own(struct troupe_ctx *ctx)
+{
+    const struct message *m = ctx->m;
+    struct entity *e = ctx->e;
+    uint64_t client = 0, sequence = 0;
+    if (e->owes && e->extra->laters_n >= LATERS_MAX && !make_room(ctx->es, e)) {
+        troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED,
+                    "%s owes %d answers already, and somebody waits for each: retry later",
+                    entity__name(ctx->es, e), LATERS_MAX);
+        return NULL;
+    }
+    if (m->type == MESSAGE_REQUEST) {
+        client = m->request->rpc->client;
+        sequence = m->request->rpc->calls[m->index].sequence;
+    }
+    struct later *l = later__new(ctx->es, e, draw_number(ctx), client, sequence);
+    if (l == NULL) {
+        troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node is out of memory: retry later");
+        return NULL;
+    }
+    unsigned flags = ctx->kind->def->methods[m->method].flags;
+    l->remembers = (flags & (TROUPE_METHOD_READ | TROUPE_METHOD_NO_IDS)) == 0;
+    l->next = ctx->laters;
+    ctx->laters = l;
+    return l;
+}
+
+uint64_t troupe_reply_later(struct troupe_ctx *ctx)
+{
+    if (ctx->m == NULL || !ctx->callable)
+        return 0;
+    if (ctx->m->type != MESSAGE_CAST && !calls_may_wait(ctx->es->calls)) {
+        troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED,
+                    "too many calls are waiting already (calls-waiting-max): retry later");
+        return 0;
+    }
+    struct later *l = own(ctx);
+    if (l == NULL)
+        l = make_own(ctx);
+    if (l == NULL)
+        return 0;
+    ctx->status = (enum troupe_status)DEDUP_OWED;
+    ctx->payload = troupe_bytes(NULL, 0);
+    ctx->text = NULL;
+    return l->number;
+}
+
+/* ---- answering ---- */
+
+/* The answer by that number, if it is still owed. *now: it is that to the call under way. */
+static struct later *owed(const struct troupe_ctx *ctx, uint64_t number, bool *now)
+{
+    struct later *l = ctx->callable ? later__find(ctx->e, number) : NULL;
+    *now = l != NULL && l->phase == LATER_NEW && ctx->status == (enum troupe_status)DEDUP_OWED;
+    return l != NULL && (l->phase == LATER_OWED || *now) ? l : NULL;
+}
+
+/* Room for so many bytes of the answer; NULL: the answer says that there is none. */
+static uint8_t *give(struct troupe_ctx *ctx, struct later *l, enum troupe_status status, size_t len)
+{
+    static const char none[] = "executed, but there is no memory for the reply: ask for less";
+    l->answer = malloc(len == 0 ? 1 : len);
+    l->answer_len = len;
+    l->status = (uint8_t)status;
+    l->phase = LATER_GIVEN;
+    l->next = ctx->laters;
+    ctx->laters = l;
+    if (l->answer != NULL)
+        return l->answer;
+    l->status = TROUPE_RESOURCE_EXHAUSTED;
+    l->answer = malloc(sizeof none - 1);
+    l->answer_len = l->answer == NULL ? 0 : sizeof none - 1;
+    if (l->answer != NULL)
+        memcpy(l->answer, none, l->answer_len);
+    return NULL;
+}
+
+static void give_bytes(struct troupe_ctx *ctx, struct later *l, enum troupe_status status,
+                       struct troupe_bytes bytes)
+{
+    uint8_t *room = give(ctx, l, status, bytes.len);
+    if (room != NULL && bytes.len > 0)
+        memcpy(room, bytes.data, bytes.len);
+}
+
+int troupe_reply_to(struct troupe_ctx *ctx, uint64_t later, struct troupe_bytes payload)
+{
+    bool now;
+    struct later *l = owed(ctx, later, &now);
+    if (l == NULL)
+        return TROUPE_ENOTFOUND;
+    if (now)
+        troupe_reply(ctx, payload);
+    else
+        give_bytes(ctx, l, TROUPE_OK, payload);
+    return 0;
+}
+
+int troupe_reply_message_to(struct troupe_ctx *ctx, uint64_t later, const ProtobufCMessage *message)
+{
+    bool now;
+    struct later *l = owed(ctx, later, &now);
+    if (l == NULL)
+        return TROUPE_ENOTFOUND;
+    if (now) {
+        troupe_reply_message(ctx, message);
+        return 0;
+    }
+    uint8_t *room = give(ctx, l, TROUPE_OK, protobuf_c_message_get_packed_size(message));
+    if (room != NULL)
+        protobuf_c_message_pack(message, room);
+    return 0;
+}
+
+int troupe_fail_to(struct troupe_ctx *ctx, uint64_t later, enum troupe_status status,
+                   const char *format, ...)
+{
+    char text[512];
+    bool now;
+    struct later *l = owed(ctx, later, &now);
+    if (l == NULL)
+        return TROUPE_ENOTFOUND;
+    va_list args;
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    if (now)
+        troupe_fail(ctx, status, "%s", text);
+    else
+        give_bytes(ctx, l, status == TROUPE_OK ? TROUPE_UNKNOWN : status, troupe_bytes_of(text));
+    return 0;
+}

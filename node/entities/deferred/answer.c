@@ -1,0 +1,267 @@
+/* See deferred.h. Calls begin to wait for an answer, and get it: when a callback has ended, and
+ * when they come later than that. */
+#include <stdlib.h>
+
+#include "node/entities/copies/copies_impl.h"
+#include "node/entities/deferred/deferred.h"
+
+/* ---- waiting ---- */
+
+struct later *later__new(struct entities *es, struct entity *e, uint64_t number, uint64_t client,
+                         uint64_t sequence)
+{
+    struct entity_extra *x = entity__extra(e);
+    struct later *l = x == NULL ? NULL : calloc(1, sizeof *l);
+    if (l == NULL)
+        return NULL;
+    l->number = number;
+    l->client = client;
+    l->sequence = client == 0 ? 0 : sequence;
+    if (l->sequence > x->laters_newest)
+        x->laters_newest = l->sequence;
+    list_init(&l->link);
+    list_init(&l->waiting);
+    list_push(&x->laters, &l->link);
+    x->laters_n++;
+    if (!e->owes) {
+        e->owes = true;
+        x->laters_tidy_ns = es->fx->now.mono_ns + LATER_TIDY_MS * NS_PER_MS;
+        timers__rearm(es, e);
+    }
+    return l;
+}
+
+/* Nearly every call is newer than all that are waited for. */
+static struct later *find_retried(const struct entity *e, const struct message *m)
+{
+    const struct entity_extra *x = e->extra;
+    if (m->type != MESSAGE_REQUEST || m->request->rpc->client == 0)
+        return NULL;
+    uint64_t client = m->request->rpc->client;
+    uint64_t sequence = m->request->rpc->calls[m->index].sequence;
+    if (sequence == 0 || (sequence > x->laters_newest && !rpc_id_is_key(client, sequence)))
+        return NULL;
+    for (struct list *at = x->laters.next; at != &x->laters; at = at->next) {
+        struct later *l = LIST_ENTRY(at, struct later, link);
+        if (l->sequence != 0 && rpc_id_is_same(l->client, l->sequence, client, sequence))
+            return l;
+    }
+    return NULL;
+}
+
+static void let_go(struct message *m)
+{
+    m->waiter = NULL;
+}
+
+static const struct waiter waiter = {.let_go = let_go, .what = KEPT_FOR_ENTITY};
+
+/* May refuse the call, if too many wait already. */
+static void wait(struct entities *es, struct later *l, struct message *m)
+{
+    if (message_wait(es->calls, m, &l->waiting))
+        m->waiter = &waiter;
+}
+
+/* ---- answering ---- */
+
+/* version: which the answer tells of. */
+static void answer_request(struct entities *es, struct entity *e, const struct later *l,
+                           struct message *m, uint64_t version)
+{
+    struct rpc_result *result = &m->request->reply.results[m->index];
+    struct troupe_bytes copy =
+        arena_copy(m->request->arena, troupe_bytes(l->answer, l->answer_len));
+    result->status = l->status;
+    result->payload = result->message = troupe_bytes(NULL, 0);
+    if (copy.data == NULL) {
+        result->status = TROUPE_RESOURCE_EXHAUSTED;
+        result->message =
+            troupe_bytes_of("executed, but no memory is left for the reply (rpc-memory-max)");
+    } else if (l->status == TROUPE_OK) {
+        result->payload = copy;
+    } else {
+        result->message = copy;
+    }
+    result->version = version;
+    m->durable = l->durable;
+    m->unsure =
+        true; /* an earlier version than that of the answer may have what the call changed */
+    m->losses_n = es->ownership->losses_n;
+    m->executed = m->request->executed = true;
+    save__output(es, e, m);
+}
+
+static void answer(struct entities *es, struct entity *e, const struct later *l, struct message *m,
+                   uint64_t version)
+{
+    if (m->type == MESSAGE_REQUEST) {
+        answer_request(es, e, l, m, version);
+        return;
+    }
+    struct letter *reply = letter_reply(es->calls, letter_of(m), (enum troupe_status)l->status,
+                                        troupe_bytes(l->answer, l->answer_len));
+    if (reply != NULL) { /* else the caller's timeout tells it */
+        reply->m.unsure = true;
+        save__output(es, e, &reply->m);
+    }
+    letter_free(letter_of(m));
+}
+
+bool later__joins(struct entities *es, struct entity *e, struct message *m)
+{
+    bool comes = m->method == METHOD_LATER;
+    struct later *l = comes ? later__find(e, m->later) : find_retried(e, m);
+    if (l == NULL)
+        return false;
+    breaker__not_tried(es, e);
+    if (comes && l->coming_n > 0)
+        l->coming_n--;
+    if (l->phase == LATER_OWED) {
+        wait(es, l, m);
+        return true;
+    }
+    copies__want(es, e, m->ack); /* the answer was given when nobody had asked for that */
+    answer(es, e, l, m, e->version);
+    if (l->coming_n == 0)
+        later__free(e, l);
+    return true;
+}
+
+/* ---- when a callback has ended ---- */
+
+/* Returns the highest level that anybody waits for, of this answer or `ack`. */
+static enum troupe_ack highest_ack(const struct later *l, enum troupe_ack ack)
+{
+    for (struct list *at = l->waiting.next; at != &l->waiting; at = at->next) {
+        const struct message *m = LIST_ENTRY(at, struct message, link);
+        ack = m->ack > ack ? (enum troupe_ack)m->ack : ack;
+    }
+    return ack;
+}
+
+/* The answer becomes part of the state, under the id of its call. Whether it has. */
+static bool remember(struct entities *es, struct entity *e, const struct later *l, bool changed)
+{
+    struct dedup_id id = {.client = l->client, .sequence = l->sequence};
+    struct dedup_time time = dedup_time(es, e);
+    struct dedup_found found;
+    if (l->sequence == 0 || !l->remembers)
+        return false;
+    enum dedup_verdict verdict = dedup_look(e->dedup, &id, &time, &found);
+    bool owed = verdict == DEDUP_DONE && found.reply.status == DEDUP_OWED;
+    if (!owed && !(changed && verdict == DEDUP_NEW))
+        return false;
+    struct dedup_reply reply = {.status = l->status,
+                                .durable = l->durable,
+                                .payload = troupe_bytes(l->answer, l->answer_len)};
+    size_t before = dedup_memory(e->dedup);
+    int rc = owed ? dedup_answer(&e->dedup, &id, &time, &reply)
+                  : dedup_add(&e->dedup, &id, &time, &reply);
+    if (rc != 0)
+        log_add(es->fx, RUNTIME_WARN, "out of memory: the reply to a request id is not remembered",
+                "entity", entity__name(es, e), NULL);
+    entity__set_bytes(es, e, e->bytes + dedup_memory(e->dedup) - before);
+    return rc == 0;
+}
+
+/* Answers that were given: notes what they change and how safe that has to be. Returns the version
+ * that they tell of. */
+static uint64_t settle(struct troupe_ctx *ctx, bool changed)
+{
+    struct entities *es = ctx->es;
+    struct entity *e = ctx->e;
+    enum troupe_ack ack = TROUPE_ACK_MEMORY;
+    uint64_t version = e->version;
+    for (struct later *l = ctx->laters; l != NULL; l = l->next)
+        ack = l->phase == LATER_GIVEN ? highest_ack(l, ack) : ack;
+    bool wanted = ack == TROUPE_ACK_DURABLE, remembered = false;
+    for (struct later *l = ctx->laters; l != NULL; l = l->next) {
+        if (l->phase != LATER_GIVEN)
+            continue;
+        l->durable = wanted || (changed ? e->durable == e->version : l->durable);
+        remembered |= remember(es, e, l, changed);
+    }
+    if (!changed && remembered && !e->tabled)
+        save__changed(es, e, wanted);
+    copies__want(es, e, ack);
+    return version;
+}
+
+/* A call of an entity on another node: the others of its batch are not to wait for the answer. That
+ * node comes again for this one. False: out of memory. */
+static bool tell_number(struct entities *es, struct later *l, struct message *m)
+{
+    struct rpc_owner *owner = arena_calloc(m->request->arena, 1, sizeof *owner);
+    if (owner == NULL)
+        return false;
+    owner->later = l->number;
+    m->request->reply.results[m->index].owner = owner;
+    l->coming_n = 1;
+    l->coming_until_ns = es->fx->now.mono_ns + LATER_COMING_MS * NS_PER_MS;
+    request_finish(es->calls, m, TROUPE_OK, troupe_bytes(NULL, 0), troupe_bytes(NULL, 0));
+    return true;
+}
+
+/* The call under way: it waits, unless it has got another answer meanwhile. */
+static void settle_own(struct troupe_ctx *ctx, struct later *l, bool changed)
+{
+    struct message *m = ctx->m;
+    INVARIANT(m != NULL && l->phase == LATER_NEW);
+    if (ctx->status != (enum troupe_status)DEDUP_OWED) {
+        later__free(ctx->e, l);
+        return;
+    }
+    l->phase = LATER_OWED;
+    l->durable = changed && ctx->e->durable == ctx->e->version;
+    if (m->type == MESSAGE_CAST)
+        return;
+    if (m->sent) { /* its sender does not wait for what it has caused */
+        ctx->status = TROUPE_OK;
+        return;
+    }
+    ctx->m = NULL;
+    if (m->type != MESSAGE_REQUEST || !m->request->from_peer || !m->request->rpc->letters ||
+        !tell_number(ctx->es, l, m))
+        wait(ctx->es, l, m);
+}
+
+void later__conclude(struct troupe_ctx *ctx, int what)
+{
+    bool changed = what != TROUPE_UNCHANGED && what != TROUPE_TRANSIENT;
+    struct entities *es = ctx->es;
+    struct entity *e = ctx->e;
+    uint64_t version = settle(ctx, changed);
+    while (ctx->laters != NULL) {
+        struct later *l = ctx->laters;
+        struct message *m;
+        ctx->laters = l->next;
+        l->next = NULL;
+        if (l->phase == LATER_NEW) {
+            settle_own(ctx, l, changed);
+            continue;
+        }
+        while ((m = later__next(es, l)) != NULL)
+            answer(es, e, l, m, version);
+        l->phase = LATER_KEPT;
+        if (l->coming_n == 0 || l->coming_until_ns <= es->fx->now.mono_ns)
+            later__free(e, l);
+    }
+}
+
+void later__undo(struct troupe_ctx *ctx)
+{
+    struct later **at = &ctx->laters;
+    while (*at != NULL) {
+        struct later *l = *at;
+        if (l->phase == LATER_NEW) {
+            at = &l->next;
+            continue;
+        }
+        *at = l->next;
+        l->next = NULL;
+        free(l->answer);
+        l->answer = NULL;
+        l->phase = LATER_OWED;
+    }
+}

@@ -1,0 +1,85 @@
+/* See deferred.h. An entity that owes answers moves to another node, and the calls that wait for
+ * them follow: each is forwarded as a call of $later, with the number of the answer. A call may
+ * come after its answer has been given; so that is kept until as many calls have come as have
+ * waited.
+ *
+ * A node of an older version knows neither: its answer to $later is UNIMPLEMENTED, and the caller
+ * is told that the outcome is unknown. */
+#include <stdlib.h>
+
+#include "node/entities/deferred/deferred.h"
+
+/* ---- the image ---- */
+
+static uint32_t count_callers(const struct later *l)
+{
+    uint32_t n = l->coming_n;
+    for (struct list *at = l->waiting.next; at != &l->waiting; at = at->next)
+        n++;
+    return n;
+}
+
+/* Answers that are given already, and kept for calls that are on their way, do not move again: such
+ * a call finds what is remembered under its request id, or learns that the answer is lost. */
+bool later__capture(struct arena *a, const struct entity *e, Troupe__Peer__Entity *out)
+{
+    if (!e->owes)
+        return true;
+    const struct entity_extra *x = e->extra;
+    Troupe__Peer__Owed *all = arena_alloc(a, x->laters_n * sizeof *all);
+    out->owed = arena_alloc(a, x->laters_n * sizeof(Troupe__Peer__Owed *));
+    if (out->owed == NULL || all == NULL)
+        return false;
+    for (struct list *at = x->laters.next; at != &x->laters; at = at->next) {
+        const struct later *l = LIST_ENTRY(at, struct later, link);
+        if (l->phase != LATER_OWED)
+            continue;
+        Troupe__Peer__Owed *owed = &all[out->n_owed];
+        troupe__peer__owed__init(owed);
+        owed->number = l->number;
+        owed->client = l->client;
+        owed->sequence = l->sequence;
+        owed->durable = l->durable;
+        owed->forgets = !l->remembers;
+        owed->callers = count_callers(l);
+        out->owed[out->n_owed++] = owed;
+    }
+    return true;
+}
+
+bool later__build(struct entities *es, struct entity *e, const Troupe__Peer__Entity *from)
+{
+    if (from->n_owed > LATERS_MAX)
+        return false;
+    for (size_t i = 0; i < from->n_owed; i++) {
+        const Troupe__Peer__Owed *owed = from->owed[i];
+        struct later *l = later__new(es, e, owed->number, owed->client, owed->sequence);
+        if (l == NULL)
+            return false;
+        l->phase = LATER_OWED;
+        l->durable = owed->durable;
+        l->remembers = !owed->forgets;
+        l->coming_n = owed->callers;
+        l->coming_until_ns = es->fx->now.mono_ns + LATER_COMING_MS * NS_PER_MS;
+    }
+    return true;
+}
+
+/* ---- the calls ---- */
+
+void later__send_on(struct entities *es, struct entity *e)
+{
+    const struct entity_extra *x = e->extra;
+    if (!e->owes)
+        return;
+    for (struct list *at = x->laters.next; at != &x->laters; at = at->next) {
+        struct later *l = LIST_ENTRY(at, struct later, link);
+        struct message *m;
+        while ((m = later__next(es, l)) != NULL) {
+            m->method = METHOD_LATER;
+            m->later = l->number;
+            m->unsure = true; /* whoever refuses it from now on says that it was executed */
+            calls_post(es->calls, m);
+        }
+    }
+}

@@ -1,0 +1,149 @@
+/* See errand.h. Here the worker has answered: what the errand was about runs by its results, one
+ * after the other, as long as each is for what is next. */
+#include <stdio.h>
+
+#include "node/entities/errands/errand.h"
+
+static struct away *away_with(struct errand *r)
+{
+    return LIST_ENTRY(r, struct away, errand);
+}
+
+/* Runs `upgrade` or `start`, whichever is next, by its result. */
+static void run_todo(struct entities *es, struct away *a)
+{
+    struct troupe_info none = {.type = TROUPE_INFO_REPLY, .name = "", .kind = "", .method = ""};
+    bool upgrades = (a->todo & (1U << WORKER_UPGRADE)) != 0;
+    struct troupe_bytes text = a->result->what == ERRAND_WORKED
+                                   ? troupe_bytes_of("it cannot take effect; see above")
+                                   : a->result->text;
+    char why[160];
+    snprintf(why, sizeof why, "its %s fails: %.*s", upgrades ? "upgrade" : "start",
+             (int)errands__cut(text, 120), (const char *)text.data);
+    handler__info(es, a->e, &none, troupe_bytes(NULL, 0));
+    if (es->away != a)
+        return;
+    if (a->undone) {
+        struct entity_extra *x = entity__extra(a->e);
+        if (x != NULL)
+            x->damaged = a->resumes;
+        entity__crash(es, a->e, why);
+        return;
+    }
+    a->todo = upgrades ? a->todo & ~(1U << WORKER_UPGRADE) : 0;
+    a->version = es->kinds->all[a->e->kind].def->state_version;
+}
+
+/* Runs the callback that the result is for. False: the results that follow mean nothing, since this
+ * callback is not next any more, or has come to something else than the worker thinks. */
+static bool run_next(struct entities *es, struct away *a, const struct errand_result *result)
+{
+    struct entity *e = a->e;
+    if (errands__is_offering(a))
+        return errands__note_offer(a, result);
+    uint32_t i = a->taken_n++;
+    a->result = result;
+    a->undone = false;
+    if (a->todo != 0) {
+        a->random = errands__number(a);
+        run_todo(es, a);
+    } else if (a->info != NULL && errands__is_timed(a->info)) {
+        if (i > 0)
+            return false;
+        a->random = errands__number(a);
+        e->due = false;
+        entity__wake(es, e);
+    } else {
+        struct message *m =
+            list_is_empty(&e->mailbox) ? NULL : LIST_ENTRY(e->mailbox.next, struct message, link);
+        if (m == NULL || m->errand != errands__mark(a, i))
+            return false;
+        a->random = m->random;
+        turns__run(es, e, mailbox__pop(es, e));
+    }
+    return es->away == a && a->result == NULL && !a->undone && e->phase == ENTITY_ACTIVE;
+}
+
+/* Applies the results in their order. What is no result ends its call: the worker would answer the
+ * same if it were asked again. */
+static bool take_results(struct entities *es, struct away *a, struct troupe_bytes results)
+{
+    const struct errand_result none = {
+        .what = ERRAND_FAILED,
+        .status = TROUPE_INTERNAL,
+        .text = troupe_bytes_of("not executed: the worker has answered with what is no result")};
+    struct json_scan s = json_scan(results);
+    struct errand_result result;
+    struct arena arena;
+    bool good = json_scan_enter(&s, '['), goes_on = true;
+    arena_init(&arena, 0, 0);
+    if (!good)
+        run_next(es, a, &none);
+    while (good && goes_on && json_scan_next(&s, ']')) {
+        good = errands__read_result(&s, &arena, &result);
+        goes_on = run_next(es, a, good ? &result : &none);
+    }
+    arena_close(&arena);
+    return good;
+}
+
+static bool may_run(const struct entities *es, const struct entity *e)
+{
+    return e->phase == ENTITY_ACTIVE && entity__may_run(es, entity__pid(es, e));
+}
+
+/* Looks for what is next, unless the entity is gone. */
+static void end_errand(struct entities *es, struct away *a)
+{
+    if (es->away == a) {
+        a->errand.again |= a->info != NULL && (a->result != NULL || a->taken_n == 0);
+        a->result = NULL;
+        if (a->e->phase == ENTITY_ACTIVE)
+            errands__want(es, a->e);
+    }
+    es->away = NULL;
+}
+
+bool errands__answered(void *entities, struct errand *r, struct troupe_bytes results)
+{
+    struct entities *es = entities;
+    struct away *a = away_with(r);
+    es->away = a;
+    bool good = !may_run(es, a->e) || take_results(es, a, results);
+    end_errand(es, a);
+    return good;
+}
+
+/* Refuses the call; or leaves an entity alone that cannot start without ending its worker. */
+void errands__failed(void *entities, struct errand *r, enum errand_failure why)
+{
+    struct entities *es = entities;
+    struct away *a = away_with(r);
+    bool deadly = why == ERRAND_DEADLY;
+    const struct errand_result result = {
+        .what = ERRAND_REFUSED,
+        .status = deadly ? TROUPE_INTERNAL : TROUPE_DEADLINE_EXCEEDED,
+        .text = troupe_bytes_of(deadly ? "not executed: the handler ends its worker, or never "
+                                         "returns; the node's log has what the worker said last"
+                                       : "not executed: the handler takes too long")};
+    es->away = a;
+    if (errands__is_offering(a)) { /* the state that was offered is to blame, not the entity */
+        errands__note_offer(a, &result);
+        end_errand(es, a);
+        return;
+    }
+    if (may_run(es, a->e) && (!deadly || a->todo == 0))
+        run_next(es, a, &result);
+    if (es->away == a && deadly && a->e->phase == ENTITY_ACTIVE)
+        entity__quarantine(es, a->e, "a call has ended its worker twice");
+    end_errand(es, a);
+}
+
+void errands__says(void *entities, struct errand *r, enum runtime_log_level level,
+                   struct troupe_bytes line)
+{
+    struct entities *es = entities;
+    const char *text = (const char *)arena_copy(&es->scratch, line).data;
+    log_add(es->fx, level, "entity says", "entity", entity__name(es, away_with(r)->e), "text",
+            text == NULL ? "" : text, NULL);
+}

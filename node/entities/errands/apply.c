@@ -1,0 +1,168 @@
+/* Results of calls: how they are read, and how they take effect on the entity. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/entities/errands/errand.h"
+
+/* ---- reading ---- */
+
+static bool read_status(struct json_scan *s, struct arena *arena, struct errand_result *r)
+{
+    struct troupe_bytes name;
+    if (!json_scan_next(s, ']') || !json_scan_string(s, arena, &name))
+        return false;
+    r->status = TROUPE_UNKNOWN;
+    for (int i = TROUPE_OK + 1; i < TROUPE_STATUS_COUNT; i++) {
+        if (troupe_bytes_equal(name, troupe_bytes_of(troupe_status_name(i))))
+            r->status = (enum troupe_status)i;
+    }
+    return true;
+}
+
+static bool read_keep(struct troupe_bytes name, enum troupe_outcome *keep)
+{
+    static const struct {
+        const char *name;
+        enum troupe_outcome outcome;
+    } all[] = {{"durable", TROUPE_DURABLE},
+               {"read", TROUPE_UNCHANGED},
+               {"soon", TROUPE_DIRTY},
+               {"volatile", TROUPE_TRANSIENT},
+               {"delete", TROUPE_DELETE}};
+    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
+        if (troupe_bytes_equal(name, troupe_bytes_of(all[i].name))) {
+            *keep = all[i].outcome;
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool read_worked(struct json_scan *s, struct errand_result *r)
+{
+    bool good = json_scan_next(s, ']') && json_scan_value(s, &r->reply) && json_scan_next(s, ']');
+    if (good && !json_scan_null(s))
+        good = json_scan_value(s, &r->state);
+    return good && json_scan_next(s, ']') && json_scan_value(s, &r->effects);
+}
+
+bool errands__read_result(struct json_scan *s, struct arena *arena, struct errand_result *r)
+{
+    struct troupe_bytes what;
+    *r = (struct errand_result){.what = ERRAND_WORKED};
+    bool good =
+        json_scan_enter(s, '[') && json_scan_next(s, ']') && json_scan_string(s, arena, &what);
+    if (!good)
+        return false;
+    if (read_keep(what, &r->keep)) {
+        good = read_worked(s, r);
+    } else {
+        bool failed = troupe_bytes_equal(what, troupe_bytes_of("failed"));
+        r->what = failed ? ERRAND_FAILED : ERRAND_REFUSED;
+        r->status = TROUPE_INTERNAL;
+        good = failed ||
+               (troupe_bytes_equal(what, troupe_bytes_of("refused")) && read_status(s, arena, r));
+        good = good && json_scan_next(s, ']') && json_scan_string(s, arena, &r->text);
+    }
+    return good && !json_scan_next(s, ']') && !s->failed;
+}
+
+/* ---- applying ---- */
+
+enum { TEXT_BYTES_MAX = 500, LOG_BYTES_MAX = 400 };
+
+size_t errands__cut(struct troupe_bytes text, size_t max)
+{
+    size_t len = text.len < max ? text.len : max;
+    while (len > 0 && len < text.len && (text.data[len] & 0xc0) == 0x80)
+        len--;
+    return len;
+}
+
+static enum troupe_outcome refuse(struct troupe_ctx *ctx, enum troupe_status status,
+                                  struct troupe_bytes text)
+{
+    if (ctx->m == NULL) /* a timer, say: nobody else is told */
+        troupe_log(ctx, TROUPE_LOG_ERROR, "%s: %.*s", troupe_status_name((int)status),
+                   (int)errands__cut(text, LOG_BYTES_MAX), (const char *)text.data);
+    return troupe_fail(ctx, status, "%.*s", (int)errands__cut(text, TEXT_BYTES_MAX),
+                       (const char *)text.data);
+}
+
+/* Does all effects, or none. Not 0: why says what is wrong. */
+static int run_effects(struct troupe_ctx *ctx, struct away *a, struct troupe_bytes effects,
+                       char why[WORKER_WHY_BYTES])
+{
+    struct arena arena;
+    struct undo undo;
+    bool planned = ctx->planned; /* a reminder has taken its turn, say */
+    if (effects.len <= 2)        /* [] */
+        return 0;
+    arena_init(&arena, 0, 0);
+    int rc = undo__begin_effects(&undo, ctx, &arena);
+    if (rc != 0)
+        snprintf(why, WORKER_WHY_BYTES, "the node is out of memory");
+    else if ((rc = errands__run_effects(ctx, a, effects, why)) != 0 &&
+             undo__effects(&undo, ctx) != 0)
+        troupe_crash(ctx, "there is no memory to take back what its callback has done");
+    if (rc != 0)
+        ctx->planned = planned;
+    arena_close(&arena);
+    return rc;
+}
+
+/* Does what the result says, or nothing. Returns TROUPE_OK, or the status of the refusal, and why
+ * says what is wrong. */
+static enum troupe_status take(struct troupe_ctx *ctx, struct away *a,
+                               const struct errand_result *r, char why[WORKER_WHY_BYTES])
+{
+    uint32_t max = ctx->es->self->config.state_bytes_max;
+    bool changes = r->keep != TROUPE_UNCHANGED && r->state.len > 0;
+    uint8_t *state = changes && r->state.len <= max ? malloc(r->state.len) : NULL;
+    if (changes && state == NULL) {
+        if (r->state.len > max)
+            snprintf(why, WORKER_WHY_BYTES,
+                     "the state of the entity would have %zu bytes; %u is the limit", r->state.len,
+                     max);
+        else
+            snprintf(why, WORKER_WHY_BYTES, "the node has no memory for the state");
+        return TROUPE_RESOURCE_EXHAUSTED;
+    }
+    if (ctx->m != NULL) /* before the effects: one may be another answer, or a later one */
+        troupe_reply(ctx, r->reply);
+    int rc = run_effects(ctx, a, r->effects, why);
+    if (rc != 0 || !changes) {
+        free(state);
+        return rc == 0               ? TROUPE_OK
+               : rc == TROUPE_EINVAL ? TROUPE_INTERNAL
+                                     : TROUPE_RESOURCE_EXHAUSTED;
+    }
+    memcpy(state, r->state.data, r->state.len);
+    free((void *)(uintptr_t)a->state.data);
+    a->state = troupe_bytes(state, r->state.len);
+    a->version = ctx->kind->def->state_version;
+    ctx->e->state_bytes = (uint32_t)r->state.len;
+    return TROUPE_OK;
+}
+
+/* A call with effects counts as a change, and is remembered: a retry would have them again. */
+enum troupe_outcome errands__apply(struct troupe_ctx *ctx, struct away *a,
+                                   const struct errand_result *r)
+{
+    static const char begin[] = "not executed: ";
+    char why[sizeof begin + WORKER_WHY_BYTES];
+    if (r->what != ERRAND_WORKED) {
+        a->undone = ctx->m == NULL;
+        return refuse(ctx, r->status, r->text);
+    }
+    a->stops = 0;
+    memcpy(why, begin, sizeof begin);
+    enum troupe_status status = take(ctx, a, r, why + sizeof begin - 1);
+    a->undone = status != TROUPE_OK;
+    if (ctx->crash[0] != '\0')
+        return TROUPE_CRASH;
+    if (a->undone)
+        return refuse(ctx, status, troupe_bytes_of(why));
+    bool counts = r->state.len > 0 || r->effects.len > 2 || r->keep == TROUPE_DELETE;
+    return (enum troupe_outcome)((counts ? (int)r->keep : TROUPE_UNCHANGED) | a->stops);
+}

@@ -1,0 +1,291 @@
+/* A worker's handler asks another entity, and waits for the answer. The node makes that call as a
+ * client does: with a request id and a deadline, on whatever node the other one is. It leaves when
+ * what the asking entity has done before is as safe as its replies have to be.
+ *
+ * A question begins a chain, to which all that are asked on its behalf belong. One that comes to an
+ * entity which waits for an answer of the same chain would wait for ever, and is refused. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/entities/copies/copies_impl.h"
+#include "node/entities/errands/errand.h"
+
+struct question {
+    struct runtime_request request; /* first: the runtime gives it back */
+    struct list link;               /* among es->questions: first those that are still to be sent */
+    struct away *away;              /* of the entity that asks; NULL: it has ended */
+    uint64_t errand, number;        /* by which the worker knows both */
+    uint64_t version;               /* of the asking entity, which is to be saved before */
+    uint64_t copied;                /* version that is to be at its backup before, or saved */
+    bool sent;
+    struct rpc_request rpc;
+    struct rpc_call call;
+    struct arena arena;
+};
+
+static bool may_leave(const struct question *q)
+{
+    return q->version <= q->away->e->saved && copies__is_safe(q->away->e, q->copied);
+}
+
+static void free_question(struct entities *es, struct question *q)
+{
+    if (q->sent)
+        message_unlink(es->calls, &q->request.calls[0]);
+    if (q->away != NULL)
+        q->away->questions_n--;
+    list_remove(&q->link);
+    arena_close(&q->arena);
+    free(q);
+}
+
+/* Tells the worker, whose errand must not be over. */
+static void answer(struct entities *es, const struct question *q, enum troupe_status status,
+                   struct troupe_bytes bytes)
+{
+    workers_answer(es->workers, &q->away->errand, q->number, status, bytes);
+}
+
+/* ---- asking ---- */
+
+/* The same each time the handler asks this, so that it is done once. */
+static void draw_id(struct question *q, const struct entity *e, struct troupe_bytes key)
+{
+    uint64_t hash = name_text_hash(key) ^ e->hash;
+    q->rpc.client = rpc_key_client(name_text_hash(troupe_bytes(&hash, sizeof hash)));
+}
+
+static bool read_text(struct json_scan *s, struct arena *arena, struct troupe_bytes *text)
+{
+    struct troupe_bytes found;
+    if (!json_scan_next(s, ']') || !json_scan_string(s, arena, &found))
+        return false;
+    *text = arena_copy(arena, found);
+    return text->data != NULL;
+}
+
+/* Reads [key, kind, id, method, request, timeout_ms]. */
+static bool read_question(struct question *q, const struct entity *e, struct json_scan *s)
+{
+    struct troupe_bytes key, request;
+    uint64_t timeout_ms;
+    struct arena *a = &q->arena;
+    if (!read_text(s, a, &key) || !read_text(s, a, &q->call.kind) ||
+        !read_text(s, a, &q->call.id) || !read_text(s, a, &q->call.method) ||
+        !json_scan_next(s, ']') || !json_scan_value(s, &request) || !json_scan_next(s, ']') ||
+        !json_scan_uint(s, &timeout_ms))
+        return false;
+    q->call.payload = arena_copy(a, request);
+    draw_id(q, e, key);
+    q->rpc.timeout_ms = timeout_ms < 1                    ? 1
+                        : timeout_ms < RPC_TIMEOUT_MS_MAX ? (uint32_t)timeout_ms
+                                                          : RPC_TIMEOUT_MS_MAX;
+    return q->call.payload.data != NULL;
+}
+
+/* Has the payload as the other kind wants it; false: that has been answered. */
+static bool convert(struct entities *es, struct question *q)
+{
+    char why[WORKER_WHY_BYTES];
+    int rc = errands__convert(es, &q->arena, q->call.kind, q->call.method, &q->call.payload, why);
+    if (rc != 0)
+        answer(es, q, TROUPE_INVALID_ARGUMENT, troupe_bytes_of(why));
+    return rc == 0;
+}
+
+/* Reads which call of the errand asks, if the worker says it, and makes the question on behalf of
+ * that call's caller. False: the question has been answered. */
+static bool take_behalf(struct entities *es, struct question *q, struct json_scan *s)
+{
+    uint8_t room[BEHALF_BYTES_MAX];
+    struct troupe_bytes behalf;
+    struct json_scan ahead = *s;
+    uint64_t place;
+    if (!json_scan_next(&ahead, ']') || !json_scan_uint(&ahead, &place))
+        return true;
+    *s = ahead;
+    if (!errands__behalf_of(q->away, place, room, &behalf)) {
+        answer(es, q, TROUPE_CANCELLED,
+               troupe_bytes_of("not executed: nobody waits any more for the call that asks this"));
+        return false;
+    }
+    q->call.behalf = arena_copy(&q->arena, behalf);
+    if (q->call.behalf.data == NULL)
+        answer(es, q, TROUPE_RESOURCE_EXHAUSTED, troupe_bytes_of("the node is out of memory"));
+    return q->call.behalf.data != NULL;
+}
+
+/* Returns whether its errand is over: nobody waits for the answer any more. */
+static bool is_over(const struct question *q)
+{
+    return q->away == NULL || q->away->errand.number != q->errand;
+}
+
+static void send(struct entities *es, struct question *q)
+{
+    q->rpc.calls = &q->call;
+    q->rpc.calls_n = 1;
+    q->call.sequence = rpc_key_sequence(es->fx->now.wall_ms);
+    if (runtime_request_init(&q->request, &q->arena, &q->rpc) != 0) {
+        answer(es, q, TROUPE_RESOURCE_EXHAUSTED, troupe_bytes_of("the node is out of memory"));
+        free_question(es, q);
+        return;
+    }
+    q->request.data = es; /* by which the runtime knows whose it is */
+    q->request.from_entity = true;
+    q->sent = true;
+    list_remove(&q->link);
+    list_push(&es->questions, &q->link);
+    UPCALL(es->fx->upcalls, asks, &q->request);
+}
+
+bool errands__asks(void *entities, struct errand *r, uint64_t number, struct json_scan *s)
+{
+    struct entities *es = entities;
+    struct away *a = LIST_ENTRY(r, struct away, errand);
+    struct question *q = calloc(1, sizeof *q);
+    if (q == NULL)
+        return true; /* the handler's own time limit ends its waiting */
+    arena_init(&q->arena, 0, 64 << 20);
+    list_init(&q->link);
+    list_push(es->questions.next, &q->link);
+    q->away = a;
+    a->questions_n++;
+    q->errand = r->number;
+    q->number = number;
+    q->version = a->e->durable;
+    q->copied = copies__wanted(a->e);
+    bool good = read_question(q, a->e, s);
+    if (!good || !take_behalf(es, q, s) || !convert(es, q)) {
+        free_question(es, q);
+        return good;
+    }
+    q->rpc.chain = a->chain;
+    while (q->rpc.chain == 0)
+        q->rpc.chain = effects_random(es->fx);
+    if (may_leave(q))
+        send(es, q);
+    return true;
+}
+
+static struct question *question_at(struct list *l)
+{
+    return LIST_ENTRY(l, struct question, link);
+}
+
+/* Returns the first question that is to be sent, and can be, or is over; NULL: there is none. */
+static struct question *next_question(const struct entities *es)
+{
+    struct list *l = es->questions.next;
+    /* The analyser does not see that what is freed has been taken out of the list. */
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc) */
+    for (; l != &es->questions && !question_at(l)->sent; l = l->next) {
+        struct question *q = question_at(l);
+        if (is_over(q) || may_leave(q))
+            return q;
+    }
+    return NULL;
+}
+
+bool errands__have_questions(const struct entities *es)
+{
+    return next_question(es) != NULL;
+}
+
+void errands__send_questions(struct entities *es)
+{
+    struct question *q;
+    while ((q = next_question(es)) != NULL) {
+        if (is_over(q))
+            free_question(es, q);
+        else
+            send(es, q);
+    }
+}
+
+/* ---- being answered ---- */
+
+void errands__forget_questions(struct entities *es, struct away *a)
+{
+    for (struct list *l = es->questions.next, *next; a->questions_n > 0; l = next) {
+        struct question *q = question_at(l);
+        next = l->next;
+        if (q->away != a)
+            continue;
+        if (!q->sent) {
+            free_question(es, q);
+            continue;
+        }
+        q->away = NULL; /* the answer comes yet */
+        a->questions_n--;
+    }
+}
+
+/* Gives the worker the reply of the other kind, as JSON. */
+static void take_reply(struct entities *es, struct question *q)
+{
+    const struct rpc_result *result = &q->request.reply.results[0];
+    struct troupe_bytes reply = result->payload;
+    char why[JSON_WHY_BYTES];
+    if (result->status != TROUPE_OK) {
+        answer(es, q, (enum troupe_status)result->status, result->message);
+        return;
+    }
+    const struct kind *k = kinds_named(es->kinds, q->call.kind);
+    int at = k == NULL ? -1 : kind_method(k, q->call.method);
+    const ProtobufCMessageDescriptor *type =
+        at < 0 || method_is_built_in(at) ? NULL : k->def->methods[at].response;
+    if (type == NULL) /* opaque bytes, which are no JSON */
+        answer(es, q, TROUPE_OK, troupe_bytes_of("null"));
+    else if (json_from_message(&q->arena, type, reply, true, &reply, why) == 0)
+        answer(es, q, TROUPE_OK, reply);
+    else
+        answer(es, q, TROUPE_INTERNAL, troupe_bytes_of(why));
+}
+
+struct runtime_request *entities_take_answers(struct entities *es, struct runtime_request *replies)
+{
+    if (list_is_empty(&es->questions)) /* nearly always */
+        return replies;
+    struct runtime_request *others = NULL, **tail = &others;
+    for (struct runtime_request *r = replies, *next; r != NULL; r = next) {
+        next = r->next;
+        r->next = NULL;
+        if (r->data != es) {
+            *tail = r;
+            tail = &r->next;
+            continue;
+        }
+        struct question *q = (struct question *)r;
+        if (!is_over(q))
+            take_reply(es, q);
+        free_question(es, q);
+    }
+    return others;
+}
+
+void errands__close_questions(struct entities *es)
+{
+    for (struct list *l = es->questions.next, *next; l != NULL && l != &es->questions; l = next) {
+        next = l->next; /* NULL: never begun */
+        free_question(es, question_at(l));
+    }
+}
+
+/* ---- circles ---- */
+
+/* Looks at questions of errands that were given up, too: the errand is asked again, and so will be
+ * its question, behind the one that comes back now. */
+bool errands__is_circle(const struct entities *es, const struct entity *e, const struct message *m)
+{
+    uint64_t chain = m->type == MESSAGE_REQUEST ? m->request->rpc->chain : 0;
+    if (chain == 0 || es->kinds->all[e->kind].worker == NULL || e->phase != ENTITY_ACTIVE)
+        return false;
+    const struct away *a = e->state;
+    for (struct list *l = es->questions.next; a->questions_n > 0 && l != &es->questions;
+         l = l->next) {
+        if (question_at(l)->away == a && question_at(l)->rpc.chain == chain)
+            return true;
+    }
+    return false;
+}

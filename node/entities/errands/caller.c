@@ -1,0 +1,76 @@
+/* The callers of an errand's calls: what the worker is told of them, and on whose behalf a handler
+ * asks another entity. The calls of one errand may be of many users. */
+#include "common/base/utf8.h"
+#include "node/entities/errands/errand.h"
+
+/* ---- telling the worker ---- */
+
+/* The claims may have come from another node or from the store, and become part of a frame. */
+static bool is_object(struct troupe_bytes text)
+{
+    struct troupe_bytes value;
+    return utf8_is_valid(text) && json_is_value(text, &value) && value.data[0] == '{';
+}
+
+void errands__put_caller(struct json_text *t, struct troupe_bytes behalf, bool on_behalf)
+{
+    struct troupe_caller c = behalf_read(behalf);
+    json_text_put_literal(t, ",{\"name\":");
+    worker_put_text(t, troupe_bytes_of(c.name));
+    json_text_put_literal(t, ",\"proof\":\"");
+    json_text_put_literal(t, behalf_proof_word(c.proof));
+    json_text_put_literal(t, "\"");
+    if (strcmp(c.claims, "{}") != 0 && is_object(troupe_bytes_of(c.claims))) {
+        json_text_put_literal(t, ",\"claims\":");
+        json_text_put_literal(t, c.claims);
+    }
+    if (c.through[0] != '\0') {
+        json_text_put_literal(t, ",\"through\":");
+        worker_put_text(t, troupe_bytes_of(c.through));
+    }
+    json_text_put_literal(t, on_behalf ? ",\"on_behalf\":true}" : "}");
+}
+
+bool errands__same_caller(const struct message *a, const struct message *b)
+{
+    struct troupe_bytes of_a = message_relayed_behalf(a), of_b = message_relayed_behalf(b);
+    if (of_a.len > 0 || of_b.len > 0)
+        return troupe_bytes_equal(of_a, of_b);
+    const struct rpc_request *x = a->request->rpc, *y = b->request->rpc;
+    return x == y ||
+           (x->proof == y->proof && troupe_bytes_equal(x->caller, y->caller) &&
+            troupe_bytes_equal(x->through, y->through) && troupe_bytes_equal(x->claims, y->claims));
+}
+
+/* ---- questions ---- */
+
+/* Returns the message that is call i of the errand; NULL: its caller has given up. */
+static const struct message *message_at(const struct away *a, uint32_t i)
+{
+    const struct list *mailbox = &a->e->mailbox;
+    struct list *l = mailbox->next;
+    for (uint32_t n = 0; l != mailbox && n <= i; l = l->next, n++) {
+        const struct message *m = LIST_ENTRY(l, struct message, link);
+        if (m->errand == errands__mark(a, i))
+            return m;
+    }
+    return NULL;
+}
+
+bool errands__behalf_of(const struct away *a, uint64_t i, uint8_t room[BEHALF_BYTES_MAX],
+                        struct troupe_bytes *behalf)
+{
+    *behalf = troupe_bytes(NULL, 0);
+    if (i >= a->errand.calls_n)
+        return false;
+    if (i < (uint64_t)__builtin_popcount(a->todo)) /* `upgrade` and `start` */
+        return true;
+    if (a->info != NULL) {
+        *behalf = a->info_behalf;
+        return true;
+    }
+    const struct message *m = message_at(a, (uint32_t)i);
+    if (m != NULL)
+        *behalf = message_behalf(m, room);
+    return m != NULL;
+}

@@ -1,0 +1,331 @@
+/* Effects of docs/workers.md, which a worker wants beside the change of the state: each done by the
+ * function of include/troupe/entity.h that kinds in C call. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/entities/errands/errand.h"
+#include "node/entities/plans/planning.h"
+#include "proto/json/json.h"
+
+struct reader {
+    struct troupe_ctx *ctx;
+    struct away *a;
+    struct json_scan s;
+    char *why; /* WORKER_WHY_BYTES */
+};
+
+/* ---- arguments; none is left after an error ---- */
+
+static const char *text(struct reader *r)
+{
+    struct troupe_bytes bytes;
+    if (!json_scan_next(&r->s, ']') || !json_scan_string(&r->s, &r->ctx->es->scratch, &bytes)) {
+        r->s.failed = true;
+        return "";
+    }
+    const char *copy = (const char *)arena_copy(&r->ctx->es->scratch, bytes).data;
+    r->s.failed |= copy == NULL || strlen(copy) != bytes.len; /* no name has a U+0000 */
+    return copy == NULL ? "" : copy;
+}
+
+static bool is_null(struct reader *r)
+{
+    return json_scan_null(&r->s);
+}
+
+/* NULL for null. */
+static const char *text_or_null(struct reader *r)
+{
+    struct json_scan before = r->s;
+    if (json_scan_next(&r->s, ']') && is_null(r))
+        return NULL;
+    r->s = before;
+    return text(r);
+}
+
+/* Times are whole ms; a fraction is dropped. */
+static uint64_t number(struct reader *r)
+{
+    struct troupe_bytes value;
+    if (!json_scan_next(&r->s, ']') || !json_scan_value(&r->s, &value)) {
+        r->s.failed = true;
+        return 0;
+    }
+    char digits[32];
+    snprintf(digits, sizeof digits, "%.*s", value.len < 31 ? (int)value.len : 31,
+             (const char *)value.data);
+    double n = strtod(digits, NULL);
+    return n <= 0 ? 0 : n >= 0x1p63 ? UINT64_C(1) << 63 : (uint64_t)n;
+}
+
+/* The value as it stands; no bytes for null. */
+static struct troupe_bytes value(struct reader *r)
+{
+    struct troupe_bytes bytes = {0};
+    if (!json_scan_next(&r->s, ']') || (!is_null(r) && !json_scan_value(&r->s, &bytes)))
+        r->s.failed = true;
+    return bytes;
+}
+
+/* ---- messages to other entities ---- */
+
+int errands__convert(const struct entities *es, struct arena *arena, struct troupe_bytes kind,
+                     struct troupe_bytes method, struct troupe_bytes *payload,
+                     char why[WORKER_WHY_BYTES])
+{
+    const struct kind *k = kinds_named(es->kinds, kind);
+    int at = k == NULL ? -1 : kind_method(k, method);
+    char what[JSON_WHY_BYTES];
+    if (k == NULL) {
+        snprintf(why, WORKER_WHY_BYTES,
+                 "there is no kind %.*s on this node: has the program of a worker that class, and "
+                 "exports it?",
+                 kind.len < 64 ? (int)kind.len : 64, (const char *)kind.data);
+        return TROUPE_EINVAL;
+    }
+    if (at < 0 || method_is_built_in(at)) {
+        snprintf(why, WORKER_WHY_BYTES, "there is no method %.*s of kind %.*s on this node",
+                 method.len < 64 ? (int)method.len : 64, (const char *)method.data,
+                 kind.len < 64 ? (int)kind.len : 64, (const char *)kind.data);
+        return TROUPE_EINVAL;
+    }
+    const ProtobufCMessageDescriptor *type = k->def->methods[at].request;
+    if (type == NULL) /* opaque bytes */
+        return 0;
+    int rc = json_to_message(arena, type, *payload, payload, what);
+    if (rc != 0)
+        snprintf(why, WORKER_WHY_BYTES, "%s.%s: %s", k->def->name, k->def->methods[at].name, what);
+    return rc == 0 ? 0 : TROUPE_EINVAL;
+}
+
+/* Has the payload as the receiver's kind wants it. */
+static int convert(struct reader *r, const char *kind, const char *method,
+                   struct troupe_bytes *payload)
+{
+    struct entities *es = r->ctx->es;
+    return errands__convert(es, &es->scratch, troupe_bytes_of(kind), troupe_bytes_of(method),
+                            payload, r->why);
+}
+
+#define MESSAGE(kind, id, method, payload)                                                         \
+    (struct plan_message)                                                                          \
+    {                                                                                              \
+        troupe_bytes_of(kind), troupe_bytes_of(id), troupe_bytes_of(method), payload, 0,           \
+        {                                                                                          \
+            0                                                                                      \
+        }                                                                                          \
+    }
+
+static int run_send(struct reader *r)
+{
+    const char *kind = text(r), *id = text(r), *method = text(r);
+    struct troupe_bytes payload = value(r);
+    uint64_t delay_ms = number(r);
+    int rc = r->s.failed ? 0 : convert(r, kind, method, &payload);
+    if (rc != 0 || r->s.failed)
+        return rc;
+    rc = troupe_send(r->ctx, kind, troupe_bytes_of(id), method, payload, delay_ms);
+    if (rc != 0)
+        errands__why_not_sent(r->ctx, &MESSAGE(kind, id, method, payload), delay_ms, r->why);
+    return rc;
+}
+
+static int run_cast(struct reader *r)
+{
+    const char *kind = text(r), *id = text(r), *method = text(r);
+    struct troupe_bytes payload = value(r);
+    int rc = r->s.failed ? 0 : convert(r, kind, method, &payload);
+    if (rc != 0 || r->s.failed)
+        return rc;
+    rc = troupe_cast(r->ctx, kind, troupe_bytes_of(id), method, payload);
+    if (rc != 0)
+        errands__why_not_cast(r->ctx, &MESSAGE(kind, id, method, payload), rc, r->why);
+    return rc;
+}
+
+/* ---- time ---- */
+
+/* Returns what the call that a timer or reminder leads to will be known by. */
+static uint64_t number_for(const struct reader *r, const char *name)
+{
+    return errands__mix(r->a->random, name_text_hash(troupe_bytes_of(name)), r->a->e->hash);
+}
+
+static int run_remind(struct reader *r)
+{
+    const char *name = text(r);
+    uint64_t due_ms = number(r), period_ms = number(r);
+    const char *catch_up = text(r);
+    struct troupe_bytes payload = value(r);
+    enum troupe_catch_up how = strcmp(catch_up, "each") == 0   ? TROUPE_CATCH_UP_EACH
+                               : strcmp(catch_up, "skip") == 0 ? TROUPE_CATCH_UP_SKIP
+                                                               : TROUPE_CATCH_UP_ONCE;
+    int rc = r->s.failed ? 0 : troupe_remind(r->ctx, name, due_ms, period_ms, how, payload);
+    if (rc == 0 && !r->s.failed)
+        plans_find_reminder(entity__plans(r->ctx->e), troupe_bytes_of(name))->tag =
+            number_for(r, name);
+    if (rc != 0)
+        errands__why_no_reminder(r->ctx, name, due_ms, period_ms, payload, r->why);
+    return rc;
+}
+
+static int run_forget(struct reader *r)
+{
+    troupe_remind_cancel(r->ctx, text(r));
+    return 0;
+}
+
+static int run_timer(struct reader *r)
+{
+    const char *name = text(r);
+    struct json_scan before = r->s;
+    if (json_scan_next(&r->s, ']') && is_null(r)) {
+        value(r);
+        troupe_timer_cancel_named(r->ctx, name);
+        return 0;
+    }
+    r->s = before;
+    uint64_t delay_ms = number(r);
+    struct troupe_bytes payload = value(r);
+    int rc = r->s.failed ? 0 : troupe_timer_set_named(r->ctx, name, delay_ms, payload);
+    if (rc == 0 && !r->s.failed)
+        timers__named(r->ctx->e->extra, name)->tag = number_for(r, name);
+    if (rc != 0)
+        errands__why_no_timer(r->ctx, name, payload, r->why);
+    return rc;
+}
+
+/* ---- topics ---- */
+
+static int run_publish(struct reader *r)
+{
+    const char *topic = text_or_null(r);
+    struct troupe_bytes event = value(r);
+    int rc = r->s.failed ? 0 : troupe_publish(r->ctx, topic, event);
+    if (rc != 0)
+        errands__why_not_told(r->ctx, topic, event, rc, r->why);
+    return rc;
+}
+
+static int run_view(struct reader *r)
+{
+    struct troupe_bytes view = value(r);
+    int rc = r->s.failed ? 0 : troupe_view_set(r->ctx, view);
+    if (rc != 0)
+        errands__why_no_view(view, r->why);
+    return rc;
+}
+
+static int run_subscribe(struct reader *r)
+{
+    const char *topic = text(r);
+    int rc = r->s.failed ? 0 : troupe_subscribe(r->ctx, topic);
+    if (rc != 0)
+        errands__why_not_subscribed(topic, rc, r->why);
+    return rc;
+}
+
+static int run_unsubscribe(struct reader *r)
+{
+    troupe_unsubscribe(r->ctx, text(r));
+    return 0;
+}
+
+/* ---- answers that come later ---- */
+
+static int run_later(struct reader *r)
+{
+    if (r->ctx->m == NULL || troupe_reply_later(r->ctx) != 0)
+        return 0;
+    snprintf(r->why, WORKER_WHY_BYTES, "%s", r->ctx->text);
+    return TROUPE_ELIMIT;
+}
+
+static int run_answer(struct reader *r)
+{
+    uint64_t later = number(r);
+    struct troupe_bytes reply = value(r);
+    if (!r->s.failed) /* no mistake if that is owed no more: the caller is gone */
+        troupe_reply_to(r->ctx, later, reply.len == 0 ? troupe_bytes_of("null") : reply);
+    return 0;
+}
+
+static int run_refuse(struct reader *r)
+{
+    uint64_t later = number(r);
+    const char *status = text(r), *why = text(r);
+    int number_of = TROUPE_STATUS_COUNT - 1;
+    while (number_of > 0 && strcmp(troupe_status_name(number_of), status) != 0)
+        number_of--;
+    if (!r->s.failed)
+        troupe_fail_to(r->ctx, later, (enum troupe_status)number_of, "%s", why);
+    return 0;
+}
+
+static int run_stop(struct reader *r)
+{
+    r->a->stops = TROUPE_STOP;
+    return 0;
+}
+
+/* ---- all of them ---- */
+
+static int run_one(struct reader *r, const char *name)
+{
+    static const struct {
+        const char *name;
+        int (*run)(struct reader *r);
+        uint8_t bar; /* of enum context_bar */
+    } all[] = {
+        {"send", run_send, BAR_SEND},
+        {"cast", run_cast, BAR_CAST},
+        {"remind", run_remind, BAR_REMIND},
+        {"forget", run_forget, 0},
+        {"timer", run_timer, 0},
+        {"publish", run_publish, BAR_PUBLISH},
+        {"view", run_view, 0},
+        {"subscribe", run_subscribe, 0},
+        {"later", run_later, 0},
+        {"answer", run_answer, 0},
+        {"refuse", run_refuse, 0},
+        {"stop", run_stop, 0},
+        {"unsubscribe", run_unsubscribe, 0},
+    };
+    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
+        if (strcmp(all[i].name, name) != 0)
+            continue;
+        if ((r->ctx->barred & all[i].bar) == 0)
+            return all[i].run(r);
+        snprintf(r->why, WORKER_WHY_BYTES, "%s", api__why_barred(r->ctx->barred));
+        return TROUPE_EINVAL;
+    }
+    snprintf(r->why, WORKER_WHY_BYTES, "this node knows no effect '%.60s'", name);
+    return TROUPE_EINVAL;
+}
+
+int errands__run_effects(struct troupe_ctx *ctx, struct away *a, struct troupe_bytes effects,
+                         char why[WORKER_WHY_BYTES])
+{
+    struct reader r = {.ctx = ctx, .a = a, .s = json_scan(effects), .why = why};
+    why[0] = '\0';
+    if (!json_scan_enter(&r.s, '['))
+        r.s.failed = true;
+    while (json_scan_next(&r.s, ']')) {
+        struct troupe_bytes more;
+        if (!json_scan_enter(&r.s, '['))
+            break;
+        const char *name = text(&r);
+        int rc = r.s.failed ? 0 : run_one(&r, name);
+        while (rc == 0 && json_scan_next(&r.s, ']')) /* members of a newer worker */
+            json_scan_value(&r.s, &more);
+        if (rc == 0 && !r.s.failed)
+            continue;
+        if (why[0] == '\0')
+            snprintf(why, WORKER_WHY_BYTES, "the effect '%.60s' %s", name,
+                     r.s.failed            ? "has other members than it should"
+                     : rc == TROUPE_ENOMEM ? "finds no memory"
+                                           : "has a value that cannot be");
+        return rc == 0 ? TROUPE_EINVAL : rc;
+    }
+    return r.s.failed ? TROUPE_EINVAL : 0;
+}

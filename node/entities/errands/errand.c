@@ -1,0 +1,141 @@
+/* See errand.h. Here are the callbacks of such kinds, and what the rest of this part asks of them.
+ */
+#include "node/entities/errands/errand.h"
+
+#include <stdlib.h>
+
+#include "common/base/utf8.h"
+
+/* A request and a state of so many bytes fit into a frame, beside other errands. */
+enum { CALL_BYTES_MAX = WORKER_FRAME_BYTES_MAX - (1 << 20) };
+
+/* ---- callbacks of such kinds ---- */
+
+/* A kind that was written in C before may have left protobuf. */
+static int check_saved(struct troupe_ctx *ctx, struct troupe_bytes saved)
+{
+    struct troupe_bytes value;
+    if (saved.len == 0 || (utf8_is_valid(saved) && json_is_value(saved, &value)))
+        return 0;
+    troupe_crash(ctx, "its saved state is no JSON, which kinds that run in workers have");
+    return TROUPE_EMALFORMED;
+}
+
+static int start(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is_new, void **state)
+{
+    const struct worker_kind *k = ctx->kind->worker;
+    int rc = check_saved(ctx, saved);
+    if (rc != 0)
+        return rc;
+    struct away *a = calloc(1, sizeof *a);
+    uint8_t *copy = malloc(saved.len + 1);
+    if (a == NULL || copy == NULL) {
+        free(a);
+        free(copy);
+        return TROUPE_ENOMEM;
+    }
+    if (saved.len > 0)
+        memcpy(copy, saved.data, saved.len);
+    errand_init(&a->errand);
+    list_init(&a->wants);
+    a->errand.program = ctx->kind->program;
+    a->es = ctx->es;
+    a->e = ctx->e;
+    a->state = troupe_bytes(copy, saved.len);
+    a->resumes = !is_new;
+    a->begun = effects_random(ctx->es->fx);
+    a->version = is_new ? k->kind.state_version : ctx->es->saved_version;
+    a->todo = k->handles & (1U << WORKER_START);
+    if (a->version < k->kind.state_version)
+        a->todo |= k->handles & (1U << WORKER_UPGRADE);
+    *state = a;
+    return 0;
+}
+
+static int save(struct troupe_ctx *ctx, const void *state, struct troupe_buffer *out)
+{
+    const struct away *a = state;
+    (void)ctx;
+    uint8_t *to = troupe_buffer_add(out, a->state.len);
+    if (to == NULL)
+        return TROUPE_ELIMIT;
+    if (a->state.len > 0)
+        memcpy(to, a->state.data, a->state.len);
+    return 0;
+}
+
+static void stop(struct troupe_ctx *ctx, void *state, enum troupe_stop_reason reason)
+{
+    struct away *a = state;
+    (void)reason;
+    if (errand_is_asked(&a->errand) || a->errand.worker != NULL)
+        errand_recall(ctx->es->workers, &a->errand);
+    if (ctx->es->away == a)
+        ctx->es->away = NULL;
+    errands__forget_questions(ctx->es, a);
+    list_remove(&a->wants);
+    free((void *)(uintptr_t)a->state.data);
+    errands__forget_offers(a);
+    free(a->reread);
+    free(a->info);
+    free(a);
+}
+
+static size_t memory(const void *state)
+{
+    const struct away *a = state;
+    return sizeof *a + a->state.len;
+}
+
+/* Runs a callback by the result that is there for it. */
+static enum troupe_outcome run(struct troupe_ctx *ctx, struct away *a)
+{
+    const struct errand_result *result = a->result;
+    a->result = NULL;
+    return errands__apply(ctx, a, result);
+}
+
+/* Refuses what no worker can be asked; errands__write has found that out. */
+static enum troupe_outcome call(struct troupe_ctx *ctx, void *state, size_t method,
+                                struct troupe_bytes payload)
+{
+    struct away *a = state;
+    (void)method;
+    if (a->result != NULL)
+        return run(ctx, a);
+    if (ctx->m->errand == ERRAND_STRANGE)
+        return troupe_fail(ctx, TROUPE_INVALID_ARGUMENT, "not executed: the request is no JSON");
+    if (payload.len + a->state.len > CALL_BYTES_MAX)
+        return troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED,
+                           "not executed: request and state are larger than %d MiB together, which "
+                           "a worker takes at most",
+                           CALL_BYTES_MAX >> 20);
+    return (enum troupe_outcome)ERRAND_ASKED;
+}
+
+/* Does nothing without a result: then the kind does not handle it, or it is for no worker. */
+static enum troupe_outcome info(struct troupe_ctx *ctx, void *state, const struct troupe_info *i)
+{
+    struct away *a = state;
+    (void)i;
+    ctx->resumes = a->todo != 0 && a->resumes;
+    return a->result == NULL ? TROUPE_UNCHANGED : run(ctx, a);
+}
+
+const struct troupe_kind errand_callbacks = {
+    .start = start, .call = call, .info = info, .save = save, .stop = stop, .memory = memory};
+
+int errands__init(struct entities *es)
+{
+    list_init(&es->away_wanting);
+    list_init(&es->questions);
+    es->workers->owner = (struct errand_owner){
+        .owner = es,
+        .write = errands__write,
+        .answered = errands__answered,
+        .failed = errands__failed,
+        .says = errands__says,
+        .asks = errands__asks,
+    };
+    return workers_init(es->workers);
+}

@@ -1,0 +1,145 @@
+/* Entities keep what a worker is asked for until it has answered, and tell others of it. */
+#include <stdlib.h>
+
+#include "node/entities/errands/errand.h"
+
+void errands__want(struct entities *es, struct entity *e)
+{
+    struct away *a = errands__away(es, e);
+    if (list_is_empty(&a->wants) && !errand_is_asked(&a->errand))
+        list_push(&es->away_wanting, &a->wants);
+}
+
+void errands__forget_info(struct away *a)
+{
+    free(a->info);
+    a->info = NULL;
+}
+
+void errands__keep(struct entities *es, struct entity *e, struct message *m)
+{
+    struct away *a = errands__away(es, e);
+    a->found = mailbox__put_back(es, e, m);
+    if (!a->found) /* too much waits on this node, and the message was refused */
+        errands__forget_info(a);
+}
+
+static bool is_same(const struct troupe_info *a, const struct troupe_info *b)
+{
+    return a->type == b->type && a->tag == b->tag && a->due_ms == b->due_ms &&
+           strcmp(a->name, b->name) == 0 && troupe_bytes_equal(a->id, b->id) &&
+           strcmp(a->kind, b->kind) == 0 && strcmp(a->method, b->method) == 0;
+}
+
+static void put(char **to, const void *from, size_t len)
+{
+    if (len > 0)
+        memcpy(*to, from, len);
+    *to += len;
+}
+
+/* Returns a copy on the heap, in one block with a copy of *behalf; NULL: out of memory. */
+static struct troupe_info *copy_info(const struct troupe_info *i, struct troupe_bytes *behalf)
+{
+    size_t name = strlen(i->name) + 1, kind = strlen(i->kind) + 1, method = strlen(i->method) + 1;
+    struct troupe_info *copy =
+        malloc(sizeof *copy + name + kind + method + i->id.len + i->payload.len + behalf->len);
+    if (copy == NULL)
+        return NULL;
+    char *at = (char *)(copy + 1);
+    *copy = *i;
+    copy->name = at;
+    put(&at, i->name, name);
+    copy->kind = at;
+    put(&at, i->kind, kind);
+    copy->method = at;
+    put(&at, i->method, method);
+    copy->id = troupe_bytes(at, i->id.len);
+    put(&at, i->id.data, i->id.len);
+    copy->payload = troupe_bytes(at, i->payload.len);
+    put(&at, i->payload.data, i->payload.len);
+    put(&at, behalf->data, behalf->len);
+    *behalf = troupe_bytes(at - behalf->len, behalf->len);
+    return copy;
+}
+
+static enum worker_type type_of(enum troupe_info_type type)
+{
+    switch (type) {
+    case TROUPE_INFO_TIMER:
+        return WORKER_TIMER;
+    case TROUPE_INFO_REMINDER:
+        return WORKER_REMINDER;
+    case TROUPE_INFO_SENT:
+        return WORKER_SENT;
+    case TROUPE_INFO_EVENT:
+        return WORKER_EVENT;
+    case TROUPE_INFO_REPLY:
+    case TROUPE_INFO_TAKEN: /* these two come with an offer */
+    case TROUPE_INFO_REREAD:
+        break;
+    }
+    return WORKER_TYPES_N;
+}
+
+bool errands__has_to_ask(struct entities *es, struct entity *e, const struct troupe_info *i,
+                         struct troupe_bytes behalf)
+{
+    struct away *a = errands__away(es, e);
+    if ((es->kinds->all[e->kind].worker->handles & (1U << type_of(i->type))) == 0)
+        return false;
+    if (a->result != NULL && a->info != NULL && is_same(a->info, i) &&
+        troupe_bytes_equal(a->info_behalf, behalf))
+        return false;
+    INVARIANT(!errand_is_asked(&a->errand));
+    a->result = NULL; /* was for something else, which is not next any more */
+    errands__forget_info(a);
+    a->info = copy_info(i, &behalf);
+    a->info_behalf = behalf;
+    a->found_ms = es->fx->now.wall_ms;
+    a->found = a->info != NULL;
+    if (!a->found) /* nothing is lost: the entity looks again */
+        errands__want(es, e);
+    e->due |= errands__is_timed(i); /* until the timer or reminder is taken out */
+    return true;
+}
+
+void errands__give_up(struct entities *es, struct entity *e)
+{
+    struct away *a = errands__away(es, e);
+    if (a == NULL || !errand_is_asked(&a->errand))
+        return;
+    errand_recall(es->workers, &a->errand);
+    mailbox__return(es, e);
+}
+
+/* ---- for others ---- */
+
+uint64_t errands__now_ms(const struct entities *es, const struct entity *e)
+{
+    const struct away *a = es->away;
+    return a != NULL && a->e == e && a->result != NULL ? a->found_ms : es->fx->now.wall_ms;
+}
+
+bool errands__has_undone(const struct entities *es)
+{
+    return es->away != NULL && es->away->undone;
+}
+
+bool errands__is_busy(const struct entities *es, const struct entity *e)
+{
+    const struct away *a = errands__away(es, e);
+    return a != NULL && (errand_is_asked(&a->errand) || !list_is_empty(&a->wants));
+}
+
+uint64_t errands__later_number(const struct troupe_ctx *ctx)
+{
+    const struct away *a = errands__away(ctx->es, ctx->e);
+    return a == NULL ? 0 : a->random;
+}
+
+uint32_t errands__state_version(const struct entities *es, const struct entity *e)
+{
+    const struct away *a = errands__away(es, e);
+    return a == NULL ? es->kinds->all[e->kind].write_version : a->version;
+}

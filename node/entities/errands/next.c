@@ -1,0 +1,68 @@
+/* An entity whose callbacks run in a worker finds out what is next, and asks for it. */
+#include "node/entities/admin/replace.h"
+#include "node/entities/errands/errand.h"
+
+/* An import does not wait for `start`, as it may be all that the entity is there for. */
+static bool has_import_next(const struct entity *e)
+{
+    return !list_is_empty(&e->mailbox) &&
+           LIST_ENTRY(e->mailbox.next, struct message, link)->method == METHOD_IMPORT;
+}
+
+/* Does the next thing, or finds that it is for the worker. The entity may be gone then. False:
+ * there is nothing to do. */
+static bool go_one_step(struct entities *es, struct away *a)
+{
+    struct entity *e = a->e;
+    uint32_t pid = entity__pid(es, e);
+    errands__end_offering(a);
+    if (!entity__may_run(es, pid) || !ownership_is_owned(es->ownership, pid)) {
+        mailbox__return(es, e); /* messages find out where the entity goes */
+        if (e->due || a->todo != 0 || a->reread != NULL)
+            entity__wake(es, e); /* looks again in a while */
+        return false;
+    }
+    if (a->reread != NULL) {
+        if (!replace__go_on(es, e))
+            a->found = true;
+        return true;
+    }
+    if (a->todo != 0 && !has_import_next(e)) {
+        a->found = true;
+        return true;
+    }
+    if (e->due && a->todo == 0) {
+        e->due = false;
+        entity__wake(es, e);
+        return true;
+    }
+    struct message *m = mailbox__pop(es, e);
+    if (m != NULL)
+        turns__run(es, e, m);
+    return m != NULL;
+}
+
+/* Does what needs no worker, up to the first thing that needs one, and asks it; or to the end. */
+static void go_on(struct entities *es, struct away *a)
+{
+    es->away = a;
+    a->found = a->undone = false;
+    errands__forget_info(a);
+    while (es->away == a && a->e->phase == ENTITY_ACTIVE && !a->found && list_is_empty(&a->wants) &&
+           go_one_step(es, a))
+        continue;
+    if (es->away == a && !(a->found && errands__is_offering(a)))
+        errands__forget_offers(a);
+    if (es->away == a && a->e->phase == ENTITY_ACTIVE && a->found)
+        errand_ask(es->workers, &a->errand);
+    es->away = NULL;
+}
+
+void errands__flush(struct entities *es)
+{
+    struct list now, *node;
+    list_init(&now);
+    list_splice(&now, &es->away_wanting);
+    while ((node = list_pop(&now)) != NULL)
+        go_on(es, LIST_ENTRY(node, struct away, wants));
+}

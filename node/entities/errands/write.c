@@ -1,0 +1,348 @@
+/* Writes one errand of the message `do` (docs/workers.md): what the worker is asked. */
+#include "common/base/utf8.h"
+#include "node/entities/errands/errand.h"
+#include "node/entities/tables/tables_in.h"
+
+enum { ERRAND_BYTES = 256 << 10 /* no call is added to an errand that has so many */ };
+
+/* Of durable sends, only the sender's call is one for a worker. */
+static bool is_for_worker(const struct message *m)
+{
+    bool calls = m->type == MESSAGE_REQUEST || m->type == MESSAGE_CALL ||
+                 (m->type == MESSAGE_CAST && !m->sent);
+    return calls && !method_is_built_in(m->method);
+}
+
+/* ---- the number that is the same each time a call is asked ---- */
+
+/* By its request id, or as the durable send that it is, so that the next owner of the entity draws
+ * the same. The sequence of a key tells only when it was used. */
+static uint64_t random_of(struct entities *es, const struct message *m)
+{
+    if (m->type == MESSAGE_REQUEST) {
+        const struct rpc_request *rpc = m->request->rpc;
+        const struct rpc_call *call = &rpc->calls[m->index];
+        if (m->sent)
+            return errands__mix(call->sender, call->sequence, m->hash);
+        if (rpc_id_is_key(rpc->client, call->sequence))
+            return errands__mix(rpc->client, 0, m->hash);
+        if (rpc->client != 0 && call->sequence != 0)
+            return errands__mix(rpc->client, call->sequence, m->hash);
+    } else if (m->sent) {
+        const struct letter *l = (const struct letter *)(const void *)m;
+        return errands__mix(l->caller_hash, l->call_id, m->hash);
+    }
+    bool drawn = m->errand != 0 && m->errand != ERRAND_STRANGE; /* before, a gate used the room */
+    return drawn ? m->random : errands__mix(effects_random(es->fx), 0, 0);
+}
+
+static uint64_t number_of_todo(const struct away *a, enum worker_type type)
+{
+    return errands__mix(a->begun, type, a->e->hash);
+}
+
+/* Timers and reminders bear a number that follows from the call that has set them. */
+uint64_t errands__number(const struct away *a)
+{
+    const struct troupe_info *i = a->info;
+    if (a->todo != 0)
+        return number_of_todo(a, (a->todo & (1U << WORKER_UPGRADE)) != 0 ? WORKER_UPGRADE
+                                                                         : WORKER_START);
+    return errands__mix(name_text_hash(troupe_bytes_of(i->name)) ^ a->e->hash, i->tag, i->due_ms);
+}
+
+/* ---- calls ---- */
+
+/* A value, or null for no bytes. */
+static void put_value(struct json_text *t, struct troupe_bytes value)
+{
+    if (value.len == 0)
+        json_text_put_literal(t, "null");
+    else
+        json_text_put(t, (const char *)value.data, value.len);
+}
+
+/* Everything of a call but what else there is to say about it. */
+static void begin_call(uint64_t now_ms, struct json_text *t, const char *type, const char *name,
+                       struct troupe_bytes request, uint64_t random)
+{
+    json_text_put_literal(t, "[\"");
+    json_text_put_literal(t, type);
+    json_text_put_literal(t, "\",");
+    json_text_put_string(t, troupe_bytes_of(name));
+    json_text_put_literal(t, ",");
+    put_value(t, request);
+    json_text_put_literal(t, ",");
+    json_text_put_uint(t, now_ms);
+    json_text_put_literal(t, ",");
+    json_text_put_uint(t, random);
+    json_text_put_literal(t, ",{");
+}
+
+/* Ends what else there is to say. The caller may follow, then end_call. */
+static void end_extra(struct json_text *t)
+{
+    json_text_put_literal(t, "}");
+}
+
+static void end_call(struct json_text *t)
+{
+    json_text_put_literal(t, "]");
+}
+
+static void put_member(struct json_text *t, const char *name, bool first)
+{
+    json_text_put_literal(t, first ? "\"" : ",\"");
+    json_text_put_literal(t, name);
+    json_text_put_literal(t, "\":");
+}
+
+static uint64_t deadline_ns(const struct message *m)
+{
+    if (m->type == MESSAGE_REQUEST)
+        return m->request->deadline_ns;
+    return m->type == MESSAGE_CALL ? ((const struct letter *)(const void *)m)->until_ns : 0;
+}
+
+static void put_message(struct entities *es, struct json_text *t, const struct kind *k,
+                        const struct message *m, struct troupe_bytes request)
+{
+    struct troupe_bytes trace = message_trace(m); /* a client's may be anything */
+    uint64_t until = deadline_ns(m), now = es->fx->now.mono_ns;
+    begin_call(es->fx->now.wall_ms, t, "call", k->def->methods[m->method].name, request, m->random);
+    if (until != 0) {
+        put_member(t, "left_ms", true);
+        json_text_put_uint(t, until > now ? (until - now) / NS_PER_MS : 0);
+    }
+    if (rpc_trace_is_valid(trace)) {
+        put_member(t, "trace", until == 0);
+        json_text_put_string(t, trace);
+    }
+    end_extra(t);
+}
+
+static bool is_json(struct troupe_bytes text, struct troupe_bytes *value)
+{
+    return utf8_is_valid(text) && json_is_value(text, value);
+}
+
+static void put_missed(struct json_text *t, uint64_t missed, bool first)
+{
+    put_member(t, "missed", first);
+    if (missed == TROUPE_MISSED_SOME)
+        json_text_put_literal(t, "null");
+    else
+        json_text_put_uint(t, missed);
+}
+
+static void put_info(struct entities *es, struct json_text *t, const struct troupe_info *i,
+                     uint64_t random)
+{
+    static const struct troupe_bytes none = {0};
+    if (i->type == TROUPE_INFO_TIMER) {
+        begin_call(es->fx->now.wall_ms, t, "timer", i->name, i->payload, random);
+    } else if (i->type == TROUPE_INFO_REMINDER) {
+        begin_call(es->fx->now.wall_ms, t, "reminder", i->name, i->payload, random);
+        put_member(t, "due_ms", true);
+        json_text_put_uint(t, i->due_ms);
+        put_missed(t, i->missed, false);
+    } else if (i->type == TROUPE_INFO_EVENT) {
+        struct troupe_bytes value;
+        begin_call(es->fx->now.wall_ms, t, "event", i->name,
+                   is_json(i->payload, &value) ? value : none, random);
+        put_missed(t, i->missed, true);
+    } else {
+        begin_call(es->fx->now.wall_ms, t, "sent", i->method, none, random);
+        put_member(t, "kind", true);
+        json_text_put_string(t, troupe_bytes_of(i->kind));
+        put_member(t, "id", false);
+        json_text_put_string(t, i->id);
+        put_member(t, "status", false);
+        json_text_put_string(t, troupe_bytes_of(troupe_status_name((int)i->status)));
+        put_member(t, "text", false);
+        worker_put_text(t, i->payload);
+    }
+    end_extra(t);
+}
+
+/* ---- errands ---- */
+
+struct writer {
+    struct entities *es;
+    struct away *a;
+    const struct kind *k;
+    struct json_text *t;
+    uint64_t time_ms;
+    uint32_t n, max;
+    const struct message *told; /* the last one whose caller was written in full; NULL: none */
+    uint32_t told_at;           /* the place of `told` among the calls */
+};
+
+static void next_call(struct writer *w, uint32_t timeout_ms)
+{
+    json_text_put_literal(w->t, w->n == 0 ? "" : ",");
+    w->time_ms += timeout_ms;
+    w->n++;
+}
+
+static void put_todo(struct writer *w)
+{
+    static const enum worker_type types[] = {WORKER_UPGRADE, WORKER_START};
+    for (size_t i = 0; i < sizeof types / sizeof types[0]; i++) {
+        if ((w->a->todo & (1U << types[i])) == 0)
+            continue;
+        next_call(w, WORKER_TIMEOUT_MS);
+        begin_call(w->es->fx->now.wall_ms, w->t, worker_type_names[types[i]], "",
+                   troupe_bytes(NULL, 0), number_of_todo(w->a, types[i]));
+        end_extra(w->t);
+        end_call(w->t);
+    }
+}
+
+/* Returns whether the message can be in the errand: that can be part of one chain only. */
+static bool joins_chain(const struct writer *w, const struct message *m)
+{
+    uint64_t chain = m->type == MESSAGE_REQUEST ? m->request->rpc->chain : 0;
+    if (w->n == 0)
+        w->a->chain = chain;
+    return chain == w->a->chain;
+}
+
+static void mark(const struct writer *w, struct message *m)
+{
+    m->random = random_of(w->es, m);
+    m->errand = errands__mark(w->a, w->n);
+}
+
+/* Writes the caller of the call just begun, or the place of an earlier call that has the same. */
+static void put_caller(struct writer *w, const struct message *m)
+{
+    uint8_t room[BEHALF_BYTES_MAX];
+    if (w->told != NULL && errands__same_caller(w->told, m)) {
+        json_text_put_literal(w->t, ",");
+        json_text_put_uint(w->t, w->told_at);
+        return;
+    }
+    struct troupe_bytes behalf = message_behalf(m, room);
+    if (behalf.len == 0)
+        return;
+    errands__put_caller(w->t, behalf, message_relayed_behalf(m).len > 0);
+    w->told = m;
+    w->told_at = w->n - 1;
+}
+
+/* Messages, up to the first one that the node answers by itself, or whose payload is no JSON. */
+static void put_messages(struct writer *w)
+{
+    struct list *mailbox = &w->a->e->mailbox;
+    for (struct list *l = mailbox->next; l != mailbox; l = l->next) {
+        struct message *m = LIST_ENTRY(l, struct message, link);
+        struct troupe_bytes payload = message_payload(m), request = payload;
+        if (w->n >= w->max || (w->n > 0 && w->t->len > ERRAND_BYTES) || !is_for_worker(m) ||
+            (w->a->e->tabled && !tables_in__lets_run(w->es, w->a->e, m)) || !joins_chain(w, m))
+            return;
+        if (payload.len > 0 && !is_json(payload, &request)) {
+            m->errand = ERRAND_STRANGE;
+            return;
+        }
+        mark(w, m);
+        next_call(w, w->k->worker->timeouts_ms[m->method]);
+        put_message(w->es, w->t, w->k, m, request);
+        if (message_has_caller(m))
+            put_caller(w, m);
+        end_call(w->t);
+    }
+}
+
+/* An event, or word of a send that was given up, is a message, too: the first one. */
+static void put_found(struct writer *w)
+{
+    const struct list *mailbox = &w->a->e->mailbox;
+    enum troupe_info_type type = w->a->info->type;
+    uint64_t random = errands__number(w->a);
+    if (type == TROUPE_INFO_EVENT || type == TROUPE_INFO_SENT) {
+        if (list_is_empty(mailbox))
+            return;
+        struct message *m = LIST_ENTRY(mailbox->next, struct message, link);
+        mark(w, m);
+        random = m->random;
+    }
+    next_call(w, WORKER_TIMEOUT_MS);
+    put_info(w->es, w->t, w->a->info, random);
+    if (w->a->info_behalf.len > 0)
+        errands__put_caller(w->t, w->a->info_behalf, true);
+    end_call(w->t);
+}
+
+/* Returns whether a worker may have run what is asked. */
+static bool is_again(const struct away *a)
+{
+    const struct list *mailbox = &a->e->mailbox;
+    if (a->errand.again || a->info != NULL || a->todo != 0 || list_is_empty(mailbox) ||
+        errands__is_offering(a))
+        return a->errand.again;
+    return LIST_ENTRY(mailbox->next, struct message, link)->errand != 0;
+}
+
+/* From the kind on to the list of calls. */
+static void put_entity(const struct writer *w, struct troupe_bytes state, uint32_t version)
+{
+    const struct entity *e = w->a->e;
+    json_text_put_literal(w->t, "\"");
+    json_text_put_literal(w->t, w->k->def->name);
+    json_text_put_literal(w->t, "\",");
+    json_text_put_string(w->t, troupe_bytes(e->id, e->id_len));
+    json_text_put_literal(w->t, ",");
+    put_value(w->t, state);
+    json_text_put_literal(w->t, ",");
+    json_text_put_uint(w->t, version);
+    json_text_put_literal(w->t, is_again(w->a) ? ",true,[" : ",false,[");
+}
+
+static void put_offer(struct writer *w)
+{
+    struct errand_offer o;
+    errands__tell_offer(w->a, &o);
+    put_entity(w, o.state, o.version);
+    for (uint32_t i = 0; i < o.calls_n; i++) {
+        next_call(w, WORKER_TIMEOUT_MS);
+        begin_call(o.now_ms, w->t, worker_type_names[o.calls[i].type], "", o.calls[i].request,
+                   o.calls[i].random);
+        end_extra(w->t);
+        end_call(w->t);
+    }
+}
+
+static void put_own(struct writer *w)
+{
+    put_entity(w, w->a->state, w->a->version);
+    put_todo(w);
+    if (w->a->info != NULL)
+        put_found(w);
+    else
+        put_messages(w);
+}
+
+bool errands__write(void *entities, struct errand *r, struct json_text *t, uint64_t *time_ms)
+{
+    struct entities *es = entities;
+    struct away *a = LIST_ENTRY(r, struct away, errand);
+    struct writer w = {.es = es,
+                       .a = a,
+                       .k = &es->kinds->all[a->e->kind],
+                       .t = t,
+                       .max = r->single_n > 0 ? 1 : ERRAND_CALLS_MAX};
+    a->asked = ++es->away_asked;
+    a->chain = 0;
+    a->taken_n = 0;
+    if (errands__is_offering(a))
+        put_offer(&w);
+    else
+        put_own(&w);
+    json_text_put_literal(t, "]");
+    r->calls_n = (uint8_t)w.n;
+    *time_ms = w.time_ms;
+    if (w.n == 0) /* the callers have given up */
+        errands__want(es, a->e);
+    return w.n > 0;
+}

@@ -1,0 +1,182 @@
+/* An entity starts: from its row in the store, as new, or from what another node had in memory. */
+#include <stdio.h>
+
+#include "node/entities/plans/planning.h"
+
+enum { NEWER_TOLD_S = 60 }; /* of each kind, that long at least between two lines in the log */
+
+static void set_active(struct entities *es, struct entity *e, size_t row_bytes)
+{
+    entity__move(es, e, ENTITY_ACTIVE);
+    e->used_ns = es->fx->now.mono_ns;
+    entity__measure(es, e, row_bytes);
+    limit__saved(es, e, row_bytes);
+    timers__rearm(es, e);
+}
+
+/* Refuses to start from a row that is not this node's to read. With nothing in memory there is
+ * nothing that could be written over it. The row is looked at again with the next call. */
+static void refuse_newer(struct entities *es, struct entity *e, uint32_t version)
+{
+    struct kind *k = &es->kinds->all[e->kind];
+    struct message *m;
+    char theirs[24], ours[24];
+    snprintf(theirs, sizeof theirs, "%u", version);
+    snprintf(ours, sizeof ours, "%u", k->def->state_version);
+    if (k->newer_told_ns == 0 ||
+        es->fx->now.mono_ns - k->newer_told_ns >= NEWER_TOLD_S * NS_PER_S) {
+        k->newer_told_ns = es->fx->now.mono_ns;
+        log_add(es->fx, RUNTIME_ERROR,
+                "an entity was saved by a newer version of its kind: it is neither read nor "
+                "overwritten here. Upgrade this node's plug-in",
+                "entity", entity__name(es, e), "state_version", theirs, "this_node", ours, NULL);
+    }
+    while ((m = mailbox__pop(es, e)) != NULL)
+        message_refuse(es->calls, m, TROUPE_UNAVAILABLE,
+                       "%s was saved in state version %s, and node %s knows kind %s up to version "
+                       "%s: it is neither read nor overwritten here. Upgrade the node's plug-in",
+                       entity__name(es, e), theirs, es->self->config.name, k->def->name, ours);
+    entity__remove(es, e);
+}
+
+static void run_mailbox(struct entities *es, struct entity *e)
+{
+    while (e->phase == ENTITY_ACTIVE && !list_is_empty(&e->mailbox)) {
+        bool now = !turns__has_to_wait(es, e) && turn_has_time(&es->fx->turn, TURN_STARTS, 1);
+        if (!now && turns__wait(es, e))
+            return;
+        turns__run(es, e, mailbox__pop(es, e));
+    }
+}
+
+/* Shows the view that start has set: it tells of what is saved, so it waits for nothing. */
+static void show_view(struct troupe_ctx *ctx)
+{
+    if (ctx->view != NULL)
+        view__show(ctx->es, ctx->e, ctx->view);
+    ctx->view = NULL;
+}
+
+void entity__start(struct entities *es, struct entity *e, const struct store_row *row,
+                   uint64_t purged)
+{
+    INVARIANT(e->phase == ENTITY_LOADING && e->state == NULL);
+    INVARIANT(entity__may_run(es, entity__pid(es, e)));
+    struct troupe_ctx ctx;
+    bool is_new = row == NULL || row->deleted, warm = e->warm;
+    uint64_t used_ns = e->used_ns;
+    e->warm = false;
+    struct troupe_bytes saved = is_new ? troupe_bytes(NULL, 0) : row->state;
+    e->version = e->saved = row == NULL ? 0 : row->version;
+    numbers__start(es, e, purged);
+    e->absent = is_new;
+    context__open(&ctx, es, e, NULL);
+    uint32_t version = 0;
+    struct troupe_bytes window = troupe_bytes(NULL, 0);
+    int rc = row == NULL ? 0 : state_version__unseal(row->dedup, &version, &window);
+    if (rc == 0 && !is_new && version > ctx.kind->def->state_version) {
+        context__close(&ctx);
+        refuse_newer(es, e, version);
+        return;
+    }
+    struct dedup_time time = dedup_time(es, e);
+    if (is_new && time.window_ms < DEDUP_TOMBSTONE_MS)
+        time.window_ms = DEDUP_TOMBSTONE_MS;
+    if (rc == 0)
+        rc = row == NULL ? 0 : dedup_parse(&e->dedup, window, &time);
+    int plans_rc = row == NULL || rc != 0 ? 0 : planning__read(es, e, row->plans);
+    if (rc != 0) {
+        snprintf(ctx.crash, sizeof ctx.crash,
+                 "its window of request ids in the store is malformed");
+    } else if (plans_rc != 0) {
+        rc = plans_rc;
+        snprintf(ctx.crash, sizeof ctx.crash, "its plans in the store cannot be read: %s",
+                 troupe_error_text(rc));
+    } else if (!is_new) {
+        rc = state_version__upgrade(&ctx, version, &saved);
+    }
+    if (rc == 0) {
+        rc = entity__run_start(&ctx, saved, is_new);
+        if (rc != 0 && ctx.crash[0] == '\0')
+            snprintf(ctx.crash, sizeof ctx.crash, "start refuses its saved state (%d)", rc);
+    }
+    if (rc == 0) {
+        set_active(es, e, saved.len);
+        if (e->extra != NULL)
+            e->extra->damaged = false;
+        planning__started(es, e);
+        if (warm) { /* nobody has used it now */
+            es->warmed_n++;
+            e->used_ns = used_ns;
+            timers__rearm(es, e);
+        }
+        show_view(&ctx);
+        while (!list_is_empty(&ctx.letters))
+            gate__post(es, e, LIST_ENTRY(list_pop(&ctx.letters), struct message, link));
+        context__close(&ctx);
+        if (es->kinds->all[e->kind].worker != NULL)
+            errands__want(es, e);
+        run_mailbox(es, e);
+        return;
+    }
+    char why[sizeof ctx.crash];
+    memcpy(why, ctx.crash, sizeof why);
+    context__close(&ctx);
+    e->state = NULL;                    /* start frees what it made when it fails */
+    if (warm && entity__abandon(es, e)) /* nobody has asked for it: its first call will tell */
+        return;
+    struct entity_extra *x = entity__extra(e);
+    if (x != NULL)
+        x->damaged = !is_new;
+    entity__crash(es, e, why);
+}
+
+bool entity__build(struct entities *es, uint8_t kind, uint64_t hash,
+                   const Troupe__Peer__Entity *from, uint64_t used_ns, uint64_t dirty_ns,
+                   bool failed_over)
+{
+    struct troupe_bytes id = troupe_bytes(from->id.data, from->id.len);
+    struct entity *e = evict__is_full(es) ? NULL : entity__new(es, kind, hash, id);
+    if (e == NULL)
+        return false;
+    INVARIANT(!ownership_is_held(es->ownership, entity__pid(es, e)));
+    list_remove(&e->ready); /* not to be loaded */
+    struct troupe_ctx ctx;
+    struct troupe_bytes saved = troupe_bytes(from->state.data, from->state.len);
+    e->version = from->version;
+    e->absent = from->absent || e->version == 0;
+    e->transient = from->transient;
+    e->purged = from->purged;
+    e->saved = e->durable = from->saved;
+    e->used_ns = used_ns;
+    e->dirty_ns = dirty_ns;
+    if (e->version > 0 && save__may_be_lost(es, dirty_ns, failed_over)) {
+        e->saved -= entity__is_clean(e); /* its giver does not know of the failover yet */
+        e->durable = e->version;
+    }
+    es->dirty_n += !entity__is_clean(e);
+    context__open(&ctx, es, e, NULL);
+    ctx.callable = false;
+    ctx.starts = true;
+    uint32_t version;
+    struct dedup_time time = dedup_time(es, e);
+    struct troupe_bytes sealed = troupe_bytes(from->dedup.data, from->dedup.len), window;
+    bool good = state_version__unseal(sealed, &version, &window) == 0 &&
+                dedup_parse(&e->dedup, window, &time) == 0 &&
+                planning__read(es, e, troupe_bytes(from->plans.data, from->plans.len)) == 0 &&
+                state_version__upgrade(&ctx, version, &saved) == 0 &&
+                entity__run_start(&ctx, saved, false) == 0;
+    if (good)
+        show_view(&ctx);
+    context__close(&ctx);
+    if (!good) {
+        e->state = NULL;
+        entity__remove(es, e);
+        return false;
+    }
+    if (e->durable > e->saved)
+        planning__unsave(e);
+    set_active(es, e, saved.len);
+    e->used_ns = used_ns;
+    return true;
+}

@@ -1,0 +1,81 @@
+/* An entity stops: persisted first, always. */
+#include "node/entities/entities_impl.h"
+#include "node/entities/tables/keeper.h"
+
+/* The entity keeps its memory until its keeper is settled: see keeper.h. */
+static void stop_to_give_back(struct entities *es, struct entity *e)
+{
+    INVARIANT(!e->loading);
+    if (e->phase == ENTITY_ACTIVE)
+        entity__move(es, e, ENTITY_STOPPING);
+    e->moving = true;
+    list_remove(&e->ready);
+    list_push(&es->keepers->stopped, &e->ready);
+}
+
+bool entity__try_stop(struct entities *es, struct entity *e, enum troupe_stop_reason reason)
+{
+    INVARIANT(e->phase == ENTITY_ACTIVE || e->phase == ENTITY_STOPPING);
+    if (!entity__is_clean(e) || e->saving != 0 || !list_is_empty(&e->gate))
+        return false;
+    if (entity__quarantine_stopped(es, e))
+        return false;
+    if (e->moving || (list_is_empty(&e->mailbox) && es->self->phase == RUNTIME_SERVING &&
+                      keeper__is_loose(es, e))) {
+        stop_to_give_back(es, e);
+        return false;
+    }
+    if (list_is_empty(&e->mailbox)) {
+        entity__end_state(es, e, reason);
+        entity__remove(es, e);
+        return true;
+    }
+    entity__forget_state(es, e, reason);
+    entity__load(es, e);
+    return false;
+}
+
+void entity__stop_soon(struct entities *es, struct entity *e)
+{
+    if (e->phase != ENTITY_ACTIVE)
+        return;
+    entity__move(es, e, ENTITY_STOPPING);
+    if (!entity__is_clean(e)) {
+        save__want_soon(es, e);
+        return;
+    }
+    list_remove(&e->ready); /* the entity may wait for a read of its tables */
+    list_push(&es->stop_queue, &e->ready);
+}
+
+void entity__end_visit(struct entities *es, struct entity *e)
+{
+    if (e->stop_idle && list_is_empty(&e->mailbox))
+        entity__stop_soon(es, e);
+}
+
+void entities_reap(struct entities *es)
+{
+    struct list *node;
+    if (es->breaker_stops)
+        breaker__stop(es);
+    while ((node = list_pop(&es->stop_queue)) != NULL)
+        entity__try_stop(es, LIST_ENTRY(node, struct entity, ready), TROUPE_STOP_REQUEST);
+}
+
+bool entity__abandon(struct entities *es, struct entity *e)
+{
+    INVARIANT(e->phase == ENTITY_LOADING && !e->loading);
+    if (!list_is_empty(&e->mailbox) || e->extra != NULL || e->saving != 0 || e->warm || e->woken)
+        return false;
+    entity__remove(es, e);
+    return true;
+}
+
+void entity__end(struct entities *es, struct entity *e)
+{
+    INVARIANT(entity__is_clean(e) && e->saving == 0 && !e->loading);
+    entity__end_state(es, e, TROUPE_STOP_SHUTDOWN);
+    list_remove(&e->ready);
+    entity__remove(es, e);
+}

@@ -1,0 +1,121 @@
+/* Entities with changes that are not persisted yet, and when it is their turn: those that somebody
+ * waits for, those whose change is old enough, and, oldest first, the others. */
+#include "node/entities/copies/copies_impl.h"
+#include "node/entities/copies/trail.h"
+
+uint32_t dirty__low_ms(const struct entities *es)
+{
+    return (uint32_t)(es->fx->now.mono_ns / NS_PER_MS);
+}
+
+/* Where a dirty entity waits for its turn. Not while it is being saved: the end of that puts it
+ * here again. */
+void save__enqueue(struct entities *es, struct entity *e)
+{
+    INVARIANT(!entity__is_clean(e));
+    if (e->saving != 0)
+        return;
+    list_remove(&e->ready);
+    e->waiting_ms = dirty__low_ms(es);
+    if (e->locked)
+        list_push(&es->locked.queue, &e->ready);
+    else if ((e->durable > e->saved && !e->late) || copies__is_due(e))
+        list_push(&es->durable_queue, &e->ready);
+    else if (e->late || e->phase != ENTITY_ACTIVE || e->stop_idle ||
+             es->self->phase == RUNTIME_STOPPING)
+        list_push(&es->due_queue, &e->ready);
+    else
+        list_push(&es->kinds->all[e->kind].dirty, &e->ready);
+}
+
+void locked__over(struct entities *es, struct entity *e)
+{
+    if (!e->locked)
+        return;
+    INVARIANT(es->locked.n > 0);
+    es->locked.n--;
+    e->locked = e->told = false;
+}
+
+void save__changed(struct entities *es, struct entity *e, bool durable)
+{
+    bool was_clean = entity__is_clean(e), was_waited_for = e->durable > e->saved;
+    bool is_oldest = was_clean || e->version == e->saving; /* of what no save has */
+    if (e->skips)
+        numbers__skip(es, e);
+    e->version++;
+    if (!durable && es->trailing != NULL)
+        durable = !trail__changed(es, e);
+    if (was_clean)
+        es->dirty_n++;
+    if (is_oldest)
+        e->dirty_ns = es->fx->now.mono_ns;
+    if (durable)
+        e->durable = e->version;
+    if (was_clean || (durable && !was_waited_for))
+        save__enqueue(es, e);
+}
+
+void save__want_durable(struct entities *es, struct entity *e)
+{
+    INVARIANT(!entity__is_clean(e));
+    bool was_waited_for = e->durable > e->saved;
+    e->durable = e->version;
+    if (!was_waited_for)
+        save__enqueue(es, e);
+}
+
+void save__want_soon(struct entities *es, struct entity *e)
+{
+    INVARIANT(!entity__is_clean(e));
+    if (e->saving != 0 || e->durable > e->saved || e->locked || copies__is_due(e))
+        return;
+    list_remove(&e->ready);
+    list_push(&es->due_queue, &e->ready);
+}
+
+void save__want_first(struct entities *es, struct entity *e)
+{
+    INVARIANT(!entity__is_clean(e));
+    if (e->saving != 0 || (e->durable > e->saved && !e->late) || e->locked)
+        return;
+    list_remove(&e->ready);
+    list_push(es->due_queue.next, &e->ready);
+}
+
+void entities_persist_all(struct entities *es)
+{
+    for (size_t i = 0; i < es->kinds->n; i++)
+        list_splice(&es->due_queue, &es->kinds->all[i].dirty);
+}
+
+/* How long before its interval is over a change becomes due: the time the backlog takes, twice
+ * over. */
+static uint64_t lead_ns(const struct entities *es, uint64_t interval_ns)
+{
+    uint64_t rows_per_s = es->rows_per_s > 0 ? es->rows_per_s : 5000;
+    uint64_t backlog_ns = es->dirty_n * (2 * NS_PER_S / rows_per_s);
+    uint64_t least = interval_ns / 10, most = interval_ns * 8 / 10;
+    uint64_t lead = least + backlog_ns;
+    return lead < most ? lead : most;
+}
+
+uint64_t dirty__due_ns(const struct entities *es, const struct kind *k, const struct entity *e)
+{
+    uint64_t interval_ns = k->options.persist_interval_ms * NS_PER_MS;
+    return e->dirty_ns + interval_ns - lead_ns(es, interval_ns);
+}
+
+void save__tick(struct entities *es)
+{
+    for (size_t i = 0; i < es->kinds->n; i++) {
+        struct kind *k = &es->kinds->all[i];
+        while (!list_is_empty(&k->dirty)) {
+            struct entity *e = LIST_ENTRY(k->dirty.next, struct entity, ready);
+            if (dirty__due_ns(es, k, e) > es->fx->now.mono_ns)
+                break;
+            list_remove(&e->ready);
+            list_push(&es->due_queue, &e->ready);
+        }
+    }
+}

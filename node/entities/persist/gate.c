@@ -1,0 +1,157 @@
+/* Output gates: a reply or a letter of an entity with uncommitted durable changes waits in its gate
+ * until the highest version it could have seen is committed (ARCHITECTURE.md). Because whole states
+ * are saved, one commit settles all versions up to its own. For changes at level `replica` a
+ * backup's word will do (copies.h). The gate is one queue: nothing overtakes its head. */
+#include <stdlib.h>
+
+#include "node/entities/copies/copies_impl.h"
+
+void gate__post(struct entities *es, const struct entity *e, struct message *m)
+{
+    if (es->watch == NULL || !es->watch->takes(es->watch->data, e, letter_of(m)))
+        calls_post(es->calls, m);
+}
+
+/* Nothing holds the output back any more. What it tells of may still be younger than the commit it
+ * waited for. */
+static void let_out(struct entities *es, struct entity *e, struct message *m)
+{
+    if (message_is_view(m)) {
+        view__show(es, e, letter_of(m));
+        return;
+    }
+    if (m->type != MESSAGE_REQUEST) {
+        gate__post(es, e, m);
+        return;
+    }
+    struct rpc_result *result = &m->request->reply.results[m->index];
+    if (m->durable && result->version > e->saved) /* the saved version has the change */
+        result->version = e->saved;
+    result->ack = result->version <= e->saved ? TROUPE_ACK_DURABLE : TROUPE_ACK_MEMORY;
+    if (result->ack == TROUPE_ACK_MEMORY && copies__is_safe(e, result->version)) {
+        result->ack = TROUPE_ACK_REPLICA;
+        es->copies->replies_n += m->ack == TROUPE_ACK_REPLICA;
+    }
+    request_complete(es->calls, m);
+}
+
+static inline bool is_open(const struct entity *e)
+{
+    return e->durable <= e->saved && (!e->has_copy || copies__is_safe(e, e->copy->wanted));
+}
+
+void save__output(struct entities *es, struct entity *e, struct message *m)
+{
+    if (is_open(e)) {
+        let_out(es, e, m);
+        return;
+    }
+    if (e->late) { /* not any more: somebody waits */
+        e->late = false;
+        save__enqueue(es, e);
+    }
+    uint64_t commit = e->durable > e->saved ? e->durable : e->saved, wanted = copies__wanted(e);
+    message_gate(es->calls, m, &e->gate, wanted > commit ? wanted : commit);
+    if (wanted > commit)
+        m->gate_slack = wanted - commit < UINT32_MAX ? (uint32_t)(wanted - commit) : UINT32_MAX;
+}
+
+/* A view that waits for the same commit is replaced where it stands, so that an entity keeps few of
+ * them, however many calls a commit has. Its commit cannot have been taken yet if it is not the one
+ * under way; the next one has both changes. Not so with copies: each view has its own level. */
+void view__output(struct entities *es, struct entity *e, struct letter *view)
+{
+    struct letter *waiting = e->extra->gated_view;
+    bool gated = !is_open(e);
+    if (gated && !e->has_copy && waiting != NULL && waiting->m.gate_version > e->saving) {
+        message_gate(es->calls, &view->m, &waiting->m.link, waiting->m.gate_version);
+        message_unlink(es->calls, &waiting->m);
+        letter_free(waiting);
+    } else {
+        save__output(es, e, &view->m);
+    }
+    e->extra->gated_view = gated ? view : NULL;
+}
+
+void gate__pass(struct entities *es, struct entity *e, uint32_t committing_at)
+{
+    while (!list_is_empty(&e->gate)) {
+        struct message *m = LIST_ENTRY(e->gate.next, struct message, link);
+        if (m->gate_version - m->gate_slack > e->saved || !copies__is_safe(e, m->gate_version))
+            break;
+        message_unlink(es->calls, m);
+        m->committing_at = committing_at;
+        let_out(es, e, m);
+    }
+}
+
+void gate__open(struct entities *es, struct entity *e)
+{
+    if (e->has_copy)
+        copies__saved(es, e);
+    gate__pass(es, e, message_ticks(es->committed_ns));
+}
+
+static void abort_output(struct entities *es, struct message *m, enum troupe_status status,
+                         const char *why)
+{
+    message_unlink(es->calls, m);
+    if (m->unsure) /* what is lost here need not be all of it */
+        status = TROUPE_UNKNOWN;
+    if (m->type == MESSAGE_REQUEST) {
+        m->executed = false;
+        request_finish(es->calls, m, status, troupe_bytes(NULL, 0), troupe_bytes_of(why));
+        return;
+    }
+    struct letter *l = letter_of(m);
+    if (m->type == MESSAGE_REPLY) { /* whoever waits for it learns that it came to nothing */
+        struct letter *reply = letter_new(es->calls, MESSAGE_REPLY, m->kind, 0, m->hash, l->id,
+                                          troupe_bytes_of(why), troupe_bytes(NULL, 0));
+        if (reply != NULL) {
+            reply->status = (uint8_t)status;
+            reply->call_id = l->call_id;
+            reply->m.sent = m->sent;
+            calls_post(es->calls, &reply->m);
+        }
+    }
+    letter_free(l);
+}
+
+/* Returns whether what the message tells is kept, which it is if that version is: it waits for the
+ * version, and knows of no younger change. */
+static bool is_kept(const struct message *m, uint64_t version)
+{
+    if (m->gate_version > version)
+        return false;
+    return m->type != MESSAGE_REQUEST || m->request->reply.results[m->index].version <= version;
+}
+
+void save__abort_gate(struct entities *es, struct entity *e, uint64_t version,
+                      enum troupe_status status, const char *why)
+{
+    struct list kept;
+    list_init(&kept);
+    struct list *node;
+    while ((node = list_pop(&e->gate)) != NULL) {
+        struct message *m = LIST_ENTRY(node, struct message, link);
+        if (is_kept(m, version)) {
+            list_push(&kept, node);
+            continue;
+        }
+        view__aborted(e, m);
+        abort_output(es, m, status, why);
+    }
+    list_splice(&e->gate, &kept);
+}
+
+/* The change on its way to the store may still be kept, as is one that has left for a backup; what
+ * is newer is lost. */
+void save__abort_crashed(struct entities *es, struct entity *e)
+{
+    uint64_t kept = e->saving > copies__offered(e) ? e->saving : copies__offered(e);
+    save__abort_gate(es, e, kept, e->unsure ? TROUPE_UNKNOWN : TROUPE_ABORTED,
+                     e->unsure ? "the entity crashed while the commit's outcome was unknown: retry "
+                                 "with the same request id"
+                               : "the entity crashed before this was persisted: retry with the "
+                                 "same request id");
+}

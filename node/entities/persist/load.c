@@ -1,0 +1,332 @@
+/* Batched loads: entities that are to start gather in a queue, and each flush asks the store for as
+ * many at once as a load may have. While the store fails, they stay in the queue and their calls
+ * wait for their deadlines.
+ *
+ * A load belongs to the epochs at which its partitions were ours when it was sent. Its answer may
+ * come after a partition was lost and won again, and another node have written in between; or after
+ * the store has failed over, and tell of what is no more. Such a row is not used: it is asked for
+ * again.
+ *
+ * A row that the store cannot read, as on a damaged page, spoils its load. So the load is asked for
+ * by halves (batch_size.c) until that row stands alone. Its entity is left alone for a while. */
+#include <stdlib.h>
+
+#include "node/entities/admin/purge.h"
+#include "node/entities/copies/copies_impl.h"
+#include "node/entities/tables/tables_in.h"
+
+/* Entities that were dropped meanwhile are in no table: nobody else knows them. */
+static void load_free_dropped(struct entities *es, const struct load_batch *b)
+{
+    for (uint32_t i = b->done_n; b->used && i < b->keys_n; i++) {
+        if (b->entities[i]->phase == ENTITY_DROPPED)
+            entity__free(es, b->entities[i]);
+    }
+}
+
+void load__close(struct entities *es)
+{
+    for (uint32_t i = 0; es->loads != NULL && i < es->self->config.loads_in_flight_max; i++) {
+        load_free_dropped(es, &es->loads[i]);
+        arena_close(&es->loads[i].arena);
+        free(es->loads[i].keys);
+        free(es->loads[i].epochs);
+        free(es->loads[i].entities);
+    }
+    free(es->loads);
+    tables_in__close(es);
+}
+
+/* A purge may still remove it: it waits outside of the queue until that is over. */
+static bool load_is_held(struct entities *es, struct entity *e)
+{
+    if (!purge__holds(es, e))
+        return false;
+    if (e->warm) { /* nobody waits for it */
+        warm__loaded(es, e, NULL);
+        entity__abandon(es, e);
+    }
+    return true;
+}
+
+/* Up to a batch of entities out of the queue. Those whose partition is not ours at present wait
+ * outside of it until it is won again or dropped. */
+static uint32_t load_fill(struct entities *es, struct load_batch *b)
+{
+    uint32_t n = 0;
+    struct list *node;
+    while (n < es->load_window && (node = list_pop(&es->load_queue)) != NULL) {
+        struct entity *e = LIST_ENTRY(node, struct entity, ready);
+        INVARIANT(e->phase == ENTITY_LOADING && !e->loading && e->saving == 0);
+        uint32_t pid = entity__pid(es, e);
+        if (entity__abandon(es, e) || !ownership_is_owned(es->ownership, pid) ||
+            load_is_held(es, e))
+            continue;
+        e->loading = true;
+        b->entities[n] = e;
+        b->epochs[n] = es->ownership->entries[pid].epoch;
+        b->keys[n] = (struct store_key){
+            .pid = pid, .kind = es->kinds->all[e->kind].name, .id = {e->id, e->id_len}};
+        n++;
+    }
+    return n;
+}
+
+/* Asks for what is not settled yet, or the first part of it. */
+static void load_send(struct entities *es, struct load_batch *b, uint32_t window)
+{
+    INVARIANT(b->used && !b->came && window > 0 && b->done_n + window <= b->keys_n);
+    b->from = b->done_n;
+    b->window = window;
+    b->sent_ns = es->fx->now.mono_ns;
+    arena_reset(&b->arena);
+    b->request = (struct store_request){.data = es, .op = STORE_LOAD, .arena = &b->arena};
+    b->request.u.load = (struct store_load){
+        .keys = b->keys + b->from, .keys_n = window, .mark_secret = purge__mark_secret(es)};
+    effects_submit(es->fx, &b->request, &b->callback);
+}
+
+void load__flush(struct entities *es)
+{
+    tables_in__flush(es);
+    if (es->self->phase != RUNTIME_SERVING || es->fx->now.mono_ns < es->load_retry_ns)
+        return;
+    for (uint32_t i = 0;
+         i < es->self->config.loads_in_flight_max && !list_is_empty(&es->load_queue); i++) {
+        struct load_batch *b = &es->loads[i];
+        if (b->used || (b->keys_n = load_fill(es, b)) == 0)
+            continue;
+        b->used = true;
+        b->done_n = b->refused_n = 0;
+        load_send(es, b, b->keys_n);
+    }
+}
+
+uint64_t load__next_ns(const struct entities *es)
+{
+    bool waits = !list_is_empty(&es->load_queue) && es->load_retry_ns > es->fx->now.mono_ns;
+    uint64_t tables_ns = tables_in__next_ns(es);
+    return waits && es->load_retry_ns < tables_ns ? es->load_retry_ns : tables_ns;
+}
+
+static bool has_batch(const struct entities *es)
+{
+    for (uint32_t i = 0; i < es->self->config.loads_in_flight_max; i++) {
+        if (es->loads[i].used)
+            return true;
+    }
+    return false;
+}
+
+bool load_is_wanted(const struct entities *es)
+{
+    return has_batch(es) || !list_is_empty(&es->load_queue);
+}
+
+bool load__is_out(const struct entities *es)
+{
+    return has_batch(es) || tables_in__is_out(es);
+}
+
+uint64_t load_sent_ns(const struct entities *es)
+{
+    uint64_t oldest = 0;
+    for (uint32_t i = 0; i < es->self->config.loads_in_flight_max; i++) {
+        const struct load_batch *b = &es->loads[i];
+        if (b->used && !b->came && (oldest == 0 || b->sent_ns < oldest))
+            oldest = b->sent_ns;
+    }
+    return oldest;
+}
+
+bool load__has_room(const struct entities *es)
+{
+    uint32_t free_n = 0;
+    for (uint32_t i = 0; i < es->self->config.loads_in_flight_max; i++)
+        free_n += !es->loads[i].used;
+    return list_is_empty(&es->load_queue) && es->fx->now.mono_ns >= es->load_retry_ns &&
+           (free_n > 1 || free_n == es->self->config.loads_in_flight_max);
+}
+
+/* Puts what is not settled back into the queue. */
+static void load_return(struct entities *es, struct load_batch *b)
+{
+    b->used = false;
+    for (; b->done_n < b->keys_n; b->done_n++) {
+        struct entity *e = b->entities[b->done_n];
+        e->loading = false;
+        if (e->warm)
+            warm__load_failed(es, e);
+        if (e->phase == ENTITY_DROPPED)
+            entity__free(es, e);
+        else
+            entity__load(es, e);
+    }
+}
+
+/* Tries again after a while: the store did not answer. */
+static void load_failed(struct entities *es, struct load_batch *b)
+{
+    es->load_retry_ns = es->fx->now.mono_ns + effects_backoff(es->fx, es->load_failures++);
+    load_return(es, b);
+}
+
+/* Goes on with what is left of the batch, if there is something. Bad rows may lie side by side, so
+ * it takes twice as many as before, not all. */
+static void load_go_on(struct entities *es, struct load_batch *b)
+{
+    uint32_t left = b->keys_n - b->done_n;
+    if (left == 0)
+        b->used = false;
+    else if (es->self->phase == RUNTIME_SERVING)
+        load_send(es, b, left / 2 < b->window ? left : b->window * 2);
+    else
+        load_return(es, b);
+}
+
+/* Back into the queue; what waits for it waits on. Or it goes, if nothing does. */
+static void load_again(struct entities *es, struct entity *e)
+{
+    if (e->warm)
+        warm__load_failed(es, e);
+    if (!entity__abandon(es, e))
+        entity__load(es, e);
+}
+
+/* blame: what is held against it, or NULL. */
+static void loaded(struct entities *es, struct entity *e, const struct store_row *row,
+                   const struct store_blame *blame, const struct store_mark *mark)
+{
+    bool good = !e->warm || warm__loaded(es, e, row);
+    if (blame != NULL && e->warm) /* not for nobody */
+        e->warm = good = false;
+    if (e->phase == ENTITY_DROPPED) {
+        entity__free(es, e);
+        return;
+    }
+    entity__forget_blame(e);
+    if ((!good && entity__abandon(es, e)) || tables_in__takes(es, e, row, blame, mark) ||
+        purge__keeps_away(es, e, row, mark != NULL))
+        return;
+    bool marked = mark != NULL && mark->epoch >= es->ownership->entries[entity__pid(es, e)].epoch;
+    if (blame == NULL || !blame__holds(es, e, blame))
+        entity__start(es, e, row, marked ? mark->version : 0);
+}
+
+/* Settles the first entity that is left of the batch: the store cannot read its row. */
+static void row_refused(struct entities *es, struct load_batch *b)
+{
+    struct entity *e = b->entities[b->done_n++];
+    e->loading = false;
+    if (e->warm)
+        warm__loaded(es, e, NULL); /* once is enough */
+    if (e->phase == ENTITY_DROPPED)
+        entity__free(es, e);
+    else if (!entity__abandon(es, e))
+        entity__unread(es, e, b->request.errmsg);
+}
+
+/* Looks for the row that the store cannot read. If it refuses one after the other, that is no row's
+ * fault, and there is no hurry. */
+static void load_refused(struct entities *es, struct load_batch *b)
+{
+    uint32_t window = b->window;
+    if (es->self->phase == RUNTIME_SERVING &&
+        window__cut(es, &window, b->sent_ns, &es->load_window)) {
+        load_send(es, b, window);
+        return;
+    }
+    if (b->window == 1)
+        row_refused(es, b);
+    if (++b->refused_n < WINDOW_REFUSED_MAX)
+        load_go_on(es, b);
+    else
+        load_failed(es, b);
+}
+
+/* Starts entities whose rows have come, as many as the turn has time for. */
+static void start_some(struct entities *es, struct load_batch *b)
+{
+    const struct store_load *load = &b->request.u.load;
+    uint32_t end = b->from + b->window;
+    while (b->done_n < end && turn_has_time(&es->fx->turn, TURN_STARTS, 1)) {
+        uint32_t at = b->done_n++, i = at - b->from;
+        struct entity *e = b->entities[at];
+        e->loading = false;
+        es->rows_loaded_n += load->found[i];
+        bool stands = es->self->phase == RUNTIME_SERVING &&
+                      ownership_is_owned(es->ownership, b->keys[at].pid) &&
+                      partition__stood(es, b->keys[at].pid, b->epochs[at], b->sent_ns);
+        if (e->phase != ENTITY_DROPPED && !stands)
+            load_again(es, e);
+        else
+            loaded(es, e, load->found[i] ? &load->rows[i] : NULL,
+                   load->blames == NULL ? NULL : load->blames[i],
+                   load->marks == NULL ? NULL : load->marks[i]);
+    }
+    if (b->done_n < end)
+        return;
+    b->came = false;
+    es->loads_came_n--;
+    load_go_on(es, b);
+}
+
+void load__go_on(struct entities *es)
+{
+    for (uint32_t i = 0; es->loads_came_n > 0 && i < es->self->config.loads_in_flight_max; i++) {
+        if (es->loads[i].came)
+            start_some(es, &es->loads[i]);
+    }
+    tables_in__go_on(es);
+}
+
+/* Smaller loads may do better if this one was too large, or one of its rows ends the server. */
+static void ask_for_less(struct entities *es, const struct load_batch *b)
+{
+    uint32_t window = b->window;
+    bool again = es->load_failures >= WINDOW_FAILURES_MAX;
+    if ((again || window__was_slow(es, b->sent_ns)) &&
+        window__cut(es, &window, b->sent_ns, &es->load_window) && window < es->load_window)
+        es->load_window = window;
+}
+
+static void done(void *owner, struct store_request *request)
+{
+    struct entities *es = owner;
+    struct load_batch *b = LIST_ENTRY(request, struct load_batch, request);
+    INVARIANT(b->used && !b->came);
+    if (request->error != 0 && window__is_refused(request)) {
+        load_refused(es, b);
+    } else if (request->error != 0) {
+        ask_for_less(es, b);
+        load_failed(es, b);
+    } else {
+        es->load_failures = 0;
+        es->load_retry_ns = 0;
+        window__grow(es, b->sent_ns, &es->load_window, es->self->config.load_keys_max);
+        b->refused_n = 0;
+        b->came = true;
+        es->loads_came_n++;
+        start_some(es, b);
+    }
+}
+
+int load__init(struct entities *es)
+{
+    uint32_t n = es->self->config.loads_in_flight_max, keys = es->self->config.load_keys_max;
+    es->load_window = keys;
+    es->loads = calloc(n, sizeof *es->loads);
+    if (es->loads == NULL)
+        return TROUPE_ENOMEM;
+    for (uint32_t i = 0; i < n; i++) {
+        struct load_batch *b = &es->loads[i];
+        arena_init(&b->arena, 256 << 10, 0);
+        b->callback = (struct store_callback){.done = done, .owner = es};
+        b->keys = calloc(keys, sizeof *b->keys);
+        b->epochs = calloc(keys, sizeof *b->epochs);
+        b->entities = calloc(keys, sizeof *b->entities);
+        if (b->keys == NULL || b->epochs == NULL || b->entities == NULL)
+            return TROUPE_ENOMEM;
+    }
+    return tables_in__init(es);
+}

@@ -1,0 +1,99 @@
+/* After a failover of the store: the copy of the data that took over may lack the last commits.
+ * What was committed lately, and is in memory, is written once more. A backup that was restored can
+ * be of any age: then all that is in memory is written again. The node goes on as soon as it has
+ * written what is recent. The rest is written when nobody waits for anything else, or when somebody
+ * asks for it, who is answered after its commit. */
+#include "node/entities/copies/copies_impl.h"
+#include "node/entities/copies/trail.h"
+#include "node/entities/plans/planning.h"
+
+enum { AGAIN_S = 60 }; /* what was committed so lately may be missing after a failover */
+
+static bool is_recent(uint64_t committed_ns, uint64_t now_ns)
+{
+    return committed_ns != 0 && now_ns - committed_ns <= AGAIN_S * NS_PER_S;
+}
+
+/* Writes the entity again, as its row may have gone back in time. To write the same version twice
+ * does no harm. */
+static void write_again(struct entities *es, struct entity *e)
+{
+    uint64_t now = es->fx->now.mono_ns;
+    bool recent = !entity__is_clean(e) || is_recent(e->dirty_ns, now);
+    e->given = 0;
+    if (entity__is_clean(e)) {
+        if (e->version == 0 || (!recent && !es->self->restored))
+            return;
+        e->saved = e->version - 1;
+        e->dirty_ns = now;
+        es->dirty_n++;
+    }
+    if (recent && !e->again && ownership_is_held(es->ownership, entity__pid(es, e))) {
+        e->again = true; /* else it is written when its partition is ours, if that ever comes */
+        es->again_n++;
+    }
+    planning__unsave(e);
+    e->durable = e->version; /* who sees it now waits until it is safe again */
+    e->late = !recent;
+    if (recent)
+        trail__renew(es, e);
+    save__enqueue(es, e);
+}
+
+bool save__may_be_lost(const struct entities *es, uint64_t committed_ns, bool failed_over)
+{
+    if (failed_over)
+        return es->self->restored || es->fx->now.mono_ns - committed_ns <= AGAIN_S * NS_PER_S;
+    return es->self->timeline_ns != 0 && committed_ns <= es->self->timeline_ns &&
+           es->self->timeline_ns - committed_ns <= AGAIN_S * NS_PER_S;
+}
+
+void entities_write_again(struct entities *es)
+{
+    for (uint32_t pid = 0; pid < es->self->config.partitions; pid++) {
+        const struct table *t = &es->partitions[pid];
+        copies__failed_over(es, pid);
+        for (uint32_t i = 0; i < table_slots(t); i++) {
+            struct entity *e = t->slots[i];
+            /* An entity that is on its way to the tables is written if it stays: see keeper.h. */
+            if (e != NULL && !e->loading &&
+                (e->phase == ENTITY_ACTIVE || e->phase == ENTITY_STOPPING))
+                write_again(es, e);
+        }
+    }
+}
+
+bool entities_are_writing_again(const struct entities *es)
+{
+    return es->again_n > 0;
+}
+
+void save__not_again(struct entities *es, struct entity *e)
+{
+    INVARIANT(es->again_n >= e->again);
+    es->again_n -= e->again;
+    e->again = false;
+}
+
+void save__go_on_without(struct entities *es, struct entity *e)
+{
+    if (!e->again || es->self->phase != RUNTIME_SUSPENDED)
+        return;
+    if (es->doubted_ns <= es->self->timeline_ns) {
+        es->doubted_ns = es->fx->now.mono_ns;
+        for (uint32_t pid = 0; pid < es->self->config.partitions; pid++)
+            ownership_note_loss(es->ownership, pid);
+    }
+    save__not_again(es, e);
+}
+
+bool partition_stop_writing_again(struct entities *es, uint32_t pid)
+{
+    const struct table *t = &es->partitions[pid];
+    uint64_t before = es->again_n;
+    for (uint32_t i = 0; es->again_n > 0 && i < table_slots(t); i++) {
+        if (t->slots[i] != NULL)
+            save__not_again(es, t->slots[i]);
+    }
+    return es->again_n < before;
+}

@@ -1,0 +1,373 @@
+/* Persistence. What handlers change is gathered into batches; a batch is one commit of the store.
+ *
+ * Two queues feed the batches: durable_queue, entities whose changes somebody waits for, and
+ * due_queue, entities whose changes are old enough, that are to stop, or that are flushed. A change
+ * that nobody waits for first rests in its kind's dirty list (oldest first) and becomes due early
+ * enough that the whole backlog is persisted within the kind's persist_interval (dirty.c). An
+ * entity is in one batch at a time. What the store answers is commit.c's. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/entities/copies/copies_impl.h"
+#include "node/entities/plans/planning.h"
+#include "node/entities/tables/keeper.h"
+#include "node/entities/tables/tables_out.h"
+
+enum { SAVE_FILL_MS = 20 }; /* for one commit */
+
+/* Entities that were dropped meanwhile are in no table: nobody else knows them. */
+static void save_free_dropped(struct entities *es, const struct save_batch *b)
+{
+    for (uint32_t i = b->done_n; b->used && i < b->rows_n; i++) {
+        struct entity *e = b->rows[i].data;
+        if (e->phase == ENTITY_DROPPED)
+            entity__free(es, e);
+    }
+}
+
+void save__close(struct entities *es)
+{
+    for (uint32_t i = 0; es->saves != NULL && i < es->self->config.saves_in_flight_max; i++) {
+        save_free_dropped(es, &es->saves[i]);
+        arena_close(&es->saves[i].arena);
+        arena_close(&es->saves[i].outputs);
+        free(es->saves[i].rows);
+    }
+    free(es->saves);
+}
+
+/* ---- capturing ---- */
+
+int save__make_row(struct entities *es, struct entity *e, struct arena *arena,
+                   struct store_row *row, char *why, size_t why_bytes)
+{
+    const struct kind *k = &es->kinds->all[e->kind];
+    uint32_t pid = entity__pid(es, e);
+    *row = (struct store_row){
+        .data = e,
+        .key = {.pid = pid, .kind = k->name, .id = {e->id, e->id_len}},
+        .epoch = es->ownership->entries[pid].epoch,
+        .version = e->version,
+        .stored = e->saved > 0,
+        .deleted = e->tombstone || e->absent, /* it may have plans to be seen to all the same */
+    };
+    int rc = row->deleted ? 0 : context__capture(es, e, arena, &row->state, why, why_bytes);
+    if (rc != 0)
+        return rc;
+    row->dedup = dedup_write(e->dedup, arena);
+    if (!row->deleted) /* of which nothing is read but the window */
+        row->dedup = state_version__seal(arena, errands__state_version(es, e), row->dedup);
+    if ((row->dedup.data == NULL && row->dedup.len > 0) ||
+        (k->map == 0 ? planning__write(e, arena, row) : keeper__write_plans(es, e, arena, row)) !=
+            0) {
+        snprintf(why, why_bytes, "out of memory while it was persisted");
+        return TROUPE_ENOMEM;
+    }
+    return 0;
+}
+
+int save__capture(struct entities *es, struct entity *e, struct arena *arena, struct store_row *row,
+                  char *why, size_t why_bytes)
+{
+    int rc = save__make_row(es, e, arena, row, why, why_bytes);
+    if (rc != 0)
+        return rc;
+    if (!row->deleted) {
+        e->transient = false; /* that is in the row, too */
+        entity__measure(es, e, row->state.len);
+        limit__saved(es, e, row->state.len);
+    }
+    return 0;
+}
+
+/* The next entity to persist, taken out of its queue; NULL when there is none. */
+static struct entity *next_entity(struct entities *es, const struct save_batch *b)
+{
+    struct list *node = list_pop(b->around ? &es->locked.queue : &es->durable_queue);
+    if (node == NULL && !b->around)
+        node = list_pop(&es->due_queue);
+    return node == NULL ? NULL : LIST_ENTRY(node, struct entity, ready);
+}
+
+/* States whose kind takes long to write them leave with several commits, so that the node has time
+ * for others in between. */
+static bool takes_long(const struct entities *es, const struct save_batch *b, uint64_t began_ns)
+{
+    const struct turn *turn = &es->fx->turn;
+    return b->rows_n > 0 && b->rows_n % turn_group(turn) == 0 &&
+           turn_clock_ns(turn) - began_ns >= SAVE_FILL_MS * NS_PER_MS;
+}
+
+static void save_fill(struct entities *es, struct save_batch *b)
+{
+    size_t bytes = 0;
+    struct entity *e;
+    uint64_t began_ns = turn_clock_ns(&es->fx->turn);
+    while (b->rows_n < es->self->config.save_rows_max && bytes < es->self->config.save_bytes_max &&
+           !takes_long(es, b, began_ns) && (e = next_entity(es, b)) != NULL) {
+        INVARIANT(e->saving == 0 && !entity__is_clean(e));
+        uint32_t pid = entity__pid(es, e);
+        if (!ownership_is_held(es->ownership, pid) || es->ownership->entries[pid].going)
+            continue; /* waits, in no queue, for its partition to be won again or dropped */
+        char why[160];
+        struct store_row *row = &b->rows[b->rows_n];
+        bool crashed = e->phase == ENTITY_CRASHED; /* a record is left of it: see copies.h */
+        int rc = crashed ? copies__row(es, e, &b->arena, row)
+                         : save__capture(es, e, &b->arena, row, why, sizeof why);
+        if (rc != 0 && crashed) { /* out of memory: with the locked rows, a little later */
+            list_push(&es->locked.queue, &e->ready);
+            break;
+        }
+        if (rc != 0) {
+            if (rc == TROUPE_ELIMIT)
+                entity__outgrown(es, e);
+            else
+                entity__crash(es, e, why);
+            continue;
+        }
+        if (save__is_at_risk(e) && e->dirty_ns < b->risk_ns)
+            b->risk_ns = e->dirty_ns;
+        e->saving = e->version;
+        e->late = false;
+        b->oldest_ns = e->dirty_ns < b->oldest_ns ? e->dirty_ns : b->oldest_ns;
+        b->rows_n++;
+        bytes += row->state.len + row->dedup.len + row->plans.len;
+    }
+}
+
+/* ---- sending ---- */
+
+/* The store may have failed over since the rows were made, and what it was told of plans before may
+ * be gone: it is told again. */
+static void tell_all(struct save_batch *b)
+{
+    for (uint32_t i = b->done_n; i < b->rows_n; i++)
+        b->rows[i].wake.changed = true;
+}
+
+static void send(struct entities *es, struct save_batch *b)
+{
+    INVARIANT(b->used && !b->out && b->window > 0 && b->done_n + b->window <= b->rows_n);
+    bool again = b->failures > 0 || b->done_n > 0 || b->uncertain_n > 0;
+    if (again)
+        tell_all(b);
+    tables_out__fill(es, b, again);
+    store_sort_rows(b->rows + b->done_n, b->window);
+    arena_reset(&b->outputs);
+    b->request = (struct store_request){.op = STORE_SAVE, .arena = &b->outputs};
+    b->request.u.save = (struct store_save){
+        .name = es->self->config.name,
+        .generation = es->self->generation,
+        .rows = b->rows + b->done_n,
+        .rows_n = b->window,
+        .around = b->around,
+    };
+    b->out = true;
+    b->sent_ns = es->fx->now.mono_ns;
+    effects_submit(es->fx, &b->request, &b->callback);
+}
+
+static struct save_batch *free_batch(struct entities *es)
+{
+    for (uint32_t i = 0; i < es->self->config.saves_in_flight_max; i++) {
+        if (!es->saves[i].used)
+            return &es->saves[i];
+    }
+    return NULL;
+}
+
+/* How many batches were sent a moment ago, and when there will be one fewer: UINT64_MAX if none. */
+static uint64_t away_ns(const struct entities *es, uint32_t *fresh_n)
+{
+    uint64_t until_ns = UINT64_MAX;
+    *fresh_n = 0;
+    for (uint32_t i = 0; i < es->self->config.saves_in_flight_max; i++) {
+        const struct save_batch *b = &es->saves[i];
+        uint64_t away = b->sent_ns + SAVE_AWAY_MS * NS_PER_MS;
+        if (!b->used || away <= es->fx->now.mono_ns)
+            continue;
+        ++*fresh_n;
+        until_ns = away < until_ns ? away : until_ns;
+    }
+    return until_ns;
+}
+
+/* Whether enough waits to justify one more commit in flight: small commits one after the other
+ * gather more in the end than many small ones at once. Not if one does not come back: it may have
+ * met a lock, or its connection hangs. */
+static bool is_worth_a_flight(const struct entities *es)
+{
+    uint32_t fresh_n, n = 0;
+    away_ns(es, &fresh_n);
+    uint32_t wanted = fresh_n * SAVE_ROWS_PER_FLIGHT;
+    const struct list *queues[] = {&es->durable_queue, &es->due_queue};
+    for (size_t q = 0; q < 2; q++) {
+        for (const struct list *l = queues[q]->next; l != queues[q] && n <= wanted; l = l->next)
+            n++;
+    }
+    return n > wanted;
+}
+
+static void begin_flight(struct entities *es, struct save_batch *b, bool around)
+{
+    b->rows_n = b->done_n = b->failures = 0;
+    b->uncertain_n = 0;
+    b->oldest_ns = b->risk_ns = UINT64_MAX;
+    b->moved_ns = es->fx->now.mono_ns;
+    b->around = around;
+    arena_reset(&b->arena);
+    save_fill(es, b);
+    if (b->rows_n == 0)
+        return;
+    b->used = true;
+    save__next_window(es, b);
+    es->saves_used++;
+    send(es, b);
+}
+
+void save__flush(struct entities *es)
+{
+    for (uint32_t i = 0; i < es->self->config.saves_in_flight_max; i++) {
+        struct save_batch *b = &es->saves[i];
+        if (b->used && !b->out && es->fx->now.mono_ns >= b->retry_ns)
+            send(es, b);
+    }
+    struct save_batch *b;
+    if (locked__is_due(es) && (b = free_batch(es)) != NULL) {
+        es->locked.retry_ns = es->fx->now.mono_ns + LOCKED_RETRY_MS * NS_PER_MS;
+        begin_flight(es, b, true);
+    }
+    while (is_worth_a_flight(es) && (b = free_batch(es)) != NULL)
+        begin_flight(es, b, false);
+}
+
+/* When what waits in a queue may go, if nothing comes back before. */
+static uint64_t next_flight_ns(const struct entities *es)
+{
+    uint64_t next = UINT64_MAX;
+    uint32_t fresh_n;
+    if (es->saves_used == es->self->config.saves_in_flight_max)
+        return next;
+    if (!list_is_empty(&es->durable_queue) || !list_is_empty(&es->due_queue))
+        next = away_ns(es, &fresh_n);
+    if (!list_is_empty(&es->locked.queue) && es->locked.retry_ns < next)
+        next = es->locked.retry_ns;
+    return next;
+}
+
+uint64_t save__next_ns(const struct entities *es)
+{
+    uint64_t next = next_flight_ns(es);
+    for (uint32_t i = 0; i < es->self->config.saves_in_flight_max; i++) {
+        const struct save_batch *b = &es->saves[i];
+        if (b->used && !b->out && b->retry_ns < next)
+            next = b->retry_ns;
+    }
+    for (size_t i = 0; i < es->kinds->n; i++) {
+        const struct kind *k = &es->kinds->all[i];
+        if (list_is_empty(&k->dirty))
+            continue;
+        uint64_t due = dirty__due_ns(es, k, LIST_ENTRY(k->dirty.next, struct entity, ready));
+        next = due < next ? due : next;
+    }
+    return next;
+}
+
+int save__init(struct entities *es)
+{
+    uint32_t n = es->self->config.saves_in_flight_max;
+    es->save_window = es->self->config.save_rows_max;
+    es->saves = calloc(n, sizeof *es->saves);
+    if (es->saves == NULL)
+        return TROUPE_ENOMEM;
+    for (uint32_t i = 0; i < n; i++) {
+        struct save_batch *b = &es->saves[i];
+        arena_init(&b->arena, 256 << 10, 0);
+        b->callback = (struct store_callback){.done = save__done, .owner = es};
+        arena_init(&b->outputs, 0, 0);
+        b->rows = calloc(es->self->config.save_rows_max, sizeof *b->rows);
+        if (b->rows == NULL)
+            return TROUPE_ENOMEM;
+    }
+    return 0;
+}
+
+bool save_is_out(const struct entities *es)
+{
+    return es->saves_used > 0;
+}
+
+uint64_t save_sent_ns(const struct entities *es)
+{
+    uint64_t oldest = 0;
+    for (uint32_t i = 0; i < es->self->config.saves_in_flight_max; i++) {
+        const struct save_batch *b = &es->saves[i];
+        if (b->out && (oldest == 0 || b->sent_ns < oldest))
+            oldest = b->sent_ns;
+    }
+    return oldest;
+}
+
+bool save_waits_for_partitions(const struct entities *es)
+{
+    return es->dirty_n > 0 && es->saves_used == 0;
+}
+
+/* Somebody waits for these: they were due as they came. */
+static uint64_t durable_due_ns(const struct entities *es)
+{
+    if (list_is_empty(&es->durable_queue))
+        return UINT64_MAX;
+    const struct entity *e = LIST_ENTRY(es->durable_queue.next, struct entity, ready);
+    return es->fx->now.mono_ns - (uint32_t)(dirty__low_ms(es) - e->waiting_ms) * NS_PER_MS;
+}
+
+uint64_t save__durable_wait_ms(const struct entities *es)
+{
+    uint64_t now_ns = es->fx->now.mono_ns, since = durable_due_ns(es);
+    if (!list_is_empty(&es->locked.queue)) {
+        const struct entity *e = LIST_ENTRY(es->locked.queue.next, struct entity, ready);
+        since = e->dirty_ns < since ? e->dirty_ns : since;
+    }
+    for (uint32_t i = 0; i < es->self->config.saves_in_flight_max; i++) {
+        const struct save_batch *b = &es->saves[i];
+        if (b->used && b->moved_ns < since)
+            since = b->moved_ns;
+    }
+    return since < now_ns ? (now_ns - since) / NS_PER_MS : 0;
+}
+
+bool save_fails_besides(const struct entities *es, const struct store_request *request)
+{
+    for (uint32_t i = 0; i < es->self->config.saves_in_flight_max; i++) {
+        const struct save_batch *b = &es->saves[i];
+        if (b->used && b->failures > 0 && &b->request != request)
+            return true;
+    }
+    return false;
+}
+
+/* The first of a queue, which is about the oldest. */
+static uint64_t queue_due_ns(const struct entities *es, const struct list *l)
+{
+    if (list_is_empty(l))
+        return UINT64_MAX;
+    const struct entity *e = LIST_ENTRY(l->next, struct entity, ready);
+    return e->dirty_ns + es->kinds->all[e->kind].options.persist_interval_ms * NS_PER_MS;
+}
+
+uint64_t save_due_ns(const struct entities *es)
+{
+    uint64_t due = durable_due_ns(es), other = queue_due_ns(es, &es->due_queue);
+    due = other < due ? other : due;
+    for (size_t i = 0; i < es->kinds->n; i++) {
+        other = queue_due_ns(es, &es->kinds->all[i].dirty);
+        due = other < due ? other : due;
+    }
+    for (uint32_t i = 0; i < es->self->config.saves_in_flight_max; i++) {
+        const struct save_batch *b = &es->saves[i];
+        if (b->used && b->moved_ns < due)
+            due = b->moved_ns;
+    }
+    return due == UINT64_MAX ? 0 : due;
+}

@@ -1,0 +1,64 @@
+/* Plans begin: they are read with the row, or made by a callback. See planning.h. */
+#include <stdlib.h>
+
+#include "node/entities/plans/planning.h"
+
+/* NULL: out of memory. */
+static struct planning *make(struct entity *e)
+{
+    struct entity_extra *x = entity__extra(e);
+    if (x != NULL && x->planning == NULL)
+        x->planning = calloc(1, sizeof *x->planning);
+    return x == NULL ? NULL : x->planning;
+}
+
+struct plans *planning__plans(struct entity *e)
+{
+    struct planning *g = make(e);
+    if (g != NULL && g->plans == NULL)
+        g->plans = plans_new();
+    return g == NULL ? NULL : g->plans;
+}
+
+int planning__read(struct entities *es, struct entity *e, struct troupe_bytes bytes)
+{
+    if (bytes.len == 0)
+        return 0;
+    struct planning *g = make(e);
+    if (g == NULL)
+        return TROUPE_ENOMEM;
+    INVARIANT(g->plans == NULL);
+    g->sure = false;
+    int rc = plans_parse(&g->plans, bytes);
+    if (rc == 0 && (g->plans->again || g->plans->sends_n > 0))
+        plans_note_again(g->plans, planning__stray(es, entity__pid(es, e))->at_ms);
+    return rc;
+}
+
+/* ---- callbacks ---- */
+
+/* Returns whether the handler has answered that it has done nothing. */
+static bool is_refusal(const struct troupe_ctx *ctx, int outcome)
+{
+    return outcome == TROUPE_UNCHANGED && ctx->m != NULL && ctx->status != TROUPE_OK;
+}
+
+int planning__conclude(struct troupe_ctx *ctx, int outcome)
+{
+    struct entity *e = ctx->e;
+    struct plans *p = entity__plans(e);
+    if (p == NULL)
+        return outcome;
+    struct planning *g = e->extra->planning;
+    if (g->tried_version == 0)
+        g->tried_version = e->version + 1;
+    if (is_refusal(ctx, outcome)) {
+        plans_undo(p);
+        return outcome;
+    }
+    if (outcome == TROUPE_DELETE)
+        plans_drop_reminders(p);
+    plans_keep(p, e->version + 1);
+    timers__rearm(ctx->es, e);
+    return outcome == TROUPE_DELETE ? outcome : TROUPE_DURABLE;
+}

@@ -1,0 +1,109 @@
+/* The plans of an entity as a part of it: written with its row, thought of when it might stop, and
+ * gone with its memory. See planning.h. */
+#include <stdlib.h>
+
+#include "node/entities/plans/planning.h"
+
+enum {
+    LOOK_AGAIN_MS = 3600000, /* clocks drift apart: a later time is looked at again after that */
+    STAYS_MS = 60000,        /* an entity that has plans for so soon is not stopped in between */
+};
+
+/* ---- with the row ---- */
+
+static bool is_told(const struct planning *g, const struct store_wake *wake)
+{
+    return g->sure && g->told.due_ms == wake->due_ms && g->told.reminders_n == wake->reminders_n &&
+           g->told.sends_n == wake->sends_n && g->told.parked_n == wake->parked_n;
+}
+
+int planning__write(struct entity *e, struct arena *arena, struct store_row *row)
+{
+    struct plans *p = entity__plans(e);
+    if (p == NULL)
+        return 0;
+    struct planning *g = e->extra->planning;
+    row->plans = plans_write(p, arena);
+    row->wake = plans_wake(p);
+    row->wake.changed = !is_told(g, &row->wake) || e->has_copy; /* a backup may write another */
+    g->telling = row->wake;
+    return row->plans.data == NULL && row->plans.len > 0 ? TROUPE_ENOMEM : 0;
+}
+
+void planning__unsave(struct entity *e)
+{
+    struct plans *p = entity__plans(e);
+    if (p == NULL)
+        return;
+    e->extra->planning->sure = false;
+    for (struct list *l = p->sends.next; l != &p->sends; l = l->next)
+        LIST_ENTRY(l, struct plan_send, link)->version = e->version;
+    for (struct list *l = p->settled.next; l != &p->settled; l = l->next)
+        LIST_ENTRY(l, struct plan_send, link)->version = e->version;
+}
+
+/* ---- in memory, and leaving it ---- */
+
+void planning__rest(struct entities *es, struct entity *e)
+{
+    const struct plans *p = entity__plans(e);
+    if (!e->woken || (p != NULL && plans_next_ms(p, UINT64_MAX) <= es->fx->now.wall_ms))
+        return;
+    e->woken = false;
+    es->woken_n--;
+}
+
+bool planning__is_busy(const struct entities *es, const struct entity *e)
+{
+    const struct plans *p = entity__plans(e);
+    uint64_t next_ms = p == NULL ? UINT64_MAX : plans_next_ms(p, UINT64_MAX);
+    return next_ms != UINT64_MAX && (next_ms <= es->fx->now.wall_ms + STAYS_MS || plans_out(p) > 0);
+}
+
+uint64_t planning__next_ns(const struct entities *es, const struct entity *e)
+{
+    const struct plans *p = entity__plans(e);
+    uint64_t next_ms = p == NULL ? UINT64_MAX : plans_next_ms(p, e->saved);
+    uint64_t now_ms = es->fx->now.wall_ms;
+    if (next_ms == UINT64_MAX || es->self->phase >= RUNTIME_STOPPING)
+        return UINT64_MAX;
+    uint64_t in_ms = next_ms > now_ms ? next_ms - now_ms : 0;
+    return es->fx->now.mono_ns + (in_ms < LOOK_AGAIN_MS ? in_ms : LOOK_AGAIN_MS) * NS_PER_MS;
+}
+
+/* Notes the entity's messages that may be on their way still, for whoever loads it again. */
+static void leave_strays(struct entities *es, const struct plans *p, uint32_t pid, bool are_out)
+{
+    struct stray *stray = planning__stray(es, pid);
+    uint64_t at_ms = are_out ? es->fx->now.mono_ns / NS_PER_MS : p->again ? p->again_ms : 0;
+    stray->at_ms = at_ms > stray->at_ms ? at_ms : stray->at_ms;
+}
+
+void planning__forget(struct entities *es, struct entity *e)
+{
+    struct plans *p = entity__plans(e);
+    if (p == NULL)
+        return;
+    uint32_t pid = entity__pid(es, e), out_n = plans_out(p);
+    uint64_t next_ms = plans_next_ms(p, UINT64_MAX);
+    const struct store_key key = {
+        .pid = pid, .kind = es->kinds->all[e->kind].name, .id = {e->id, e->id_len}};
+    INVARIANT(es->sends_out_n >= out_n);
+    es->sends_out_n -= out_n;
+    leave_strays(es, p, pid, out_n > 0);
+    plans_free(p);
+    e->extra->planning->plans = NULL;
+    e->extra->planning->sure = false; /* a save may be on its way still */
+    if (next_ms != UINT64_MAX && es->self->phase == RUNTIME_SERVING &&
+        ownership_is_owned(es->ownership, pid))
+        UPCALL(es->fx->upcalls, must_wake, &key, next_ms);
+}
+
+void planning__free(struct entity *e)
+{
+    if (e->extra == NULL || e->extra->planning == NULL)
+        return;
+    INVARIANT(e->extra->planning->plans == NULL);
+    free(e->extra->planning);
+    e->extra->planning = NULL;
+}

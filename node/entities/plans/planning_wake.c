@@ -1,0 +1,149 @@
+/* Plans are seen to: entities wake for them, reminders take their turns, sends leave. See
+ * planning.h.
+ */
+#include <stdlib.h>
+
+#include "node/entities/plans/planning.h"
+
+/* ---- waking ---- */
+
+enum entity_woken entities_wake(struct entities *es, const struct store_key *key)
+{
+    const struct kind *k = kinds_named(es->kinds, key->kind);
+    if (k == NULL || !k->open || k->breaker.tripped || evict__is_full(es))
+        return ENTITY_NOT_WOKEN;
+    uint8_t kind = (uint8_t)(k - es->kinds->all);
+    uint64_t hash = name_hash(key->kind, key->id);
+    struct entity *e = table_find(&es->partitions[key->pid], hash, kind, key->id);
+    if (e != NULL && e->phase == ENTITY_ACTIVE) /* the clock may have been set since it looked */
+        timers__rearm(es, e);
+    if (e != NULL && e->phase != ENTITY_QUARANTINED)
+        return ENTITY_AWAKE;
+    if (e != NULL && es->fx->now.mono_ns < e->extra->quarantined_until_ns)
+        return ENTITY_NOT_WOKEN;
+    if (e != NULL)
+        entity__load(es, e);
+    else
+        e = entity__new(es, kind, hash, key->id);
+    if (e == NULL)
+        return ENTITY_NOT_WOKEN;
+    e->woken = true;
+    es->woken_n++;
+    return ENTITY_AWAKE;
+}
+
+uint32_t entities_waking(const struct entities *es)
+{
+    return es->woken_n + es->sends_out_n / 16;
+}
+
+/* ---- starting, and after a save ---- */
+
+static uint64_t key_of(const struct plan_reminder *r)
+{
+    return name_hash(troupe_bytes_of("$reminder"), troupe_bytes_of(r->name));
+}
+
+static void count_failure(struct plans *p, uint64_t key, uint64_t now_ms)
+{
+    struct plan_send *s = plans_find_send(p, key);
+    if (s != NULL)
+        plans_send_failed(s, TROUPE_INTERNAL, now_ms);
+    for (struct list *l = p->reminders.next; l != &p->reminders; l = l->next) {
+        struct plan_reminder *r = LIST_ENTRY(l, struct plan_reminder, link);
+        if (key_of(r) == key)
+            plans_reminder_failed(r, now_ms);
+    }
+}
+
+void planning__started(struct entities *es, struct entity *e)
+{
+    struct plans *p = entity__plans(e);
+    if (p != NULL)
+        plans_mend_pauses(p, es->fx->now.wall_ms);
+    if (e->woken)
+        e->used_ns = 0; /* by nobody: when its plans are seen to, it is idle */
+    if (p != NULL && e->extra->planning->trying != 0) {
+        count_failure(p, e->extra->planning->trying, es->fx->now.wall_ms);
+        planning__try(e, 0);
+        save__changed(es, e, false);
+        save__want_soon(es, e);
+    }
+    planning__rest(es, e);
+    timers__rearm(es, e);
+}
+
+void planning__saved(struct entities *es, struct entity *e)
+{
+    if (entity__plans(e) == NULL)
+        return;
+    struct planning *g = e->extra->planning;
+    g->told = g->telling;
+    g->sure = true;
+    if (e->saved >= g->tried_version && g->tried_version != 0)
+        g->trying = g->tried_version = 0;
+    if (e->phase != ENTITY_ACTIVE)
+        return;
+    sending__settle(es, e);
+    sending__flush(es, e);
+    planning__rest(es, e);
+    timers__rearm(es, e);
+}
+
+/* ---- what is due ---- */
+
+/* The turn is in the plans when the callback runs; it is saved with what that changes. */
+static void remind(struct entities *es, struct entity *e, struct plan_reminder *r, uint64_t now_ms)
+{
+    struct plans *p = entity__plans(e);
+    bool done;
+    struct plan_turn turn = plans_turn(r, now_ms);
+    struct troupe_info info = {
+        .type = TROUPE_INFO_REMINDER,
+        .tag = r->tag,
+        .payload = r->payload,
+        .name = r->name,
+        .kind = "",
+        .method = "",
+        .due_ms = turn.due_ms,
+        .missed = turn.missed,
+    };
+    if (turn.call && !errands__may_tell(es, e, &info, r->behalf))
+        return;
+    plans_take_turn(p, r, now_ms, &done);
+    if (!turn.call) {
+        save__changed(es, e, false);
+        timers__rearm(es, e);
+        return;
+    }
+    planning__try(e, key_of(r));
+    es->reminded_n++;
+    handler__info(es, e, &info, r->behalf);
+    if (errands__has_undone(es)) {
+        plans_return_turn(p, r, &turn, done, es->fx->now.wall_ms);
+        save__changed(es, e, false);
+        timers__rearm(es, e);
+    } else if (done) { /* else it is in the plans, which may be gone */
+        free(r);
+    }
+}
+
+bool planning__wake(struct entities *es, struct entity *e)
+{
+    struct plans *p = entity__plans(e);
+    uint64_t now_ms = errands__now_ms(es, e);
+    if (p == NULL || es->self->phase != RUNTIME_SERVING)
+        return false;
+    plans_mend_pauses(p, now_ms);
+    uint32_t lost_n = plans_find_lost(p, now_ms);
+    es->sends_out_n -= lost_n;
+    if (lost_n > 0)
+        plans_note_again(p, es->fx->now.mono_ns / NS_PER_MS);
+    if (plans_number_due(p, now_ms, e->version + 1))
+        save__changed(es, e, true);
+    sending__flush(es, e);
+    struct plan_reminder *r = plans_due(p, now_ms);
+    if (r != NULL)
+        remind(es, e, r, now_ms);
+    return r != NULL;
+}

@@ -1,0 +1,121 @@
+/* The plans of one entity as a whole. What a callback changes can be taken back: what it has added
+ * is marked fresh, and what it has taken out waits in `gone`. */
+#include "node/entities/plans/plans.h"
+
+#include <stdlib.h>
+
+#include "common/base/invariant.h"
+
+struct plans *plans_new(void)
+{
+    struct plans *p = calloc(1, sizeof *p);
+    if (p == NULL)
+        return NULL;
+    list_init(&p->reminders);
+    list_init(&p->sends);
+    list_init(&p->gone);
+    list_init(&p->settled);
+    return p;
+}
+
+static void free_sends(struct list *l)
+{
+    struct list *node;
+    while ((node = list_pop(l)) != NULL)
+        free(LIST_ENTRY(node, struct plan_send, link));
+}
+
+void plans_free(struct plans *p)
+{
+    if (p == NULL)
+        return;
+    plans__free_reminders(&p->reminders);
+    plans__free_reminders(&p->gone);
+    free_sends(&p->sends);
+    free_sends(&p->settled);
+    free(p->receipts);
+    free(p);
+}
+
+bool plans_are_empty(const struct plans *p)
+{
+    return p->reminders_n == 0 && p->sends_n == 0 && p->last_sequence == 0 && p->receipts_n == 0 &&
+           p->receipts_from == 0;
+}
+
+void plans_drop_planned(struct plans *p)
+{
+    plans__free_reminders(&p->reminders);
+    free_sends(&p->sends);
+    p->reminders_n = p->sends_n = 0;
+    p->sends_bytes = 0;
+}
+
+uint64_t plans__pause_ms(uint32_t attempts, uint64_t least)
+{
+    INVARIANT(attempts > 0);
+    uint64_t ms = attempts > 20 ? PLAN_PAUSE_MS_MAX : least << (attempts - 1);
+    return ms < PLAN_PAUSE_MS_MAX ? ms : PLAN_PAUSE_MS_MAX;
+}
+
+/* ---- a callback ---- */
+
+void plans_keep(struct plans *p, uint64_t version)
+{
+    plans__free_reminders(&p->gone);
+    for (struct list *l = p->reminders.next; l != &p->reminders; l = l->next)
+        LIST_ENTRY(l, struct plan_reminder, link)->fresh = false;
+    for (struct list *l = p->sends.next; l != &p->sends; l = l->next) {
+        struct plan_send *s = LIST_ENTRY(l, struct plan_send, link);
+        if (s->fresh)
+            s->version = version;
+        s->fresh = false;
+    }
+}
+
+void plans_undo(struct plans *p)
+{
+    struct list *next;
+    for (struct list *l = p->reminders.next; l != &p->reminders; l = next) {
+        struct plan_reminder *r = LIST_ENTRY(l, struct plan_reminder, link);
+        next = l->next;
+        if (!r->fresh)
+            continue;
+        plans__take_reminder(p, r);
+        free(r);
+    }
+    while (!list_is_empty(&p->gone)) {
+        list_push(&p->reminders, list_pop(&p->gone));
+        p->reminders_n++;
+    }
+    for (struct list *l = p->sends.next; l != &p->sends; l = next) {
+        struct plan_send *s = LIST_ENTRY(l, struct plan_send, link);
+        next = l->next;
+        if (s->fresh)
+            plans_drop_send(p, s);
+    }
+}
+
+/* ---- when the entity must wake ---- */
+
+static uint64_t send_next_ms(const struct plans *p, const struct plan_send *s, uint64_t saved)
+{
+    if (s->out_until_ms != 0)
+        return s->out_until_ms;
+    bool waits = s->parked || s->version > saved || (s->sequence != 0 && plans__has_to_wait(p, s));
+    return waits ? UINT64_MAX : s->not_before_ms;
+}
+
+uint64_t plans_next_ms(const struct plans *p, uint64_t saved)
+{
+    uint64_t next = UINT64_MAX;
+    for (struct list *l = p->reminders.next; l != &p->reminders; l = l->next) {
+        uint64_t at = plans__reminder_next_ms(LIST_ENTRY(l, struct plan_reminder, link));
+        next = at < next ? at : next;
+    }
+    for (struct list *l = p->sends.next; l != &p->sends; l = l->next) {
+        uint64_t at = send_next_ms(p, LIST_ENTRY(l, struct plan_send, link), saved);
+        next = at < next ? at : next;
+    }
+    return next;
+}

@@ -1,0 +1,105 @@
+/* Durable sends come to their receiver, which executes each once: see planning.h. */
+#include "node/entities/plans/planning.h"
+
+/* Who has sent it, and which of its sends it is. */
+struct origin {
+    uint64_t sender, sequence;
+    bool again;
+};
+
+static struct origin origin_of(const struct message *m)
+{
+    if (m->type == MESSAGE_REQUEST) {
+        const struct rpc_call *call = &m->request->rpc->calls[m->index];
+        return (struct origin){call->sender, call->sequence, call->again};
+    }
+    const struct letter *l = (const struct letter *)(const void *)m;
+    return (struct origin){l->caller_hash, l->call_id, l->again};
+}
+
+static void answer_forgotten(struct troupe_ctx *ctx, uint64_t above)
+{
+    struct message *m = ctx->m;
+    ctx->status = TROUPE_OUT_OF_RANGE;
+    ctx->text = "this message is older than what the entity remembers: it may have been executed";
+    if (m->type == MESSAGE_REQUEST)
+        m->request->reply.results[m->index].sequence_from = above;
+    else
+        letter_of(m)->forgotten = above;
+}
+
+/* A sender tells with its next save that it will not ask again, which may take as long as its kind
+ * lets changes wait. An entity with very many senders cannot remember so much. */
+static void ask_to_settle(const struct troupe_ctx *ctx, const struct plans *p, uint64_t sequence)
+{
+    struct message *m = ctx->m;
+    if (p->receipts_n < RECEIPTS_MANY || ctx->status != TROUPE_OK)
+        return;
+    if (m->type == MESSAGE_REQUEST)
+        m->request->reply.results[m->index].sequence_from = sequence;
+    else
+        letter_of(m)->crowded = true;
+}
+
+bool receiving__knows(struct troupe_ctx *ctx)
+{
+    struct plans *p = entity__plans(ctx->e);
+    struct origin from = origin_of(ctx->m);
+    uint8_t status = 0;
+    uint64_t above;
+    if (p == NULL)
+        return false;
+    switch (plans_look(p, from.sender, from.sequence, from.again, ctx->es->fx->now.wall_ms, &status,
+                       &above)) {
+    case PLANS_NEW:
+        return false;
+    case PLANS_KNOWN:
+        ctx->status = (enum troupe_status)status;
+        if (status != TROUPE_OK)
+            ctx->text = "refused before";
+        ask_to_settle(ctx, p, from.sequence);
+        break;
+    case PLANS_FORGOTTEN:
+        answer_forgotten(ctx, above);
+        break;
+    case PLANS_FULL:
+        ctx->status = TROUPE_RESOURCE_EXHAUSTED;
+        ctx->text = "messages of too many senders are to be remembered already: later";
+        break;
+    }
+    return true;
+}
+
+bool receiving__has_answer(const struct entities *es, struct plans *p, const struct message *m)
+{
+    struct origin from = origin_of(m);
+    uint8_t status;
+    uint64_t above;
+    return p != NULL && plans_look(p, from.sender, from.sequence, from.again, es->fx->now.wall_ms,
+                                   &status, &above) != PLANS_NEW;
+}
+
+/* With a status that means "not now" it is to be executed again. */
+void receiving__note(struct troupe_ctx *ctx)
+{
+    struct entities *es = ctx->es;
+    struct origin from = origin_of(ctx->m);
+    /* One that is to be answered later is executed. */
+    uint8_t status =
+        ctx->status == (enum troupe_status)DEDUP_OWED ? TROUPE_OK : (uint8_t)ctx->status;
+    if (!sending__is_final((enum troupe_status)status))
+        return;
+    struct plans *p = planning__plans(ctx->e);
+    if (p == NULL || plans_note(p, from.sender, from.sequence, status, es->fx->now.wall_ms) != 0)
+        log_add(es->fx, RUNTIME_WARN, "out of memory: a durable send could not be remembered",
+                "entity", entity__name(es, ctx->e), NULL);
+    else
+        ask_to_settle(ctx, p, from.sequence);
+}
+
+void receiving__settled(const struct entities *es, struct entity *e, const struct letter *l)
+{
+    struct plans *p = entity__plans(e);
+    if (p != NULL)
+        plans_settle(p, l->caller_hash, l->call_id, l->again, es->fx->now.wall_ms);
+}

@@ -1,0 +1,152 @@
+/* The reminders of one entity: at most 64, so a list will do. See plans.h. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/invariant.h"
+#include "node/entities/plans/plans.h"
+#include "troupe/entity.h"
+
+void plans__free_reminders(struct list *l)
+{
+    struct list *node;
+    while ((node = list_pop(l)) != NULL)
+        free(LIST_ENTRY(node, struct plan_reminder, link));
+}
+
+struct plan_reminder *plans_find_reminder(const struct plans *p, struct troupe_bytes name)
+{
+    for (struct list *l = p->reminders.next; l != &p->reminders; l = l->next) {
+        struct plan_reminder *r = LIST_ENTRY(l, struct plan_reminder, link);
+        if (troupe_bytes_equal(troupe_bytes_of(r->name), name))
+            return r;
+    }
+    return NULL;
+}
+
+void plans__take_reminder(struct plans *p, struct plan_reminder *r)
+{
+    INVARIANT(p->reminders_n > 0);
+    list_remove(&r->link);
+    p->reminders_n--;
+}
+
+bool plans_cancel(struct plans *p, struct troupe_bytes name)
+{
+    struct plan_reminder *r = plans_find_reminder(p, name);
+    if (r == NULL)
+        return false;
+    plans__take_reminder(p, r);
+    if (r->fresh)
+        free(r);
+    else
+        list_push(&p->gone, &r->link);
+    return true;
+}
+
+int plans_remind(struct plans *p, struct troupe_bytes name, uint64_t due_ms, uint64_t period_ms,
+                 uint8_t catch_up, struct troupe_bytes payload, struct troupe_bytes behalf)
+{
+    INVARIANT(name.len > 0 && name.len <= PLAN_NAME_BYTES_MAX);
+    if (payload.len > PLAN_PAYLOAD_BYTES_MAX ||
+        (p->reminders_n >= REMINDERS_MAX && plans_find_reminder(p, name) == NULL))
+        return TROUPE_ELIMIT;
+    struct plan_reminder *r = calloc(1, sizeof *r + payload.len + behalf.len);
+    if (r == NULL)
+        return TROUPE_ENOMEM;
+    r->due_ms = due_ms;
+    r->period_ms = period_ms;
+    r->catch_up = catch_up;
+    r->fresh = true;
+    memcpy(r->name, name.data, name.len);
+    if (payload.len > 0)
+        memcpy(r->data, payload.data, payload.len);
+    r->payload = troupe_bytes(r->data, payload.len);
+    if (behalf.len > 0)
+        memcpy(r->data + payload.len, behalf.data, behalf.len);
+    r->behalf = troupe_bytes(r->data + payload.len, behalf.len);
+    plans_cancel(p, name);
+    list_push(&p->reminders, &r->link);
+    p->reminders_n++;
+    return 0;
+}
+
+uint64_t plans__reminder_next_ms(const struct plan_reminder *r)
+{
+    if (r->parked)
+        return UINT64_MAX;
+    return r->due_ms > r->not_before_ms ? r->due_ms : r->not_before_ms;
+}
+
+struct plan_reminder *plans_due(const struct plans *p, uint64_t now_ms)
+{
+    struct plan_reminder *first = NULL;
+    for (struct list *l = p->reminders.next; l != &p->reminders; l = l->next) {
+        struct plan_reminder *r = LIST_ENTRY(l, struct plan_reminder, link);
+        uint64_t next_ms = plans__reminder_next_ms(r);
+        if (next_ms <= now_ms && (first == NULL || next_ms < plans__reminder_next_ms(first)))
+            first = r;
+    }
+    return first;
+}
+
+struct plan_turn plans_turn(const struct plan_reminder *r, uint64_t now_ms)
+{
+    struct plan_turn turn = {.due_ms = r->due_ms, .attempts = r->attempts, .call = true};
+    if (r->period_ms == 0)
+        return turn;
+    uint64_t over = now_ms > r->due_ms ? (now_ms - r->due_ms) / r->period_ms : 0;
+    if (r->catch_up == TROUPE_CATCH_UP_EACH)
+        turn.missed = over > PLAN_TURNS_MAX ? over - PLAN_TURNS_MAX : 0;
+    else
+        turn.missed = over;
+    turn.call = r->catch_up != TROUPE_CATCH_UP_SKIP || over == 0;
+    turn.due_ms += turn.missed * r->period_ms;
+    return turn;
+}
+
+struct plan_turn plans_take_turn(struct plans *p, struct plan_reminder *r, uint64_t now_ms,
+                                 bool *done)
+{
+    struct plan_turn turn = plans_turn(r, now_ms);
+    *done = r->period_ms == 0;
+    r->attempts = 0;
+    r->not_before_ms = 0;
+    if (*done)
+        plans__take_reminder(p, r);
+    else
+        r->due_ms = turn.due_ms + r->period_ms;
+    return turn;
+}
+
+void plans_return_turn(struct plans *p, struct plan_reminder *r, const struct plan_turn *turn,
+                       bool done, uint64_t now_ms)
+{
+    if (done) {
+        list_push(&p->reminders, &r->link);
+        p->reminders_n++;
+    }
+    r->due_ms = turn->due_ms;
+    r->attempts = turn->attempts;
+    plans_reminder_failed(r, now_ms);
+}
+
+void plans_drop_reminders(struct plans *p)
+{
+    plans__free_reminders(&p->reminders);
+    plans__free_reminders(&p->gone);
+    p->reminders_n = 0;
+}
+
+void plans_reminder_failed(struct plan_reminder *r, uint64_t now_ms)
+{
+    r->attempts++;
+    r->parked = r->attempts >= PLAN_ATTEMPTS_MAX;
+    r->not_before_ms = now_ms + plans__pause_ms(r->attempts, PLAN_PAUSE_MS_MIN);
+}
+
+void plans_retry_reminder(struct plan_reminder *r)
+{
+    r->parked = false;
+    r->attempts = 0;
+    r->not_before_ms = 0;
+}

@@ -1,0 +1,163 @@
+/* What becomes of a durable send when it is answered: see planning.h. */
+#include <stdlib.h>
+
+#include "node/entities/plans/planning.h"
+
+/* What an attempt came to. */
+enum verdict {
+    EXECUTED,
+    NOT_NOW,
+    UNSURE, /* not now, or it was executed */
+    FAULT,  /* not now, and not for ever */
+    REFUSED,
+    FORGOTTEN, /* nobody knows any more whether it was executed */
+};
+
+static enum verdict judge(const struct letter *reply)
+{
+    if (reply->forgotten != 0)
+        return FORGOTTEN;
+    switch ((enum troupe_status)reply->status) {
+    case TROUPE_OK:
+        return EXECUTED;
+    case TROUPE_UNKNOWN:
+    case TROUPE_DEADLINE_EXCEEDED:
+    case TROUPE_ABORTED:
+    case TROUPE_CANCELLED:
+        return UNSURE;
+    case TROUPE_UNAVAILABLE:
+    case TROUPE_RESOURCE_EXHAUSTED:
+    case TROUPE_UNIMPLEMENTED:
+        return NOT_NOW;
+    case TROUPE_INTERNAL:
+    case TROUPE_DATA_LOSS:
+        return FAULT;
+    case TROUPE_INVALID_ARGUMENT:
+    case TROUPE_NOT_FOUND:
+    case TROUPE_ALREADY_EXISTS:
+    case TROUPE_PERMISSION_DENIED:
+    case TROUPE_FAILED_PRECONDITION:
+    case TROUPE_OUT_OF_RANGE:
+    case TROUPE_UNAUTHENTICATED:
+        return REFUSED;
+    }
+    return NOT_NOW; /* of a newer program */
+}
+
+bool sending__is_final(enum troupe_status status)
+{
+    const struct letter reply = {.status = (uint8_t)status};
+    enum verdict verdict = judge(&reply);
+    return verdict == EXECUTED || verdict == REFUSED;
+}
+
+/* Fills in what the sender is told of s. */
+static void tell(struct given_up *g, const struct plan_send *s, enum troupe_status status,
+                 const struct letter *reply)
+{
+    *g = (struct given_up){.behalf = s->behalf};
+    memcpy(g->kind, s->kind.data, s->kind.len < sizeof g->kind ? s->kind.len : 0);
+    memcpy(g->method, s->method.data, s->method.len < sizeof g->method ? s->method.len : 0);
+    g->info = (struct troupe_info){
+        .type = TROUPE_INFO_SENT,
+        .tag = s->tag,
+        .status = status,
+        .payload = reply->payload,
+        .name = "",
+        .kind = g->kind,
+        .id = s->id,
+        .method = g->method,
+    };
+}
+
+/* s is parked, or not in the plans any more. Whether there is anybody to tell. */
+static bool give_up(struct entities *es, struct entity *e, struct plan_send *s,
+                    enum troupe_status status, const struct letter *reply, struct given_up *g)
+{
+    tell(g, s, status, reply);
+    g->send = s->parked ? NULL : s;
+    log_add(es->fx, RUNTIME_WARN,
+            s->parked ? "a durable send is parked" : "a durable send is refused", "entity",
+            entity__name(es, e), "to", g->kind, "method", g->method, "status",
+            troupe_status_name((int)status), NULL);
+    if (e->absent) { /* it was deleted since */
+        free(g->send);
+        save__changed(es, e, false);
+        return false;
+    }
+    planning__try(e, s->sequence);
+    return true;
+}
+
+/* Whether it is given up. */
+static bool judged(struct entities *es, struct entity *e, struct plan_send *s,
+                   const struct letter *reply, struct given_up *g)
+{
+    enum troupe_status status = (enum troupe_status)reply->status;
+    enum verdict verdict = judge(reply);
+    switch (verdict) {
+    case EXECUTED:
+        es->sent_n++;
+        plans_settle_send(entity__plans(e), s, e->version + 1);
+        break;
+    case REFUSED:
+        plans_take_send(entity__plans(e), s);
+        return give_up(es, e, s, status, reply, g);
+    case FORGOTTEN:
+        if (!s->again && reply->forgotten > s->sequence) {
+            plans_number_above(entity__plans(e), s, reply->forgotten, es->fx->now.wall_ms,
+                               e->version + 1);
+            break;
+        }
+        s->parked = true;
+        s->status = TROUPE_UNKNOWN;
+        return give_up(es, e, s, TROUPE_UNKNOWN, reply, g);
+    case UNSURE:
+    case FAULT:
+    case NOT_NOW:
+        if (verdict == UNSURE)
+            plans_note_again(entity__plans(e), es->fx->now.mono_ns / NS_PER_MS);
+        s->again |= verdict == UNSURE;
+        plans_send_failed(s, reply->status, es->fx->now.wall_ms);
+        if (s->parked)
+            return give_up(es, e, s, status, reply, g);
+        break;
+    }
+    /* So that a pause, too, outlives the entity's memory. */
+    save__changed(es, e, verdict == EXECUTED && reply->crowded);
+    return false;
+}
+
+bool sending__gives_up(const struct entities *es, const struct entity *e,
+                       const struct letter *reply, struct given_up *g)
+{
+    const struct plans *p = entity__plans(e);
+    const struct plan_send *s = p == NULL ? NULL : plans_find_send(p, reply->call_id);
+    enum verdict verdict = judge(reply);
+    if (s == NULL || s->out_until_ms == 0 || e->absent || verdict == EXECUTED)
+        return false;
+    struct plan_send after = *s;
+    if (verdict != REFUSED && verdict != FORGOTTEN)
+        plans_send_failed(&after, reply->status, es->fx->now.wall_ms);
+    bool renumbered = verdict == FORGOTTEN && !s->again && reply->forgotten > s->sequence;
+    tell(g, s, verdict == FORGOTTEN ? TROUPE_UNKNOWN : (enum troupe_status)reply->status, reply);
+    return verdict == REFUSED || (verdict == FORGOTTEN && !renumbered) || after.parked;
+}
+
+bool sending__answered(struct entities *es, struct entity *e, const struct letter *reply,
+                       struct given_up *g)
+{
+    struct plans *p = entity__plans(e);
+    struct plan_send *s = p == NULL ? NULL : plans_find_send(p, reply->call_id);
+    if (s == NULL || s->out_until_ms == 0)
+        return false;
+    s->out_until_ms = 0;
+    INVARIANT(es->sends_out_n > 0);
+    es->sends_out_n--;
+    if (judged(es, e, s, reply, g))
+        return true;
+    sending__flush(es, e);
+    planning__rest(es, e);
+    timers__rearm(es, e);
+    return false;
+}

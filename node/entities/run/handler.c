@@ -1,0 +1,337 @@
+/* Running a callback and doing what it said. A callback changes nothing outside its entity by
+ * itself: its reply and what it sends are outputs, and outputs go through the entity's gate
+ * (ARCHITECTURE.md). */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/entities/admin/hot.h"
+#include "node/entities/admin/replace.h"
+#include "node/entities/copies/copies_impl.h"
+#include "node/entities/deferred/deferred.h"
+#include "node/entities/plans/planning.h"
+#include "node/entities/run/dangling.h"
+#include "node/entities/tables/tables_in.h"
+
+enum { OUTCOME_MASK = 15 };
+
+/* ---- the outcome ---- */
+
+static enum troupe_ack asked_for(const struct message *m)
+{
+    return m == NULL ? TROUPE_ACK_MEMORY : (enum troupe_ack)m->ack;
+}
+
+static void answer(struct troupe_ctx *ctx)
+{
+    struct message *m = ctx->m;
+    struct entities *es = ctx->es;
+    if (m->type == MESSAGE_REQUEST) {
+        struct rpc_result *result = &m->request->reply.results[m->index];
+        result->status = (uint8_t)ctx->status;
+        result->payload = ctx->payload;
+        result->message = troupe_bytes_of(ctx->text);
+        result->version = ctx->e->version;
+        m->losses_n = es->ownership->losses_n;
+        m->executed = true;
+        m->request->executed = true;
+        save__output(es, ctx->e, m);
+        return;
+    }
+    struct letter *l = letter_of(m);
+    if (m->type == MESSAGE_CALL) {
+        struct troupe_bytes payload =
+            ctx->status == TROUPE_OK ? ctx->payload : troupe_bytes_of(ctx->text);
+        struct letter *reply = letter_reply(es->calls, l, ctx->status, payload);
+        if (reply != NULL)
+            save__output(es, ctx->e, &reply->m);
+    }
+    letter_free(l);
+}
+
+/* The view first: see api/publish.c. */
+static void send_letters(struct troupe_ctx *ctx)
+{
+    struct list *node;
+    if (ctx->view != NULL)
+        view__output(ctx->es, ctx->e, ctx->view);
+    ctx->view = NULL;
+    while ((node = list_pop(&ctx->letters)) != NULL)
+        save__output(ctx->es, ctx->e, LIST_ENTRY(node, struct message, link));
+}
+
+static void crash(struct troupe_ctx *ctx)
+{
+    const char *why = ctx->crash[0] == '\0' ? "its handler returned a crash" : ctx->crash;
+    struct entities *es = ctx->es;
+    if (ctx->m != NULL)
+        message_refuse(es->calls, ctx->m, TROUPE_INTERNAL,
+                       "%s crashed: %s. It starts again from its last persisted state",
+                       entity__name(es, ctx->e), why);
+    char text[sizeof ctx->crash];
+    snprintf(text, sizeof text, "%s", why);
+    struct entity *e = ctx->e;
+    context__close(ctx);
+    entity__crash(es, e, text);
+}
+
+static inline bool is_valid(int outcome)
+{
+    return outcome >= 0 && (outcome & ~(OUTCOME_MASK | TROUPE_STOP)) == 0 &&
+           (outcome & OUTCOME_MASK) <= TROUPE_TRANSIENT;
+}
+
+/* The callback has returned `outcome`. m is answered, letters leave, the change is noted. */
+static void conclude(struct troupe_ctx *ctx, int outcome)
+{
+    struct entities *es = ctx->es;
+    struct entity *e = ctx->e;
+    int what = outcome & OUTCOME_MASK;
+    if (!is_valid(outcome)) {
+        if (outcome == ERRAND_ASKED) {
+            struct message *m = ctx->m;
+            context__close(ctx);
+            errands__keep(es, e, m);
+            return;
+        }
+        if (outcome >= 0)
+            snprintf(ctx->crash, sizeof ctx->crash, "its handler returned %d, which is no outcome",
+                     outcome);
+        crash(ctx);
+        return;
+    }
+    bool stop = (outcome & TROUPE_STOP) != 0 || what == TROUPE_DELETE;
+    if (e->tabled)
+        what = tables_in__conclude(ctx, what);
+    if (ctx->planned || what == TROUPE_DELETE)
+        what = planning__conclude(ctx, what);
+    if (what == TROUPE_TRANSIENT)
+        e->transient = true;
+    if (what != TROUPE_UNCHANGED && what != TROUPE_TRANSIENT) {
+        bool durable = what >= TROUPE_DURABLE || asked_for(ctx->m) == TROUPE_ACK_DURABLE;
+        if (once__has_id(ctx, TROUPE_METHOD_NO_IDS))
+            once__remember(ctx, durable);
+        else if (ctx->m != NULL && ctx->m->sent)
+            receiving__note(ctx);
+        e->tombstone = e->absent = what == TROUPE_DELETE;
+        save__changed(es, e, durable);
+    }
+    if (asked_for(ctx->m) != TROUPE_ACK_MEMORY && e->durable != e->version)
+        copies__want(es, e, asked_for(ctx->m));
+    if (ctx->laters != NULL)
+        later__conclude(ctx, what);
+    send_letters(ctx);
+    if (ctx->m != NULL)
+        answer(ctx);
+    context__close(ctx);
+    if (stop)
+        entity__stop_soon(es, e);
+}
+
+void handler__conclude(struct troupe_ctx *ctx, int outcome)
+{
+    conclude(ctx, outcome);
+}
+
+/* ---- running ---- */
+
+/* The one way to a handler. Nobody else may be running this entity: whoever comes here has looked
+ * whether its partition is ours, now, and not when the message came or the row was asked for. */
+static inline void begin(struct troupe_ctx *ctx, struct entities *es, struct entity *e,
+                         struct message *m, uint32_t pid)
+{
+    INVARIANT(e->phase == ENTITY_ACTIVE && entity__may_run(es, pid));
+    context__open(ctx, es, e, m);
+}
+
+/* $get: the state as it is, of an entity that has one. */
+static void run_get(struct troupe_ctx *ctx)
+{
+    struct entity *e = ctx->e;
+    struct troupe_bytes state;
+    /* Not into the request's memory: that it is short is no fault of the entity. */
+    struct arena *arena = &ctx->es->scratch;
+    if (e->absent && !e->transient) {
+        ctx->status = TROUPE_NOT_FOUND;
+        ctx->text =
+            arena_printf(ctx->replies, "%s does not exist: %s", entity__name(ctx->es, e),
+                         entity__is_blank(e) ? "nothing was ever written to it" : "it was deleted");
+    } else if (context__capture(ctx->es, e, arena, &state, ctx->crash, sizeof ctx->crash) != 0) {
+        conclude(ctx, TROUPE_CRASH);
+        return;
+    } else {
+        troupe_reply(ctx, state);
+    }
+    conclude(ctx, TROUPE_UNCHANGED);
+}
+
+static void run_reply(struct entities *es, struct entity *e, struct message *m)
+{
+    struct letter *l = letter_of(m);
+    struct outcall *call = timers__take_outcall(es, e, l->call_id);
+    if (call != NULL) {
+        struct troupe_info info =
+            timers__reply_info(es, call, (enum troupe_status)l->status, l->payload);
+        handler__info(es, e, &info, outcall_behalf(call));
+    }
+    free(call);
+    letter_free(l);
+}
+
+/* A durable send, or what nodes tell each other of one. Whether no handler is to run for it. */
+static bool run_sent(struct entities *es, struct entity *e, struct message *m)
+{
+    struct given_up g;
+    if (m->type == MESSAGE_REQUEST || m->type == MESSAGE_CALL) {
+        struct troupe_ctx ctx;
+        begin(&ctx, es, e, m, m->pid);
+        if (!receiving__knows(&ctx)) {
+            context__close(&ctx);
+            return false;
+        }
+        breaker__not_tried(es, e);
+        conclude(&ctx, TROUPE_UNCHANGED);
+        return true;
+    }
+    if (m->type == MESSAGE_CAST) {
+        receiving__settled(es, e, letter_of(m));
+    } else if (sending__gives_up(es, e, letter_of(m), &g) &&
+               !errands__may_tell(es, e, &g.info, g.behalf)) {
+        errands__keep(es, e, m);
+        return true;
+    } else if (sending__answered(es, e, letter_of(m), &g)) {
+        handler__info(es, e, &g.info, g.behalf);
+        free(g.send);
+    }
+    letter_free(letter_of(m));
+    return true;
+}
+
+/* A method that every kind has. */
+static void run_own(struct troupe_ctx *ctx)
+{
+    if (ctx->m->method == METHOD_GET) {
+        run_get(ctx);
+    } else if (ctx->m->method == METHOD_LATER) {
+        once__lost(ctx);
+        conclude(ctx, TROUPE_UNCHANGED);
+    } else {
+        conclude(ctx, plans_call__run(ctx));
+    }
+}
+
+/* As callback_begin, with the method and the request's id. */
+static inline void call_begin(struct entities *es, const struct entity *e, const struct message *m)
+{
+    if (es->fx->turn.careful_n > 0)
+        turns__time(es, e);
+    struct black_box_task task = {.step_ns = es->fx->now.mono_ns,
+                                  .method = (uint8_t)m->method,
+                                  .callback = BLACK_BOX_CALL,
+                                  .kind = e->kind};
+    if (m->type == MESSAGE_REQUEST) {
+        task.client = m->request->rpc->client;
+        task.sequence = m->request->rpc->calls[m->index].sequence;
+    }
+    black_box_begin(es->box, task, troupe_bytes(e->id, e->id_len));
+}
+
+static inline int run_callback(struct troupe_ctx *ctx, struct message *m,
+                               struct troupe_bytes payload)
+{
+    const struct troupe_kind *def = ctx->kind->def;
+    const struct troupe_method *method = &def->methods[m->method];
+    void *state = ctx->e->state;
+    const void *request = NULL;
+    int outcome;
+    uint64_t begun_ns = ctx->es->hot == NULL ? 0 : turn_clock_ns(&ctx->es->fx->turn);
+    if (method->handle != NULL) {
+        request = troupe_parse(ctx, method->request, payload);
+        if (request == NULL)
+            return TROUPE_UNCHANGED;
+    }
+    call_begin(ctx->es, ctx->e, m);
+    if (method->handle != NULL) {
+        outcome = lent__check_handle(ctx, m->method, state, method->handle(ctx, state, request));
+    } else {
+        bool cast = m->type == MESSAGE_CAST && def->cast != NULL;
+        outcome = (cast ? def->cast : def->call)(ctx, state, m->method, payload);
+        if (ctx->kind->layout != NULL)
+            outcome = lent__check(ctx, (struct lent){.payload = payload}, m->method, outcome);
+    }
+    callback_end(ctx->es);
+    if (begun_ns != 0 && outcome != ERRAND_ASKED)
+        hot__note(ctx->es, ctx->e, (uint8_t)m->method, payload.len + ctx->payload.len, begun_ns);
+    return outcome;
+}
+
+void handler__run(struct entities *es, struct entity *e, struct message *m)
+{
+    INVARIANT(!m->waiting && !m->gated);
+    if (m->method == METHOD_IMPORT && m->type == MESSAGE_REQUEST) {
+        import__run(es, e, m);
+        return;
+    }
+    if (m->sent && run_sent(es, e, m))
+        return;
+    entity__use(es, e);
+    m->ran_at = message_ticks(e->used_ns);
+    if (m->type == MESSAGE_REPLY) {
+        run_reply(es, e, m);
+        return;
+    }
+    if (m->method == METHOD_VIEW) {
+        view__answer(es, e, m);
+        return;
+    }
+    if (e->owes && later__joins(es, e, m))
+        return;
+    struct troupe_ctx ctx;
+    begin(&ctx, es, e, m, m->pid);
+    if (m->method >= METHOD_PLANS) {
+        run_own(&ctx);
+        return;
+    }
+    const struct troupe_kind *def = ctx.kind->def;
+    bool read = (def->methods[m->method].flags & TROUPE_METHOD_READ) != 0;
+    if (once__has_id(&ctx, TROUPE_METHOD_READ | TROUPE_METHOD_NO_IDS) && once__answer(&ctx)) {
+        conclude(&ctx, TROUPE_UNCHANGED);
+        return;
+    }
+    struct troupe_bytes payload = message_payload(m);
+    int outcome = !read && limit__is_near(es, e, payload.len)
+                      ? limit__run(&ctx, m, payload, run_callback)
+                      : run_callback(&ctx, m, payload);
+    if (ctx.kind->breaker.tripped && is_valid(outcome))
+        breaker__worked(es, e);
+    conclude(&ctx, outcome);
+}
+
+int handler__call_info(struct troupe_ctx *ctx, struct troupe_info *info)
+{
+    const struct troupe_kind *def = ctx->kind->def;
+    if (info->payload.data == NULL)
+        info->payload = troupe_bytes("", 0);
+    callback_begin(ctx->es, ctx->e, BLACK_BOX_INFO);
+    int outcome = def->info(ctx, ctx->e->state, info);
+    if (ctx->kind->layout != NULL)
+        outcome = lent__check(ctx, (struct lent){.info = info}, def->methods_n, outcome);
+    callback_end(ctx->es);
+    return outcome;
+}
+
+void handler__info(struct entities *es, struct entity *e, struct troupe_info *info,
+                   struct troupe_bytes behalf)
+{
+    struct troupe_ctx ctx;
+    begin(&ctx, es, e, NULL, entity__pid(es, e));
+    ctx.behalf = behalf;
+    if (info->type == TROUPE_INFO_REMINDER || info->type == TROUPE_INFO_SENT)
+        ctx.planned = true; /* that it is done is a change of them */
+    int outcome = TROUPE_UNCHANGED;
+    if (ctx.kind->def->info != NULL) {
+        outcome = handler__call_info(&ctx, info);
+    } else if (es->watch != NULL) {
+        es->watch->unheard(es->watch->data, entity__name(es, e), info->type);
+    }
+    conclude(&ctx, outcome);
+}

@@ -1,0 +1,175 @@
+/* A message has come to where its entity lives: it is run, or waits in the entity's mailbox, which
+ * is started for it if it must be. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/entities/admin/purge.h"
+#include "node/entities/errands/errand.h"
+#include "node/entities/tables/tables_in.h"
+
+static struct entity *entity_for(struct entities *es, struct message *m)
+{
+    struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
+    if (e != NULL)
+        return e;
+    if (m->type == MESSAGE_REPLY || (m->type == MESSAGE_CAST && m->sent)) { /* who cares is gone */
+        letter_free(letter_of(m));
+        return NULL;
+    }
+    /* The sender of a durable send cannot be stopped until that is executed. A node that is full of
+     * such senders would stay so for ever if it refused their receivers. These have a limit of
+     * their own, as they may be entities that cannot be stopped either. */
+    if (m->sent ? evict__is_overfull(es) : evict__is_full(es)) {
+        evict__refuse(es, m);
+        return NULL;
+    }
+    e = entity__new(es, m->kind, m->hash, message_id(m));
+    if (e == NULL)
+        message_shed(es->calls, m, "the node is out of memory: retry later");
+    else
+        e->stop_idle = m->method == METHOD_IMPORT || m->method == METHOD_KEEPER; /* see import.c */
+    return e;
+}
+
+static void refuse(struct entities *es, const struct entity *e, struct message *m)
+{
+    uint64_t left_ns = e->extra->quarantined_until_ns - es->fx->now.mono_ns;
+    if (e->extra->blame != NULL)
+        blame__refuse(es, e, m);
+    else if (e->extra->unread)
+        message_refuse(es->calls, m, TROUPE_UNAVAILABLE,
+                       "not executed: the database cannot read the row of %s: %s. It is tried "
+                       "again in %llu ms",
+                       entity__name(es, e), e->extra->crash_text,
+                       (unsigned long long)(left_ns / NS_PER_MS + 1));
+    else if (e->extra->damaged)
+        message_refuse(es->calls, m, TROUPE_DATA_LOSS,
+                       "%s cannot start from its saved state: %s. Nothing is overwritten",
+                       entity__name(es, e), e->extra->crash_text);
+    else
+        message_refuse(es->calls, m, TROUPE_UNAVAILABLE,
+                       "%s crashed too often (last: %s): it is left alone for another %llu ms",
+                       entity__name(es, e), e->extra->crash_text,
+                       (unsigned long long)(left_ns / NS_PER_MS + 1));
+}
+
+static void note_crowd(struct entities *es, const struct entity *e)
+{
+    uint32_t waiting = e->mailbox_n;
+    uint64_t minute = es->fx->now.mono_ns / (60 * NS_PER_S);
+    if (minute != es->crowd.minute) {
+        es->crowd.before = minute == es->crowd.minute + 1 ? es->crowd.highest : 0;
+        es->crowd.highest = 0;
+        es->crowd.minute = minute;
+    }
+    if (waiting > es->crowd.highest)
+        es->crowd.highest = waiting;
+    if (waiting != ENTITIES_CROWD)
+        return;
+    char id[sizeof es->crowd.name - NAME_KIND_BYTES_MAX - 2];
+    name_escape(troupe_bytes(e->id, e->id_len), id, sizeof id);
+    snprintf(es->crowd.name, sizeof es->crowd.name, "%s/%s", es->kinds->all[e->kind].def->name, id);
+}
+
+static void enqueue(struct entities *es, struct entity *e, struct message *m)
+{
+    if (e->phase == ENTITY_QUARANTINED) {
+        if (es->fx->now.mono_ns < e->extra->quarantined_until_ns) {
+            breaker__not_tried(es, e);
+            refuse(es, e, m);
+            return;
+        }
+        entity__load(es, e);
+    }
+    if (es->kinds->all[e->kind].worker != NULL && errands__is_circle(es, e, m)) {
+        message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
+                       "not executed: %s waits for the answer to a call that this one belongs to, "
+                       "and would wait for ever. Have it send a message instead, or ask before",
+                       entity__name(es, e));
+        return;
+    }
+    if (mailbox__is_full(es, e)) {
+        char why[512];
+        snprintf(why, sizeof why, "%u calls are waiting for %s already: retry later", e->mailbox_n,
+                 entity__name(es, e));
+        message_shed(es->calls, m, why);
+        return;
+    }
+    if (!mailbox__push(es, e, m))
+        return;
+    note_crowd(es, e);
+    if (e->phase != ENTITY_ACTIVE)
+        return;
+    entity__use(es, e);
+    if (!turns__wait(es, e)) /* no memory to wait in */
+        message_shed(es->calls, mailbox__pop(es, e), "the node is out of memory: retry later");
+}
+
+static inline bool is_refused(struct entities *es, struct entity *e, struct message *m)
+{
+    if (e->tabled && e->phase == ENTITY_ACTIVE && !list_is_empty(&e->mailbox))
+        return false; /* is judged in its turn: a message before it may take the entity */
+    return (e->purged && purge__refuses(es, e, m)) ||
+           (e->tabled && (tables_in__start_judge(es, e, m) || tables_in__refuses(es, e, m)));
+}
+
+void entities_deliver(struct entities *es, struct message *m)
+{
+    if (m->method == METHOD_PURGE && m->type != MESSAGE_REPLY && !tables_in__guards(es, m)) {
+        purge__run(es, m);
+        return;
+    }
+    if (es->kinds->all[m->kind].breaker.tripped && breaker__refuses(es, m))
+        return;
+    struct entity *e = entity_for(es, m);
+    if (e == NULL || is_refused(es, e, m))
+        return;
+    if (e->phase == ENTITY_ACTIVE && (!turns__has_to_wait(es, e) || turns__catch_up(es, e)))
+        handler__run_traced(es, e, m);
+    else
+        enqueue(es, e, m);
+}
+
+static struct entity *active(const struct entities *es, const struct message *m)
+{
+    struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
+    return e != NULL && e->phase == ENTITY_ACTIVE ? e : NULL;
+}
+
+bool entities_have_active(const struct entities *es, const struct message *m)
+{
+    return active(es, m) != NULL;
+}
+
+bool entities_deliver_frozen(struct entities *es, struct message *m)
+{
+    struct entity *e = active(es, m);
+    if (e == NULL || !entity__may_run(es, m->pid) || es->kinds->all[e->kind].worker != NULL)
+        return false;
+    if (!is_refused(es, e, m))
+        handler__run_traced(es, e, m);
+    return true;
+}
+
+/* See table_prefetch_slot. Nothing here changes anything. */
+void entities_prefetch(const struct entities *es, struct message *const *group, size_t n)
+{
+    const struct entity *guesses[PREFETCH_GROUP];
+    for (size_t i = 0; i < n; i++) {
+        guesses[i] = table_guess(&es->partitions[group[i]->pid], group[i]->hash);
+        if (guesses[i] == NULL)
+            continue;
+        prefetch_line(guesses[i]);
+        prefetch_line(&guesses[i]->mailbox);
+        prefetch_line(&guesses[i]->state_bytes);
+        prefetch_line(guesses[i]->id);
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (guesses[i] == NULL)
+            continue;
+        prefetch_bytes(guesses[i]->state, PREFETCH_SMALL_BYTES);
+        dedup_prefetch(guesses[i]->dedup);
+        if (guesses[i]->has_copy)
+            prefetch_line(guesses[i]->copy);
+    }
+}

@@ -1,0 +1,116 @@
+/* Entities of kinds whose callbacks take long take turns.
+ *
+ * Mostly a handler takes a microsecond, and runs as its message comes. One that takes milliseconds
+ * would have everybody else wait: behind each other call of the same message, and behind those of
+ * all its callers. So the callbacks of a kind are timed when a step was long (turn.h). If slow ones
+ * take a quarter of a second's time, the kind is slow for the next second: messages wait in the
+ * mailboxes of its entities, timers wait, too, and each entity that has something to do gets one
+ * callback when its turn comes, at the end of the node's turn. So others wait for one callback, or
+ * for TURN_MS of them, and entities of slow kinds for one callback of each other such entity.
+ *
+ * Entities of kinds whose callbacks run in a worker wait, too, but elsewhere: see errand.h.
+ *
+ * An active entity with a full mailbox may also be of a kind that is not slow: when many were
+ * loaded together, and there was no time for all of them.
+ *
+ * The ring holds entities, not messages, so that the order of an entity's messages is that of its
+ * mailbox. */
+#include <stdlib.h>
+
+#include "node/entities/admin/hot.h"
+#include "node/entities/entities_impl.h"
+
+enum {
+    CALLBACK_SLOW_US = 1000,
+    KIND_SLOW_MS = 250, /* of slow callbacks in a second */
+    RING_MIN = 64,
+};
+
+/* ---- which kinds are slow ---- */
+
+void turns__time(struct entities *es, const struct entity *e)
+{
+    es->turns.timed = e;
+    es->turns.began_ns = turn_clock_ns(&es->fx->turn);
+}
+
+void turns__timed(struct entities *es)
+{
+    struct kind *k = &es->kinds->all[es->turns.timed->kind];
+    uint64_t now_ns = turn_clock_ns(&es->fx->turn);
+    uint64_t took_ns = now_ns > es->turns.began_ns ? now_ns - es->turns.began_ns : 0;
+    es->turns.timed = NULL;
+    if (took_ns < CALLBACK_SLOW_US * UINT64_C(1000)) {
+        es->fx->turn.careful_n--;
+        return;
+    }
+    es->fx->turn.careful_n = TURN_CAREFUL_CALLS;
+    entities_watch_costs(es); /* status will be asked who it is */
+    k->slow.ns += took_ns;
+    k->slow.many |= k->slow.ns - k->slow.from_ns >= KIND_SLOW_MS * NS_PER_MS;
+}
+
+void turns__tick(struct entities *es)
+{
+    if (es->fx->now.mono_ns - es->turns.second_ns < NS_PER_S)
+        return;
+    es->turns.second_ns = es->fx->now.mono_ns;
+    for (size_t i = 0; i < es->kinds->n; i++) {
+        struct kind *k = &es->kinds->all[i];
+        k->slow.last_ns = k->slow.ns - k->slow.from_ns;
+        k->slow.from_ns = k->slow.ns;
+        k->slow.many = k->worker != NULL || k->slow.last_ns >= KIND_SLOW_MS * NS_PER_MS;
+    }
+}
+
+/* ---- the queue ---- */
+
+static bool grow(struct entities *es)
+{
+    uint32_t old = es->turns.ring == NULL ? 0 : es->turns.mask + 1;
+    uint32_t size = old == 0 ? RING_MIN : old * 2;
+    struct entity **ring = size == 0 ? NULL : calloc(size, sizeof *ring);
+    if (ring == NULL)
+        return false;
+    for (uint32_t i = es->turns.first; old > 0 && i != es->turns.end; i++)
+        ring[i & (size - 1)] = es->turns.ring[i & es->turns.mask];
+    free(es->turns.ring);
+    es->turns.ring = ring;
+    es->turns.mask = size - 1;
+    return true;
+}
+
+bool turns__wait(struct entities *es, struct entity *e)
+{
+    INVARIANT(e->phase == ENTITY_ACTIVE);
+    if (es->kinds->all[e->kind].worker != NULL) {
+        errands__want(es, e);
+        return true;
+    }
+    if (e->queued)
+        return true;
+    bool full = es->turns.ring == NULL || es->turns.end - es->turns.first > es->turns.mask;
+    if (full && !grow(es))
+        return false;
+    e->queued = true;
+    e->turn = es->turns.end++;
+    es->turns.ring[e->turn & es->turns.mask] = e;
+    return true;
+}
+
+void turns__forget(struct entities *es, struct entity *e)
+{
+    if (e->queued)
+        es->turns.ring[e->turn & es->turns.mask] = NULL;
+    e->queued = false;
+}
+
+void turns__close(struct entities *es)
+{
+    free(es->turns.ring);
+}
+
+bool turns__are_due(const struct entities *es)
+{
+    return es->turns.first != es->turns.end;
+}

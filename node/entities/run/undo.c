@@ -1,0 +1,144 @@
+/* Takes back all that a callback has done to its entity. What it wanted of others has not left yet:
+ * letters and the view wait for its end, and so do request ids, which are noted behind it. State,
+ * plans, timers and subscriptions have changed at once, and are put back. */
+#include <stdlib.h>
+
+#include "node/entities/deferred/deferred.h"
+#include "node/entities/plans/planning.h"
+
+struct undo__timer {
+    struct entity_timer timer;
+    struct troupe_bytes name, payload; /* of its label; name.data NULL: it has none */
+};
+
+static bool keep_timers(struct undo *u, const struct entity_extra *x, struct arena *arena)
+{
+    u->timers_n = x->timers_n;
+    u->timers = arena_calloc(arena, x->timers_n, sizeof *u->timers);
+    for (uint32_t i = 0; u->timers != NULL && i < x->timers_n; i++) {
+        struct undo__timer *t = &u->timers[i];
+        t->timer = x->timers[i];
+        if (t->timer.label == NULL)
+            continue;
+        t->name = arena_copy(arena, troupe_bytes_of(t->timer.label->name));
+        t->payload = arena_copy(arena, t->timer.label->payload);
+        if (t->name.data == NULL || (t->payload.data == NULL && t->payload.len > 0))
+            return false;
+    }
+    return u->timers != NULL;
+}
+
+static bool keep_topics(struct undo *u, const struct entity_extra *x, struct arena *arena)
+{
+    u->topics = arena_calloc(arena, x->subscriptions_n, sizeof *u->topics);
+    for (const struct subscription *s = x->subscriptions; u->topics != NULL && s != NULL;
+         s = s->next) {
+        const char *topic = arena_printf(arena, "%s", s->topic);
+        if (topic == NULL)
+            return false;
+        u->topics[u->topics_n++] = topic;
+    }
+    return u->topics != NULL;
+}
+
+int undo__begin_effects(struct undo *u, struct troupe_ctx *ctx, struct arena *arena)
+{
+    const struct entity_extra *x = ctx->e->extra;
+    *u = (struct undo){.is_new = entity__is_blank(ctx->e)};
+    bool kept = x == NULL || ((x->timers_n == 0 || keep_timers(u, x, arena)) &&
+                              (x->subscriptions_n == 0 || keep_topics(u, x, arena)));
+    return kept ? 0 : TROUPE_ENOMEM;
+}
+
+int undo__begin(struct undo *u, struct troupe_ctx *ctx, struct arena *arena)
+{
+    int rc = undo__begin_effects(u, ctx, arena);
+    if (rc != 0)
+        return rc;
+    return context__capture(ctx->es, ctx->e, arena, &u->state, ctx->crash, sizeof ctx->crash);
+}
+
+/* Takes back what the callback has sent. */
+static void drop_letters(struct troupe_ctx *ctx)
+{
+    struct list *node;
+    while ((node = list_pop(&ctx->letters)) != NULL) {
+        struct letter *l = letter_of(LIST_ENTRY(node, struct message, link));
+        free(timers__take_outcall(ctx->es, ctx->e, l->call_id));
+        letter_free(l);
+    }
+    ctx->letters_n = 0;
+    letter_free(ctx->view);
+    ctx->view = NULL;
+}
+
+static int put_timers_back(const struct undo *u, struct troupe_ctx *ctx)
+{
+    struct entity_extra *x = ctx->e->extra;
+    while (x != NULL && x->timers_n > 0)
+        free(timers__take(x, x->timers_n - 1).label);
+    for (uint32_t i = 0; x != NULL && i < u->timers_n; i++) { /* there was room for so many */
+        const struct undo__timer *t = &u->timers[i];
+        x->timers[i] = t->timer;
+        if (t->name.data != NULL &&
+            (x->timers[i].label = timers__new_label(t->name, t->payload)) == NULL)
+            return TROUPE_ENOMEM;
+        x->timers_n++;
+    }
+    timers__rearm(ctx->es, ctx->e);
+    return 0;
+}
+
+static bool had(const struct undo *u, const char *topic)
+{
+    for (uint32_t i = 0; i < u->topics_n; i++) {
+        if (strcmp(u->topics[i], topic) == 0)
+            return true;
+    }
+    return false;
+}
+
+static int put_topics_back(const struct undo *u, struct troupe_ctx *ctx)
+{
+    struct entity_extra *x = ctx->e->extra;
+    int rc = 0;
+    for (struct subscription **at = x == NULL ? NULL : &x->subscriptions;
+         at != NULL && *at != NULL;) {
+        if (had(u, (*at)->topic))
+            at = &(*at)->next;
+        else
+            tell__unsubscribe(ctx->es, ctx->e, at);
+    }
+    for (uint32_t i = 0; i < u->topics_n && rc == 0; i++)
+        rc = troupe_subscribe(ctx, u->topics[i]);
+    return rc;
+}
+
+int undo__effects(const struct undo *u, struct troupe_ctx *ctx)
+{
+    drop_letters(ctx);
+    later__undo(ctx);
+    if (ctx->planned)
+        plans_undo(entity__plans(ctx->e));
+    int rc = put_timers_back(u, ctx);
+    return rc == 0 ? put_topics_back(u, ctx) : rc;
+}
+
+int undo__all(const struct undo *u, struct troupe_ctx *ctx)
+{
+    struct entity *e = ctx->e;
+    struct troupe_bytes before = u->state;
+    struct message *m = ctx->m;
+    int rc = undo__effects(u, ctx);
+    ctx->m = NULL; /* `start` is nobody's call */
+    entity__end_state(ctx->es, e, TROUPE_STOP_CRASH);
+    if (rc == 0 && !u->is_new)
+        rc = state_version__upgrade(ctx, ctx->kind->write_version, &before);
+    if (rc == 0)
+        rc = entity__run_start(ctx, u->is_new ? troupe_bytes(NULL, 0) : before, u->is_new);
+    if (rc != 0)
+        e->state = NULL;
+    ctx->m = m;
+    ctx->payload = troupe_bytes(NULL, 0);
+    return rc;
+}

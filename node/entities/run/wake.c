@@ -1,0 +1,104 @@
+/* An entity's one timer: the earliest of its own timers, of the moment from which it is idle, and,
+ * while it owes answers, of a look at who still waits for them. */
+#include <stdlib.h>
+
+#include "node/entities/deferred/deferred.h"
+#include "node/entities/plans/planning.h"
+#include "node/entities/tables/keeper.h"
+
+/* Fires one timer at a time, as its handler may do anything to the entity. The others, if due, fire
+ * at the next tick. */
+static void fire_timers(struct entities *es, struct entity *e)
+{
+    struct entity_extra *x = e->extra;
+    uint32_t i = timers__earliest(x);
+    if (x->timers[i].due_ns > es->fx->now.mono_ns) {
+        timers__rearm(es, e);
+        return;
+    }
+    struct entity_timer timer = x->timers[i];
+    struct troupe_info info = {
+        .type = TROUPE_INFO_TIMER, .tag = timer.tag, .name = "", .kind = "", .method = ""};
+    if (timer.label != NULL) {
+        info.name = timer.label->name;
+        info.payload = timer.label->payload;
+    }
+    if (!errands__may_tell(es, e, &info, troupe_bytes(NULL, 0)))
+        return;
+    timers__take(x, i);
+    e->used_ns = es->fx->now.mono_ns;
+    timers__rearm(es, e);
+    handler__info(es, e, &info, troupe_bytes(NULL, 0));
+    free(timer.label);
+}
+
+void entity__wake(struct entities *es, struct entity *e)
+{
+    if (e->phase == ENTITY_QUARANTINED) {
+        if (list_is_empty(&e->mailbox) && e->saving == 0)
+            entity__remove(es, e);
+        return;
+    }
+    if (e->phase == ENTITY_LOADING && !e->loading && !e->reading && list_is_empty(&e->ready))
+        entity__load(es, e); /* has paused, as it could not be taken: see keeper.h */
+    if (e->phase != ENTITY_ACTIVE)
+        return;
+    uint32_t pid = entity__pid(es, e);
+    if (!entity__may_run(es, pid) || !ownership_is_owned(es->ownership, pid)) {
+        /* The lease is in doubt, or the partition is, or it is moving. */
+        wheel_set(&es->fx->wheel, &e->wake, es->fx->now.mono_ns + 100 * NS_PER_MS);
+        return;
+    }
+    if (keeper__is_loose(es, e) && es->fx->now.mono_ns >= timers__idle_ns(es, e) &&
+        list_is_empty(&e->mailbox)) { /* whatever timers and subscriptions it has */
+        e->moving = true;
+        entity__stop_soon(es, e);
+        return;
+    }
+    if (e->owes && e->extra->laters_tidy_ns <= es->fx->now.mono_ns)
+        later__tidy(es, e);
+    if (entity__plans(e) != NULL && planning__wake(es, e))
+        return; /* likewise */
+    if (e->extra != NULL && e->extra->timers_n > 0) {
+        fire_timers(es, e); /* may end the entity: it is not touched afterwards */
+        return;
+    }
+    if (later__is_awaited(es, e)) /* to be waited for is to be used */
+        e->used_ns = es->fx->now.mono_ns;
+    if (es->fx->now.mono_ns < timers__idle_ns(es, e) || timers__has_business(es, e)) {
+        timers__rearm(es, e);
+        return;
+    }
+    e->stop_idle = true;
+    if (!entity__is_clean(e))
+        save__want_soon(es, e);
+    else if (!entity__try_stop(es, e, TROUPE_STOP_IDLE))
+        timers__rearm(es, e);
+}
+
+void entity__wake_in_turn(struct entities *es, struct entity *e)
+{
+    bool waits = e->phase == ENTITY_ACTIVE && turns__has_to_wait(es, e) && turns__wait(es, e);
+    if (waits)
+        e->due = true;
+    else
+        entity__wake(es, e);
+}
+
+/* Only an active entity has calls out. While its partition is in doubt, its handlers must not run.
+ */
+void entity__outcall_expired(struct entities *es, struct outcall *call)
+{
+    struct entity *e = call->caller;
+    if (e->phase == ENTITY_ACTIVE && !entity__may_run(es, entity__pid(es, e))) {
+        wheel_set(&es->fx->wheel, &call->timer, es->fx->now.mono_ns + 100 * NS_PER_MS);
+        return;
+    }
+    INVARIANT(timers__take_outcall(es, e, call->call_id) == call);
+    if (e->phase == ENTITY_ACTIVE) {
+        struct troupe_info info = timers__reply_info(es, call, TROUPE_DEADLINE_EXCEEDED,
+                                                     troupe_bytes_of("no answer in time"));
+        handler__info(es, e, &info, outcall_behalf(call));
+    }
+    free(call);
+}

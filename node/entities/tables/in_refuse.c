@@ -1,0 +1,181 @@
+/* See tables_in.h. Here is what such an entity may not be asked, and what takes it first. */
+#include "node/entities/admin/replace.h"
+#include "node/entities/plans/planning.h"
+#include "node/entities/tables/keeper.h"
+#include "node/entities/tables/tables_in.h"
+
+static bool would_change(const struct kind *k, const struct message *m)
+{
+    if (m->type == MESSAGE_REPLY || m->type == MESSAGE_EVENT ||
+        (m->type == MESSAGE_CAST && m->sent))
+        return false;
+    if (method_is_built_in(m->method))
+        return m->method == METHOD_PURGE || (m->method == METHOD_IMPORT && !import__only_judges(m));
+    return (k->def->methods[m->method].flags & TROUPE_METHOD_READ) == 0;
+}
+
+/* Returns whether a message that would change the entity takes it, instead of being refused. While
+ * the map is not known, the read that begins a take finds out. */
+static bool may_take(const struct entities *es, const struct message *m)
+{
+    const struct tables_kind *k = &es->tables_in->kinds[m->kind];
+    return m->method != METHOD_PURGE &&
+           (k->takes || !tables_in__knows_map(k) || (k->writes && message_is_of_entity(m)));
+}
+
+/* ---- late retries of what was executed while Troupe kept the entity ---- */
+
+static bool is_known(const struct entities *es, const struct entity *e, const struct dedup *window,
+                     struct plans *receipts, const struct message *m)
+{
+    if (method_is_built_in(m->method))
+        return false;
+    if (m->sent)
+        return receiving__has_answer(es, receipts, m);
+    unsigned flags = es->kinds->all[e->kind].def->methods[m->method].flags;
+    return window != NULL && m->type == MESSAGE_REQUEST && message_bears_id(m) &&
+           (flags & TROUPE_METHOD_NO_IDS) == 0 && once__knows(es, e, window, m);
+}
+
+/* Returns whether the message would change an active entity, and is no retry. */
+static bool is_new_change(const struct entities *es, const struct entity *e,
+                          const struct message *m)
+{
+    return would_change(&es->kinds->all[e->kind], m) &&
+           !is_known(es, e, e->dedup, entity__plans(e), m);
+}
+
+/* Returns whether the tombstone of an entity without a state knows the message. */
+static bool was_executed(const struct entities *es, const struct entity *e, const struct message *m)
+{
+    const struct buried *b = e->extra->buried;
+    struct dedup_time time = dedup_time(es, e);
+    struct dedup *window = NULL;
+    struct plans *receipts = NULL;
+    bool known = b != NULL && dedup_parse(&window, b->window, &time) == 0 &&
+                 plans_parse(&receipts, b->receipts) == 0 && is_known(es, e, window, receipts, m);
+    dedup_free(window);
+    plans_free(receipts);
+    return known;
+}
+
+/* ---- taking ---- */
+
+bool tables_in__is_taken_by(const struct entities *es, const struct entity *e,
+                            const struct message *m)
+{
+    return is_new_change(es, e, m) && may_take(es, m);
+}
+
+bool tables_in__has_taker(const struct entities *es, const struct entity *e)
+{
+    for (struct list *l = e->mailbox.next; l != &e->mailbox; l = l->next) {
+        const struct message *m = LIST_ENTRY(l, struct message, link);
+        if (m->method == METHOD_KEEPER ||
+            (would_change(&es->kinds->all[e->kind], m) && may_take(es, m)))
+            return true;
+    }
+    return false;
+}
+
+bool tables_in__lets_run(const struct entities *es, const struct entity *e, const struct message *m)
+{
+    return !tables_in__is_judge(e) && !would_change(&es->kinds->all[e->kind], m);
+}
+
+/* ---- refusing ---- */
+
+static void refuse_change(struct entities *es, const struct entity *e, struct message *m)
+{
+    const struct kind *k = &es->kinds->all[e->kind];
+    const char *kind = k->def->name, *method = kind_method_name(k, m->method);
+    if (message_is_of_entity(m) &&
+        tables_in__may_tell(es, &es->tables_in->kinds[e->kind].refused_told_ns))
+        log_add(es->fx, RUNTIME_WARN,
+                "a message of an entity is refused: tables keep its receiver, which only reads",
+                "entity", entity__name(es, e), "method", method, NULL);
+    if (m->method == METHOD_PURGE)
+        message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
+                       "nothing was removed: %.200s is kept by its tables. Delete its rows by SQL",
+                       entity__name(es, e));
+    else if (e->absent && e->phase == ENTITY_ACTIVE)
+        message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
+                       "not executed: %.120s is kept by its tables, which have no rows of it, and "
+                       "%s is not marked as only reading. Insert its rows by SQL, and `troupe take "
+                       "%s ID`; or let calls take names, by `-- changes: take` in the map",
+                       entity__name(es, e), method, kind);
+    else
+        message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
+                       "not executed: %.120s is kept by its tables, and %s is not marked as only "
+                       "reading. Change its rows by SQL, or let Troupe keep it: `troupe take %s "
+                       "ID`, or `-- changes: take` in the map",
+                       entity__name(es, e), method, kind);
+}
+
+static void refuse_failed(struct entities *es, const struct entity *e, struct message *m)
+{
+    const char *kind = es->kinds->all[e->kind].def->name;
+    if (e->extra->unread)
+        message_refuse(
+            es->calls, m, TROUPE_UNAVAILABLE,
+            "%.100s cannot be read from its tables: %s. Mend the rows, the node's rights "
+            "or the map of %s (`troupe map check`)",
+            entity__name(es, e), e->extra->rows_error, kind);
+    else /* the sender of a durable send keeps it, and tries again */
+        message_refuse(
+            es->calls, m,
+            m->sent && may_take(es, m) ? TROUPE_UNAVAILABLE : TROUPE_FAILED_PRECONDITION,
+            "the rows of %.100s make no state that its kind takes: %s. Mend them, or the "
+            "map of %s (`troupe map check`)",
+            entity__name(es, e), e->extra->rows_error, kind);
+}
+
+/* Answers for an entity whose rows make no state. */
+static void answer_failed(struct entities *es, const struct entity *e, struct message *m)
+{
+    bool changes = would_change(&es->kinds->all[e->kind], m);
+    if (m->method == METHOD_KEEPER && m->type == MESSAGE_REQUEST &&
+        keeper__side(m, NULL) == TROUPE__RPC__KEEPER_REQUEST__SIDE__TABLES)
+        keeper__answer(es, NULL, m, TROUPE__RPC__KEEPER__OUTCOME__ALREADY, NULL);
+    else if (changes && was_executed(es, e, m))
+        message_refuse(es->calls, m, TROUPE_UNKNOWN,
+                       "this request has come before, and may have been executed; the rows of "
+                       "%.100s make no state at present. Retry with the same request id",
+                       entity__name(es, e));
+    else if (changes && !may_take(es, m))
+        refuse_change(es, e, m);
+    else
+        refuse_failed(es, e, m);
+}
+
+bool tables_in__refuses(struct entities *es, struct entity *e, struct message *m)
+{
+    bool failed = tables_in__has_failed(es, e);
+    if (!failed && e->phase != ENTITY_ACTIVE)
+        return false; /* the message is judged when the entity has started again */
+    failed |= tables_in__is_judge(e) && !import__only_judges(m);
+    bool changes = is_new_change(es, e, m) && !may_take(es, m);
+    bool missing =
+        m->method == METHOD_GET && m->type != MESSAGE_REPLY && e->absent && !e->transient;
+    if (!changes && !failed && !missing)
+        return false;
+    breaker__not_tried(es, e);
+    if (failed)
+        answer_failed(es, e, m);
+    else if (changes)
+        refuse_change(es, e, m);
+    else
+        message_refuse(es->calls, m, TROUPE_NOT_FOUND,
+                       "%s does not exist: its tables have no rows of it", entity__name(es, e));
+    return true;
+}
+
+bool tables_in__guards(const struct entities *es, const struct message *m)
+{
+    const struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
+    if (m->type != MESSAGE_REQUEST || es->kinds->all[m->kind].breaker.tripped)
+        return false;
+    if (e != NULL && e->tabled)
+        return true;
+    return tables_in__applies(es, m->kind) && (e == NULL || e->phase == ENTITY_LOADING);
+}

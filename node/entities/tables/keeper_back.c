@@ -1,0 +1,168 @@
+/* See keeper.h. Here an entity that has stopped becomes the tombstone with which it is given back.
+ */
+#include "node/entities/plans/planning.h"
+#include "node/entities/tables/keeper.h"
+#include "node/entities/tables/tables_in.h"
+
+const char *keeper__under_way(const struct entity *e)
+{
+    const struct plans *p = entity__plans(e);
+    if (e->extra != NULL && !list_is_empty(&e->extra->outcalls))
+        return "it waits for the answer of another entity";
+    if (e->owes)
+        return "it owes answers to calls";
+    if (p == NULL)
+        return NULL;
+    for (struct list *l = p->sends.next; l != &p->sends; l = l->next) {
+        const struct plan_send *s = LIST_ENTRY(l, struct plan_send, link);
+        if (s->sequence != 0 && !s->parked)
+            return "its messages are under way: see `troupe outbox`";
+    }
+    return NULL;
+}
+
+void keeper__resume(struct entities *es, struct entity *e)
+{
+    e->moving = false;
+    if (e->tombstone) { /* a deleted entity starts anew for whoever waits */
+        entity__forget_state(es, e, TROUPE_STOP_REQUEST);
+        entity__load(es, e);
+        return;
+    }
+    entity__move(es, e, ENTITY_ACTIVE);
+    for (struct subscription *s = e->extra == NULL ? NULL : e->extra->subscriptions; s != NULL;
+         s = s->next)
+        s->missed = TROUPE_MISSED_SOME;
+    timers__rearm(es, e);
+    if (es->kinds->all[e->kind].worker != NULL)
+        errands__want(es, e);
+    mailbox__return(es, e);
+}
+
+/* ---- the tombstone ---- */
+
+/* Writes the entity's receipts, without anything that is planned. False: out of memory. */
+static bool write_receipts(const struct entity *e, struct arena *arena, struct troupe_bytes *bytes)
+{
+    struct plans *p = NULL;
+    if (entity__plans(e) == NULL)
+        return true;
+    *bytes = plans_write(entity__plans(e), arena);
+    if (bytes->len == 0)
+        return true;
+    if (bytes->data == NULL || plans_parse(&p, *bytes) != 0 || p == NULL)
+        return false;
+    plans_drop_planned(p);
+    keeper__unmark(p);
+    *bytes = plans_write(p, arena);
+    plans_free(p);
+    return bytes->len == 0 || bytes->data != NULL;
+}
+
+/* False: out of memory. */
+static bool begin_move(struct entities *es, struct entity *e, struct message *m, bool discard)
+{
+    const struct tables_kind *k = &es->tables_in->kinds[e->kind];
+    uint32_t pid = entity__pid(es, e);
+    struct keeper_move *mv = NULL;
+    struct troupe_ctx ctx;
+    context__open(&ctx, es, e, NULL); /* for its scratch memory */
+    struct store_row row = {
+        .key = {.pid = pid, .kind = ctx.kind->name, .id = {e->id, e->id_len}},
+        .epoch = es->ownership->entries[pid].epoch,
+        .version = numbers__last(es, e) + 1,
+        .deleted = true,
+        .stored = e->saved > 0,
+        .dedup = dedup_write(e->dedup, &es->scratch),
+    };
+    if ((row.dedup.len == 0 || row.dedup.data != NULL) &&
+        write_receipts(e, &es->scratch, &row.plans))
+        mv = keeper__queue(es, e, m, &row, troupe_bytes(NULL, 0));
+    context__close(&ctx);
+    if (mv == NULL)
+        return false;
+    mv->revision = tables_in__knows_map(k) ? k->revision : es->kinds->all[e->kind].map;
+    mv->to.saved_version = e->saved;
+    mv->to.discard = discard || (keeper__is_loose(es, e) && tables_in__knows_map(k) && !k->writes);
+    mv->visitor |= m == NULL;
+    return true;
+}
+
+/* Takes the call out of the mailbox for which the entity has stopped; NULL: it has been given up.
+ */
+static struct message *take_call(struct entities *es, struct entity *e, bool *discard)
+{
+    if (list_is_empty(&e->mailbox))
+        return NULL;
+    const struct message *m = LIST_ENTRY(e->mailbox.next, struct message, link);
+    bool is_it = m->method == METHOD_KEEPER && m->type == MESSAGE_REQUEST &&
+                 keeper__side(m, discard) == TROUPE__RPC__KEEPER_REQUEST__SIDE__TABLES;
+    return is_it ? mailbox__pop(es, e) : NULL;
+}
+
+void keeper__give_back(struct entities *es, struct entity *e)
+{
+    INVARIANT(e->phase == ENTITY_STOPPING && e->moving && entity__is_clean(e));
+    bool discard = false;
+    struct message *m = keeper__under_way(e) == NULL ? take_call(es, e, &discard) : NULL;
+    if (m != NULL || keeper__is_loose(es, e)) {
+        if (entity__plans(e) != NULL)
+            sending__settle(es, e);
+        if (begin_move(es, e, m, m != NULL && discard))
+            return;
+    }
+    if (m != NULL)
+        message_refuse(es->calls, m, TROUPE_RESOURCE_EXHAUSTED, "out of memory: retry later");
+    keeper__resume(es, e);
+}
+
+/* ---- what is dropped ---- */
+
+static const char *say_reminder(struct arena *arena, const struct plan_reminder *r, uint64_t now_ms)
+{
+    static const struct {
+        uint64_t s;
+        const char *name;
+    } units[] = {{1, "s"}, {60, "min"}, {3600, "h"}, {86400, "days"}};
+    uint64_t in_s = r->due_ms > now_ms ? (r->due_ms - now_ms + 500) / 1000 : 0;
+    size_t u = sizeof units / sizeof units[0] - 1;
+    while (u > 0 && in_s < 2 * units[u].s)
+        u--;
+    char name[4 * PLAN_NAME_BYTES_MAX + 1];
+    name_escape(troupe_bytes_of(r->name), name, sizeof name);
+    return arena_printf(arena, "%sreminder %s, due in %llu %s",
+                        r->period_ms == 0 ? "" : "periodic ", name,
+                        (unsigned long long)((in_s + units[u].s / 2) / units[u].s), units[u].name);
+}
+
+static const char *say_send(struct arena *arena, const struct plan_send *s)
+{
+    char id[4 * NAME_ID_BYTES_MAX + 1];
+    name_escape(s->id, id, sizeof id);
+    return arena_printf(arena, "%s message %.*s to %.*s/%s", s->parked ? "parked" : "delayed",
+                        (int)s->method.len, (const char *)s->method.data, (int)s->kind.len,
+                        (const char *)s->kind.data, id);
+}
+
+static bool add(Troupe__Rpc__Keeper *reply, const char *line)
+{
+    if (line != NULL)
+        reply->dropped[reply->n_dropped++] = (char *)(uintptr_t)line;
+    return line != NULL;
+}
+
+bool keeper__list_plans(const struct entities *es, const struct entity *e, struct arena *arena,
+                        Troupe__Rpc__Keeper *reply)
+{
+    const struct plans *p = entity__plans(e);
+    if (p == NULL || p->reminders_n + p->sends_n == 0)
+        return true;
+    reply->dropped = arena_calloc(arena, p->reminders_n + p->sends_n, sizeof *reply->dropped);
+    bool good = reply->dropped != NULL;
+    for (struct list *l = p->reminders.next; good && l != &p->reminders; l = l->next)
+        good = add(reply, say_reminder(arena, LIST_ENTRY(l, struct plan_reminder, link),
+                                       es->fx->now.wall_ms));
+    for (struct list *l = p->sends.next; good && l != &p->sends; l = l->next)
+        good = add(reply, say_send(arena, LIST_ENTRY(l, struct plan_send, link)));
+    return good;
+}

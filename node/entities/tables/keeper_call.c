@@ -1,0 +1,110 @@
+/* See keeper.h. Here a call of $keeper is read, waits with its move, and is answered. */
+#include <stdlib.h>
+
+#include "node/entities/tables/keeper.h"
+
+Troupe__Rpc__KeeperRequest__Side keeper__side(const struct message *m, bool *discard)
+{
+    struct troupe_bytes payload = message_payload(m);
+    Troupe__Rpc__KeeperRequest *r =
+        troupe__rpc__keeper_request__unpack(NULL, payload.len, payload.data);
+    Troupe__Rpc__KeeperRequest__Side side = TROUPE__RPC__KEEPER_REQUEST__SIDE__UNSPECIFIED;
+    if (r != NULL && (r->keeper == TROUPE__RPC__KEEPER_REQUEST__SIDE__TROUPE ||
+                      r->keeper == TROUPE__RPC__KEEPER_REQUEST__SIDE__TABLES))
+        side = r->keeper;
+    if (discard != NULL)
+        *discard = r != NULL && r->discard;
+    troupe__rpc__keeper_request__free_unpacked(r, NULL);
+    return side;
+}
+
+void keeper__reply(struct entities *es, struct entity *e, struct message *m,
+                   const Troupe__Rpc__Keeper *reply)
+{
+    struct rpc_result *result = &m->request->reply.results[m->index];
+    struct troupe_bytes packed = pack_message(m->request->arena, &reply->base);
+    m->losses_n = es->ownership->losses_n;
+    m->executed = m->request->executed = true;
+    if (e == NULL || packed.data == NULL) {
+        request_finish_packed(es->calls, m, packed);
+        return;
+    }
+    result->status = TROUPE_OK;
+    result->payload = packed;
+    result->version = e->version;
+    save__output(es, e, m);
+}
+
+void keeper__answer(struct entities *es, struct entity *e, struct message *m,
+                    Troupe__Rpc__Keeper__Outcome outcome, const char *why)
+{
+    Troupe__Rpc__Keeper reply = TROUPE__RPC__KEEPER__INIT;
+    reply.outcome = outcome;
+    if (why != NULL)
+        reply.why = (char *)(uintptr_t)why;
+    keeper__reply(es, e, m, &reply);
+}
+
+void keeper__refuse_without_out(struct entities *es, struct message *m)
+{
+    message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
+                   "not given back: the map of %s has no `out`, so the tables lack the state. Use "
+                   "a map with `out`; or --discard, which loses the state",
+                   es->kinds->all[m->kind].def->name);
+}
+
+/* ---- moves ---- */
+
+static void forget(struct message *m)
+{
+    struct keeper_move *mv = m->kept_in;
+    INVARIANT(mv->m == m);
+    mv->m = NULL;
+    m->waiter = NULL;
+}
+
+static const struct waiter waiter = {.let_go = forget, .what = KEPT_FOR_STORE};
+
+static void keep(uint8_t **at, struct troupe_bytes *bytes)
+{
+    if (bytes->len > 0)
+        memcpy(*at, bytes->data, bytes->len);
+    bytes->data = *at;
+    *at += bytes->len;
+}
+
+struct keeper_move *keeper__queue(struct entities *es, struct entity *e, struct message *m,
+                                  const struct store_row *row, struct troupe_bytes was)
+{
+    INVARIANT(!e->loading && e->saving == 0 && list_is_empty(&e->gate));
+    struct keeper_move *mv = malloc(sizeof *mv + row->state.len + row->dedup.len + row->plans.len +
+                                    row->json.len + was.len);
+    if (mv == NULL)
+        return NULL;
+    *mv = (struct keeper_move){.e = e,
+                               .m = m,
+                               .row = *row,
+                               .to.was = was,
+                               .rows_max = UINT32_MAX,
+                               .made_ns = es->fx->now.mono_ns,
+                               .kind = e->kind,
+                               .asked = m != NULL,
+                               .visitor = e->stop_idle};
+    struct troupe_bytes *parts[] = {&mv->row.state, &mv->row.dedup, &mv->row.plans, &mv->row.json,
+                                    &mv->to.was};
+    uint8_t *at = mv->data;
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
+        keep(&at, parts[i]);
+    mv->row.data = mv;
+    mv->row.wake.changed |= row->stored;
+    if (m != NULL) {
+        m->waiter = &waiter;
+        m->kept_in = mv;
+    }
+    /* Somebody's ordinary call does not wait behind the thousands of an operator. */
+    list_push(m == NULL ? es->keepers->queue.next : &es->keepers->queue, &mv->link);
+    es->keepers->moves_n++;
+    es->keepers->may_send = true;
+    e->loading = true;
+    return mv;
+}

@@ -1,0 +1,62 @@
+/* See keeper.h. The mark of a loose entity is a receipt (plans.h) of a sender that does not exist,
+ * whose number is the entity's version. So it is saved and moves with the entity, and any change
+ * ends it, also one on a node that knows nothing of it.
+ *
+ * The row of a loose entity has the store wake it: the node may die before it has given it back. */
+#include "node/entities/plans/planning.h"
+#include "node/entities/tables/keeper.h"
+#include "node/entities/tables/tables_in.h"
+
+enum { NOBODY = 1, WAKE_MS = 10000 };
+
+static struct plan_receipt *find_mark(const struct plans *p)
+{
+    for (uint32_t i = 0; p != NULL && i < p->receipts_n; i++) {
+        if (p->receipts[i].sender == NOBODY)
+            return &p->receipts[i];
+    }
+    return NULL;
+}
+
+void keeper__loosen(struct entities *es, struct entity *e)
+{
+    struct plans *p = planning__plans(e);
+    if (p != NULL && p->receipts_n < RECEIPTS_MAX)
+        (void)plans_note(p, NOBODY, e->version, TROUPE_OK, es->fx->now.wall_ms);
+}
+
+void keeper__unmark(struct plans *p)
+{
+    const struct plan_receipt *mark = find_mark(p);
+    if (mark != NULL)
+        plans_settle(p, NOBODY, mark->sequence, false, 0);
+}
+
+bool keeper__is_loose(const struct entities *es, const struct entity *e)
+{
+    const struct plans *p = entity__plans(e);
+    if (p == NULL || !tables_in__applies(es, e->kind))
+        return false;
+    const struct plan_receipt *mark = find_mark(p);
+    return mark != NULL && mark->sequence == e->version && !e->transient && !e->owes &&
+           p->sends_n == 0 && list_is_empty(&e->extra->outcalls);
+}
+
+int keeper__write_plans(struct entities *es, struct entity *e, struct arena *arena,
+                        struct store_row *row)
+{
+    const struct tables_kind *k = &es->tables_in->kinds[e->kind];
+    const struct plan_receipt *mark = find_mark(entity__plans(e));
+    if (row->deleted && k->takes && !k->writes)
+        keeper__loosen(es, e);
+    else if (mark != NULL && mark->sequence != e->version)
+        keeper__unmark(entity__plans(e));
+    int rc = planning__write(e, arena, row);
+    uint64_t due_ms = es->fx->now.wall_ms + WAKE_MS;
+    if (keeper__is_loose(es, e) && (row->wake.due_ms == 0 || row->wake.due_ms > due_ms)) {
+        row->wake.due_ms = due_ms;
+        row->wake.changed = true;
+        e->extra->planning->telling = row->wake;
+    }
+    return rc;
+}

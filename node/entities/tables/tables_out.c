@@ -1,0 +1,103 @@
+/* See tables_out.h. */
+#include "node/entities/tables/tables_out.h"
+
+#include <stdio.h>
+
+#include "node/entities/admin/form.h"
+
+/* Returns the hash of what the row means for the tables, never 0. */
+static uint64_t hash_of(const struct entities *es, const struct entity *e,
+                        const struct store_row *row)
+{
+    uint32_t version = 0;
+    struct troupe_bytes window;
+    state_version__unseal(row->dedup, &version, &window);
+    uint64_t parts[] = {name_text_hash(row->state), row->deleted, version,
+                        es->kinds->all[e->kind].map, es->kinds->maps_changes_n};
+    uint64_t hash = name_text_hash(troupe_bytes(parts, sizeof parts)) >> (64 - GIVEN_BITS);
+    return hash + (hash == 0);
+}
+
+/* As form_to_json, of a state that the kind's `upgrade` reads first. */
+static int upgraded_to_json(struct entities *es, struct entity *e, uint32_t version,
+                            struct arena *arena, struct store_row *row, char why[JSON_WHY_BYTES])
+{
+    struct troupe_ctx ctx;
+    struct troupe_bytes saved = row->state;
+    context__open(&ctx, es, e, NULL);
+    ctx.callable = false;
+    int rc = state_version__upgrade(&ctx, version, &saved);
+    if (rc == 0)
+        rc = form_to_json(ctx.kind, ctx.kind->def->state_version, saved, arena, &row->json, why);
+    context__close(&ctx);
+    return rc;
+}
+
+static int to_json(struct entities *es, const struct kind *k, struct entity *e, struct arena *arena,
+                   struct store_row *row, char why[JSON_WHY_BYTES])
+{
+    uint32_t version;
+    struct troupe_bytes window;
+    int rc = state_version__unseal(row->dedup, &version, &window);
+    if (rc == 0 && k->worker != NULL && (k->worker->handles & (1U << WORKER_UPGRADE)) != 0 &&
+        version < k->def->state_version) {
+        snprintf(why, JSON_WHY_BYTES, "the state is of version %u, and no worker has upgraded it",
+                 version);
+        return TROUPE_EVERSION;
+    }
+    if (rc == 0)
+        rc = form_to_json(k, version, row->state, arena, &row->json, why);
+    /* A kind in C goes on saving in the older version while some node knows only that. */
+    if (rc == TROUPE_EVERSION && e != NULL && k->worker == NULL)
+        rc = upgraded_to_json(es, e, version, arena, row, why);
+    return rc;
+}
+
+int tables_out__say(struct entities *es, const struct kind *k, struct entity *e,
+                    struct arena *arena, struct store_row *row)
+{
+    char why[JSON_WHY_BYTES] = "the entity's row in the store is damaged";
+    int rc = row->deleted ? 0 : k == NULL ? TROUPE_EINVAL : to_json(es, k, e, arena, row, why);
+    row->tables = rc == 0 ? STORE_TABLES_STATE : STORE_TABLES_BEHIND;
+    if (rc == 0)
+        return 0;
+    row->json = arena_copy(arena, troupe_bytes_of(k == NULL ? "its owner lacks the kind" : why));
+    if (row->json.data == NULL)
+        row->json = troupe_bytes_of("its owner is out of memory");
+    return rc;
+}
+
+void tables_out__fill(struct entities *es, struct save_batch *b, bool again)
+{
+    b->maps_changes_n = es->kinds->maps_changes_n;
+    for (uint32_t i = b->done_n; es->kinds->maps_n > 0 && i < b->done_n + b->window; i++) {
+        struct store_row *row = &b->rows[i];
+        struct entity *e = row->data;
+        const struct kind *k = &es->kinds->all[e->kind];
+        if (k->map == 0 || row->tables != STORE_TABLES_NOTHING)
+            continue;
+        /* After a failed attempt the store may be another copy, which lacks what it was given. */
+        if (!again && e->given == hash_of(es, e, row))
+            continue;
+        e->given = 0;
+        tables_out__say(es, k, e->phase == ENTITY_ACTIVE || e->moving ? e : NULL, &b->arena, row);
+        es->tables_given_n++;
+    }
+}
+
+bool tables_out__was_early(const struct entities *es, const struct save_batch *b)
+{
+    if (b->maps_changes_n == es->kinds->maps_changes_n)
+        return false;
+    for (uint32_t i = b->done_n; i < b->done_n + b->window; i++) {
+        const struct entity *e = b->rows[i].data;
+        if (es->kinds->all[e->kind].map != 0 && b->rows[i].tables == STORE_TABLES_NOTHING)
+            return true;
+    }
+    return false;
+}
+
+void tables_out__given(struct entities *es, struct entity *e, const struct store_row *row)
+{
+    e->given = hash_of(es, e, row) & ((UINT64_C(1) << GIVEN_BITS) - 1);
+}

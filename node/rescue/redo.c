@@ -1,0 +1,506 @@
+/* See redo.h. */
+#include "node/rescue/redo.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "cluster/ownership.h"
+#include "common/base/invariant.h"
+#include "common/base/name.h"
+#include "common/base/trail.h"
+
+#define MS       UINT64_C(1000000)
+#define TO_TRACE UINT64_MAX
+
+enum {
+    /* Others read a run's proof when it is 1.2 s old, and on SQLite evict it after 0.5 s. */
+    RENEW_MS = 250,
+    RETRY_MS = 100,
+};
+
+enum step { STEP_LOOK, STEP_TRACE, STEP_WRITE, STEP_CLEAR };
+
+/* A request of which one is out at a time. */
+struct single {
+    struct store_request request;
+    struct arena arena;
+    bool out;
+    uint64_t due_ns;
+};
+
+struct estate {
+    struct estate_options options;
+    struct trail_reader reader; /* at its end */
+    uint64_t records_n;
+    bool left_out;
+    store_pid blamed_pid;
+
+    /* There is one rescue for each generation in whose name records are written, the last first. */
+    struct rescue *rescue;
+    uint64_t generation;          /* of this rescue */
+    uint64_t next_generation;     /* 0: this rescue is the last */
+    struct store_owner *holdings; /* by pid; generation 0: of another name */
+    size_t holdings_n;
+    /* By pid: the epoch from which the last generation has claimed the partition, as far as records
+     * may bear it; 0: none. Those from `traced` on may be TO_TRACE. */
+    uint64_t *epochs_before;
+    store_pid traced;
+    struct rescue_partition *partitions; /* of the rescues that are over, ascending */
+    size_t partitions_n;
+    char why[STORE_ERRMSG_BYTES];
+
+    enum estate_outcome outcome;
+    enum step step;
+    struct single ask; /* OWNERS, HISTORY, then BACKUP */
+    struct single renew;
+    bool renews;         /* the run's lease is active, as far as is known */
+    uint64_t joins;      /* see store_renew.seen */
+    uint64_t server;     /* the latest that has answered */
+    bool outdated;       /* the answer to OWNERS may not hold any more */
+    uint64_t give_up_ns; /* on clearing; 0: it has not failed yet */
+    struct store_backed *backed;
+    size_t backed_n, cleared_n;
+    char trouble[STORE_ERRMSG_BYTES];
+};
+
+static bool is_blamed(const struct estate *e, const struct record *record)
+{
+    return troupe_bytes_equal(record->kind, e->options.blamed.kind) &&
+           troupe_bytes_equal(record->id, e->options.blamed.id);
+}
+
+/* Begins from the first step. */
+static enum estate_outcome begin(struct estate *e)
+{
+    struct record record;
+    trail_read(&e->reader, e->options.trail, e->options.trail_bytes);
+    if (e->reader.state != TRAIL_KNOWN)
+        return e->reader.state == TRAIL_EMPTY ? ESTATE_EMPTY : ESTATE_UNREADABLE;
+    rescue_close(e->rescue);
+    e->rescue = NULL;
+    e->step = STEP_LOOK;
+    e->outdated = false;
+    e->renews = !e->options.torn; /* at once: every moment lets others come closer to an eviction */
+    e->records_n = e->give_up_ns = e->partitions_n = 0;
+    while (trail_next(&e->reader, &record, NULL)) {
+        if (is_blamed(e, &record)) {
+            e->left_out = true;
+            e->blamed_pid = record.pid;
+        }
+        e->records_n += record.pid < STORE_PIDS_MAX;
+        e->reader.damaged_n += record.pid >= STORE_PIDS_MAX;
+    }
+    return ESTATE_PENDING;
+}
+
+struct estate *estate_open(const struct estate_options *options)
+{
+    struct estate *e = calloc(1, sizeof *e);
+    if (e == NULL)
+        return NULL;
+    e->options = *options;
+    if (options->lease_ttl_ms == 0)
+        e->options.lease_ttl_ms = 5000;
+    if (options->patience_ms == 0)
+        e->options.patience_ms = 10000;
+    arena_init(&e->ask.arena, 0, 0);
+    arena_init(&e->renew.arena, 0, 0);
+    e->outcome = begin(e);
+    return e;
+}
+
+void estate_close(struct estate *e)
+{
+    if (e == NULL)
+        return;
+    rescue_close(e->rescue);
+    arena_close(&e->ask.arena);
+    arena_close(&e->renew.arena);
+    free(e->holdings);
+    free(e->epochs_before);
+    free(e->partitions);
+    free(e->backed);
+    free(e);
+}
+
+/* ---- in whose name ---- */
+
+/* Notes which of the name's generations have which partitions. Returns false without memory. */
+static bool note_holdings(struct estate *e, const struct store_owners *map)
+{
+    free(e->holdings);
+    e->holdings = calloc(map->owners_n + 1, sizeof *e->holdings);
+    e->holdings_n = e->holdings == NULL ? 0 : map->owners_n;
+    for (size_t pid = 0; pid < e->holdings_n; pid++) {
+        const struct store_owner *o = &map->owners[pid];
+        if (o->node < map->nodes_n && strcmp(map->nodes[o->node].name, e->options.name) == 0)
+            e->holdings[pid] = *o;
+    }
+    return e->holdings != NULL;
+}
+
+/* A run that was evicted has registered anew, and its trail says so. A partition that nobody has
+ * claimed since is still the earlier generation's, at the epoch of its records. */
+static uint64_t generation_of(const struct estate *e, const struct record *record)
+{
+    const struct store_owner *o = record->pid < e->holdings_n ? &e->holdings[record->pid] : NULL;
+    bool earlier = o != NULL && o->generation != 0 && o->generation < e->reader.generation &&
+                   o->epoch == record->epoch;
+    return earlier ? o->generation : e->reader.generation;
+}
+
+/* Notes the epochs before those that the last generation has, where records are of earlier ones.
+ * Epochs count up by 1, but jump after a failover: then the history has to tell. Returns false
+ * without memory. */
+static bool note_epochs_before(struct estate *e)
+{
+    struct trail_reader reader;
+    struct record record;
+    free(e->epochs_before);
+    e->epochs_before = calloc(e->holdings_n + 1, sizeof *e->epochs_before);
+    e->traced = 0;
+    trail_read(&reader, e->options.trail, e->options.trail_bytes);
+    while (e->epochs_before != NULL && !e->options.torn && trail_next(&reader, &record, NULL)) {
+        const struct store_owner *o = record.pid < e->holdings_n ? &e->holdings[record.pid] : NULL;
+        if (o == NULL || o->generation != e->reader.generation || o->epoch <= record.epoch)
+            continue;
+        bool jumped = (o->epoch - 1) % (UINT64_C(1) << OWNERSHIP_EPOCH_BITS) == 0;
+        e->epochs_before[record.pid] = jumped ? TO_TRACE : o->epoch - 1;
+    }
+    return e->epochs_before != NULL;
+}
+
+/* Returns the epoch under which the record is written. If the run has the one that follows the
+ * record's, it has claimed the partition again, and nobody has had it in between. The record is no
+ * older than its row then (partition_set_aside), unless the trail is torn. */
+static uint64_t epoch_of(const struct estate *e, const struct record *record)
+{
+    uint64_t before = record->pid < e->holdings_n ? e->epochs_before[record->pid] : 0;
+    return before != 0 && before == record->epoch ? e->holdings[record->pid].epoch : record->epoch;
+}
+
+/* Opens the rescue of one generation's records, and finds the generation before. */
+static enum estate_outcome begin_rescue(struct estate *e, uint64_t generation)
+{
+    struct trail_reader reader;
+    struct record record;
+    struct troupe_bytes bytes;
+    e->generation = generation;
+    e->next_generation = 0;
+    e->rescue = rescue_open(
+        &(struct rescue_options){.name = e->options.name,
+                                 .generation = generation,
+                                 .mark_secret = name_text_hash(troupe_bytes_of(e->reader.uid)),
+                                 .borrows = true,
+                                 .rows_max = e->options.rows_max,
+                                 .patience_ms = e->options.patience_ms});
+    if (e->rescue == NULL)
+        return ESTATE_NO_MEMORY;
+    trail_read(&reader, e->options.trail, e->options.trail_bytes);
+    while (trail_next(&reader, &record, &bytes)) {
+        uint64_t its = generation_of(e, &record);
+        if (its < generation && its > e->next_generation)
+            e->next_generation = its;
+        if (its == generation && !is_blamed(e, &record) &&
+            rescue_add_under(e->rescue, bytes, epoch_of(e, &record)) == TROUPE_ENOMEM)
+            return ESTATE_NO_MEMORY;
+    }
+    e->step = STEP_WRITE;
+    return ESTATE_PENDING;
+}
+
+/* Goes on to the next partition whose history is needed, or else to the writing. */
+static enum estate_outcome trace_on(struct estate *e)
+{
+    while (e->traced < e->holdings_n && e->epochs_before[e->traced] != TO_TRACE)
+        e->traced++;
+    e->step = STEP_TRACE;
+    return e->traced < e->holdings_n ? ESTATE_PENDING : begin_rescue(e, e->reader.generation);
+}
+
+static int compare_pids(const void *left, const void *right)
+{
+    const struct rescue_partition *a = left, *b = right;
+    return (a->pid > b->pid) - (a->pid < b->pid);
+}
+
+/* Keeps what the rescue has come to, and closes it. Returns false without memory. */
+static bool end_rescue(struct estate *e)
+{
+    size_t n;
+    const struct rescue_partition *p = rescue_partitions(e->rescue, &n);
+    struct rescue_partition *all = realloc(e->partitions, (e->partitions_n + n + 1) * sizeof *all);
+    if (all == NULL)
+        return false;
+    e->partitions = all;
+    for (size_t i = 0; i < n; i++) {
+        all[e->partitions_n++] = p[i];
+        if (p[i].written_n + p[i].fenced_n < p[i].rows_n)
+            snprintf(e->why, sizeof e->why, "%s", rescue_errmsg(e->rescue));
+    }
+    qsort(all, e->partitions_n, sizeof *all, compare_pids);
+    rescue_close(e->rescue);
+    e->rescue = NULL;
+    return true;
+}
+
+/* ---- which backups have nothing to add ---- */
+
+/* Chooses the run's partitions that have a backup, and of which the store has everything now. */
+static enum estate_outcome begin_clearing(struct estate *e)
+{
+    const struct rescue_partition *p = e->partitions;
+    size_t n = e->partitions_n, at = 0;
+    bool whole = trail_is_whole(&e->reader) && !e->options.torn;
+    free(e->backed);
+    e->backed_n = 0;
+    e->backed = malloc((e->holdings_n + 1) * sizeof *e->backed);
+    if (e->backed == NULL)
+        return ESTATE_NO_MEMORY;
+    for (store_pid pid = 0; whole && pid < e->holdings_n; pid++) {
+        const struct store_owner *o = &e->holdings[pid];
+        bool lacks = e->left_out && pid == e->blamed_pid;
+        for (; at < n && p[at].pid == pid; at++)
+            lacks |= p[at].outcome != RESCUE_WRITTEN || p[at].dropped_n > 0;
+        if (!lacks && o->backup_generation != 0 && o->generation == e->reader.generation)
+            e->backed[e->backed_n++] = (struct store_backed){pid, o->epoch};
+    }
+    e->step = STEP_CLEAR;
+    return ESTATE_PENDING;
+}
+
+/* Returns whether an earlier generation has lost a partition since OWNERS has answered: a claim of
+ * the dead run may have been on its way. */
+static bool is_overtaken(const struct estate *e)
+{
+    size_t n;
+    const struct rescue_partition *p = rescue_partitions(e->rescue, &n);
+    for (size_t i = 0; i < n && e->generation != e->reader.generation; i++) {
+        if (p[i].fenced_n > 0)
+            return true;
+    }
+    return false;
+}
+
+/* Goes on from a rescue that is done. */
+static enum estate_outcome after_rescue(struct estate *e)
+{
+    e->outdated = is_overtaken(e);
+    if (e->outdated)
+        return ESTATE_PENDING;
+    if (!end_rescue(e))
+        return ESTATE_NO_MEMORY;
+    return e->next_generation != 0 ? begin_rescue(e, e->next_generation) : begin_clearing(e);
+}
+
+/* ---- requests ---- */
+
+static bool is_due(const struct single *s, uint64_t now_ns)
+{
+    return !s->out && now_ns >= s->due_ns;
+}
+
+static struct store_request *prepare(struct single *s, enum store_op op)
+{
+    INVARIANT(!s->out);
+    arena_reset(&s->arena);
+    s->request = (struct store_request){.op = op, .arena = &s->arena};
+    s->out = true;
+    return &s->request;
+}
+
+static struct store_request *ask_renewal(struct estate *e, uint64_t now_ns)
+{
+    struct store_request *request = prepare(&e->renew, STORE_RENEW);
+    request->u.renew = (struct store_renew){.name = e->options.name,
+                                            .generation = e->reader.generation,
+                                            .ttl_ms = e->options.lease_ttl_ms,
+                                            .seen = e->joins,
+                                            .adopts = true};
+    e->renew.due_ns = now_ns + RENEW_MS * MS;
+    return request;
+}
+
+static struct store_request *ask_history(struct estate *e)
+{
+    struct store_request *request = prepare(&e->ask, STORE_HISTORY);
+    request->u.history.pid = e->traced;
+    return request;
+}
+
+static struct store_request *ask_clearing(struct estate *e)
+{
+    struct store_request *request = prepare(&e->ask, STORE_BACKUP);
+    request->u.backup = (struct store_backup){.name = e->options.name,
+                                              .generation = e->reader.generation,
+                                              .what = STORE_BACKUP_CLEAR,
+                                              .number = STORE_BACKUP_LAST,
+                                              .partitions = e->backed,
+                                              .partitions_n = e->backed_n};
+    return request;
+}
+
+static bool is_quiet(const struct estate *e)
+{
+    return !e->ask.out && !e->renew.out && (e->rescue == NULL || rescue_flights(e->rescue) == 0);
+}
+
+struct store_request *estate_next(struct estate *e, uint64_t now_ns)
+{
+    while (!e->outdated && e->outcome == ESTATE_PENDING && e->step == STEP_WRITE &&
+           rescue_is_done(e->rescue))
+        e->outcome = after_rescue(e);
+    if (e->outdated && e->outcome == ESTATE_PENDING && is_quiet(e))
+        e->outcome = begin(e);
+    if (e->outdated || e->outcome != ESTATE_PENDING)
+        return NULL;
+    if (e->step == STEP_CLEAR && e->backed_n == 0) {
+        if (is_quiet(e)) /* a renewal may yet tell of a failover */
+            e->outcome = ESTATE_SETTLED;
+        return NULL;
+    }
+    if (e->renews && is_due(&e->renew, now_ns))
+        return ask_renewal(e, now_ns);
+    if (e->step == STEP_WRITE)
+        return rescue_next(e->rescue, now_ns);
+    if (!is_due(&e->ask, now_ns))
+        return NULL;
+    if (e->step == STEP_TRACE)
+        return ask_history(e);
+    return e->step == STEP_LOOK ? prepare(&e->ask, STORE_OWNERS) : ask_clearing(e);
+}
+
+uint64_t estate_deadline(const struct estate *e)
+{
+    if (e->outdated || e->outcome != ESTATE_PENDING || (e->step == STEP_CLEAR && e->backed_n == 0))
+        return UINT64_MAX;
+    uint64_t renew_ns = e->renews && !e->renew.out ? e->renew.due_ns : UINT64_MAX;
+    uint64_t step_ns = e->step == STEP_WRITE ? rescue_deadline(e->rescue)
+                       : e->ask.out          ? UINT64_MAX
+                                             : e->ask.due_ns;
+    return renew_ns < step_ns ? renew_ns : step_ns;
+}
+
+/* ---- answers ---- */
+
+static void looked(struct estate *e, const struct store_request *request, uint64_t now_ns)
+{
+    const struct store_owners *map = &request->u.owners;
+    if (request->error == TROUPE_EVERSION || request->error == TROUPE_EINVAL) {
+        e->outcome = ESTATE_REFUSED;
+    } else if (request->error != 0) {
+        e->ask.due_ns = now_ns + RETRY_MS * MS;
+    } else if (map->cluster_uid[0] == '\0') {
+        snprintf(e->trouble, sizeof e->trouble, "it has no cluster of this name");
+        e->outcome = ESTATE_REFUSED;
+    } else if (strcmp(map->cluster_uid, e->reader.uid) != 0) {
+        e->outcome = ESTATE_OTHER_CLUSTER;
+    } else if (!note_holdings(e, map) || !note_epochs_before(e)) {
+        e->outcome = ESTATE_NO_MEMORY;
+    } else {
+        e->outcome = trace_on(e);
+    }
+}
+
+static void traced(struct estate *e, const struct store_request *request, uint64_t now_ns)
+{
+    const struct store_history *h = &request->u.history;
+    bool away = request->error == TROUPE_EUNAVAILABLE || request->error == TROUPE_EOUTCOME;
+    if (away && !request->refused) {
+        e->ask.due_ns = now_ns + RETRY_MS * MS;
+        return;
+    }
+    bool tells = request->error == 0 && h->changes_n >= 2 &&
+                 h->changes[0].epoch == e->holdings[e->traced].epoch &&
+                 strcmp(h->changes[0].previous, e->options.name) == 0;
+    e->epochs_before[e->traced] = tells ? h->changes[1].epoch : 0;
+    e->outcome = trace_on(e);
+}
+
+/* A backup that stays named only makes a claim wait for it: no reason to keep the node down. */
+static void cleared(struct estate *e, const struct store_request *request, uint64_t now_ns)
+{
+    e->cleared_n = 0;
+    for (size_t i = 0; request->error == 0 && i < e->backed_n; i++)
+        e->cleared_n += request->u.backup.done[i];
+    if (e->give_up_ns == 0)
+        e->give_up_ns = now_ns + e->options.patience_ms * MS;
+    if (request->error == 0 || now_ns >= e->give_up_ns)
+        e->backed_n = 0;
+    else
+        e->ask.due_ns = now_ns + RETRY_MS * MS;
+}
+
+/* A run that is evicted still owns what nobody has claimed, so the writing goes on. */
+static void renewed(struct estate *e, const struct store_request *request)
+{
+    if (request->error == 0)
+        e->joins = request->u.renew.joins;
+    else if (request->error == TROUPE_EFENCED)
+        e->renews = false;
+}
+
+void estate_answer(struct estate *e, struct store_request *request, uint64_t now_ns)
+{
+    bool failed = request->error != 0 && request->error != TROUPE_EFENCED;
+    if (e->outcome == ESTATE_PENDING)
+        snprintf(e->trouble, sizeof e->trouble, "%s", failed ? request->errmsg : "");
+    if (request->server != 0 && request->server != e->server) {
+        e->outdated |= e->step != STEP_LOOK || request->server < e->server;
+        e->server = request->server > e->server ? request->server : e->server;
+    }
+    if (request->op == STORE_SAVE) {
+        rescue_answer(e->rescue, request, now_ns);
+        if (request->error == TROUPE_EVERSION)
+            e->outcome = ESTATE_REFUSED;
+        return;
+    }
+    struct single *s = request == &e->ask.request ? &e->ask : &e->renew;
+    INVARIANT(s->out && request == &s->request);
+    s->out = false;
+    if (e->outdated)
+        return;
+    if (request->op == STORE_OWNERS)
+        looked(e, request, now_ns);
+    else if (request->op == STORE_HISTORY)
+        traced(e, request, now_ns);
+    else if (request->op == STORE_BACKUP)
+        cleared(e, request, now_ns);
+    else
+        renewed(e, request);
+}
+
+bool estate_is_done(const struct estate *e)
+{
+    return e->outcome != ESTATE_PENDING && is_quiet(e);
+}
+
+static uint64_t count_written(const struct rescue_partition *p, size_t n)
+{
+    uint64_t written_n = 0;
+    for (size_t i = 0; i < n; i++)
+        written_n += p[i].written_n;
+    return written_n;
+}
+
+void estate_report(const struct estate *e, struct estate_report *report)
+{
+    *report = (struct estate_report){.outcome = e->outcome,
+                                     .generation = e->reader.generation,
+                                     .uid = e->reader.uid,
+                                     .records_n = e->records_n,
+                                     .damaged_n = e->reader.damaged_n,
+                                     .missing = e->reader.missing,
+                                     .left_out = e->left_out,
+                                     .blamed_pid = e->blamed_pid,
+                                     .cleared_n = e->cleared_n,
+                                     .trouble = e->trouble,
+                                     .why = e->why,
+                                     .partitions = e->partitions,
+                                     .partitions_n = e->partitions_n};
+    if (e->trouble[0] == '\0' && e->rescue != NULL)
+        report->trouble = rescue_obstacle(e->rescue);
+    size_t n = 0;
+    const struct rescue_partition *p = e->rescue == NULL ? NULL : rescue_partitions(e->rescue, &n);
+    report->written_n = count_written(e->partitions, e->partitions_n) + count_written(p, n);
+}

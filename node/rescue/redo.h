@@ -1,0 +1,81 @@
+/* The estate of a dead run: what a burial does with its trail (common/base/trail.h), as requests to
+ * the store. The guardian's side and the simulator drive it as they would a rescue (rescue.h).
+ *
+ *   1. OWNERS tells whether the store has the trail's cluster, and which partitions have a backup.
+ *   2. The records are written, but for that of the entity which is blamed for the death: its state
+ *      may be what ends nodes. Those of partitions that the run has not claimed again since it was
+ *      evicted go in the name of the generation that had them; those of partitions that it has just
+ *      claimed again go under the new epoch. After a failover, HISTORY tells which these are.
+ *   3. Partitions of which nothing is missing now lose their backup, so that no claim waits for it.
+ *
+ * Meanwhile the run's lease is renewed, so that nobody evicts it. Each step is repeated for as long
+ * as the store is away, and all of them after a failover. Only when the estate is settled may the
+ * next run register, or the lease be marked as dead. To settle the same estate again does no harm.
+ */
+#ifndef TROUPE_NODE_RESCUE_REDO_H
+#define TROUPE_NODE_RESCUE_REDO_H
+
+#include "node/rescue/rescue.h"
+
+struct estate_options {
+    const char *name; /* of the dead run; this and all else must outlive the estate */
+    const void *trail;
+    size_t trail_bytes;
+    struct store_key blamed; /* kind.len 0: nobody; pid is not read */
+    /* The trail is from before the machine's last boot, so any page of it may be older than the
+     * others. Each sound record is still a state that the entity had, and is written. But nothing
+     * vouches for the whole: no backup is cleared, and no lease is renewed. */
+    bool torn;
+    uint32_t lease_ttl_ms; /* 0 = 5,000 */
+    uint32_t rows_max;     /* as in struct rescue_options */
+    uint32_t patience_ms;  /* as in struct rescue_options */
+};
+
+enum estate_outcome {
+    ESTATE_PENDING,
+    ESTATE_EMPTY,   /* no run has written to the trail */
+    ESTATE_SETTLED, /* the report tells what is written, and what is lost */
+    /* The trail is not written, and is worth keeping: */
+    ESTATE_UNREADABLE,    /* the format is unknown, or the head is damaged */
+    ESTATE_OTHER_CLUSTER, /* the store has another cluster of this name */
+    ESTATE_REFUSED,       /* the store has no such cluster, or does not fit this program */
+    ESTATE_NO_MEMORY,
+};
+
+struct estate_report {
+    enum estate_outcome outcome;
+    uint64_t generation;
+    const char *uid;
+    uint64_t records_n;   /* sound ones, the blamed entity's included */
+    uint64_t written_n;   /* of these, so far */
+    uint32_t damaged_n;   /* records that are lost, of unknown partitions */
+    bool missing;         /* the run had acknowledged changes that are not in the trail */
+    bool left_out;        /* the blamed entity had a record */
+    store_pid blamed_pid; /* with left_out */
+    size_t cleared_n;     /* partitions that have lost their backup */
+    const struct rescue_partition
+        *partitions; /* with records, ascending; all, once it is settled */
+    size_t partitions_n;
+    const char *trouble; /* the store's last answer, if an error, or why rows wait; or "" */
+    const char *why;     /* why rows have failed */
+};
+
+struct estate;
+
+/* Reads the trail. Returns NULL without memory. */
+struct estate *estate_open(const struct estate_options *options);
+/* Frees the estate, whose requests the store must not touch any more. NULL is fine. */
+void estate_close(struct estate *e);
+
+/* An estate is driven as a rescue is: see rescue_next, rescue_answer and rescue_deadline. */
+struct store_request *estate_next(struct estate *e, uint64_t now_ns);
+void estate_answer(struct estate *e, struct store_request *request, uint64_t now_ns);
+uint64_t estate_deadline(const struct estate *e);
+
+/* Returns whether the outcome is known, and no request is under way. Ask after estate_next has
+ * returned NULL. */
+bool estate_is_done(const struct estate *e);
+/* Tells how far it is. The report's pointers hold until the next call of another function. */
+void estate_report(const struct estate *e, struct estate_report *report);
+
+#endif

@@ -1,0 +1,115 @@
+/* Shared by the guard's files. auth.c has the rules, keys.c the keys of signed tokens;
+ * token_cache.c finds whose a token is, check.c decides; claimed_caller.c needs no ACL. */
+#ifndef TROUPE_NODE_SHELL_AUTH_AUTH_IMPL_H
+#define TROUPE_NODE_SHELL_AUTH_AUTH_IMPL_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "node/shell/auth/file.h"
+#include "node/shell/auth/limits.h"
+#include "troupe/caller.h"
+
+enum {
+    GUARD_PASS_SETS = 2048,
+    GUARD_PASS_WAYS = 4,
+    GUARD_POLLERS = 4,
+};
+
+struct guard_rules {
+    struct acl *acl;
+    unsigned refs; /* under guard.lock */
+};
+
+/* Somebody whom the rules know: his name, and what follows from it. */
+struct guard_caller {
+    char name[ACL_CALLER_BYTES];
+    uint8_t name_len;
+    uint8_t proof; /* enum troupe_proof */
+    struct acl_standing has;
+};
+
+/* A token that has been accepted, and whose it is. Never changes, but for refs. */
+struct guard_pass {
+    atomic_uint refs;
+    unsigned version; /* the guard's, by which it was checked */
+    int64_t ends_ms;  /* since 1970; 0: never */
+    struct guard_caller caller;
+    struct troupe_bytes token; /* in texts */
+    /* At the beginning of texts, for one copy into a request: name, claims and roles, each with a
+     * zero behind it. */
+    size_t told_len, claims_len, roles_len;
+    uint8_t texts[];
+};
+
+/* The passes that were shown last, so that a signature is checked once and not with each request.
+ * Who has dropped out is checked again. */
+struct guard_passes {
+    struct guard_pass *sets[GUARD_PASS_SETS][GUARD_PASS_WAYS]; /* the latest first */
+    size_t bytes;
+    size_t hand; /* the place that is emptied next, when they have too many bytes */
+};
+
+struct guard {
+    const char *path;
+    const struct kinds *kinds;
+    struct guard_text text; /* the file as it was last read, good or bad */
+    char doubts[GUARD_ERRMSG_BYTES];
+    struct jwt_policy policy;
+    struct guard_keys *keys; /* NULL: no signed tokens */
+    atomic_ullong refused_n, checked_n;
+    pthread_mutex_t lock; /* for what follows; version may be read without it */
+    struct guard_rules *rules;
+    struct guard_passes passes;
+    atomic_uint version;
+};
+
+/* A token with which polls may still wait on a connection. */
+struct guard_poller {
+    struct guard_pass *pass;
+    int64_t until_ms;
+};
+
+struct guard_session {
+    struct guard_rules *rules; /* by which all of this was found */
+    unsigned version;
+    struct guard_caller own;   /* of the connection */
+    struct guard_caller other; /* of the last forwarded request, or who was impersonated last */
+    struct guard_pass *pass;   /* the last one that was accepted, perhaps by earlier rules */
+    const struct guard_caller *caller; /* of the request being looked at; NULL: not proved */
+    struct guard_poller pollers[GUARD_POLLERS];
+    int64_t crowded_until_ms; /* polls may wait with more tokens than pollers has */
+};
+
+/* ---- auth.c ---- */
+
+/* Gives the session the rules in force, which it has to unref, and their version. */
+void guard__ref(struct guard *g, struct guard_session *s);
+void guard__unref(struct guard *g, struct guard_rules *rules);
+
+/* ---- claimed_caller.c ---- */
+
+/* Returns how a connection of that name has proved it. */
+enum troupe_proof guard__proof_of(const char *name);
+
+/* ---- token_cache.c ---- */
+
+/* Makes the token's pass the session's. Returns false if it is nobody's, and refusal says why. */
+bool guard__show(struct guard *g, struct guard_session *s, struct troupe_bytes token,
+                 char refusal[JWT_ERRMSG_BYTES]);
+/* Notes that a poll waits with the session's pass, and has it wait no longer than that lasts. */
+void guard__note_poll(struct guard_session *s, struct rpc_request *rpc);
+/* Returns whether the session's passes hold by its rules, or have ended by themselves. */
+bool guard__passes_hold(struct guard *g, const struct guard_session *s);
+void guard__drop_passes(struct guard_session *s);
+void guard__close_passes(struct guard *g);
+
+/* ---- keys.c ---- */
+
+int guard__open_keys(struct guard *g, const char *path, char errmsg[GUARD_ERRMSG_BYTES]);
+void guard__close_keys(struct guard *g);
+/* Checks a signed token by the keys in force. Returns as jwt_check. */
+int guard__check(struct guard *g, struct troupe_bytes token, struct jwt_identity *who,
+                 char refusal[JWT_ERRMSG_BYTES]);
+
+#endif

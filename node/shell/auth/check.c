@@ -1,0 +1,295 @@
+/* The guard's look at a request: who calls, and whether he may. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/name.h"
+#include "node/shell/auth/auth_impl.h"
+#include "proto/unpack.h"
+#include "topic.pb-c.h"
+
+enum { ID_SHOWN_BYTES = 100, ROLES_SHOWN_BYTES = 100 };
+
+/* ---- who ---- */
+
+static void know(struct guard_caller *c, const struct acl *acl, struct troupe_bytes name,
+                 enum troupe_proof proof, struct troupe_bytes roles)
+{
+    INVARIANT(name.len < sizeof c->name);
+    if (name.len > 0)
+        memcpy(c->name, name.data, name.len);
+    c->name[name.len] = '\0';
+    c->name_len = (uint8_t)name.len;
+    c->proof = (uint8_t)proof;
+    c->has = acl_standing(acl, c->name,
+                          proof == TROUPE_PROOF_JWT            ? ACL_SIGNED
+                          : proof == TROUPE_PROOF_IMPERSONATED ? ACL_IMPERSONATED
+                                                               : ACL_HIMSELF,
+                          roles);
+}
+
+static struct troupe_bytes name_of(const struct guard_caller *c)
+{
+    return troupe_bytes(c->name, c->name_len);
+}
+
+bool guard_knows(struct guard *g, const struct guard_session *session)
+{
+    if (session == NULL)
+        return true;
+    struct guard_session now = *session;
+    guard__ref(g, &now);
+    bool known = guard__passes_hold(g, &now);
+    guard__unref(g, now.rules);
+    return known;
+}
+
+/* NULL: no memory. */
+static struct guard_session *sit_down(struct guard *g, struct guard_session **session,
+                                      const char *name)
+{
+    struct guard_session *s = *session;
+    if (s != NULL && s->version == atomic_load_explicit(&g->version, memory_order_acquire))
+        return s;
+    if (s == NULL)
+        s = *session = calloc(1, sizeof *s);
+    if (s == NULL)
+        return NULL;
+    guard__unref(g, s->rules);
+    guard__ref(g, s);
+    s->other = (struct guard_caller){0};
+    know(&s->own, s->rules->acl, troupe_bytes_of(name), guard__proof_of(name),
+         troupe_bytes(NULL, 0));
+    return s;
+}
+
+void guard_session_close(struct guard *g, struct guard_session *session)
+{
+    if (session == NULL)
+        return;
+    guard__drop_passes(session);
+    guard__unref(g, session->rules);
+    free(session);
+}
+
+/* Takes the word of a node, or of who impersonates. Under one name signed tokens can have
+ * different roles, so theirs are found anew each time. */
+static const struct guard_caller *by_word(struct guard_session *s, struct troupe_bytes name,
+                                          enum troupe_proof proof, struct troupe_bytes roles)
+{
+    if (proof == TROUPE_PROOF_JWT || proof != s->other.proof ||
+        !troupe_bytes_equal(name, name_of(&s->other)))
+        know(&s->other, s->rules->acl, name, proof, roles);
+    return &s->other;
+}
+
+int64_t guard_token_ends_ms(const struct guard_session *s)
+{
+    return s == NULL || s->pass == NULL ? 0 : s->pass->ends_ms;
+}
+
+/* ---- whether he may ---- */
+
+/* why: NULL if there was no memory for it. */
+static void refuse_all(struct runtime_request *r, enum troupe_status status, const char *why)
+{
+    if (why == NULL)
+        why = "not executed: the node has no memory left for the request";
+    for (size_t i = 0; i < r->reply.results_n; i++)
+        runtime_request_refuse(r, i, status, why);
+}
+
+/* A token or a certificate could help. Who knows the cluster's secret has said something, but no
+ * name: he is asked only if that is no role's. */
+static bool is_unknown(const struct guard_caller *c)
+{
+    return strcmp(c->name, ACL_ANYBODY) == 0 ||
+           (strcmp(c->name, ACL_SECRET) == 0 && c->has.roles == 0);
+}
+
+static void refuse(const struct guard_session *s, struct runtime_request *r, size_t i,
+                   const struct acl_call *call)
+{
+    char id[ID_SHOWN_BYTES], roles[ROLES_SHOWN_BYTES];
+    if (is_unknown(s->caller)) {
+        runtime_request_refuse(
+            r, i, TROUPE_UNAUTHENTICATED,
+            r->from_web ? "not executed: who are you? Send `Authorization: Bearer TOKEN`, "
+                          "or show a user's certificate"
+                        : "not executed: who are you? This node wants a token (troupe "
+                          "--token-file) or a user's certificate (--tls-cert)");
+        return;
+    }
+    name_escape(call->id, id, sizeof id);
+    acl_roles_text(s->rules->acl, s->caller->has.roles, roles, sizeof roles);
+    const char *text = arena_printf(
+        r->arena, "not executed: %s may not call %.*s of %.*s/%s (%s%s%s)", s->caller->name,
+        (int)(call->method.len < 64 ? call->method.len : 64), (const char *)call->method.data,
+        (int)(call->kind.len < 64 ? call->kind.len : 64), (const char *)call->kind.data, id,
+        roles[0] == '\0' ? "no role" : "roles: ", roles,
+        s->caller->has.withheld == 0 ? ""
+                                     : "; other roles of that name are withheld from signed "
+                                       "tokens and impersonation: see troupe acl check");
+    runtime_request_refuse(r, i, TROUPE_PERMISSION_DENIED,
+                           text != NULL ? text : "not executed: the ACL does not allow it");
+}
+
+/* Leaves to the owner what depends on a kind that this node does not have. But an owner of an
+ * earlier version would withhold no roles. */
+static bool may(const struct guard_session *s, const struct acl_call *call)
+{
+    const struct guard_caller *c = s->caller;
+    enum acl_verdict verdict = acl_decide(s->rules->acl, c->name, c->has.roles, call);
+    if (c->has.withheld == 0)
+        return verdict != ACL_DENIED;
+    return verdict == ACL_ALLOWED &&
+           acl_decide(s->rules->acl, c->name, c->has.roles | c->has.withheld, call) != ACL_DENIED;
+}
+
+static bool is_poll(const struct rpc_call *call)
+{
+    return troupe_bytes_equal(call->kind, troupe_bytes_of("$topic")) &&
+           troupe_bytes_equal(call->method, troupe_bytes_of("poll"));
+}
+
+/* The call was allowed and has been executed; this only fetches the answer. */
+static bool is_answer(const struct runtime_request *r, const struct rpc_call *call)
+{
+    return r->from_peer && troupe_bytes_equal(call->method, troupe_bytes_of("$later"));
+}
+
+/* Leaves the name in rpc. Returns false if there is no memory. */
+static bool tell_name(struct arena *arena, const struct guard_caller *c, struct rpc_request *rpc)
+{
+    rpc->caller = arena_copy(arena, name_of(c));
+    return rpc->caller.data != NULL;
+}
+
+/* Leaves name, claims and roles in rpc. Returns false if there is no memory. */
+static bool tell_pass(struct arena *arena, const struct guard_pass *p, struct rpc_request *rpc)
+{
+    uint8_t *told = arena_alloc(arena, p->told_len);
+    if (told == NULL)
+        return false;
+    memcpy(told, p->texts, p->told_len);
+    rpc->caller = troupe_bytes(told, p->caller.name_len);
+    rpc->claims = troupe_bytes(told + rpc->caller.len + 1, p->claims_len);
+    rpc->roles = troupe_bytes(rpc->claims.data + p->claims_len + 1, p->roles_len);
+    return true;
+}
+
+/* Returns the user in whose name the caller calls, or NULL: the calls are refused. */
+static const struct guard_caller *impersonate(struct guard_session *s, struct runtime_request *r,
+                                              struct rpc_request *rpc,
+                                              const struct guard_caller *server)
+{
+    if (!acl_may_impersonate(s->rules->acl, server->has.roles)) {
+        refuse_all(r, is_unknown(server) ? TROUPE_UNAUTHENTICATED : TROUPE_PERMISSION_DENIED,
+                   arena_printf(r->arena,
+                                "not executed: %s may not call in a user's name: that takes the "
+                                "ready-made role impersonate, which the ACL has to bind",
+                                server->name));
+        return NULL;
+    }
+    if (!acl_user_is_valid(rpc->user)) {
+        refuse_all(r, TROUPE_PERMISSION_DENIED,
+                   "not executed: only users can be impersonated: " ACL_USER_RULE);
+        return NULL;
+    }
+    const struct guard_caller *user =
+        by_word(s, rpc->user, TROUPE_PROOF_IMPERSONATED, troupe_bytes(NULL, 0));
+    rpc->through = rpc->caller;
+    rpc->user = rpc->claims = rpc->roles = troupe_bytes(NULL, 0);
+    rpc->proof = TROUPE_PROOF_IMPERSONATED;
+    if (tell_name(r->arena, user, rpc))
+        return user;
+    refuse_all(r, TROUPE_RESOURCE_EXHAUSTED, NULL);
+    return NULL;
+}
+
+/* Finds who the client is, and leaves that in rpc. NULL: the calls are refused. */
+static const struct guard_caller *by_proof(struct guard *g, struct guard_session *s,
+                                           struct runtime_request *r, struct rpc_request *rpc)
+{
+    char refusal[JWT_ERRMSG_BYTES];
+    bool has_token = rpc->token.len > 0;
+    if (has_token && !guard__show(g, s, rpc->token, refusal)) {
+        refuse_all(r, TROUPE_UNAUTHENTICATED, arena_printf(r->arena, "not executed: %s", refusal));
+        return NULL;
+    }
+    const struct guard_caller *c = has_token ? &s->pass->caller : &s->own;
+    if (!(has_token ? tell_pass(r->arena, s->pass, rpc) : tell_name(r->arena, c, rpc))) {
+        refuse_all(r, TROUPE_RESOURCE_EXHAUSTED, NULL);
+        return NULL;
+    }
+    rpc->proof = c->proof;
+    return rpc->user.len == 0 ? c : impersonate(s, r, rpc, c);
+}
+
+void guard_look(struct guard *g, struct guard_session **session, const char *name,
+                struct runtime_request *r, struct rpc_request *rpc)
+{
+    /* A request without calls has no refusal that would slow down who sends bad signatures. */
+    bool is_free = rpc->calls_n == 0 || (r->from_peer && rpc->caller.len == 0);
+    struct guard_session *s = is_free ? NULL : sit_down(g, session, name);
+    if (s == NULL && !is_free)
+        refuse_all(r, TROUPE_RESOURCE_EXHAUSTED, NULL);
+    if (s == NULL)
+        return;
+    s->caller =
+        r->from_peer ? by_word(s, rpc->caller, rpc->proof, rpc->roles) : by_proof(g, s, r, rpc);
+    if (s->caller == NULL)
+        return;
+    bool polls = false;
+    for (size_t i = 0; i < rpc->calls_n; i++) {
+        const struct rpc_call *c = &rpc->calls[i];
+        struct acl_call call = {c->kind, c->id, c->method};
+        if (is_poll(c))
+            polls = true;
+        else if (!is_answer(r, c) && !may(s, &call))
+            refuse(s, r, i, &call);
+    }
+    if (polls && !r->from_peer && rpc->token.len > 0)
+        guard__note_poll(s, rpc);
+}
+
+/* ---- topics ---- */
+
+/* The topic of an entity tells what the entity shows of itself, too. */
+static bool may_watch(const struct guard_session *s, struct troupe_bytes topic,
+                      struct acl_call *call)
+{
+    struct troupe_bytes kind, id;
+    *call = (struct acl_call){troupe_bytes_of("$topic"), topic, troupe_bytes_of("poll")};
+    if (!may(s, call))
+        return false;
+    if (!name_split_topic(topic, &kind, &id))
+        return true;
+    *call = (struct acl_call){kind, id, troupe_bytes_of("$view")};
+    return may(s, call);
+}
+
+static void look_at_poll(const struct guard_session *s, struct runtime_request *r, size_t i,
+                         struct troupe_bytes payload)
+{
+    ProtobufCMessage *message;
+    if (unpack_message(r->arena, &troupe__rpc__poll_request__descriptor, payload, &message) != 0) {
+        runtime_request_refuse(r, i, TROUPE_INVALID_ARGUMENT, "the payload is no PollRequest");
+        return;
+    }
+    const Troupe__Rpc__PollRequest *poll = (const Troupe__Rpc__PollRequest *)(const void *)message;
+    for (size_t k = 0; k < poll->n_watches; k++) {
+        struct acl_call call;
+        if (!may_watch(s, troupe_bytes_of(poll->watches[k]->topic), &call)) {
+            refuse(s, r, i, &call);
+            return;
+        }
+    }
+}
+
+void guard_look_at_topics(const struct guard_session *s, struct runtime_request *r,
+                          const struct rpc_request *rpc)
+{
+    for (size_t i = 0; i < rpc->calls_n && s != NULL && s->caller != NULL; i++)
+        if (is_poll(&rpc->calls[i]) && !r->calls[i].finished)
+            look_at_poll(s, r, i, rpc->calls[i].payload);
+}

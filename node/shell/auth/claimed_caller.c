@@ -1,0 +1,71 @@
+/* A request's word on its caller, and how far it is believed, with or without an ACL. */
+#include <string.h>
+
+#include "common/base/utf8.h"
+#include "node/shell/auth/auth_impl.h"
+
+enum troupe_proof guard__proof_of(const char *name)
+{
+    if (name[0] == '@')
+        return strcmp(name, ACL_SECRET) == 0 ? TROUPE_PROOF_SECRET : TROUPE_PROOF_NONE;
+    return strncmp(name, "uid:", 4) == 0 ? TROUPE_PROOF_UID : TROUPE_PROOF_CERTIFICATE;
+}
+
+static void wipe(struct rpc_request *rpc)
+{
+    rpc->caller = rpc->claims = rpc->through = rpc->roles = troupe_bytes(NULL, 0);
+    rpc->proof = TROUPE_PROOF_NONE;
+}
+
+static bool is_name(struct troupe_bytes name)
+{
+    return acl_caller_is_valid(name) || acl_user_is_valid(name);
+}
+
+static bool can_be_claims(struct troupe_bytes text)
+{
+    return text.len >= 2 && text.len <= RPC_CLAIMS_BYTES_MAX && text.data[0] == '{' &&
+           text.data[text.len - 1] == '}' && memchr(text.data, '\0', text.len) == NULL &&
+           utf8_is_valid(text);
+}
+
+const char *guard_take_word(struct rpc_request *rpc, bool from_peer)
+{
+    if (!from_peer || rpc->caller.len == 0) {
+        wipe(rpc);
+        return NULL;
+    }
+    bool is_user = rpc->proof == TROUPE_PROOF_JWT || rpc->proof == TROUPE_PROOF_IMPERSONATED;
+    if (!(is_user ? acl_user_is_valid(rpc->caller) : is_name(rpc->caller)) ||
+        (rpc->through.len > 0 && !is_name(rpc->through)))
+        return "the request's caller is no name of one";
+    if ((rpc->claims.len > 0 && !can_be_claims(rpc->claims)) ||
+        rpc->roles.len > RPC_ROLES_BYTES_MAX)
+        return "the claims or roles of the request's caller are none that a node sends";
+    if (rpc->caller.data[0] == '@')
+        rpc->proof = troupe_bytes_equal(rpc->caller, troupe_bytes_of(ACL_SECRET))
+                         ? TROUPE_PROOF_SECRET
+                         : TROUPE_PROOF_NONE;
+    else if (rpc->proof == TROUPE_PROOF_NONE || rpc->proof > TROUPE_PROOF_UNKNOWN)
+        rpc->proof = TROUPE_PROOF_UNKNOWN;
+    return NULL;
+}
+
+/* A token would count before the connection's name, and nobody here can tell whose it is. */
+void guard_look_without_rules(const char *name, struct runtime_request *r, struct rpc_request *rpc)
+{
+    if (r->from_peer)
+        return;
+    for (size_t i = 0; rpc->user.len > 0 && i < r->reply.results_n; i++)
+        runtime_request_refuse(r, i, TROUPE_PERMISSION_DENIED,
+                               "not executed: calls in a user's name need the role impersonate, "
+                               "and this node has no ACL: give it one (acl), with the line `bind "
+                               "impersonate NAME`");
+    if (name[0] == '@' || rpc->token.len > 0)
+        return;
+    rpc->caller = arena_copy(r->arena, troupe_bytes_of(name));
+    if (rpc->caller.data == NULL)
+        wipe(rpc);
+    else
+        rpc->proof = (uint8_t)guard__proof_of(name);
+}

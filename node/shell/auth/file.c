@@ -1,0 +1,78 @@
+/* See file.h. */
+#include "node/shell/auth/file.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/os/text_file.h"
+#include "node/ops/names.h"
+#include "troupe/error.h"
+
+void guard_text_forget(struct guard_text *text)
+{
+    free((void *)(uintptr_t)text->bytes.data);
+    *text = (struct guard_text){0};
+}
+
+int guard_text_read(struct guard_text *text, const char *path, size_t bytes_max, bool *changed,
+                    char errmsg[GUARD_ERRMSG_BYTES])
+{
+    char *data;
+    *changed = false;
+    int rc = text_file_read(path, bytes_max, &data, errmsg);
+    if (rc != 0)
+        return rc;
+    if (text->read && troupe_bytes_equal(text->bytes, troupe_bytes_of(data))) {
+        free(data);
+        return 0;
+    }
+    guard_text_forget(text);
+    *text = (struct guard_text){troupe_bytes_of(data), true};
+    *changed = true;
+    return 0;
+}
+
+/* ---- methods ---- */
+
+static void collect_doubts(const struct acl *acl, const struct acl_method *methods, size_t n,
+                           char doubts[GUARD_ERRMSG_BYTES])
+{
+    char text[ACL_ERRMSG_BYTES];
+    size_t next = 0, len = 0;
+    doubts[0] = '\0';
+    while (len < GUARD_ERRMSG_BYTES && acl_doubt(acl, methods, n, &next, text))
+        len += (size_t)snprintf(doubts + len, GUARD_ERRMSG_BYTES - len, "%s%s",
+                                len == 0 ? "" : "; ", text);
+}
+
+int guard_compile(struct acl *acl, const struct kinds *kinds, char doubts[GUARD_ERRMSG_BYTES])
+{
+    size_t n = 0, at = 0;
+    while (ops_method_name(n) != NULL)
+        n++;
+    n += 2; /* of $topic */
+    for (size_t i = 0; i < kinds->n; i++)
+        n += kinds->all[i]->methods_n + 4;
+    struct acl_method *methods = calloc(n, sizeof *methods);
+    if (methods == NULL)
+        return TROUPE_ENOMEM;
+    for (; ops_method_name(at) != NULL; at++)
+        methods[at] = (struct acl_method){"$node", ops_method_name(at), false};
+    methods[at++] = (struct acl_method){"$topic", "publish", false};
+    methods[at++] = (struct acl_method){"$topic", "poll", false};
+    for (size_t i = 0; i < kinds->n; i++) {
+        const struct troupe_kind *k = kinds->all[i];
+        methods[at++] = (struct acl_method){k->name, "$plans", false};
+        methods[at++] = (struct acl_method){k->name, "$purge", false};
+        methods[at++] = (struct acl_method){k->name, "$import", false};
+        methods[at++] = (struct acl_method){k->name, "$keeper", false};
+        for (size_t m = 0; m < k->methods_n; m++)
+            methods[at++] = (struct acl_method){k->name, k->methods[m].name,
+                                                (k->methods[m].flags & TROUPE_METHOD_READ) != 0};
+    }
+    int rc = acl_compile(acl, methods, n);
+    collect_doubts(acl, methods, n, doubts);
+    free(methods);
+    return rc;
+}

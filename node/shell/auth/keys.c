@@ -1,0 +1,158 @@
+/* The keys by which signed tokens are checked, from a file that somebody else keeps fresh.
+ *
+ * The file is read again every few seconds, and when a token names a key that is not known: a
+ * login service signs with a new key as soon as it has published it. A file that cannot be read, or
+ * is half written, leaves the old keys in force. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/shell/auth/auth_impl.h"
+#include "node/shell/system/clock.h"
+#include "troupe/error.h"
+
+#define UNKNOWN_KEY_PAUSE_NS UINT64_C(250000000) /* between two readings that tokens cause */
+
+struct key_set {
+    struct jwt_keys *keys;
+    unsigned refs; /* under guard.lock */
+};
+
+struct guard_keys {
+    const char *path;
+    struct key_set *set;     /* under guard.lock */
+    pthread_mutex_t reading; /* for what follows */
+    struct guard_text text;
+    uint64_t asked_ns; /* when a token last had the file read */
+    struct guard_keys_news news;
+};
+
+static struct key_set *ref(struct guard *g)
+{
+    pthread_mutex_lock(&g->lock);
+    struct key_set *set = g->keys->set;
+    set->refs++;
+    pthread_mutex_unlock(&g->lock);
+    return set;
+}
+
+static void unref(struct guard *g, struct key_set *set)
+{
+    pthread_mutex_lock(&g->lock);
+    bool last = set != NULL && --set->refs == 0;
+    pthread_mutex_unlock(&g->lock);
+    if (!last)
+        return;
+    jwt_keys_close(set->keys);
+    free(set);
+}
+
+/* ---- the file ---- */
+
+static int take_text(struct guard *g, char errmsg[GUARD_ERRMSG_BYTES])
+{
+    struct guard_keys *k = g->keys;
+    char why[JWT_ERRMSG_BYTES];
+    struct key_set *set = calloc(1, sizeof *set);
+    int rc = set == NULL ? TROUPE_ENOMEM : jwt_keys_open(&set->keys, k->text.bytes, why);
+    if (rc != 0) {
+        snprintf(errmsg, GUARD_ERRMSG_BYTES, "%.180s: %s", k->path,
+                 rc == TROUPE_ENOMEM ? "out of memory" : why);
+        free(set);
+        guard_text_forget(&k->text); /* so that it is complained of as long as it is bad */
+        return rc;
+    }
+    const char *doubt = jwt_keys_doubt(set->keys, 0);
+    snprintf(k->news.left_out, sizeof k->news.left_out, "%s", doubt == NULL ? "" : doubt);
+    k->news.keys_n = jwt_keys_count(set->keys);
+    k->news.changed = true;
+    set->refs = 1;
+    pthread_mutex_lock(&g->lock);
+    struct key_set *old = k->set;
+    k->set = set;
+    atomic_fetch_add(&g->version, 1);
+    pthread_mutex_unlock(&g->lock);
+    unref(g, old);
+    return 0;
+}
+
+/* Under `reading`. */
+static int read_file(struct guard *g)
+{
+    struct guard_keys *k = g->keys;
+    bool other;
+    k->news.bad[0] = '\0';
+    int rc = guard_text_read(&k->text, k->path, JWT_KEYS_FILE_BYTES_MAX, &other, k->news.bad);
+    return rc != 0 || !other ? rc : take_text(g, k->news.bad);
+}
+
+int guard__open_keys(struct guard *g, const char *path, char errmsg[GUARD_ERRMSG_BYTES])
+{
+    struct guard_keys *k = g->keys = calloc(1, sizeof *k);
+    if (k == NULL) {
+        snprintf(errmsg, GUARD_ERRMSG_BYTES, "out of memory");
+        return TROUPE_ENOMEM;
+    }
+    k->path = path;
+    pthread_mutex_init(&k->reading, NULL);
+    int rc = read_file(g);
+    if (rc != 0)
+        snprintf(errmsg, GUARD_ERRMSG_BYTES, "jwt-keys: %.500s", k->news.bad);
+    k->news.changed = false;
+    return rc;
+}
+
+void guard__close_keys(struct guard *g)
+{
+    if (g->keys == NULL)
+        return;
+    unref(g, g->keys->set);
+    guard_text_forget(&g->keys->text);
+    pthread_mutex_destroy(&g->keys->reading);
+    free(g->keys);
+}
+
+void guard_reload_keys(struct guard *g, struct guard_keys_news *news)
+{
+    struct guard_keys *k = g->keys;
+    pthread_mutex_lock(&k->reading);
+    (void)read_file(g);
+    *news = k->news;
+    k->news.changed = false;
+    pthread_mutex_unlock(&k->reading);
+}
+
+/* ---- tokens ---- */
+
+static void read_for_unknown_key(struct guard *g)
+{
+    struct guard_keys *k = g->keys;
+    pthread_mutex_lock(&k->reading);
+    uint64_t now_ns = clock_now().mono_ns;
+    if (k->asked_ns == 0 || now_ns - k->asked_ns >= UNKNOWN_KEY_PAUSE_NS) {
+        k->asked_ns = now_ns;
+        (void)read_file(g);
+    }
+    pthread_mutex_unlock(&k->reading);
+}
+
+static int check(struct guard *g, struct troupe_bytes token, struct jwt_identity *who,
+                 char refusal[JWT_ERRMSG_BYTES])
+{
+    struct key_set *set = ref(g);
+    int rc = jwt_check(set->keys, &g->policy, token, (int64_t)clock_now().wall_ms, who, refusal);
+    unref(g, set);
+    atomic_fetch_add(&g->checked_n, 1);
+    return rc;
+}
+
+int guard__check(struct guard *g, struct troupe_bytes token, struct jwt_identity *who,
+                 char refusal[JWT_ERRMSG_BYTES])
+{
+    unsigned version = atomic_load(&g->version);
+    int rc = check(g, token, who, refusal);
+    if (rc != TROUPE_ENOTFOUND)
+        return rc;
+    read_for_unknown_key(g);
+    return version == atomic_load(&g->version) ? rc : check(g, token, who, refusal);
+}

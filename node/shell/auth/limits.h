@@ -1,0 +1,7 @@
+/* The guard's memory, for the table of the node's. */
+#ifndef TROUPE_NODE_SHELL_AUTH_LIMITS_H
+#define TROUPE_NODE_SHELL_AUTH_LIMITS_H
+
+enum { GUARD_PASSES_BYTES_MAX = 8 << 20 }; /* of the tokens that are remembered as checked */
+
+#endif

@@ -1,0 +1,283 @@
+/* See security.h. */
+#include "node/shell/auth/security.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "node/shell/log/log.h"
+#include "node/shell/system/clock.h"
+
+#define HOUR_NS (UINT64_C(3600) * 1000000000)
+
+enum { DAY_S = 86400, NOTICE_BYTES_MAX = 300 /* of one of them */ };
+
+void security_name_caller(const struct tls_identity *peer, char name[ACL_CALLER_BYTES])
+{
+    if (peer->role == TLS_USER || peer->role == TLS_NODE)
+        snprintf(name, ACL_CALLER_BYTES, "%s%s", peer->role == TLS_NODE ? "node:" : "", peer->name);
+    else
+        snprintf(name, ACL_CALLER_BYTES, "%s", peer->role == TLS_MEMBER ? ACL_SECRET : ACL_ANYBODY);
+}
+
+static enum tls_policy policy_of(const struct config *c)
+{
+    return strcmp(c->tls, "off") == 0      ? TLS_OFF
+           : strcmp(c->tls, "accept") == 0 ? TLS_ACCEPT
+                                           : TLS_REQUIRE;
+}
+
+static enum audit_level level_of(const struct config *c)
+{
+    return strcmp(c->audit, "none") == 0      ? AUDIT_NONE
+           : strcmp(c->audit, "operate") == 0 ? AUDIT_OPERATE
+                                              : AUDIT_WRITE;
+}
+
+static int open_guard(struct security *s, const struct kinds *kinds, char errmsg[TLS_ERRMSG_BYTES])
+{
+    const struct config *c = s->config;
+    const struct guard_signed tokens = {.keys = c->jwt_keys,
+                                        .policy = {.issuers = c->jwt_issuer,
+                                                   .audiences = c->jwt_audience,
+                                                   .name_claim = c->jwt_name_claim,
+                                                   .roles_claim = c->jwt_roles_claim,
+                                                   .claims = c->jwt_claims}};
+    return guard_open(&s->guard, c->acl, c->jwt_keys[0] != '\0' ? &tokens : NULL, kinds, errmsg);
+}
+
+static uint64_t now_ms(void)
+{
+    return clock_now().mono_ns / 1000000;
+}
+
+static int open_shares(struct security *s, atomic_ullong *refused, char errmsg[TLS_ERRMSG_BYTES])
+{
+    s->shares = shares_open(&(struct shares_options){
+        .calls_max = (uint32_t)s->config->user_calls_max,
+        .connections_max = (uint32_t)s->config->user_connections_max,
+        .unlimited = s->config->user_unlimited,
+        .refused = refused,
+        .now_ms = now_ms,
+    });
+    if (s->shares != NULL)
+        return 0;
+    snprintf(errmsg, TLS_ERRMSG_BYTES, "out of memory");
+    return TROUPE_ENOMEM;
+}
+
+int security_open(struct security *s, const struct config *c, const struct kinds *kinds,
+                  atomic_ullong *beyond_share, char errmsg[TLS_ERRMSG_BYTES])
+{
+    char list[CONFIG_TEXT_BYTES + 8];
+    const char *slash = strrchr(c->tls_ca, '/');
+    snprintf(list, sizeof list, "%.*scrl.pem", slash == NULL ? 0 : (int)(slash + 1 - c->tls_ca),
+             c->tls_ca);
+    bool beside_ca = c->tls_crl[0] == '\0' && c->tls_ca[0] != '\0';
+    struct tls_options options = {
+        .policy = policy_of(c),
+        .cluster = c->cluster,
+        .node = c->name,
+        .certificate = c->tls_cert,
+        .key = c->tls_key,
+        .ca = c->tls_ca,
+        .crl = beside_ca ? list : c->tls_crl,
+        .crl_may_come = beside_ca,
+        .secret = c->secret_file,
+        .anonymous = c->tls_anonymous,
+    };
+    *s = (struct security){.config = c, .days_told = INT64_MAX};
+    int rc = options.policy == TLS_OFF ? 0 : tls_context_open(&s->tls, &options, errmsg);
+    if (rc == 0 && c->acl[0] != '\0')
+        rc = open_guard(s, kinds, errmsg);
+    if (rc == 0 && c->audit_file[0] != '\0')
+        rc = audit_open(&s->audit, c->audit_file, level_of(c), kinds, errmsg);
+    return rc == 0 ? open_shares(s, beyond_share, errmsg) : rc;
+}
+
+void security_close(struct security *s)
+{
+    tls_context_close(s->tls);
+    guard_close(s->guard);
+    s->tls = NULL;
+    s->guard = NULL;
+    audit_close(s->audit);
+    s->audit = NULL;
+    shares_close(s->shares);
+    s->shares = NULL;
+}
+
+uint64_t security_ends_s(const struct security *s)
+{
+    const char *file;
+    int64_t ends_s = s->tls == NULL ? INT64_MAX : tls_context_expires(s->tls, &file);
+    return ends_s == INT64_MAX ? 0 : ends_s < 1 ? 1 : (uint64_t)ends_s;
+}
+
+/* ---- what there is to say ---- */
+
+static void add(char notice[RUNTIME_SECURITY_BYTES], const char *text)
+{
+    size_t len = strlen(notice);
+    if (len > 0)
+        len += (size_t)snprintf(notice + len, RUNTIME_SECURITY_BYTES - len, "; ");
+    if (len < RUNTIME_SECURITY_BYTES)
+        snprintf(notice + len, RUNTIME_SECURITY_BYTES - len, "%.*s", NOTICE_BYTES_MAX, text);
+}
+
+/* Strangers can come in. */
+static void look_at_doors(struct security *s, char notice[RUNTIME_SECURITY_BYTES])
+{
+    uint64_t now_ns = clock_now().mono_ns;
+    const char *open = config_open_address(s->config);
+    if (open == NULL || policy_of(s->config) == TLS_REQUIRE)
+        return;
+    const char *why = s->tls == NULL ? "other machines can reach it without TLS: insecure = on"
+                                     : "other machines can reach it without TLS: tls = accept";
+    add(notice, why);
+    if (s->warned_ns != 0 && now_ns - s->warned_ns < HOUR_NS)
+        return;
+    s->warned_ns = now_ns;
+    log_line(LOG_LEVEL_WARN, "INSECURE: everybody who reaches this node may do everything", "why",
+             why, "setting", open, NULL);
+}
+
+static void look_at_files(struct security *s, bool asked, char notice[RUNTIME_SECURITY_BYTES])
+{
+    bool changed;
+    char errmsg[TLS_ERRMSG_BYTES] = "";
+    if (tls_context_reload(s->tls, asked, &changed, errmsg) != 0 &&
+        (asked || strcmp(errmsg, s->bad) != 0))
+        log_line(LOG_LEVEL_ERROR, "certificates or secrets cannot be read: the old ones stay",
+                 "why", errmsg, NULL);
+    s->changed |= changed;
+    if (changed)
+        log_line(LOG_LEVEL_INFO, "certificates and secrets were read again: they are in force",
+                 NULL);
+    memcpy(s->bad, errmsg, sizeof s->bad);
+    if (errmsg[0] != '\0')
+        add(notice, errmsg);
+}
+
+/* They are in force all the same. */
+static void look_at_doubts(struct security *s, char notice[RUNTIME_SECURITY_BYTES])
+{
+    char text[GUARD_ERRMSG_BYTES + 16];
+    const char *doubts = guard_doubts(s->guard);
+    if (doubts[0] != '\0' && strcmp(doubts, s->doubts) != 0)
+        log_line(LOG_LEVEL_WARN, "the ACL has lines that are probably not what was meant", "why",
+                 doubts, NULL);
+    snprintf(s->doubts, sizeof s->doubts, "%s", doubts);
+    snprintf(text, sizeof text, "the ACL, %s", doubts);
+    if (doubts[0] != '\0')
+        add(notice, text);
+}
+
+static void look_at_rules(struct security *s, bool asked, char notice[RUNTIME_SECURITY_BYTES])
+{
+    bool changed;
+    char errmsg[GUARD_ERRMSG_BYTES] = "";
+    if (guard_reload(s->guard, &changed, errmsg) != 0 &&
+        (asked || strcmp(errmsg, s->bad_rules) != 0))
+        log_line(LOG_LEVEL_ERROR, "the ACL is bad: the old one stays in force", "why", errmsg,
+                 NULL);
+    s->changed |= changed;
+    if (changed)
+        log_line(LOG_LEVEL_INFO, "the ACL was read again: it is in force", NULL);
+    look_at_doubts(s, notice);
+    memcpy(s->bad_rules, errmsg, sizeof s->bad_rules);
+    if (errmsg[0] != '\0')
+        add(notice, errmsg);
+}
+
+static bool has_keys(const struct security *s)
+{
+    return s->guard != NULL && s->config->jwt_keys[0] != '\0';
+}
+
+bool security_has_news(struct security *s)
+{
+    struct guard_keys_news news;
+    if (!has_keys(s))
+        return false;
+    guard_reload_keys(s->guard, &news);
+    s->keys_changed |= news.changed;
+    return s->keys_changed || strcmp(news.bad, s->bad_keys) != 0;
+}
+
+/* Sets of login services have keys for other uses as a rule, so those that are left out are only
+ * told beside the others. */
+static void look_at_keys(struct security *s, bool asked, char notice[RUNTIME_SECURITY_BYTES])
+{
+    struct guard_keys_news news;
+    char number[24], text[sizeof news.left_out + 80];
+    guard_reload_keys(s->guard, &news);
+    if (news.bad[0] != '\0' && (asked || strcmp(news.bad, s->bad_keys) != 0))
+        log_line(LOG_LEVEL_ERROR, "the keys of signed tokens are bad: the old ones stay in force",
+                 "why", news.bad, NULL);
+    memcpy(s->bad_keys, news.bad, sizeof s->bad_keys);
+    snprintf(number, sizeof number, "%zu", news.keys_n);
+    if (news.changed || s->keys_changed) {
+        s->changed = true;
+        log_line(LOG_LEVEL_INFO, "the keys of signed tokens were read again: they are in force",
+                 "keys", number, news.left_out[0] == '\0' ? NULL : "left_out", news.left_out, NULL);
+    }
+    s->keys_changed = false;
+    if (news.bad[0] != '\0')
+        add(notice, news.bad);
+    snprintf(text, sizeof text, "jwt-keys has no key, so all signed tokens are refused%s%s",
+             news.left_out[0] == '\0' ? "" : ": ", news.left_out);
+    if (news.keys_n == 0)
+        add(notice, text);
+}
+
+/* Logs at 30, 7 and 1 days, and at the end. The status has it from security_ends_s. */
+static void look_at_end(struct security *s)
+{
+    static const int64_t marks[] = {0, 1, 7, 30};
+    const char *file;
+    char text[RUNTIME_SECURITY_BYTES];
+    int64_t left_s = tls_context_expires(s->tls, &file) - (int64_t)(clock_now().wall_ms / 1000);
+    int64_t days = left_s <= 0 ? 0 : left_s / DAY_S + 1;
+    size_t i = 0, n = sizeof marks / sizeof marks[0];
+    while (i < n && days > marks[i])
+        i++;
+    if (i == n) {
+        s->days_told = INT64_MAX;
+        return;
+    }
+    if (days == 0)
+        snprintf(text, sizeof text, "%.150s has expired", file);
+    else
+        snprintf(text, sizeof text, "%.150s expires within %" PRId64 " day%s", file, days,
+                 days == 1 ? "" : "s");
+    if (marks[i] >= s->days_told)
+        return;
+    s->days_told = marks[i];
+    log_line(days <= 1 ? LOG_LEVEL_ERROR : LOG_LEVEL_WARN,
+             "a certificate expires: put a new one in its place, it is read within a minute", "why",
+             text, NULL);
+}
+
+const char *security_look(struct security *s, bool asked)
+{
+    char notice[RUNTIME_SECURITY_BYTES] = "";
+    s->changed = false;
+    look_at_doors(s, notice);
+    if (s->tls != NULL) {
+        look_at_files(s, asked, notice);
+        look_at_end(s);
+    }
+    char errmsg[AUDIT_ERRMSG_BYTES];
+    if (s->audit != NULL && asked && audit_reopen(s->audit, errmsg) != 0)
+        log_line(LOG_LEVEL_ERROR, "the audit file cannot be opened anew: the old one stays", "why",
+                 errmsg, NULL);
+    if (s->guard != NULL)
+        look_at_rules(s, asked, notice);
+    if (has_keys(s))
+        look_at_keys(s, asked, notice);
+    if (strcmp(notice, s->told) == 0)
+        return NULL;
+    memcpy(s->told, notice, sizeof s->told);
+    return s->told;
+}

@@ -1,0 +1,50 @@
+/* The node's certificates, secrets and ACL while it runs: read at the start, looked at each minute
+ * and when SIGHUP comes. What is not as safe as it should be is logged, and told in `troupe
+ * status`. */
+#ifndef TROUPE_NODE_SHELL_AUTH_SECURITY_H
+#define TROUPE_NODE_SHELL_AUTH_SECURITY_H
+
+#include <stdint.h>
+
+#include "common/tls/context.h"
+#include "common/tls/identity.h"
+#include "node/effects/self.h"
+#include "node/shell/auth/audit.h"
+#include "node/shell/auth/auth.h"
+#include "node/shell/auth/shares.h"
+#include "node/shell/config/config.h"
+
+struct security {
+    const struct config *config;
+    struct tls_context *tls; /* NULL: tls = off */
+    struct guard *guard;     /* NULL: no ACL */
+    struct shares *shares;
+    struct audit *audit; /* NULL: nothing is recorded */
+    char bad_rules[GUARD_ERRMSG_BYTES], bad_keys[GUARD_ERRMSG_BYTES];
+    bool keys_changed;               /* since the last look */
+    char doubts[GUARD_ERRMSG_BYTES]; /* about the rules, as they were logged */
+    char bad[TLS_ERRMSG_BYTES];      /* a file that could not be read again; "" = all are good */
+    bool changed;       /* by the last look: who is connected already is to be looked at again */
+    uint64_t warned_ns; /* when it was last logged that the node is open; 0 = not yet */
+    int64_t days_told;  /* of those that the certificates had left when that was logged */
+    char told[RUNTIME_SECURITY_BYTES]; /* what status says */
+};
+
+/* Writes who the other end of a connection is, as common/acl/acl.h names callers. */
+void security_name_caller(const struct tls_identity *peer, char name[ACL_CALLER_BYTES]);
+
+/* Returns 0, or TROUPE_EINVAL or TROUPE_ENOMEM, and errmsg says what to do. beyond_share counts
+ * what is refused for that. */
+int security_open(struct security *s, const struct config *config, const struct kinds *kinds,
+                  atomic_ullong *beyond_share, char errmsg[TLS_ERRMSG_BYTES]);
+/* Reads files that have changed. Returns the text for status, if it is another one than before;
+ * else NULL. asked: by SIGHUP, so it also logs that all is well. */
+const char *security_look(struct security *s, bool asked);
+/* Reads the keys of signed tokens. Returns whether security_look has something to say of them. */
+bool security_has_news(struct security *s);
+/* Returns when the certificate or the CA in force ends, in s since 1970; 0: there is none. */
+uint64_t security_ends_s(const struct security *s);
+/* Frees everything, when all ports are closed. Harmless without security_open. */
+void security_close(struct security *s);
+
+#endif

@@ -1,0 +1,335 @@
+/* Passes. Finding a token's owner takes a hash for a token of the ACL, and a signature's check
+ * for a signed one; the result is a pass. A connection keeps its last pass, and the guard those
+ * that were shown last on all of them, so a token that comes again costs a comparison. A pass holds
+ * until its token ends, or the rules or the keys change. */
+#include <openssl/sha.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "common/base/name.h"
+#include "node/shell/auth/auth_impl.h"
+#include "troupe/error.h"
+
+enum {
+    SECRET_BYTES = 40, /* at the end of a signed token: a part of its signature */
+    POLL_MS_MIN = 20,  /* shorter polls would follow each other without a pause */
+};
+
+_Static_assert((int)JWT_TOKEN_BYTES_MAX == RPC_TOKEN_BYTES_MAX &&
+                   (int)JWT_NAME_BYTES_MAX < ACL_CALLER_BYTES &&
+                   (int)JWT_CLAIMS_BYTES_MAX <= RPC_CLAIMS_BYTES_MAX,
+               "a request has room for what a token says");
+
+/* Returns the time since 1970, to a few ms. */
+static int64_t coarse_now_ms(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME_COARSE, &now);
+    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+/* ---- a pass ---- */
+
+static struct guard_pass *hold(struct guard_pass *p)
+{
+    atomic_fetch_add_explicit(&p->refs, 1, memory_order_relaxed);
+    return p;
+}
+
+static void drop(struct guard_pass *p)
+{
+    if (p != NULL && atomic_fetch_sub(&p->refs, 1) == 1)
+        free(p);
+}
+
+static size_t size_of(const struct guard_pass *p)
+{
+    return sizeof *p + p->told_len + p->token.len;
+}
+
+/* Compares in a time that tells nothing of where the bytes differ. */
+static inline bool is_same_secret(const uint8_t *a, const uint8_t *b, size_t len)
+{
+    volatile uint64_t differs = 0;
+    size_t i = 0;
+    for (uint64_t x, y; i + sizeof x <= len; i += sizeof x) {
+        memcpy(&x, a + i, sizeof x);
+        memcpy(&y, b + i, sizeof y);
+        differs |= x ^ y;
+    }
+    for (; i < len; i++)
+        differs |= (uint64_t)(a[i] ^ b[i]);
+    return differs == 0;
+}
+
+/* Compares the rest the fast way: who has the end of the signature has seen the token. */
+static inline bool is_for(const struct guard_pass *p, struct troupe_bytes token)
+{
+    if (p->token.len != token.len)
+        return false;
+    if (p->ends_ms == 0 || token.len < SECRET_BYTES)
+        return is_same_secret(p->token.data, token.data, token.len);
+    size_t open = token.len - SECRET_BYTES;
+    return is_same_secret(p->token.data + open, token.data + open, SECRET_BYTES) &&
+           memcmp(p->token.data, token.data, open) == 0;
+}
+
+static inline bool has_ended(const struct guard_pass *p)
+{
+    return p->ends_ms != 0 && coarse_now_ms() >= p->ends_ms;
+}
+
+static inline bool admits(const struct guard_pass *p, unsigned version, struct troupe_bytes token)
+{
+    return p != NULL && p->version == version && is_for(p, token) && !has_ended(p);
+}
+
+/* ---- checking ---- */
+
+/* The result of a check. */
+struct finding {
+    const char *name;
+    int64_t ends_ms;
+    struct troupe_bytes claims, roles;
+};
+
+/* Writes into zeroed memory, and leaves a zero behind the text. */
+static struct troupe_bytes put(uint8_t **at, struct troupe_bytes text)
+{
+    if (text.len > 0)
+        memcpy(*at, text.data, text.len);
+    *at += text.len + 1;
+    return troupe_bytes(*at - text.len - 1, text.len);
+}
+
+static struct guard_pass *new_pass(const struct guard_session *s, struct troupe_bytes token,
+                                   const struct finding *f, char refusal[JWT_ERRMSG_BYTES])
+{
+    size_t told_len = strlen(f->name) + f->claims.len + f->roles.len + 3;
+    struct guard_pass *p = calloc(1, sizeof *p + told_len + token.len + 1);
+    if (p == NULL) {
+        snprintf(refusal, JWT_ERRMSG_BYTES, "the node has no memory to look who you are");
+        return NULL;
+    }
+    uint8_t *at = p->texts;
+    bool is_signed = f->ends_ms != 0;
+    atomic_init(&p->refs, 1);
+    p->version = s->version;
+    p->ends_ms = f->ends_ms;
+    p->told_len = told_len;
+    put(&at, troupe_bytes_of(f->name));
+    p->claims_len = put(&at, f->claims).len;
+    p->roles_len = put(&at, f->roles).len;
+    p->token = put(&at, token);
+    p->caller.name_len = (uint8_t)snprintf(p->caller.name, sizeof p->caller.name, "%s", f->name);
+    p->caller.proof = is_signed ? TROUPE_PROOF_JWT : TROUPE_PROOF_TOKEN;
+    p->caller.has =
+        acl_standing(s->rules->acl, f->name, is_signed ? ACL_SIGNED : ACL_HIMSELF, f->roles);
+    return p;
+}
+
+/* Writes those of the token's roles that give something. Returns false if they do not fit: one
+ * that was left out might be one that denies. */
+static bool keep_roles(const struct acl *acl, const char *roles, char kept[RPC_ROLES_BYTES_MAX + 1])
+{
+    size_t len = 0;
+    kept[0] = '\0';
+    for (const char *r = roles; *r != '\0' && len <= RPC_ROLES_BYTES_MAX; r += strlen(r) + 1)
+        if (acl_claimed(acl, troupe_bytes_of(r)) != 0)
+            len += (size_t)snprintf(kept + len, RPC_ROLES_BYTES_MAX + 1 - len, "%s%s",
+                                    len == 0 ? "" : " ", r);
+    return len <= RPC_ROLES_BYTES_MAX;
+}
+
+static struct guard_pass *check_signed(struct guard *g, const struct guard_session *s,
+                                       struct troupe_bytes token, char refusal[JWT_ERRMSG_BYTES])
+{
+    struct jwt_identity who;
+    char roles[RPC_ROLES_BYTES_MAX + 1];
+    if (guard__check(g, token, &who, refusal) != 0)
+        return NULL;
+    if (!acl_user_is_valid(troupe_bytes_of(who.name))) {
+        snprintf(refusal, JWT_ERRMSG_BYTES,
+                 "the token's name cannot be a user's: " ACL_USER_RULE
+                 ". The setting jwt-name-claim can name another claim");
+        return NULL;
+    }
+    if (!keep_roles(s->rules->acl, who.roles, roles)) {
+        snprintf(refusal, JWT_ERRMSG_BYTES,
+                 "the names of the token's roles that the ACL knows have more than %d bytes "
+                 "together: give the user fewer, or bind fewer by role:NAME",
+                 RPC_ROLES_BYTES_MAX);
+        return NULL;
+    }
+    const struct finding f = {who.name, who.expires_ms, troupe_bytes_of(who.claims),
+                              troupe_bytes_of(roles)};
+    return new_pass(s, token, &f, refusal);
+}
+
+static struct guard_pass *check(struct guard *g, const struct guard_session *s,
+                                struct troupe_bytes token, char refusal[JWT_ERRMSG_BYTES])
+{
+    uint8_t hash[ACL_TOKEN_HASH_BYTES];
+    if (token.len > RPC_TOKEN_BYTES_MAX) {
+        snprintf(refusal, JWT_ERRMSG_BYTES,
+                 "the token has %zu bytes, and at most %d are taken: have the login service put "
+                 "fewer claims into it",
+                 token.len, RPC_TOKEN_BYTES_MAX);
+        return NULL;
+    }
+    SHA256(token.data, token.len, hash);
+    const struct finding f = {.name = acl_token_owner(s->rules->acl, hash)};
+    if (f.name != NULL)
+        return new_pass(s, token, &f, refusal);
+    bool is_signed = jwt_looks_like(token);
+    if (is_signed && g->keys != NULL)
+        return check_signed(g, s, token, refusal);
+    if (token.len > 0 && (token.data[0] == '"' || token.data[0] == '\'')) {
+        snprintf(refusal, JWT_ERRMSG_BYTES, "the token is in quotation marks: send it without");
+        return NULL;
+    }
+    snprintf(refusal, JWT_ERRMSG_BYTES, "%s",
+             is_signed ? "this node takes no signed tokens: give it the settings jwt-keys, "
+                         "jwt-issuer and jwt-audience"
+                       : "this node does not know the token. Is it of another cluster, or has it "
+                         "been taken back?");
+    return NULL;
+}
+
+/* ---- the passes of all connections; under guard.lock ---- */
+
+static struct guard_pass **set_of(struct guard_passes *all, struct troupe_bytes token)
+{
+    size_t len = token.len < SECRET_BYTES ? token.len : SECRET_BYTES;
+    uint64_t hash = name_text_hash(troupe_bytes(token.data + token.len - len, len));
+    return all->sets[hash % GUARD_PASS_SETS];
+}
+
+static void put_first(struct guard_pass **set, size_t way, struct guard_pass *p)
+{
+    for (; way > 0; way--)
+        set[way] = set[way - 1];
+    set[0] = p;
+}
+
+static struct guard_pass *find(struct guard_passes *all, unsigned version,
+                               struct troupe_bytes token)
+{
+    struct guard_pass **set = set_of(all, token);
+    for (size_t way = 0; way < GUARD_PASS_WAYS; way++) {
+        if (admits(set[way], version, token)) {
+            put_first(set, way, set[way]);
+            return hold(set[0]);
+        }
+    }
+    return NULL;
+}
+
+static void empty(struct guard_passes *all, struct guard_pass **place)
+{
+    all->bytes -= *place == NULL ? 0 : size_of(*place);
+    drop(*place);
+    *place = NULL;
+}
+
+/* Empties the next place: the last ways of all sets come first. */
+static void empty_next(struct guard_passes *all)
+{
+    size_t at = all->hand++, way = GUARD_PASS_WAYS - 1 - at / GUARD_PASS_SETS % GUARD_PASS_WAYS;
+    empty(all, &all->sets[at % GUARD_PASS_SETS][way]);
+}
+
+static void keep(struct guard_passes *all, struct guard_pass *p)
+{
+    struct guard_pass **set = set_of(all, p->token);
+    while (all->bytes + size_of(p) > GUARD_PASSES_BYTES_MAX)
+        empty_next(all);
+    empty(all, &set[GUARD_PASS_WAYS - 1]);
+    put_first(set, GUARD_PASS_WAYS - 1, hold(p));
+    all->bytes += size_of(p);
+}
+
+void guard__close_passes(struct guard *g)
+{
+    while (g->passes.bytes > 0)
+        empty_next(&g->passes);
+}
+
+/* ---- sessions ---- */
+
+/* Returns a pass that the caller drops, or NULL. */
+static struct guard_pass *get(struct guard *g, const struct guard_session *s,
+                              struct troupe_bytes token, char refusal[JWT_ERRMSG_BYTES])
+{
+    pthread_mutex_lock(&g->lock);
+    struct guard_pass *p = find(&g->passes, s->version, token);
+    pthread_mutex_unlock(&g->lock);
+    if (p != NULL || (p = check(g, s, token, refusal)) == NULL)
+        return p;
+    pthread_mutex_lock(&g->lock);
+    keep(&g->passes, p);
+    pthread_mutex_unlock(&g->lock);
+    return p;
+}
+
+bool guard__show(struct guard *g, struct guard_session *s, struct troupe_bytes token,
+                 char refusal[JWT_ERRMSG_BYTES])
+{
+    if (admits(s->pass, s->version, token))
+        return true;
+    struct guard_pass *p = get(g, s, token, refusal);
+    if (p == NULL) {
+        atomic_fetch_add(&g->refused_n, 1);
+        return false;
+    }
+    drop(s->pass);
+    s->pass = p;
+    return true;
+}
+
+void guard__note_poll(struct guard_session *s, struct rpc_request *rpc)
+{
+    int64_t now_ms = coarse_now_ms(), left_ms = s->pass->ends_ms - now_ms;
+    if (s->pass->ends_ms != 0 && left_ms < rpc->timeout_ms)
+        rpc->timeout_ms = left_ms < POLL_MS_MIN ? POLL_MS_MIN : (uint32_t)left_ms;
+    struct guard_poller *place = NULL;
+    for (struct guard_poller *p = s->pollers; p < s->pollers + GUARD_POLLERS; p++)
+        if (p->pass == s->pass || (place == NULL && p->until_ms <= now_ms))
+            place = p;
+    if (place != NULL && place->pass != s->pass) {
+        drop(place->pass);
+        place->pass = hold(s->pass);
+    }
+    int64_t *until_ms = place == NULL ? &s->crowded_until_ms : &place->until_ms;
+    if (*until_ms < now_ms + rpc->timeout_ms)
+        *until_ms = now_ms + rpc->timeout_ms;
+}
+
+static bool holds(struct guard *g, const struct guard_session *s, const struct guard_pass *p)
+{
+    char refusal[JWT_ERRMSG_BYTES];
+    if (p == NULL || p->version == s->version || has_ended(p))
+        return true;
+    struct guard_pass *again = get(g, s, p->token, refusal);
+    bool is_known = again != NULL;
+    drop(again);
+    return is_known;
+}
+
+bool guard__passes_hold(struct guard *g, const struct guard_session *s)
+{
+    int64_t now_ms = coarse_now_ms();
+    bool all = s->crowded_until_ms <= now_ms && holds(g, s, s->pass);
+    for (size_t i = 0; all && i < GUARD_POLLERS; i++)
+        all = s->pollers[i].until_ms <= now_ms || holds(g, s, s->pollers[i].pass);
+    return all;
+}
+
+void guard__drop_passes(struct guard_session *s)
+{
+    drop(s->pass);
+    for (size_t i = 0; i < GUARD_POLLERS; i++)
+        drop(s->pollers[i].pass);
+}

@@ -1,0 +1,94 @@
+/* Who could reach the node, and whether it would keep strangers out. Without TLS anybody who
+ * reaches a port may do everything, so then only programs on this machine can, unless somebody says
+ * that he wants it otherwise. */
+#include <string.h>
+
+#include "node/shell/config/config_impl.h"
+#include "troupe/error.h"
+
+bool config_is_alone(const struct config *config)
+{
+    return !config->gossip || strncmp(config->store, "memory:", 7) == 0;
+}
+
+bool config_is_local(const char *address)
+{
+    static const char *const hosts[] = {"127.", "localhost:", "[::1]:", "ipc://"};
+    for (size_t i = 0; i < sizeof hosts / sizeof hosts[0]; i++)
+        if (strncmp(address, hosts[i], strlen(hosts[i])) == 0)
+            return true;
+    return false;
+}
+
+const char *config_open_address(const struct config *config)
+{
+    if (!config_is_local(config->listen))
+        return "listen";
+    if (config->http_listen[0] != '\0' && !config_is_local(config->http_listen))
+        return "http-listen";
+    if (config_is_alone(config))
+        return NULL;
+    if (!config_is_local(config->peer_listen))
+        return "peer-listen";
+    return config_is_local(config->gossip_listen) ? NULL : "gossip-listen";
+}
+
+/* The other ports may be safe, and this one open all the same. */
+static bool is_web_open(const struct config *config)
+{
+    return config->http_listen[0] != '\0' && !config->http_tls &&
+           !config_is_local(config->http_listen);
+}
+
+static int check_signed_tokens(const struct config *c, char errmsg[CONFIG_ERRMSG_BYTES])
+{
+    if (c->jwt_keys[0] == '\0') {
+        bool any = c->jwt_issuer[0] != '\0' || c->jwt_audience[0] != '\0' ||
+                   c->jwt_roles_claim[0] != '\0' || c->jwt_claims[0] != '\0';
+        return !any ? 0
+                    : config__fail(errmsg, "the settings jwt-* need jwt-keys: a file with the "
+                                           "public keys (JWKS) of who signs the tokens");
+    }
+    if (strstr(c->jwt_keys, "://") != NULL)
+        return config__fail(errmsg, "jwt-keys is a file, and the node fetches nothing: have a job "
+                                    "download the keys into one (docs/security.md)");
+    if (c->acl[0] == '\0')
+        return config__fail(errmsg, "jwt-keys needs acl: without rules everybody may do "
+                                    "everything, with a token or without");
+    if (c->jwt_issuer[0] == '\0' || c->jwt_audience[0] == '\0')
+        return config__fail(errmsg,
+                            "jwt-keys needs %s, or tokens that were made for other applications "
+                            "would be taken. Those of `troupe token sign` have: troupe",
+                            c->jwt_issuer[0] == '\0' ? "jwt-issuer" : "jwt-audience");
+    return 0;
+}
+
+int config__check_security(struct config *config, char errmsg[CONFIG_ERRMSG_BYTES])
+{
+    if (config__check_origins(config, errmsg) != 0 || check_signed_tokens(config, errmsg) != 0)
+        return TROUPE_EINVAL;
+    bool proof = config->tls_cert[0] != '\0' || config->secret_file[0] != '\0';
+    const char *open = config_open_address(config);
+    if (config->tls[0] == '\0')
+        snprintf(config->tls, sizeof config->tls, "%s", proof ? "require" : "off");
+    bool off = strcmp(config->tls, "off") == 0;
+    if (!off && !proof)
+        return config__fail(errmsg,
+                            "tls = %s needs tls-cert, tls-key and tls-ca, or cluster-secret-file",
+                            config->tls);
+    if (config->insecure)
+        return 0;
+    if (is_web_open(config))
+        return config__fail(errmsg,
+                            "http-tls = off: other machines could reach http-listen without TLS, "
+                            "and read tokens on their way. Listen on 127.0.0.1; or insecure = on, "
+                            "if everybody on that network may do everything");
+    if (!off || open == NULL)
+        return 0;
+    return config__fail(
+        errmsg,
+        "%s: other machines could reach this node, and everybody there could read and change "
+        "everything. Give it tls-cert, tls-key and tls-ca, or cluster-secret-file "
+        "(docs/security.md); or insecure = on, if everybody on that network may",
+        open);
+}

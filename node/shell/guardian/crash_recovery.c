@@ -1,0 +1,178 @@
+/* See crash_recovery.h. */
+#include "node/shell/guardian/crash_recovery.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "node/effects/effects.h"
+#include "node/rescue/redo.h"
+#include "node/shell/guardian/crash_recovery_process.h"
+#include "node/shell/log/log.h"
+#include "node/shell/log/sink.h"
+#include "node/shell/system/clock.h"
+#include "node/shell/system/regions.h"
+
+enum {
+    /* Of processes that end before the trail is written. Then the trail itself may be what ends
+     * them, and the node has been down for long enough. */
+    FAULTS_MAX = 10,
+    AGAIN_MS = 100, /* after the second of them, and as much more after each */
+};
+
+/* The guardian's signals stay blocked: an interrupt from the terminal does not end the writing. */
+static void start(struct burial *b)
+{
+    pid_t guardian = getpid(), pid = fork();
+    if (pid == 0) {
+        prctl(PR_SET_PDEATHSIG, SIGKILL);
+        prctl(PR_SET_NAME, "troupe-burial");
+        if (getppid() != guardian)
+            _exit(1);
+        log_sink_forget();
+        burial__write_trail(b);
+    }
+    b->pid = pid < 0 ? 0 : pid;
+    b->start_ns = clock_now().mono_ns + AGAIN_MS * NS_PER_MS;
+}
+
+static void begin(struct burial *b)
+{
+    b->faults = 0;
+    b->board->trouble[0] = '\0';
+    atomic_store(&b->board->records_n, UINT64_MAX);
+    atomic_store(&b->board->written_n, 0);
+    atomic_store(&b->board->pending, true);
+    start(b);
+}
+
+bool burial_open(struct burial *b, const struct config *config, const sigset_t *signals,
+                 const struct untold_death *death)
+{
+    *b = (struct burial){.config = config, .signals = signals, .death = *death};
+    b->board =
+        mmap(NULL, sizeof *b->board, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (b->board == MAP_FAILED)
+        return false;
+    trail_files_open(&b->files, config, regions_folder());
+    if (b->files.dead.fd >= 0)
+        begin(b);
+    return true;
+}
+
+void burial_before_run(struct burial *b)
+{
+    trail_files_begin(&b->files);
+    b->inherited = b->files.dead.fd >= 0;
+    if (b->inherited && !burial_is_pending(b)) /* the store has refused it last time */
+        begin(b);
+}
+
+void burial_after_run(struct burial *b, const struct untold_death *death)
+{
+    if (b->inherited && death->generation != 0 && b->files.dead.fd >= 0)
+        trail_files_keep(&b->files, "the store has refused it, and a later run has registered");
+    b->inherited = false;
+    /* A run that was kept from registering has written nothing, and its file serves the next. */
+    if (burial_is_pending(b) || !trail_files_retire(&b->files))
+        return;
+    b->death = *death;
+    begin(b);
+}
+
+/* Returns whether the trail is given up. */
+static bool ended_early(struct burial *b, int status)
+{
+    b->start_ns = clock_now().mono_ns + (uint64_t)b->faults * AGAIN_MS * NS_PER_MS;
+    if (++b->faults == FAULTS_MAX) {
+        trail_files_keep(&b->files, "the process that writes it has ended again and again");
+        return true;
+    }
+    log_line(LOG_LEVEL_WARN, "the process that writes the trail has ended: it starts again", "how",
+             WIFSIGNALED(status) ? strsignal(WTERMSIG(status)) : "out of memory, or a fault", NULL);
+    return false;
+}
+
+void burial_reaped(struct burial *b, pid_t pid, int status)
+{
+    if (pid != b->pid)
+        return;
+    b->pid = 0;
+    switch (WIFEXITED(status) ? WEXITSTATUS(status) - BURIAL_EXIT_FIRST : ESTATE_PENDING) {
+    case ESTATE_EMPTY:
+    case ESTATE_SETTLED:
+        trail_files_remove(&b->files);
+        break;
+    case ESTATE_UNREADABLE:
+        trail_files_keep(&b->files, "its format is unknown, or its head is damaged");
+        break;
+    case ESTATE_OTHER_CLUSTER:
+        trail_files_keep(&b->files, "the store has another cluster of this name");
+        break;
+    case ESTATE_REFUSED: /* the run is refused likewise, or makes the cluster anew */
+        break;
+    default:
+        if (!ended_early(b, status))
+            return;
+    }
+    atomic_store(&b->board->pending, false);
+    log_flush(true);
+}
+
+void burial_tick(struct burial *b, uint64_t now_ns)
+{
+    if (burial_is_pending(b) && b->pid == 0 && now_ns >= b->start_ns)
+        start(b);
+}
+
+static void wait_for(pid_t pid, int *status)
+{
+    while (waitpid(pid, status, 0) < 0 && errno == EINTR)
+        continue;
+}
+
+bool burial_give_up(struct burial *b)
+{
+    int status = 0;
+    char left[24] = "unknown";
+    if (b->pid != 0) {
+        kill(b->pid, SIGKILL);
+        wait_for(b->pid, &status);
+        b->pid = 0;
+    }
+    uint64_t records_n = atomic_load(&b->board->records_n);
+    bool unwritten = b->files.dead.fd >= 0 && records_n != 0;
+    if (records_n != UINT64_MAX)
+        snprintf(left, sizeof left, "%" PRIu64, records_n - atomic_load(&b->board->written_n));
+    if (!unwritten)
+        trail_files_remove(&b->files);
+    else if (b->files.dead.named)
+        log_line(LOG_LEVEL_ERROR,
+                 "the trail is not written: start the node again with this run-folder, before "
+                 "others take over",
+                 "entities", left, "folder", b->config->run_folder, NULL);
+    else
+        log_line(LOG_LEVEL_ERROR, "the trail is not written, and ends with the guardian",
+                 "entities_lost", left, NULL);
+    atomic_store(&b->board->pending, false);
+    trail_files_retire(&b->files);
+    return unwritten;
+}
+
+bool burial_mark_dead(const struct burial *b, uint64_t generation, const struct store_death *death)
+{
+    int status = 0;
+    pid_t pid = fork();
+    if (pid == 0) {
+        sigprocmask(SIG_SETMASK, b->signals, NULL);
+        burial__mark_dead(b->config, generation, death);
+    }
+    if (pid > 0)
+        wait_for(pid, &status);
+    return pid > 0 && WIFEXITED(status) && WEXITSTATUS(status) == 0;
+}

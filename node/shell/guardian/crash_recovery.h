@@ -1,0 +1,70 @@
+/* The burial of a run that has ended: the guardian has the run's trail written to the store
+ * (node/rescue/redo.h), and tells the store how the run has died. Both happen in a process of
+ * their own, as the guardian never opens the store, and allocates nothing.
+ *
+ * The guardian does not wait for the trail. It starts the next run at once, which holds its
+ * registration back while the board says so. The trail waits for a store that is away, and a
+ * process that is killed over it is started again. */
+#ifndef TROUPE_NODE_SHELL_GUARDIAN_CRASH_RECOVERY_H
+#define TROUPE_NODE_SHELL_GUARDIAN_CRASH_RECOVERY_H
+
+#include <signal.h>
+#include <stdatomic.h>
+
+#include "node/shell/config/config.h"
+#include "node/shell/guardian/guardian_notes.h"
+#include "node/shell/system/trail_file.h"
+#include "storage/store.h"
+
+enum { BURIAL_TROUBLE_BYTES = 192 };
+
+/* Memory that the guardian shares with all its children. */
+struct burial_board {
+    atomic_bool pending; /* a trail is to be written: no run may register */
+    /* By the process that writes it. */
+    _Atomic uint64_t records_n, written_n;
+    _Atomic uint64_t progress_ns; /* when written_n has grown last */
+    _Atomic uint64_t buried;      /* the generation of a run whose trail was written; 0: none */
+    /* Why the writing waits, or "". Without a lock: a reader may get two texts mixed, but the
+     * last byte is always 0. */
+    char trouble[BURIAL_TROUBLE_BYTES];
+};
+
+struct burial {
+    const struct config *config;
+    const sigset_t *signals; /* the mask of a process that is no guardian */
+    struct trail_files files;
+    struct burial_board *board;
+    struct untold_death death; /* of the dead trail's run, if known */
+    pid_t pid;                 /* of the process that writes the trail; 0: there is none */
+    uint64_t start_ns;         /* of the next such process */
+    bool inherited;            /* the dead trail was there when the present run began */
+    unsigned faults;           /* of such processes, over this trail */
+};
+
+/* Prepares, and begins with the trail that an earlier guardian has left; death: what is known of
+ * its run. Returns false, with errno, without memory. */
+bool burial_open(struct burial *b, const struct config *config, const sigset_t *signals,
+                 const struct untold_death *death);
+/* Makes the trail of the run that is about to start. */
+void burial_before_run(struct burial *b);
+/* Begins to write the trail of the run that has ended, if it has left any. death->generation
+ * is 0 if the run has not registered. */
+void burial_after_run(struct burial *b, const struct untold_death *death);
+/* Takes the end of a child, which may be any. */
+void burial_reaped(struct burial *b, pid_t pid, int status);
+/* Starts the process again that has ended too early, if that is due. */
+void burial_tick(struct burial *b, uint64_t now_ns);
+/* Stops writing, as the guardian ends. Returns whether changes are left unwritten by that. */
+bool burial_give_up(struct burial *b);
+
+static inline bool burial_is_pending(const struct burial *b)
+{
+    return atomic_load(&b->board->pending);
+}
+
+/* Marks the run's lease as dead, and waits for that a few seconds at most. Returns whether it was
+ * done. death: how the run ended, or NULL. */
+bool burial_mark_dead(const struct burial *b, uint64_t generation, const struct store_death *death);
+
+#endif

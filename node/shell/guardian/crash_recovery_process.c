@@ -1,0 +1,317 @@
+/* See crash_recovery_process.h. */
+#include "node/shell/guardian/crash_recovery_process.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include "common/base/trail.h"
+#include "node/effects/effects.h"
+#include "node/rescue/redo.h"
+#include "node/shell/log/log.h"
+#include "node/shell/system/clock.h"
+
+enum {
+    MARK_MS = 5000,
+    CLOSE_MS = 1000,
+    WAIT_TOLD_FIRST_MS = 1000,
+    WAIT_TOLD_MS = 60000,
+    NUMBER_BYTES = 24,
+    NAMED_MAX = 8,   /* partitions in a line that reports a loss */
+    LISTED_MAX = 64, /* partitions in a line of the whole list */
+    LIST_BYTES = LISTED_MAX * sizeof "4294967295:4294967295 ",
+};
+
+struct process {
+    uv_loop_t loop;
+    uv_timer_t timer;
+    struct store *store;
+    int code; /* to exit with */
+
+    const struct burial *burial;
+    struct estate *estate;
+    uint64_t began_ns, tell_ns;
+};
+
+/* ---- both ---- */
+
+static _Noreturn void leave(const struct process *p)
+{
+    log_flush(true);
+    _exit(p->code);
+}
+
+static void on_late(uv_timer_t *timer)
+{
+    leave(timer->data);
+}
+
+static void on_closed(void *data)
+{
+    leave(data);
+}
+
+static void finish(struct process *p, int code)
+{
+    p->code = code;
+    uv_timer_start(&p->timer, on_late, CLOSE_MS, 0);
+    store_close(p->store, on_closed, p);
+}
+
+/* Exits with p->code if that fails. */
+static void open_store(struct process *p, const struct config *config, uint32_t connections)
+{
+    char errmsg[STORE_ERRMSG_BYTES];
+    struct store_options options = {
+        .url = config->store,
+        .cluster = config->cluster,
+        .partitions = (uint32_t)config->partitions,
+        .create_never = true,
+        .loop = &p->loop,
+        .connections = connections,
+        .prepared_statements = config->prepared_statements,
+        .timeline_none = strcmp(config->store_timeline, "none") == 0,
+    };
+    if (uv_loop_init(&p->loop) != 0)
+        leave(p);
+    uv_timer_init(&p->loop, &p->timer);
+    p->timer.data = p;
+    int rc = store_open(&p->store, &options, errmsg);
+    if (rc == TROUPE_EINVAL)
+        p->code = BURIAL_EXIT_FIRST + ESTATE_REFUSED;
+    if (rc != 0)
+        leave(p);
+}
+
+/* ---- the lease ---- */
+
+static void on_marked(struct store_request *request)
+{
+    finish(request->data, request->error != 0);
+}
+
+void burial__mark_dead(const struct config *config, uint64_t generation,
+                       const struct store_death *death)
+{
+    static struct process p = {.code = 1};
+    struct store_request request = {.data = &p, .op = STORE_LEAVE, .done = on_marked};
+    request.u.leave = (struct store_leave){
+        .name = config->name, .generation = generation, .dead = true, .death = death};
+    open_store(&p, config, 1);
+    uv_timer_start(&p.timer, on_late, MARK_MS, 0);
+    store_submit(p.store, &request);
+    uv_run(&p.loop, UV_RUN_DEFAULT);
+    _exit(p.code);
+}
+
+/* ---- the trail: what came of it ---- */
+
+static const char *number(char text[NUMBER_BYTES], uint64_t value)
+{
+    snprintf(text, NUMBER_BYTES, "%" PRIu64, value);
+    return text;
+}
+
+static uint32_t count_fenced(const struct rescue_partition *p)
+{
+    return p->fenced_n + p->dropped_n;
+}
+
+static uint32_t count_failed(const struct rescue_partition *p)
+{
+    return p->rows_n - p->written_n - p->fenced_n;
+}
+
+static uint32_t count_written(const struct rescue_partition *p)
+{
+    return p->written_n;
+}
+
+typedef uint32_t count_fn(const struct rescue_partition *p);
+
+struct tally {
+    uint64_t entities_n, partitions_n;
+    char entities[NUMBER_BYTES], partitions[NUMBER_BYTES];
+};
+
+static struct tally tally(const struct estate_report *r, count_fn *count)
+{
+    struct tally t = {0};
+    for (size_t i = 0; i < r->partitions_n; i++) {
+        t.entities_n += count(&r->partitions[i]);
+        t.partitions_n += count(&r->partitions[i]) > 0;
+    }
+    number(t.entities, t.entities_n);
+    number(t.partitions, t.partitions_n);
+    return t;
+}
+
+/* Writes "17:3 88:1": up to `most` partitions from *next on, each with its number of entities.
+ * Returns the length. */
+static size_t list(char text[LIST_BYTES], const struct estate_report *r, count_fn *count,
+                   size_t *next, size_t most)
+{
+    size_t len = 0;
+    for (; *next < r->partitions_n && most > 0; ++*next) {
+        const struct rescue_partition *p = &r->partitions[*next];
+        if (count(p) == 0)
+            continue;
+        len += (size_t)snprintf(text + len, LIST_BYTES - len, "%s%u:%u", len > 0 ? " " : "", p->pid,
+                                count(p));
+        most--;
+    }
+    return len;
+}
+
+/* The error is short, as it may be sent to people. No other place knows the partitions, so lines
+ * of a lower level have the rest. */
+static void tell_lost(const struct estate_report *r, count_fn *count, const char *why)
+{
+    char text[LIST_BYTES];
+    struct tally t = tally(r, count);
+    size_t next = 0, len = list(text, r, count, &next, NAMED_MAX);
+    if (len == 0)
+        return;
+    if (t.partitions_n > NAMED_MAX)
+        snprintf(text + len, sizeof text - len, " and %" PRIu64 " more",
+                 t.partitions_n - NAMED_MAX);
+    log_line(LOG_LEVEL_ERROR, "changes in the trail are lost", "entities", t.entities, "partitions",
+             t.partitions, "why", why, "by_partition", text, NULL);
+    while (list(text, r, count, &next, LISTED_MAX) > 0)
+        log_line(LOG_LEVEL_INFO, "also lost of the trail", "by_partition", text, NULL);
+}
+
+static void tell_settled(const struct process *p, const struct estate_report *r)
+{
+    struct tally t = tally(r, count_written);
+    const struct burial *b = p->burial;
+    char a[NUMBER_BYTES], c[NUMBER_BYTES], ms[NUMBER_BYTES], callback[BLACK_BOX_TEXT_BYTES];
+    char text[LIST_BYTES];
+    log_line(LOG_LEVEL_INFO, "the trail is written", "name", b->config->name, "generation",
+             number(a, r->generation), "entities", t.entities, "partitions", t.partitions,
+             "backups_cleared", number(c, r->cleared_n), "ms",
+             number(ms, (clock_now().mono_ns - p->began_ns) / NS_PER_MS), NULL);
+    for (size_t next = 0; list(text, r, count_written, &next, LISTED_MAX) > 0;)
+        log_line(LOG_LEVEL_DEBUG, "written of the trail", "by_partition", text, NULL);
+    tell_lost(r, count_fenced,
+              "their partitions have other owners by now. Changes at level replica are not "
+              "lost by that: their backups write them");
+    tell_lost(r, count_failed, r->why);
+    if (r->left_out) {
+        black_box_describe(&b->death.death.at, callback);
+        log_line(LOG_LEVEL_WARN, "the unsaved changes of the blamed entity are left out",
+                 "callback", callback, "partition", number(a, r->blamed_pid), NULL);
+    }
+    if (r->damaged_n > 0 || r->missing || b->files.dead.torn)
+        log_line(LOG_LEVEL_ERROR, "the trail is not whole: changes may be lost, in any partition",
+                 "damaged_records", number(a, r->damaged_n), "why",
+                 b->files.dead.torn ? "the machine has started anew since it was written"
+                 : r->damaged_n > 0 ? "it was overwritten, as by a wild pointer"
+                                    : "it lacks changes that were acknowledged",
+                 NULL);
+}
+
+static void tell_outcome(const struct process *p, const struct estate_report *r)
+{
+    if (r->outcome == ESTATE_SETTLED)
+        tell_settled(p, r);
+    else if (r->outcome == ESTATE_REFUSED)
+        log_line(LOG_LEVEL_WARN, "the store does not take the trail", "why", r->trouble, NULL);
+}
+
+/* ---- the trail: writing it ---- */
+
+static void note_progress(struct process *p, const struct estate_report *r, uint64_t now_ns)
+{
+    struct burial_board *board = p->burial->board;
+    char left[NUMBER_BYTES];
+    atomic_store(&board->records_n, r->records_n - r->left_out);
+    if (atomic_exchange(&board->written_n, r->written_n) < r->written_n)
+        atomic_store(&board->progress_ns, now_ns);
+    strncpy(board->trouble, r->trouble, sizeof board->trouble - 1);
+    if (r->trouble[0] == '\0' || now_ns < p->tell_ns || r->outcome != ESTATE_PENDING)
+        return;
+    p->tell_ns = now_ns + WAIT_TOLD_MS * NS_PER_MS;
+    log_line(LOG_LEVEL_WARN, "the trail waits for the store", "entities",
+             number(left, r->records_n - r->written_n), "why", r->trouble, NULL);
+    log_flush(true);
+}
+
+static void on_answer(struct store_request *request);
+static void on_due(uv_timer_t *timer);
+
+static void go_on(struct process *p)
+{
+    struct estate_report report;
+    uint64_t now_ns = clock_now().mono_ns;
+    for (struct store_request *r; (r = estate_next(p->estate, now_ns)) != NULL;) {
+        r->data = p;
+        r->done = on_answer;
+        store_submit(p->store, r);
+    }
+    estate_report(p->estate, &report);
+    note_progress(p, &report, now_ns);
+    uint64_t at_ns = estate_deadline(p->estate);
+    if (estate_is_done(p->estate)) {
+        if (report.outcome == ESTATE_SETTLED && !p->burial->files.dead.torn)
+            atomic_store(&p->burial->board->buried, report.generation);
+        tell_outcome(p, &report);
+        finish(p, BURIAL_EXIT_FIRST + (int)report.outcome);
+    } else if (at_ns == UINT64_MAX) {
+        uv_timer_stop(&p->timer);
+    } else {
+        uv_update_time(&p->loop);
+        uv_timer_start(&p->timer, on_due, at_ns > now_ns ? (at_ns - now_ns) / NS_PER_MS + 1 : 1, 0);
+    }
+}
+
+static void on_answer(struct store_request *request)
+{
+    struct process *p = request->data;
+    estate_answer(p->estate, request, clock_now().mono_ns);
+    go_on(p);
+}
+
+static void on_due(uv_timer_t *timer)
+{
+    go_on(timer->data);
+}
+
+/* Returns the entity whose record is left out, if any. The kernel strikes at any moment when memory
+ * is short, and damages no state: such a death is held against an entity, but costs it nothing. */
+static struct store_key blamed_of(const struct burial *b, struct troupe_bytes trail)
+{
+    struct trail_reader reader;
+    trail_read(&reader, trail.data, trail.len);
+    if (b->death.generation == 0 || b->death.generation != reader.generation ||
+        b->death.death.starved)
+        return (struct store_key){0};
+    return death_for_store(&b->death.death, reader.generation, (uint32_t)b->config->partitions)
+        .blamed;
+}
+
+void burial__write_trail(const struct burial *b)
+{
+    static struct process p = {.code = BURIAL_EXIT_FIRST + ESTATE_NO_MEMORY};
+    p.burial = b;
+    p.began_ns = clock_now().mono_ns;
+    p.tell_ns = p.began_ns + WAIT_TOLD_FIRST_MS * NS_PER_MS;
+    struct troupe_bytes trail = trail_file_read(&b->files.dead);
+    if (trail.data == NULL)
+        leave(&p);
+    open_store(&p, b->config, (uint32_t)b->config->store_connections);
+    p.estate =
+        estate_open(&(struct estate_options){.name = b->config->name,
+                                             .trail = trail.data,
+                                             .trail_bytes = trail.len,
+                                             .blamed = blamed_of(b, trail),
+                                             .torn = b->files.dead.torn,
+                                             .lease_ttl_ms = (uint32_t)b->config->lease_ttl_ms});
+    if (p.estate == NULL)
+        leave(&p);
+    go_on(&p);
+    uv_run(&p.loop, UV_RUN_DEFAULT);
+    leave(&p);
+}

@@ -1,0 +1,133 @@
+#include "node/shell/log/tail.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/utf8.h"
+#include "node/shell/system/clock.h"
+
+struct tail_line {
+    struct outside_line line;
+    struct outside_field fields[LOG_FIELDS_MAX];
+    char text[]; /* the values */
+};
+
+/* A ring; line n is at n % LOG_TAIL_LINES. */
+static struct {
+    pthread_mutex_t lock;
+    struct tail_line *lines[LOG_TAIL_LINES];
+    uint64_t last;
+    uint64_t counts[4];
+} tail = {.lock = PTHREAD_MUTEX_INITIALIZER};
+
+static size_t value_bytes(const struct log_field *f)
+{
+    return f->value == NULL ? 1 : strlen(f->value) + 1;
+}
+
+/* Readers want UTF-8. */
+static void copy_value(char *to, const char *value)
+{
+    bool valid = utf8_is_valid(troupe_bytes_of(value));
+    for (; *value != '\0'; value++)
+        *to++ = valid || (unsigned char)*value < 0x80 ? *value : '?';
+    *to = '\0';
+}
+
+static struct tail_line *copy_line(enum log_level level, const char *message,
+                                   const struct log_field *fields, size_t n)
+{
+    size_t bytes = 0, at = 0;
+    for (size_t i = 0; i < n && fields[i].key != NULL; i++)
+        bytes += value_bytes(&fields[i]);
+    bytes = bytes < LOG_TAIL_LINE_BYTES_MAX ? bytes : LOG_TAIL_LINE_BYTES_MAX;
+    struct tail_line *l = malloc(sizeof *l + bytes);
+    if (l == NULL)
+        return NULL;
+    l->line = (struct outside_line){
+        .at_ms = clock_now().wall_ms, .level = (uint8_t)level, .message = message};
+    for (size_t i = 0; i < n && i < LOG_FIELDS_MAX && fields[i].key != NULL; i++) {
+        const char *value = fields[i].value;
+        size_t len = value_bytes(&fields[i]);
+        if (value == NULL || value[0] == '\0' || at + len > bytes)
+            continue;
+        copy_value(l->text + at, value);
+        l->fields[l->line.fields_n++] = (struct outside_field){fields[i].key, l->text + at};
+        at += len;
+    }
+    return l;
+}
+
+void log_tail_add(enum log_level level, const char *message, const struct log_field *fields,
+                  size_t n)
+{
+    struct tail_line *l = copy_line(level, message, fields, n);
+    pthread_mutex_lock(&tail.lock);
+    struct tail_line **place = &tail.lines[++tail.last % LOG_TAIL_LINES], *old = *place;
+    tail.counts[level]++;
+    if (l != NULL)
+        l->line.number = tail.last;
+    *place = l;
+    pthread_mutex_unlock(&tail.lock);
+    free(old);
+}
+
+/* False: no memory. */
+static bool take(const struct tail_line *from, struct arena *arena, struct outside_line *to)
+{
+    struct outside_field *fields = arena_calloc(arena, from->line.fields_n + 1, sizeof *fields);
+    *to = from->line;
+    to->fields = fields;
+    for (size_t i = 0; fields != NULL && i < from->line.fields_n; i++) {
+        fields[i].key = from->fields[i].key; /* keys and messages live as long as the process */
+        fields[i].value =
+            (const char *)arena_copy(arena, troupe_bytes_of(from->fields[i].value)).data;
+        if (fields[i].value == NULL)
+            return false;
+    }
+    return fields != NULL;
+}
+
+/* The first line to give: the one behind `after`, or that from which on there are `max`. Under the
+ * lock. */
+static uint64_t find_first(uint64_t after, uint8_t level, size_t max)
+{
+    uint64_t oldest = tail.last < LOG_TAIL_LINES ? 1 : tail.last - LOG_TAIL_LINES + 1;
+    uint64_t first = tail.last + 1;
+    if (after != 0 && after <= tail.last)
+        return after + 1 > oldest ? after + 1 : oldest;
+    for (size_t n = 0; first > oldest && n < max; first--) {
+        const struct tail_line *l = tail.lines[(first - 1) % LOG_TAIL_LINES];
+        n += l != NULL && l->line.level >= level;
+    }
+    return first;
+}
+
+size_t log_tail_read(uint64_t after, uint8_t level, size_t max, struct arena *arena,
+                     const struct outside_line **lines, uint64_t *next)
+{
+    struct outside_line *all = arena_calloc(arena, max + 1, sizeof *all);
+    size_t n = 0;
+    pthread_mutex_lock(&tail.lock);
+    uint64_t at = find_first(after, level, max);
+    for (; all != NULL && at <= tail.last && n < max; at++) {
+        const struct tail_line *l = tail.lines[at % LOG_TAIL_LINES];
+        if (l == NULL || l->line.level < level)
+            continue;
+        if (!take(l, arena, &all[n]))
+            break;
+        n++;
+    }
+    *next = at - 1;
+    pthread_mutex_unlock(&tail.lock);
+    *lines = all;
+    return n;
+}
+
+void log_tail_count(uint64_t counts[4])
+{
+    pthread_mutex_lock(&tail.lock);
+    memcpy(counts, tail.counts, sizeof tail.counts);
+    pthread_mutex_unlock(&tail.lock);
+}

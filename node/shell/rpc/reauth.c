@@ -1,0 +1,62 @@
+/* Who was let in is looked at again when certificates, secrets or the ACL have changed. Only a
+ * connection's receiver may look at what it has shown, so its receive is cancelled: the receiver
+ * finds that it is doubted, looks, and goes on or ends the connection. It ends as if the client had
+ * hung up: watches end, and calls under way are still answered, within RPC_LEAVE_MS. */
+#include "node/shell/log/log.h"
+#include "node/shell/rpc/rpc_impl.h"
+
+enum { AT_ONCE = 64 };
+
+/* Some that have not been told yet, with a reference each. */
+static size_t take_some(struct rpc_server *s, struct rpc_conn *some[AT_ONCE])
+{
+    size_t n = 0;
+    pthread_mutex_lock(&s->lock);
+    for (struct list *node = s->conns.next; n < AT_ONCE && node != &s->conns; node = node->next) {
+        struct rpc_conn *c = LIST_ENTRY(node, struct rpc_conn, link);
+        if (c->doubts == s->doubts || !rpc__conn_try_ref(c))
+            continue;
+        c->doubts = s->doubts;
+        some[n++] = c;
+    }
+    pthread_mutex_unlock(&s->lock);
+    return n;
+}
+
+static void doubt(struct rpc_conn *c)
+{
+    atomic_store(&c->doubted, true);
+    pthread_mutex_lock(&c->gate);
+    if (!atomic_load(&c->closed) && !c->rests)
+        nng_aio_abort(c->recv_aio, NNG_ECANCELED);
+    pthread_mutex_unlock(&c->gate);
+    rpc__conn_unref(c);
+}
+
+void rpc_look_again(struct rpc_server *s)
+{
+    struct rpc_conn *some[AT_ONCE];
+    size_t n;
+    pthread_mutex_lock(&s->lock);
+    s->doubts++;
+    pthread_mutex_unlock(&s->lock);
+    do {
+        n = take_some(s, some);
+        for (size_t i = 0; i < n; i++)
+            doubt(some[i]);
+    } while (n == AT_ONCE);
+}
+
+bool rpc__is_welcome(struct rpc_conn *c)
+{
+    const struct rpc_options *o = &c->server->options;
+    if (!c->greeted || !atomic_exchange(&c->doubted, false))
+        return true;
+    const char *why = tls_stream_unwelcome(&c->stream, o->tls);
+    if (why == NULL && o->guard != NULL && !guard_knows(o->guard, c->session))
+        why = "its token has been taken back";
+    if (why != NULL)
+        log_line(LOG_LEVEL_WARN, "a connection ends, for it would not be let in any more", "caller",
+                 rpc__conn_name(c), "why", why, NULL);
+    return why == NULL;
+}

@@ -1,0 +1,239 @@
+/* Calls into the core, and back: what rpc/exchange.c does for the RPC port. */
+#include <string.h>
+
+#include "node/shell/auth/audit.h"
+#include "node/shell/core/json_calls.h"
+#include "node/shell/system/clock.h"
+#include "node/shell/web/web_impl.h"
+
+/* Where events come without a pause, each poll is answered at once and followed by the next. */
+enum { ROUNDS_MAX = 16 };
+
+/* ---- in ---- */
+
+/* One session serves all, for one thread looks at one request at a time. */
+static struct guard_session **session_for(struct web *w, const char *caller)
+{
+    if (strcmp(w->session_name, caller) != 0) {
+        guard_session_close(w->security->guard, w->session);
+        w->session = NULL;
+        memcpy(w->session_name, caller, sizeof w->session_name);
+    }
+    return &w->session;
+}
+
+/* For auditors. caller: the connection's. */
+static void record(const struct web *w, const struct runtime_request *r, const char *caller,
+                   const uint8_t *host)
+{
+    struct audit *audit = w->security->audit;
+    if (audit == NULL || host == NULL || !audit_wants(audit, r))
+        return;
+    const struct audit_who who = {
+        .caller = r->rpc->caller.len > 0 ? (const char *)r->rpc->caller.data : caller,
+        .host = host,
+    };
+    audit_request(audit, &who, r);
+}
+
+static void finish(struct web *w, struct web_job *e)
+{
+    atomic_fetch_sub(&w->jobs_n, 1);
+    shares_give_calls(&e->counted, &e->request);
+    json_calls_out(w->core->rt, &e->request);
+    record(w, &e->request, e->caller, e->host);
+    e->on_done(e);
+}
+
+/* The guard has looked. Who is refused again and again has to wait, as on the RPC port
+ * (rpc/throttle.c), and is told so. */
+static uint32_t wait_for(struct web *w, struct runtime_request *r, const uint8_t *host)
+{
+    struct rpc_result *result = &r->reply.results[0];
+    if (host == NULL ||
+        (result->status != TROUPE_UNAUTHENTICATED && result->status != TROUPE_PERMISSION_DENIED))
+        return 0;
+    uint32_t wait_ms = throttle_spend(&w->refused, host, 1, uv_now(&w->loop));
+    const char *text =
+        wait_ms == 0
+            ? NULL
+            : arena_printf(r->arena,
+                           "%.*s (this address has been refused too often: the connection "
+                           "is not read for %u ms)",
+                           (int)result->message.len, (const char *)result->message.data, wait_ms);
+    if (text != NULL)
+        result->message = troupe_bytes_of(text);
+    return wait_ms;
+}
+
+/* name: the connection's. */
+static void look(struct web *w, const char *name, struct runtime_request *r,
+                 struct rpc_request *rpc)
+{
+    if (w->security->guard != NULL)
+        guard_look(w->security->guard, session_for(w, name), name, r, rpc);
+    else
+        guard_look_without_rules(name, r, rpc);
+}
+
+void web__ask(struct web_job *e, struct arena *arena, const atomic_bool *left)
+{
+    struct web *w = e->web;
+    struct guard *guard = e->trusted ? NULL : w->security->guard;
+    atomic_fetch_add(&w->jobs_n, 1);
+    if (runtime_request_init(&e->request, arena, e->rpc) != 0) {
+        e->request.rpc = e->rpc;
+        e->request.reply = (struct rpc_reply){
+            .status = TROUPE_RESOURCE_EXHAUSTED,
+            .message = troupe_bytes_of("not executed: the node has no memory left for it")};
+        finish(w, e);
+        return;
+    }
+    e->request.data = e;
+    e->request.from_web = true;
+    e->request.caller_left = left;
+    if (!e->trusted)
+        look(w, e->caller, &e->request, e->rpc);
+    if (!e->trusted && !e->of_streams)
+        shares_take_calls(w->security->shares, NULL, &e->request, &e->counted);
+    json_calls_in(w->core->rt, &e->request, e->rpc);
+    if (guard != NULL)
+        guard_look_at_topics(w->session, &e->request, e->rpc);
+    e->wait_ms = guard == NULL ? 0 : wait_for(w, &e->request, e->host);
+    if (guard != NULL)
+        gateway_bind(e->rpc);
+    core_push_request(w->core, &e->request);
+    w->pushed = true;
+}
+
+/* The guard looks at a call that is not made. */
+void web__look(struct web_call *c)
+{
+    struct web *w = c->job.web;
+    struct runtime_request *r = &c->job.request;
+    struct gateway_response response;
+    if (runtime_request_init(r, &c->arena, &c->plan.rpc) != 0) {
+        web__refuse(c, TROUPE_UNAVAILABLE, "there is no memory left: try again later");
+        return;
+    }
+    r->from_web = true;
+    look(w, c->caller, r, &c->plan.rpc);
+    if (c->plan.rpc.token.len > 0)
+        c->plan.token_ends_ms = guard_token_ends_ms(w->session);
+    if (c->plan.rpc.user.len > 0) /* he may not call in that name */
+        record(w, r, c->caller, c->http->host);
+    if (r->reply.results[0].status == TROUPE_UNAUTHENTICATED) /* others may ask what they may do */
+        c->job.wait_ms = wait_for(w, r, c->http->host);
+    gateway_answer_look(&w->gateway, &c->arena, &c->plan, &r->reply, &response);
+    web__finish(c, &response);
+}
+
+bool web__may_watch(struct web_call *c)
+{
+    struct web *w = c->job.web;
+    struct runtime_request *r = &c->job.request;
+    struct rpc_request *rpc = &c->plan.rpc;
+    if (!gateway_watch_poll(&c->arena, c->plan.state, rpc) ||
+        runtime_request_init(r, &c->arena, rpc) != 0)
+        return true; /* its polls are looked at, too */
+    r->from_web = true;
+    look(w, c->caller, r, rpc);
+    guard_look_at_topics(w->session, r, rpc);
+    record(w, r, c->caller, c->http->host);
+    if (r->reply.results[0].status == TROUPE_OK)
+        return true;
+    http_hold(c->http, wait_for(w, r, c->http->host));
+    gateway_answer(&w->gateway, &c->arena, &c->plan, &r->reply, &c->plan.response);
+    return false;
+}
+
+/* A socket opens for anybody, as a page cannot read why a handshake was refused. */
+void web__look_at_socket(struct web_call *c)
+{
+    struct web *w = c->job.web;
+    struct runtime_request *r = &c->job.request;
+    struct rpc_request *rpc = &c->plan.rpc;
+    rpc->calls = arena_calloc(&c->arena, 1, sizeof *rpc->calls);
+    rpc->calls_n = 1;
+    if (rpc->calls == NULL || runtime_request_init(r, &c->arena, rpc) != 0)
+        return;
+    rpc->calls[0].kind = troupe_bytes_of("$topic");
+    rpc->calls[0].method = troupe_bytes_of("poll"); /* of no topic, which everybody may */
+    r->from_web = true;
+    look(w, c->caller, r, rpc);
+    c->plan.token_ends_ms = guard_token_ends_ms(w->session);
+    http_hold(c->http, wait_for(w, r, c->http->host));
+}
+
+bool web__has_lost_token(struct web *w, struct web_origin *o)
+{
+    if (w->security->guard == NULL || o->token.len == 0)
+        return false;
+    bool has_ended = o->token_ends_ms != 0 && (int64_t)clock_now().wall_ms >= o->token_ends_ms;
+    unsigned rules = guard_version(w->security->guard);
+    if (has_ended || o->rules == rules)
+        return has_ended;
+    struct runtime_request r;
+    struct rpc_call call = {.kind = troupe_bytes_of("$topic"), .method = troupe_bytes_of("poll")};
+    struct rpc_request rpc = {.token = o->token, .calls = &call, .calls_n = 1};
+    if (runtime_request_init(&r, &w->scratch, &rpc) != 0)
+        return false;
+    o->rules = rules;
+    look(w, o->caller, &r, &rpc);
+    return r.reply.results[0].status == TROUPE_UNAUTHENTICATED;
+}
+
+/* ---- back ---- */
+
+void web_replies(struct web *w, struct runtime_request *finished)
+{
+    if (w == NULL)
+        return;                          /* see web_close */
+    atomic_fetch_add(&w->repliers_n, 1); /* else w could end with the last reply */
+    while (finished != NULL) {
+        struct runtime_request *r = finished, *head = atomic_load(&w->done);
+        finished = r->next;
+        do {
+            r->next = head;
+        } while (!atomic_compare_exchange_weak(&w->done, &head, r));
+    }
+    uv_thread_t self = uv_thread_self();
+    if (!uv_thread_equal(&self, &w->thread)) { /* else it looks by itself */
+        pthread_mutex_lock(&w->lock);
+        if (!w->deaf)
+            uv_async_send(&w->async);
+        pthread_mutex_unlock(&w->lock);
+    }
+    atomic_fetch_sub(&w->repliers_n, 1);
+}
+
+static bool take_done(struct web *w)
+{
+    struct runtime_request *r = atomic_exchange(&w->done, NULL), *oldest = NULL;
+    while (r != NULL) {
+        struct runtime_request *next = r->next;
+        r->next = oldest;
+        oldest = r;
+        r = next;
+    }
+    bool any = oldest != NULL;
+    while (oldest != NULL) {
+        r = oldest;
+        oldest = r->next;
+        finish(w, r->data);
+    }
+    return any;
+}
+
+void web__flush(struct web *w)
+{
+    for (int i = 0; i < ROUNDS_MAX; i++) {
+        if (w->pushed) {
+            w->pushed = false;
+            core_run(w->core);
+        }
+        if (!take_done(w) && !w->pushed)
+            return;
+    }
+    uv_async_send(&w->async); /* and on, when others have had their turn */
+}

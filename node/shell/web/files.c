@@ -1,0 +1,119 @@
+/* Pages: those that the node brings with it, and the application's out of the folder that the
+ * setting `web` names. A file is read anew each time; browsers ask whether it has changed, by its
+ * ETag. Beside FILE there may be FILE.gz, for those who take that. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "node/dashboard/assets.h"
+#include "node/shell/web/web_impl.h"
+
+enum { FILE_BYTES_MAX = 32 << 20 };
+
+static void add(struct gateway_response *r, const char *name, const char *value)
+{
+    if (r->fields_n < GATEWAY_FIELDS_MAX)
+        r->fields[r->fields_n++] = (struct gateway_field){name, troupe_bytes_of(value)};
+}
+
+/* NULL: there is none, or it is no file. */
+static const uint8_t *read_file(struct arena *arena, const char *path, struct stat *about)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    uint8_t *bytes = NULL;
+    size_t n = 0;
+    ssize_t got = 1;
+    if (fd < 0)
+        return NULL;
+    if (fstat(fd, about) == 0 && S_ISREG(about->st_mode) && about->st_size <= FILE_BYTES_MAX)
+        bytes = arena_alloc(arena, (size_t)about->st_size + 1);
+    while (bytes != NULL && n < (size_t)about->st_size && got > 0) {
+        got = read(fd, bytes + n, (size_t)about->st_size - n);
+        n += got > 0 ? (size_t)got : 0;
+    }
+    close(fd);
+    return n == (size_t)about->st_size ? bytes : NULL; /* else it is being written */
+}
+
+static bool find_file(struct web_call *c, bool gzip)
+{
+    struct gateway_response *r = &c->plan.response;
+    struct stat about = {0};
+    const char *file = c->plan.file, *folder = c->job.web->config->web;
+    size_t len = strlen(file);
+    bool index = len == 0 || file[len - 1] == '/';
+    char *path = arena_printf(&c->arena, "%s/%s%s%s", folder, file, index ? "index.html" : "",
+                              gzip ? ".gz" : "");
+    const uint8_t *bytes =
+        path == NULL || folder[0] == '\0' ? NULL : read_file(&c->arena, path, &about);
+    if (bytes == NULL)
+        return false;
+    r->body = troupe_bytes(bytes, (size_t)about.st_size);
+    char *tag = arena_printf(&c->arena, "\"%llx-%llx%s\"",
+                             (unsigned long long)about.st_mtim.tv_sec * 1000000000 +
+                                 (unsigned long long)about.st_mtim.tv_nsec,
+                             (unsigned long long)about.st_size, gzip ? "-gz" : "");
+    add(r, "ETag", tag == NULL ? "\"\"" : tag);
+    add(r, "Content-Type", gateway_content_type(file));
+    add(r, "Vary", "Accept-Encoding");
+    if (gzip)
+        add(r, "Content-Encoding", "gzip");
+    return true;
+}
+
+/* The browser has it already. */
+static void spare_body(const struct web_call *c, struct gateway_response *r)
+{
+    struct troupe_bytes known = http_find(c->http, "if-none-match");
+    for (size_t i = 0; i < r->fields_n; i++) {
+        struct troupe_bytes tag = r->fields[i].value;
+        if (strcmp(r->fields[i].name, "ETag") == 0 && known.len > 0 &&
+            memmem(known.data, known.len, tag.data, tag.len) != NULL) {
+            r->status = 304;
+            r->body = troupe_bytes(NULL, 0);
+        }
+    }
+}
+
+static bool find_asset(struct web_call *c)
+{
+    struct gateway_response *r = &c->plan.response;
+    const struct web_asset *asset = web_asset_find(c->asked.path);
+    if (asset == NULL)
+        return false;
+    bool gzip = asset->gzip.len > 0 && web__takes_gzip(c->http);
+    r->body = gzip ? asset->gzip : asset->plain;
+    add(r, "ETag", asset->etag);
+    add(r, "Content-Type", asset->type);
+    add(r, "Content-Security-Policy", WEB_ASSET_POLICY);
+    add(r, "Vary", "Accept-Encoding");
+    if (gzip)
+        add(r, "Content-Encoding", "gzip");
+    return true;
+}
+
+void web__send_file(struct web_call *c)
+{
+    struct web *w = c->job.web;
+    struct gateway_response *r = &c->plan.response;
+    bool found = c->plan.folder == GATEWAY_DASHBOARD
+                     ? find_asset(c)
+                     : (web__takes_gzip(c->http) && find_file(c, true)) || find_file(c, false);
+    if (found) {
+        r->status = 200;
+        add(r, "Cache-Control", "no-cache");
+        add(r, "X-Content-Type-Options", "nosniff");
+        spare_body(c, r);
+    } else {
+        gateway_problem(&w->gateway, &c->arena, &c->asked, TROUPE_NOT_FOUND,
+                        c->plan.folder == GATEWAY_APP && w->config->web[0] == '\0'
+                            ? "this node has no pages of an application: its setting `web` names "
+                              "their folder"
+                            : "no such page: the dashboard is at /, an application below /app/",
+                        r);
+    }
+    web__finish(c, r);
+}

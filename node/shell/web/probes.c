@@ -1,0 +1,78 @@
+/* How the node does: probes for who starts and stops it, and figures for Prometheus. */
+#include "node/shell/system/clock.h"
+#include "node/shell/web/web_impl.h"
+#include "proto/pack.h"
+#include "proto/unpack.h"
+#include "telemetry.pb-c.h"
+
+enum { PROBES_COME_MS = 60000 }; /* a balancer asks /readyz at least this often */
+
+void web__answer_probe(struct web_call *c)
+{
+    struct web *w = c->job.web;
+    uint64_t age_ns = clock_now().mono_ns - atomic_load(&w->beat_ns);
+    bool alive = age_ns / 1000000 < WEB_DRY_MS;
+    bool serves = atomic_load(&w->serves) && !atomic_load(&w->shunned);
+    struct gateway_response *r = &c->plan.response;
+    bool good = c->plan.probe == GATEWAY_LIVEZ      ? alive
+                : c->plan.probe == GATEWAY_STARTUPZ ? atomic_load(&w->started)
+                                                    : alive && serves;
+    if (c->plan.probe == GATEWAY_READYZ)
+        web__expect_more(w, PROBES_COME_MS);
+    if (r->fields_n < GATEWAY_FIELDS_MAX)
+        r->fields[r->fields_n++] =
+            (struct gateway_field){"Content-Type", troupe_bytes_of("text/plain; charset=utf-8")};
+    r->status = good ? 200 : 503;
+    r->body = troupe_bytes_of(good     ? "ok\n"
+                              : !alive ? "the node's loop does not turn\n"
+                                       : "the node does not serve: it starts, stops, or lacks "
+                                         "workers or a certificate; its log tells\n");
+    web__finish(c, r);
+}
+
+static void on_metrics(struct web_job *e)
+{
+    struct web_call *c = (struct web_call *)e;
+    struct gateway_response r = c->plan.response;
+    const struct rpc_reply *reply = &e->request.reply;
+    ProtobufCMessage *message;
+    if (reply->results_n != 1 || reply->results[0].status != TROUPE_OK ||
+        unpack_message(&c->arena, &troupe__rpc__metrics__descriptor, reply->results[0].payload,
+                       &message) != 0) {
+        gateway_answer(&e->web->gateway, &c->arena, &c->plan, reply, &r);
+        web__finish(c, &r);
+        return;
+    }
+    const Troupe__Rpc__Metrics *metrics = (const void *)message;
+    r.status = 200;
+    r.body = troupe_bytes_of(metrics->text);
+    if (r.fields_n < GATEWAY_FIELDS_MAX)
+        r.fields[r.fields_n++] =
+            (struct gateway_field){"Content-Type", troupe_bytes_of(metrics->content_type)};
+    web__finish(c, &r);
+}
+
+/* The node tells them like anything else that operators ask. */
+void web__send_metrics(struct web_call *c, bool guarded)
+{
+    Troupe__Rpc__MetricsRequest request = TROUPE__RPC__METRICS_REQUEST__INIT;
+    struct rpc_request *rpc = &c->plan.rpc;
+    struct rpc_call *call = arena_calloc(&c->arena, 1, sizeof *call);
+    request.openmetrics = c->plan.openmetrics;
+    struct troupe_bytes payload = pack_message(&c->arena, &request.base);
+    if (call == NULL || payload.data == NULL) {
+        web__refuse(c, TROUPE_RESOURCE_EXHAUSTED, "the node has no memory left: try again later");
+        return;
+    }
+    *call = (struct rpc_call){.kind = troupe_bytes_of("$node"),
+                              .id = troupe_bytes_of("self"),
+                              .method = troupe_bytes_of("metrics"),
+                              .payload = payload};
+    rpc->calls = call;
+    rpc->calls_n = 1;
+    rpc->timeout_ms = RPC_TIMEOUT_MS_DEFAULT;
+    c->job.rpc = rpc;
+    c->job.trusted = !guarded;
+    c->job.on_done = on_metrics;
+    web__ask(&c->job, &c->arena, c->http->left);
+}

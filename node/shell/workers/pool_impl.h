@@ -1,0 +1,191 @@
+/* The pool, as its files share it. All of it belongs to its thread, but for what is under the lock
+ * or atomic. */
+#ifndef TROUPE_NODE_SHELL_WORKERS_POOL_IMPL_H
+#define TROUPE_NODE_SHELL_WORKERS_POOL_IMPL_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <uv.h>
+
+#include "common/base/list.h"
+#include "node/shell/workers/output.h"
+#include "node/shell/workers/pool.h"
+#include "node/shell/workers/socket.h"
+#include "node/shell/workers/spawner.h"
+
+enum {
+    POOL_COMMANDS_MAX = 32,
+    POOL_PROGRAMS_MAX = 64, /* commands, and those that others start */
+    POOL_PLACES_MAX = 256,  /* so many orders fit into the spawner's socket while it is busy */
+    POOL_CONNS_MAX = 1024,
+    POOL_READ_BYTES = 256 << 10,
+    POOL_ABORT_MS = 1000, /* from SIGABRT to SIGKILL */
+    POOL_LAST_MS = 5000,  /* for a process whose connection has ended */
+};
+
+/* A worker's connection. */
+struct pool_conn {
+    struct list link;
+    struct worker_pool *pool;
+    struct pool_process *process; /* NULL: others have started the worker */
+    uint64_t id;
+    int fd;
+    uv_poll_t poll;
+    bool said_hello, welcome, closes;
+    uint64_t due_ms;           /* when it is closed in any case; 0: never */
+    struct worker_frame *gone; /* for the core, at the end */
+
+    uint8_t head[4]; /* the length of the frame that comes in, and how much of it is there */
+    uint8_t head_n;
+    struct worker_frame *in; /* the frame, and how much of it is there */
+    uint32_t in_n;
+
+    struct worker_frame *out, **out_tail;
+    size_t out_bytes; /* in these frames, with their lengths */
+    size_t out_sent;  /* of the first frame */
+    bool is_full;     /* the worker has to read first */
+};
+
+/* A program that the node has started. */
+struct pool_process {
+    struct list link;
+    struct worker_pool *pool;
+    struct pool_place *place; /* NULL: another one has its place */
+    uint32_t number, command;
+    pid_t pid; /* 0: not known yet */
+    struct worker_output output;
+    int out; /* where it prints */
+    uv_poll_t out_poll;
+    struct pool_conn *conn;
+    bool leaves;                /* so its end is no fault */
+    bool killed;                /* by somebody else than the node, which tells nothing of it */
+    uint64_t welcome_ms;        /* when the core has taken it; 0: not yet */
+    uint64_t abort_ms, kill_ms; /* when it gets SIGABRT, and SIGKILL; 0: never */
+};
+
+/* A place for one copy of a command. */
+struct pool_place {
+    uint32_t command;
+    struct pool_process *now;    /* NULL: it has none, and gets one at start_ms */
+    struct pool_process *next;   /* takes over when it is welcome; or NULL */
+    struct pool_process *helper; /* works beside the first one until helped_ms; or NULL */
+    uint64_t start_ms, pause_ms;
+    uint64_t help_ms, helped_ms; /* help_ms: before that there is no other helper */
+};
+
+struct pool_program {
+    struct arena arena;
+    struct worker_hello hello;
+    bool known;
+};
+
+struct worker_pool {
+    const struct worker_pool_options *options;
+    uv_loop_t loop;
+    uv_thread_t thread;
+    uv_async_t async;
+    uv_prepare_t before;
+    uv_timer_t timer;
+    uv_poll_t own_poll, listen_poll, *news /* of the spawner */;
+    struct worker_socket own, listen;
+    struct spawner spawner;
+    struct spawner_options spawns;
+    struct arena arena;                         /* of what stays as it is */
+    const char *commands[POOL_COMMANDS_MAX];    /* as the node was given them */
+    const char *shell_lines[POOL_COMMANDS_MAX]; /* the same for the shell */
+    char **env, socket_variable[WORKER_ADDRESS_BYTES + 32];
+
+    struct list conns, processes;
+    uint64_t last_conn;
+    uint32_t commands_n, conns_n, last_process;
+    bool leaving, closing;
+    bool changed; /* something may be due earlier */
+    struct pool_place *places;
+    size_t places_n;
+    uint64_t accept_ms; /* there are too few descriptors: when to accept again; 0: there are not */
+    uint64_t close_ms;  /* when the thread ends in any case */
+    struct worker_frame *in, **in_tail; /* for the core */
+    char *buffer;                       /* POOL_READ_BYTES */
+
+    void (*on_frames)(void *data, struct worker_frame *frames); /* when there is a core */
+    void *data;
+
+    pthread_mutex_t lock;
+    /* Under the lock. */
+    struct worker_frame *out, **out_tail;
+    struct pool_program programs[POOL_PROGRAMS_MAX];
+    const struct worker_hello *hellos[POOL_PROGRAMS_MAX];
+    size_t programs_n;
+    bool is_settled; /* all are known */
+    bool deaf;       /* the thread cannot be woken any more */
+    bool has_ended;
+    int failure;
+    char why[WORKER_POOL_ERRMSG_BYTES];
+    char said_last[OUTPUT_LAST_BYTES]; /* by the last worker that has ended before that */
+
+    atomic_bool starts, renews, leaves, closes;
+    atomic_uint timeout_ms;
+    bool is_closed; /* of who closes the pool */
+};
+
+static inline uint64_t pool__now(const struct worker_pool *p)
+{
+    return uv_now(&p->loop);
+}
+
+/* ---- pool.c ---- */
+
+/* Has news of a new spawner read. False, and it is closed: there is no memory. */
+bool pool__watch_spawner(struct worker_pool *p);
+void pool__forget_spawner(struct worker_pool *p);
+
+/* ---- conns.c ---- */
+
+/* Takes workers that connect from now on. */
+void pool__listen(struct worker_pool *p);
+/* Hands a frame to the worker, or does what it says. */
+void pool__send(struct worker_pool *p, struct worker_frame *frame);
+/* Writes what waits, as far as workers read. */
+void pool__write_all(struct worker_pool *p);
+/* Reads what a worker that has ended has still said, and ends the connection. */
+void pool__finish_conn(struct pool_conn *c);
+void pool__end_conn(struct pool_conn *c);
+/* Ends connections that are due. Returns when the next one is. */
+uint64_t pool__look_at_conns(struct worker_pool *p, uint64_t now_ms);
+/* Puts a frame before the core. */
+void pool__tell_core(struct worker_pool *p, struct worker_frame *frame);
+
+/* ---- supervisor.c ---- */
+
+/* Takes news of the spawner. */
+void pool__read_news(struct worker_pool *p);
+/* Returns the process that has started the one of that number; NULL: it is none of ours. */
+struct pool_process *pool__find_process(struct worker_pool *p, pid_t pid);
+/* The core has taken the worker: whose place it gets has to leave. */
+void pool__welcome(struct pool_process *process);
+/* All workers of the process's command are held up: starts a helper, unless one is on its way. */
+void pool__help(const struct pool_process *process);
+/* Ends the process, first in a way in which it can tell what it does. */
+void pool__abort(struct pool_process *process);
+/* Has each place get a new process. */
+void pool__renew(struct worker_pool *p);
+/* Does what is due, and returns when the next thing is. */
+uint64_t pool__look_at_places(struct worker_pool *p, uint64_t now_ms);
+
+/* Ends processes that cannot be told to leave; nobody gets their places. */
+void pool__leave_places(struct worker_pool *p);
+/* Forgets processes that are left: they end with the spawner. */
+void pool__end_places(struct worker_pool *p);
+
+/* ---- programs.c ---- */
+
+/* Splits the commands, and notes that nobody has said hello. Errors: TROUPE_ELIMIT, there are too
+ * many; TROUPE_ENOMEM. */
+int pool__init_programs(struct worker_pool *p);
+/* Learns from the hello of a worker which kinds there are, until that is settled. */
+void pool__hear_hello(struct worker_pool *p, const struct pool_conn *c, struct troupe_bytes text);
+/* Says for what the node still waits. */
+void pool__say_missing(struct worker_pool *p, char text[WORKER_POOL_ERRMSG_BYTES]);
+void pool__free_programs(struct worker_pool *p);
+
+#endif

@@ -1,0 +1,165 @@
+/* Learns from the first hello of each program which kinds its workers run. The node waits for that
+ * before it begins, for it tells the others which kinds it has.
+ *
+ * Programs that others start are known by the kinds that the node waits for. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/entities/entities.h"
+#include "node/shell/log/log.h"
+#include "node/shell/workers/pool_impl.h"
+#include "troupe/error.h"
+
+enum { KIND_LIST_BYTES = 256 };
+
+/* Returns what the shell gets. Of a single command it need not wait for the end: the program can
+ * take its place, and is the one whose number the log has. */
+static const char *line_of(struct worker_pool *p, const char *command)
+{
+    size_t word = strcspn(command + strspn(command, " "), " =");
+    bool single =
+        strpbrk(command, ";&|(){}`") == NULL && command[strspn(command, " ") + word] != '=';
+    return arena_printf(&p->arena, "%s%s", single ? "exec " : "", command);
+}
+
+int pool__init_programs(struct worker_pool *p)
+{
+    const char *rest = p->options->commands;
+    while (*rest != '\0') {
+        size_t len = strcspn(rest, "\n");
+        char *command = arena_printf(&p->arena, "%.*s", (int)len, rest);
+        rest += len + (rest[len] == '\n');
+        if (command == NULL)
+            return TROUPE_ENOMEM;
+        if (command[strspn(command, " ")] == '\0')
+            continue;
+        if (p->commands_n == POOL_COMMANDS_MAX)
+            return TROUPE_ELIMIT;
+        p->shell_lines[p->commands_n] = line_of(p, command);
+        if (p->shell_lines[p->commands_n] == NULL)
+            return TROUPE_ENOMEM;
+        p->commands[p->commands_n++] = command;
+    }
+    p->programs_n = p->commands_n;
+    return 0;
+}
+
+/* ---- what is missing ---- */
+
+static bool serves(const struct worker_hello *h, const char *name, size_t len)
+{
+    for (size_t i = 0; i < h->kinds_n; i++) {
+        const char *kind = h->kinds[i].kind.name;
+        if (strlen(kind) == len && memcmp(kind, name, len) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Returns the first kind of worker-kinds that nobody serves but, perhaps, `by`, and its length;
+ * NULL: there is none. by: NULL, or somebody who has to serve it. */
+static const char *missing_kind(const struct worker_pool *p, const struct worker_hello *by,
+                                size_t *len)
+{
+    const char *name = p->options->kinds;
+    for (; p->listen.fd >= 0 && *name != '\0'; name += *len) {
+        name += strspn(name, ", ");
+        *len = strcspn(name, ", ");
+        bool missing = *len > 0 && (by == NULL || serves(by, name, *len));
+        for (size_t i = p->commands_n; missing && i < p->programs_n; i++)
+            missing = !serves(&p->programs[i].hello, name, *len);
+        if (missing)
+            return name;
+    }
+    return NULL;
+}
+
+static const char *missing_command(const struct worker_pool *p)
+{
+    for (uint32_t i = 0; i < p->commands_n; i++) {
+        if (!p->programs[i].known)
+            return p->commands[i];
+    }
+    return NULL;
+}
+
+void pool__say_missing(struct worker_pool *p, char text[WORKER_POOL_ERRMSG_BYTES])
+{
+    const char *command = missing_command(p);
+    size_t len = 0;
+    const char *kind = missing_kind(p, NULL, &len);
+    if (command != NULL)
+        snprintf(text, WORKER_POOL_ERRMSG_BYTES, "no worker has said hello: %.300s%s%s", command,
+                 p->said_last[0] == '\0' ? "" : ". The last one said: ", p->said_last);
+    else
+        snprintf(text, WORKER_POOL_ERRMSG_BYTES,
+                 "no worker that serves the kind %.*s has come to %s", (int)len,
+                 kind == NULL ? "" : kind, p->listen.address);
+}
+
+/* ---- who says hello ---- */
+
+static void tell(const struct worker_hello *h, const char *command)
+{
+    char kinds[KIND_LIST_BYTES] = "";
+    size_t len = 0;
+    for (size_t i = 0; i < h->kinds_n && len < sizeof kinds; i++)
+        len += (size_t)snprintf(kinds + len, sizeof kinds - len, "%s%s", i == 0 ? "" : ", ",
+                                h->kinds[i].kind.name);
+    log_line(LOG_LEVEL_INFO, "workers run kinds of this node", "kinds", kinds, "program",
+             h->program, "code", h->code, "command", command, NULL);
+}
+
+static void fail(struct worker_pool *p, const char *command, const char *why)
+{
+    p->failure = TROUPE_EINVAL;
+    snprintf(p->why, sizeof p->why, "%.300s: its hello is wrong: %.500s", command, why);
+}
+
+static void learn(struct worker_pool *p, const struct pool_conn *c, struct troupe_bytes text)
+{
+    char why[WORKER_WHY_BYTES];
+    size_t len;
+    bool own = c->process != NULL;
+    size_t i = own ? c->process->command : p->programs_n;
+    if (i == POOL_PROGRAMS_MAX || p->programs[i].known)
+        return;
+    struct pool_program *program = &p->programs[i];
+    const char *command = own ? p->commands[i] : p->listen.address;
+    arena_init(&program->arena, 0, WORKER_FRAME_BYTES_MAX);
+    int rc = worker_hello_read(&program->arena, text, &errand_callbacks, &program->hello, why);
+    if (rc == 0 && (own || missing_kind(p, &program->hello, &len) != NULL)) {
+        program->known = true;
+        p->programs_n += !own;
+        tell(&program->hello, command);
+        return;
+    }
+    if (rc != 0 && own)
+        fail(p, command, why);
+    else if (rc != 0) /* the next release of it may be right */
+        log_line(LOG_LEVEL_ERROR, "a worker is not taken: its hello is wrong", "why", why,
+                 "address", command, NULL);
+    arena_close(&program->arena);
+}
+
+void pool__hear_hello(struct worker_pool *p, const struct pool_conn *c, struct troupe_bytes text)
+{
+    size_t len;
+    if (p->is_settled)
+        return;
+    pthread_mutex_lock(&p->lock);
+    learn(p, c, text);
+    p->is_settled = missing_command(p) == NULL && missing_kind(p, NULL, &len) == NULL;
+    for (size_t i = 0; p->is_settled && i < p->programs_n; i++)
+        p->hellos[i] = &p->programs[i].hello;
+    pthread_mutex_unlock(&p->lock);
+}
+
+void pool__free_programs(struct worker_pool *p)
+{
+    for (size_t i = 0; i < p->programs_n; i++) {
+        if (p->programs[i].known)
+            arena_close(&p->programs[i].arena);
+    }
+}

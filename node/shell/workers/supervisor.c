@@ -1,0 +1,415 @@
+/* Which processes there have to be: each copy of each command has a place, and a place has a
+ * process. One that ends is followed by the next. New code comes with a second process for the
+ * place, which gets it when the core has taken its worker; until then the first one goes on.
+ *
+ * A process that a handler holds up may yet answer, so it stays, and gets a helper beside it. The
+ * helper stays for a while, as the next handler may take as long, and gets the place if the first
+ * one ends. There is one at most for each place, and they come one after the other: if it is the
+ * machine that is slow, more processes would not help. */
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "node/shell/log/log.h"
+#include "node/shell/workers/pool_impl.h"
+
+enum {
+    PAUSE_MS_MIN = 100,
+    PAUSE_MS_MAX = 10000,
+    PAUSE_SERVED_MS_MAX = 400, /* of one that the core has taken: a call may be why it has ended,
+                                  and that is for the core to prevent, while other calls wait */
+    STEADY_MS = 500, /* a worker that has served for so long is started again without delay */
+    HELPER_MS = 60000,
+};
+
+static uint64_t earlier(uint64_t a, uint64_t b)
+{
+    return b != 0 && b < a ? b : a;
+}
+
+/* ---- what it prints ---- */
+
+/* Reads once, which is all that a pipe holds. Whoever prints too much is not held up: what it runs
+ * would be, too. */
+static void read_output(struct pool_process *process)
+{
+    struct worker_pool *p = process->pool;
+    ssize_t n = read(process->out, p->buffer, POOL_READ_BYTES);
+    if (n > 0)
+        worker_output_take(&process->output, p->buffer, (size_t)n, pool__now(p));
+    else if (n == 0 || (errno != EAGAIN && errno != EINTR)) /* the process has closed it */
+        uv_poll_stop(&process->out_poll);
+}
+
+static void on_output(uv_poll_t *poll, int status, int events)
+{
+    (void)status;
+    (void)events;
+    read_output(poll->data);
+}
+
+/* ---- beginning ---- */
+
+static struct pool_process *new_process(struct worker_pool *p, struct pool_place *place, int out)
+{
+    struct pool_process *process = calloc(1, sizeof *process);
+    if (process == NULL || uv_poll_init(&p->loop, &process->out_poll, out) != 0) {
+        free(process);
+        return NULL;
+    }
+    process->pool = p;
+    process->place = place;
+    process->command = place->command;
+    process->number = ++p->last_process;
+    process->out = out;
+    process->out_poll.data = process;
+    process->abort_ms = pool__now(p) + p->options->wait_ms;
+    worker_output_init(&process->output, p->commands[place->command]);
+    list_push(&p->processes, &process->link);
+    uv_poll_start(&process->out_poll, UV_READABLE, on_output);
+    return process;
+}
+
+static void plan_start(struct worker_pool *p, struct pool_place *place)
+{
+    place->start_ms = pool__now(p) + place->pause_ms;
+    p->changed = true;
+}
+
+/* Starts a process for the place. Returns NULL if there is too little of something. */
+static struct pool_process *start(struct worker_pool *p, struct pool_place *place)
+{
+    int ends[2];
+    struct pool_process *process = NULL;
+    if (pipe2(ends, O_CLOEXEC) == 0) {
+        fcntl(ends[0], F_SETFL, O_NONBLOCK); /* ours alone: programs expect to wait */
+        process = new_process(p, place, ends[0]);
+        if (process == NULL)
+            close(ends[0]);
+        else /* if there is no spawner, its end is noticed elsewhere */
+            spawner_start(&p->spawner, process->number, place->command, ends[1]);
+        close(ends[1]);
+    }
+    if (process == NULL)
+        log_line(LOG_LEVEL_ERROR, "a worker cannot be started: trying again", "why",
+                 strerror(errno), "command", p->commands[place->command], NULL);
+    return process;
+}
+
+/* ---- the end ---- */
+
+void pool__abort(struct pool_process *process)
+{
+    spawner_signal(&process->pool->spawner, process->number, SIGABRT);
+    spawner_signal(&process->pool->spawner, process->number, SIGCONT); /* somebody may halt it */
+    process->abort_ms = 0;
+    process->kill_ms = pool__now(process->pool) + POOL_ABORT_MS;
+    process->pool->changed = true;
+}
+
+/* Returns whether the program may have printed where it was. Those two signals leave no time. */
+static bool has_told_where(const struct worker_output *o, int status)
+{
+    return o->stack[0] != '\0' && WIFSIGNALED(status) && WTERMSIG(status) != SIGKILL &&
+           WTERMSIG(status) != SIGTERM;
+}
+
+static void say_end(const struct pool_process *process, int status)
+{
+    const struct worker_output *o = &process->output;
+    char how[64];
+    if (WIFSIGNALED(status))
+        snprintf(how, sizeof how, "signal %d, %s", WTERMSIG(status), strsignal(WTERMSIG(status)));
+    else
+        snprintf(how, sizeof how, "exit code %d", WEXITSTATUS(status));
+    if (process->leaves)
+        log_line(LOG_LEVEL_INFO, "a worker has left", "how", how, "pid", o->pid, "command",
+                 o->command, NULL);
+    else
+        log_line(LOG_LEVEL_ERROR, "a worker has ended", "how", how, "said_last", o->last, "pid",
+                 o->pid, "command", o->command, has_told_where(o, status) ? "where" : NULL,
+                 o->stack, NULL);
+}
+
+/* Whoever waits for the first hello is told what the worker has said instead. */
+static void note_last_words(const struct pool_process *process)
+{
+    struct worker_pool *p = process->pool;
+    if (p->is_settled || process->output.last[0] == '\0')
+        return;
+    pthread_mutex_lock(&p->lock);
+    memcpy(p->said_last, process->output.last, sizeof p->said_last);
+    pthread_mutex_unlock(&p->lock);
+}
+
+static void on_output_closed(uv_handle_t *handle)
+{
+    free(handle->data);
+}
+
+/* Has a process that does not last start again later and later. */
+static void note_end(struct pool_place *place, const struct pool_process *process, uint64_t now_ms)
+{
+    bool steady = process->welcome_ms != 0 && now_ms - process->welcome_ms >= STEADY_MS;
+    uint64_t ms = steady || place->pause_ms == 0 ? PAUSE_MS_MIN : 2 * place->pause_ms;
+    bool faultless = process->welcome_ms != 0 || process->killed;
+    uint64_t max = faultless ? PAUSE_SERVED_MS_MAX : PAUSE_MS_MAX;
+    place->pause_ms = ms < max ? ms : max;
+}
+
+static void free_place(struct worker_pool *p, struct pool_process *process)
+{
+    struct pool_place *place = process->place;
+    if (place == NULL)
+        return;
+    process->place = NULL;
+    if (place->helper == process) {
+        place->helper = NULL;
+        place->help_ms =
+            pool__now(p) + (process->welcome_ms != 0 ? PAUSE_SERVED_MS_MAX : PAUSE_MS_MAX);
+        return;
+    }
+    if (place->next == process) {
+        place->next = NULL;
+        log_line(LOG_LEVEL_ERROR,
+                 "a new worker has not come as far as to take over: the old one goes on", "command",
+                 process->output.command, NULL);
+        return;
+    }
+    note_end(place, process, pool__now(p));
+    place->now = place->next;
+    place->next = NULL;
+    if (place->now == NULL) {
+        place->now = place->helper;
+        place->helper = NULL;
+    }
+    if (place->now == NULL && !p->leaving)
+        plan_start(p, place);
+}
+
+static void end_process(struct pool_process *process, int status)
+{
+    struct worker_pool *p = process->pool;
+    if (process->conn != NULL)
+        pool__finish_conn(process->conn);
+    read_output(process);
+    worker_output_end(&process->output, pool__now(p));
+    process->killed = process->kill_ms == 0 && WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL;
+    say_end(process, status);
+    note_last_words(process);
+    free_place(p, process);
+    list_remove(&process->link);
+    uv_poll_stop(&process->out_poll);
+    close(process->out);
+    uv_close((uv_handle_t *)&process->out_poll, on_output_closed);
+    p->changed = true;
+}
+
+/* ---- news of the spawner ---- */
+
+static void take_news(struct worker_pool *p, const struct spawner_news *news)
+{
+    for (struct list *l = p->processes.next; l != &p->processes; l = l->next) {
+        struct pool_process *process = LIST_ENTRY(l, struct pool_process, link);
+        if (process->number != news->number)
+            continue;
+        process->pid = news->pid;
+        snprintf(process->output.pid, sizeof process->output.pid, "%d", (int)news->pid);
+        if (news->ended)
+            end_process(process, news->status);
+        return;
+    }
+}
+
+/* Somebody has killed it, and all workers have died with it. */
+static void replace_spawner(struct worker_pool *p)
+{
+    log_line(LOG_LEVEL_ERROR, "the process that starts workers has died, and they with it", NULL);
+    pool__forget_spawner(p);
+    spawner_close(&p->spawner);
+    pool__end_places(p);
+}
+
+void pool__read_news(struct worker_pool *p)
+{
+    struct spawner_news news;
+    int rc;
+    while ((rc = spawner_read(&p->spawner, &news)) == 1)
+        take_news(p, &news);
+    if (rc < 0 && p->spawner.fd >= 0)
+        replace_spawner(p);
+}
+
+struct pool_process *pool__find_process(struct worker_pool *p, pid_t pid)
+{
+    pid_t session = getsid(pid); /* named after the process that the spawner has started */
+    for (struct list *l = p->processes.next; l != &p->processes; l = l->next) {
+        struct pool_process *process = LIST_ENTRY(l, struct pool_process, link);
+        if (process->pid != 0 && process->pid == session)
+            return process;
+    }
+    return NULL;
+}
+
+/* ---- helpers ---- */
+
+/* Has a process leave, whose place is for another one. NULL: there is none. */
+static void retire(struct pool_process *old)
+{
+    if (old == NULL)
+        return;
+    struct worker_pool *p = old->pool;
+    old->place = NULL;
+    old->leaves = true;
+    struct worker_frame *frame =
+        old->conn == NULL ? NULL
+                          : worker_frame_new(old->conn->id, WORKER_LEAVE, troupe_bytes(NULL, 0));
+    if (frame != NULL)
+        pool__tell_core(p, frame);
+    else
+        spawner_signal(&p->spawner, old->number, SIGKILL);
+}
+
+static void retire_helper(struct pool_place *place)
+{
+    retire(place->helper);
+    place->helper = NULL;
+}
+
+static bool is_coming(const struct pool_process *process)
+{
+    return process != NULL && process->welcome_ms == 0;
+}
+
+void pool__help(const struct pool_process *process)
+{
+    struct worker_pool *p = process->pool;
+    uint64_t now_ms = pool__now(p);
+    struct pool_place *to = NULL;
+    for (size_t i = 0; i < p->places_n; i++) {
+        struct pool_place *place = &p->places[i];
+        if (place->command != process->command)
+            continue;
+        if (place->now == NULL || is_coming(place->now) || is_coming(place->next) ||
+            is_coming(place->helper))
+            return;
+        if (place->helper == NULL && now_ms >= place->help_ms)
+            to = place;
+    }
+    if (to == NULL || p->leaving)
+        return;
+    log_line(LOG_LEVEL_WARN, "one more worker is started: a handler takes long, and others wait",
+             "command", process->output.command, NULL);
+    to->helper = start(p, to);
+    to->helped_ms = now_ms + HELPER_MS;
+    to->help_ms = now_ms + PAUSE_SERVED_MS_MAX; /* if there is none */
+    p->changed = true;
+}
+
+/* ---- new code ---- */
+
+void pool__welcome(struct pool_process *process)
+{
+    struct worker_pool *p = process->pool;
+    struct pool_place *place = process->place;
+    process->welcome_ms = pool__now(p);
+    if (place == NULL || place->next != process)
+        return;
+    log_always("a new worker takes over",
+               (const struct log_field[]){{"pid", process->output.pid},
+                                          {"command", process->output.command}},
+               2);
+    retire(place->now);
+    retire_helper(place); /* which has the old code, too */
+    place->now = process;
+    place->next = NULL;
+}
+
+void pool__renew(struct worker_pool *p)
+{
+    for (size_t i = 0; i < p->places_n; i++) {
+        struct pool_place *place = &p->places[i];
+        if (place->now == NULL) { /* the next one has the new code anyway */
+            place->start_ms = pool__now(p);
+            continue;
+        }
+        if (place->next != NULL) { /* a process that may have read the code before it was changed */
+            place->next->place = NULL;
+            place->next->leaves = true;
+            spawner_signal(&p->spawner, place->next->number, SIGKILL);
+        }
+        place->next = start(p, place);
+    }
+    p->changed = true;
+}
+
+/* ---- the end of all ---- */
+
+void pool__leave_places(struct worker_pool *p)
+{
+    for (struct list *l = p->processes.next; l != &p->processes; l = l->next) {
+        struct pool_process *process = LIST_ENTRY(l, struct pool_process, link);
+        process->leaves = true;
+        process->abort_ms = 0;
+        if (process->conn == NULL)
+            spawner_signal(&p->spawner, process->number, SIGKILL);
+    }
+}
+
+void pool__end_places(struct worker_pool *p)
+{
+    while (!list_is_empty(&p->processes))
+        end_process(LIST_ENTRY(p->processes.next, struct pool_process, link), SIGKILL);
+}
+
+/* ---- time ---- */
+
+static uint64_t look_at_process(struct pool_process *process, uint64_t now_ms)
+{
+    struct worker_pool *p = process->pool;
+    if (process->abort_ms != 0 && now_ms >= process->abort_ms) {
+        log_line(LOG_LEVEL_ERROR, "a worker is ended: it has said no hello", "pid",
+                 process->output.pid, "command", process->output.command, NULL);
+        pool__abort(process);
+    }
+    if (process->kill_ms != 0 && now_ms >= process->kill_ms) {
+        spawner_signal(&p->spawner, process->number, SIGKILL);
+        process->kill_ms = 0;
+    }
+    return earlier(earlier(UINT64_MAX, process->abort_ms), process->kill_ms);
+}
+
+/* Begins again after its death. */
+static bool has_spawner(struct worker_pool *p)
+{
+    if (p->spawner.fd >= 0)
+        return true;
+    return spawner_open(&p->spawner, &p->spawns) == 0 && pool__watch_spawner(p);
+}
+
+uint64_t pool__look_at_places(struct worker_pool *p, uint64_t now_ms)
+{
+    uint64_t next_ms = UINT64_MAX;
+    for (size_t i = 0; i < p->places_n && !p->leaving; i++) {
+        struct pool_place *place = &p->places[i];
+        if (place->now == NULL && now_ms >= place->start_ms) {
+            place->now = has_spawner(p) ? start(p, place) : NULL;
+            place->start_ms = now_ms + PAUSE_MS_MAX; /* if there is none */
+        }
+        if (place->now == NULL)
+            next_ms = earlier(next_ms, place->start_ms);
+        if (place->helper != NULL && now_ms >= place->helped_ms)
+            retire_helper(place);
+        if (place->helper != NULL)
+            next_ms = earlier(next_ms, place->helped_ms);
+    }
+    for (struct list *l = p->processes.next; l != &p->processes; l = l->next)
+        next_ms =
+            earlier(next_ms, look_at_process(LIST_ENTRY(l, struct pool_process, link), now_ms));
+    return next_ms;
+}

@@ -1,0 +1,87 @@
+/* What a poll's answer means for the watches. One News of the wire becomes a state, if what it
+ * tells does not follow what they had, and then its events. */
+#include <string.h>
+
+#include "sdk/c/engine.h"
+
+static void keep_token(struct troupe_watch *w, const char *token)
+{
+    size_t len = strlen(token);
+    if (len > 0 && len < sizeof w->token)
+        memcpy(w->token, token, len + 1);
+}
+
+static void tell_state(struct troupe_watch *w, const Troupe__Rpc__News *from, bool begins)
+{
+    struct troupe_news news = {
+        .type = TROUPE_NEWS_STATE,
+        .topic = w->topic,
+        .token = from->token,
+        .payload = troupe_bytes(from->view.data, from->view.len),
+        .json = from->view_json,
+        .has_view = from->has_view,
+        .gap = !begins,
+        .missed = from->missed,
+        .message = "",
+    };
+    watch_tell(w, &news);
+}
+
+static void tell_events(struct troupe_watch *w, const Troupe__Rpc__News *from)
+{
+    for (size_t i = 0; i < from->n_events; i++) {
+        const Troupe__Rpc__Event *e = from->events[i];
+        struct troupe_news news = {
+            .type = TROUPE_NEWS_EVENT,
+            .topic = w->topic,
+            .token = e->token,
+            .payload = troupe_bytes(e->payload.data, e->payload.len),
+            .json = e->json,
+            .missed = i == 0 ? from->missed : 0,
+            .message = "",
+        };
+        watch_tell(w, &news);
+    }
+}
+
+/* The watch is polled, so that it lives as long as this takes, whatever its callbacks do. */
+static void take(struct troupe_watch *w, const Troupe__Rpc__News *news)
+{
+    bool begins = w->token[0] == '\0';
+    w->untried = false;
+    keep_token(w, news->token);
+    if (news->resync && !begins && w->policy == TROUPE_WATCH_CLOSE) {
+        struct troupe_news end = {.type = TROUPE_NEWS_END,
+                                  .topic = w->topic,
+                                  .token = news->token,
+                                  .json = "",
+                                  .gap = true,
+                                  .missed = news->missed,
+                                  .status = TROUPE_OUT_OF_RANGE,
+                                  .message = "events are missing: watch again without the token"};
+        watch_tell(w, &end);
+        return;
+    }
+    if (news->resync && news->n_events == 0) /* else the latest event is what was wanted */
+        tell_state(w, news, begins);
+    tell_events(w, news);
+}
+
+void watch_take_news(struct troupe_watch *w, const Troupe__Rpc__News *news)
+{
+    for (; w != NULL; w = w->next)
+        take(w, news);
+}
+
+void watch_end(struct troupe_watch *w, enum troupe_status status, const char *message)
+{
+    for (; w != NULL; w = w->next) {
+        struct troupe_news end = {.type = TROUPE_NEWS_END,
+                                  .topic = w->topic,
+                                  .token = w->token,
+                                  .json = "",
+                                  .status = status,
+                                  .message = message};
+        watch_tell(w, &end);
+    }
+}

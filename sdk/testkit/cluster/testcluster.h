@@ -1,0 +1,184 @@
+/* A few nodes in one process, for stories: the real runtimes on one memory store, in virtual time,
+ * over a network that takes a millisecond and loses nothing but what a test cuts. The way to the
+ * store can be slow, lose requests and answers, and outlive the node that has sent them. A test
+ * tells a story and looks at each step of it; what goes wrong by itself, by dice, is the business
+ * of whoever sets on_store (tests/sim/fixtures/single.h), and of the cluster's simulator. */
+#ifndef TROUPE_SDK_TESTKIT_CLUSTER_TESTCLUSTER_H
+#define TROUPE_SDK_TESTKIT_CLUSTER_TESTCLUSTER_H
+
+#include "common/base/list.h"
+#include "node/runtime/runtime.h"
+#include "rpc.pb-c.h"
+#include "status.pb-c.h"
+#include "storage/memory/memory.h"
+
+#define TROOP_MS UINT64_C(1000000)
+
+#define TROOP_NEVER UINT64_MAX
+
+enum {
+    TROOP_NODES_MAX = 8,
+    TROOP_LATENCY_NS = 1000000,
+    TROOP_HASTY_MAX = 1000,
+    TROOP_LOCK_MS = 400,  /* a save waits for a locked row, before it goes around it */
+    TROOP_SAVE_MS = 5000, /* one that would take longer is given up then, and not done */
+};
+
+struct troop_event;
+struct troop;
+
+/* What becomes of a request to the store. All 0: it takes effect at once, and its answer is there
+ * TROOP_LATENCY_NS later. */
+struct troop_fate {
+    uint64_t to_ns;     /* how long it is on its way there */
+    uint64_t orphan_ns; /* … and so much longer if its node is killed meanwhile; TROOP_NEVER */
+    bool lost;          /* on its way: it has no effect */
+    bool refused;       /* the store cannot do it: see store_request.refused */
+    int error;          /* what the node is told, whatever has happened; 0: the truth */
+    uint64_t back_ns;   /* what the answer takes longer; TROOP_NEVER: until troop_release */
+};
+
+struct troop_node {
+    struct runtime *rt; /* NULL: down */
+    uint32_t run;       /* grows with each start: what is meant for an earlier one gets lost */
+    char name[16], address[32], gossip[32], peer[32];
+    uint32_t weight;
+    uint32_t outage_grace_ms, lease_ttl_ms, members_max; /* 0: the default */
+    bool outage_fence;
+    enum store_fate believes;               /* of whoever holds its name, and of who is down */
+    bool misjudges;                         /* … and of all others, too */
+    bool believes_own;                      /* … of whoever holds its name, and nobody else */
+    const struct troupe_kind *const *kinds; /* NULL: the troop's */
+    size_t kinds_n;
+    uint64_t wake_ns;
+    uint64_t behind_ns; /* its CLOCK_BOOTTIME has stood still for so long, in all */
+    enum runtime_phase phase;
+    uint32_t hasty;      /* wakes at once in a row */
+    bool paused;         /* SIGSTOP: what comes in waits */
+    bool cut;            /* from all the others: neither gossip nor requests */
+    bool store_cut;      /* from the store */
+    bool saves_cut;      /* … for saves only */
+    bool unaware;        /* of a failover: no answer tells of a server */
+    uint32_t misled;     /* bits of operations: they reach the deposed server */
+    uint32_t redials;    /* how often it has asked for new connections … */
+    bool redials_lead;   /* … and whether these lead to the one that has succeeded it */
+    bool lacks_later;    /* as an older program: it does not know the method $later */
+    bool loses_takes;    /* what it hands over comes late: see troop_release */
+    uint32_t doubtful;   /* bits of operations: done, but nobody tells it */
+    bool lies_of_owner;  /* its next answer to a node: not executed, another has it, for ever */
+    bool lies_of_epochs; /* the next partitions that it gives bear the highest number */
+    enum troupe_status refuses; /* with it, requests of other nodes, as a whole; 0 = it does not */
+};
+
+struct troop {
+    struct runtime_time now;
+    struct store *store;
+    struct store *deposed; /* a server that it has succeeded, and that lives; or NULL */
+    struct troop_node nodes[TROOP_NODES_MAX];
+    struct troop_event *events; /* by time */
+    struct list peers;          /* requests on their way, or with a node */
+    struct runtime_effects fx;
+    const struct troupe_kind *const *kinds;
+    size_t kinds_n;
+    uint64_t incarnation;
+    uint64_t handoff_bytes_per_s;             /* of nodes that start; 0: no limit */
+    uint64_t warm_entities_max, entities_max; /* likewise; see runtime_config */
+    uint32_t load_keys_max, loads_in_flight_max;
+    bool warm_off;
+    uint64_t load_ns, owners_ns, transfer_ns; /* what these take longer */
+    uint64_t answer_ns;                       /* … and answers of nodes to each other */
+    bool as_node;                          /* calls come from another node, as on the peer port */
+    const char *speaker;                   /* … which has that node's certificate; NULL: none */
+    char cluster_uid[STORE_UID_BYTES + 1]; /* as in the last request of a node */
+    uint64_t save_ns;                      /* … and commits */
+    uint64_t row_ns;                       /* … for each of their rows */
+    uint64_t saves_fail;                   /* so many of the next commits do, without effect */
+    struct {
+        enum store_op op;
+        uint32_t n; /* so many of the next requests of this kind … */
+        struct troop_fate fate;
+    } fault;
+    const char *locked; /* see troop_lock */
+    uint64_t acked;     /* of the next requests of clients; see rpc.h */
+    /* Each may be NULL: when a node sends a request to the store, before a node is opened, before
+     * its first step, and when it has told what it wants done (fx). */
+    void (*on_store)(struct troop *t, uint32_t n, const struct store_request *request,
+                     struct troop_fate *fate);
+    void (*tune)(struct troop *t, uint32_t n, struct runtime_config *config);
+    void (*opened)(struct troop *t, uint32_t n);
+    void (*collected)(struct troop *t, uint32_t n);
+    /* Takes a frame for a worker of the node, to free it. NULL: the node has none. */
+    void (*on_worker)(struct troop *t, uint32_t n, struct worker_frame *frame);
+    void *worker_data; /* for on_worker */
+    void *data;        /* theirs */
+    bool store_down;
+    bool trace; /* the runtimes' log, to stdout */
+    const struct troupe_caller
+        *caller; /* of clients' calls, as a guard would find him; NULL: nobody. With on_behalf they
+                    are an entity's, and say themselves for whom. */
+    const char *traceparent; /* of clients' calls; NULL: none */
+    uint64_t spent_ns;       /* by handlers, in the step under way: they may add to it */
+    uint64_t forwarded;      /* peer requests delivered */
+};
+
+/* Makes the request that caller's own. */
+void troop_put_caller(struct rpc_request *rpc, const struct troupe_caller *caller);
+
+void troop_open(struct troop *t, const struct troupe_kind *const *kinds, size_t kinds_n);
+/* The store fails over to what it was when store_memory_keep was called, and the server before
+ * lives on, as t->deposed. */
+void troop_depose(struct troop *t);
+void troop_close(struct troop *t);
+/* Node n begins, or begins again. */
+void troop_start(struct troop *t, uint32_t n);
+/* SIGTERM; it goes down by itself when it is done. */
+void troop_stop(struct troop *t, uint32_t n);
+/* kill -9. */
+void troop_crash(struct troop *t, uint32_t n);
+void troop_run(struct troop *t, uint64_t ms);
+/* The next thing that is due until then. False: there is none, and it is then now. */
+bool troop_once(struct troop *t, uint64_t until_ns);
+/* Node n does what there is to do now. */
+void troop_wake(struct troop *t, uint32_t n);
+/* Does what steps of its runtime (runtime_step) have come to. */
+void troop_collect(struct troop *t, uint32_t n);
+/* For runtime_config.clock_ns, with the troop as its data: time goes on while handlers spend it. */
+uint64_t troop_clock(void *troop);
+/* Runs until the condition holds; whether it does within so many ms. */
+bool troop_until(struct troop *t, bool (*condition)(struct troop *t, uint32_t n), uint32_t n,
+                 uint64_t ms);
+
+/* One call, run until it is answered; the payload is valid until the next call. timeout_ms at
+ * most. */
+struct troop_answer {
+    enum troupe_status status;
+    enum troupe_ack ack;
+    struct troupe_bytes payload;
+    char owner[STORE_NAME_BYTES_MAX + 1];
+    char message[512];
+    uint64_t took_ns;
+};
+struct troop_answer troop_call(struct troop *t, uint32_t n, const char *kind, const char *id,
+                               const char *method, struct troupe_bytes payload, uint64_t sequence,
+                               uint32_t timeout_ms);
+/* A call without a payload whose answer nobody waits for. */
+void troop_send(struct troop *t, uint32_t n, const char *kind, const char *id, const char *method,
+                uint64_t sequence, uint32_t timeout_ms);
+/* A worker of node n says this, or something befalls it, at that time; *frame is freed then. */
+void troop_hear_worker(struct troop *t, uint32_t n, struct worker_frame *frame, uint64_t at_ns);
+/* What is held up arrives now: answers of the store, and what was on a connection that was given up
+ * (its sender was told so at once). */
+void troop_release(struct troop *t);
+/* Somebody locks the rows of all entities whose id begins so; NULL: none. */
+void troop_lock(struct troop *t, const char *prefix);
+void troop_stats(struct troop *t, uint32_t n, struct runtime_stats *stats);
+
+/* A request of many calls that is on its way, or answered. */
+struct troop_peer;
+struct troop_peer *troop_begin(struct troop *t, uint32_t n, struct rpc_call *calls, size_t calls_n,
+                               uint32_t timeout_ms);
+/* NULL: not yet. Valid until troop_end, which must come after the answer. */
+const struct rpc_reply *troop_answered(const struct troop_peer *p);
+void troop_end(struct troop_peer *p);
+
+#endif

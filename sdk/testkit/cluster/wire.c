@@ -1,0 +1,229 @@
+/* What the nodes of a troop send each other: gossip, requests, answers; and how tests make them
+ * lie. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "peer.pb-c.h"
+#include "sdk/testkit/cluster/impl.h"
+
+static uint32_t node_at(const char *address)
+{
+    if (strncmp(address, "sim-", 4) != 0)
+        return TROOP_NODES_MAX;
+    unsigned long n = strtoul(address + 4, NULL, 10);
+    return n < TROOP_NODES_MAX ? (uint32_t)n : TROOP_NODES_MAX;
+}
+
+bool troop__can_reach(const struct troop *t, uint32_t from, uint32_t to)
+{
+    return to < TROOP_NODES_MAX && t->nodes[to].rt != NULL && !t->nodes[from].cut &&
+           !t->nodes[to].cut;
+}
+
+void troop__send_frames(struct troop *t, uint32_t n, struct runtime_frame *f)
+{
+    while (f != NULL) {
+        struct runtime_frame *next = f->next;
+        uint32_t to = node_at(f->address);
+        if (f->redial || !troop__can_reach(t, n, to))
+            free(f);
+        else
+            troop__push(t, (struct troop_event){.at_ns = t->now.mono_ns + TROOP_LATENCY_NS,
+                                                .what = TROOP_FRAME,
+                                                .node = to,
+                                                .run = t->nodes[to].run,
+                                                .frame = f,
+                                                .speaker = t->nodes[n].name});
+        f = next;
+    }
+}
+
+void troop__peer_fails(struct troop *t, uint32_t n, struct troop_peer *p, uint64_t at_ns, int error)
+{
+    p->of->error = error;
+    troop__push(t, (struct troop_event){.at_ns = at_ns,
+                                        .what = TROOP_PEER_ANSWER,
+                                        .node = n,
+                                        .run = t->nodes[n].run,
+                                        .peer = p});
+}
+
+/* Nodes speak bytes with each other: what one writes the other reads. */
+static void copy_request(struct troop_peer *p, const struct rpc_request *rpc)
+{
+    const char *why;
+    size_t size = rpc_request_size(rpc);
+    uint8_t *bytes = malloc(size);
+    INVARIANT(bytes != NULL);
+    rpc_request_encode(rpc, bytes);
+    int rc = rpc_request_decode(&p->arena, troupe_bytes(bytes, size), &p->rpc, &why);
+    INVARIANT(rc == 0);
+    free(bytes);
+}
+
+struct troop_peer *troop__peer_new(struct troop *t, const struct rpc_request *rpc)
+{
+    struct troop_peer *p = calloc(1, sizeof *p);
+    INVARIANT(p != NULL);
+    arena_init(&p->arena, 0, 0);
+    copy_request(p, rpc);
+    int rc = runtime_request_init(&p->request, &p->arena, &p->rpc);
+    INVARIANT(rc == 0);
+    p->request.data = p;
+    p->in = TROOP_NODES_MAX;
+    list_init(&p->link);
+    list_push(&t->peers, &p->link);
+    return p;
+}
+
+void troop__peer_free(struct troop_peer *p)
+{
+    p->over = true;
+    if (p->dead != NULL)
+        return;
+    list_remove(&p->link);
+    arena_close(&p->arena);
+    free(p);
+}
+
+/* Not those of the store, but the highest number that there is. */
+static void lie_of_epochs(struct troop *t, uint32_t n, struct troop_peer *p)
+{
+    struct rpc_call *call = &p->rpc.calls[0];
+    if (p->rpc.calls_n != 1 || !troupe_bytes_equal(call->kind, troupe_bytes_of("$peer")) ||
+        !troupe_bytes_equal(call->method, troupe_bytes_of("given")))
+        return;
+    Troupe__Peer__Given *given =
+        troupe__peer__given__unpack(NULL, call->payload.len, call->payload.data);
+    INVARIANT(given != NULL);
+    for (size_t i = 0; i < given->n_partitions; i++)
+        given->partitions[i]->epoch = UINT64_MAX;
+    size_t len = troupe__peer__given__get_packed_size(given);
+    uint8_t *bytes = arena_alloc(&p->arena, len);
+    INVARIANT(bytes != NULL);
+    troupe__peer__given__pack(given, bytes);
+    call->payload = troupe_bytes(bytes, len);
+    troupe__peer__given__free_unpacked(given, NULL);
+    t->nodes[n].lies_of_epochs = false;
+}
+
+static bool is_take(const struct troop_peer *p)
+{
+    const struct rpc_call *call = &p->rpc.calls[0];
+    return p->rpc.calls_n == 1 && troupe_bytes_equal(call->kind, troupe_bytes_of("$peer")) &&
+           troupe_bytes_equal(call->method, troupe_bytes_of("take"));
+}
+
+/* A copy of it waits until the test lets it arrive. */
+static void be_late(struct troop *t, uint32_t to, const struct troop_peer *p)
+{
+    struct troop_peer *copy = troop__peer_new(t, &p->rpc);
+    copy->request.from_peer = true;
+    copy->request.speaker = p->request.speaker;
+    troop__push(t, (struct troop_event){.at_ns = UINT64_MAX,
+                                        .what = TROOP_REQUEST,
+                                        .node = to,
+                                        .run = t->nodes[to].run,
+                                        .peer = copy,
+                                        .is_held = true});
+}
+
+void troop_release(struct troop *t)
+{
+    struct troop_event *late = NULL, **tail = &late;
+    for (struct troop_event **at = &t->events, *e; (e = *at) != NULL;) {
+        if (!e->is_held) {
+            at = &e->next;
+            continue;
+        }
+        *at = e->next;
+        e->next = NULL;
+        *tail = e;
+        tail = &e->next;
+    }
+    for (struct troop_event *e = late, *next; e != NULL; e = next) {
+        next = e->next;
+        e->at_ns = t->now.mono_ns;
+        e->is_held = false;
+        troop__push(t, *e);
+        free(e);
+    }
+}
+
+static void hide_later(const struct rpc_request *rpc)
+{
+    for (size_t i = 0; i < rpc->calls_n; i++) {
+        if (troupe_bytes_equal(rpc->calls[i].method, troupe_bytes_of("$later")))
+            rpc->calls[i].method = troupe_bytes_of("$unknown");
+    }
+}
+
+void troop__send_peers(struct troop *t, uint32_t n, struct runtime_peer_request *r)
+{
+    while (r != NULL) {
+        struct runtime_peer_request *next = r->next;
+        struct troop_peer *p = troop__peer_new(t, &r->rpc);
+        uint32_t to = node_at(r->address);
+        p->of = r;
+        p->from = n;
+        p->from_run = t->nodes[n].run;
+        p->request.from_peer = true;
+        p->request.speaker = t->nodes[n].name; /* each has a certificate */
+        snprintf(t->cluster_uid, sizeof t->cluster_uid, "%.*s", (int)r->rpc.cluster_uid.len,
+                 (const char *)r->rpc.cluster_uid.data);
+        if (to < TROOP_NODES_MAX && t->nodes[to].lacks_later)
+            hide_later(p->request.rpc);
+        if (t->nodes[n].lies_of_epochs)
+            lie_of_epochs(t, n, p);
+        bool late = t->nodes[n].loses_takes && is_take(p);
+        if (late)
+            be_late(t, to, p);
+        if (late)
+            troop__peer_fails(t, n, p, t->now.mono_ns + TROOP_LATENCY_NS, TROUPE_EOUTCOME);
+        else if (!troop__can_reach(t, n, to))
+            troop__peer_fails(t, n, p, t->now.mono_ns + TROOP_LATENCY_NS, TROUPE_EUNAVAILABLE);
+        else
+            troop__push(t, (struct troop_event){.at_ns = t->now.mono_ns + TROOP_LATENCY_NS,
+                                                .what = TROOP_REQUEST,
+                                                .node = to,
+                                                .run = t->nodes[to].run,
+                                                .peer = p});
+        r = next;
+    }
+}
+
+/* The next node has all that was asked for, at an epoch that no store gives out. */
+static void lie_of_owner(struct troop *t, uint32_t n, struct troop_peer *p)
+{
+    struct rpc_owner *owner = arena_calloc(&p->arena, 1, sizeof *owner);
+    INVARIANT(owner != NULL);
+    owner->node = troupe_bytes_of(t->nodes[n + 1].name);
+    owner->address = troupe_bytes_of(t->nodes[n + 1].address);
+    owner->epoch = UINT64_MAX;
+    owner->partitions = 256;
+    for (size_t i = 0; i < p->request.reply.results_n; i++)
+        p->request.reply.results[i] =
+            (struct rpc_result){.status = TROUPE_UNAVAILABLE, .owner = owner};
+    t->nodes[n].lies_of_owner = false;
+}
+
+void troop__take_replies(struct troop *t, uint32_t n, struct runtime_request *r)
+{
+    while (r != NULL) {
+        struct runtime_request *next = r->next;
+        struct troop_peer *p = r->data;
+        p->done_ns = t->now.mono_ns;
+        p->in = TROOP_NODES_MAX;
+        if (p->of != NULL && t->nodes[n].lies_of_owner)
+            lie_of_owner(t, n, p);
+        if (p->of == NULL && !p->is_client)
+            troop__peer_free(p);
+        else if (p->of != NULL && troop__can_reach(t, n, p->from))
+            troop__peer_fails(t, p->from, p, t->now.mono_ns + TROOP_LATENCY_NS + t->answer_ns, 0);
+        else if (p->of != NULL)
+            troop__peer_fails(t, p->from, p, p->of->deadline_ns + t->nodes[p->from].behind_ns,
+                              TROUPE_EOUTCOME);
+        r = next;
+    }
+}

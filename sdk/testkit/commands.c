@@ -1,0 +1,698 @@
+/* See commands.h. A command reads its arguments first, so that what cannot be is an answer to the
+ * test, and not the end of the program, as it is for tests in C. */
+#include "sdk/testkit/commands.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "sdk/testkit/remote.h"
+
+struct run {
+    struct commands *c;
+    struct world *w;
+    const char *command;
+    struct json_scan s;   /* of the arguments */
+    bool has_ended;       /* none is left */
+    struct arena arena;   /* of what they are, and of the result */
+    struct json_text out; /* the result */
+    char error[WORLD_TEXT_BYTES];
+};
+
+/* ---- arguments ---- */
+
+__attribute__((format(printf, 2, 3))) static void fail(struct run *r, const char *format, ...)
+{
+    va_list args;
+    if (r->error[0] != '\0')
+        return;
+    int len = snprintf(r->error, sizeof r->error, "%s: ", r->command);
+    va_start(args, format);
+    vsnprintf(r->error + len, sizeof r->error - (size_t)len, format, args);
+    va_end(args);
+}
+
+static bool has_failed(const struct run *r)
+{
+    return r->error[0] != '\0';
+}
+
+/* Goes to the next argument. False: there is none, or it is null. */
+static bool next(struct run *r)
+{
+    r->has_ended = r->has_ended || !json_scan_next(&r->s, ']');
+    return !r->has_ended && !json_scan_null(&r->s);
+}
+
+static uint64_t number_or(struct run *r, const char *what, uint64_t fallback)
+{
+    uint64_t value;
+    if (!next(r))
+        return fallback;
+    if (!json_scan_uint(&r->s, &value)) {
+        fail(r, "%s is a whole number from 0 on", what);
+        return fallback;
+    }
+    return value;
+}
+
+static uint64_t number(struct run *r, const char *what)
+{
+    uint64_t value = number_or(r, what, UINT64_MAX);
+    if (value == UINT64_MAX)
+        fail(r, "%s is missing", what);
+    return value;
+}
+
+/* NULL: there is none. */
+static const char *text_or_null(struct run *r, const char *what)
+{
+    struct troupe_bytes text;
+    if (!next(r))
+        return NULL;
+    if (!json_scan_string(&r->s, &r->arena, &text)) {
+        fail(r, "%s is a string, without U+0000", what);
+        return NULL;
+    }
+    return arena_printf(&r->arena, "%.*s", (int)text.len, (const char *)text.data);
+}
+
+static const char *text(struct run *r, const char *what)
+{
+    const char *value = text_or_null(r, what);
+    if (value == NULL)
+        fail(r, "%s is missing", what);
+    return value == NULL ? "" : value;
+}
+
+/* No bytes: null, or none. */
+static struct troupe_bytes value(struct run *r)
+{
+    struct troupe_bytes value = {0};
+    if (next(r) && !json_scan_value(&r->s, &value))
+        fail(r, "what is sent has to be JSON");
+    return value;
+}
+
+static const struct troupe_kind *check_kind(struct run *r, struct troupe_bytes kind)
+{
+    const struct troupe_kind *found = look__kind(r->w, kind);
+    if (found == NULL)
+        fail(r, "this world has no kind \"%.*s\"", (int)kind.len, (const char *)kind.data);
+    return found;
+}
+
+/* NULL: there is none. */
+static const char *entity_or_null(struct run *r)
+{
+    const char *name = text_or_null(r, "an entity"), *why;
+    struct troupe_bytes kind, id;
+    if (name == NULL)
+        return NULL;
+    if (name_parse(troupe_bytes_of(name), &kind, &id, &why) != 0)
+        fail(r, "\"%s\" is no name of an entity, as \"counter/7\" is one: %s", name, why);
+    else
+        check_kind(r, kind);
+    return name;
+}
+
+static const char *entity(struct run *r)
+{
+    const char *name = entity_or_null(r);
+    if (name == NULL)
+        fail(r, "an entity is missing, such as \"counter/7\"");
+    return name == NULL ? "" : name;
+}
+
+/* Whom messages are for: an entity, a kind, or everybody: NULL. */
+static const char *receiver(struct run *r)
+{
+    struct json_scan before = r->s;
+    const char *name = text_or_null(r, "whom messages are for");
+    if (name != NULL && strchr(name, '/') != NULL) {
+        r->s = before;
+        return entity_or_null(r);
+    }
+    if (name != NULL)
+        check_kind(r, troupe_bytes_of(name));
+    return name;
+}
+
+/* Ends a command that lets entities run: the test sees what it has set off when that is over. */
+static void rest(struct run *r)
+{
+    if (!world__enter(r->w))
+        return;
+    calm__rest(r->w);
+    world__leave(r->w);
+}
+
+/* ---- results ---- */
+
+static void put_value(struct run *r, struct troupe_bytes json)
+{
+    if (json.len == 0)
+        json_text_put_literal(&r->out, "null");
+    else
+        json_text_put(&r->out, (const char *)json.data, json.len);
+}
+
+static void put_bool(struct run *r, bool value)
+{
+    json_text_put_literal(&r->out, value ? "true" : "false");
+}
+
+/* Begins an element of a list, or a member of an object. */
+static void put_next(struct run *r, const char *name)
+{
+    char last = r->out.len == 0 ? '[' : r->out.data[r->out.len - 1];
+    if (last != '[' && last != '{')
+        json_text_put_literal(&r->out, ",");
+    if (name == NULL)
+        return;
+    json_text_put_string(&r->out, troupe_bytes_of(name));
+    json_text_put_literal(&r->out, ":");
+}
+
+static void put_text(struct run *r, const char *name, const char *value)
+{
+    put_next(r, name);
+    json_text_put_string(&r->out, troupe_bytes_of(value));
+}
+
+static void put_number(struct run *r, const char *name, uint64_t value)
+{
+    put_next(r, name);
+    json_text_put_uint(&r->out, value);
+}
+
+static void put_member(struct run *r, const char *name, struct troupe_bytes json)
+{
+    put_next(r, name);
+    put_value(r, json);
+}
+
+/* ---- calls ---- */
+
+struct call {
+    const char *entity, *method;
+    struct troupe_bytes request;
+};
+
+/* Reads name, proof, claims, through and on_behalf, which may all be missing, for the next call. */
+static void read_caller(struct run *r)
+{
+    struct troupe_caller caller = {.name = text_or_null(r, "a caller's name")};
+    const char *proof = text_or_null(r, "a caller's proof");
+    struct troupe_bytes claims = value(r);
+    caller.claims = claims.len == 0 ? NULL : (const char *)arena_copy(&r->arena, claims).data;
+    caller.through = text_or_null(r, "a caller's through");
+    caller.on_behalf = troupe_bytes_equal(value(r), troupe_bytes_of("true"));
+    while (proof != NULL && caller.proof <= TROUPE_PROOF_UNKNOWN &&
+           strcmp(behalf_proof_word(caller.proof), proof) != 0)
+        caller.proof++;
+    const char *why = caller__set(r->w, &caller);
+    if (why != NULL)
+        fail(r, "%s", why);
+}
+
+static struct call read_call(struct run *r)
+{
+    struct call c = {.entity = entity(r), .method = text(r, "a method")};
+    struct troupe_bytes kind, id;
+    const char *why;
+    c.request = value(r);
+    r->w->timeout_ms = (uint32_t)number_or(r, "the time limit", 0);
+    read_caller(r);
+    if (has_failed(r))
+        return c;
+    (void)name_parse(troupe_bytes_of(c.entity), &kind, &id, &why);
+    const struct troupe_kind *k = look__kind(r->w, kind);
+    size_t i = 0;
+    while (i < k->methods_n && strcmp(k->methods[i].name, c.method) != 0)
+        i++;
+    if (i == k->methods_n)
+        fail(r, "kind %s has no method \"%s\"", k->name, c.method);
+    return c;
+}
+
+static void put_answer(struct run *r)
+{
+    json_text_put_literal(&r->out, "[");
+    put_text(r, NULL, troupe_status_name((int)r->w->status));
+    if (r->w->status == TROUPE_OK)
+        put_member(r, NULL, r->w->payload);
+    else
+        put_text(r, NULL, r->w->text);
+    json_text_put_literal(&r->out, "]");
+}
+
+static void run_call(struct run *r)
+{
+    struct call c = read_call(r);
+    if (has_failed(r))
+        return;
+    world_call_bytes(r->w, c.entity, c.method, c.request);
+    put_answer(r);
+    rest(r);
+}
+
+static void run_begin(struct run *r)
+{
+    struct call call = read_call(r);
+    struct commands *c = r->c;
+    if (has_failed(r))
+        return;
+    if (c->begun_n == c->begun_cap) {
+        c->begun_cap = c->begun_cap == 0 ? 16 : 2 * c->begun_cap;
+        c->begun = reallocarray(c->begun, c->begun_cap, sizeof *c->begun);
+        if (c->begun == NULL)
+            world__misuse("out of memory");
+    }
+    c->begun[c->begun_n++] = calls__begin(r->w, call.entity, call.method, call.request);
+    json_text_put_uint(&r->out, c->begun_n);
+}
+
+/* Returns the place of a call that was begun, and not waited for yet. */
+static uint64_t *begun(struct run *r)
+{
+    uint64_t n = number(r, "the number of a call");
+    if (!has_failed(r) && (n == 0 || n > r->c->begun_n || r->c->begun[n - 1] == 0))
+        fail(r, "there is no call %llu, or it has been waited for", (unsigned long long)n);
+    return has_failed(r) ? NULL : &r->c->begun[n - 1];
+}
+
+static void run_wait(struct run *r)
+{
+    uint64_t *call = begun(r);
+    if (call == NULL)
+        return;
+    world_wait(r->w, *call);
+    *call = 0;
+    put_answer(r);
+    rest(r);
+}
+
+static void run_is_answered(struct run *r)
+{
+    const uint64_t *call = begun(r);
+    if (call != NULL)
+        put_bool(r, world_is_answered(r->w, *call));
+}
+
+static void run_retry(struct run *r)
+{
+    if (r->w->p->last == NULL) {
+        fail(r, "there is no last call");
+        return;
+    }
+    world_retry(r->w);
+    put_answer(r);
+    rest(r);
+}
+
+/* ---- time ---- */
+
+static void run_now(struct run *r)
+{
+    json_text_put_uint(&r->out, world_now_ms(r->w));
+}
+
+static void run_advance(struct run *r)
+{
+    uint64_t ms = number(r, "how many ms pass");
+    if (ms > UINT64_MAX / 2 / TROOP_MS)
+        fail(r, "so much time does not pass");
+    if (has_failed(r))
+        return;
+    world_advance(r->w, ms);
+    rest(r);
+    run_now(r);
+}
+
+/* ---- looking at entities ---- */
+
+static void run_state(struct run *r)
+{
+    const char *name = entity(r);
+    if (!has_failed(r))
+        put_value(r, world_state_bytes(r->w, name));
+}
+
+static void run_view(struct run *r)
+{
+    const char *name = entity(r);
+    if (!has_failed(r))
+        put_value(r, world_view_bytes(r->w, name));
+}
+
+static void run_is_running(struct run *r)
+{
+    const char *name = entity(r);
+    if (!has_failed(r))
+        put_bool(r, world_is_running(r->w, name));
+}
+
+static void run_timers(struct run *r)
+{
+    const char *name = entity(r);
+    const struct world_timer *t;
+    json_text_put_literal(&r->out, "[");
+    for (size_t i = 0; !has_failed(r) && (t = world_timer(r->w, name, i)) != NULL; i++) {
+        put_next(r, NULL);
+        json_text_put_literal(&r->out, "{");
+        put_text(r, "name", t->name);
+        put_number(r, "due_ms", world_now_ms(r->w) + t->due_ms);
+        json_text_put_literal(&r->out, "}");
+    }
+    json_text_put_literal(&r->out, "]");
+}
+
+static void run_reminders(struct run *r)
+{
+    const char *name = entity(r);
+    const struct world_reminder *m;
+    json_text_put_literal(&r->out, "[");
+    for (size_t i = 0; !has_failed(r) && (m = world_reminder(r->w, name, i)) != NULL; i++) {
+        put_next(r, NULL);
+        json_text_put_literal(&r->out, "{");
+        put_text(r, "name", m->name);
+        put_number(r, "due_ms", m->due_ms);
+        put_number(r, "period_ms", m->period_ms);
+        put_member(r, "request", m->payload);
+        put_text(r, "on_behalf_of", m->on_behalf_of);
+        put_number(r, "failures", m->attempts);
+        put_next(r, "parked");
+        put_bool(r, m->is_parked);
+        json_text_put_literal(&r->out, "}");
+    }
+    json_text_put_literal(&r->out, "]");
+}
+
+static void run_unsent(struct run *r)
+{
+    const char *name = entity(r);
+    const struct world_unsent *m;
+    json_text_put_literal(&r->out, "[");
+    for (size_t i = 0; !has_failed(r) && (m = world_unsent(r->w, name, i)) != NULL; i++) {
+        put_next(r, NULL);
+        json_text_put_literal(&r->out, "{");
+        put_text(r, "to", m->to);
+        put_text(r, "method", m->method);
+        put_member(r, "request", m->payload);
+        put_text(r, "on_behalf_of", m->on_behalf_of);
+        put_number(r, "refusals", m->attempts);
+        put_text(r, "status", troupe_status_name((int)m->status));
+        put_next(r, "parked");
+        put_bool(r, m->is_parked);
+        json_text_put_literal(&r->out, "}");
+    }
+    json_text_put_literal(&r->out, "]");
+}
+
+/* ---- looking at what has left them ---- */
+
+static void run_sent(struct run *r)
+{
+    const struct world_message *m;
+    json_text_put_literal(&r->out, "[");
+    for (size_t i = 0; (m = world_sent(r->w, i)) != NULL; i++) {
+        if (m->is_reply)
+            continue;
+        put_next(r, NULL);
+        json_text_put_literal(&r->out, "{");
+        put_text(r, "from", m->from);
+        put_text(r, "on_behalf_of", m->on_behalf_of);
+        put_text(r, "to", m->to);
+        put_text(r, "method", m->method);
+        put_member(r, "request", m->payload);
+        json_text_put_literal(&r->out, "}");
+    }
+    json_text_put_literal(&r->out, "]");
+}
+
+static void run_published(struct run *r)
+{
+    const struct world_event *e;
+    json_text_put_literal(&r->out, "[");
+    for (size_t i = 0; (e = world_published(r->w, i)) != NULL; i++) {
+        put_next(r, NULL);
+        json_text_put_literal(&r->out, "{");
+        put_text(r, "from", e->from);
+        put_text(r, "topic", e->topic);
+        put_member(r, "event", e->payload);
+        json_text_put_literal(&r->out, "}");
+    }
+    json_text_put_literal(&r->out, "]");
+}
+
+static void run_publish(struct run *r)
+{
+    const char *topic = text(r, "a topic"), *why;
+    struct troupe_bytes event = value(r);
+    if (!has_failed(r) && name_check_topic(troupe_bytes_of(topic), &why) != 0)
+        fail(r, "\"%s\": %s", topic, why);
+    else if (event.len > TROUPE_EVENT_BYTES_MAX)
+        fail(r, "an event has at most 64 KiB");
+    if (has_failed(r))
+        return;
+    world_publish(r->w, topic, event);
+    rest(r);
+}
+
+static void run_logged(struct run *r)
+{
+    const char *part = text(r, "a text");
+    if (!has_failed(r))
+        put_bool(r, world_logged(r->w, part));
+}
+
+static void run_forget(struct run *r)
+{
+    world_forget(r->w);
+}
+
+/* ---- faults ---- */
+
+static void run_lose(struct run *r)
+{
+    const char *to = receiver(r);
+    uint64_t n = number_or(r, "how many messages", 1);
+    if (!has_failed(r))
+        world_lose(r->w, to, n);
+}
+
+static void run_delay(struct run *r)
+{
+    const char *to = receiver(r);
+    uint64_t ms = number(r, "how many ms"), n = number_or(r, "how many messages", 1);
+    if (!has_failed(r))
+        world_delay(r->w, to, n, ms);
+}
+
+static void run_fail_commits(struct run *r)
+{
+    uint64_t n = number(r, "how many commits");
+    if (!has_failed(r))
+        world_fail_commits(r->w, n);
+}
+
+static void run_delay_commits(struct run *r)
+{
+    uint64_t ms = number(r, "how many ms");
+    if (!has_failed(r))
+        world_delay_commits(r->w, ms);
+}
+
+static void run_repeat(struct run *r)
+{
+    uint64_t n = number_or(r, "how many errands", 1);
+    if (!has_failed(r))
+        r->w->p->remote->repeats = n;
+}
+
+static void run_crash(struct run *r)
+{
+    const char *name = entity_or_null(r);
+    if (has_failed(r))
+        return;
+    world_crash(r->w, name);
+    rest(r);
+}
+
+static void run_fence(struct run *r)
+{
+    const char *name = entity(r);
+    if (has_failed(r))
+        return;
+    world_fence(r->w, name);
+    rest(r);
+}
+
+static void run_reload(struct run *r)
+{
+    const char *name = entity_or_null(r);
+    if (has_failed(r))
+        return;
+    world_reload(r->w, name);
+    rest(r);
+}
+
+static void run_move(struct run *r)
+{
+    world_handoff(r->w);
+    rest(r);
+}
+
+static void run_put_state(struct run *r)
+{
+    const char *name = entity(r);
+    struct troupe_bytes state = value(r);
+    uint32_t version = (uint32_t)number_or(r, "the state's version", 0);
+    if (!has_failed(r))
+        world_put_state(r->w, name, version, state);
+}
+
+/* The answer is as that of a call, without a reply. */
+static void give_state(struct run *r,
+                       enum troupe_status (*give)(struct world *, const char *, const char *))
+{
+    const char *name = entity(r);
+    struct troupe_bytes state = value(r);
+    if (state.len == 0 && give == world_import_json)
+        fail(r, "a state is missing");
+    if (has_failed(r))
+        return;
+    r->w->timeout_ms = 0;
+    give(r->w, name, state.len == 0 ? NULL : (const char *)arena_copy(&r->arena, state).data);
+    r->w->payload = troupe_bytes(NULL, 0);
+    put_answer(r);
+    rest(r);
+}
+
+static void run_import(struct run *r)
+{
+    give_state(r, world_import_json);
+}
+
+static void run_reread(struct run *r)
+{
+    give_state(r, world_reread_json);
+}
+
+/* ---- all of them ---- */
+
+static const struct {
+    const char *name;
+    void (*run)(struct run *r);
+} commands[] = {
+    {"call", run_call},
+    {"begin", run_begin},
+    {"wait", run_wait},
+    {"is_answered", run_is_answered},
+    {"retry", run_retry},
+    {"now", run_now},
+    {"advance", run_advance},
+    {"state", run_state},
+    {"view", run_view},
+    {"is_running", run_is_running},
+    {"timers", run_timers},
+    {"reminders", run_reminders},
+    {"unsent", run_unsent},
+    {"sent", run_sent},
+    {"published", run_published},
+    {"publish", run_publish},
+    {"logged", run_logged},
+    {"forget", run_forget},
+    {"lose", run_lose},
+    {"delay", run_delay},
+    {"fail_commits", run_fail_commits},
+    {"delay_commits", run_delay_commits},
+    {"repeat", run_repeat},
+    {"crash", run_crash},
+    {"fence", run_fence},
+    {"reload", run_reload},
+    {"move", run_move},
+    {"put_state", run_put_state},
+    {"import", run_import},
+    {"reread", run_reread},
+};
+
+static void run(struct run *r)
+{
+    r->command = "test";
+    if (!json_scan_enter(&r->s, '[')) {
+        fail(r, "a list is wanted: the command, then its arguments");
+        return;
+    }
+    const char *name = text(r, "the command");
+    if (has_failed(r))
+        return;
+    r->command = name;
+    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
+        if (strcmp(commands[i].name, name) != 0)
+            continue;
+        commands[i].run(r);
+        return;
+    }
+    fail(r, "there is no such command");
+}
+
+/* ---- answers ---- */
+
+static void answer(struct frames *frames, const char *name, struct troupe_bytes json)
+{
+    struct arena arena;
+    struct json_text t = {.arena = &arena};
+    arena_init(&arena, 0, 0);
+    json_text_put_literal(&t, "{\"");
+    json_text_put_literal(&t, name);
+    json_text_put_literal(&t, "\":");
+    json_text_put(&t, (const char *)json.data, json.len);
+    json_text_put_literal(&t, "}");
+    if (t.is_full)
+        frames_refuse(frames, "the answer to the last command is too large");
+    frames_send(frames, troupe_bytes(t.data, t.len));
+    arena_close(&arena);
+}
+
+static void answer_text(struct frames *frames, const char *name, const char *text)
+{
+    struct arena arena;
+    struct json_text t = {.arena = &arena};
+    arena_init(&arena, 0, 0);
+    json_text_put_string(&t, troupe_bytes_of(text));
+    answer(frames, name, troupe_bytes(t.data, t.len));
+    arena_close(&arena);
+}
+
+static void on_mistake(struct world *w, const char *text)
+{
+    answer_text(((const struct commands *)w->data)->frames, "mistake", text);
+}
+
+bool commands_run(struct commands *c, struct troupe_bytes frame)
+{
+    struct troupe_bytes text;
+    if (!worker_frame_is(frame, "test", &text))
+        return false;
+    struct run r = {.c = c, .w = c->w, .s = json_scan(text)};
+    arena_init(&r.arena, 0, 0);
+    r.out.arena = &r.arena;
+    c->w->data = c;
+    c->w->on_mistake = on_mistake;
+    run(&r);
+    if (has_failed(&r))
+        answer_text(c->frames, "error", r.error);
+    else
+        answer(c->frames, "result",
+               r.out.len == 0 ? troupe_bytes_of("null") : troupe_bytes(r.out.data, r.out.len));
+    arena_close(&r.arena);
+    return true;
+}
+
+void commands_close(struct commands *c)
+{
+    free(c->begun);
+}

@@ -1,0 +1,437 @@
+/* See remote.h. The node says what it has for its worker at the end of a turn. That goes out at
+ * once, and what the worker answers is there for the node's next turn, at the same time. */
+#include "sdk/testkit/remote.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/entities/errands/errand.h"
+#include "node/runtime/runtime_impl.h"
+
+/* An errand's number tells which node's it is: the worker's number there, and 32 bits. */
+enum { NUMBER_BITS = 32, NO_NODE = TROOP_NODES_MAX };
+
+/* ---- errands that are out ---- */
+
+static uint32_t node_of(const struct remote *r, uint64_t errand)
+{
+    uint32_t n = 0;
+    while (n < TROOP_NODES_MAX && (r->ids[n] == 0 || r->ids[n] != errand >> NUMBER_BITS))
+        n++;
+    return n;
+}
+
+static void note_out(struct remote *r, uint64_t errand, char *repeat)
+{
+    if (r->out_n == r->out_cap) {
+        r->out_cap = r->out_cap == 0 ? 64 : r->out_cap * 2;
+        r->out = reallocarray(r->out, r->out_cap, sizeof *r->out);
+        if (r->out == NULL)
+            world__misuse("out of memory");
+    }
+    struct remote_errand *e = &r->out[r->out_n++];
+    e->number = errand;
+    e->repeat = repeat;
+    e->dropped = false;
+}
+
+static struct remote_errand *find_out(const struct remote *r, uint64_t errand)
+{
+    for (size_t i = 0; i < r->out_n; i++) {
+        if (r->out[i].number == errand)
+            return &r->out[i];
+    }
+    return NULL;
+}
+
+static void note_back(struct remote *r, struct remote_errand *e)
+{
+    r->dropped_n -= e->dropped;
+    free(e->repeat);
+    *e = r->out[--r->out_n];
+}
+
+/* ---- errands that are asked twice ---- */
+
+/* Returns the message that asks an errand again, on the heap: `again` is true there. */
+static char *write_repeat(struct troupe_bytes errand)
+{
+    enum { AGAIN_AT = 5 };
+    struct json_scan s = json_scan(errand);
+    struct troupe_bytes again = {0};
+    char *text;
+    json_scan_enter(&s, '[');
+    for (int i = 0; i <= AGAIN_AT; i++) {
+        json_scan_next(&s, ']');
+        json_scan_value(&s, &again);
+    }
+    int before = (int)(again.data - errand.data), len = (int)(errand.len - again.len) - before;
+    if (asprintf(&text, "{\"do\":[%.*strue%.*s]}", before, (const char *)errand.data, len,
+                 (const char *)again.data + again.len) < 0)
+        world__misuse("out of memory");
+    return text;
+}
+
+/* Returns whether the answer to an errand counts. The first one to an errand that is asked twice
+ * does not. */
+static bool take_answer(struct remote *r, uint64_t errand)
+{
+    struct remote_errand *e = find_out(r, errand);
+    if (e == NULL || e->dropped)
+        return false;
+    if (e->repeat == NULL) {
+        note_back(r, e);
+        return true;
+    }
+    e->dropped = true;
+    r->dropped_n++;
+    return false;
+}
+
+/* Returns the message that asks one of them again, on the heap; NULL: there is none. */
+static char *next_repeat(struct remote *r)
+{
+    for (size_t i = 0; r->dropped_n > 0 && i < r->out_n; i++) {
+        struct remote_errand *e = &r->out[i];
+        if (!e->dropped)
+            continue;
+        char *text = e->repeat;
+        e->repeat = NULL;
+        e->dropped = false;
+        r->dropped_n--;
+        return text;
+    }
+    return NULL;
+}
+
+/* ---- what the worker says ---- */
+
+static void hear(struct world *w, uint32_t n, struct troupe_bytes frame)
+{
+    struct worker_frame *f = worker_frame_new(w->p->remote->ids[n], WORKER_FRAME, frame);
+    if (f == NULL)
+        world__misuse("out of memory");
+    troop_hear_worker(&w->p->t, n, f, w->p->t.now.mono_ns);
+}
+
+/* Hands each element of a message to the node whose errand it names, as element `at` of its own. */
+static bool hand_on(struct world *w, struct troupe_bytes name, struct troupe_bytes all, int at)
+{
+    struct remote *r = w->p->remote;
+    struct json_scan s = json_scan(all);
+    struct troupe_bytes one, skipped;
+    if (!json_scan_enter(&s, '['))
+        return false;
+    while (json_scan_next(&s, ']') && json_scan_value(&s, &one)) {
+        struct json_scan in = json_scan(one);
+        struct arena arena;
+        uint64_t errand;
+        bool good = json_scan_enter(&in, '[');
+        for (int i = 0; good && i < at; i++)
+            good = json_scan_next(&in, ']') && json_scan_value(&in, &skipped);
+        if (!good || !json_scan_next(&in, ']') || !json_scan_uint(&in, &errand))
+            return false;
+        if (troupe_bytes_equal(name, troupe_bytes_of("done")) && !take_answer(r, errand))
+            continue;
+        if (node_of(r, errand) == NO_NODE)
+            continue; /* the errand has ended */
+        arena_init(&arena, 0, 0);
+        struct json_text t = {.arena = &arena};
+        json_text_put_literal(&t, "{\"");
+        json_text_put(&t, (const char *)name.data, name.len);
+        json_text_put_literal(&t, "\":[");
+        json_text_put(&t, (const char *)one.data, one.len);
+        json_text_put_literal(&t, "]}");
+        hear(w, node_of(r, errand), troupe_bytes(t.data, t.len));
+        arena_close(&arena);
+    }
+    return !s.failed;
+}
+
+/* Reads [ms], or []: until something comes. */
+static bool take_idle(struct remote *r, struct troupe_bytes text)
+{
+    struct json_scan s = json_scan(text);
+    r->waits = true;
+    r->due_ms = UINT64_MAX;
+    if (!json_scan_enter(&s, '['))
+        return false;
+    if (json_scan_next(&s, ']') && !json_scan_uint(&s, &r->due_ms))
+        return false;
+    return !s.failed;
+}
+
+static void heed(struct world *w, struct troupe_bytes frame)
+{
+    struct remote *r = w->p->remote;
+    struct troupe_bytes text;
+    bool good = true;
+    if (worker_frame_is(frame, "done", &text))
+        good = hand_on(w, troupe_bytes_of("done"), text, 0);
+    else if (worker_frame_is(frame, "call", &text))
+        good = hand_on(w, troupe_bytes_of("call"), text, 1);
+    else if (worker_frame_is(frame, "log", &text))
+        good = hand_on(w, troupe_bytes_of("log"), text, 0);
+    else if (worker_frame_is(frame, "idle", &text))
+        good = take_idle(r, text);
+    else if (worker_frame_is(frame, "test", &text))
+        frames_refuse(r->frames, "a command has come while the world waits for answers to errands: "
+                                 "a handler cannot use the world that runs it");
+    else
+        good = json_is_value(frame, &text);
+    if (!good)
+        frames_refuse(r->frames, "it has sent what is no message of the protocol");
+}
+
+/* ---- what it is told ---- */
+
+/* Sends a frame, and has the worker do all that it can do now. */
+static void exchange(struct world *w, struct troupe_bytes frame)
+{
+    struct remote *r = w->p->remote;
+    frames_send(r->frames, frame);
+    r->waits = false;
+    r->told_ms = w->p->t.now.wall_ms;
+    while (r->out_n > r->dropped_n && !r->waits)
+        heed(w, frames_receive(r->frames));
+}
+
+static void say(struct world *w, struct troupe_bytes frame)
+{
+    char *repeat;
+    exchange(w, frame);
+    while ((repeat = next_repeat(w->p->remote)) != NULL) {
+        exchange(w, troupe_bytes_of(repeat));
+        free(repeat);
+    }
+}
+
+void remote__wake(struct world *w)
+{
+    char text[64];
+    int len =
+        snprintf(text, sizeof text, "{\"wake\":[%llu]}", (unsigned long long)w->p->t.now.wall_ms);
+    say(w, troupe_bytes(text, (size_t)len));
+}
+
+uint64_t remote__next_ns(const struct world *w)
+{
+    const struct remote *r = w->p->remote;
+    if (r == NULL || r->out_n == 0 || r->due_ms == UINT64_MAX)
+        return UINT64_MAX;
+    const struct runtime_time *now = &w->p->t.now;
+    return r->due_ms <= now->wall_ms ? now->mono_ns
+                                     : now->mono_ns + (r->due_ms - now->wall_ms) * TROOP_MS;
+}
+
+/* Notes the errands of a message `do`. */
+static void note_errands(struct remote *r, struct troupe_bytes all)
+{
+    struct json_scan s = json_scan(all);
+    struct troupe_bytes one;
+    json_scan_enter(&s, '[');
+    while (json_scan_next(&s, ']') && json_scan_value(&s, &one)) {
+        struct json_scan in = json_scan(one);
+        uint64_t errand = 0;
+        json_scan_enter(&in, '[');
+        json_scan_next(&in, ']');
+        json_scan_uint(&in, &errand);
+        note_out(r, errand, r->repeats > 0 ? write_repeat(one) : NULL);
+        r->repeats -= r->repeats > 0;
+    }
+}
+
+/* Forgets those of a message `cancel`. */
+static void forget_errands(struct remote *r, struct troupe_bytes all)
+{
+    struct json_scan s = json_scan(all);
+    uint64_t errand;
+    json_scan_enter(&s, '[');
+    while (json_scan_next(&s, ']') && json_scan_uint(&s, &errand)) {
+        struct remote_errand *e = find_out(r, errand);
+        if (e != NULL)
+            note_back(r, e);
+    }
+}
+
+static void on_worker(struct troop *t, uint32_t n, struct worker_frame *f)
+{
+    struct world *w = t->data;
+    struct remote *r = w->p->remote;
+    struct troupe_bytes frame = troupe_bytes(f->bytes, f->len), text;
+    if (f->what != WORKER_FRAME)
+        frames_refuse(r->frames, f->len > 0 ? (const char *)arena_copy(&w->p->shown, frame).data
+                                            : "the node has closed the connection");
+    if (worker_frame_is(frame, "ping", &text)) {
+        hear(w, n, troupe_bytes_of("{\"pong\":[]}"));
+    } else if (worker_frame_is(frame, "welcome", &text)) {
+        if (!r->welcomed)
+            frames_send(r->frames, frame);
+        r->welcomed = true;
+    } else {
+        if (r->waits && r->out_n > 0 && r->told_ms != t->now.wall_ms)
+            remote__wake(w);
+        if (worker_frame_is(frame, "do", &text))
+            note_errands(r, text);
+        else if (worker_frame_is(frame, "cancel", &text))
+            forget_errands(r, text);
+        say(w, frame);
+    }
+    free(f);
+}
+
+/* ---- nodes ---- */
+
+/* The worker drops what it still does for the node. */
+void remote__leave(struct world *w, uint32_t n)
+{
+    struct remote *r = w->p->remote;
+    struct json_text t = {.arena = &w->p->request};
+    size_t lost = 0;
+    arena_reset(&w->p->request);
+    json_text_put_literal(&t, "{\"cancel\":[");
+    for (size_t i = r->out_n; i-- > 0;) {
+        struct remote_errand *e = &r->out[i];
+        if (node_of(r, e->number) != n)
+            continue;
+        json_text_put_literal(&t, lost++ == 0 ? "" : ",");
+        json_text_put_uint(&t, e->number);
+        note_back(r, e);
+    }
+    json_text_put_literal(&t, "]}");
+    r->ids[n] = 0;
+    if (lost > 0)
+        say(w, troupe_bytes(t.data, t.len));
+}
+
+void remote__join(struct world *w, uint32_t n)
+{
+    struct remote *r = w->p->remote;
+    w->p->t.on_worker = on_worker;
+    r->ids[n] = w->p->t.incarnation;
+    w->p->t.nodes[n].rt->workers.last_number = r->ids[n] << NUMBER_BITS;
+    hear(w, n, r->spoken);
+}
+
+/* ---- callbacks ---- */
+
+/* Returns whether both are the same value, however they are written. */
+static bool is_same(struct troupe_bytes a, struct troupe_bytes b)
+{
+    if (troupe_bytes_equal(a, b))
+        return true;
+    json_t *one = json_loadb((const char *)a.data, a.len, JSON_DECODE_ANY, NULL);
+    json_t *two = json_loadb((const char *)b.data, b.len, JSON_DECODE_ANY, NULL);
+    bool same = json_equal(one, two);
+    json_decref(one);
+    json_decref(two);
+    return same;
+}
+
+/* Tells what the worker says of a call, and does not do, as checks.c does it of callbacks here. */
+static void check_result(struct troupe_ctx *ctx, const struct away *a,
+                         const struct errand_result *r, const char *what, bool reads)
+{
+    const struct witness *by = ctx->es->watch->data;
+    if (r->what != ERRAND_WORKED || r->state.len == 0 || is_same(a->state, r->state))
+        return;
+    if (r->keep == TROUPE_UNCHANGED)
+        world__mistake(by->w,
+                       "%s: the result of %s is \"read\", and has another state: the change would "
+                       "never be saved",
+                       entity__name(ctx->es, ctx->e), what);
+    else if (reads)
+        world__mistake(by->w, "%s: %s is to read only, and has changed the state",
+                       entity__name(ctx->es, ctx->e), what);
+}
+
+static enum troupe_outcome call(struct troupe_ctx *ctx, void *state, size_t method,
+                                struct troupe_bytes payload)
+{
+    const struct away *a = state;
+    const struct troupe_method *m = &ctx->kind->def->methods[method];
+    if (a->result != NULL)
+        check_result(ctx, a, a->result, m->name, (m->flags & TROUPE_METHOD_READ) != 0);
+    return errand_callbacks.call(ctx, state, method, payload);
+}
+
+static enum troupe_outcome info(struct troupe_ctx *ctx, void *state, const struct troupe_info *i)
+{
+    static const struct {
+        enum worker_type type;
+        const char *news;
+    } all[] = {[TROUPE_INFO_TIMER] = {WORKER_TIMER, "a timer has run out"},
+               [TROUPE_INFO_REMINDER] = {WORKER_REMINDER, "a reminder is due"},
+               [TROUPE_INFO_SENT] = {WORKER_SENT, "a durable send was given up"},
+               [TROUPE_INFO_EVENT] = {WORKER_EVENT, "an event has come"}};
+    const struct witness *by = ctx->es->watch->data;
+    const struct away *a = state;
+    if (i->type != TROUPE_INFO_REPLY &&
+        (ctx->kind->worker->handles & (1U << all[i->type].type)) == 0)
+        world__mistake(by->w, "%s: %s, and the kind does not handle \"%s\": nobody hears of it",
+                       entity__name(ctx->es, ctx->e), all[i->type].news,
+                       worker_type_names[all[i->type].type]);
+    else if (a->result != NULL)
+        check_result(ctx, a, a->result, i->name, false);
+    return errand_callbacks.info(ctx, state, i);
+}
+
+/* ---- life ---- */
+
+/* A node says what is wrong with the kinds only when it opens. */
+static int try_kinds(const struct program *program, char *why)
+{
+    struct runtime *rt;
+    const struct runtime_config config = {.name = "try",
+                                          .cluster = "try",
+                                          .address = "try:1",
+                                          .incarnation = 1,
+                                          .partitions = PARTITIONS_MIN,
+                                          .kinds = program->kinds,
+                                          .kinds_n = program->n,
+                                          .programs = &program->hello,
+                                          .programs_n = 1};
+    int rc = runtime_open(&rt, &config, why);
+    if (rc == 0)
+        runtime_close(rt);
+    return rc;
+}
+
+int remote_open(struct remote *r, struct frames *frames, struct troupe_bytes hello,
+                const struct world_start *start, struct world **w, char why[WORKER_WHY_BYTES])
+{
+    struct troupe_kind callbacks = errand_callbacks;
+    struct troupe_bytes text;
+    *r = (struct remote){.frames = frames, .due_ms = UINT64_MAX};
+    arena_init(&r->arena, 0, 0);
+    callbacks.call = call;
+    callbacks.info = info;
+    if (!worker_frame_is(hello, "hello", &text)) {
+        snprintf(why, WORKER_WHY_BYTES, "the first message has to be hello");
+        return TROUPE_EMALFORMED;
+    }
+    r->spoken = arena_copy(&r->arena, hello);
+    int rc = worker_hello_read(&r->arena, text, &callbacks, &r->hello, why);
+    if (rc != 0)
+        return rc;
+    struct program *program = program_of_worker(&r->hello);
+    rc = try_kinds(program, why);
+    if (rc != 0) {
+        program_free(program);
+        return rc;
+    }
+    struct world_start more = *start;
+    more.remote = r;
+    *w = world__open(program, &more);
+    return 0;
+}
+
+void remote_close(struct remote *r)
+{
+    while (r->out_n > 0)
+        note_back(r, &r->out[r->out_n - 1]);
+    arena_close(&r->arena);
+    free(r->out);
+}

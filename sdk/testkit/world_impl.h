@@ -1,0 +1,307 @@
+/* What the files of the test kit share. A world is a troop (cluster/testcluster.h) of one node, or
+ * two while entities move, with kinds that are wrapped (program.h), and a record of what has
+ * happened.
+ *
+ * Every public function that lets entities run does so between world__enter and world__leave:
+ * there lies the rehearsal in a child process (child.c), and there a mistake is told, when the node
+ * is not in the middle of anything. */
+#ifndef TROUPE_SDK_TESTKIT_WORLD_IMPL_H
+#define TROUPE_SDK_TESTKIT_WORLD_IMPL_H
+
+#include <stdio.h>
+
+#include "node/entities/entities.h"
+#include "sdk/testkit/cluster/testcluster.h"
+#include "sdk/testkit/program.h"
+#include "troupe/test.h"
+
+enum {
+    WORLD_NAME_BYTES = NAME_KIND_BYTES_MAX + 1 + NAME_ID_BYTES_MAX + 1,
+    WORLD_TEXT_BYTES = 1024,
+    WORLD_RECORDS = 4096, /* lists of them, by the entity's hash */
+    WORLD_SERVES_MS = 60000,
+    WORLD_GRACE_MS =
+        48 * 3600000,  /* a node's lease lasts so long without the store: see settle.c */
+    WORLD_CLIENT = 77, /* as the troop calls */
+};
+
+/* What is remembered of an entity. */
+struct record {
+    struct record *next;
+    struct world_run run; /* its last callback */
+    size_t state_bytes;   /* when it was last looked at … */
+    size_t skipped_bytes; /* … and for so many bytes of calls since, it was not: see checks.c */
+    char name[];
+};
+
+/* A call that the test has made. */
+struct asked {
+    struct asked *next;
+    struct arena arena; /* of the call: it may be made again */
+    struct rpc_call call;
+    struct troupe_caller caller;
+    const struct troupe_method *method;
+    struct troop_peer *peer;
+    uint32_t node, run; /* of the troop, that had it */
+    int outcome;
+};
+
+/* Somebody's messages of a kind, or to an entity, are in for something. */
+struct rule {
+    struct rule *next;
+    enum { RULE_LOSE, RULE_DELAY, RULE_REFUSE, RULE_FAIL } what;
+    char to[WORLD_NAME_BYTES]; /* "": everybody */
+    size_t left;
+    uint64_t delay_ns;
+    int code; /* a status, or an error */
+    char text[WORLD_TEXT_BYTES];
+};
+
+/* A message that is late. */
+struct late_letter {
+    struct late_letter *next;
+    struct letter *letter;
+    uint64_t due_ns;
+    uint32_t node, run;
+};
+
+/* A message that has left its entity. */
+struct sent {
+    struct world_message shown;
+    uint64_t call_id;                           /* of a call and its reply */
+    const ProtobufCMessageDescriptor *type;     /* of the payload … */
+    const ProtobufCMessageDescriptor *response; /* … and of the reply to a call; or NULL */
+};
+
+struct line {
+    struct line *next;
+    char text[];
+};
+
+/* Of the callback under way: see unchecked.c. */
+struct heed {
+    const char *what;
+    const char *function, *why; /* of the first refusal */
+    int rc;
+    size_t refusals_n;
+    FILE *to_parent; /* in the child */
+    char *of_child;  /* in the parent: what the callback has come to in the child; or NULL */
+    size_t of_child_len;
+};
+
+/* How often a refusal of a callback was tried. */
+struct heed_tries {
+    struct heed_tries *next;
+    const char *what, *why;
+    uint32_t n;
+};
+
+/* What a node's callbacks find in es->watch->data. */
+struct witness {
+    struct entities_watch watch;
+    struct world *w;
+    struct program *program;
+    struct black_box *box;
+    bool is_mirror;
+};
+
+/* A runtime that never serves: where states are started from to see whether they are whole. */
+struct mirror {
+    struct runtime *rt;
+    struct witness witness;
+};
+
+struct world_private {
+    bool rereads; /* world_reread waits */
+    struct troop t;
+    uint64_t seed;
+    struct remote *remote; /* runs the kinds' callbacks; NULL: this process does */
+    uint32_t node, second; /* places in the troop; second = TROOP_NODES_MAX: there is none */
+    struct program *programs;
+    struct witness witnesses[TROOP_NODES_MAX];
+
+    uint32_t inside;   /* between enter and leave */
+    bool rehearses;    /* the process is the child */
+    bool has_died;     /* the child has; text tells how */
+    struct heed *heed; /* NULL: no callback is under way */
+    struct heed_tries *tries;
+    char mistake[WORLD_TEXT_BYTES];
+    char text[WORLD_TEXT_BYTES];    /* world.text */
+    char refusal[WORLD_TEXT_BYTES]; /* of the last start that failed */
+
+    struct arena shown;  /* what functions return; until entities run again */
+    struct arena *spent; /* scratch memory of callbacks that are over */
+    size_t spent_n, spent_cap;
+
+    uint64_t sequence;                /* the highest of all calls */
+    struct asked *asked;              /* under way */
+    struct asked *last;               /* the one whose answer world shows; NULL: there is none */
+    struct arena request;             /* the payload of the next call */
+    uint8_t caller[BEHALF_BYTES_MAX]; /* of the next call: proto/behalf.h */
+    size_t caller_len;
+    bool on_behalf;
+
+    struct record *records[WORLD_RECORDS];
+    struct world_run slowest;
+
+    struct arena record; /* of sent and lines, since world_forget */
+    struct sent **sent;
+    size_t sent_n, sent_cap;
+    struct world_event **published; /* as it is shown */
+    size_t published_n, published_cap;
+    struct line *lines;
+    struct rule *rules; /* in the order in which they were made */
+    struct late_letter *held;
+};
+
+/* ---- report.c ---- */
+
+/* The test asks for what cannot be: ends the program. */
+__attribute__((noreturn, format(printf, 1, 2))) void world__misuse(const char *format, ...);
+/* The first one is told by world__leave. */
+__attribute__((format(printf, 2, 3))) void world__mistake(struct world *w, const char *format, ...);
+/* Memory, or the program ends. */
+void *world__allocate(size_t size);
+char *world__print(struct arena *arena, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* ---- world.c ---- */
+
+struct world_start {
+    uint64_t seed, now_ms; /* now_ms 0: some day */
+    struct remote *remote;
+};
+/* Opens a world, whose the program is then. */
+struct world *world__open(struct program *program, const struct world_start *start);
+/* False: entities ran in a child process, and it has died; p->text tells how. world__leave is not
+ * due then. */
+bool world__enter(struct world *w);
+void world__leave(struct world *w);
+/* Starts node n with that program, and waits until it serves. */
+void world__start(struct world *w, uint32_t n, struct program *program);
+
+/* ---- child.c ---- */
+
+/* Where the callbacks of a node are written down; shared with children. */
+struct black_box *box__open(const struct program *program);
+void box__close(struct witness *by);
+
+/* False: the child has died, and p->text tells how. In the child, true and p->rehearses. */
+bool child__rehearse(struct world *w);
+__attribute__((noreturn)) void child__end(void);
+/* Makes this process, which was just forked, a child that ends after so long at the latest. */
+void child__begin(struct world *w, uint32_t ms);
+/* Ends a child that has left its callback by a failed assertion of a test framework, before it goes
+ * on with other tests. */
+void child__keep_in(void);
+
+/* ---- unchecked.c ---- */
+
+/* To be called around each callback of a kind; `what` is static. has_state: the entity's state can
+ * be saved now. */
+void heed__begin(struct world *w, struct heed *h, const char *what);
+void heed__end(struct world *w, struct troupe_ctx *ctx, int outcome, bool has_state);
+int heed__refuses(void *data, int rc, const char *function, const char *why);
+void heed__close(struct world *w);
+
+/* ---- inspect.c ---- */
+
+struct place {
+    struct runtime *rt;
+    uint32_t node;
+    struct troupe_bytes kind, id;
+    uint64_t hash;
+    struct entity *e; /* NULL: not in memory */
+};
+
+/* "counter/7", which has a kind that is there. */
+struct place look__find(struct world *w, const char *entity);
+/* Calls $get or $view. False: NOT_FOUND. */
+bool look__ask(struct world *w, const struct place *at, const char *method,
+               struct troupe_bytes *reply);
+
+/* The payload as a message of that type; NULL: it is none. */
+const void *look__message(struct arena *arena, const ProtobufCMessageDescriptor *type,
+                          struct troupe_bytes payload);
+
+/* ---- published.c ---- */
+
+/* An entity publishes. */
+void published__note(struct world *w, const char *from, const struct letter *letter);
+/* The kind, of the node that takes the calls. */
+const struct troupe_kind *look__kind(struct world *w, struct troupe_bytes name);
+
+/* ---- records.c ---- */
+
+struct record *record__of(struct world *w, const char *name);
+/* A callback is over. */
+void record__run(struct world *w, struct record *r, const struct world_run *run);
+void record__log(struct world *w, const struct runtime_effects *fx);
+
+/* ---- messages.c ---- */
+
+int messages__sends(void *data, struct troupe_bytes kind, struct troupe_bytes id,
+                    struct troupe_bytes method, bool known);
+bool messages__takes(void *data, const struct entity *from, struct letter *letter);
+/* When the next late message is due; UINT64_MAX: none is. */
+uint64_t messages__next_ns(const struct world *w);
+void messages__deliver(struct world *w);
+void messages__close(struct world *w);
+
+/* ---- calls.c ---- */
+
+/* The next thing that happens, late messages among them, if it is due until then. */
+bool world__once(struct world *w, uint64_t until_ns);
+/* As world_begin, with the payload. */
+/* Calls a method that need not be the kind's own, and waits for the answer. */
+enum troupe_status calls__call(struct world *w, const char *entity, const struct troupe_method *m,
+                               struct troupe_bytes payload);
+uint64_t calls__begin(struct world *w, const char *entity, const char *method,
+                      struct troupe_bytes payload);
+/* The handler of a call of the test has returned. */
+void calls__ran(struct world *w, uint64_t sequence, int outcome);
+/* Nodes have ended or begun: calls that got lost with one are made again, with their request ids.
+ */
+void calls__reconnect(struct world *w);
+/* Does as world_as_caller. Returns what is wrong with the caller; NULL: nothing. */
+const char *caller__set(struct world *w, const struct troupe_caller *caller);
+/* Gives a new call the caller that was set last. */
+void caller__give(const struct world *w, struct asked *a);
+void calls__close(struct world *w);
+
+/* ---- settle.c ---- */
+
+/* Runs until messages have arrived, and changes are saved that will be saved at once. */
+void calm__rest(struct world *w);
+/* Has the next thing happen later, if nothing does until then but what nodes do all the time. */
+void calm__leap(struct world *w, uint64_t until_ns);
+
+/* ---- remote.c ---- */
+
+/* Ends, or begins, the worker's connection to the node at that place of the troop. */
+void remote__leave(struct world *w, uint32_t n);
+void remote__join(struct world *w, uint32_t n);
+/* When the worker goes on by itself; UINT64_MAX: it does not wait for a time. */
+uint64_t remote__next_ns(const struct world *w);
+/* Lets the worker go on at the present time. */
+void remote__wake(struct world *w);
+
+/* ---- take.c ---- */
+
+/* Takes the state as it would be saved, in the arena. False: it cannot be. */
+bool check__take(struct troupe_ctx *ctx, struct arena *arena, struct troupe_bytes *state);
+
+/* ---- checks.c ---- */
+
+/* Returns what a node needs to tell the world of its entities. */
+struct entities_watch check__watch(struct witness *by);
+/* Whether to look at the state around the next callback: of a large one not each time. */
+bool check__is_due(struct world *w, struct record *r);
+/* The program's mirror. Ends the program if the node would not take its kinds. */
+struct mirror *check__open_mirror(struct world *w, struct program *program);
+void check__close_mirror(struct mirror *mirror);
+/* `what` has returned; the state was `before`, if that was looked at. */
+void check__changes(struct troupe_ctx *ctx, struct world *w, const char *what, int outcome,
+                    bool reads, const struct troupe_bytes *before);
+
+#endif

@@ -1,0 +1,70 @@
+/* The requests of storage/store_tables.h, and what a connection remembers for them. */
+#ifndef TROUPE_STORAGE_SQLITE_OPS_TABLES_H
+#define TROUPE_STORAGE_SQLITE_OPS_TABLES_H
+
+#include "storage/sqlite/ops/map.h"
+
+enum { SQLITE_ROLLBACKS_MAX = 16 };
+
+struct sqlite_connection;
+
+/* The map of a kind, as it was when it was last looked up. */
+struct sqlite_used {
+    struct sqlite_used *next;
+    char *kind;
+    int64_t id;
+    uint32_t revision;
+    bool takes;
+    bool noted;             /* the tables have every state that is not behind */
+    char *in_sql, *out_sql; /* NULL: it has no such part */
+    struct sqlite_map map;  /* each part is prepared when it is first needed */
+};
+
+/* The entities whose rows have rolled back the transaction that is now being repeated. */
+struct sqlite_rollbacks {
+    struct {
+        const struct store_row *row;
+        struct sqlite_refusal refusal;
+    } of[SQLITE_ROLLBACKS_MAX];
+    size_t n;
+    const struct store_row *last; /* no row from this one on is tried any more; or NULL */
+    uint64_t first_ns;            /* when the first attempt began to write rows */
+    uint64_t until_ns;            /* until when this one does; 0: it has not begun */
+    bool again;
+};
+
+struct sqlite_tables {
+    struct sqlite_guard guard;
+    struct sqlite_used *used;
+    struct sqlite_rollbacks rollbacks;
+    int64_t schema_seen; /* the schema_version at which the triggers were last counted */
+};
+
+/* Finds the map of a kind in this transaction; *used is NULL if there is none, and else good until
+ * the next call. Returns 0, or the request's error. */
+int sqlite__find_map(struct sqlite_connection *c, struct store_request *r, struct troupe_bytes kind,
+                     struct sqlite_used **used);
+void sqlite__tables_close(struct sqlite_connection *c);
+/* Runs the map's `in` for one id, as sqlite_map_read does. Returns 0, or the request's error. */
+int sqlite__read_rows(struct sqlite_connection *c, struct store_request *r,
+                      struct sqlite_used *used, struct troupe_bytes id, uint64_t until_ns,
+                      struct arena *arena, struct troupe_bytes *json);
+
+/* Operations, as those of sqlite.h. */
+int sqlite__tables_read(struct sqlite_connection *c, struct store_request *r);
+int sqlite__tables_write(struct sqlite_connection *c, struct store_request *r);
+int sqlite__changes(struct sqlite_connection *c, struct store_request *r);
+int sqlite__changes_drop(struct sqlite_connection *c, struct store_request *r);
+int sqlite__behind(struct sqlite_connection *c, struct store_request *r);
+int sqlite__keeper(struct sqlite_connection *c, struct store_request *r);
+
+/* Parts of SAVE and of PURGE, after their own work. */
+int sqlite__write_rows(struct sqlite_connection *c, struct store_request *r,
+                       const struct store_row *rows, size_t n);
+int sqlite__note_purged(struct sqlite_connection *c, struct store_request *r);
+
+/* Returns, after each transaction, whether it is to be repeated because the application's tables
+ * have rolled it back. The repetition goes around the entity that has caused this. */
+bool sqlite__tables_again(struct sqlite_connection *c);
+
+#endif

@@ -1,0 +1,54 @@
+# Clusters of real processes.
+foreach(name test_cluster test_cluster_contain test_cluster_crash test_cluster_families test_cluster_kinds
+    test_cluster_later test_cluster_outage test_cluster_ring test_cluster_versions)
+  troupe_test(${name} LABELS integration SOURCES ${name}.c LIBS test_cluster_fixture)
+endforeach()
+troupe_test_cases(test_cluster_kill PROGRAM test_cluster_crash CASES "*others_take_over*" LABELS smoke)
+troupe_test_paths(test_cluster_contain TEST_CLI troupe_cli TEST_COUNTER counter TEST_FAULTY faulty)
+troupe_test_paths(test_cluster_families TEST_CLI troupe_cli)
+troupe_test_paths(test_cluster_kinds NOTE_1 note_1 NOTE_2 note_2)
+troupe_test_paths(test_cluster_later TEST_CLERK clerk)
+troupe_test_paths(test_cluster_versions TEST_NODE troupe-node)
+target_compile_definitions(test_cluster_versions PRIVATE
+  TEST_OLD_RELEASE="${CMAKE_SOURCE_DIR}/build/old-release/0.2/build/release")
+
+troupe_test(test_cluster_failover LABELS integration SOURCES test_cluster_failover.c ../fixtures/tcp_switch.c
+  LIBS test_cluster_fixture)
+troupe_test(test_cluster_pooler LABELS integration SOURCES test_cluster_pooler.c ../fixtures/pooler_fixture.c ../fixtures/wire_fixture.c
+  LIBS test_cluster_fixture)
+troupe_test(test_cluster_gone LABELS integration SOURCES test_cluster_gone.c
+  LIBS test_cluster_fixture PkgConfig::SQLITE)
+troupe_test_paths(test_cluster_gone TEST_CLI troupe_cli)
+troupe_test(test_cluster_saga LABELS integration SOURCES test_cluster_saga.c
+  LIBS test_cluster_fixture saga_messages)
+troupe_test_paths(test_cluster_saga TEST_SAGA saga)
+troupe_test(test_new_clusters LABELS integration SOURCES test_new_clusters.c LIBS test_documented)
+
+# Peers that are not what they claim to be.
+troupe_test(test_cluster_tls LABELS integration SOURCES test_cluster_tls.c
+  LIBS test_cluster_fixture test_tls_fixture)
+troupe_test(test_cluster_stolen LABELS integration SOURCES test_cluster_stolen.c ../fixtures/forger.c
+  LIBS test_cluster_fixture test_tls_pipe troupe_cluster)
+troupe_test(test_cluster_forgers LABELS integration SOURCES test_cluster_forgers.c ../fixtures/forger.c ../fixtures/sp.c
+  LIBS test_cluster_fixture troupe_cluster)
+troupe_test(test_cluster_strangers LABELS integration SOURCES test_cluster_strangers.c ../fixtures/sp.c
+  LIBS test_cluster_fixture)
+
+# Topics, watched while nodes stop, die and cannot be reached.
+troupe_test(test_cluster_watch LABELS integration SOURCES test_cluster_watch.c ../fixtures/onlookers.c
+  LIBS test_cluster_fixture)
+troupe_test_paths(test_cluster_watch TEST_BOARD board)
+troupe_test(test_cluster_net LABELS integration SOURCES test_cluster_net.c ../fixtures/onlookers.c
+  LIBS test_cluster_fixture)
+troupe_test_paths(test_cluster_net TEST_BOARD board TROUPE_COUNTER counter)
+
+foreach(store postgres sqlite)
+  troupe_script_test(burial_${store} SCRIPT burial.py ${CMAKE_BINARY_DIR} ${store})
+endforeach()
+troupe_script_test(comings TIMEOUT 600 SCRIPT comings.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
+troupe_script_test(operations_doc TIMEOUT 400 SCRIPT operations_doc.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
+
+add_test(NAME replica_clients COMMAND ${TROUPE_PYTHON3} ${CMAKE_SOURCE_DIR}/sdk/python/tests/reporter.py replica_clients)
+set_tests_properties(replica_clients PROPERTIES LABELS integration TIMEOUT 300
+  ENVIRONMENT "PYTHONPATH=${CMAKE_SOURCE_DIR}/sdk/python/src:${CMAKE_SOURCE_DIR}/sdk/python/tests:${CMAKE_CURRENT_LIST_DIR};PYTHONDONTWRITEBYTECODE=1"
+  ENVIRONMENT_MODIFICATION PATH=path_list_prepend:${CMAKE_BINARY_DIR}/bin)

@@ -1,5 +1,0 @@
-find_program(TROUPE_PYTHON3 python3 REQUIRED)
-add_test(NAME dev COMMAND ${TROUPE_PYTHON3} ${CMAKE_CURRENT_LIST_DIR}/dev.py ${CMAKE_BINARY_DIR})
-set_tests_properties(dev PROPERTIES LABELS integration TIMEOUT 300)
-add_test(NAME dev_typescript COMMAND ${TROUPE_PYTHON3} ${CMAKE_CURRENT_LIST_DIR}/dev_typescript.py ${CMAKE_BINARY_DIR})
-set_tests_properties(dev_typescript PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)

@@ -1,6 +1,0 @@
-find_program(TROUPE_PYTHON3 python3 REQUIRED)
-foreach(store postgres sqlite)
-  add_test(NAME map_draft_${store}
-    COMMAND ${TROUPE_PYTHON3} -B ${CMAKE_CURRENT_LIST_DIR}/map_draft.py ${CMAKE_BINARY_DIR} ${store})
-  set_tests_properties(map_draft_${store} PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)
-endforeach()

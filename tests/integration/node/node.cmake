@@ -1,0 +1,54 @@
+foreach(name test_node test_kill)
+  troupe_test(${name} LABELS integration SOURCES ${name}.c LIBS test_node_proc test_pg troupe_client Threads::Threads)
+endforeach()
+foreach(name test_node_life test_node_hardship)
+  troupe_test(${name} LABELS integration SOURCES ${name}.c LIBS test_node_proc PkgConfig::SQLITE)
+endforeach()
+troupe_test_paths(test_node_hardship TEST_FAULTY faulty)
+
+# The fixtures themselves: they start on any machine, or say why not.
+troupe_test(test_fixtures LABELS integration SOURCES test_fixtures.c LIBS test_pg)
+
+# Programs without standard input, output or error.
+troupe_test(test_closed LABELS integration SOURCES test_closed.c LIBS test_node_proc)
+troupe_test_paths(test_closed TEST_CLI troupe_cli)
+
+# A node that dies in all ways there are, under the real guardian.
+# It has to run in a release build, too: sanitizers take the signals that a dying node reports.
+troupe_test(test_guardian LABELS smoke SOURCES test_guardian.c
+  LIBS test_proc troupe_shell PkgConfig::SQLITE PkgConfig::UV)
+target_compile_options(test_guardian PRIVATE -fno-sanitize=undefined) # it crashes on purpose
+troupe_test_paths(test_guardian SLIP_PLUGIN slip_plugin)
+
+# A node that is killed together with its guardian.
+troupe_test(test_run_folder LABELS integration SOURCES test_run_folder.c
+  LIBS test_node_proc troupe_shell PkgConfig::SQLITE PkgConfig::UV)
+troupe_test_paths(test_run_folder TEST_FAULTY faulty)
+
+# Request ids against a real node: with a kind that can be deleted, and a command whose clock is a day ahead.
+add_executable(troupe_tomorrow ${CMAKE_SOURCE_DIR}/tools/cli/main.c ${CMAKE_CURRENT_LIST_DIR}/../fixtures/tomorrow.c)
+target_link_libraries(troupe_tomorrow PRIVATE troupe_os troupe_revision troupe_cli_parts)
+target_compile_definitions(troupe_tomorrow PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
+target_link_options(troupe_tomorrow PRIVATE -Wl,--wrap=clock_gettime)
+set_target_properties(troupe_tomorrow PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+troupe_test(test_ids LABELS integration TIMEOUT 240 SOURCES test_ids.c LIBS test_node_proc)
+troupe_test_paths(test_ids TEST_CLI troupe_cli TEST_CLI_TOMORROW troupe_tomorrow TEST_SLATE slate)
+
+# A program for each libtroupe that there has been. The test says where the library is.
+add_library(client_0_names SHARED ${CMAKE_CURRENT_LIST_DIR}/client_0_names.c)
+target_link_options(client_0_names PRIVATE -Wl,-soname,libtroupe.so.0)
+set_target_properties(client_0_names PROPERTIES NO_SONAME ON LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+add_executable(old_program_0 ${CMAKE_CURRENT_LIST_DIR}/old_program.c)
+target_compile_definitions(old_program_0 PRIVATE CLIENT_0)
+target_include_directories(old_program_0 PRIVATE ${PROJECT_SOURCE_DIR}/include)
+target_link_libraries(old_program_0 PRIVATE client_0_names)
+add_executable(old_program_1 ${CMAKE_CURRENT_LIST_DIR}/old_program.c)
+target_link_libraries(old_program_1 PRIVATE troupe_shared)
+set_target_properties(old_program_0 old_program_1 PROPERTIES SKIP_BUILD_RPATH ON
+  RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+
+troupe_test(test_earlier_mains LABELS integration SOURCES test_earlier_mains.c LIBS test_node_proc test_pg)
+troupe_test_paths(test_earlier_mains TEST_OLD_PROGRAM_0 old_program_0 TEST_OLD_PROGRAM_1 old_program_1)
+add_dependencies(test_earlier_mains troupe_cli troupe_shared_0)
+target_compile_definitions(test_earlier_mains PRIVATE
+  TEST_LIBRARIES="$<TARGET_FILE_DIR:troupe_shared>" TEST_OLD_RELEASES="${PROJECT_SOURCE_DIR}/build/old-release")

@@ -1,0 +1,26 @@
+# Kinds that real nodes load in the integration tests.
+set(sim_kinds ${PROJECT_SOURCE_DIR}/tests/sim/fixtures)
+function(troupe_test_plugin name)
+  add_library(${name} MODULE)
+  troupe_test_sources(${name} ${ARGN})
+  target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR}/include ${PROJECT_SOURCE_DIR})
+endfunction()
+
+troupe_test_plugin(blab blab_plugin.c)
+troupe_test_plugin(board board_plugin.c ${sim_kinds}/board.c)
+troupe_test_plugin(clerk clerk_plugin.c ${sim_kinds}/clerk.c)
+foreach(version 1 2)
+  troupe_test_plugin(note_${version} note_plugin.c ${sim_kinds}/note.c)
+  target_compile_definitions(note_${version} PRIVATE NOTE_KIND=note_kind_${version})
+endforeach()
+troupe_test_plugin(slate slate.c)
+set_target_properties(slate PROPERTIES PREFIX "" C_VISIBILITY_PRESET default)
+
+# These two crash on purpose, so sanitizers must not interfere.
+troupe_test_plugin(faulty faulty_plugin.c)
+troupe_test_plugin(slip_plugin slip_plugin.c)
+set_target_properties(slip_plugin PROPERTIES PREFIX "")
+foreach(name faulty slip_plugin)
+  target_compile_options(${name} PRIVATE -fno-sanitize=all)
+  target_link_options(${name} PRIVATE -fno-sanitize=all)
+endforeach()

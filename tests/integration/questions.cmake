@@ -1,6 +1,0 @@
-find_program(TROUPE_PYTHON3 python3 REQUIRED)
-foreach(sort postgres sqlite)
-  add_test(NAME questions_${sort}
-    COMMAND ${TROUPE_PYTHON3} -B ${CMAKE_CURRENT_LIST_DIR}/questions.py ${CMAKE_BINARY_DIR} ${sort})
-  set_tests_properties(questions_${sort} PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)
-endforeach()

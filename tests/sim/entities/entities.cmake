@@ -1,0 +1,10 @@
+foreach(name test_contain test_intake test_kinds test_late test_later test_later_faults test_later_moves test_limit
+    test_locked_rows test_numbers test_once test_persistence test_plans_moves test_purge test_reminders test_runtime
+    test_runtime_sim test_sends test_traces test_turns test_turns_random test_warm)
+  troupe_test(${name} LABELS sim SOURCES ${name}.c LIBS sim_nodes)
+endforeach()
+foreach(name test_lent test_typed test_typed_faults)
+  troupe_test(${name} LABELS sim SOURCES ${name}.c LIBS sim_nodes troupe_os troupe_test_sample)
+endforeach()
+troupe_test(test_gigbook_sim LABELS sim SOURCES test_gigbook_sim.c LIBS gigbook_kinds sim_nodes)
+troupe_test(test_callers LABELS sim SOURCES test_callers.c LIBS troupe_troop troupe_storage)

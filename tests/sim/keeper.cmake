@@ -1,4 +1,0 @@
-foreach(name test_keeper_take test_keeper_back test_keeper_changes test_keeper_mishaps test_keeper_numbers)
-  troupe_test(${name} LABELS sim TIMEOUT 60 SOURCES ${name}.c LIBS sim_nodes troupe_test_sample)
-endforeach()
-troupe_test(test_keeper_workers LABELS sim TIMEOUT 60 SOURCES test_keeper_workers.c LIBS sim_hand)

@@ -1,0 +1,172 @@
+/* Stories of entities that are given back to their tables. */
+#include "tests/sim/fixtures/keeping.h"
+
+static void a_give_back_writes_the_rows_anew(void **state)
+{
+    (void)state;
+    begin(1, true, true);
+    assert_int_equal(ask("x", "add"), 1);
+    store_memory_force_rows(t.store, "leaf", "x", "{\"price\":50}", 0);
+    assert_int_equal(moved("x", TO_TABLES), MOVED);
+    assert_int_equal(price_in_rows("x"), 1);
+}
+
+static void a_dropped_plan_stays_dropped_without_the_map(void **state)
+{
+    (void)state;
+    begin(1, true, false);
+    set("p", "plans", 1);
+    assert_true(moved("p", TO_TROUPE) == MOVED && moved("p", TO_TABLES) == MOVED);
+    assert_non_null(strstr(said, "reminder r"));
+    store_memory_map(t.store, "leaf", false, false);
+    troop_run(&t, 1100);
+    ask("p", "price");
+    troop_run(&t, 1000);
+    assert_int_equal(reminded, 0);
+}
+
+static void a_give_back_waits_for_answers(void **state)
+{
+    (void)state;
+    begin(1, true, true);
+    store_memory_hold_keeper(t.store, "leaf", "y", true);
+    ask("x", "call_on");
+    assert_int_equal(moved("x", TO_TABLES), BUSY);
+    assert_non_null(strstr(said, "waits for the answer"));
+    store_memory_hold_keeper(t.store, "leaf", "y", false);
+    assert_true(moved("x", TO_TABLES) == MOVED && price_in_rows("y") == 1);
+}
+
+static void both_ways_at_once(void **state)
+{
+    (void)state;
+    struct rpc_call calls[] = {call_of("first", "$keeper", request_for(TO_TROUPE)),
+                               call_of("x", "$keeper", request_for(TO_TABLES)),
+                               call_of("y", "$keeper", request_for(TO_TROUPE))};
+    begin(1, true, true);
+    set("first", "a", 1), set("y", "a", 1);
+    ask("x", "add");
+    row_ns = 100 * TROOP_MS; /* so that the other two wait together */
+    struct troop_peer *first = troop_begin(&t, 0, calls, 1, 5000);
+    troop_run(&t, 20);
+    struct troop_peer *p = troop_begin(&t, 0, calls + 1, 2, 5000);
+    const struct rpc_result *r = results_of(p);
+    assert_true(outcome_in(r[0].payload) == MOVED && outcome_in(r[1].payload) == MOVED);
+    troop_end(p);
+    troop_end(first);
+    assert_true(tables_keep("x") && !tables_keep("y") && rows_max == 1);
+}
+
+static void tables_that_lack_the_state_refuse(void **state)
+{
+    (void)state;
+    begin(1, true, false);
+    set("x", "a", 1);
+    assert_int_equal(moved("x", TO_TROUPE), MOVED);
+    store_memory_refuse(t.store, "x");
+    assert_int_equal(ask("x", "add"), 2);
+    ask("x", "tick");
+    assert_refused(move("x", TO_TABLES), TROUPE_FAILED_PRECONDITION, "the table refuses");
+    troop_run(&t, 3100);
+    assert_true(ticks == 1 && ask("x", "add") == 3); /* even the timer has been kept */
+    assert_int_equal(moved("x", TO_TABLES | DISCARD), MOVED);
+    store_memory_refuse(t.store, NULL);
+    troop_run(&t, 5000);
+    assert_int_equal(ask("x", "price"), 1);
+    store_memory_map(t.store, "leaf", true, false);
+    troop_run(&t, 1100);
+    assert_int_equal(moved("x", TO_TROUPE), MOVED);
+    assert_refused(move("x", TO_TABLES), TROUPE_FAILED_PRECONDITION, "no `out`");
+    assert_int_equal(moved("x", TO_TABLES | DISCARD), MOVED);
+}
+
+static void a_late_retry_is_not_executed_again(void **state)
+{
+    (void)state;
+    begin(1, true, true);
+    uint64_t id = new_id();
+    set("x", "a", 1);
+    assert_int_equal(number_in(ask_as("x", "add", id)), 2);
+    assert_int_equal(moved("x", TO_TABLES), MOVED);
+    assert_int_equal(number_in(ask_as("x", "add", id)), 2);
+    assert_true(tables_keep("x"));
+    set("x", "a", -1);
+    troop_run(&t, 200);
+    assert_refused(ask_as("x", "add", id), TROUPE_UNKNOWN, "has come before");
+    set("x", "a", 10);
+    troop_run(&t, 200);
+    assert_int_equal(ask("x", "add"), 11);
+    assert_int_equal(number_in(ask_as("x", "add", id)), 2);
+    assert_int_equal(ask("x", "price"), 11);
+}
+
+static void messages_take_their_receiver_and_are_waited_for(void **state)
+{
+    (void)state;
+    begin(1, true, false);
+    set("x", "a", 1), set("y", "a", 10);
+    assert_int_equal(moved("x", TO_TROUPE), MOVED);
+    store_memory_hold_keeper(t.store, "leaf", "y", true);
+    ask("x", "pass_on");
+    assert_int_equal(moved("x", TO_TABLES), BUSY);
+    assert_non_null(strstr(said, "messages are under way"));
+    store_memory_hold_keeper(t.store, "leaf", "y", false);
+    assert_int_equal(moved("x", TO_TABLES), MOVED);
+    assert_true(!tables_keep("y") && price_in_rows("y") == 11 && sends_refused == 0);
+    assert_int_equal(moved("x", TO_TROUPE), MOVED);
+    assert_int_equal(ask_as("y", "$purge", 0).status, TROUPE_OK);
+    troop_run(&t, 3000);
+    ask("x", "pass_on");
+    troop_run(&t, 1000);
+    assert_true(tables_keep("y") && sends_refused == 1); /* a purged name stays away */
+}
+
+static void a_message_that_comes_again_is_known(void **state)
+{
+    (void)state;
+    begin(1, true, false);
+    set("x", "a", 1), set("y", "a", 10);
+    assert_int_equal(moved("x", TO_TROUPE), MOVED);
+    ask("x", "pass_on");
+    troop_run(&t, 50);
+    assert_int_equal(moved("y", TO_TABLES), MOVED);
+    troop_crash(&t, 0); /* before the sender has saved that its message has arrived */
+    restart();
+    assert_int_equal(stats_of(0).messages, 1);
+    assert_true(tables_keep("y") && price_in_rows("y") == 11 && sends_refused == 0);
+}
+
+static void watchers_go_on(void **state)
+{
+    (void)state;
+    struct watcher w = watcher_of("leaf:x");
+    begin(2, true, false);
+    set("x", "a", 1);
+    assert_sees(&w, 1, "![1]");
+    assert_int_equal(moved("x", TO_TROUPE), MOVED);
+    watch_until(&w, 1, "", 500);
+    w.seen[0] = '\0';
+    ask("x", "add");
+    assert_sees(&w, 1, "+");
+    assert_int_equal(moved("x", TO_TABLES), MOVED);
+    assert_sees(&w, 1, "+![2]");
+    set("x", "a", 5);
+    assert_sees(&w, 1, "+![2]![5]");
+    watch_end(&w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        STORY(a_give_back_writes_the_rows_anew),
+        STORY(a_dropped_plan_stays_dropped_without_the_map),
+        STORY(a_give_back_waits_for_answers),
+        STORY(both_ways_at_once),
+        STORY(tables_that_lack_the_state_refuse),
+        STORY(a_late_retry_is_not_executed_again),
+        STORY(messages_take_their_receiver_and_are_waited_for),
+        STORY(a_message_that_comes_again_is_known),
+        STORY(watchers_go_on),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

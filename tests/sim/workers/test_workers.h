@@ -1,0 +1,145 @@
+/* Stories of one node whose kind `jar` runs in a worker (hand.h). */
+#ifndef TROUPE_TESTS_SIM_WORKERS_TEST_WORKERS_H
+#define TROUPE_TESTS_SIM_WORKERS_TEST_WORKERS_H
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "tests/sim/fixtures/hand.h"
+
+enum { N1 = 1, STATE_BYTES_MAX = 600000, CALLS_MAX = 70 };
+
+static struct troop t;
+static struct hands hands;
+static uint64_t sequence;
+
+static inline void tune(struct troop *troop, uint32_t n, struct runtime_config *config)
+{
+    (void)troop, (void)n;
+    hands_tune(&hands, config);
+    config->state_bytes_max = STATE_BYTES_MAX;
+    config->outage_grace_ms = 12000;
+    config->gossip_address = config->peer_address = NULL;
+}
+
+static inline bool serves(struct troop *troop, uint32_t n)
+{
+    return troop->nodes[n].phase == RUNTIME_SERVING;
+}
+
+static inline void start(uint32_t workers_n)
+{
+    troop_start(&t, N1);
+    hands_begin(&hands, &t, N1, workers_n);
+    assert_true(troop_until(&t, serves, N1, 20000));
+}
+
+/* Begins with these knobs, which count from the first hello on. */
+static inline void open_story(struct hands with, uint32_t workers_n)
+{
+    hands = with;
+    hands.dice = dice_new(1);
+    hands.restart_ns = 100 * TROOP_MS;
+    sequence = 0;
+    troop_open(&t, hands.kinds, 1);
+    hands_init(&hands, &t);
+    t.trace = getenv("TROUPE_SIM_LOG") != NULL;
+    t.tune = tune;
+    t.nodes[N1].believes_own = true;
+    t.nodes[N1].believes = STORE_FATE_GONE;
+    start(workers_n);
+}
+
+static inline int set_up(void **state)
+{
+    (void)state;
+    open_story((struct hands){0}, 1);
+    return 0;
+}
+
+static inline int tear_down(void **state)
+{
+    (void)state;
+    troop_close(&t);
+    hands_close(&hands);
+    return 0;
+}
+
+/* For a story that begins in another way. */
+static inline void begin_anew(struct hands with, uint32_t workers_n)
+{
+    tear_down(NULL);
+    open_story(with, workers_n);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+/* ---- calls ---- */
+
+static inline struct troop_answer call(const char *id, const char *method, const char *request)
+{
+    return troop_call(&t, N1, "jar", id, method, troupe_bytes_of(request), ++sequence, 5000);
+}
+
+static inline void expect(struct troop_answer a, enum troupe_status status, const char *reply)
+{
+    if (a.status != status)
+        fail_msg("%s instead of %s: %s", troupe_status_name(a.status), troupe_status_name(status),
+                 a.message);
+    if (reply != NULL && !troupe_bytes_equal(a.payload, troupe_bytes_of(reply)))
+        fail_msg("%.*s instead of %s", (int)a.payload.len, (const char *)a.payload.data, reply);
+}
+
+static inline void expect_in(const char *id, const char *all)
+{
+    expect(call(id, "list", ""), TROUPE_OK, all);
+}
+
+/* ---- several at once ---- */
+
+/* Calls as {id, method, request}, up to one without an id. */
+typedef const char *const told[3];
+
+static inline struct troop_peer *begin(told *all, uint32_t timeout_ms)
+{
+    struct rpc_call calls[CALLS_MAX];
+    size_t n = 0;
+    for (; n < CALLS_MAX && all[n][0] != NULL; n++)
+        calls[n] = (struct rpc_call){.kind = troupe_bytes_of("jar"),
+                                     .id = troupe_bytes_of(all[n][0]),
+                                     .method = troupe_bytes_of(all[n][1]),
+                                     .payload = troupe_bytes_of(all[n][2]),
+                                     .sequence = ++sequence};
+    return troop_begin(&t, N1, calls, n, timeout_ms);
+}
+
+static inline bool is_answered(struct troop *troop, uint32_t n)
+{
+    (void)n;
+    return troop_answered(troop->data) != NULL;
+}
+
+/* Waits until all of them have the statuses that are given, one for each. */
+static inline void end(struct troop_peer *p, const enum troupe_status *statuses)
+{
+    t.data = p;
+    assert_true(troop_until(&t, is_answered, N1, 60000));
+    const struct rpc_reply *reply = troop_answered(p);
+    for (size_t i = 0; i < reply->results_n; i++) {
+        const struct rpc_result *r = &reply->results[i];
+        if (r->status != statuses[i])
+            fail_msg("call %zu: %s instead of %s: %.*s", i, troupe_status_name(r->status),
+                     troupe_status_name(statuses[i]), (int)r->message.len,
+                     (const char *)r->message.data);
+    }
+    troop_end(p);
+}
+
+#endif

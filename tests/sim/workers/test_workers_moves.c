@@ -1,0 +1,262 @@
+/* Partitions move while workers have errands of their entities: what was not done yet is done by
+ * the next owner's worker, and once. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "tests/sim/fixtures/hand.h"
+
+enum { JARS = 60, CALL_MS = 20000 };
+
+static struct troop t;
+static struct hands hands;
+static uint64_t sequence;
+static struct troop_peer *calls[JARS];
+
+static void tune(struct troop *troop, uint32_t n, struct runtime_config *config)
+{
+    (void)troop, (void)n;
+    hands_tune(&hands, config);
+}
+
+static uint32_t owned(uint32_t n)
+{
+    struct runtime_stats s;
+    troop_stats(&t, n, &s);
+    return s.partitions_owned;
+}
+
+static bool has_all(struct troop *troop, uint32_t n)
+{
+    (void)troop;
+    return owned(n) == 256;
+}
+
+static bool has_half(struct troop *troop, uint32_t n)
+{
+    (void)troop;
+    return owned(n) >= 100;
+}
+
+static void start(uint32_t n)
+{
+    troop_start(&t, n);
+    hands_begin(&hands, &t, n, 1);
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    hands = (struct hands){.dice = dice_new(1), .looks_at_random = true, .starts = true};
+    sequence = 0;
+    troop_open(&t, hands.kinds, 1);
+    hands_init(&hands, &t);
+    t.trace = getenv("TROUPE_SIM_LOG") != NULL;
+    t.tune = tune;
+    start(0);
+    assert_true(troop_until(&t, has_all, 0, 20000));
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    troop_close(&t);
+    hands_close(&hands);
+    return 0;
+}
+
+/* ---- all jars at once; each call has a number of its own ---- */
+
+static uint32_t number(uint32_t jar, uint32_t k)
+{
+    return 1 + jar + k * JARS;
+}
+
+/* more: members of the request. */
+static void begin_all(const char *method, uint32_t k, const char *more)
+{
+    for (uint32_t jar = 0; jar < JARS; jar++) {
+        char id[16], request[96];
+        snprintf(id, sizeof id, "%u", jar);
+        snprintf(request, sizeof request, "{\"n\":%u%s}", number(jar, k), more);
+        struct rpc_call call = {.kind = troupe_bytes_of("jar"),
+                                .id = troupe_bytes_of(id),
+                                .method = troupe_bytes_of(method),
+                                .payload = troupe_bytes_of(request),
+                                .sequence = ++sequence};
+        calls[jar] = troop_begin(&t, 0, &call, 1, CALL_MS);
+    }
+}
+
+static bool are_answered(struct troop *troop, uint32_t n)
+{
+    (void)troop, (void)n;
+    uint32_t jar = 0;
+    while (jar < JARS && troop_answered(calls[jar]) != NULL)
+        jar++;
+    return jar == JARS;
+}
+
+static void end_all(void)
+{
+    assert_true(troop_until(&t, are_answered, 0, CALL_MS));
+    for (uint32_t jar = 0; jar < JARS; jar++) {
+        const struct rpc_result *r = &troop_answered(calls[jar])->results[0];
+        if (r->status != TROUPE_OK)
+            fail_msg("jar %u: %.*s", jar, (int)r->message.len, (const char *)r->message.data);
+        troop_end(calls[jar]);
+    }
+}
+
+static void do_all(const char *method, uint32_t k, const char *more)
+{
+    begin_all(method, k, more);
+    end_all();
+}
+
+/* Each has its numbers 0 to k - 1, in that order. */
+static void expect_in_all(uint32_t k)
+{
+    for (uint32_t jar = 0; jar < JARS; jar++) {
+        char id[16], all[128] = "[";
+        snprintf(id, sizeof id, "%u", jar);
+        for (uint32_t i = 0; i < k; i++)
+            snprintf(all + strlen(all), sizeof all - strlen(all), "%s%u", i == 0 ? "" : ",",
+                     number(jar, i));
+        strcat(all, "]");
+        struct troop_answer a =
+            troop_call(&t, jar % 2, "jar", id, "list", troupe_bytes_of(""), 0, 5000);
+        if (a.status != TROUPE_OK || !troupe_bytes_equal(a.payload, troupe_bytes_of(all)))
+            fail_msg("jar %u: %s, %.*s instead of %s", jar, a.message, (int)a.payload.len,
+                     (const char *)a.payload.data, all);
+    }
+    assert_int_equal(hands.changed_n, 0);
+    assert_int_equal(hands.shared_n, 0);
+}
+
+/* ---- stories ---- */
+
+static void calls_follow_their_entities(void **state)
+{
+    (void)state;
+    do_all("soon", 0, "");
+    hands.answer_ns = 1000 * TROOP_MS; /* longer than a move waits */
+    start(1);
+    for (uint32_t k = 1; k < 6; k++)
+        do_all("put", k, "");
+    assert_true(has_half(&t, 1));
+    hands.answer_ns = 1000;
+    expect_in_all(6);
+}
+
+/* They are with the worker when their partitions move, and run afterwards. */
+static void timers_and_reminders_move(void **state)
+{
+    (void)state;
+    do_all("tick", 0, ",\"ms\":3000");
+    do_all("remind", 1, ",\"ms\":4000");
+    hands.answer_ns = 2500 * TROOP_MS;
+    start(1);
+    assert_true(troop_until(&t, has_half, 1, 20000));
+    hands.answer_ns = 1000;
+    troop_run(&t, 10000);
+    expect_in_all(2);
+}
+
+/* The other node's worker cannot take them, and they stay. */
+static void a_move_that_is_given_up_changes_nothing(void **state)
+{
+    (void)state;
+    do_all("tick", 0, ",\"ms\":3000");
+    do_all("remind", 1, ",\"ms\":4000");
+    hands.answer_ns = 2500 * TROOP_MS;
+    start(1);
+    t.nodes[1].refuses = TROUPE_UNAVAILABLE;
+    troop_run(&t, 10000);
+    assert_int_equal(owned(1), 0);
+    hands.answer_ns = 1000;
+    troop_run(&t, 10000);
+    assert_int_equal(owned(1), 0);
+    t.nodes[1].refuses = TROUPE_OK;
+    expect_in_all(2);
+}
+
+/* Word that a send was refused comes while its sender is with the worker, and about to move. */
+static void whoever_is_told_of_a_send_waits_for_its_turn(void **state)
+{
+    (void)state;
+    for (uint32_t k = 0; k < 8; k++) {
+        hands.answer_ns = 1000;
+        do_all("pass", 100 + k, ",\"to\":\"x\",\"method\":\"refuse\"");
+        hands.answer_ns = (20 + 20 * k) * TROOP_MS;
+        begin_all("put", k, "");
+        if (k % 2 == 0)
+            start(1);
+        else
+            troop_stop(&t, 1);
+        end_all();
+        troop_run(&t, 6000);
+    }
+    hands.answer_ns = 1000;
+    troop_run(&t, 1000);
+    for (uint32_t jar = 0; jar < JARS; jar++) {
+        char id[16];
+        snprintf(id, sizeof id, "%u", jar);
+        struct troop_answer a = troop_call(&t, 0, "jar", id, "list", troupe_bytes_of(""), 0, 5000);
+        assert_int_equal(a.status, TROUPE_OK);
+        json_t *all = json_loadb((const char *)a.payload.data, a.payload.len, 0, NULL);
+        uint32_t told_n = 0, next = 0;
+        for (size_t i = 0; i < json_array_size(all); i++) {
+            json_int_t n = json_integer_value(json_array_get(all, i));
+            told_n += n == -1;
+            if (n != -1)
+                assert_int_equal(n, number(jar, next++));
+        }
+        json_decref(all);
+        assert_int_equal(next, 8);
+        assert_int_equal(told_n, 8);
+    }
+    assert_int_equal(hands.changed_n, 0);
+}
+
+/* Events keep coming for subscribers that have errands out while their partitions are frozen. */
+static void events_are_missed_while_a_partition_is_frozen(void **state)
+{
+    (void)state;
+    do_all("put", 0, ""); /* `start` subscribes to "news" */
+    troop_run(&t, 100);
+    hands.answer_ns = 200 * TROOP_MS;
+    start(1);
+    for (uint32_t k = 0; k < 200; k++) {
+        char id[16];
+        snprintf(id, sizeof id, "t%u", k);
+        struct rpc_call call = {.kind = troupe_bytes_of("jar"),
+                                .id = troupe_bytes_of(id),
+                                .method = troupe_bytes_of("tell"),
+                                .payload = troupe_bytes_of("{\"topic\":\"news\",\"n\":4}"),
+                                .sequence = ++sequence};
+        troop_begin(&t, 0, &call, 1, CALL_MS);
+        troop_run(&t, 30);
+    }
+    assert_true(has_half(&t, 1)); /* the events have not held up the moves */
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+    const struct CMUnitTest tests[] = {
+        TEST(calls_follow_their_entities),
+        TEST(timers_and_reminders_move),
+        TEST(a_move_that_is_given_up_changes_nothing),
+        TEST(whoever_is_told_of_a_send_waits_for_its_turn),
+        TEST(events_are_missed_while_a_partition_is_frozen),
+    };
+    return cmocka_run_group_tests_name("workers_moves", tests, NULL, NULL);
+}

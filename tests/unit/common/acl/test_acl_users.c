@@ -1,0 +1,134 @@
+/* The roles of users whom a login service or a server vouches for. */
+#include "common/acl/acl.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+/* last: cmocka wants the ones above */
+#include <cmocka.h>
+
+#define HASH "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"
+
+static struct acl *open_acl(const char *text)
+{
+    struct acl *acl = NULL;
+    char errmsg[ACL_ERRMSG_BYTES] = "";
+    if (acl_open(&acl, troupe_bytes_of(text), errmsg) != 0)
+        fail_msg("%s", errmsg);
+    return acl;
+}
+
+static void names_of_login_services_are_taken_and_no_others(void **state)
+{
+    (void)state;
+    static const char *const good[] = {
+        "auth0|5f7c8ec7", "ann@example.org", "-Xq_3=", "f:12:ann", "zoë", "${sub}"};
+    static const char *const bad[] = {"",         "node:n1", "uid:0",      "@secret",
+                                      "@anybody", "a*",      "a b",        "a\nb",
+                                      "\xff",     "jwt:ann", "role:admin", "a\xc2\x9b"};
+    char name[ACL_CALLER_BYTES];
+    for (size_t i = 0; i < sizeof good / sizeof good[0]; i++)
+        assert_true(acl_user_is_valid(troupe_bytes_of(good[i])));
+    for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)
+        assert_false(acl_user_is_valid(troupe_bytes_of(bad[i])));
+    memset(name, 'a', sizeof name);
+    assert_true(acl_user_is_valid(troupe_bytes(name, sizeof name - 1)));
+    assert_false(acl_user_is_valid(troupe_bytes(name, sizeof name)));
+}
+
+static void a_chosen_name_brings_no_power(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *name;
+        enum acl_way way;
+        const char *claimed, *roles;
+    } cases[] = {
+        {"olga", ACL_HIMSELF, "", "write, operate, user"},
+        {"olga", ACL_SIGNED, "", "user"},
+        {"olga", ACL_IMPERSONATED, "", "user"},
+        {"shop", ACL_SIGNED, "", "user"},
+        {"shop", ACL_IMPERSONATED, "", "user"},
+        {"jan", ACL_SIGNED, "", "user"},
+        {"pat", ACL_IMPERSONATED, "", "user"},
+        {"bob", ACL_SIGNED, "", "user"},
+        {"bob", ACL_IMPERSONATED, "", "write, user"},
+        {"auth0|1", ACL_SIGNED, "", "user, seller"},
+        {"ann@example.org", ACL_IMPERSONATED, "", "user, seller"},
+        {"f:1:sue", ACL_SIGNED, "", "operate, user"},
+        {"f:1:sue", ACL_IMPERSONATED, "", "user"},
+        {"x", ACL_SIGNED, "operate observe impersonate nothing", "user"},
+        {"x", ACL_SIGNED, "read seller", "read, user, seller"},
+        {"x", ACL_SIGNED, "janitor", "user, janitor"},
+        {"x", ACL_SIGNED, "/it/sre", "observe, user"},
+        {"x", ACL_IMPERSONATED, "seller", "user"},
+        {"sre", ACL_SIGNED, "", "user"},
+    };
+    struct acl *acl = open_acl("allow user user ${sub} *\nallow seller venue *\n"
+                               "allow janitor user $purge\nallow peek $n* log\n"
+                               "bind user *\nbind write olga bob\nbind operate olga jwt:f:1:sue\n"
+                               "bind impersonate shop\nbind janitor jan\nbind peek pat\n"
+                               "bind seller auth0|1 *@example.org\nbind observe role:/it/*\n"
+                               "token " HASH " bob\n");
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        char text[100];
+        struct acl_standing has =
+            acl_standing(acl, cases[i].name, cases[i].way, troupe_bytes_of(cases[i].claimed));
+        acl_roles_text(acl, has.roles, text, sizeof text);
+        if (strcmp(text, cases[i].roles) != 0)
+            fail_msg("case %zu, %s: %s", i, cases[i].name, text);
+    }
+    assert_true(acl_may_impersonate(acl, acl_roles(acl, "shop")));
+    assert_false(acl_may_impersonate(acl, acl_roles(acl, "olga")));
+    acl_close(acl);
+}
+
+static void expect_doubt(const struct acl *acl, const char *words)
+{
+    char text[ACL_ERRMSG_BYTES] = "";
+    size_t next = 0;
+    assert_int_equal(acl_doubt(acl, NULL, 0, &next, text), words != NULL);
+    assert_true(words == NULL || strstr(text, words) != NULL);
+}
+
+static void earlier_files_mean_what_they_meant(void **state)
+{
+    (void)state;
+    char text[2048] = "allow impersonate venue *\nbind impersonate bob\n";
+    for (int i = 1; i < ACL_ROLES_MAX - 5; i++)
+        snprintf(text + strlen(text), sizeof text - strlen(text), "allow role%d venue *\n", i);
+    struct acl *acl = open_acl(text);
+    const struct acl_call call = {troupe_bytes_of("venue"), troupe_bytes_of("1"),
+                                  troupe_bytes_of("book")};
+    assert_int_equal(acl_decide(acl, "bob", acl_roles(acl, "bob"), &call), ACL_ALLOWED);
+    assert_false(acl_may_impersonate(acl, UINT64_MAX));
+    expect_doubt(acl, "line 2: this allows no calls in a user's name");
+    acl_close(acl);
+}
+
+static void doubts_know_of_claims_and_impersonation(void **state)
+{
+    (void)state;
+    struct acl *acl = open_acl("bind impersonate shop\ndeny banned * *\n");
+    expect_doubt(acl, "nobody has the role");
+    acl_expect_claims(acl);
+    expect_doubt(acl, NULL);
+    acl_close(acl);
+    acl = open_acl("bind impersonate @anybody\n");
+    expect_doubt(acl, "calls in any user's name are allowed to '@anybody'");
+    acl_close(acl);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(names_of_login_services_are_taken_and_no_others),
+        cmocka_unit_test(a_chosen_name_brings_no_power),
+        cmocka_unit_test(earlier_files_mean_what_they_meant),
+        cmocka_unit_test(doubts_know_of_claims_and_impersonation),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,256 @@
+/* The guard at the door: who is who on one connection, request after request. */
+#include "node/shell/auth/auth.h"
+
+#include <openssl/sha.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* last: cmocka wants the ones above */
+#include <cmocka.h>
+
+#define TOKEN "troupe_0123456789abcdef0123456789abcde"
+
+enum { LONG = RPC_TOKEN_BYTES_MAX + 1, TEXT_BYTES = 1024 };
+
+static const struct troupe_method methods[] = {{.name = "book"},
+                                               {.name = "seats", .flags = TROUPE_METHOD_READ}};
+static const struct troupe_kind venue = {.name = "venue", .methods = methods, .methods_n = 2};
+static const struct kinds kinds = {.all = {&venue}, .n = 1};
+
+static char path[32];
+static char long_token[LONG + 1];
+static struct guard *guard;
+static struct guard_session *session;
+
+/* A line for the token. */
+static size_t put_token(char *text, const char *token, const char *owner)
+{
+    uint8_t hash[ACL_TOKEN_HASH_BYTES];
+    size_t len = (size_t)sprintf(text, "token ");
+    SHA256((const uint8_t *)token, strlen(token), hash);
+    for (size_t i = 0; i < sizeof hash; i++)
+        len += (size_t)sprintf(text + len, "%02x", hash[i]);
+    return len + (size_t)sprintf(text + len, " %s\n", owner);
+}
+
+static void write_text(const char *text)
+{
+    FILE *f = fopen(path, "w");
+    assert_non_null(f);
+    assert_true(fputs(text, f) >= 0);
+    assert_int_equal(fclose(f), 0);
+}
+
+static void write_rules(const char *rules)
+{
+    char text[TEXT_BYTES];
+    size_t len = put_token(text, TOKEN "1", "alice");
+    len += put_token(text + len, TOKEN "2", "bob");
+    len += put_token(text + len, long_token, "alice");
+    assert_true(strlen(rules) < sizeof text - len);
+    strcpy(text + len, rules);
+    write_text(text);
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    char errmsg[GUARD_ERRMSG_BYTES] = "";
+    strcpy(path, "/tmp/troupe-guard-XXXXXX");
+    close(mkstemp(path));
+    memset(long_token, 'x', LONG);
+    write_rules("bind write alice\nbind read bob\nbind view @anybody\n");
+    if (guard_open(&guard, path, NULL, &kinds, errmsg) != 0)
+        fail_msg("%s", errmsg);
+    session = NULL;
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    guard_session_close(guard, session);
+    guard_close(guard);
+    return unlink(path);
+}
+
+/* ---- requests on that connection ---- */
+
+struct ask {
+    const char *name; /* the connection's */
+    const char *token, *caller;
+    bool from_peer;
+    struct rpc_call call;
+};
+
+static enum troupe_status look(const struct ask *ask)
+{
+    struct arena arena;
+    struct rpc_call call = ask->call;
+    struct rpc_request rpc = {.calls = &call,
+                              .calls_n = 1,
+                              .token = troupe_bytes_of(ask->token),
+                              .caller = troupe_bytes_of(ask->caller)};
+    struct runtime_request request;
+    arena_init(&arena, 0, 0);
+    assert_int_equal(runtime_request_init(&request, &arena, &rpc), 0);
+    request.from_peer = ask->from_peer;
+    guard_look(guard, &session, ask->name, &request, &rpc);
+    guard_look_at_topics(session, &request, &rpc);
+    enum troupe_status status = request.reply.results[0].status;
+    arena_close(&arena);
+    return status;
+}
+
+static struct rpc_call call_of(const char *kind, const char *method)
+{
+    return (struct rpc_call){.kind = troupe_bytes_of(kind),
+                             .id = troupe_bytes_of("1"),
+                             .method = troupe_bytes_of(method)};
+}
+
+static enum troupe_status with_token(const char *token, const char *method)
+{
+    return look(
+        &(struct ask){.name = ACL_ANYBODY, .token = token, .call = call_of("venue", method)});
+}
+
+static enum troupe_status forwarded(const char *caller, const char *method)
+{
+    return look(&(struct ask){
+        .name = "node:n2", .caller = caller, .from_peer = true, .call = call_of("venue", method)});
+}
+
+/* ---- tests ---- */
+
+static void each_request_has_its_token(void **state)
+{
+    (void)state;
+    assert_int_equal(with_token(TOKEN "1", "book"), TROUPE_OK);
+    assert_int_equal(with_token(TOKEN "2", "book"), TROUPE_PERMISSION_DENIED);
+    assert_int_equal(with_token(TOKEN "2", "seats"), TROUPE_OK);
+    assert_int_equal(with_token(TOKEN "1", "book"), TROUPE_OK);
+    assert_int_equal(with_token(TOKEN "3", "book"), TROUPE_UNAUTHENTICATED);
+    assert_int_equal(with_token(TOKEN, "book"), TROUPE_UNAUTHENTICATED);
+    assert_int_equal(with_token(TOKEN "11", "book"), TROUPE_UNAUTHENTICATED);
+    assert_int_equal(with_token(long_token, "book"), TROUPE_UNAUTHENTICATED);
+}
+
+/* A token could help. */
+static void who_has_not_said_who_he_is(void **state)
+{
+    (void)state;
+    assert_int_equal(with_token(NULL, "$view"), TROUPE_OK);
+    assert_int_equal(with_token(NULL, "book"), TROUPE_UNAUTHENTICATED);
+    static const char *const names[] = {"eve", ACL_SECRET}; /* who have */
+    for (int i = 0; i < 2; i++) {
+        guard_session_close(guard, session); /* another connection */
+        session = NULL;
+        const struct ask ask = {.name = names[i], .call = call_of("venue", "book")};
+        assert_int_equal(look(&ask), TROUPE_PERMISSION_DENIED);
+    }
+}
+
+static void each_forwarded_request_has_its_caller(void **state)
+{
+    (void)state;
+    assert_int_equal(forwarded("alice", "book"), TROUPE_OK);
+    assert_int_equal(forwarded("bob", "book"), TROUPE_PERMISSION_DENIED);
+    assert_int_equal(forwarded("alice", "book"), TROUPE_OK);
+    assert_int_equal(forwarded(NULL, "book"), TROUPE_OK); /* an entity */
+    assert_int_equal(forwarded("bob", "$later"), TROUPE_OK);
+    assert_int_equal(with_token(TOKEN "2", "$later"), TROUPE_PERMISSION_DENIED);
+}
+
+static void new_rules_are_for_open_connections(void **state)
+{
+    (void)state;
+    bool changed;
+    char errmsg[GUARD_ERRMSG_BYTES];
+    assert_int_equal(with_token(TOKEN "1", "book"), TROUPE_OK);
+    write_rules("bind read alice\n");
+    assert_int_equal(guard_reload(guard, &changed, errmsg), 0);
+    assert_true(changed);
+    assert_int_equal(with_token(TOKEN "1", "book"), TROUPE_PERMISSION_DENIED);
+    assert_int_equal(guard_reload(guard, &changed, errmsg), 0);
+    assert_false(changed);
+    write_rules("bynd write alice\n");
+    for (int i = 0; i < 2; i++) { /* it is told of as long as it is so */
+        assert_true(guard_reload(guard, &changed, errmsg) != 0);
+        assert_non_null(strstr(errmsg, "'bynd' is none of"));
+        assert_int_equal(with_token(TOKEN "1", "seats"), TROUPE_OK);
+    }
+}
+
+/* Some programs empty a file before they write it, and a full disk leaves it so. */
+static void an_empty_file_locks_nobody_out(void **state)
+{
+    (void)state;
+    bool changed;
+    char errmsg[GUARD_ERRMSG_BYTES];
+    static const char *const texts[] = {"", "\xEF\xBB\xBF# later\r\n"};
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        write_text(texts[i]);
+        assert_int_equal(guard_reload(guard, &changed, errmsg), TROUPE_EINVAL);
+        assert_non_null(strstr(errmsg, "there is no rule in it; if nobody is to do anything"));
+        assert_int_equal(with_token(TOKEN "1", "book"), TROUPE_OK);
+    }
+    write_text("deny * * *\n"); /* as the message says */
+    assert_int_equal(guard_reload(guard, &changed, errmsg), 0);
+    assert_true(with_token(TOKEN "1", "book") != TROUPE_OK);
+}
+
+static void doubts_are_told(void **state)
+{
+    (void)state;
+    bool changed;
+    char errmsg[GUARD_ERRMSG_BYTES];
+    assert_string_equal(guard_doubts(guard), "");
+    write_rules("bind write alice bob\rdeny * venus *\rdeny * venue vip\r");
+    assert_int_equal(guard_reload(guard, &changed, errmsg), 0);
+    assert_non_null(strstr(guard_doubts(guard), "no kind 'venus'; did you mean 'venue'?; line "));
+    assert_non_null(strstr(guard_doubts(guard), "deny * venue vip *"));
+    write_rules("bind operate alice bob\ndeny * $node evict\ndeny * $node drian\n");
+    assert_int_equal(guard_reload(guard, &changed, errmsg), 0);
+    assert_string_equal(guard_doubts(guard),
+                        "line 6: there is no method 'drian'; did you mean 'drain'?");
+}
+
+/* Also if the connection has brought requests since. */
+static void a_token_that_has_gone_is_remembered(void **state)
+{
+    (void)state;
+    bool changed;
+    char errmsg[GUARD_ERRMSG_BYTES];
+    assert_true(guard_knows(guard, session)); /* nobody yet */
+    assert_int_equal(with_token(TOKEN "1", "book"), TROUPE_OK);
+    assert_true(guard_knows(guard, session));
+    FILE *f = fopen(path, "w");
+    assert_non_null(f);
+    assert_true(fputs("bind view @anybody\n", f) >= 0);
+    assert_int_equal(fclose(f), 0);
+    assert_int_equal(guard_reload(guard, &changed, errmsg), 0);
+    assert_false(guard_knows(guard, session));
+    assert_int_equal(with_token(TOKEN "1", "book"), TROUPE_UNAUTHENTICATED);
+    assert_int_equal(with_token(NULL, "$view"), TROUPE_OK);
+    assert_false(guard_knows(guard, session));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(each_request_has_its_token, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(who_has_not_said_who_he_is, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(each_forwarded_request_has_its_caller, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(new_rules_are_for_open_connections, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(an_empty_file_locks_nobody_out, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(doubts_are_told, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_token_that_has_gone_is_remembered, set_up, tear_down),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

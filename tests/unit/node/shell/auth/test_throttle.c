@@ -1,0 +1,173 @@
+/* Who waits after how many refusals, on times that the test makes up; and that on a real listener
+ * nobody else does. */
+#include "node/shell/auth/throttle.h"
+
+#include <nng/supplemental/util/platform.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "node/shell/auth/auth.h"
+#include "tests/integration/fixtures/sp.h"
+#include "tests/integration/fixtures/tls_pipe.h"
+#include "tests/unit/node/shell/shell_fixture.h"
+#include "tls_fixture.h"
+
+/* last: cmocka wants the ones above */
+#include <cmocka.h>
+
+enum { NOW_MS = 1000000, MANY = 100000, FAILURES = 60, ROUNDS = 5 };
+
+_Static_assert(FAILURES *ROUNDS > THROTTLE_BURST + THROTTLE_WAIT_MS_MAX * THROTTLE_PER_S / 1000,
+               "all patience is lost");
+
+static struct throttle table;
+static struct shell_fixture node;
+
+static void host_of(uint32_t n, uint8_t host[PLACES_HOST_BYTES])
+{
+    memset(host, 0, PLACES_HOST_BYTES);
+    host[10] = host[11] = 0xFF;
+    host[12] = 10;
+    memcpy(host + 13, &n, 3);
+}
+
+static void who_is_refused_again_and_again_waits(void **state)
+{
+    (void)state;
+    uint8_t bad[PLACES_HOST_BYTES], good[PLACES_HOST_BYTES];
+    memset(&table, 0, sizeof table);
+    host_of(1, bad);
+    host_of(2, good);
+    assert_int_equal(throttle_spend(&table, bad, THROTTLE_BURST, NOW_MS), 0);
+    assert_int_equal(throttle_spend(&table, bad, 1, NOW_MS), 1000 / THROTTLE_PER_S);
+    assert_int_equal(throttle_spend(&table, bad, MANY, NOW_MS), THROTTLE_WAIT_MS_MAX);
+    assert_int_equal(throttle_wait(&table, bad, NOW_MS), THROTTLE_WAIT_MS_MAX);
+    assert_int_equal(throttle_wait(&table, good, NOW_MS), 0);
+    assert_int_equal(throttle_wait(&table, bad, NOW_MS + THROTTLE_WAIT_MS_MAX), 0);
+    assert_int_equal(throttle_spend(&table, bad, 1, NOW_MS + 60000), 0); /* all is forgotten */
+    /* But who was good for long may not be worse than others then. */
+    assert_int_equal(throttle_spend(&table, bad, THROTTLE_BURST + 1, NOW_MS + 120000),
+                     1000 / THROTTLE_PER_S);
+}
+
+static void crowds_do_not_hide_the_worst(void **state)
+{
+    (void)state;
+    uint8_t bad[PLACES_HOST_BYTES], other[PLACES_HOST_BYTES];
+    memset(&table, 0, sizeof table);
+    host_of(0, bad);
+    throttle_spend(&table, bad, MANY, NOW_MS);
+    for (uint32_t i = 1; i < MANY; i++) {
+        host_of(i, other);
+        assert_int_equal(throttle_spend(&table, other, 1, NOW_MS), 0);
+    }
+    assert_int_equal(throttle_wait(&table, bad, NOW_MS), THROTTLE_WAIT_MS_MAX);
+}
+
+/* ---- on a listener ---- */
+
+static uint64_t ask(int fd, uint32_t id, const char *method, char text[256])
+{
+    struct shell_frame frame;
+    shell_send(fd, id, method, "x", 1);
+    assert_true(shell_recv(fd, &frame));
+    const struct rpc_result *r = &frame.reply.results[0];
+    snprintf(text, 256, "%.*s", (int)r->message.len, (const char *)r->message.data);
+    uint64_t status = r->status;
+    shell_frame_free(&frame);
+    return status;
+}
+
+static int greet(int fd)
+{
+    uint8_t hello[SP_BYTES];
+    sp_put_hello(fd, SP_REQ);
+    sp_read(fd, hello, sizeof hello);
+    return fd;
+}
+
+/* Both come from one address, as from behind a NAT. The good one has all his answers while the bad
+ * one still waits for the next. */
+static void one_bad_client_harms_no_other(void **state)
+{
+    (void)state;
+    static const struct kinds none = {.n = 0};
+    static uint8_t replies[64 << 10];
+    struct guard *guard;
+    char path[] = "/tmp/troupe-patience-XXXXXX", errmsg[GUARD_ERRMSG_BYTES], text[256] = "";
+    static const char rules[] = "allow some blob echo\nbind some @anybody\n";
+    int file = mkstemp(path), bad, good;
+    assert_int_equal(write(file, rules, sizeof rules - 1), sizeof rules - 1);
+    close(file);
+    assert_int_equal(guard_open(&guard, path, NULL, &none, errmsg), 0);
+    shell_start(&node, (struct rpc_options){.guard = guard});
+    bad = shell_dial(&node);
+    good = shell_dial(&node);
+    uint32_t n = 0;
+    while (strstr(text, "refused too often") == NULL && n < MANY)
+        assert_int_equal(ask(bad, ++n, "make", text), TROUPE_UNAUTHENTICATED);
+    assert_in_range(n, THROTTLE_BURST, MANY - 1);
+    for (uint32_t i = 0; i < THROTTLE_BURST; i++) /* at once: a long rest for what follows */
+        shell_send(bad, ++n, "make", "x", 1);
+    for (uint32_t i = 1; i <= THROTTLE_BURST; i++)
+        assert_int_equal(ask(good, i, "echo", text), TROUPE_OK);
+    assert_true(recv(bad, replies, sizeof replies, MSG_PEEK | MSG_DONTWAIT) <
+                (ssize_t)(THROTTLE_BURST * strlen("refused too often")));
+    close(bad);
+    close(good);
+    shell_stop(&node);
+    guard_close(guard);
+    unlink(path);
+}
+
+/* Who is open already notices nothing, and who comes later gets in, after a while. */
+static void failed_proofs_keep_nobody_out(void **state)
+{
+    (void)state;
+    char text[256];
+    int bad[FAILURES];
+    tls_fixture_open();
+    tls_make("ca", "n1", "troupe://one/node/n1", -60, 3600);
+    struct tls_options options = tls_options_of("ca", "n1");
+    struct tls_context *tls = tls_context_of(&options);
+    shell_start(&node, (struct rpc_options){.tls = tls});
+    int open = greet(tls_pipe_open(tls, shell_connect(&node), TLS_PORT_CLIENTS, false));
+    for (int round = 0; round < ROUNDS; round++) {
+        for (int i = 0; i < FAILURES; i++) {
+            bad[i] = shell_connect(&node);
+            shell_write(bad[i], "nonsense", 8);
+        }
+        for (int i = 0; i < FAILURES; i++) {
+            assert_true(shell_hangs_up(bad[i]));
+            close(bad[i]);
+        }
+    }
+    nng_time from_ms = nng_clock();
+    int late = tls_pipe_open(tls, shell_connect(&node), TLS_PORT_CLIENTS, false);
+    assert_int_equal(ask(open, 1, "echo", text), TROUPE_OK);
+    assert_int_equal(ask(greet(late), 1, "echo", text), TROUPE_OK);
+    assert_true(nng_clock() - from_ms >= THROTTLE_WAIT_MS_MAX / 2);
+    close(open);
+    close(late);
+    tls_pipe_join();
+    shell_stop(&node);
+    tls_context_close(tls);
+    tls_fixture_close();
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(who_is_refused_again_and_again_waits),
+        cmocka_unit_test(crowds_do_not_hide_the_worst),
+        cmocka_unit_test(one_bad_client_harms_no_other),
+        cmocka_unit_test(failed_proofs_keep_nobody_out),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,3 @@
+foreach(name test_core test_json_calls)
+  troupe_test(${name} LABELS unit SOURCES ${name}.c LIBS shell_fixture)
+endforeach()

@@ -1,0 +1,6 @@
+foreach(name test_death test_source_line)
+  troupe_test(${name} LABELS unit SOURCES ${name}.c LIBS shell_libraries)
+endforeach()
+add_dependencies(test_source_line mistake)
+target_compile_definitions(test_source_line PRIVATE PLUGIN="$<TARGET_FILE:mistake>")
+troupe_test(test_guardian_notes LABELS unit SOURCES test_guardian_notes.c LIBS shell_libraries test_proc)

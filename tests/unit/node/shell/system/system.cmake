@@ -1,0 +1,5 @@
+foreach(name test_notify test_proof)
+  troupe_test(${name} LABELS unit SOURCES ${name}.c LIBS shell_libraries)
+endforeach()
+target_link_options(test_proof PRIVATE LINKER:--wrap=stat,--wrap=fopen)
+troupe_test(test_regions LABELS unit SOURCES test_regions.c LIBS shell_libraries test_proc)

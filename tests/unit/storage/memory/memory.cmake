@@ -1,0 +1,3 @@
+foreach(name test_store_memory test_store_memory_tables)
+  troupe_test(${name} LABELS unit SOURCES ${name}.c LIBS store_contract)
+endforeach()

@@ -1,5 +1,0 @@
-foreach(tool common cli map bench chaos manual)
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${tool}/CMakeLists.txt)
-    add_subdirectory(${tool})
-  endif()
-endforeach()

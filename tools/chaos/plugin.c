@@ -1,5 +1,0 @@
-/* The kinds that the clients of troupe-chaos call, for nodes: --kinds chaos.so. */
-#include "tools/chaos/desk.h"
-#include "tools/chaos/ledger.h"
-
-TROUPE_PLUGIN("chaos", "1", &ledger_kind, &desk_kind)

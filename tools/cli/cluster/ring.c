@@ -1,0 +1,54 @@
+/* troupe ring: who owns the partitions, and who should. */
+#include "tools/cli/cluster/ring_layout.h"
+#include "tools/cli/cluster/watch.h"
+
+enum { DEFAULT_TIMEOUT_MS = 5000, WATCH_MS = 1000, STORE_MS = 1000 };
+
+static const char about[] =
+    "Shows how many partitions every node owns now (OWNED) and as the ring proposes (RING), how\n"
+    "many it has to give and to get for that, and for how many it is proposed as the backup "
+    "(BACKUPS)\n"
+    "and counts as such (PAIRED, once there are calls at level replica).";
+
+static const char epilogue[] = "Exit codes: 0 OK, and when Ctrl-C ends --watch; 1 the answer was "
+                               "an error, or the node is too\n"
+                               "old; 2 wrong usage; 3 no answer. `troupe status` judges.";
+
+struct ring_options {
+    bool partitions;
+};
+
+static int look(struct watch *watch, struct troupe_client *client, FILE *out, FILE *errors)
+{
+    const struct ring_options *o = watch->data;
+    struct view view, store = {0};
+    int rc = watch_ask(watch, client, VIEW_STATUS | VIEW_MEMBERS | VIEW_RING, &view, out, errors);
+    if (rc == EXIT_OK) /* the ring is shown without, if the store does not tell */
+        view_ask(client, VIEW_OWNERS, STORE_MS, &store);
+    if (rc == EXIT_OK && watch->common.json)
+        view_print_json(
+            out, ring_json(view.status, view.members, view.ring, store.owners, o->partitions));
+    else if (rc == EXIT_OK)
+        ring_layout(out, view.status, view.members, view.ring, store.owners, o->partitions);
+    view_close(&store);
+    view_close(&view);
+    return rc;
+}
+
+int command_ring(int argc, char **argv)
+{
+    struct ring_options own = {0};
+    struct watch watch = {
+        .usage = {.command = "ring", .about = about, .epilogue = epilogue},
+        .common.timeout_ms = DEFAULT_TIMEOUT_MS,
+        .look = look,
+        .data = &own,
+    };
+    const struct option options[] = {
+        FLAG_OPTION("partitions", &own.partitions,
+                    "list every partition: owner, epoch, ring, backup"),
+        OPTION_WATCH(&watch, WATCH_MS, "1 s"),
+        {0},
+    };
+    return watch_run(&watch, options, argc, argv);
+}

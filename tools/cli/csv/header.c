@@ -1,0 +1,302 @@
+/* The header of a sheet. Of the first lines, read with each separator, it is the one that names the
+ * most fields. */
+#include <stdarg.h>
+#include <stdlib.h>
+#include <strings.h>
+
+#include "common/base/text.h"
+#include "tools/cli/csv/sheet.h"
+
+enum { HEADER_LINES_MAX = 50, NO_COLUMN = CSV_CELLS_MAX };
+
+bool csv__complain(const struct csv_sheet *s, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    vfprintf(s->complaints, format, args);
+    va_end(args);
+    putc('\n', s->complaints);
+    return false;
+}
+
+static const char *id_name(const struct csv_sheet *s)
+{
+    return s->wishes->id != NULL ? s->wishes->id : "id";
+}
+
+/* ---- finding it ---- */
+
+static bool is_known(const struct csv_sheet *s, const char *name)
+{
+    struct csv_field field;
+    if (*name == '\0' || strlen(name) >= CSV_NAME_BYTES)
+        return false;
+    for (size_t i = 0; i < s->wishes->sets_n; i++) {
+        const char *equals = strchr(s->wishes->sets[i], '=');
+        if (equals != NULL && csv_names_match(name, equals + 1))
+            return true;
+    }
+    for (size_t i = 0; i < s->wishes->skips_n; i++)
+        if (csv_names_match(name, s->wishes->skips[i]))
+            return true;
+    return csv_names_match(name, id_name(s)) || csv_field_find(s->schema, name, &field) > 0;
+}
+
+/* Returns how much the record looks like a header: by the names that are known, or else by having
+ * several cells. 0: it is empty. */
+static size_t score(struct csv_sheet *s)
+{
+    size_t known = 0, filled = 0;
+    for (size_t i = 0; i < s->record.n; i++) {
+        const char *name = text_trim(s->record.cells[i].text);
+        known += is_known(s, name);
+        filled += *name != '\0';
+    }
+    return known > 0 ? 2 + known : filled > 2 ? 2 : filled;
+}
+
+static void step_over_line(struct csv *at)
+{
+    while (at->at < at->end && *at->at != '\n' && *at->at != '\r')
+        at->at++;
+    at->at = csv_behind_line(at->at, at->end);
+    at->line++;
+}
+
+/* Steps over Excel's line sep=; and returns its separator; 0: there is no such line. */
+static char take_separator(struct csv *at)
+{
+    size_t left = (size_t)(at->end - at->at), quoted = left > 0 && *at->at == '"';
+    if (left < 5 + quoted || strncasecmp(at->at + quoted, "sep=", 4) != 0)
+        return 0;
+    char separator = at->at[quoted + 4];
+    if (strchr("\"\r\n", separator) != NULL || (separator & 0x80) != 0)
+        return 0;
+    step_over_line(at);
+    return separator;
+}
+
+/* Returns where the header begins; its separator is 0 if all lines are empty. */
+static struct csv find(struct csv_sheet *s, struct csv from)
+{
+    const char said[2] = {take_separator(&from), '\0'};
+    struct csv found = {0};
+    size_t best = 0;
+    for (const char *separator = *said != '\0' ? said : CSV_SEPARATORS; *separator != '\0';
+         separator++) {
+        struct csv at = from;
+        at.separator = *separator;
+        for (size_t seen = 0; seen < HEADER_LINES_MAX && at.at < at.end;) {
+            const struct csv here = at;
+            arena_reset(&s->arena);
+            size_t points = 1;
+            if (csv_next(&at, &s->arena, &s->record)) {
+                points = score(s);
+            } else { /* a title may have quotes of any sort */
+                at = here;
+                step_over_line(&at);
+            }
+            if (points > best) {
+                best = points;
+                found = here;
+                s->has_title = seen > 0;
+            }
+            seen += points > 0;
+        }
+    }
+    return found;
+}
+
+static bool take_names(struct csv_sheet *s)
+{
+    const struct csv_record *r = &s->record;
+    if (!csv_next(&s->rows, &s->lasting, &s->record))
+        return csv__complain(s, "line %llu, column %zu: %s", (unsigned long long)r->line, r->n + 1,
+                             r->broken);
+    s->header = r->raw;
+    s->header_first_bytes = r->first_bytes;
+    s->header_line = r->line;
+    s->columns_n = r->n;
+    s->columns = arena_calloc(&s->lasting, r->n, sizeof *s->columns);
+    s->feeds = arena_calloc(&s->lasting, r->n + s->wishes->sets_n, sizeof *s->feeds);
+    if (s->columns == NULL || s->feeds == NULL)
+        return csv__complain(s, "out of memory");
+    size_t padded = 0;
+    for (size_t i = 0; i < r->n; i++) {
+        padded += i > 0 && !r->cells[i].quoted && r->cells[i].text[0] == ' ';
+        s->columns[i].name = text_trim(r->cells[i].text);
+        if (*s->columns[i].name != '\0')
+            s->named_n = i + 1;
+    }
+    s->padded = padded > 0 && padded + 1 >= s->named_n;
+    s->has_errors = r->n > 1 && strcmp(s->columns[0].name, CSV_ERROR_COLUMN) == 0;
+    s->columns[0].skipped = s->has_errors;
+    return true;
+}
+
+/* ---- columns and fields ---- */
+
+/* Returns how many columns have that name, and in *column the last. One that is spelled just so
+ * comes before those that are alike. */
+static size_t count_named(const struct csv_sheet *s, const char *name, size_t *column)
+{
+    size_t n = 0;
+    for (int exact = 1; exact >= 0 && n == 0; exact--)
+        for (size_t i = 0; i < s->columns_n; i++) {
+            const char *has = s->columns[i].name;
+            if (!s->columns[i].skipped &&
+                (exact ? strcmp(has, name) == 0 : *has != '\0' && csv_names_match(has, name))) {
+                *column = i;
+                n++;
+            }
+        }
+    return n;
+}
+
+/* Returns the column that an option means, or NO_COLUMN after complaining. */
+static size_t column_named(const struct csv_sheet *s, const char *name, const char *advice)
+{
+    char *end;
+    size_t column = NO_COLUMN, n = count_named(s, name, &column);
+    size_t number = strtoul(name, &end, 10);
+    if (n == 1)
+        return column;
+    if (n == 0 && *end == '\0' && number >= 1 && number + s->has_errors <= s->columns_n)
+        return number - 1 + s->has_errors;
+    if (n > 1)
+        csv__complain(s, "%zu columns are named \"%s\": name one by its number (%s)", n, name,
+                      advice);
+    else
+        csv__complain(s, "no column is named \"%s\" (%s); the header is line %llu: %.*s", name,
+                      advice, (unsigned long long)s->header_line,
+                      (int)(s->header.len > 300 ? 300 : s->header.len), s->header.data);
+    return NO_COLUMN;
+}
+
+static void feed(struct csv_sheet *s, const struct csv_field *field, size_t column)
+{
+    struct csv_column *c = &s->columns[column];
+    enum csv_type type = field->shape.type;
+    s->feeds[s->feeds_n++] = (struct csv_feed){.field = *field, .column = column};
+    c->used = true;
+    c->has_numbers |= type == CSV_INTEGER || type == CSV_REAL || type == CSV_MS;
+    c->has_dates |= type == CSV_MOMENT || type == CSV_DATE || type == CSV_MS;
+}
+
+static bool take_set(struct csv_sheet *s, const char *set)
+{
+    char name[CSV_NAME_BYTES], near[CSV_NAME_BYTES];
+    struct csv_field field;
+    const char *equals = strchr(set, '=');
+    if (equals == NULL)
+        return csv__complain(s, "--set %s: say FIELD=COLUMN, as in --set place.name=title", set);
+    snprintf(name, sizeof name, "%.*s", (int)(equals - set), set);
+    size_t column = column_named(s, equals + 1, "--set FIELD=COLUMN");
+    if (csv_field_find(s->schema, name, &field) == 1) {
+        if (column != NO_COLUMN)
+            feed(s, &field, column);
+        return column != NO_COLUMN;
+    }
+    if (column != NO_COLUMN)
+        s->columns[column].used = true;
+    if (csv_names_match(name, "id"))
+        return csv__complain(s, "--set %s: for the id, say --id %s", set, equals + 1);
+    if (csv_field_nearest(s->schema, name, &field))
+        return csv__complain(s, "--set %s: the state has no field %s; did you mean %s?", set, name,
+                             csv_field_name(&field, near));
+    return csv__complain(s, "--set %s: the state has no field %s", set, name);
+}
+
+static bool take_skip(struct csv_sheet *s, const char *name)
+{
+    size_t column;
+    bool found = false;
+    for (; count_named(s, name, &column) > 0; found = true)
+        s->columns[column].skipped = true;
+    if (found)
+        return true;
+    column = column_named(s, name, "--skip COLUMN");
+    if (column != NO_COLUMN)
+        s->columns[column].skipped = true;
+    return column != NO_COLUMN;
+}
+
+/* Gives a column the field of its name, unless an option has dealt with it. */
+static bool take_column(struct csv_sheet *s, size_t i)
+{
+    char near[CSV_NAME_BYTES];
+    struct csv_field field;
+    struct csv_column *c = &s->columns[i];
+    if (c->used || c->skipped || *c->name == '\0')
+        return true;
+    size_t n = csv_field_find(s->schema, c->name, &field);
+    if (n == 1)
+        feed(s, &field, i);
+    c->skipped = n == 0 && s->wishes->skip_unknown;
+    if (n == 1 || i == s->id_column || c->skipped)
+        return true;
+    if (n > 1)
+        return csv__complain(s, "column %zu (%.80s) can mean %zu fields: say --set '%s=%.80s'",
+                             i + 1, c->name, n, csv_field_name(&field, near), c->name);
+    if (csv_field_nearest(s->schema, c->name, &field))
+        return csv__complain(s,
+                             "column %zu (%.80s) is no field; did you mean %s? Say --set "
+                             "'%s=%.80s', or --skip '%.80s'",
+                             i + 1, c->name, csv_field_name(&field, near), near, c->name, c->name);
+    return csv__complain(s,
+                         "column %zu (%.80s) is no field: say --set 'FIELD=%.80s', or --skip "
+                         "'%.80s'",
+                         i + 1, c->name, c->name, c->name);
+}
+
+/* Returns 0 also if one path is the beginning of the other. */
+static int compare_paths(const struct csv_field *a, const struct csv_field *b)
+{
+    int order = 0;
+    for (size_t i = 0; i < a->depth && i < b->depth && order == 0; i++)
+        order = strcmp(a->path[i], b->path[i]);
+    return order;
+}
+
+static int by_path(const void *left, const void *right)
+{
+    const struct csv_feed *a = left, *b = right;
+    int order = compare_paths(&a->field, &b->field);
+    return order != 0 ? order : (int)a->field.depth - (int)b->field.depth;
+}
+
+static bool sort_feeds(struct csv_sheet *s)
+{
+    char name[CSV_NAME_BYTES];
+    qsort(s->feeds, s->feeds_n, sizeof *s->feeds, by_path);
+    for (size_t i = 1; i < s->feeds_n; i++) {
+        const struct csv_feed *a = &s->feeds[i - 1], *b = &s->feeds[i];
+        if (compare_paths(&a->field, &b->field) == 0)
+            return csv__complain(s, "columns %zu (%.80s) and %zu (%.80s) both fill %s: --skip one",
+                                 a->column + 1, s->columns[a->column].name, b->column + 1,
+                                 s->columns[b->column].name, csv_field_name(&b->field, name));
+    }
+    return true;
+}
+
+bool csv__read_header(struct csv_sheet *s, struct troupe_bytes text)
+{
+    const char *begin = (const char *)text.data;
+    s->rows = find(s, (struct csv){.at = begin, .end = begin + text.len, .line = 1});
+    if (s->rows.separator == 0)
+        return csv__complain(s, "there is no header: no line has any text");
+    if (!take_names(s))
+        return false;
+    bool ok = true;
+    for (size_t i = 0; i < s->wishes->skips_n; i++)
+        ok = take_skip(s, s->wishes->skips[i]) && ok;
+    s->id_column = column_named(s, id_name(s), "--id COLUMN says which one has the ids");
+    for (size_t i = 0; i < s->wishes->sets_n; i++)
+        ok = take_set(s, s->wishes->sets[i]) && ok;
+    for (size_t i = 0; i < s->columns_n; i++)
+        ok = take_column(s, i) && ok;
+    if (s->id_column == NO_COLUMN)
+        return false;
+    s->columns[s->id_column].used = true;
+    return sort_feeds(s) && ok;
+}

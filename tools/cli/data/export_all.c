@@ -1,0 +1,213 @@
+/* See export_all.h. One walk over the whole store also finds kinds that no node has any more. */
+#include "tools/cli/data/export_all.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/base/name.h"
+#include "tools/cli/common/now.h"
+#include "tools/cli/common/output.h"
+#include "tools/cli/common/private_file.h"
+#include "tools/cli/common/progress.h"
+#include "tools/cli/data/export_lines.h"
+#include "tools/cli/data/fresh.h"
+#include "tools/cli/data/manifest.h"
+
+struct export
+{
+    struct inventory all;
+    struct manifest manifest;
+    struct progress progress;
+    bool fresh;
+    /* Of the states that are being fetched. */
+    struct manifest_kind *kind;
+    FILE *file;
+};
+
+static int fail(const char *path, const char *why)
+{
+    fprintf(stderr, "troupe export: %s: %s\n", path, why);
+    return EXIT_ANSWERED;
+}
+
+/* Makes the folder, or takes an empty one. Returns the exit code. */
+static int make_folder(const char *path)
+{
+    if (mkdir(path, 0700) == 0)
+        return EXIT_OK;
+    DIR *folder = errno == EEXIST ? opendir(path) : NULL;
+    if (folder == NULL)
+        return usage_error("export", "%s: %s", path, strerror(errno));
+    bool is_empty = true;
+    for (const struct dirent *e; is_empty && (e = readdir(folder)) != NULL;)
+        is_empty = strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0;
+    closedir(folder);
+    return is_empty
+               ? EXIT_OK
+               : usage_error("export", "%s is not empty: name a new folder, or remove it", path);
+}
+
+/* ---- states ---- */
+
+static bool put(void *data, const Troupe__Rpc__ExportedEntity *e)
+{
+    struct export *x = data;
+    export_put_line(x->file, x->kind->kind, e);
+    x->kind->entities++;
+    return !ferror(x->file);
+}
+
+static int write_kind(struct export *x, Troupe__Rpc__ListedEntity *const *listed, size_t n)
+{
+    char path[PATH_MAX];
+    const char *kind = listed[0]->kind, *why;
+    if (name_check_kind(troupe_bytes_of(kind), &why) != 0) /* becomes part of a path */
+        return view_refuse(TROUPE_INTERNAL, why, x->all.common->json);
+    x->kind = manifest_find(&x->manifest, kind);
+    int flags = O_WRONLY | O_APPEND | (x->kind == NULL ? O_EXCL : 0);
+    if (x->kind == NULL && (x->kind = manifest_add(&x->manifest, kind)) == NULL)
+        return fail(kind, strerror(ENOMEM));
+    int fd = private_file_open(manifest_path(&x->manifest, kind, path), flags);
+    x->file = fd < 0 ? NULL : fdopen(fd, "a");
+    if (x->file == NULL) {
+        int rc = fail(path, strerror(errno));
+        if (fd >= 0)
+            close(fd);
+        return rc;
+    }
+    int rc = export_fetch(&x->all, listed, n, x, put);
+    bool failed = ferror(x->file) != 0;
+    return fclose(x->file) != 0 || failed ? fail(path, strerror(errno)) : rc;
+}
+
+static int by_kind_and_id(const void *a, const void *b)
+{
+    const Troupe__Rpc__ListedEntity *x = *(Troupe__Rpc__ListedEntity *const *)a;
+    const Troupe__Rpc__ListedEntity *y = *(Troupe__Rpc__ListedEntity *const *)b;
+    int order = strcmp(x->kind, y->kind);
+    if (order == 0 && x->id.len == y->id.len)
+        return memcmp(x->id.data, y->id.data, x->id.len);
+    return order != 0 ? order : x->id.len < y->id.len ? -1 : 1;
+}
+
+static int write_page(struct export *x, Troupe__Rpc__List *page)
+{
+    Troupe__Rpc__ListedEntity **all = page->entities;
+    int rc = EXIT_OK;
+    if (page->n_entities > 0)
+        qsort(all, page->n_entities, sizeof(Troupe__Rpc__ListedEntity *), by_kind_and_id);
+    for (size_t from = 0, to = 0; rc == EXIT_OK && from < page->n_entities; from = to) {
+        while (to < page->n_entities && strcmp(all[to]->kind, all[from]->kind) == 0)
+            to++;
+        rc = write_kind(x, all + from, to - from);
+    }
+    return rc;
+}
+
+static int walk(struct export *x)
+{
+    int rc = EXIT_OK;
+    progress_init(&x->progress, !x->all.common->json, now_ms());
+    x->progress.what = "states";
+    while (rc == EXIT_OK && !x->all.ended) {
+        Troupe__Rpc__List *page = inventory_next(&x->all, &rc);
+        if (page == NULL)
+            break;
+        rc = write_page(x, page);
+        troupe__rpc__list__free_unpacked(page, NULL);
+        if (x->progress.on)
+            progress_show(&x->progress, now_ms(), manifest_entities(&x->manifest), 0, 0, 0);
+    }
+    progress_wipe(&x->progress);
+    return rc;
+}
+
+/* ---- the last word ---- */
+
+/* Returns what is said of messages between entities that are not executed yet. */
+static const char *say_messages(struct export *x, char *text, size_t size)
+{
+    char number[OUTPUT_NUMBER_BYTES];
+    struct view view;
+    uint64_t n = 0;
+    Troupe__Rpc__Planned *planned = (Troupe__Rpc__Planned *)(void *)view_call(
+        x->all.client, "planned", NULL, &troupe__rpc__planned__descriptor,
+        x->all.common->timeout_ms, &view);
+    if (planned == NULL)
+        return "messages that are not executed yet: see `troupe outbox`";
+    for (size_t i = 0; i < planned->n_entities; i++)
+        n += planned->entities[i]->messages;
+    snprintf(text, size, "messages that are not executed yet: %s%s now (`troupe outbox`)",
+             planned->more ? "more than " : "", output_number(n, number));
+    troupe__rpc__planned__free_unpacked(planned, NULL);
+    return text;
+}
+
+static void tell(struct export *x)
+{
+    const struct manifest *m = &x->manifest;
+    char number[OUTPUT_NUMBER_BYTES], messages[160];
+    const char *left_out[] = {
+        "entities that tables keep (`troupe map`): dump the tables, or `troupe take` them first",
+        "reminders: a kind plans them anew when it is told of an imported state",
+        say_messages(x, messages, sizeof messages),
+        "request ids: a call that is repeated in the other cluster is executed again",
+        "which entities were deleted or purged",
+        x->fresh ? NULL : "changes that were not saved yet: --fresh saves them first",
+    };
+    size_t left_n = sizeof left_out / sizeof left_out[0] - x->fresh;
+    uint64_t n = manifest_entities(m);
+    if (x->all.common->json) {
+        json_t *kinds = json_object(), *left = json_array();
+        for (size_t i = 0; i < m->kinds_n; i++)
+            json_object_set_new(kinds, m->kinds[i].kind,
+                                json_integer((json_int_t)m->kinds[i].entities));
+        for (size_t i = 0; i < left_n; i++)
+            json_array_append_new(left, json_string(left_out[i]));
+        view_print_json(stdout, json_pack("{s:I, s:o, s:o}", "entities", (json_int_t)n, "kinds",
+                                          kinds, "left_out", left));
+        return;
+    }
+    printf("%s has %s state%s\n", m->folder, output_number(n, number), output_s(n));
+    for (size_t i = 0; i < m->kinds_n; i++)
+        printf("  %11s  %s\n", output_number(m->kinds[i].entities, number), m->kinds[i].kind);
+    printf("Not in it:\n");
+    for (size_t i = 0; i < left_n; i++)
+        printf("  %s\n", left_out[i]);
+}
+
+static int by_name(const void *a, const void *b)
+{
+    return strcmp(((const struct manifest_kind *)a)->kind, ((const struct manifest_kind *)b)->kind);
+}
+
+int export_all(struct connection *connection, const char *folder, bool fresh)
+{
+    char why[CSV_WHY_BYTES];
+    struct view view;
+    struct export x = {
+        .all = {.client = connection->client, .common = connection->common, .kind = ""},
+        .manifest.folder = folder,
+        .fresh = fresh};
+    int rc = make_folder(folder);
+    if (rc != EXIT_OK)
+        return rc;
+    if (fresh && !fresh_save(x.all.client, x.all.common->timeout_ms, &view))
+        return view_show_error(&view, x.all.common->json, stdout, stderr);
+    rc = walk(&x);
+    if (x.manifest.kinds_n > 0)
+        qsort(x.manifest.kinds, x.manifest.kinds_n, sizeof *x.manifest.kinds, by_name);
+    if (rc == EXIT_OK && !manifest_write(&x.manifest, why))
+        rc = fail(folder, why);
+    if (rc == EXIT_OK)
+        tell(&x);
+    else if (x.manifest.kinds_n > 0)
+        fail(folder, "the export is not complete: remove the folder, and begin again");
+    manifest_close(&x.manifest);
+    return rc;
+}

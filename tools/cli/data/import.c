@@ -1,0 +1,446 @@
+/* troupe import [KIND] FILE: gives entities the states that a file has. Each line or row becomes a
+ * call of $import, which load/run.h sends as it does those of `troupe load`. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "common/base/name.h"
+#include "inventory.pb-c.h"
+#include "proto/pack.h"
+#include "tools/cli/cluster/view.h"
+#include "tools/cli/common/output.h"
+#include "tools/cli/data/import_errors.h"
+#include "tools/cli/data/import_folder.h"
+#include "tools/cli/data/import_input.h"
+#include "tools/cli/data/import_line.h"
+#include "tools/cli/data/import_seen.h"
+#include "tools/cli/data/import_shape.h"
+#include "tools/cli/load/run.h"
+
+enum { DEFAULT_BATCH = 1024, DEFAULT_IN_FLIGHT = 16, OUTCOMES_N = 3, CHUNK_BYTES = 64 << 10 };
+
+static const char about[] =
+    "Gives entities the states that FILE has (\"-\": standard input), and waits until they are "
+    "saved.\n"
+    "No method of the kind is called. FILE has lines of `troupe export`, which need no KIND, or "
+    "CSV:\n"
+    "a column `id`, and columns that are named as the fields of the state. Lists are JSON.\n"
+    "\n"
+    "  troupe import venues.jsonl\n"
+    "  troupe import DIR                 all that `troupe export --all DIR` has written\n"
+    "  troupe import venue venues.csv --id no --set place.name=title --skip notes --dry-run\n"
+    "  psql --csv -c 'SELECT id, name AS \"place.name\" FROM venue' | troupe import venue -\n"
+    "\n"
+    "An entity that has the same state already is left alone, and one that has another is refused, "
+    "so\n"
+    "an import can be repeated. What can be read in two ways, as 1,234 or 03/04/2026, is refused\n"
+    "unless other cells or an option tell how it is meant.";
+
+static const char epilogue[] =
+    "Exit codes: 0 every entity has its state; 1 some were refused; 2 wrong usage, or a file of "
+    "which\n"
+    "nothing can be imported; 3 no answer: nobody there, or not in time.";
+
+/* In the order of the bits CSV_POINT and CSV_DAY_FIRST, from 1. */
+static const char *const decimals[] = {"auto", "point", "comma", NULL};
+static const char *const date_orders[] = {"auto", "day-first", "month-first", NULL};
+
+struct import {
+    /* Options. */
+    struct load_run run;
+    const char *kind; /* NULL: the lines name theirs */
+    const char *path, *encoding, *zone;
+    bool replace, dry_run;
+    struct option_texts sets, skips;
+    int marks, orders;
+    struct csv_wishes wishes;
+    bool is_of_folder; /* the summary names the kind */
+
+    bool read_all, stopped;
+    struct import_input input;
+    struct csv_sheet *sheet; /* NULL: the input has lines of JSON */
+    struct arena arena;      /* of one call */
+    struct import_seen seen;
+    /* Under the report's lock. */
+    struct import_errors errors;
+    uint64_t outcomes[OUTCOMES_N];
+};
+
+/* ---- answers ---- */
+
+static void count_outcome(void *data, struct troupe_bytes reply)
+{
+    struct import *im = data;
+    Troupe__Rpc__Import *answer = troupe__rpc__import__unpack(NULL, reply.len, reply.data);
+    if (answer != NULL && (unsigned)answer->outcome < OUTCOMES_N)
+        im->outcomes[answer->outcome]++;
+    troupe__rpc__import__free_unpacked(answer, NULL);
+}
+
+static void keep_error(void *data, uint64_t line, const char *status, struct troupe_bytes message)
+{
+    import_errors_add(&((struct import *)data)->errors, line, status, message);
+}
+
+static void show_json(const struct import *im, const struct load_counts *c)
+{
+    view_print_json(
+        stdout, json_pack("{s:s*, s:I, s:I, s:I, s:I, s:I, s:b, s:f, s:o}", "kind",
+                          im->is_of_folder ? im->kind : NULL, "created",
+                          (json_int_t)im->outcomes[TROUPE__RPC__IMPORT__OUTCOME__CREATED], "same",
+                          (json_int_t)im->outcomes[TROUPE__RPC__IMPORT__OUTCOME__SAME], "replaced",
+                          (json_int_t)im->outcomes[TROUPE__RPC__IMPORT__OUTCOME__REPLACED],
+                          "refused", (json_int_t)(c->failed + c->malformed), "malformed",
+                          (json_int_t)c->malformed, "dry_run", im->dry_run, "seconds",
+                          im->run.seconds, "errors", load_report_statuses(c)));
+}
+
+static void show_text(const struct import *im, const struct load_counts *c)
+{
+    static const char *const words[OUTCOMES_N] = {"created", "the same", "replaced"};
+    char number[OUTPUT_NUMBER_BYTES];
+    uint64_t refused = c->failed + c->malformed, all = c->ok + refused;
+    if (im->is_of_folder)
+        fprintf(stderr, "%s: ", im->kind);
+    fprintf(stderr, "%s%s state%s: ", im->dry_run ? "A dry run, nothing is changed. " : "",
+            output_number(all, number), output_s(all));
+    for (int i = 0; i < (im->replace ? OUTCOMES_N : OUTCOMES_N - 1); i++)
+        fprintf(stderr, "%s %s, ", output_number(im->outcomes[i], number), words[i]);
+    fprintf(stderr, "%s refused, in %.2f s\n", output_number(refused, number), im->run.seconds);
+    load_report_show_statuses(c);
+    if (c->by_status[TROUPE_UNIMPLEMENTED] > 0)
+        fprintf(stderr, "Nodes of an older version cannot import: upgrade all of them first.\n");
+    if (refused > 0 && im->run.errors_path != NULL)
+        fprintf(stderr, "%s has what was refused, and why: mend it, and import it.\n",
+                im->run.errors_path);
+}
+
+/* ---- calls ---- */
+
+static int refuse(struct import *im, const char *why)
+{
+    load_report_malformed(&im->run.report, im->run.line, why);
+    return 0;
+}
+
+static int send_state(struct import *im, const struct import_state *state)
+{
+    char why[CSV_WHY_BYTES];
+    uint64_t first = import_seen_add(&im->seen, state->kind, state->id, im->run.line);
+    if (first != 0 && first != im->run.line) {
+        csv_refuse(why, "%.*s/%.*s is in line %" PRIu64 " already, and only that one counts",
+                   (int)state->kind.len, state->kind.data, (int)state->id.len, state->id.data,
+                   first);
+        return refuse(im, why);
+    }
+    Troupe__Rpc__ImportRequest request = TROUPE__RPC__IMPORT_REQUEST__INIT;
+    request.state_json = pack_text(state->json != NULL ? state->json : "");
+    request.saved = pack_binary(state->saved);
+    request.state_version_1 = state->version_1;
+    request.replace = im->replace;
+    request.dry_run = im->dry_run;
+    const struct load_line call = {.kind = state->kind,
+                                   .id = state->id,
+                                   .method = troupe_bytes_of("$import"),
+                                   .payload = pack_message(&im->arena, &request.base),
+                                   .ack = TROUPE_ACK_DURABLE};
+    if (first == 0 || call.payload.data == NULL)
+        return refuse(im, "out of memory");
+    return load_run_add(&im->run, &call);
+}
+
+static struct csv lines_of(const struct import *im)
+{
+    const char *text = (const char *)im->input.text.data;
+    return (struct csv){.at = text, .end = text + im->input.text.len, .line = 1};
+}
+
+/* Reads the next line or row. False: there is none. *why is "" if it has a state. */
+static bool read_next(struct import *im, struct csv *at, struct import_state *state,
+                      char why[CSV_WHY_BYTES])
+{
+    struct troupe_bytes line;
+    const char *id = "";
+    *why = '\0';
+    if (im->sheet == NULL) {
+        if (!import_line_next(at, &line, &im->run.line))
+            return false;
+        import_line_parse(line, im->kind, &im->arena, state, why);
+        return true;
+    }
+    if (!csv_sheet_next(im->sheet, at))
+        return false;
+    im->run.line = im->sheet->record.line;
+    *state = (struct import_state){.kind = troupe_bytes_of(im->kind)};
+    if (csv_sheet_state(im->sheet, &id, &state->json, why))
+        state->id = troupe_bytes_of(id);
+    return true;
+}
+
+static int send_all(struct import *im)
+{
+    char why[CSV_WHY_BYTES];
+    struct import_state state;
+    struct csv at = im->sheet != NULL ? im->sheet->rows : lines_of(im);
+    int rc = 0;
+    im->run.whole_bytes = im->input.text.len;
+    while (rc == 0 && !load_run_must_stop(&im->run) && read_next(im, &at, &state, why)) {
+        im->run.read_bytes = im->run.whole_bytes - (size_t)(at.end - at.at);
+        rc = *why != '\0' ? refuse(im, why) : send_state(im, &state);
+        arena_rewind(&im->arena);
+    }
+    uint64_t last = im->run.line;
+    im->read_all = rc == 0 && !read_next(im, &at, &state, why);
+    im->run.line = last;
+    return rc;
+}
+
+static int run(struct import *im)
+{
+    FILE *errors = im->run.report.errors;
+    im->run.report.listener =
+        (struct load_listener){.ok = count_outcome, .error = keep_error, .data = im};
+    int rc = load_run_begin(&im->run);
+    if (rc != 0)
+        return rc;
+    rc = load_run_end(&im->run, send_all(im));
+    if (errors != NULL && im->sheet != NULL)
+        import_errors_write_rows(&im->errors, im->sheet, im->input.marked, errors);
+    else if (errors != NULL)
+        import_errors_write_lines(&im->errors, lines_of(im), errors);
+    struct load_counts counts = load_report_counts(&im->run.report);
+    (im->run.common.json ? show_json : show_text)(im, &counts);
+    im->stopped = streams_have_stopped(&im->run.streams);
+    /* A signal that came while the last answers were awaited has cut nothing short. */
+    if (rc == 0 && im->read_all && counts.ok == counts.calls &&
+        counts.failed + counts.malformed == 0)
+        return EXIT_OK;
+    rc = load_run_exit_code(&im->run, rc);
+    if (im->errors.lost || (im->stopped && (!im->read_all || counts.failed > 0)))
+        fprintf(stderr, "Not all is imported, nor reported: import the whole file again.\n");
+    return rc;
+}
+
+/* ---- the file ---- */
+
+static int refuse_file(const struct import *im, const char *why)
+{
+    fprintf(stderr, "troupe import: %s: %s\n", im->path, why);
+    return EXIT_USAGE;
+}
+
+static int run_sheet(struct import *im)
+{
+    struct csv_sheet sheet;
+    json_t *schema = NULL;
+    if (im->kind == NULL)
+        return usage_error("import", "CSV does not tell its kind: say troupe import KIND FILE");
+    int rc = import_shape_ask(im->run.client, &im->run.common, im->kind, &schema);
+    if (rc != 0)
+        return rc;
+    if (!csv_sheet_open(&sheet, im->input.text, schema, &im->wishes, stderr)) {
+        rc = refuse_file(im, "nothing is imported");
+    } else {
+        if (sheet.has_title)
+            fprintf(stderr, "The header is line %" PRIu64 "; what stands above is passed over.\n",
+                    sheet.header_line);
+        im->sheet = &sheet;
+        rc = run(im);
+        im->sheet = NULL;
+    }
+    csv_sheet_close(&sheet);
+    json_decref(schema);
+    return rc;
+}
+
+static bool has_wishes(const struct import *im)
+{
+    const struct csv_wishes *w = &im->wishes;
+    return w->id != NULL || w->sets_n > 0 || w->skips_n > 0 || w->skip_unknown || w->null != NULL ||
+           w->marks != 0 || w->orders != 0 || im->zone != NULL;
+}
+
+/* The first line tells lines of JSON from CSV. */
+static int run_input(struct import *im)
+{
+    struct csv at = lines_of(im);
+    struct troupe_bytes first;
+    uint64_t number;
+    if (!import_line_next(&at, &first, &number))
+        return run(im);
+    if (first.data[0] == '[' && (first.len == 1 || strchr("{ ", first.data[1]) != NULL))
+        return refuse_file(im, "this is an array of JSON; `jq -c '.[]' FILE` makes lines of it");
+    if (first.data[0] == '{' && first.len == 1)
+        return refuse_file(im, "each object has to be on one line, as `jq -c . FILE` writes them");
+    if (first.data[0] != '{' && im->input.text.data[0] != '{')
+        return run_sheet(im);
+    if (has_wishes(im))
+        return refuse_file(im, "these are lines of JSON, and options for CSV do nothing to them");
+    return run(im);
+}
+
+static int run_file(struct import *im)
+{
+    char why[CSV_WHY_BYTES];
+    bool is_stdin = strcmp(im->path, "-") == 0;
+    int fd = is_stdin ? STDIN_FILENO : open(im->path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0 && errno == ENOENT && im->kind == NULL)
+        return refuse_file(im, "no such file; for standard input, say troupe import KIND -");
+    if (fd < 0)
+        return refuse_file(im, strerror(errno));
+    im->path = is_stdin ? "standard input" : im->path;
+    arena_init(&im->arena, CHUNK_BYTES, 0);
+    import_seen_init(&im->seen);
+    import_errors_init(&im->errors);
+    /* All of a pipe is read first: it may come from the file that --errors will empty. */
+    bool is_read = import_input_open(&im->input, fd, im->encoding, why);
+    int rc = is_read ? load_run_open(&im->run, fd) : refuse_file(im, why);
+    if (is_read)
+        rc = load_run_close(&im->run, rc == 0 ? run_input(im) : rc);
+    import_input_close(&im->input);
+    import_errors_close(&im->errors);
+    import_seen_close(&im->seen);
+    arena_close(&im->arena);
+    if (!is_stdin)
+        close(fd);
+    return rc;
+}
+
+/* ---- a folder ---- */
+
+/* Goes on after a kind of which some states were refused. */
+static int run_kinds(const struct import *options, const struct manifest *manifest)
+{
+    char path[PATH_MAX];
+    int worst = EXIT_OK;
+    if (manifest->kinds_n == 0)
+        fprintf(stderr, "%s has nothing to import.\n", manifest->folder);
+    for (size_t i = 0; i < manifest->kinds_n; i++) {
+        struct import im = *options;
+        im.kind = manifest->kinds[i].kind;
+        im.path = manifest_path(manifest, im.kind, path);
+        im.is_of_folder = true;
+        im.run.appends = i > 0;
+        int rc = run_file(&im);
+        worst = rc > worst ? rc : worst;
+        if ((im.stopped || rc > EXIT_ANSWERED) && i + 1 < manifest->kinds_n) {
+            fprintf(stderr, "The kinds after %s are not imported: import the folder again.\n",
+                    im.kind);
+            return worst == EXIT_OK ? EXIT_ANSWERED : worst;
+        }
+    }
+    return worst;
+}
+
+static int run_folder(struct import *im, const struct usage *usage)
+{
+    struct import_folder folder = {.manifest.folder = im->path,
+                                   .kind = im->kind,
+                                   .skips = &im->skips,
+                                   .errors_path = im->run.errors_path};
+    im->wishes.skips_n = 0;
+    if (has_wishes(im) || im->encoding != NULL)
+        return refuse_file(im, "this is a folder, and options for CSV do nothing to it");
+    int rc = import_folder_check(&folder, usage);
+    if (rc == EXIT_OK)
+        rc = run_kinds(im, &folder.manifest);
+    manifest_close(&folder.manifest);
+    return rc;
+}
+
+static bool is_folder(const char *path)
+{
+    struct stat file;
+    return strcmp(path, "-") != 0 && stat(path, &file) == 0 && S_ISDIR(file.st_mode);
+}
+
+/* ---- options ---- */
+
+/* The C library takes a zone that it does not know for UTC, without a word. */
+static bool set_zone(const char *name, struct csv_zone *zone)
+{
+    char path[PATH_MAX], magic[4] = "";
+    const char *folder = getenv("TZDIR");
+    if (csv_zone_read(name, zone))
+        return true;
+    snprintf(path, sizeof path, ":%s/%s", folder != NULL ? folder : "/usr/share/zoneinfo", name);
+    FILE *file = fopen(path + 1, "re");
+    bool known = file != NULL && fread(magic, 4, 1, file) == 1 && memcmp(magic, "TZif", 4) == 0;
+    if (file != NULL)
+        fclose(file);
+    if (!known || setenv("TZ", path, 1) != 0)
+        return false;
+    tzset();
+    zone->is = CSV_ZONE_LOCAL;
+    return true;
+}
+
+static int take_arguments(struct import *im, char **arguments, int n)
+{
+    const char *why;
+    im->kind = n == 2 ? arguments[0] : NULL;
+    im->path = arguments[n - 1];
+    if (im->kind != NULL && name_check_kind(troupe_bytes_of(im->kind), &why) != 0)
+        return usage_error("import", "%s", why);
+    if (im->zone != NULL && !set_zone(im->zone, &im->wishes.zone))
+        return usage_error("import",
+                           "--zone %s is not known here: say UTC, +01:00, or a name of the package "
+                           "tzdata, as Europe/Paris",
+                           im->zone);
+    im->wishes.sets = im->sets.all;
+    im->wishes.sets_n = im->sets.n;
+    im->wishes.skips = im->skips.all;
+    im->wishes.skips_n = im->skips.n;
+    im->wishes.marks = (unsigned)im->marks;
+    im->wishes.orders = (unsigned)im->orders;
+    return OPTIONS_GO_ON;
+}
+
+int command_import(int argc, char **argv)
+{
+    struct import im = {.run = {.command = "import",
+                                .contents = "states",
+                                .common.timeout_ms = LOAD_TIMEOUT_MS,
+                                .batch_calls = DEFAULT_BATCH,
+                                .in_flight = DEFAULT_IN_FLIGHT}};
+    char *arguments[2];
+    int n;
+    const struct option options[] = {
+        FLAG_OPTION("dry-run", &im.dry_run, "change nothing, and tell what would happen"),
+        FLAG_OPTION("replace", &im.replace, "entities that have another state get the file's"),
+        TEXT_OPTION("errors", &im.run.errors_path, "FILE",
+                    "write what is refused there, and why, to be mended and\n"
+                    "imported; without it the first 10 errors are shown"),
+        TEXT_OPTION("id", &im.wishes.id, "COLUMN", "the column that has the ids (default id)"),
+        TEXTS_OPTION("set", &im.sets, "FIELD=COLUMN",
+                     "fill the field from that column; may be repeated"),
+        TEXTS_OPTION("skip", &im.skips, "COLUMN",
+                     "pass over the column, or a folder's kind; may be repeated"),
+        FLAG_OPTION("skip-unknown", &im.wishes.skip_unknown,
+                    "pass over all columns that name no field"),
+        CHOICE_OPTION("decimal", &im.marks, decimals, "MARK", "what begins a number's fraction"),
+        CHOICE_OPTION("dates", &im.orders, date_orders, "ORDER", "how 03/04/2026 is meant"),
+        TEXT_OPTION("zone", &im.zone, "ZONE", "of times that name none: UTC, +01:00, Europe/Paris"),
+        TEXT_OPTION("null", &im.wishes.null, "TEXT", "a cell with this text has no value"),
+        TEXT_OPTION("encoding", &im.encoding, "NAME",
+                    "of a file that is neither UTF-8 nor UTF-16: windows-1252"),
+        NUMBER_OPTION("batch", &im.run.batch_calls, 1, 4096, "N",
+                      "states in a message (default 1,024)"),
+        NUMBER_OPTION("in-flight", &im.run.in_flight, 1, STREAMS_MAX, "N",
+                      "messages under way at once (default 16)"),
+        {0},
+    };
+    const struct usage usage =
+        USAGE("import", "[OPTION]... [KIND] FILE|DIR", 1, 2, &im.run.common, options);
+    int rc = options_parse(&usage, argc, argv, arguments, &n);
+    if (rc == OPTIONS_GO_ON)
+        rc = take_arguments(&im, arguments, n);
+    if (rc != OPTIONS_GO_ON)
+        return rc;
+    return is_folder(im.path) ? run_folder(&im, &usage) : run_file(&im);
+}

@@ -1,0 +1,106 @@
+/* See import_errors.h. Answers come in any order, so the reasons are kept until the end, and the
+ * input is read once more. */
+#include "tools/cli/data/import_errors.h"
+
+#include <stdlib.h>
+
+#include "common/base/text.h"
+#include "tools/cli/common/output.h"
+#include "tools/cli/data/import_line.h"
+
+struct import_error {
+    uint64_t line;
+    const char *why;
+};
+
+void import_errors_init(struct import_errors *e)
+{
+    *e = (struct import_errors){0};
+    arena_init(&e->arena, 0, 0);
+}
+
+void import_errors_close(struct import_errors *e)
+{
+    arena_close(&e->arena);
+    free(e->all);
+}
+
+void import_errors_add(struct import_errors *e, uint64_t line, const char *status,
+                       struct troupe_bytes message)
+{
+    char why[CSV_WHY_BYTES];
+    if (e->n == e->room) {
+        size_t room = e->room == 0 ? 64 : 2 * e->room;
+        struct import_error *all = realloc(e->all, room * sizeof *all);
+        e->all = all != NULL ? all : e->all;
+        e->room = all != NULL ? room : e->room;
+    }
+    csv_refuse(why, "line %llu: %s: %.*s", (unsigned long long)line, status, (int)message.len,
+               message.len > 0 ? (const char *)message.data : "");
+    const char *kept = (const char *)arena_copy(&e->arena, troupe_bytes_of(why)).data;
+    if (kept != NULL && e->n < e->room)
+        e->all[e->n++] = (struct import_error){line, kept};
+    else
+        e->lost = true;
+}
+
+static int by_line(const void *left, const void *right)
+{
+    const struct import_error *a = left, *b = right;
+    return (a->line > b->line) - (a->line < b->line);
+}
+
+/* Writes a record, whose own first cell is left out if that was a reason. */
+static void put_rest(const struct csv_sheet *s, struct troupe_bytes raw, size_t first_bytes,
+                     FILE *file)
+{
+    size_t from = s->has_errors ? first_bytes : 0;
+    if (!s->has_errors)
+        putc(s->rows.separator, file);
+    fwrite(raw.data + from, 1, raw.len - from, file);
+    putc('\n', file);
+}
+
+void import_errors_write_rows(struct import_errors *e, struct csv_sheet *s, bool marked, FILE *file)
+{
+    struct csv at = s->rows;
+    if (e->n == 0)
+        return;
+    qsort(e->all, e->n, sizeof *e->all, by_line);
+    fputs(marked ? TEXT_MARK : "", file);
+    if (strchr(CSV_SEPARATORS, at.separator) == NULL)
+        fprintf(file, "sep=%c\n", at.separator);
+    fputs(CSV_ERROR_COLUMN, file);
+    put_rest(s, s->header, s->header_first_bytes, file);
+    for (size_t i = 0; i < e->n && csv_sheet_next(s, &at);) {
+        if (s->record.line != e->all[i].line)
+            continue;
+        putc('"', file);
+        for (const char *c = e->all[i++].why; *c != '\0'; c++) {
+            fputs(*c == '"' ? "\"" : "", file);
+            putc((unsigned char)*c < ' ' ? ' ' : *c, file);
+        }
+        putc('"', file);
+        put_rest(s, s->record.raw, s->record.first_bytes, file);
+    }
+}
+
+void import_errors_write_lines(struct import_errors *e, struct csv lines, FILE *file)
+{
+    struct troupe_bytes line;
+    uint64_t number;
+    if (e->n > 0)
+        qsort(e->all, e->n, sizeof *e->all, by_line);
+    for (size_t i = 0; i < e->n && import_line_next(&lines, &line, &number);) {
+        if (number != e->all[i].line)
+            continue;
+        fputs("{\"" CSV_ERROR_COLUMN "\":", file);
+        output_string(file, troupe_bytes_of(e->all[i++].why));
+        /* A line that is no object follows its reason, on a line of its own. */
+        bool is_object = line.data[0] == '{' && line.len > 2;
+        fputs(is_object ? "," : "}\n", file);
+        line = is_object ? import_line_members(line) : line;
+        fwrite(line.data, 1, line.len, file);
+        putc('\n', file);
+    }
+}

@@ -1,0 +1,194 @@
+/* See import_line.h. */
+#include "tools/cli/data/import_line.h"
+
+#include "common/base/name.h"
+#include "common/base/text.h"
+#include "proto/json/base64.h"
+#include "proto/json/scan.h"
+#include "tools/cli/common/near.h"
+#include "tools/cli/csv/sheet.h"
+#include "tools/cli/load/line.h"
+
+enum key { KIND, ID, STATE, BASE64, STATE_VERSION, EPOCH, KEYS_N = 10 };
+
+static const char *const keys[KEYS_N] = {
+    "kind",  "id",      "state",        "state_base64", "state_version",
+    "epoch", "version", "kind_version", "why",          CSV_ERROR_COLUMN};
+
+/* ---- lines ---- */
+
+static struct troupe_bytes behind(struct troupe_bytes text, size_t n)
+{
+    return troupe_bytes(text.data + n, text.len - n);
+}
+
+/* `cat` brings byte-order marks to other lines than the first. */
+static struct troupe_bytes without_blanks(struct troupe_bytes line)
+{
+    if (line.len >= 3 && memcmp(line.data, TEXT_MARK, 3) == 0)
+        line = behind(line, 3);
+    while (line.len > 0 && (line.data[0] == ' ' || line.data[0] == '\t'))
+        line = behind(line, 1);
+    return line;
+}
+
+struct troupe_bytes import_line_members(struct troupe_bytes line)
+{
+    static const char first[] = "{\"" CSV_ERROR_COLUMN "\":";
+    struct troupe_bytes why;
+    if (line.len < sizeof first || memcmp(line.data, first, sizeof first - 1) != 0)
+        return behind(line, 1);
+    struct json_scan s = json_scan(behind(line, sizeof first - 1));
+    if (!json_scan_value(&s, &why))
+        return behind(line, 1);
+    line = behind(line, (size_t)(why.data + why.len - line.data));
+    return behind(line, line.len > 0 && line.data[0] == ',');
+}
+
+static bool is_only_an_error(struct troupe_bytes line)
+{
+    struct troupe_bytes members = line.data[0] == '{' ? import_line_members(line) : line;
+    return line.len > 2 && members.len == 1 && members.data[0] == '}';
+}
+
+bool import_line_next(struct csv *at, struct troupe_bytes *line, uint64_t *number)
+{
+    while (at->at < at->end) {
+        const char *end = at->at;
+        while (end < at->end && *end != '\n' && *end != '\r')
+            end++;
+        *line = without_blanks(troupe_bytes(at->at, (size_t)(end - at->at)));
+        *number = at->line++;
+        at->at = csv_behind_line(end, at->end);
+        if (line->len > 0 && !is_only_an_error(*line))
+            return true;
+    }
+    return false;
+}
+
+/* ---- members ---- */
+
+static bool refuse_key(struct troupe_bytes name, char why[CSV_WHY_BYTES])
+{
+    char key[61];
+    snprintf(key, sizeof key, "%.*s", (int)name.len, name.data);
+    const char *meant = near_find(key, keys, KEYS_N);
+    if (strcmp(key, "entity") == 0 || strcmp(key, "method") == 0)
+        return csv_refuse(why, "this is a call, not a state: `troupe load` makes calls");
+    if (meant != NULL)
+        return csv_refuse(why, "there is no key \"%s\"; did you mean \"%s\"?", key, meant);
+    return csv_refuse(why, "there is no key \"%s\"; a line is {\"id\": …, \"state\": {…}}", key);
+}
+
+static bool refuse_syntax(struct troupe_bytes line, char why[CSV_WHY_BYTES])
+{
+    char where[JSON_SCAN_WHY_BYTES];
+    if (load_line_is_of_copy(line))
+        return csv_refuse(why, "%s", LOAD_LINE_OF_COPY);
+    if (json_scan_explain(line, where))
+        return csv_refuse(why, "not JSON: %s", where);
+    return csv_refuse(why, "a line must be a JSON object, {\"id\": …, \"state\": {…}}");
+}
+
+static bool split(struct troupe_bytes line, struct troupe_bytes values[KEYS_N],
+                  char why[CSV_WHY_BYTES])
+{
+    struct json_scan s = json_scan(line);
+    struct troupe_bytes name, value;
+    if (!json_scan_enter(&s, '{'))
+        return refuse_syntax(line, why);
+    while (json_scan_next(&s, '}') && json_scan_name(&s, &name) && json_scan_value(&s, &value)) {
+        size_t key = 0;
+        while (key < KEYS_N && !troupe_bytes_equal(name, troupe_bytes_of(keys[key])))
+            key++;
+        if (key == KEYS_N)
+            return refuse_key(name, why);
+        if (values[key].len > 0)
+            return csv_refuse(why, "the key \"%s\" is there twice", keys[key]);
+        values[key] = value;
+    }
+    return json_scan_is_done(&s) || refuse_syntax(line, why);
+}
+
+static bool take_string(const struct troupe_bytes values[KEYS_N], enum key key, struct arena *arena,
+                        struct troupe_bytes *text, char why[CSV_WHY_BYTES])
+{
+    struct json_scan s = json_scan(values[key]);
+    if (values[key].len == 0)
+        return csv_refuse(why, "\"%s\" is missing%s", keys[key],
+                          key == KIND ? ": say troupe import KIND FILE" : "");
+    return json_scan_string(&s, arena, text) ||
+           csv_refuse(why, "\"%s\" must be a string", keys[key]);
+}
+
+static bool is_whole_number(struct troupe_bytes value)
+{
+    for (size_t i = 0; i < value.len; i++)
+        if ((value.data[i] < '0' || value.data[i] > '9') && value.data[i] != '-')
+            return false;
+    return value.len > 0;
+}
+
+static bool take_name(const struct troupe_bytes values[KEYS_N], const char *kind,
+                      struct arena *arena, struct import_state *state, char why[CSV_WHY_BYTES])
+{
+    const char *wrong;
+    if (kind != NULL && values[KIND].len == 0)
+        state->kind = troupe_bytes_of(kind);
+    else if (!take_string(values, KIND, arena, &state->kind, why))
+        return false;
+    if (is_whole_number(values[ID]))
+        state->id = values[ID];
+    else if (!take_string(values, ID, arena, &state->id, why))
+        return false;
+    if (name_check_kind(state->kind, &wrong) != 0 || name_check_id(state->id, &wrong) != 0)
+        return csv_refuse(why, "%s", wrong);
+    return kind == NULL || troupe_bytes_equal(state->kind, troupe_bytes_of(kind)) ||
+           csv_refuse(why, "the line is of the kind %.*s, not of %s", (int)state->kind.len,
+                      state->kind.data, kind);
+}
+
+static bool take_state(const struct troupe_bytes values[KEYS_N], struct arena *arena,
+                       struct import_state *state, char why[CSV_WHY_BYTES])
+{
+    struct troupe_bytes text = {0};
+    if ((values[STATE].len > 0) == (values[BASE64].len > 0))
+        return csv_refuse(why, "a line has either \"state\" or \"state_base64\"");
+    if (values[STATE].len > 0) {
+        state->json = (const char *)arena_copy(arena, values[STATE]).data;
+        return state->json != NULL || csv_refuse(why, "out of memory");
+    }
+    if (!take_string(values, BASE64, arena, &text, why))
+        return false;
+    uint8_t *bytes = arena_alloc(arena, text.len + 3);
+    long len = bytes == NULL ? -1 : json_base64_decode(text, bytes);
+    state->saved = troupe_bytes(bytes, len < 0 ? 0 : (size_t)len);
+    return len >= 0 || csv_refuse(why, "\"state_base64\" is not base64");
+}
+
+/* An export, which has the key "epoch", leaves the version 0 out. Lines that others have written
+ * are of the version that the kind has now. */
+static bool take_version(const struct troupe_bytes values[KEYS_N], struct import_state *state,
+                         char why[CSV_WHY_BYTES])
+{
+    struct json_scan s = json_scan(values[STATE_VERSION]);
+    uint64_t version;
+    state->version_1 = values[EPOCH].len > 0;
+    if (values[STATE_VERSION].len == 0)
+        return true;
+    if (!json_scan_uint(&s, &version) || !json_scan_is_done(&s) || version >= UINT32_MAX)
+        return csv_refuse(why, "\"state_version\" must be a whole number");
+    state->version_1 = (uint32_t)version + 1;
+    return true;
+}
+
+bool import_line_parse(struct troupe_bytes line, const char *kind, struct arena *arena,
+                       struct import_state *state, char why[CSV_WHY_BYTES])
+{
+    struct troupe_bytes values[KEYS_N] = {0};
+    *state = (struct import_state){0};
+    if (line.len > 2 * (size_t)CSV_RECORD_BYTES_MAX)
+        return csv_refuse(why, "longer than 32 MiB");
+    return split(line, values, why) && take_name(values, kind, arena, state, why) &&
+           take_state(values, arena, state, why) && take_version(values, state, why);
+}

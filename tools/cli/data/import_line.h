@@ -1,0 +1,25 @@
+/* Lines of `troupe export`, read back: {"kind": "venue", "id": "42", "state": {…}}. The state is
+ * passed on as it stands. Pure. */
+#ifndef TROUPE_TOOLS_CLI_DATA_IMPORT_LINE_H
+#define TROUPE_TOOLS_CLI_DATA_IMPORT_LINE_H
+
+#include "tools/cli/csv/csv.h"
+
+/* The state that an entity is to have, from a line or from a row. */
+struct import_state {
+    struct troupe_bytes kind, id;
+    const char *json; /* or NULL, and `saved` has it */
+    struct troupe_bytes saved;
+    uint32_t version_1; /* of the state, plus 1; 0: that of the kind */
+};
+
+/* Steps to the next line that has a state, or should have one. False: there is none. */
+bool import_line_next(struct csv *at, struct troupe_bytes *line, uint64_t *number);
+/* Reads it, into the arena. kind: which the command has named, or NULL. False with why. */
+bool import_line_parse(struct troupe_bytes line, const char *kind, struct arena *arena,
+                       struct import_state *state, char why[CSV_WHY_BYTES]);
+/* Returns the members of a line that begins with `{`, without the first one if that tells why the
+ * line was refused before. */
+struct troupe_bytes import_line_members(struct troupe_bytes line);
+
+#endif

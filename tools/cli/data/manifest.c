@@ -1,0 +1,227 @@
+/* See manifest.h. */
+#include "tools/cli/data/manifest.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <openssl/evp.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "common/base/name.h"
+#include "tools/cli/common/duration.h"
+#include "tools/cli/common/now.h"
+#include "tools/cli/common/private_file.h"
+#include "tools/cli/data/import_input.h"
+
+enum { FORMAT = 1, CHUNK_BYTES = 64 << 10 };
+
+#define MANIFEST "manifest.json"
+
+void manifest_close(struct manifest *m)
+{
+    free(m->kinds);
+}
+
+struct manifest_kind *manifest_find(const struct manifest *m, const char *kind)
+{
+    for (size_t i = 0; i < m->kinds_n; i++)
+        if (strcmp(m->kinds[i].kind, kind) == 0)
+            return &m->kinds[i];
+    return NULL;
+}
+
+struct manifest_kind *manifest_add(struct manifest *m, const char *kind)
+{
+    struct manifest_kind *all = realloc(m->kinds, (m->kinds_n + 1) * sizeof *all);
+    if (all == NULL)
+        return NULL;
+    m->kinds = all;
+    struct manifest_kind *k = &all[m->kinds_n++];
+    *k = (struct manifest_kind){0};
+    snprintf(k->kind, sizeof k->kind, "%s", kind);
+    return k;
+}
+
+uint64_t manifest_entities(const struct manifest *m)
+{
+    uint64_t n = 0;
+    for (size_t i = 0; i < m->kinds_n; i++)
+        n += m->kinds[i].entities;
+    return n;
+}
+
+const char *manifest_path(const struct manifest *m, const char *kind, char path[PATH_MAX])
+{
+    snprintf(path, PATH_MAX, "%s/%s.jsonl", m->folder, kind);
+    return path;
+}
+
+/* ---- a kind's file ---- */
+
+struct measure {
+    uint64_t lines;
+    bool has_cr;
+    char sha256[MANIFEST_SUM_BYTES];
+};
+
+/* False: see errno. */
+static bool sum(int fd, struct measure *out)
+{
+    uint8_t chunk[CHUNK_BYTES], digest[EVP_MAX_MD_SIZE];
+    unsigned len = 0;
+    ssize_t n = 0;
+    EVP_MD_CTX *context = EVP_MD_CTX_new();
+    errno = ENOMEM;
+    bool ok = context != NULL && EVP_DigestInit_ex(context, EVP_sha256(), NULL) == 1;
+    while (ok && (n = read(fd, chunk, sizeof chunk)) > 0) {
+        ok = EVP_DigestUpdate(context, chunk, (size_t)n) == 1;
+        out->has_cr |= memchr(chunk, '\r', (size_t)n) != NULL;
+        for (ssize_t i = 0; i < n; i++)
+            out->lines += chunk[i] == '\n';
+    }
+    ok = ok && n == 0 && EVP_DigestFinal_ex(context, digest, &len) == 1;
+    for (size_t i = 0; ok && i < len && 2 * i + 2 < sizeof out->sha256; i++)
+        snprintf(out->sha256 + 2 * i, 3, "%02x", digest[i]);
+    EVP_MD_CTX_free(context);
+    return ok;
+}
+
+static bool measure(const struct manifest *m, const char *kind, bool syncs, struct measure *out,
+                    char why[CSV_WHY_BYTES])
+{
+    char path[PATH_MAX];
+    *out = (struct measure){0};
+    int fd = open(manifest_path(m, kind, path), O_RDONLY | O_CLOEXEC);
+    bool ok = (fd >= 0 && (!syncs || fsync(fd) == 0) && sum(fd, out)) ||
+              csv_refuse(why, "%s.jsonl: %s", kind, strerror(errno));
+    if (fd >= 0)
+        close(fd);
+    return ok;
+}
+
+bool manifest_verify(const struct manifest *m, const struct manifest_kind *k,
+                     char why[CSV_WHY_BYTES])
+{
+    struct measure is;
+    if (!measure(m, k->kind, false, &is, why))
+        return false;
+    if (is.lines != k->entities)
+        return csv_refuse(why,
+                          "%s.jsonl has %" PRIu64 " whole lines, and " MANIFEST " says %" PRIu64,
+                          k->kind, is.lines, k->entities);
+    return strcasecmp(is.sha256, k->sha256) == 0 ||
+           csv_refuse(why, "%s.jsonl has another checksum than " MANIFEST " says%s", k->kind,
+                      is.has_cr ? ": its lines end with CR LF now, as after a copy as text" : "");
+}
+
+/* ---- writing ---- */
+
+static char *text_of(const struct manifest *m)
+{
+    char time[DURATION_TEXT_BYTES];
+    json_t *kinds = json_array();
+    for (const struct manifest_kind *k = m->kinds; k != NULL && k < m->kinds + m->kinds_n; k++)
+        json_array_append_new(kinds, json_pack("{s:s, s:I, s:s}", "kind", k->kind, "entities",
+                                               (json_int_t)k->entities, "sha256", k->sha256));
+    json_t *all =
+        json_pack("{s:i, s:s, s:I, s:o}", "format", FORMAT, "at", duration_date(wall_ms(), time),
+                  "entities", (json_int_t)manifest_entities(m), "kinds", kinds);
+    char *text = json_dumps(all, JSON_INDENT(2));
+    json_decref(all);
+    return text;
+}
+
+bool manifest_write(struct manifest *m, char why[CSV_WHY_BYTES])
+{
+    char path[PATH_MAX], draft[PATH_MAX];
+    struct measure is;
+    for (size_t i = 0; i < m->kinds_n; i++) {
+        if (!measure(m, m->kinds[i].kind, true, &is, why))
+            return false;
+        if (is.lines != m->kinds[i].entities)
+            return csv_refuse(why, "%s.jsonl was changed while it was written", m->kinds[i].kind);
+        memcpy(m->kinds[i].sha256, is.sha256, sizeof is.sha256);
+    }
+    snprintf(path, sizeof path, "%s/" MANIFEST, m->folder);
+    snprintf(draft, sizeof draft, "%s/" MANIFEST ".new", m->folder);
+    char *text = text_of(m);
+    int fd = text == NULL ? -1 : private_file_open(draft, O_WRONLY | O_EXCL);
+    bool ok =
+        (fd >= 0 && dprintf(fd, "%s\n", text) > 0 && fsync(fd) == 0 && rename(draft, path) == 0 &&
+         private_file_sync_name(path) && private_file_sync_name(m->folder)) ||
+        csv_refuse(why, MANIFEST ": %s", strerror(errno));
+    if (fd >= 0)
+        close(fd);
+    free(text);
+    return ok;
+}
+
+/* ---- reading ---- */
+
+static bool take_kind(struct manifest *m, json_t *entry, char why[CSV_WHY_BYTES])
+{
+    const char *kind = "", *sha256 = "", *wrong;
+    json_int_t entities = 0;
+    json_error_t error;
+    if (json_unpack_ex(entry, &error, 0, "{s:s, s:I, s:s}", "kind", &kind, "entities", &entities,
+                       "sha256", &sha256) != 0)
+        return csv_refuse(why, MANIFEST " is damaged: %s", error.text);
+    if (name_check_kind(troupe_bytes_of(kind), &wrong) != 0)
+        return csv_refuse(why, MANIFEST " is damaged: %s", wrong);
+    if (manifest_find(m, kind) != NULL)
+        return csv_refuse(why, MANIFEST " is damaged: it has %s twice", kind);
+    struct manifest_kind *k = manifest_add(m, kind);
+    if (k == NULL)
+        return csv_refuse(why, "out of memory");
+    k->entities = (uint64_t)entities;
+    snprintf(k->sha256, sizeof k->sha256, "%s", sha256);
+    return true;
+}
+
+static bool take_all(struct manifest *m, json_t *all, char why[CSV_WHY_BYTES])
+{
+    json_t *kinds = json_object_get(all, "kinds"), *entities = json_object_get(all, "entities");
+    json_int_t format = json_integer_value(json_object_get(all, "format"));
+    if (format > FORMAT)
+        return csv_refuse(why, "a later version has written this export: import it with that one");
+    if (format != FORMAT || !json_is_array(kinds) || !json_is_integer(entities))
+        return csv_refuse(why, MANIFEST " is not one of `troupe export --all`");
+    for (size_t i = 0; i < json_array_size(kinds); i++)
+        if (!take_kind(m, json_array_get(kinds, i), why))
+            return false;
+    return manifest_entities(m) == (uint64_t)json_integer_value(entities) ||
+           csv_refuse(why, MANIFEST " is damaged: its kinds do not add up to \"entities\"");
+}
+
+static bool parse(struct manifest *m, struct troupe_bytes text, char why[CSV_WHY_BYTES])
+{
+    json_error_t error;
+    json_t *all = json_loadb((const char *)text.data, text.len, JSON_REJECT_DUPLICATES, &error);
+    bool ok = all != NULL
+                  ? take_all(m, all, why)
+                  : csv_refuse(why, MANIFEST " is damaged: line %d: %s", error.line, error.text);
+    json_decref(all);
+    return ok;
+}
+
+bool manifest_read(struct manifest *m, char why[CSV_WHY_BYTES])
+{
+    char path[PATH_MAX], inner[CSV_WHY_BYTES];
+    struct import_input input;
+    snprintf(path, sizeof path, "%s/" MANIFEST, m->folder);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0 && errno == ENOENT)
+        return csv_refuse(why,
+                          "there is no " MANIFEST ": `troupe export --all` has not come to its "
+                          "end here, or has not written this folder");
+    if (fd < 0)
+        return csv_refuse(why, MANIFEST ": %s", strerror(errno));
+    bool ok = import_input_open(&input, fd, NULL, inner) ? parse(m, input.text, why)
+                                                         : csv_refuse(why, MANIFEST ": %s", inner);
+    import_input_close(&input);
+    close(fd);
+    return ok;
+}

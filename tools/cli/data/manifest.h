@@ -1,0 +1,45 @@
+/* The folder of `troupe export --all`: KIND.jsonl for each kind, and manifest.json, which is
+ * written last and says what the files have.
+ *
+ *   {"format": 1, "entities": 2, "kinds": [{"kind": "user", "entities": 2, "sha256": "9f…"}]} */
+#ifndef TROUPE_TOOLS_CLI_DATA_MANIFEST_H
+#define TROUPE_TOOLS_CLI_DATA_MANIFEST_H
+
+#include <limits.h>
+
+#include "tools/cli/csv/csv.h"
+#include "tools/cli/data/inventory.h"
+
+enum { MANIFEST_SUM_BYTES = 65 };
+
+struct manifest_kind {
+    char kind[INVENTORY_KIND_BYTES];
+    uint64_t entities;
+    char sha256[MANIFEST_SUM_BYTES];
+};
+
+/* Zeroed before, but for the folder. */
+struct manifest {
+    const char *folder;
+    struct manifest_kind *kinds;
+    size_t kinds_n;
+};
+
+void manifest_close(struct manifest *manifest);
+/* Returns the kind's entry; NULL: there is none. */
+struct manifest_kind *manifest_find(const struct manifest *manifest, const char *kind);
+/* Adds an entry, and may move the others. NULL: out of memory. */
+struct manifest_kind *manifest_add(struct manifest *manifest, const char *kind);
+uint64_t manifest_entities(const struct manifest *manifest);
+/* Returns the path of a kind's file, in `path`. */
+const char *manifest_path(const struct manifest *manifest, const char *kind, char path[PATH_MAX]);
+
+/* Syncs and sums the files, then writes the manifest. False with why. */
+bool manifest_write(struct manifest *manifest, char why[CSV_WHY_BYTES]);
+/* Reads the manifest. False with why. */
+bool manifest_read(struct manifest *manifest, char why[CSV_WHY_BYTES]);
+/* Returns whether a kind's file is as it was written; false with why. */
+bool manifest_verify(const struct manifest *manifest, const struct manifest_kind *kind,
+                     char why[CSV_WHY_BYTES]);
+
+#endif

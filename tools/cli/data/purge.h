@@ -1,0 +1,26 @@
+/* The parts of `troupe purge` that troupe-map uses, which runs it for --everywhere and --again. */
+#ifndef TROUPE_TOOLS_CLI_DATA_PURGE_H
+#define TROUPE_TOOLS_CLI_DATA_PURGE_H
+
+#include "tools/cli/data/purge_record.h"
+
+struct purge_order {
+    struct common common;
+    bool yes, tombstones;
+    const char *older, *record, *again, *store, *cluster;
+    uint64_t older_ms;
+    const char *entity; /* as it was typed; NULL: none */
+    struct purge_entry entry;
+};
+
+/* Reads the command's words. Returns OPTIONS_GO_ON, or an exit code. */
+int purge_parse(struct purge_order *order, int argc, char **argv);
+/* Asks back, unless --yes was said. Returns as above. */
+int purge_ask_user(const struct purge_order *order, const char *what);
+/* Runs a function with a client of the order's node, as command_connect does. */
+int purge_connect(struct purge_order *order, int (*run)(struct connection *connection, void *data),
+                  void *data);
+/* Writes the entity to the file of --record, if the cluster has its kind. Returns the exit code. */
+int purge_write_record(const struct purge_order *order, struct troupe_client *client);
+
+#endif

@@ -1,0 +1,442 @@
+/* troupe dev FILE: runs the kinds of a file while it is written. It starts a node of its own, with
+ * SQLite, the worker and HTTP, and shows what the code prints and where it fails.
+ *
+ * When a file is saved, the node starts a new worker beside the old one (SIGHUP), which takes over
+ * if it runs. If its kinds or methods are others, the node refuses it, for other nodes rely on
+ * them: then the node is started anew. Code that does not run leaves the old one at work; at the
+ * start there is none, and the next save is waited for. */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/signalfd.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "tools/cli/cluster/view.h"
+#include "tools/cli/common/connect.h"
+#include "tools/cli/common/output.h"
+#include "tools/cli/dev/dev.h"
+
+enum {
+    LOOK_MS = 200,   /* between two looks at the files */
+    LOOK_SHARE = 20, /* a look takes at most one part in so many of the time */
+    HANG_MS = 5000,  /* new code that takes longer to start may never do */
+    ASK_MS = 5000,
+    EXIT_KINDS = 6, /* exit codes of the node: see docs/configuration.md */
+    EXIT_WORKERS = 7,
+};
+
+static const char about[] =
+    "Runs the kinds of entities that a file of Python or TypeScript defines, while you write it:\n"
+    "starts a node with a database in a file, and prints a call to try. When a file beside it is\n"
+    "saved, the new code takes over. What the code prints is shown here, and where it fails.\n"
+    "\n"
+    "  troupe new-kind shop --python\n"
+    "  troupe dev shop/app.py\n"
+    "\n"
+    "The pages in the folder `page` beside the file are shown below /app/. Beside TypeScript they\n"
+    "can be written in it, too, and load themselves again when they have changed.";
+
+static const char epilogue[] =
+    "Ctrl-C ends the node. Entities are kept: delete the folder to begin anew. The node takes the "
+    "ports\n"
+    "7700 and 7780 of this machine, or the next ones that are free.\n"
+    "\n"
+    "Exit codes: 0 ended by Ctrl-C; 1 the node cannot run; 2 wrong usage, or something is missing.";
+
+enum state {
+    STARTS,
+    RUNS,
+    RESTARTS, /* as soon as it has ended */
+    WAITS,    /* for a file to be saved: the code does not run */
+    ENDS,
+};
+
+struct dev {
+    const char *file;
+    const struct dev_language *language;
+    const char *data;
+    char folder[4096]; /* where the file is, with a slash; "": the present one */
+    enum state state;
+    uint64_t renews_ms;   /* when a new worker was asked for; 0: none is on its way */
+    uint64_t files;       /* their version */
+    char pages[4096 + 8]; /* the author's; "": there are none */
+    uint64_t pages_files;
+    char kind[DEV_TEXT_BYTES];
+    bool is_usual; /* `troupe call` asks this node if nobody says otherwise */
+    char shown[2 * DEV_TEXT_BYTES];
+    struct dev_node node;
+};
+
+static uint64_t now_ms(void)
+{
+    struct timespec t;
+    clock_gettime(CLOCK_MONOTONIC, &t);
+    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
+}
+
+static void say(const char *text, const char *more)
+{
+    printf("dev: %s%s\n", text, more);
+    fflush(stdout);
+}
+
+/* ---- a call to try ---- */
+
+/* Asks the node for the methods of the first kind. */
+static Troupe__Rpc__Methods *ask_methods(const struct dev *d)
+{
+    char errmsg[256], kind[DEV_TEXT_BYTES];
+    struct troupe_client *client;
+    struct view view;
+    Troupe__Rpc__MethodsRequest request = TROUPE__RPC__METHODS_REQUEST__INIT;
+    snprintf(kind, sizeof kind, "%.*s", (int)strcspn(d->kind, ","), d->kind);
+    request.kind = kind;
+    if (client_open(&client, d->node.address, ASK_MS, errmsg, sizeof errmsg) != 0)
+        return NULL;
+    ProtobufCMessage *answer = view_call(client, "methods", &request.base,
+                                         &troupe__rpc__methods__descriptor, ASK_MS, &view);
+    troupe_client_close(client);
+    return (Troupe__Rpc__Methods *)(void *)answer;
+}
+
+/* Returns the first one that changes something: nothing else can be seen of a new entity. */
+static const Troupe__Rpc__Method *choose_method(const Troupe__Rpc__Methods *all)
+{
+    for (size_t i = 0; i < all->n_methods; i++)
+        if (!all->methods[i]->read)
+            return all->methods[i];
+    return all->methods[0];
+}
+
+static void print_call(const struct dev *d, FILE *file)
+{
+    Troupe__Rpc__Methods *all = ask_methods(d);
+    const char *program = strchr(program_invocation_name, '/') ? program_invocation_name : "troupe";
+    if (all == NULL || all->n_methods == 0) {
+        fprintf(file, "    http://%s/", d->node.http);
+        return;
+    }
+    const Troupe__Rpc__Method *m = choose_method(all);
+    fprintf(file, "    %s%s%s ", program, d->is_usual ? "" : " --node ",
+            d->is_usual ? "" : d->node.address);
+    output_call(file, all->kind, "1", m->name, m->request);
+    if (d->pages[0] != '\0')
+        fprintf(file, "\n    http://%s/app/", d->node.http);
+    fprintf(file, "\n    http://%s/#/entity/%s/1", d->node.http, all->kind);
+    protobuf_c_message_free_unpacked(&all->base, NULL);
+}
+
+/* Shows it again only when it has become another one. */
+static void show_call(struct dev *d)
+{
+    char text[sizeof d->shown] = "";
+    FILE *file = fmemopen(text, sizeof text, "w");
+    if (file == NULL)
+        return;
+    print_call(d, file);
+    fclose(file);
+    if (strcmp(text, d->shown) != 0)
+        printf("\n%s\n\n", text);
+    memcpy(d->shown, text, sizeof text);
+    fflush(stdout);
+}
+
+/* ---- what happens ---- */
+
+static void stop_node(struct dev *d, enum state state)
+{
+    d->state = state;
+    if (d->node.pid != 0)
+        kill(d->node.pid, SIGTERM);
+}
+
+static uint64_t files_version(const struct dev *d)
+{
+    return dev_files_version(d->folder[0] == '\0' ? "." : d->folder, d->file, d->language->endings);
+}
+
+/* Returns whether the author's pages have changed, and are not shown as they are. */
+static bool look_at_pages(struct dev *d)
+{
+    if (d->pages[0] == '\0' || d->language->make_pages == NULL)
+        return false;
+    uint64_t before = d->pages_files;
+    d->pages_files = dev_files_version(d->pages, d->pages, NULL);
+    return d->pages_files != before;
+}
+
+static void make_pages(const struct dev *d)
+{
+    d->language->make_pages(d->file, d->pages, d->node.web, d->node.http);
+}
+
+static int start_node(struct dev *d)
+{
+    d->files = files_version(d);
+    d->state = STARTS;
+    d->renews_ms = 0;
+    return dev_node_start(&d->node) ? EXIT_OK : EXIT_USAGE;
+}
+
+static void hear(struct dev *d, enum dev_news news, const char *text)
+{
+    bool renews = d->renews_ms != 0 && d->state == RUNS;
+    switch (news) {
+    case DEV_NOTHING:
+        return;
+    case DEV_KINDS:
+        snprintf(d->kind, sizeof d->kind, "%s", text);
+        return;
+    case DEV_READY:
+        d->state = d->state == STARTS ? RUNS : d->state;
+        show_call(d);
+        return;
+    case DEV_TAKEN:
+        if (renews)
+            say("the new code has taken over", "");
+        break;
+    case DEV_KEPT:
+        if (renews)
+            say("the old code goes on", "");
+        break;
+    case DEV_OTHER:
+        if (!renews)
+            return;
+        say("the node starts anew: ", text);
+        stop_node(d, RESTARTS);
+        break;
+    case DEV_NO_START:
+        if (d->state == STARTS) {
+            say("save the file to try again", "");
+            stop_node(d, WAITS);
+        } else if (d->state == RUNS && !renews) {
+            say("the program has ended, and is started again: ", text);
+        }
+        return;
+    }
+    d->renews_ms = 0;
+}
+
+static void hear_all(struct dev *d)
+{
+    const char *line;
+    size_t len;
+    while ((line = dev_node_read(&d->node, &len)) != NULL) {
+        char text[DEV_TEXT_BYTES] = "";
+        bool quiet = d->state == RESTARTS || d->state == WAITS;
+        hear(d, dev_log_read(line, len, quiet, text), text);
+    }
+}
+
+/* Takes files that have changed over. Those that change while the node or a worker starts are found
+ * later. */
+static int look_at_files(struct dev *d)
+{
+    bool starts = d->state == RUNS && d->renews_ms != 0 && now_ms() - d->renews_ms < HANG_MS;
+    if (starts || (d->state != RUNS && d->state != WAITS))
+        return EXIT_OK;
+    uint64_t files = files_version(d);
+    if (files == d->files)
+        return EXIT_OK;
+    d->files = files;
+    if (d->state == RUNS) {
+        d->renews_ms = now_ms();
+        kill(d->node.pid, SIGHUP);
+    } else if (d->node.pid != 0) {
+        d->state = RESTARTS;
+    } else {
+        return start_node(d);
+    }
+    return EXIT_OK;
+}
+
+/* Returns whether the command is over, with its exit code. */
+static bool see_end(struct dev *d, int *rc)
+{
+    int code;
+    if (!dev_node_has_ended(&d->node, &code))
+        return false;
+    hear_all(d);
+    if (d->state == RESTARTS) {
+        *rc = start_node(d);
+    } else if (d->state == STARTS && (code == EXIT_KINDS || code == EXIT_WORKERS)) {
+        say("save the file to try again", "");
+        d->state = WAITS;
+    } else if (d->state != WAITS) {
+        *rc = d->state == ENDS ? EXIT_OK : EXIT_ANSWERED;
+        if (*rc != EXIT_OK)
+            fprintf(stderr, "troupe dev: the node has ended with exit code %d\n", code);
+        return true;
+    }
+    return *rc != EXIT_OK;
+}
+
+/* Returns whether the command is over: there is no node to wait for. */
+static bool take_signal(struct dev *d, int signals)
+{
+    struct signalfd_siginfo info;
+    if (read(signals, &info, sizeof info) != sizeof info || info.ssi_signo == SIGCHLD)
+        return false;
+    if (d->node.pid == 0)
+        return true;
+    if (d->state == ENDS) /* somebody is in a hurry */
+        kill(-d->node.pid, SIGKILL);
+    stop_node(d, ENDS);
+    return false;
+}
+
+static int run(struct dev *d, int signals)
+{
+    uint64_t look_ms = now_ms() + LOOK_MS;
+    int rc = start_node(d);
+    while (rc == EXIT_OK) {
+        struct pollfd fds[] = {{.fd = signals, .events = POLLIN},
+                               {.fd = d->node.log, .events = POLLIN}};
+        uint64_t now = now_ms();
+        poll(fds, d->node.pid != 0 ? 2 : 1, now < look_ms ? (int)(look_ms - now) : 0);
+        if (fds[0].revents != 0 && take_signal(d, signals))
+            return EXIT_OK;
+        hear_all(d);
+        if (see_end(d, &rc))
+            return rc;
+        now = now_ms();
+        if (now < look_ms)
+            continue;
+        bool other_pages = look_at_pages(d);
+        rc = look_at_files(d);
+        uint64_t took_ms = now_ms() - now;
+        if (other_pages)
+            make_pages(d);
+        look_ms = now_ms() + LOOK_MS + LOOK_SHARE * took_ms;
+    }
+    return rc;
+}
+
+/* ---- before it begins ---- */
+
+/* Makes the folder, which version control is to leave alone, and keeps it from others that run the
+ * same file. The lock ends with this process. */
+static bool open_data(struct dev *d)
+{
+    char path[4096];
+    if (mkdir(d->data, 0777) != 0 && errno != EEXIST) {
+        usage_error("dev", "cannot make the folder %s: %s", d->data, strerror(errno));
+        return false;
+    }
+    snprintf(path, sizeof path, "%s/.gitignore", d->data);
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
+    if (fd < 0 || write(fd, "*\n", 2) != 2) {
+        usage_error("dev", "cannot write to %s: %s", d->data, strerror(errno));
+        return false;
+    }
+    if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
+        usage_error("dev",
+                    "another `troupe dev` has its data in %s; choose another folder with --data",
+                    d->data);
+        return false;
+    }
+    snprintf(d->node.store, sizeof d->node.store, "sqlite:%s/troupe.db", d->data);
+    return true;
+}
+
+/* The folder `page` beside the file, if it has pages. */
+static void find_pages(struct dev *d)
+{
+    char index[sizeof d->pages + 16];
+    snprintf(index, sizeof index, "%spage/index.html", d->folder);
+    if (access(index, R_OK) != 0)
+        return;
+    snprintf(d->pages, sizeof d->pages, "%spage", d->folder);
+    if (d->language->make_pages == NULL)
+        snprintf(d->node.web, sizeof d->node.web, "%s", d->pages);
+    else
+        snprintf(d->node.web, sizeof d->node.web, "%s/page", d->data);
+}
+
+/* Settings of other nodes are not for this one, nor for who asks it. */
+static void forget_settings(void)
+{
+    for (char **e = environ; *e != NULL;) {
+        char name[256];
+        snprintf(name, sizeof name, "%.*s", (int)strcspn(*e, "="), *e);
+        if (strncmp(name, "TROUPE_", 7) != 0 || unsetenv(name) != 0)
+            e++;
+    }
+    /* Python knows old code by the second in which the file was saved, and its size. */
+    setenv("PYTHONDONTWRITEBYTECODE", "1", 1);
+}
+
+static int block_signals(void)
+{
+    sigset_t set;
+    sigemptyset(&set);
+    sigaddset(&set, SIGINT);
+    sigaddset(&set, SIGTERM);
+    sigaddset(&set, SIGHUP);
+    sigaddset(&set, SIGCHLD);
+    sigprocmask(SIG_BLOCK, &set, NULL);
+    return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+static bool check_file(struct dev *d)
+{
+    static const struct dev_language *const languages[] = {&dev_python, &dev_typescript};
+    const char *slash = strrchr(d->file, '/');
+    for (size_t i = 0; i < sizeof languages / sizeof languages[0]; i++)
+        if (dev_has_ending(d->file, languages[i]->endings))
+            d->language = languages[i];
+    if (d->language == NULL)
+        usage_error("dev", "%s is no file of Python or TypeScript", d->file);
+    else if (access(d->file, R_OK) != 0)
+        usage_error("dev", "%s: %s", d->file, strerror(errno));
+    else if (d->language->find(d->file)) {
+        snprintf(d->folder, sizeof d->folder, "%.*s",
+                 slash == NULL ? 0 : (int)(slash - d->file) + 1, d->file);
+        if (d->language->command(d->node.command, sizeof d->node.command, d->file))
+            return true;
+        usage_error("dev", "the name of the file is too long");
+    }
+    return false;
+}
+
+int command_dev(int argc, char **argv)
+{
+    static struct dev d = {.node = {.log = -1}};
+    static char data[4096 + 16];
+    char *arguments[1];
+    int n;
+    const struct option options[] = {
+        TEXT_OPTION("data", &d.data, "DIR",
+                    "the folder for the entities (default: .troupe beside the file)"),
+        {0},
+    };
+    const struct usage usage = USAGE("dev", "FILE [--data DIR]", 1, 1, NULL, options);
+    int rc = options_parse(&usage, argc, argv, arguments, &n);
+    if (rc != OPTIONS_GO_ON)
+        return rc;
+    d.file = arguments[0];
+    if (!check_file(&d))
+        return EXIT_USAGE;
+    snprintf(data, sizeof data, "%s.troupe", d.folder);
+    d.data = d.data == NULL ? data : d.data;
+    if (!open_data(&d))
+        return EXIT_USAGE;
+    if (!dev_node_find_ports(&d.node)) {
+        fprintf(stderr, "troupe dev: no port is free from 7700 on\n");
+        return EXIT_ANSWERED;
+    }
+    d.is_usual = strcmp(options_node(), d.node.address) == 0;
+    forget_settings();
+    find_pages(&d);
+    if (look_at_pages(&d))
+        make_pages(&d);
+    printf("%s runs until you press Ctrl-C. Its entities are kept in %s.\n", d.file, d.data);
+    return run(&d, block_signals());
+}

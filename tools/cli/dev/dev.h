@@ -1,0 +1,99 @@
+/* The parts of `troupe dev`: a node that its author watches while the code is written. dev.c says
+ * what happens when; dev_node.c runs the node's process, dev_log.c reads what it logs, dev_python.c
+ * and dev_typescript.c find what runs the file, and dev_files.c tells whether files have changed.
+ */
+#ifndef TROUPE_TOOLS_CLI_DEV_DEV_H
+#define TROUPE_TOOLS_CLI_DEV_DEV_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+/* ---- dev_files.c ---- */
+
+enum { DEV_FILES_MAX = 20000 };
+
+/* Returns a number that is another one when a file with one of the endings below the folder has
+ * changed, come or gone. Hidden folders and those of other people's packages do not count, nor do
+ * files beyond DEV_FILES_MAX; `file` always does. `endings`: the last is NULL; NULL: all files. */
+uint64_t dev_files_version(const char *folder, const char *file, const char *const *endings);
+bool dev_has_ending(const char *name, const char *const *endings);
+
+/* ---- dev_python.c, dev_typescript.c ---- */
+
+/* A language in which kinds are written. */
+struct dev_language {
+    const char *const *endings; /* of its files */
+    /* Returns whether all is there that runs the file, after saying what to install. The
+     * environment may say more from now on. */
+    bool (*find)(const char *file);
+    /* Writes the command for a shell that runs the file's kinds. Returns whether it fits. */
+    bool (*command)(char *command, size_t size, const char *file);
+    /* Makes what browsers can show in the folder `to` out of the author's pages in `from`, and
+     * tells those that are open of it. Returns whether it has worked, after saying what is wrong.
+     * NULL: pages are shown as they are. */
+    bool (*make_pages)(const char *file, const char *from, const char *to, const char *http);
+};
+extern const struct dev_language dev_python, dev_typescript;
+
+/* Returns whether there is a python3 that does not find the package troupe by itself. */
+bool dev_python_lacks_package(void);
+/* Returns whether there is a node that runs TypeScript only with another package's help. */
+bool dev_node_lacks_typescript(void);
+
+/* ---- dev_run.c ---- */
+
+enum { DEV_MISSING = 127 };
+
+/* Becomes that program, which is looked for on the PATH. Returns if there is none, with errno. */
+void dev_run(const char *program, const char *const *argv);
+/* Runs a program to its end. Returns its exit code; DEV_MISSING: there is none, or it has crashed.
+ */
+int dev_run_to_end(const char *const *argv);
+/* Adds a word to a command for a shell, whatever is in it. Returns whether it fits. */
+bool dev_add_word(char *command, size_t size, const char *word);
+
+/* ---- dev_log.c ---- */
+
+/* News in the node's log that `troupe dev` acts upon. */
+enum dev_news {
+    DEV_NOTHING,
+    DEV_KINDS,    /* which kinds there are: `text` */
+    DEV_READY,    /* the node serves */
+    DEV_TAKEN,    /* new code has taken over */
+    DEV_OTHER,    /* new code has other kinds or methods: `text` says which */
+    DEV_KEPT,     /* new code does not run: the old one goes on */
+    DEV_NO_START, /* a worker has ended */
+};
+enum { DEV_TEXT_BYTES = 512 };
+
+/* Reads a line of the log, and shows it if it is for people; `quiet`: only if the author's code has
+ * said it. */
+enum dev_news dev_log_read(const char *line, size_t len, bool quiet, char text[DEV_TEXT_BYTES]);
+
+/* ---- dev_node.c ---- */
+
+enum { DEV_LOG_BYTES = 64 << 10, DEV_ADDRESS_BYTES = 32 };
+
+struct dev_node {
+    char store[4096]; /* a url */
+    char address[DEV_ADDRESS_BYTES], http[DEV_ADDRESS_BYTES];
+    char command[1024]; /* of the worker */
+    char web[4096 + 8]; /* the folder with the pages; "": none */
+    pid_t pid;          /* 0: it does not run */
+    int log;            /* -1: none */
+    char line[DEV_LOG_BYTES];
+    size_t line_len;
+};
+
+/* Chooses free ports of this machine, the usual ones if they are free. */
+bool dev_node_find_ports(struct dev_node *node);
+/* Starts the process. Returns false after saying why it cannot be started. */
+bool dev_node_start(struct dev_node *node);
+/* Returns a line of the log without its end, valid until the next call; NULL: there is none now. */
+const char *dev_node_read(struct dev_node *node, size_t *len);
+/* Returns whether the process has ended, and its exit code, or 128 and the signal's number. */
+bool dev_node_has_ended(struct dev_node *node, int *code);
+
+#endif

@@ -1,0 +1,64 @@
+/* Sees by names, times and sizes whether files have changed. Looking again is the way that works
+ * everywhere: folders that a container or another machine shares tell no news. */
+#include <fts.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/base/name.h"
+#include "tools/cli/dev/dev.h"
+
+bool dev_has_ending(const char *name, const char *const *endings)
+{
+    size_t len = strlen(name);
+    for (; *endings != NULL; endings++) {
+        size_t n = strlen(*endings);
+        if (len > n && strcmp(name + len - n, *endings) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* An environment that `python3 -m venv` has made has thousands of files, which nobody edits. */
+static bool is_passed_over(const FTSENT *folder)
+{
+    char mark[4096];
+    if (folder->fts_level == 0)
+        return false;
+    if (folder->fts_name[0] == '.' || strcmp(folder->fts_name, "__pycache__") == 0 ||
+        strcmp(folder->fts_name, "node_modules") == 0)
+        return true;
+    snprintf(mark, sizeof mark, "%s/pyvenv.cfg", folder->fts_path);
+    return access(mark, F_OK) == 0;
+}
+
+static uint64_t version_of(const char *path)
+{
+    struct stat s;
+    char text[4096 + 64];
+    if (stat(path, &s) != 0)
+        return 0;
+    snprintf(text, sizeof text, "%lld.%09ld %lld %s", (long long)s.st_mtim.tv_sec,
+             s.st_mtim.tv_nsec, (long long)s.st_size, path);
+    return name_text_hash(troupe_bytes_of(text));
+}
+
+uint64_t dev_files_version(const char *folder, const char *file, const char *const *endings)
+{
+    char top[4096];
+    char *const tops[] = {top, NULL};
+    uint64_t sum = version_of(file);
+    snprintf(top, sizeof top, "%s", folder);
+    FTS *tree = fts_open(tops, FTS_PHYSICAL | FTS_NOCHDIR | FTS_NOSTAT, NULL);
+    FTSENT *e;
+    for (int n = 0; tree != NULL && n < DEV_FILES_MAX && (e = fts_read(tree)) != NULL; n++) {
+        if (e->fts_info == FTS_D && is_passed_over(e))
+            fts_set(tree, e, FTS_SKIP);
+        else if (e->fts_info != FTS_D && (endings == NULL || dev_has_ending(e->fts_name, endings)))
+            sum += version_of(e->fts_path); /* in whatever order they come */
+    }
+    if (tree != NULL)
+        fts_close(tree);
+    return sum;
+}

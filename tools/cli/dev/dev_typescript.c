@@ -1,0 +1,104 @@
+/* Finds what runs an author's file of TypeScript or JavaScript: the node that is first on the PATH,
+ * and the package troupe. That is where Node.js and editors look for it, too: in node_modules
+ * beside the file, or further up. Where there is none, the one counts that has come with this
+ * command. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "tools/cli/common/share.h"
+#include "tools/cli/dev/dev.h"
+
+enum { TSX_MISSING = 3, TOO_OLD = 4, LEVELS_MAX = 40 };
+
+/* Tells by the exit code whether this Node.js can run the file. */
+static const char look[] =
+    "const [file, [major, minor]] = [process.argv[1], process.versions.node.split('.')];\n"
+    "if (major < 18 || (major == 18 && minor < 19)) {\n"
+    "  console.error(`troupe dev: this is Node.js ${process.versions.node}; version 18.19 is "
+    "needed, better 22.18 or later: get it from https://nodejs.org`);\n"
+    "  process.exit(4);\n"
+    "}\n"
+    "if (file.endsWith('ts') && !process.features.typescript)\n"
+    "  try { require('module').createRequire(file).resolve('tsx'); } catch {\n"
+    "    console.error(`troupe dev: Node.js ${process.versions.node} does not run TypeScript by "
+    "itself. \\`npm install\\` in the file's folder gets the package tsx, which does; or take "
+    "Node.js 22.18 or later`);\n"
+    "    process.exit(3);\n"
+    "  }\n";
+
+bool dev_node_lacks_typescript(void)
+{
+    static const char ask[] = "process.exit(process.features.typescript ? 0 : 3)";
+    return dev_run_to_end((const char *const[]){"node", "-e", ask, NULL}) == TSX_MISSING;
+}
+
+/* Writes the path of the package's program NAME. Returns whether there is one. */
+static bool find_program(char path[SHARE_PATH_BYTES], const char *file, const char *name)
+{
+    char own[SHARE_PATH_BYTES];
+    const char *slash = strrchr(file, '/');
+    size_t n = slash == NULL ? 0 : (size_t)(slash - file) + 1;
+    if (n < SHARE_PATH_BYTES)
+        memcpy(path, file, n);
+    for (int level = 0; level < LEVELS_MAX && n < SHARE_PATH_BYTES; level++) {
+        snprintf(path + n, SHARE_PATH_BYTES - n, "node_modules/troupe/dist/%s", name);
+        if (access(path, R_OK) == 0)
+            return true;
+        n += (size_t)snprintf(path + n, SHARE_PATH_BYTES - n, "../");
+    }
+    return share_find(own, "typescript") &&
+           snprintf(path, SHARE_PATH_BYTES, "%s/dist/%s", own, name) < SHARE_PATH_BYTES &&
+           access(path, R_OK) == 0;
+}
+
+static bool find_package(const char *file)
+{
+    char path[SHARE_PATH_BYTES];
+    if (find_program(path, file, "worker/main.js"))
+        return true;
+    fprintf(stderr, "troupe dev: node does not find the package troupe. On Debian, install "
+                    "node-troupe; docs/install.md has other ways\n");
+    return false;
+}
+
+static bool find(const char *file)
+{
+    char *path = realpath(file, NULL);
+    int found =
+        dev_run_to_end((const char *const[]){"node", "-e", look, path == NULL ? file : path, NULL});
+    free(path);
+    if (found == 0)
+        return find_package(file);
+    if (found == DEV_MISSING)
+        fprintf(stderr, "troupe dev: there is no node on the PATH. Get Node.js 22.18 or later from "
+                        "https://nodejs.org\n");
+    else if (found != TSX_MISSING && found != TOO_OLD)
+        fprintf(stderr, "troupe dev: node does not work; see above\n");
+    return false;
+}
+
+/* As in Python, mistakes are told whatever time it takes to find them. */
+static bool write_command(char *command, size_t size, const char *file)
+{
+    char program[SHARE_PATH_BYTES];
+    snprintf(command, size, "node");
+    return find_program(program, file, "worker/main.js") && dev_add_word(command, size, program) &&
+           dev_add_word(command, size, "--strict") && dev_add_word(command, size, file);
+}
+
+static bool make_pages(const char *file, const char *from, const char *to, const char *http)
+{
+    char program[SHARE_PATH_BYTES];
+    return find_program(program, file, "dev/pages.js") &&
+           dev_run_to_end(
+               (const char *const[]){"node", "--no-warnings", program, from, to, http, NULL}) == 0;
+}
+
+const struct dev_language dev_typescript = {
+    .endings = (const char *const[]){".ts", ".mts", ".js", ".mjs", NULL},
+    .find = find,
+    .command = write_command,
+    .make_pages = make_pages,
+};

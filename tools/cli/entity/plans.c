@@ -1,0 +1,185 @@
+/* troupe reminders KIND/ID: what an entity will be reminded of; troupe outbox: which messages of
+ * troupe_send are not executed yet. Both try again, or drop, what is parked. The store tells which
+ * entities have any, and each of them what exactly. */
+#include <string.h>
+
+#include "tools/cli/cluster/view.h"
+#include "tools/cli/common/connect.h"
+#include "tools/cli/common/now.h"
+#include "tools/cli/common/output.h"
+#include "tools/cli/entity/plans_layout.h"
+
+enum { DEFAULT_TIMEOUT_MS = 5000 };
+
+static const char epilogue[] =
+    "Exit codes: 0 OK; 1 the answer was an error, or --retry, --drop: there was nothing to do so "
+    "with;\n2 wrong usage; 3 no answer.";
+
+struct order {
+    struct common common;
+    char *entity; /* NULL: all that have any */
+    bool reminders, retry, drop;
+    uint32_t changed, entities;
+};
+
+/* ---- one entity ---- */
+
+/* Returns the plans, which the caller frees; NULL: everything has been said, and *rc is the exit
+ * code. */
+static Troupe__Rpc__Plans *ask_entity(struct order *o, struct connection *connection,
+                                      struct troupe_bytes kind, struct troupe_bytes id, int *rc)
+{
+    uint8_t packed[32];
+    Troupe__Rpc__PlansRequest request = TROUPE__RPC__PLANS_REQUEST__INIT;
+    request.reminders = o->reminders;
+    request.messages = !o->reminders;
+    request.retry = o->retry;
+    request.drop = o->drop;
+    size_t len = troupe__rpc__plans_request__pack(&request, packed);
+    const struct call_args args = {.kind = kind,
+                                   .id = id,
+                                   .method = troupe_bytes_of("$plans"),
+                                   .payload = troupe_bytes(packed, len)};
+    const struct troupe_call_result *r = connection_call(connection, &args);
+    *rc = r == NULL ? EXIT_USAGE : (int)output_exit_code(r);
+    if (r == NULL)
+        return NULL;
+    Troupe__Rpc__Plans *plans =
+        r->status == TROUPE_OK ? troupe__rpc__plans__unpack(NULL, r->payload.len, r->payload.data)
+                               : NULL;
+    if (r->status != TROUPE_OK)
+        output_result(r, o->common.json);
+    else if (plans == NULL)
+        *rc = view_refuse(TROUPE_INTERNAL, "the answer cannot be read", o->common.json);
+    return plans;
+}
+
+static int show_entity(struct order *o, struct connection *connection)
+{
+    struct troupe_bytes kind, id;
+    int rc;
+    if (!parse_entity(connection->command, o->entity, &kind, &id))
+        return EXIT_USAGE;
+    Troupe__Rpc__Plans *plans = ask_entity(o, connection, kind, id, &rc);
+    if (plans == NULL)
+        return rc;
+    if (o->common.json)
+        view_print_json(stdout, view_json(&plans->base));
+    else if (o->reminders)
+        plans_show_reminders(plans, wall_ms(), stdout);
+    else
+        plans_show_messages(plans, wall_ms(), stdout);
+    bool idle = (o->retry || o->drop) && plans->changed == 0;
+    if (idle && !o->common.json)
+        fprintf(stderr, "nothing of %s %s\n", o->entity, o->retry ? "has failed" : "is parked");
+    troupe__rpc__plans__free_unpacked(plans, NULL);
+    return idle ? EXIT_ANSWERED : EXIT_OK;
+}
+
+/* ---- all entities ---- */
+
+static Troupe__Rpc__Planned *list(const struct order *o, struct connection *connection, int *rc)
+{
+    struct view view;
+    Troupe__Rpc__PlannedRequest request = TROUPE__RPC__PLANNED_REQUEST__INIT;
+    request.parked = o->retry || o->drop;
+    ProtobufCMessage *message =
+        view_call(connection->client, "planned", &request.base, &troupe__rpc__planned__descriptor,
+                  o->common.timeout_ms, &view);
+    if (message == NULL)
+        *rc = view_show_error(&view, o->common.json, stdout, stderr);
+    return (Troupe__Rpc__Planned *)(void *)message;
+}
+
+/* Tries again, or drops, what is parked of each. */
+static int order_all(struct order *o, struct connection *connection,
+                     const Troupe__Rpc__Planned *planned)
+{
+    int rc = EXIT_OK, worst = EXIT_OK;
+    for (size_t i = 0; i < planned->n_entities; i++) {
+        const Troupe__Rpc__PlannedEntity *e = planned->entities[i];
+        Troupe__Rpc__Plans *plans = ask_entity(o, connection, troupe_bytes_of(e->kind),
+                                               troupe_bytes(e->id.data, e->id.len), &rc);
+        worst = rc > worst ? rc : worst;
+        if (plans == NULL)
+            continue;
+        o->changed += plans->changed;
+        o->entities += plans->changed > 0;
+        troupe__rpc__plans__free_unpacked(plans, NULL);
+    }
+    char messages[OUTPUT_NUMBER_BYTES], entities[OUTPUT_NUMBER_BYTES];
+    if (o->common.json)
+        view_print_json(stdout, json_pack("{s:i, s:i, s:b}", "changed", (int)o->changed, "entities",
+                                          (int)o->entities, "more", planned->more != 0));
+    else
+        printf("%s message%s of %s entit%s %s%s\n", output_number(o->changed, messages),
+               output_s(o->changed), output_number(o->entities, entities),
+               o->entities == 1 ? "y" : "ies", o->retry ? "sent again" : "dropped",
+               planned->more ? "; there are more, so repeat this" : "");
+    return worst == EXIT_OK && o->changed == 0 ? EXIT_ANSWERED : worst;
+}
+
+static int show_all(struct order *o, struct connection *connection)
+{
+    int rc = EXIT_OK;
+    Troupe__Rpc__Planned *planned = list(o, connection, &rc);
+    if (planned == NULL)
+        return rc;
+    if (o->retry || o->drop)
+        rc = order_all(o, connection, planned);
+    else if (o->common.json)
+        view_print_json(stdout, view_json(&planned->base));
+    else
+        plans_show_entities(planned, wall_ms(), stdout);
+    troupe__rpc__planned__free_unpacked(planned, NULL);
+    return rc;
+}
+
+/* ---- the commands ---- */
+
+static int show(struct connection *connection, void *data)
+{
+    struct order *o = data;
+    return o->entity != NULL ? show_entity(o, connection) : show_all(o, connection);
+}
+
+static int run(struct order *o, const char *command, const char *arguments_text, const char *about,
+               int arguments_min, int argc, char **argv)
+{
+    char *arguments[1];
+    int n;
+    const struct option options[] = {
+        FLAG_OPTION("retry", &o->retry, "try what has failed again at once, parked or not"),
+        FLAG_OPTION("drop", &o->drop, "give up what is parked"),
+        {0},
+    };
+    const struct usage usage =
+        USAGE(command, arguments_text, arguments_min, 1, &o->common, options);
+    int rc = options_parse(&usage, argc, argv, arguments, &n);
+    if (rc != OPTIONS_GO_ON)
+        return rc;
+    if (o->retry && o->drop)
+        return usage_error(command, "--retry or --drop, not both");
+    o->entity = n == 1 ? arguments[0] : NULL;
+    return command_connect(&usage, show, o);
+}
+
+int command_reminders(int argc, char **argv)
+{
+    struct order o = {.common.timeout_ms = DEFAULT_TIMEOUT_MS, .reminders = true};
+    return run(
+        &o, "reminders", "[OPTION]... KIND/ID",
+        "Shows the reminders of an entity. One whose handler has crashed 16 times is parked: "
+        "it is\nnot tried again by itself.",
+        1, argc, argv);
+}
+
+int command_outbox(int argc, char **argv)
+{
+    struct order o = {.common.timeout_ms = DEFAULT_TIMEOUT_MS};
+    return run(&o, "outbox", "[OPTION]... [KIND/ID]",
+               "Shows the messages of an entity to others (troupe_send) that are not executed yet; "
+               "without\nKIND/ID, which entities have any. A message whose receiver has failed 16 "
+               "times is parked: it\nis not sent again by itself.",
+               0, argc, argv);
+}

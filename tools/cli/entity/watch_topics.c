@@ -1,0 +1,174 @@
+/* troupe watch TOPIC…: the events of topics, as they come. It goes on at another node when the one
+ * that it asks is gone, so it first learns who there is. */
+#include <pthread.h>
+#include <semaphore.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/cli/cluster/watch.h"
+#include "tools/cli/entity/topic_lines.h"
+
+enum { DEFAULT_TIMEOUT_MS = 5000, TOPICS_MAX = 1000, TOKEN_BYTES = 64 };
+
+static const char about[] =
+    "Prints what is published on topics: a line of JSON for each event. KIND:ID is the topic of "
+    "an\n"
+    "entity. The first line of a topic has what its entity shows now, or null, under `now`. "
+    "Another "
+    "one\n"
+    "comes only if events are missing, and says so: `gap`, and `missed` if it is known how many.\n"
+    "\n"
+    "  troupe watch venue:42 news\n"
+    "  {\"topic\":\"venue:42\",\"token\":\"3.17\",\"event\":{…}}\n"
+    "\n"
+    "It goes on when nodes stop or die, until Ctrl-C. With the last token that you have dealt with "
+    "you\n"
+    "can go on later, and miss nothing.";
+
+static const char epilogue[] = "Exit codes: 0 ended by Ctrl-C or --count; 1 the answer was an "
+                               "error; 2 wrong usage; 3 no node answers.";
+
+struct watch_options {
+    struct common common;
+    char **topics;
+    int topics_n;
+    const char *from;
+    uint32_t count;
+    bool latest;
+};
+
+static struct {
+    pthread_mutex_t mu; /* of what follows, and of standard output */
+    uint32_t left;      /* events still to be shown; 0: no limit */
+    size_t open;        /* watches that have not ended */
+    bool over;
+    int code;
+} state = {.mu = PTHREAD_MUTEX_INITIALIZER};
+
+static sem_t end;
+
+static void on_signal(int number)
+{
+    (void)number;
+    sem_post(&end);
+}
+
+static void on_news(struct troupe_watch *watch, const struct troupe_news *news, void *data)
+{
+    (void)watch;
+    (void)data;
+    pthread_mutex_lock(&state.mu);
+    if (!state.over) {
+        topic_line(stdout, news);
+        state.over = fflush(stdout) != 0;
+        if (news->type == TROUPE_NEWS_EVENT && state.left > 0 && --state.left == 0)
+            state.over = true;
+        if (news->type == TROUPE_NEWS_END) {
+            state.code = EXIT_ANSWERED;
+            state.over = --state.open == 0;
+        }
+        if (state.over)
+            sem_post(&end);
+    }
+    pthread_mutex_unlock(&state.mu);
+}
+
+/* The tokens of --from, one for each topic, separated by commas. */
+static bool next_token(const char **from, char token[TOKEN_BYTES])
+{
+    size_t len = *from == NULL ? 0 : strcspn(*from, ",");
+    if (len >= TOKEN_BYTES)
+        return false;
+    if (len > 0)
+        memcpy(token, *from, len);
+    token[len] = '\0';
+    if (*from != NULL)
+        *from = (*from)[len] == ',' ? *from + len + 1 : NULL;
+    return true;
+}
+
+static int open_watches(const struct watch_options *o, struct troupe_client *client)
+{
+    const char *from = o->from;
+    enum troupe_watch_policy policy = o->latest ? TROUPE_WATCH_LATEST : TROUPE_WATCH_RESYNC;
+    char token[TOKEN_BYTES];
+    state.left = o->count;
+    state.open = (size_t)o->topics_n;
+    for (int i = 0; i < o->topics_n; i++) {
+        struct troupe_watch *watch;
+        if (!next_token(&from, token))
+            return usage_error("watch", "--from: \"%.80s\" is too long for a token", from);
+        int rc = troupe_watch_open(&watch, client, o->topics[i], token, policy, TROUPE_WATCH_JSON,
+                                   on_news, NULL);
+        if (rc != 0)
+            return usage_error("watch", "%s: %s", o->topics[i], troupe_error_text(rc));
+    }
+    return EXIT_OK;
+}
+
+/* Replaces the client by one of all nodes that there are, the named ones first. Who may watch
+ * topics need not be told who the members are: the named ones have to do then. */
+static int meet_all(struct connection *connection)
+{
+    struct view view;
+    char errmsg[512], *addresses = NULL;
+    struct watch known = {.common = *connection->common};
+    const char *node = known.common.node;
+    int rc = EXIT_OK;
+    view_ask(connection->client, VIEW_MEMBERS, known.common.timeout_ms, &view);
+    if (view.members != NULL)
+        watch_learn(&known, view.members);
+    else if (view.code != TROUPE_PERMISSION_DENIED)
+        rc = view_show_refusal(&view, known.common.json, stdout, stderr);
+    view_close(&view);
+    if (rc != EXIT_OK)
+        return rc;
+    if (known.learned[0] != '\0' && asprintf(&addresses, "%s,%s", node, known.learned) < 0)
+        addresses = NULL;
+    troupe_client_close(connection->client);
+    connection->client = NULL;
+    struct troupe_client_options options = options_client(addresses == NULL ? node : addresses);
+    if (options_open(&connection->client, &options, errmsg, sizeof errmsg) != 0)
+        rc = usage_error("watch", "%s", errmsg);
+    free(addresses);
+    return rc;
+}
+
+static int watch(struct connection *connection, void *data)
+{
+    struct sigaction action = {.sa_handler = on_signal};
+    int rc = meet_all(connection);
+    if (rc != EXIT_OK)
+        return rc;
+    sem_init(&end, 0, 0);
+    sigaction(SIGINT, &action, NULL);
+    sigaction(SIGTERM, &action, NULL);
+    rc = open_watches(data, connection->client);
+    while (rc == EXIT_OK && sem_wait(&end) != 0)
+        ; /* a signal, which posts it */
+    pthread_mutex_lock(&state.mu);
+    state.over = true; /* a line that is being written is whole */
+    rc = rc == EXIT_OK ? state.code : rc;
+    pthread_mutex_unlock(&state.mu);
+    return rc;
+}
+
+int command_watch(int argc, char **argv)
+{
+    static char *topics[TOPICS_MAX];
+    struct watch_options o = {.common.timeout_ms = DEFAULT_TIMEOUT_MS, .topics = topics};
+    const struct option options[] = {
+        TEXT_OPTION("from", &o.from, "TOKEN",
+                    "go on behind this token; for several topics one for each,\n"
+                    "separated by commas"),
+        NUMBER_OPTION("count", &o.count, 1, UINT32_MAX, "N", "end after so many events"),
+        FLAG_OPTION("latest", &o.latest, "of several events that come at once, only the last"),
+        {0},
+    };
+    const struct usage usage = USAGE("watch", "TOPIC...", 1, TOPICS_MAX, &o.common, options);
+    int rc = options_parse(&usage, argc, argv, topics, &o.topics_n);
+    for (int i = 0; rc == OPTIONS_GO_ON && i < o.topics_n; i++)
+        rc = topic_check("watch", topics[i]);
+    return rc != OPTIONS_GO_ON ? rc : command_connect(&usage, watch, &o);
+}

@@ -1,0 +1,171 @@
+/* troupe load FILE: many calls, one JSON object per line. Here: reading; run.c has the rest.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "tools/cli/common/output.h"
+#include "tools/cli/load/line_reader.h"
+#include "tools/cli/load/run.h"
+
+enum { DEFAULT_BATCH = 64, DEFAULT_IN_FLIGHT = 32 };
+
+static const char about[] = "Makes a call for every line of FILE (\"-\": standard input). A line "
+                            "is a JSON object; payload and\n"
+                            "ack may be left out:\n"
+                            "\n"
+                            "  {\"entity\": \"venue/42\", \"method\": \"create\", \"payload\": "
+                            "{\"name\": \"Hall\"}, \"ack\": "
+                            "\"durable\"}\n"
+                            "\n"
+                            "The calls of one entity are made in the order of the file. Calls that "
+                            "a node refuses for want of\n"
+                            "room are repeated.";
+
+static const char epilogue[] = "A malformed line is reported with its number and skipped. The load "
+                               "stops when no node answers,\n"
+                               "or when all calls have been refused for as long as --timeout.\n"
+                               "\n"
+                               "Exit codes: 0 every line was a call that ended OK; 1 some were "
+                               "not; 2 wrong usage; 3 no answer:\n"
+                               "nobody there, or not in time.";
+
+struct load {
+    struct load_run run;
+    int ack;
+    bool strict;
+    struct line_reader reader;
+};
+
+static bool is_blank(struct troupe_bytes line)
+{
+    for (size_t i = 0; i < line.len; i++)
+        if (line.data[i] != ' ' && line.data[i] != '\t')
+            return false;
+    return true;
+}
+
+static int take_line(struct load *l, struct troupe_bytes text)
+{
+    struct load_line line;
+    char why[LOAD_WHY_BYTES];
+    if (is_blank(text))
+        return 0;
+    if (!load_line_parse(&line, text, (enum troupe_ack)l->ack, why)) {
+        load_report_malformed(&l->run.report, l->run.line, why);
+        return 0;
+    }
+    int rc = load_run_add(&l->run, &line);
+    load_line_close(&line);
+    return rc;
+}
+
+/* Input that comes slowly must not wait for full batches. */
+static bool input_pauses(const struct line_reader *reader)
+{
+    size_t have = reader->end - reader->begin;
+    if (reader->at_end || (have > 0 && memchr(reader->buffer + reader->begin, '\n', have) != NULL))
+        return false;
+    struct pollfd ready = {.fd = reader->fd, .events = POLLIN};
+    return poll(&ready, 1, 0) == 0;
+}
+
+static bool is_too_strict(struct load *l)
+{
+    return l->strict && load_report_counts(&l->run.report).malformed > 0;
+}
+
+/* Reads and sends until the end or until it has to stop; 0, or an exit code after saying why. */
+static int run_lines(struct load *l, const char *path)
+{
+    struct troupe_bytes line;
+    int rc = 0;
+    while (rc == 0 && !load_run_must_stop(&l->run) && !is_too_strict(l)) {
+        if (input_pauses(&l->reader))
+            rc = load_run_flush(&l->run);
+        enum line_result result = rc != 0 ? LINE_END : line_reader_next(&l->reader, &line);
+        if (result == LINE_END || result == LINE_INTERRUPTED)
+            break;
+        if (result == LINE_ERROR) {
+            fprintf(stderr, "troupe load: %s: %s\n", path, strerror(errno));
+            return EXIT_ANSWERED;
+        }
+        l->run.line = l->reader.number;
+        l->run.read_bytes = l->reader.read_bytes - (l->reader.end - l->reader.begin);
+        if (result == LINE_TOO_LONG)
+            load_report_malformed(&l->run.report, l->run.line, "longer than 16 MiB");
+        else
+            rc = take_line(l, line);
+    }
+    return rc;
+}
+
+static int run(struct load *l, const char *path, int fd)
+{
+    struct stat file;
+    if (fstat(fd, &file) == 0 && S_ISREG(file.st_mode))
+        l->run.whole_bytes = (uint64_t)file.st_size;
+    int rc = load_run_begin(&l->run);
+    if (rc != 0)
+        return rc;
+    line_reader_init(&l->reader, fd);
+    rc = load_run_end(&l->run, run_lines(l, path));
+    line_reader_close(&l->reader);
+    load_report_finish(&l->run.report, l->run.seconds, l->run.common.json);
+    rc = load_run_exit_code(&l->run, rc);
+    if (is_too_strict(l) && !streams_have_stopped(&l->run.streams))
+        fprintf(stderr, "Stopped at line %" PRIu64 ", which is malformed (--strict).\n",
+                l->run.line);
+    return rc;
+}
+
+static int open_files(struct load *l, const char *path)
+{
+    bool is_stdin = strcmp(path, "-") == 0;
+    int fd = is_stdin ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        fprintf(stderr, "troupe load: %s: %s\n", path, strerror(errno));
+        return EXIT_USAGE;
+    }
+    int rc = load_run_open(&l->run, fd);
+    if (rc == 0)
+        rc = run(l, is_stdin ? "standard input" : path, fd);
+    rc = load_run_close(&l->run, rc);
+    if (!is_stdin)
+        close(fd);
+    return rc;
+}
+
+int command_load(int argc, char **argv)
+{
+    struct load l = {.run = {.command = "load",
+                             .contents = "calls",
+                             .common.timeout_ms = LOAD_TIMEOUT_MS,
+                             .batch_calls = DEFAULT_BATCH,
+                             .in_flight = DEFAULT_IN_FLIGHT,
+                             .flags = TROUPE_CALL_JSON}};
+    char *arguments[1];
+    int n;
+    const struct option options[] = {
+        NUMBER_OPTION("batch", &l.run.batch_calls, 1, 4096, "N", "calls in a message (default 64)"),
+        NUMBER_OPTION("in-flight", &l.run.in_flight, 1, STREAMS_MAX, "N",
+                      "messages under way at once (default 32)"),
+        CHOICE_OPTION("ack", &l.ack, output_acks, "LEVEL",
+                      "of lines that do not say: memory (default), replica or\ndurable"),
+        TEXT_OPTION("errors", &l.run.errors_path, "FILE",
+                    "write every error there, as lines of JSON; without it the\n"
+                    "first 10 are shown"),
+        TEXT_OPTION("replies", &l.run.replies_path, "FILE",
+                    "write every answer there as it comes, as lines of JSON with\n"
+                    "the number of the line that it answers"),
+        FLAG_OPTION("strict", &l.strict, "stop at the first malformed line"),
+        {0},
+    };
+    const struct usage usage = USAGE("load", "FILE", 1, 1, &l.run.common, options);
+    int rc = options_parse(&usage, argc, argv, arguments, &n);
+    return rc != OPTIONS_GO_ON ? rc : open_files(&l, arguments[0]);
+}

@@ -1,0 +1,152 @@
+/* troupe acl: what the ACL says, without a node. */
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/name.h"
+#include "tools/cli/common/options.h"
+#include "tools/cli/security/acl_file.h"
+
+static const char about[] =
+    "Shows whether somebody may make a call, and which line of the ACL decides.\n"
+    "\n"
+    "  troupe acl check                        is there a mistake in the file?\n"
+    "  troupe acl check alice venue/42 book    may alice call that?\n"
+    "  troupe acl check jwt:ann venue/42 book --roles seller\n"
+    "                                          and ann, whose signed token has that role?\n"
+    "  troupe acl check shop venue/42 book --user ann\n"
+    "                                          and shop, in ann's name?\n"
+    "\n"
+    "Callers are users (alice), programs on the node's machine (uid:1000), nodes (node:n1),\n"
+    "@secret (who only knows the cluster's secret), @anybody, and users with a signed token\n"
+    "(jwt:ann).";
+
+static const char epilogue[] = "Exit codes: 0 allowed, or no mistake; 1 not allowed, or a bad "
+                               "file; 2 wrong usage.";
+
+static void print_reason(const struct acl_reason *why)
+{
+    if (why->rule[0] == '\0')
+        printf("no rule allows it\n");
+    else if (why->line == 0)
+        printf("ready-made rule: %s\n", why->rule);
+    else
+        printf("line %u: %s\n", (unsigned)why->line, why->rule);
+}
+
+/* The caller in question. */
+struct asker {
+    const char *name;
+    enum acl_way way;
+    const char *roles, *user; /* the options; NULL: not given */
+};
+
+static int explain(const struct acl *acl, const char *caller, struct acl_standing has,
+                   const struct acl_call *call)
+{
+    char roles[256];
+    struct acl_reason why;
+    enum acl_verdict verdict = acl_explain(acl, caller, has.roles | has.withheld, call, &why);
+    if (verdict != ACL_DENIED)
+        verdict = acl_explain(acl, caller, has.roles, call, &why);
+    acl_roles_text(acl, has.roles, roles, sizeof roles);
+    printf("%s\n", verdict == ACL_ALLOWED ? "allowed"
+                   : verdict == ACL_DENIED
+                       ? "not allowed"
+                       : "it depends on whether the method only reads (troupe methods)");
+    printf("  roles of %s: %s\n  ", caller, roles[0] == '\0' ? "none" : roles);
+    acl_roles_text(acl, has.withheld, roles, sizeof roles);
+    if (has.withheld != 0)
+        printf("withheld, as users can choose their names: %s\n  ", roles);
+    print_reason(&why);
+    return verdict == ACL_ALLOWED ? EXIT_OK : EXIT_ANSWERED;
+}
+
+static int answer(const struct acl *acl, const struct asker *who, const struct acl_call *call)
+{
+    char claimed[1024];
+    snprintf(claimed, sizeof claimed, "%s", who->roles == NULL ? "" : who->roles);
+    for (char *comma; (comma = strchr(claimed, ',')) != NULL;)
+        *comma = ' ';
+    struct acl_standing has = acl_standing(acl, who->name, who->way, troupe_bytes_of(claimed));
+    if (who->user == NULL)
+        return explain(acl, who->name, has, call);
+    if (!acl_may_impersonate(acl, has.roles)) {
+        printf("not allowed\n  %s lacks the ready-made role impersonate\n", who->name);
+        return EXIT_ANSWERED;
+    }
+    has = acl_standing(acl, who->user, ACL_IMPERSONATED, troupe_bytes(NULL, 0));
+    return explain(acl, who->user, has, call);
+}
+
+/* Takes the caller's word. Returns 0 or EXIT_USAGE. */
+static int read_asker(struct asker *who, const char *word)
+{
+    bool has_prefix = strncmp(word, ACL_JWT, strlen(ACL_JWT)) == 0;
+    who->name = has_prefix ? word + strlen(ACL_JWT) : word;
+    who->way = has_prefix || who->roles != NULL ? ACL_SIGNED : ACL_HIMSELF;
+    if (who->way == ACL_SIGNED && !acl_user_is_valid(troupe_bytes_of(who->name)))
+        return usage_error("acl", "\"%.100s\": %s", word, ACL_USER_RULE);
+    if (who->way == ACL_HIMSELF && !acl_caller_is_valid(troupe_bytes_of(word)))
+        return usage_error("acl",
+                           "\"%.100s\" is no caller: alice, uid:1000, node:n1, @secret or "
+                           "@anybody; with a signed token jwt:NAME",
+                           word);
+    if (who->user != NULL && !acl_user_is_valid(troupe_bytes_of(who->user)))
+        return usage_error("acl", "--user: %s", ACL_USER_RULE);
+    return 0;
+}
+
+/* Of kinds and methods only a node knows, which tells about them in its log and `troupe status`. */
+static void list_doubts(const struct acl *acl, const char *path)
+{
+    char text[ACL_ERRMSG_BYTES];
+    size_t next = 0, n = 0;
+    for (; acl_doubt(acl, NULL, 0, &next, text); n++)
+        printf("%s: %s\n", path, text);
+    printf(n == 0 ? "%s: no mistakes\n" : "%s: can be used, but look at these lines\n", path);
+}
+
+static int check(const char *path, struct asker *who, char **words, int n)
+{
+    bool ends;
+    struct acl *acl;
+    struct acl_call call = {0};
+    const char *why = "";
+    if (strcmp(words[0], "check") != 0)
+        return usage_error("acl", "\"%s\" is not check", words[0]);
+    if (n != 1 && n != 4)
+        return usage_error("acl", "who, and what? troupe acl check alice venue/42 book");
+    if (n == 4 && read_asker(who, words[1]) != 0)
+        return EXIT_USAGE;
+    if (n == 4 && name_parse(troupe_bytes_of(words[2]), &call.kind, &call.id, &why) != 0)
+        return usage_error("acl", "\"%.300s\": %s", words[2], why);
+    int rc = acl_file_read("acl", path, false, &acl, &ends);
+    if (rc != 0)
+        return rc;
+    if (n == 4) {
+        call.method = troupe_bytes_of(words[3]);
+        rc = answer(acl, who, &call);
+    } else {
+        if (who->roles != NULL)
+            acl_expect_claims(acl);
+        list_doubts(acl, path);
+    }
+    acl_close(acl);
+    return rc;
+}
+
+int command_acl(int argc, char **argv)
+{
+    char *arguments[4];
+    int n;
+    const char *path = acl_file_default();
+    struct asker who = {0};
+    const struct option options[] = {
+        OPTION_ACL(&path),
+        TEXT_OPTION("roles", &who.roles, "ROLE,...", "the caller's signed token has these roles"),
+        TEXT_OPTION("user", &who.user, "NAME", "the caller impersonates this user"),
+        {0}};
+    const struct usage usage = USAGE("acl", "check [CALLER KIND/ID METHOD]", 1, 4, NULL, options);
+    int rc = options_parse(&usage, argc, argv, arguments, &n);
+    return rc != OPTIONS_GO_ON ? rc : check(path, &who, arguments, n);
+}

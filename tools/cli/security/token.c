@@ -1,0 +1,234 @@
+/* troupe token: its options, and the action create: a token for a client, and what the nodes have
+ * to know of it: its hash, in the ACL. token.h has the actions for signed tokens. */
+#include <errno.h>
+#include <fcntl.h>
+#include <openssl/rand.h>
+#include <openssl/sha.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "tools/cli/common/options.h"
+#include "tools/cli/security/acl_file.h"
+#include "tools/cli/security/token.h"
+
+enum { SECRET_BYTES = 32, PATH_BYTES = 128, LINES_BYTES = 512 };
+
+/* Scanners for secrets in repositories find a token by its prefix. */
+#define PREFIX "troupe_"
+
+static const char about[] =
+    "Makes tokens, by which nodes know a client, and checks signed ones.\n"
+    "\n"
+    "  troupe token create --role write --for alice\n"
+    "\n"
+    "alice.token is for alice: troupe --token-file alice.token. The nodes get the ACL, which has\n"
+    "only the token's SHA-256. To take the token back, remove that line.\n"
+    "\n"
+    "Roles are view, read, write, observe, operate and impersonate, and those that rules of the "
+    "ACL name.\n"
+    "\n"
+    "Signed tokens (JWT) end by themselves, and need no line in the ACL:\n"
+    "\n"
+    "  troupe token key                      # jwt.key, and jwks.json for the nodes\n"
+    "  troupe token sign --for ann >ann.jwt\n"
+    "  troupe token check ann.jwt            # whose it is, or why nodes refuse it\n"
+    "  troupe token withdraw KEY-ID          # takes a key out of jwks.json\n"
+    "\n"
+    "Run again, key adds a new key to the set. check also reads stdin, and takes tokens of any\n"
+    "login service; the node's settings jwt-* ($TROUPE_CONFIG) come before its defaults.";
+
+static const char epilogue[] =
+    "Exit codes: 0 OK; 1 a file cannot be read or written, or the token is refused; 2 wrong usage.";
+
+static void to_hex(char *text, const uint8_t *bytes, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        snprintf(text + 2 * i, 3, "%02x", bytes[i]);
+}
+
+static int fail(const char *path)
+{
+    return token_fail("%s: %s%s", path, strerror(errno),
+                      errno == EEXIST ? ": remove it first if it is not used any more" : "");
+}
+
+/* Writes the file so that nobody else may read it, and overwrites none. */
+static int write_token(const char *path, const char *token)
+{
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return fail(path);
+    bool whole = dprintf(fd, "%s\n", token) > 0;
+    whole = close(fd) == 0 && whole;
+    return whole ? 0 : fail(path);
+}
+
+/* Appends with one write, so that a node never reads half of it. */
+static int append(const char *path, const char *lines)
+{
+    int fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+    if (fd < 0)
+        return fail(path);
+    bool whole = write(fd, lines, strlen(lines)) == (ssize_t)strlen(lines);
+    whole = close(fd) == 0 && whole;
+    return whole ? 0 : fail(path);
+}
+
+static int make(const char *path, const char *role, const char *name, bool ends)
+{
+    uint8_t secret[SECRET_BYTES], hash[SHA256_DIGEST_LENGTH];
+    char token[sizeof PREFIX + 2 * sizeof secret] = PREFIX, hex[2 * sizeof hash + 1];
+    char lines[LINES_BYTES], file[PATH_BYTES];
+    if (RAND_bytes(secret, sizeof secret) != 1)
+        return token_fail("the system has no random numbers");
+    to_hex(token + sizeof PREFIX - 1, secret, sizeof secret);
+    SHA256((const uint8_t *)token, strlen(token), hash);
+    to_hex(hex, hash, sizeof hash);
+    snprintf(file, sizeof file, "%s.token", name);
+    snprintf(lines, sizeof lines, "%sbind %s %s\ntoken %s %s\n", ends ? "" : "\n", role, name, hex,
+             name);
+    int rc = write_token(file, token);
+    if (rc == 0 && (rc = append(path, lines)) != 0)
+        unlink(file);
+    if (rc == 0)
+        printf("%s: for %s, who has the role %s. %s has its SHA-256: copy it to the nodes\n", file,
+               name, role, path);
+    return rc;
+}
+
+static int create(const char *path, const char *role, const char *name)
+{
+    bool ends;
+    struct acl *acl;
+    if (role == NULL || name == NULL)
+        return usage_error("token", "for whom, and what may he do? --role write --for alice");
+    if (strpbrk(name, ":@") != NULL || !acl_caller_is_valid(troupe_bytes_of(name)))
+        return usage_error("token", "a name has 1 to 63 letters, digits, '.', '_' and '-', and "
+                                    "neither '.' nor '-' first");
+    int rc = acl_file_read("token", path, true, &acl, &ends);
+    if (rc != 0)
+        return rc;
+    bool known = acl_has_role(acl, role) || strcmp(role, "impersonate") == 0; /* needs no rule */
+    acl_close(acl);
+    if (!known)
+        return usage_error("token", "no rule in %.200s says what the role \"%.63s\" may do", path,
+                           role);
+    return make(path, role, name, ends);
+}
+
+int token_fail(const char *format, ...)
+{
+    char text[2048];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    fprintf(stderr, "troupe token: %s\n", text);
+    return EXIT_ANSWERED;
+}
+
+enum action { CREATE, KEY, SIGN, CHECK, WITHDRAW, ACTIONS_N };
+
+static const struct {
+    const char *name, *options;
+    bool has_argument;
+} ACTIONS[ACTIONS_N] = {
+    [CREATE] = {"create", " --role --for --acl ", false},
+    [KEY] = {"key", " --dir --alg ", false},
+    [SIGN] = {"sign", " --for --key --issuer --audience --valid --role --claim ", false},
+    [CHECK] = {"check", " --keys --issuer --audience --name-claim --roles-claim --claims --json ",
+               true},
+    [WITHDRAW] = {"withdraw", " --dir ", true},
+};
+
+/* Goes through the options, which options_parse has found sound, to gather those that may be
+ * repeated, and to refuse those of other actions: create --valid 5m would make a token for ever. */
+static int sort_options(enum action action, int argc, char **argv, struct token_wish *wish)
+{
+    for (int i = 1; i < argc && strcmp(argv[i], "--") != 0; i++) {
+        char name[32];
+        const char *word = argv[i];
+        size_t len = strcspn(word, "=");
+        if (strncmp(word, "--", 2) != 0)
+            continue;
+        snprintf(name, sizeof name, " %.*s ", (int)len, word);
+        if (strstr(ACTIONS[action].options, name) == NULL)
+            return usage_error("token", "%sis not for %s, which takes%s", name + 1,
+                               ACTIONS[action].name, ACTIONS[action].options);
+        if (strcmp(name, " --json ") == 0)
+            continue;
+        const char *value = word[len] == '=' ? word + len + 1 : argv[++i];
+        struct token_values *list = strcmp(name, " --role ") == 0    ? &wish->roles
+                                    : strcmp(name, " --claim ") == 0 ? &wish->claims
+                                                                     : NULL;
+        if (list != NULL && list->n == TOKEN_REPEATS_MAX)
+            return usage_error("token", "%smay be given %d times", name + 1, TOKEN_REPEATS_MAX);
+        if (list != NULL)
+            list->values[list->n++] = value;
+    }
+    return 0;
+}
+
+static int find_action(enum action *action, char **arguments, int n)
+{
+    for (*action = CREATE; *action < ACTIONS_N; ++*action)
+        if (strcmp(arguments[0], ACTIONS[*action].name) == 0)
+            break;
+    if (*action == ACTIONS_N) /* of a token in this place, little is repeated */
+        return usage_error("token", "\"%.16s\" is not create, key, sign, check or withdraw",
+                           arguments[0]);
+    if (n > 1 && !ACTIONS[*action].has_argument)
+        return usage_error("token", "\"%.16s\" is one argument too many: %s takes%s", arguments[1],
+                           arguments[0], ACTIONS[*action].options);
+    return 0;
+}
+
+int command_token(int argc, char **argv)
+{
+    char *arguments[2] = {0};
+    int n;
+    const char *path = acl_file_default(), *role = NULL, *claim = NULL, *dir = NULL, *keys = NULL;
+    const char *algorithm = "ES256";
+    bool json = false;
+    struct token_wish wish = {.key = TOKEN_KEY_FILE, .valid = "15m"};
+    struct jwt_policy policy = {0};
+    const struct option options[] = {
+        TEXT_OPTION("role", &role, "view|read|write|observe|operate|impersonate",
+                    "create, sign: what the client may do; sign takes several"),
+        TEXT_OPTION("for", &wish.name, "NAME", "create, sign: who it is"),
+        OPTION_ACL(&path),
+        TEXT_OPTION("dir", &dir, "DIR", "key, withdraw: where the files are (default: here)"),
+        TEXT_OPTION("alg", &algorithm, "ALG", "key: ES256 (default), RS256, PS256, or 384 or 512"),
+        TEXT_OPTION("key", &wish.key, "FILE", "sign: the private key (default: jwt.key)"),
+        TEXT_OPTION("valid", &wish.valid, "TIME", "sign: for how long: 90s, 8h, 7d (default: 15m)"),
+        TEXT_OPTION("claim", &claim, "CLAIM",
+                    "sign: NAME=TEXT or NAME:=JSON; several may be given"),
+        TEXT_OPTION("issuer", &policy.issuers, "NAME", "sign, check: the iss (default: troupe)"),
+        TEXT_OPTION("audience", &policy.audiences, "NAME",
+                    "sign, check: the aud (default: troupe)"),
+        TEXT_OPTION("keys", &keys, "FILE", "check: the public keys (default: jwks.json)"),
+        TEXT_OPTION("name-claim", &policy.name_claim, "CLAIM",
+                    "check: the one with the name (default: sub)"),
+        TEXT_OPTION("roles-claim", &policy.roles_claim, "CLAIM",
+                    "check: the one with roles (default: roles)"),
+        TEXT_OPTION("claims", &policy.claims, "CLAIM,...", "check: those that handlers see"),
+        FLAG_OPTION("json", &json, "check: print one line of JSON, for programs"),
+        {0},
+    };
+    const struct usage usage =
+        USAGE("token", "create|key|sign|check|withdraw [FILE|KEY-ID]", 1, 2, NULL, options);
+    enum action action;
+    int rc = options_parse(&usage, argc, argv, arguments, &n);
+    if (rc != OPTIONS_GO_ON || (rc = find_action(&action, arguments, n)) != 0 ||
+        (rc = sort_options(action, argc, argv, &wish)) != 0)
+        return rc;
+    wish.issuer = policy.issuers != NULL ? policy.issuers : TOKEN_PARTY;
+    wish.audience = policy.audiences != NULL ? policy.audiences : TOKEN_PARTY;
+    return action == CREATE  ? create(path, role, wish.name)
+           : action == KEY   ? token_key(dir, algorithm)
+           : action == SIGN  ? token_sign(&wish)
+           : action == CHECK ? token_check(arguments[1], keys, policy, json)
+                             : token_withdraw(dir, arguments[1]);
+}

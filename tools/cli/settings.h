@@ -1,8 +1,0 @@
-/* What the environment or the node's settings file say, for options that are not given. */
-#ifndef TROUPE_CLI_SETTINGS_H
-#define TROUPE_CLI_SETTINGS_H
-
-/* variable: TROUPE_NODE, TROUPE_TLS_CA, TROUPE_ACL and so on. NULL: neither says anything. */
-const char *setting_of(const char *variable);
-
-#endif

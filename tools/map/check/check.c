@@ -1,0 +1,159 @@
+/* troupe map check: the dry run of a map. First the statements are tried without any entity, then
+ * with all. Nothing is committed. */
+#include "tools/map/check/check.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/map/draft/node.h"
+
+enum { DEFAULT_TIMEOUT_MS = 30000 };
+
+static const char about[] =
+    "Tries a map on all rows, and changes nothing: the rows become states, the kind judges them,\n"
+    "and `out` writes them back in short transactions that are rolled back. Shows what would be\n"
+    "refused, lost or slow. A map without `in` is tried on the states that the cluster has saved.\n"
+    "\n"
+    "  troupe map check venue.sql\n"
+    "\n"
+    "Triggers of the tables run as ever, and sequences do not go back.";
+
+static const char epilogue[] =
+    "Exit codes: 0 the map is ready; 1 its SQL fails, or the answer was an error; 2 wrong usage;\n"
+    "3 no answer from the node or the database; 4 it is not ready.";
+
+/* Returns the last numbers of the sequences that the INSERTs of `out` draw from, by their names. */
+static json_t *look_at_sequences(struct check *c)
+{
+    json_t *all = db__must(json_object());
+    for (const struct check_table *t = c->tables; t != NULL; t = t->next) {
+        for (size_t i = 0; t->inserts && i < t->table->columns_n; i++) {
+            const char *name = t->table->columns[i].sequence;
+            const char *last =
+                name == NULL || t->inserted[i]
+                    ? NULL
+                    : db_value(c->db, "SELECT pg_sequence_last_value(to_regclass($1))",
+                               DB_PARAMS(name));
+            if (last != NULL)
+                json_object_set_new_nocheck(all, name, json_integer(strtoll(last, NULL, 10)));
+        }
+    }
+    return all;
+}
+
+static int try_all(struct check *c)
+{
+    json_t *before = look_at_sequences(c), *last;
+    int code = check__try_all(c);
+    json_t *after = look_at_sequences(c);
+    const char *name;
+    json_object_foreach(after, name, last)
+    {
+        long long used =
+            json_integer_value(last) - json_integer_value(json_object_get(before, name));
+        if (used > 0)
+            check__note(
+                c,
+                (struct finding){
+                    .topic = TOPIC_SEQUENCE,
+                    .text = TEXT(
+                        "%s has gone on by %lld meanwhile: an INSERT takes a number even if it is "
+                        "rolled back, or finds a conflict",
+                        name, used)});
+    }
+    json_decref(before);
+    json_decref(after);
+    return code;
+}
+
+static bool try_statements(struct check *c)
+{
+    const char *none = c->sqlite ? "[]" : "{}";
+    for (size_t i = 0; i < c->map.out_n; i++)
+        c->out[i] = query_out(c->db, &c->map.out[i]);
+    bool reads = c->map.in.sql != NULL;
+    bool ok = check__begin(c) && (!reads || query_in(c->db, &c->map, &c->in)) &&
+              check__write(c, none, none, none) && check__find_tables(c);
+    for (size_t i = 0; ok && i < c->map.rows_n; i++) {
+        struct db_rows rows;
+        ok = check__rows(c, i, none, &rows);
+        if (ok)
+            db_rows_free(&rows);
+    }
+    ok = ok && check__look(c) && (!reads || check__plan(c));
+    db_rollback(c->db);
+    return ok;
+}
+
+static int errors_failed(const struct check *c)
+{
+    fprintf(stderr, "troupe map check: %s: %s\n", c->errors_path, strerror(errno));
+    return EXIT_ANSWERED;
+}
+
+static int run(struct map_session *session, void *data)
+{
+    struct check *c = data;
+    c->db = &session->db;
+    c->sqlite = c->db->dialect == SQL_SQLITE;
+    if (!map_read(session, c->path, &c->map))
+        return EXIT_USAGE;
+    int code = draft_ask_shape(c->connection, &c->arena, c->map.kind, &c->state);
+    if (code != EXIT_OK)
+        return code;
+    c->has_maps = map_find_cluster(session);
+    if (!c->has_maps)
+        check__note(c, (struct finding){.topic = TOPIC_BUSY,
+                                        .text = TEXT("other maps, and rights: %s", c->db->error)});
+    if ((c->sqlite && !db_run(c->db, "PRAGMA foreign_keys = ON", DB_NO_PARAMS)) ||
+        !try_statements(c))
+        return map_failed(session, c->path);
+    if (c->errors_path != NULL && (c->errors = fopen(c->errors_path, "we")) == NULL)
+        return errors_failed(c);
+    code = try_all(c);
+    if (code == EXIT_OK)
+        code = check__report(c);
+    if (c->errors == NULL)
+        return code;
+    bool failed = ferror(c->errors) != 0;
+    return fclose(c->errors) != 0 || failed ? errors_failed(c) : code;
+}
+
+static int connected(struct connection *connection, void *data)
+{
+    struct check *c = data;
+    c->connection = connection;
+    return map_connect(&c->session, run, c);
+}
+
+int map_check(int argc, char **argv)
+{
+    struct common common = {.timeout_ms = DEFAULT_TIMEOUT_MS};
+    struct check c = {.session.command = "map check"};
+    char *arguments[1];
+    int n;
+    const struct option options[] = {
+        TEXT_OPTION("errors", &c.errors_path, "FILE",
+                    "write each entity and row that fails, with its\nreason, as lines of JSON"),
+        MAP_OPTIONS(&c.session),
+        TEXT_OPTION("node-role", &c.session.node_role, "NAME",
+                    "PostgreSQL: the role whose rights are checked\n(default: that of the nodes)"),
+        {0},
+    };
+    const struct usage usage = USAGE("map check", "FILE [OPTION]...", 1, 1, &common, options);
+    int code = options_parse(&usage, argc, argv, arguments, &n);
+    if (code != OPTIONS_GO_ON)
+        return code;
+    c.path = arguments[0];
+    if (c.errors_path != NULL && strcmp(c.errors_path, c.path) == 0)
+        return usage_error("map check", "--errors would overwrite the map: name another file");
+    arena_init(&c.arena, 0, 0);
+    arena_init(&c.page, 0, 0);
+    code = command_connect(&usage, connected, &c);
+    for (size_t i = 0; i < TOPICS_N; i++)
+        json_decref(c.findings[i]);
+    arena_close(&c.page);
+    arena_close(&c.arena);
+    return code;
+}

@@ -1,0 +1,142 @@
+/* troupe map check: what its files share. look.c holds the map against the catalog and the
+ * plan of `in`; trip.c takes entities from the tables to the kind and back, diff.c
+ * compares their rows; report.c gathers and prints what all of them find. `troupe diff`
+ * makes the same trips, see diff.h. */
+#ifndef TROUPE_TOOLS_MAP_CHECK_CHECK_H
+#define TROUPE_TOOLS_MAP_CHECK_CHECK_H
+
+#include <jansson.h>
+
+#include "tools/cli/common/connect.h"
+#include "tools/cli/common/progress.h"
+#include "tools/map/common/map.h"
+#include "tools/map/common/query.h"
+#include "tools/map/common/sql_words.h"
+#include "tools/map/draft/shape.h"
+
+enum { CHECK_SAMPLES = 3, CHECK_PAGE_ENTITIES = 200 };
+
+/* In the order of the report. From TOPIC_NOTES on, a finding leaves the map ready. */
+enum topic {
+    TOPIC_UNREAD,
+    TOPIC_KIND,
+    TOPIC_TABLE,
+    TOPIC_DIFFERENT,
+    TOPIC_UNWATCHED,
+    TOPIC_SLOW,
+    TOPIC_SHARED,
+    TOPIC_RIGHTS,
+    TOPIC_NOTES,
+    TOPIC_COLUMNS = TOPIC_NOTES,
+    TOPIC_FIELDS,
+    TOPIC_SLOW_LATER,
+    TOPIC_BUSY,
+    TOPIC_SEQUENCE,
+    TOPICS_N,
+};
+
+/* A table that the map names. */
+struct check_table {
+    const struct table *table;
+    bool inserts;
+    bool *inserted, *set; /* by column */
+    struct check_table *next;
+};
+
+struct finding {
+    enum topic topic;
+    const char *id;    /* of an entity; NULL: it is about the map */
+    const char *table; /* if it is about one row; or NULL */
+    const char *group; /* findings of the same group are counted as one line; NULL: by the text */
+    const char *text;
+    /* For `diff`, of a row: the columns that differ, as {name: {"row": …, "state": …}}. Or NULL. */
+    json_t *columns;
+};
+
+struct check {
+    struct map_session session;
+    struct db *db;
+    struct connection *connection;
+    bool sqlite;
+    struct arena arena;
+    bool has_maps;     /* the database has the tables for them */
+    struct arena page; /* for one page of entities */
+    const char *path, *errors_path;
+    struct sqlmap map;
+    struct query_in in;
+    const char *out[SQLMAP_STATEMENTS_MAX];
+    const struct field *state; /* or NULL */
+    struct check_table *tables;
+    struct check_table *rows[SQLMAP_ROWS_MAX]; /* the tables of map.rows */
+
+    /* Set by `diff`, which takes the findings itself. The states are then those that Troupe has
+     * saved, and the map is in use. */
+    void (*diff)(struct check *c, const struct finding *finding);
+
+    FILE *errors;
+    json_t *findings[TOPICS_N]; /* by what they have in common */
+    uint64_t counts[TOPICS_N], entities_n;
+    const char *samples[CHECK_SAMPLES];
+    size_t samples_n;
+    struct progress progress;
+};
+
+/* For the files of the check, in which `c` is the check. */
+#define TEXT(...)      catalog_printf(&c->arena, __VA_ARGS__)
+#define PAGE_TEXT(...) catalog_printf(&c->page, __VA_ARGS__)
+
+/* ---- report.c ---- */
+
+/* Returns the word for a topic in JSON. */
+const char *check__topic_name(enum topic topic);
+void check__note(struct check *c, struct finding finding);
+/* Prints the report, and returns the exit code. */
+int check__report(struct check *c);
+
+/* ---- look.c, plan.c ---- */
+
+/* All three run in a transaction of check__begin. False, here and below: see db->error. */
+bool check__find_tables(struct check *c);
+bool check__look(struct check *c);
+/* Returns whether `in` reads all that `out` may change in a row, as far as their words tell. */
+bool check__reads_all_written(struct check *c);
+bool check__plan(struct check *c);
+
+/* ---- trip.c ---- */
+
+/* Begins a transaction of one snapshot, in which `create` has run and the triggers of maps let
+ * writes pass. The caller rolls it back in any case. */
+bool check__begin(struct check *c);
+/* Runs `out`; all three are db_lists. */
+bool check__write(struct check *c, const char *ids, const char *states, const char *gone);
+
+struct check_entity {
+    const char *id;
+    const char *read;   /* the state as `in` makes it; NULL: it has no rows any more */
+    const char *judged; /* as the kind would save it; NULL: nothing is to be written */
+    bool gone;          /* `out` is to see it as deleted */
+    bool again;
+};
+
+/* The steps of a trip, for CHECK_PAGE_ENTITIES at most. Each returns an exit code, after saying
+ * what is wrong; texts are in the page's arena. */
+
+/* Sets `read` and `judged` by the rows. */
+int check__read_and_judge(struct check *c, struct check_entity *all, size_t n);
+/* Notes what `out` would change, and changes nothing. Sets `again` if rows are locked. */
+int check__write_back(struct check *c, struct check_entity *all, size_t n);
+/* Prints db->error. */
+int check__fail(struct check *c);
+/* Tries all entities. Returns an exit code, after saying what is wrong. */
+int check__try_all(struct check *c);
+
+/* ---- diff.c ---- */
+
+/* Reads the rows that these entities have in a table of `rows`: the id, then the columns. */
+bool check__rows(struct check *c, size_t table, const char *ids, struct db_rows *rows);
+/* Returns whether a column changes with each write, or each new row, whatever the state says. */
+bool check__is_incidental(const struct column *column, bool is_new);
+void check__compare(struct check *c, const struct table *table, const struct db_rows *before,
+                    const struct db_rows *after);
+
+#endif

@@ -1,0 +1,176 @@
+/* See rights.h. Names are looked up in the catalog: a cast to regclass would itself need a right.
+ */
+#include "tools/map/common/rights.h"
+
+#include <strings.h>
+
+enum { RIGHT_TRIGGER = 16 }; /* beside enum sqlmap_right */
+
+/* $1 names, $2 rights and $3 columns of struct needs, as `need (oid, rights, columns)`. */
+#define WITH_NEED                                                                                  \
+    "WITH need AS MATERIALIZED (SELECT c.oid, u.rights, u.columns"                                 \
+    " FROM unnest($1::text[], $2::int[], $3::text[]) u (name, rights, columns), "                  \
+    "parse_ident(u.name) p,"                                                                       \
+    " pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"                                    \
+    " WHERE c.relname = p[cardinality(p)] AND c.relkind IN ('r', 'p', 'v', 'm', 'f') AND CASE"     \
+    " cardinality(p) WHEN 1 THEN pg_table_is_visible(c.oid) ELSE n.nspname = p[cardinality(p) - "  \
+    "1] END)"
+
+/* The GRANTs that the roles in $4 lack, and whether this transaction has made the object. */
+static const char missing_sql[] = WITH_NEED
+    ", role AS (SELECT unnest($4::name[]) AS name), lack (place, role, rights, object, made) AS ("
+    " SELECT DISTINCT 1, role.name, 'USAGE', format('SCHEMA %I', n.nspname), n.xmin::text"
+    " FROM role, need JOIN pg_class c USING (oid) JOIN pg_namespace n ON n.oid = c.relnamespace"
+    " WHERE NOT has_schema_privilege(role.name, n.oid, 'USAGE')"
+    " UNION SELECT 2, role.name, (SELECT string_agg(r.name, ', ' ORDER BY r.bit) FROM (VALUES"
+    "  (1, 'SELECT'), (2, 'INSERT'), (4, 'UPDATE'), (8, 'DELETE'), (16, 'TRIGGER')) r (bit, name)"
+    "  WHERE t.rights & r.bit <> 0 AND NOT CASE WHEN r.bit < 8"
+    "  THEN has_any_column_privilege(role.name, t.oid, r.name)"
+    "  ELSE has_table_privilege(role.name, t.oid, r.name) END),"
+    " (pg_identify_object('pg_class'::regclass, t.oid, 0)).identity, y.xmin::text"
+    " FROM role, (SELECT oid, bit_or(rights) AS rights FROM need GROUP BY oid) t"
+    " JOIN pg_class c USING (oid) JOIN pg_type y ON y.oid = c.reltype"
+    /* Sequences of the columns that an INSERT leaves to their defaults. */
+    " UNION SELECT 3, role.name, 'USAGE',"
+    " 'SEQUENCE ' || (pg_identify_object('pg_class'::regclass, q.seqrelid, 0)).identity, "
+    "q.xmin::text"
+    " FROM role, need JOIN pg_attrdef f ON f.adrelid = need.oid"
+    " JOIN pg_attribute a ON (a.attrelid, a.attnum) = (f.adrelid, f.adnum)"
+    " JOIN pg_depend d ON (d.classid, d.objid) = ('pg_attrdef'::regclass, f.oid)"
+    " JOIN pg_sequence q ON q.seqrelid = d.refobjid"
+    " WHERE need.rights & 2 <> 0 AND lower(a.attname) <> ALL (regexp_split_to_array("
+    " lower(need.columns), '[[:space:],\"]+')) AND NOT has_sequence_privilege(role.name, "
+    "q.seqrelid,"
+    " 'USAGE, UPDATE'))"
+    " SELECT format('GRANT %s ON %s TO %I', rights, object, role),"
+    " (made = pg_current_xact_id_if_assigned()::xid::text)::int"
+    " FROM lack WHERE rights IS NOT NULL ORDER BY role, place, object";
+
+/* The roles of nodes that are connected. Else those that were granted what nodes need, or else the
+ * owner of the store. */
+static const char node_roles_sql[] =
+    "SELECT coalesce((SELECT array_agg(DISTINCT usename) FROM pg_stat_activity"
+    " WHERE datname = current_database() AND application_name ~ '^troupe($|[ :/])'"
+    " AND has_table_privilege(usesysid, c.oid, 'UPDATE')),"
+    " (SELECT array_agg(DISTINCT r.rolname) FROM aclexplode(c.relacl) a JOIN pg_roles r"
+    " ON r.oid = a.grantee WHERE a.privilege_type = 'INSERT' AND r.oid <> c.relowner),"
+    " ARRAY[pg_get_userbyid(c.relowner)])"
+    " FROM pg_class c WHERE c.relname = 'node_lease' AND c.relnamespace = 'troupe'::regnamespace";
+
+enum { NEEDS_MAX = 1024 };
+
+struct needs {
+    struct db *db;
+    bool of_out; /* where `state` and `gone` are no tables */
+    size_t n;
+    const char *names[NEEDS_MAX], *rights[NEEDS_MAX], *columns[NEEDS_MAX];
+};
+
+static void add_need(void *data, const struct sqlmap_need *need)
+{
+    struct needs *needs = data;
+    struct db *db = needs->db;
+    const char *name = db_printf(db, "%.*s", (int)need->table.len, (const char *)need->table.data);
+    bool is_given = strcasecmp(name, "state") == 0 || strcasecmp(name, "gone") == 0;
+    if (needs->n == NEEDS_MAX || (name[0] >= '0' && name[0] <= '9') || (needs->of_out && is_given))
+        return;
+    needs->names[needs->n] = name;
+    needs->rights[needs->n] = db_printf(db, "%u", need->rights);
+    needs->columns[needs->n++] =
+        need->columns.len == 0
+            ? ""
+            : db_printf(db, "%.*s", (int)need->columns.len, (const char *)need->columns.data);
+}
+
+static void find_needs(struct needs *needs, const struct sqlmap *map, bool triggers, bool out)
+{
+    for (size_t i = 0; triggers && i < map->rows_n; i++)
+        add_need(needs, &(struct sqlmap_need){.table = troupe_bytes_of(map->rows[i].table),
+                                              .rights = SQLMAP_SELECT | RIGHT_TRIGGER});
+    if (map->in.sql != NULL)
+        sqlmap_needs(&map->in, SQL_POSTGRES, add_need, needs);
+    needs->of_out = true;
+    for (size_t i = 0; out && i < map->out_n; i++)
+        sqlmap_needs(&map->out[i], SQL_POSTGRES, add_need, needs);
+}
+
+/* Runs a statement that begins with WITH_NEED; `more` is its $4. */
+static bool ask(const struct needs *needs, const char *sql, const char *more, struct db_rows *rows)
+{
+    struct db *db = needs->db;
+    return db_query(db, sql,
+                    DB_PARAMS(db_kept_list(db, needs->names, needs->n),
+                              db_kept_list(db, needs->rights, needs->n),
+                              db_kept_list(db, needs->columns, needs->n), more),
+                    rows);
+}
+
+static const char *find_missing(struct db *db, const struct sqlmap *map, const char *roles,
+                                bool of_user)
+{
+    struct needs needs = {.db = db};
+    struct db_rows rows;
+    find_needs(&needs, map, of_user, true);
+    if (roles == NULL || !ask(&needs, missing_sql, roles, &rows))
+        return NULL;
+    const char *lines = "";
+    for (size_t i = 0; i < rows.n && lines != NULL; i++) {
+        if (of_user || db_number(&rows, i, 1) == 0)
+            lines = db_printf(db, "%s\n  %s;", lines, db_cell(&rows, i, 0));
+        else if (!db_run(db, db_cell(&rows, i, 0), DB_NO_PARAMS))
+            lines = NULL;
+    }
+    db_rows_free(&rows);
+    return lines;
+}
+
+const char *rights_of_user(struct map_session *s, const struct sqlmap *map)
+{
+    return find_missing(&s->db, map, db_value(&s->db, "SELECT ARRAY[current_user]", DB_NO_PARAMS),
+                        true);
+}
+
+const char *rights_of_nodes(struct map_session *s, const struct sqlmap *map)
+{
+    const char *roles = s->node_role != NULL ? db_kept_list(&s->db, &s->node_role, 1)
+                                             : db_value(&s->db, node_roles_sql, DB_NO_PARAMS);
+    return find_missing(&s->db, map, roles, false);
+}
+
+const char *rights_on_store(struct map_session *s, bool changes)
+{
+    return db_value(
+        &s->db,
+        "SELECT string_agg(format(E'\\n  GRANT %s ON %s TO %I;', rights, object, current_user), '')"
+        " FROM (SELECT string_agg(r, ', '), 'SCHEMA troupe' FROM unnest('{USAGE,CREATE}'::text[]) r"
+        "  WHERE (r = 'USAGE' OR $1::bool) AND NOT has_schema_privilege('troupe', r)"
+        " UNION ALL SELECT w.rights, string_agg('troupe.' || w.name, ', ' ORDER BY w.name) FROM ("
+        "  SELECT name, CASE WHEN $1::bool THEN rights ELSE 'SELECT' END AS rights FROM (VALUES"
+        "  ('cluster_meta', 'SELECT, UPDATE'), ('node_lease', 'SELECT'), ('partition', 'SELECT'),"
+        "  ('entity', 'SELECT'), ('writer', 'SELECT')) v (name, rights) UNION ALL SELECT "
+        "unnest('{map,keeper,changed,"
+        "gate,wrote,behind}'::text[]), CASE WHEN $1::bool THEN 'SELECT, INSERT, UPDATE, DELETE' "
+        "ELSE 'SELECT' "
+        "END) w"
+        "  JOIN pg_class c ON c.relname = w.name AND c.relnamespace = 'troupe'::regnamespace"
+        "  WHERE EXISTS (SELECT FROM unnest(string_to_array(w.rights, ', ')) r"
+        "  WHERE NOT has_table_privilege(c.oid, r)) GROUP BY w.rights) g (rights, object)"
+        " WHERE rights IS NOT NULL",
+        DB_PARAMS(changes ? "true" : "false"));
+}
+
+const char *rights_unwatched(struct map_session *s, const struct sqlmap *map)
+{
+    struct needs needs = {.db = &s->db};
+    struct db_rows rows;
+    find_needs(&needs, map, true, false);
+    if (!ask(&needs,
+             WITH_NEED " SELECT coalesce(string_agg(t.oid::regclass::text, ', '), '') FROM ("
+                       " SELECT oid FROM need GROUP BY oid HAVING bit_or(rights) & $4::int = 0) t"
+                       " JOIN pg_class c USING (oid) WHERE c.relkind IN ('r', 'p')",
+             db_printf(&s->db, "%d", RIGHT_TRIGGER), &rows))
+        return NULL;
+    const char *names = db_printf(&s->db, "%s", db_cell(&rows, 0, 0));
+    db_rows_free(&rows);
+    return names;
+}

@@ -1,0 +1,19 @@
+/* The rights in PostgreSQL that a map takes: of whoever puts it in use, and of the nodes' role.
+ * Each function gives those that are missing as lines of "  GRANT …;", or "". NULL: see db.error.
+ */
+#ifndef TROUPE_TOOLS_MAP_COMMON_RIGHTS_H
+#define TROUPE_TOOLS_MAP_COMMON_RIGHTS_H
+
+#include "tools/map/common/map.h"
+
+/* Of the user, on the store's schema. `changes`: to use or drop a map, and not only to look. */
+const char *rights_on_store(struct map_session *session, bool changes);
+/* Of the user, on the map's tables: all that the map needs, and the right to make triggers. */
+const char *rights_of_user(struct map_session *session, const struct sqlmap *map);
+/* Of the nodes. What concerns objects that this transaction has made is granted instead. */
+const char *rights_of_nodes(struct map_session *session, const struct sqlmap *map);
+
+/* Returns the tables that `in` reads and `-- rows:` does not name, with commas. */
+const char *rights_unwatched(struct map_session *session, const struct sqlmap *map);
+
+#endif

@@ -1,0 +1,104 @@
+/* troupe map drop: the way back from `use`. */
+#include <stdio.h>
+
+#include "tools/cli/common/output.h"
+#include "tools/map/install/change.h"
+
+#define OF_KIND " WHERE cluster_id = $1 AND kind = $2"
+
+static const char about[] =
+    "Ends the use of a kind's map. The triggers are removed, and the tables stay as\n"
+    "they are. Entities that were read from rows are gone; those that Troupe keeps\n"
+    "stay in the store, and their rows are written no more.";
+
+static const char epilogue[] =
+    "Without the triggers, the application can change the rows of what Troupe keeps,\n"
+    "and neither side hears of the other. So `troupe give-back KIND` comes first.";
+
+struct drop {
+    const char *kind;
+    uint32_t timeout_ms;
+    bool force;
+    struct map_facts facts;
+    uint64_t kept_n; /* entities whose rows the triggers have guarded */
+};
+
+/* Counts what Troupe keeps, and refuses if any entity has been taken. */
+static bool check_kept(struct map_session *s, struct drop *drop)
+{
+    struct db *db = &s->db;
+    struct db_rows rows;
+    char number[OUTPUT_NUMBER_BYTES];
+    const char *takes = db->dialect == SQL_POSTGRES ? "(SELECT takes FROM troupe.gate" OF_KIND ")"
+                                                    : "(SELECT has_taken FROM troupe_map" OF_KIND
+                                                      ")";
+    drop->kept_n = 0;
+    if (!drop->facts.reads)
+        return true;
+    if (!db_query(db,
+                  db_printf(db, "SELECT count(*), %s FROM %sentity" OF_KIND " AND NOT deleted",
+                            takes, s->schema),
+                  DB_PARAMS(s->cluster_id, drop->kind), &rows))
+        return false;
+    drop->kept_n = db_number(&rows, 0, 0);
+    bool has_taken = db_number(&rows, 0, 1) > 0;
+    db_rows_free(&rows);
+    return drop->kept_n == 0 || !has_taken || drop->force ||
+           db_fail(db,
+                   "Troupe keeps %s entit%s, whose rows the application could then change, too. "
+                   "First: troupe give-back %s. If it writes there no more, add --force",
+                   output_number(drop->kept_n, number), drop->kept_n == 1 ? "y" : "ies",
+                   drop->kind);
+}
+
+static bool remove_map(struct map_session *s, void *data)
+{
+    struct drop *drop = data;
+    if (!change_facts(s, drop->kind, false, &drop->facts) || !check_kept(s, drop))
+        return false;
+    return (drop->facts.revision == 0 || change_ops(s)->remove(s, drop->kind)) &&
+           nodes_announce(s, drop->kind, 0);
+}
+
+static int run(struct map_session *s, void *data)
+{
+    struct drop *drop = data;
+    char number[OUTPUT_NUMBER_BYTES];
+    size_t nodes_n;
+    if (!change_open(s, true) || !change_map(s, drop->kind, drop->timeout_ms, remove_map, drop))
+        return map_failed(s, NULL);
+    if (drop->facts.revision == 0) {
+        db_fail(&s->db, "%s has no map; `troupe map` lists those in use", drop->kind);
+        return map_failed(s, NULL);
+    }
+    printf("%s has no map any more; the tables are as they were.\n", drop->kind);
+    if (drop->kept_n > 0)
+        printf("Troupe keeps %s of its entities, and their rows are no longer guarded.\n",
+               output_number(drop->kept_n, number));
+    if (drop->facts.writes && drop->facts.behind_n > 0)
+        printf("The rows of %s of its entities were behind, and stay so.\n",
+               output_number(drop->facts.behind_n, number));
+    if (nodes_wait(s, drop->kind, 0, drop->timeout_ms, &nodes_n))
+        return EXIT_OK;
+    map_failed(s, NULL);
+    return EXIT_UNREACHED;
+}
+
+int map_drop(int argc, char **argv)
+{
+    struct map_session session = {.command = "map drop"};
+    struct drop drop = {.timeout_ms = 60000};
+    const struct option options[] = {
+        MAP_OPTIONS(&session),
+        FLAG_OPTION("force", &drop.force, "also if Troupe keeps entities that were taken"),
+        DURATION_OPTION("timeout", &drop.timeout_ms, "how long to wait for locks, and for nodes"),
+        {0},
+    };
+    const struct usage usage = USAGE(session.command, "KIND", 1, 1, NULL, options);
+    char *arguments[1];
+    int n, code = options_parse(&usage, argc, argv, arguments, &n);
+    if (code != OPTIONS_GO_ON)
+        return code;
+    drop.kind = arguments[0];
+    return map_connect(&session, run, &drop);
+}

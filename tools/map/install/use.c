@@ -1,0 +1,120 @@
+/* troupe map use: one transaction puts the map into the database and the cluster's kinds. Saves of
+ * nodes that do not know of it yet bring no JSON, so only when all have confirmed it are Troupe's
+ * entities noted as behind. Each step can be done again, so a command that was cut short is mended
+ * by typing it once more. */
+#include <stdio.h>
+#include <string.h>
+
+#include "tools/cli/common/output.h"
+#include "tools/map/common/keepers.h"
+#include "tools/map/common/query.h"
+#include "tools/map/install/change.h"
+
+static const char about[] =
+    "Puts a map in use, or in place of the kind's former one. With `in`, each entity\n"
+    "can then be called, shown and watched from its rows, which triggers follow. With\n"
+    "`out`, the rows of the entities that Troupe keeps are written with each save.\n"
+    "Troupe keeps what the store has already; the application's writes to the rows of\n"
+    "such an entity are refused. Try the file by `troupe map check` first.";
+
+static const char epilogue[] =
+    "Missing rights are printed as the GRANTs to type. Repeating the command does no\n"
+    "harm, and brings back triggers that are gone.";
+
+struct use {
+    const char *path;
+    uint32_t timeout_ms, revision;
+    bool is_same;
+    struct sqlmap map;
+    struct maps_installed installed;
+};
+
+static bool install(struct map_session *s, void *data)
+{
+    struct use *use = data;
+    struct map_facts former;
+    if (!change_facts(s, use->map.kind, true, &former))
+        return false;
+    use->is_same = strcmp(former.source, use->map.source) == 0;
+    use->revision = former.revision + !use->is_same;
+    use->installed = (struct maps_installed){0};
+    return query_create(&s->db, &use->map) &&
+           change_ops(s)->install(s, &use->map, use->revision, &use->installed) &&
+           nodes_announce(s, use->map.kind, use->revision);
+}
+
+static void tell_installed(struct map_session *s, const struct use *use)
+{
+    const char *kind = use->map.kind, *meant = NULL;
+    printf("%s: revision %u is in use%s.\n", kind, use->revision, use->is_same ? " already" : "");
+    if (use->map.in.sql != NULL)
+        printf("%s/ID is read from its rows; triggers follow %zu table%s.\n", kind,
+               use->installed.tables_n, output_s(use->installed.tables_n));
+    if (use->installed.advice != NULL)
+        fputs(use->installed.advice, stdout);
+    if (!nodes_have_kind(s, kind, &meant))
+        printf("The cluster has no kind %s so far%s.\n", kind,
+               meant == NULL
+                   ? ""
+                   : db_printf(&s->db, "; did you mean %s? Then: troupe map drop %s", meant, kind));
+    fflush(stdout);
+}
+
+static void tell_confirmed(const struct use *use, size_t nodes_n, uint64_t kept_n)
+{
+    char number[OUTPUT_NUMBER_BYTES];
+    if (nodes_n == 0)
+        printf("No node runs now.\n");
+    else
+        printf("%zu node%s confirmed it.\n", nodes_n, nodes_n == 1 ? " has" : "s have");
+    if (kept_n > 0 && kept_n != KEEPERS_UNKNOWN)
+        printf("Troupe keeps what the store has: %s entit%s%s.\n", output_number(kept_n, number),
+               kept_n == 1 ? "y" : "ies",
+               use->map.out_n > 0 ? ", whose rows are being written (`troupe map` shows how far)"
+                                  : "");
+}
+
+static int run(struct map_session *s, void *data)
+{
+    struct use *use = data;
+    const struct maps_ops *ops = change_ops(s);
+    size_t nodes_n = 0;
+    uint64_t behind_n = 0;
+    if (!map_read(s, use->path, &use->map))
+        return EXIT_USAGE;
+    if (!change_open(s, true) || !nodes_check(s) ||
+        !change_map(s, use->map.kind, use->timeout_ms, install, use))
+        return map_failed(s, use->path);
+    tell_installed(s, use);
+    if (!nodes_wait(s, use->map.kind, use->revision, use->timeout_ms, &nodes_n)) {
+        db_fail(&s->db, "%s; then type this again", s->db.error);
+        map_failed(s, NULL);
+        return EXIT_UNREACHED;
+    }
+    if (!change_note_behind(s, use->map.kind, use->timeout_ms, &behind_n) ||
+        (ops->settle != NULL && !ops->settle(s, &use->map)))
+        return map_failed(s, NULL);
+    /* The tombstones of entities that were given back are noted as behind, too. */
+    tell_confirmed(use, nodes_n, behind_n > 0 ? keepers_count_troupe(s, &use->map) : 0);
+    return EXIT_OK;
+}
+
+int map_use(int argc, char **argv)
+{
+    struct map_session session = {.command = "map use"};
+    struct use use = {.timeout_ms = 60000};
+    const struct option options[] = {
+        MAP_OPTIONS(&session),
+        TEXT_OPTION("node-role", &session.node_role, "NAME",
+                    "PostgreSQL: the role whose rights are checked\n(default: that of the nodes)"),
+        DURATION_OPTION("timeout", &use.timeout_ms, "how long to wait for locks, and for nodes"),
+        {0},
+    };
+    const struct usage usage = USAGE(session.command, "FILE", 1, 1, NULL, options);
+    char *arguments[1];
+    int n, code = options_parse(&usage, argc, argv, arguments, &n);
+    if (code != OPTIONS_GO_ON)
+        return code;
+    use.path = arguments[0];
+    return map_connect(&session, run, &use);
+}

@@ -1,0 +1,20 @@
+# The simulator of whole clusters. Its own tests are in tests/sim/cluster.
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.c)
+list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.c)
+add_library(cluster_sim STATIC ${sources})
+add_subdirectory(workloads/shelf)
+target_link_libraries(cluster_sim PUBLIC shelf_messages gigbook_kinds troupe_chaos_history troupe_runtime troupe_storage
+  troupe_shell troupe_chaos_calls ${CMAKE_DL_LIBS})
+# Calls of these between files of the runtime go through mutants/, changes.c or records.c.
+foreach(wrapped dedup_add dedup_look dedup_write entity__crash partition_drop entity__stop_soon evict__flush save__output
+    sending__flush gate__post plans_note
+    events__restart source__attach
+    record_write trail_put trail__flush trail__make copies_take copies__outlive numbers__lose partition_save
+    held_copy members_is_listed held__is_overtaken held__is_sealed held__is_saved held__is_for_this_run)
+  target_link_options(cluster_sim INTERFACE -Wl,--wrap=${wrapped})
+endforeach()
+
+add_executable(troupe-sim main.c)
+# Plug-ins find troupe_reply and its like in the executable, as in troupe-node.
+target_link_libraries(troupe-sim PRIVATE troupe_os cluster_sim -Wl,--whole-archive troupe_node_entities -Wl,--no-whole-archive)
+set_target_properties(troupe-sim PROPERTIES ENABLE_EXPORTS ON)

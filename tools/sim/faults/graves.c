@@ -1,0 +1,221 @@
+/* See graves.h. */
+#include "tools/sim/faults/graves.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/invariant.h"
+#include "node/rescue/redo.h"
+#include "tools/sim/copies.h"
+#include "tools/sim/peek.h"
+
+enum {
+    TRAIL_BYTES = 256 << 10,
+    SMALL_TRAIL_BYTES_MIN = 12 << 10, /* from always full to full now and then */
+    SMALL_TRAIL_BYTES_MAX = 40 << 10,
+    NOTICE_MS_MAX = 30, /* until the guardian has a process that writes */
+    ROWS_MAX = 8,       /* of one save, so that a burial takes several */
+};
+
+struct grave {
+    void *trail;
+    uint64_t epochs[PARTITIONS]; /* under which the run had its entities */
+    struct estate *estate;
+    uint64_t wake_ns;
+    bool pending, abandoned;
+    uint64_t generation; /* in the trail's head */
+    struct store_request leave;
+    struct arena arena;
+};
+
+void graves_give_trail(struct run *run, struct runtime_config *config)
+{
+    struct world *w = run->node->w;
+    if (!group_is_on(w, GROUP_TRAIL))
+        return;
+    size_t small = dice_below(&w->dice, SMALL_TRAIL_BYTES_MAX - SMALL_TRAIL_BYTES_MIN) & ~15U;
+    run->trail_bytes = dice_below(&w->dice, 4) == 0 ? SMALL_TRAIL_BYTES_MIN + small : TRAIL_BYTES;
+    run->trail = calloc(1, run->trail_bytes);
+    INVARIANT(run->trail != NULL);
+    config->trail = run->trail;
+    config->trail_bytes = run->trail_bytes;
+}
+
+void graves_freeze(struct run *run)
+{
+    if (run->grave != NULL || run->trail == NULL)
+        return;
+    struct grave *g = run->grave = calloc(1, sizeof *g);
+    INVARIANT(g != NULL);
+    g->trail = malloc(run->trail_bytes);
+    INVARIANT(g->trail != NULL);
+    memcpy(g->trail, run->trail, run->trail_bytes);
+    for (uint32_t pid = 0; pid < PARTITIONS; pid++)
+        g->epochs[pid] = peek_own_epoch(run->rt, pid);
+    g->abandoned = true; /* unless somebody digs */
+    arena_init(&g->arena, 0, 0);
+}
+
+/* ---- the burial ---- */
+
+static void start_next(struct world *w, void *data)
+{
+    struct node *n = data;
+    (void)w;
+    if (n->run == NULL)
+        node_start(n);
+}
+
+static void let_start(struct node *n)
+{
+    if (n->waits_for_burial)
+        world_at(n->w, n->w->now_ns, start_next, n);
+    n->waits_for_burial = false;
+    n->buried = NULL;
+}
+
+/* A guardian that does not start the next run at once marks the lease as dead. */
+static void mark_dead(struct run *run)
+{
+    struct grave *g = run->grave;
+    g->leave = (struct store_request){.op = STORE_LEAVE, .arena = &g->arena};
+    g->leave.u.leave =
+        (struct store_leave){.name = run->node->name, .generation = g->generation, .dead = true};
+    disk_submit_for_dead(run, &g->leave);
+}
+
+static void finish(struct run *run)
+{
+    struct world *w = run->node->w;
+    struct grave *g = run->grave;
+    struct estate_report report;
+    estate_report(g->estate, &report);
+    if (report.outcome != ESTATE_SETTLED && report.outcome != ESTATE_EMPTY)
+        world_fail(w, "the trail of run %" PRIu64 " is not written: outcome %d", run->number,
+                   (int)report.outcome);
+    if (report.outcome == ESTATE_SETTLED) {
+        world_trace(w, "run %" PRIu64 " is buried: %" PRIu64 " of %" PRIu64 " records, %u damaged",
+                    run->number, report.written_n, report.records_n, report.damaged_n);
+        w->stats.burials++;
+        w->stats.buried += report.written_n;
+    }
+    estate_close(g->estate);
+    free(g->trail);
+    g->estate = NULL;
+    g->trail = NULL;
+    g->pending = false;
+    bool blames = run->blamed.kind.len > 0; /* traps.c tells the store of that death */
+    if (g->generation != 0 && !blames && dice_below(&w->dice, 2) == 0)
+        mark_dead(run);
+    if (run->node->buried == run)
+        let_start(run->node);
+}
+
+static void wake(struct world *w, void *data);
+
+static void drive(struct run *run)
+{
+    struct world *w = run->node->w;
+    struct grave *g = run->grave;
+    for (struct store_request *r; (r = estate_next(g->estate, w->now_ns)) != NULL;)
+        disk_submit_for_dead(run, r);
+    if (estate_is_done(g->estate)) {
+        finish(run);
+        return;
+    }
+    uint64_t at_ns = estate_deadline(g->estate);
+    if (at_ns == UINT64_MAX || at_ns == g->wake_ns)
+        return;
+    g->wake_ns = at_ns > w->now_ns ? at_ns : w->now_ns;
+    world_at(w, g->wake_ns, wake, run);
+}
+
+static void wake(struct world *w, void *data)
+{
+    struct run *run = data;
+    if (!run->grave->pending || run->grave->wake_ns != w->now_ns)
+        return;
+    run->grave->wake_ns = 0;
+    drive(run);
+}
+
+void graves_answer(struct run *run, struct store_request *request)
+{
+    if (request == &run->grave->leave)
+        return;
+    estate_answer(run->grave->estate, request, run->node->w->now_ns);
+    drive(run);
+}
+
+void graves_dig(struct run *run)
+{
+    struct world *w = run->node->w;
+    struct estate_report report;
+    if (run->trail == NULL)
+        return;
+    graves_freeze(run);
+    struct grave *g = run->grave;
+    g->estate = estate_open(&(struct estate_options){.name = run->node->name,
+                                                     .trail = g->trail,
+                                                     .trail_bytes = run->trail_bytes,
+                                                     .blamed = run->blamed,
+                                                     .rows_max = ROWS_MAX});
+    INVARIANT(g->estate != NULL);
+    estate_report(g->estate, &report);
+    g->generation = report.generation;
+    g->pending = true;
+    g->abandoned = false;
+    g->wake_ns = w->now_ns + dice_below(&w->dice, NOTICE_MS_MAX * WORLD_MS);
+    world_at(w, g->wake_ns, wake, run);
+    if (w->mutant != MUTANT_REGISTER_EARLY)
+        run->node->buried = run;
+    else if (!run->node->is_twin)
+        world_at(w, w->now_ns, start_next, run->node);
+}
+
+void graves_abandon(struct node *n)
+{
+    struct run *run = n->buried;
+    world_trace(n->w, "%s's machine dies while run %" PRIu64 " is buried", n->client, run->number);
+    run->grave->pending = false;
+    run->grave->abandoned = true;
+    disk_forget(run);
+    let_start(n);
+}
+
+/* ---- for the judge ---- */
+
+bool graves_is_pending(const struct run *run)
+{
+    return run->grave != NULL && run->grave->pending;
+}
+
+enum loss graves_loss(const struct run *run, uint32_t pid)
+{
+    const struct owner *owner = &run->node->w->owners[pid];
+    const struct grave *g = run->grave;
+    if (!run->dead || run->gave_up)
+        return LOSS_EVICTED;
+    if (g == NULL || g->abandoned)
+        return LOSS_MACHINE;
+    /* The run had lost its lease, and would not have gone on with the partition if it had lived. */
+    bool claimed_again = g->generation == owner->generation && g->epochs[pid] != 0 &&
+                         g->epochs[pid] == run->node->w->copies->epochs_before[pid];
+    bool stale = g->epochs[pid] != owner->epoch && !claimed_again;
+    if (stale && run->generations_n > 1)
+        return LOSS_EVICTED;
+    return g->pending && !run->succeeded ? LOSS_OVERTAKEN : LOSS_NONE;
+}
+
+void graves_free(struct run *run)
+{
+    struct grave *g = run->grave;
+    free(run->trail);
+    if (g == NULL)
+        return;
+    estate_close(g->estate);
+    arena_close(&g->arena);
+    free(g->trail);
+    free(g);
+}

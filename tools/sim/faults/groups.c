@@ -1,0 +1,36 @@
+/* See groups.h. */
+#include "tools/sim/faults/groups.h"
+
+#include "tools/sim/world.h"
+
+const struct group_info group_infos[GROUPS] = {
+    [GROUP_SLOW_LOADS] = {"slow-loads", "answers to loads and map reads that take seconds"},
+    [GROUP_STORE_DOUBTS] = {"store-doubts", "one kind of requests whose outcome is unknown"},
+    [GROUP_LINK_BREAKS] = {"link-breaks", "links that break under forwarded calls"},
+    [GROUP_EVICTIONS] = {"entities-max", "nodes that keep a few entities in memory"},
+    [GROUP_LETTERS] = {"letters", "entities that write to each other"},
+    [GROUP_BATCHES] = {"batches", "requests with many calls, some of them twice"},
+    [GROUP_KINDS] = {"kinds-differ", "nodes that lack a kind"},
+    [GROUP_STOPS] = {"stops", "entities that stop after a call"},
+    [GROUP_WIPES] = {"wipes", "entities that are deleted, and handlers that crash"},
+    [GROUP_TRAPS] = {"traps", "entities whose callbacks end the process"},
+    [GROUP_PLANS] = {"plans", "entities with reminders and durable messages"},
+    [GROUP_TOPICS] = {"topics", "entities that are watched, and views that are read"},
+    [GROUP_KEEPERS] = {"keepers", "entities that an old application writes, too"},
+    [GROUP_TRAIL] = {"trail", "nodes with a trail, which is written after a death"},
+    [GROUP_REPLICAS] = {"replicas", "calls at level replica, zones, deaths of owner and backup"},
+    [GROUP_DEPOSED] = {"deposed-servers", "old servers that live on after a failover of the store"},
+    [GROUP_UNTOLD] = {"untold-nodes", "nodes none of whose connections to such a server breaks"},
+};
+
+/* Three in four, so that many stories have several together, and many lack each. */
+void groups_draw(struct world *w, uint64_t on, uint64_t off)
+{
+    uint64_t drawn = dice_throw(&w->dice) | dice_throw(&w->dice);
+    w->groups = ((drawn & ~GROUPS_ON_REQUEST) | on) & ~off;
+}
+
+bool group_is_on(const struct world *w, enum group group)
+{
+    return (w->groups & GROUP_BIT(group)) != 0;
+}

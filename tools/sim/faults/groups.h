@@ -1,0 +1,54 @@
+/* Groups of faults and of work that a story may have or not, beside what faults.c always draws
+ * from. Each can be switched off for all stories: troupe-sim --NAME off. */
+#ifndef TROUPE_TOOLS_SIM_FAULTS_GROUPS_H
+#define TROUPE_TOOLS_SIM_FAULTS_GROUPS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum group {
+    GROUP_SLOW_LOADS,   /* reads of the store are answered after seconds */
+    GROUP_STORE_DOUBTS, /* some kinds of the store's requests end as unknown, or come to nothing */
+    GROUP_LINK_BREAKS,  /* links between nodes break under requests, which may arrive later */
+    GROUP_EVICTIONS,    /* nodes keep few entities in memory */
+    GROUP_LETTERS,      /* entities write to each other */
+    GROUP_BATCHES,      /* requests with many calls, some of them twice */
+    GROUP_STOPS,        /* entities that stop after a call */
+    GROUP_KINDS,        /* nodes that lack a kind */
+    GROUP_DEPOSED,      /* a store that has failed over lives on where it was … */
+    GROUP_UNTOLD,       /* … and to some nodes nothing tells it but other nodes */
+    GROUP_WIPES,        /* entities that are deleted, and handlers that crash */
+    GROUP_TRAPS,        /* entities whose callbacks end the process */
+    GROUP_PLANS,        /* entities with reminders, and durable messages to each other */
+    GROUP_TOPICS,       /* entities that are watched, and views */
+    GROUP_KEEPERS,      /* entities with a map, which are taken and given back */
+    GROUP_TRAIL,        /* nodes have a trail, and processes that end are buried */
+    GROUP_REPLICAS,     /* clients ask for level replica, too; nodes are in zones */
+    GROUPS,
+};
+
+struct group_info {
+    const char *name, *what;
+};
+
+#define GROUP_BIT(group) (UINT64_C(1) << (group))
+
+/* Those that need the simulator's own kinds. */
+#define GROUPS_OF_OWN_KINDS                                                                        \
+    (GROUP_BIT(GROUP_LETTERS) | GROUP_BIT(GROUP_BATCHES) | GROUP_BIT(GROUP_KINDS) |                \
+     GROUP_BIT(GROUP_STOPS) | GROUP_BIT(GROUP_WIPES) | GROUP_BIT(GROUP_TRAPS) |                    \
+     GROUP_BIT(GROUP_PLANS) | GROUP_BIT(GROUP_TOPICS) | GROUP_BIT(GROUP_KEEPERS) |                 \
+     GROUP_BIT(GROUP_REPLICAS))
+
+/* Groups that a story has only if they are asked for. A map has every node look for changes ten
+ * times a second, which makes stories slower. */
+#define GROUPS_ON_REQUEST GROUP_BIT(GROUP_KEEPERS)
+
+extern const struct group_info group_infos[GROUPS];
+
+struct world;
+/* Which of them this story has. Bits of those that every story has, and that none has. */
+void groups_draw(struct world *w, uint64_t on, uint64_t off);
+bool group_is_on(const struct world *w, enum group group);
+
+#endif

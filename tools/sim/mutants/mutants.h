@@ -1,0 +1,86 @@
+/* Safety checks that can be taken away, one at a time, to see that the simulator notices. The
+ * product is not touched: what a store without that check would do is done at the store's edge
+ * (disk.c, store.c, keeper.c), what a careless driver would do in the driver
+ * (nodes.c), what a node without it would make of a message at the wire (wire.c), and the
+ * rest where functions of the runtime call each other (product.c). Those of trails and
+ * backups are in copies.c and pairs.c. */
+#ifndef TROUPE_TOOLS_SIM_MUTANTS_MUTANTS_H
+#define TROUPE_TOOLS_SIM_MUTANTS_MUTANTS_H
+
+enum mutant {
+    MUTANT_NONE,
+    MUTANT_NO_FENCE,        /* saves are applied whoever owns the partition */
+    MUTANT_KEY_SHARE,       /* the fence is checked, but does not hold a claim up till the commit */
+    MUTANT_ONE_SNAPSHOT,    /* rows are loaded in the snapshot in which the claim began to wait */
+    MUTANT_STORE_CLOCK,     /* who is expired by the store's clock is evicted without having been
+                               watched */
+    MUTANT_DEADLINE_BEFORE, /* the lease's deadline is checked before the handler only */
+    MUTANT_PROMISE,         /* a long lease of one that was alone is not respected */
+    MUTANT_NO_RECHECK,      /* a failover of the store is not noticed */
+    MUTANT_NOT_AGAIN,       /* what it has lost is not written again */
+    MUTANT_EPOCH,           /* epochs and generations that it has lost are handed out again */
+    MUTANT_OUTCOME_FAILED,  /* an unknown outcome is taken for a failure */
+    MUTANT_LATE_LOAD, /* what was being loaded when its partition was lost is believed later */
+    MUTANT_TRANSFER_FAILED, /* a handover of unknown outcome is taken for one that has failed */
+    MUTANT_FORWARD_AGAIN,   /* a forwarded call that may have been executed, and has no request id,
+                               is sent again */
+    MUTANT_NO_DEDUP,        /* request ids are not remembered */
+    MUTANT_LETTERS_UNGATED, /* what entities send each other does not wait for their commits */
+    MUTANT_CAST_AGAIN,      /* a forwarded message that may have been run is sent again */
+    MUTANT_TIMERS_STAY,     /* timers do not move along with their entities */
+    MUTANT_BATCH_UNGATED,   /* answers to one of several calls do not wait for commits */
+    MUTANT_READ_UNGATED,    /* nor do answers to reads */
+    MUTANT_STOP_UNSAVED,    /* who stops by itself is not saved first */
+    MUTANT_EVICT_UNSAVED,   /* nor is who has to go for want of memory */
+    MUTANT_OLD_RENEWAL,     /* a renewal from before the clocks jumped counts, and so does a map in
+                               which the run that reads it is dead */
+    MUTANT_NO_JUMP,         /* that the clocks have jumped is not seen */
+    MUTANT_DEPOSED,         /* what a deposed server answers is believed */
+    MUTANT_NO_WINDOW,       /* request ids are not in rows and transfers, only in memory */
+    MUTANT_FORGOTTEN,       /* … that have been forgotten are taken for new */
+    MUTANT_ONE_FLOOR,       /* … below the highest of any client are taken for old */
+    MUTANT_WIPED_WINDOW,    /* … go with the entity that is deleted */
+    MUTANT_CRASH_KEPT,      /* what a handler that crashed has done stays in memory */
+    MUTANT_ALL_KNOW,        /* of all runs it is believed that they know of whoever asks */
+    MUTANT_KIND_LACKING,    /* who lacks a kind that is open takes partitions all the same */
+    MUTANT_NO_REDIAL,       /* what others tell of a later server is not looked into */
+    MUTANT_BLAME_UNTOLD,    /* how a run has died in a callback is not told to the store … */
+    MUTANT_BLAME_LATE,      /* … is told when the next run serves already */
+    MUTANT_BLAME_UNREAD,    /* … is not looked at by who loads the entity */
+    MUTANT_PLANS_APART,     /* plans are written now and then, not with what handlers change */
+    MUTANT_SEND_DROPPED,   /* a durable message is forgotten when it leaves, not when it is executed
+                            */
+    MUTANT_SEND_MEMORY,    /* that it was executed counts before it is committed */
+    MUTANT_NO_RECEIPT,     /* its receiver does not remember it */
+    MUTANT_EVENTS_UNGATED, /* what entities publish does not wait for their commits */
+    MUTANT_RING_ACROSS,    /* who takes a topic over goes on from what it has heard of it */
+    MUTANT_INTEREST_LOST,  /* a topic's new owner is not told who follows it */
+    MUTANT_VIEW_STALE,     /* copies of views are told, whether or not news may be missing */
+    MUTANT_TRIGGER_UNLOCKED, /* the trigger looks at the keeper without a lock */
+    MUTANT_TAKE_UNCHECKED,   /* a take does not look at the rows again */
+    MUTANT_TAKE_UNFENCED,    /* a take with a former owner's epoch is applied */
+    MUTANT_BACK_UNSAVED,     /* an entity is given back without the save before it */
+    MUTANT_BACK_BEHIND,      /* an entity is given back while the tables lack its state */
+    MUTANT_GATE_AT_SEND,     /* a reply at level replica leaves when its record is sent */
+    MUTANT_PAIR_EARLY,       /* a backup counts before the row that names it is committed */
+    MUTANT_PAIR_UNKNOWN,     /* an unknown outcome of that write counts as done */
+    MUTANT_CLAIM_UNWAITED,   /* a claim does not wait for the backup */
+    MUTANT_NO_SEAL,          /* a backup goes on confirming what it has released */
+    MUTANT_LOWER_EPOCH,      /* a backup takes records of an earlier epoch */
+    MUTANT_FREED_EARLY,      /* a backup frees a record when an older version is saved */
+    MUTANT_OTHER_RUN,        /* a new run of the backup's name counts as the old one */
+    MUTANT_MOVE_UNSAVED,     /* a transfer leaves confirmed changes unsaved */
+    MUTANT_VERSIONS_REPEAT,  /* an entity that has crashed counts on from its saved row */
+    MUTANT_CRASH_DROPS_COPY, /* an entity that has crashed forgets what its backup has */
+    MUTANT_MARK_UNREAD,      /* records are written whether or not the name was purged */
+    MUTANT_RECORD_NO_IDS,    /* records lack the request ids */
+    MUTANT_RECORD_NO_PLANS,  /* records lack the plans */
+    MUTANT_REGISTER_EARLY,   /* the next run registers before the trail is written */
+    MUTANT_TRAIL_LATE,       /* the trail is written after the reply */
+    MUTANT_FREED_FIRST,      /* a record's place is freed before the next one is whole */
+    MUTANTS,
+};
+
+extern const char *const mutant_names[MUTANTS];
+
+#endif

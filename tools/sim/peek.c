@@ -1,0 +1,139 @@
+/* See peek.h. */
+#include "tools/sim/peek.h"
+
+#include "common/base/name.h"
+#include "node/entities/entities_impl.h"
+#include "node/replicas/held_impl.h"
+#include "node/runtime/runtime_impl.h"
+#include "proto/gossip.h"
+
+/* NULL: it is not in memory. */
+static const struct entity *find(const struct runtime *rt, const struct store_key *key)
+{
+    for (size_t i = 0; rt != NULL && i < rt->kinds.n; i++) {
+        if (!troupe_bytes_equal(rt->kinds.all[i].name, key->kind))
+            continue;
+        const struct entity *e = table_find(&rt->entities.partitions[key->pid],
+                                            name_hash(key->kind, key->id), (uint8_t)i, key->id);
+        return e == NULL || e->state == NULL ? NULL : e;
+    }
+    return NULL;
+}
+
+uint64_t peek_version(const struct runtime *rt, const struct store_key *key)
+{
+    const struct entity *e = find(rt, key);
+    return e == NULL ? 0 : e->version;
+}
+
+bool peek_is_transient(const struct runtime *rt, const struct store_key *key)
+{
+    const struct entity *e = find(rt, key);
+    return e != NULL && e->transient;
+}
+
+bool peek_owns(const struct runtime *rt, uint32_t pid)
+{
+    return rt != NULL && ownership_is_owned(&rt->ownership, pid);
+}
+
+bool peek_executed(const struct runtime_request *request, size_t call)
+{
+    return request->calls[call].executed;
+}
+
+void peek_forget_jump(struct runtime *rt, struct runtime_time now)
+{
+    struct lease *l = &rt->lease;
+    l->sent_clocks_ms = l->clocks_ms = (int64_t)now.wall_ms - (int64_t)(now.mono_ns / NS_PER_MS);
+    l->jumped = l->void_in_flight = false;
+}
+
+size_t peek_wrong_owners(const struct runtime *rt, const char *from, const char *owner,
+                         const uint64_t *epochs, uint8_t *out, size_t size)
+{
+    static uint8_t payload[OWNER_MAP_PAYLOAD_BYTES_MAX];
+    struct owner_map wrong;
+    if (!members_is_on(&rt->members))
+        return 0;
+    int rc = owner_map_init(&wrong, rt->self.config.partitions, 1);
+    INVARIANT(rc == 0);
+    owner_map_set_audience(&wrong, 3, 1);
+    for (uint32_t pid = 0; pid < rt->self.config.partitions; pid++) {
+        if (epochs[pid] > 0)
+            owner_map_set(&wrong, pid, troupe_bytes_of(owner), epochs[pid]);
+    }
+    size_t len = owner_map_put_news(&wrong, payload, sizeof payload);
+    owner_map_close(&wrong);
+    struct gossip_frame frame = {.type = GOSSIP_OWNERS,
+                                 .from = troupe_bytes_of(from),
+                                 .from_generation = 1,
+                                 .owners = troupe_bytes(payload, len)};
+    memcpy(frame.uid, rt->members.uid, sizeof frame.uid);
+    return gossip_encode_header(&frame, out, size);
+}
+
+uint64_t peek_epoch(const struct runtime *rt, uint32_t pid)
+{
+    uint64_t map =
+        members_is_on(&rt->members) ? owner_map_get(&rt->ownership_part.owner_map, pid).epoch : 0;
+    uint64_t known = rt->ownership.entries[pid].epoch;
+    return map > known ? map : known;
+}
+
+bool peek_has_messages(const struct runtime *rt)
+{
+    return !calls_are_delivered(&rt->calls);
+}
+
+bool peek_is_orphan(const struct runtime *rt, uint32_t pid)
+{
+    return rt != NULL && rt->ownership.entries[pid].orphan != ORPHAN_NONE;
+}
+
+bool peek_is_coming(const struct runtime *rt, uint32_t pid)
+{
+    return rt->ownership.entries[pid].coming;
+}
+
+uint64_t peek_own_epoch(const struct runtime *rt, uint32_t pid)
+{
+    const struct ownership_entry *entry = &rt->ownership.entries[pid];
+    return ownership_is_held(&rt->ownership, pid) ? entry->epoch : entry->kept;
+}
+
+uint64_t peek_generation(const struct runtime *rt)
+{
+    return rt->self.generation;
+}
+
+uint64_t peek_held(const struct runtime *rt, const struct store_key *key, uint64_t epoch)
+{
+    const struct held_state *s = rt->held.state;
+    const struct holding *g = s == NULL ? NULL : s->partitions[key->pid].holdings;
+    uint64_t hash = name_hash(key->kind, key->id);
+    for (; g != NULL; g = g->next) {
+        for (uint32_t i = 0; g->epoch == epoch && i <= g->mask; i++) {
+            for (const struct held_record *r = g->buckets[i]; r != NULL; r = r->next) {
+                if (r->hash == hash)
+                    return r->version;
+            }
+        }
+    }
+    return 0;
+}
+
+uint64_t peek_server(const struct runtime *rt)
+{
+    return rt->self.server;
+}
+
+uint64_t peek_held_epoch(const struct runtime *rt, uint32_t pid)
+{
+    const struct held_state *s = rt->held.state;
+    uint64_t epoch = 0;
+    for (const struct holding *g = s == NULL ? NULL : s->partitions[pid].holdings; g != NULL;
+         g = g->next)
+        epoch = g->count > 0 && g->epoch > epoch ? g->epoch : epoch;
+    return epoch;
+}

@@ -1,0 +1,45 @@
+/* What a run has in memory. The judge knows most of it from what a run asks the store for; that an
+ * entity has been stopped is not among it. */
+#ifndef TROUPE_TOOLS_SIM_PEEK_H
+#define TROUPE_TOOLS_SIM_PEEK_H
+
+#include "node/runtime/runtime.h"
+
+/* The version that it has of an entity; 0: none. rt may be NULL. */
+uint64_t peek_version(const struct runtime *rt, const struct store_key *key);
+/* It has changed in what may be lost (TROUPE_TRANSIENT). */
+bool peek_is_transient(const struct runtime *rt, const struct store_key *key);
+/* Its handler ran here: the answer is not another node's. */
+bool peek_executed(const struct runtime_request *request, size_t call);
+/* It serves the partition. */
+bool peek_owns(const struct runtime *rt, uint32_t pid);
+/* Breaks it: whatever the clocks have done, they are taken to have done it before the renewal that
+ * is on its way was sent. */
+void peek_forget_jump(struct runtime *rt, struct runtime_time now);
+/* A frame of gossip from a node, by which all partitions with an epoch are that owner's; 0: the run
+ * takes none. */
+size_t peek_wrong_owners(const struct runtime *rt, const char *from, const char *owner,
+                         const uint64_t *epochs, uint8_t *out, size_t size);
+/* The highest epoch of a partition that the run has heard of. */
+uint64_t peek_epoch(const struct runtime *rt, uint32_t pid);
+
+/* Messages between entities are still to be handed out. */
+bool peek_has_messages(const struct runtime *rt);
+
+/* Returns whether the partition was being handed to the node when its giver fell silent. rt may be
+ * NULL. */
+bool peek_is_orphan(const struct runtime *rt, uint32_t pid);
+/* Returns whether the node has agreed to take the partition, and does not know the outcome yet. */
+bool peek_is_coming(const struct runtime *rt, uint32_t pid);
+
+/* Returns the epoch under which the run has the partition's entities; 0: it has none. */
+uint64_t peek_own_epoch(const struct runtime *rt, uint32_t pid);
+uint64_t peek_generation(const struct runtime *rt);
+/* Returns the store's server that the run believes. */
+uint64_t peek_server(const struct runtime *rt);
+/* Returns the highest epoch of the partition of which the run holds a record; 0: none. */
+uint64_t peek_held_epoch(const struct runtime *rt, uint32_t pid);
+/* Returns the version of an entity that the run holds as a backup of that epoch; 0: none. */
+uint64_t peek_held(const struct runtime *rt, const struct store_key *key, uint64_t epoch);
+
+#endif

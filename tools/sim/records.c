@@ -1,0 +1,280 @@
+/* See copies.h: records and rows as they are written, sent and confirmed. The linker leads the
+ * product's calls of record_write and trail_put through here, so that a run can also die in the
+ * middle of them. */
+#include "tools/sim/records.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/invariant.h"
+#include "common/base/trail.h"
+#include "node/entities/entities_impl.h"
+#include "peer.pb-c.h"
+#include "tools/sim/copies.h"
+#include "tools/sim/faults/disk.h"
+#include "tools/sim/faults/graves.h"
+#include "tools/sim/peek.h"
+
+static struct run *the_run; /* inside a step or a collect */
+static bool is_putting;
+
+void records_enter(struct run *run)
+{
+    the_run = run;
+}
+
+/* ---- numbers ---- */
+
+static bool is_above(uint64_t epoch, uint64_t version, const struct sighting *s)
+{
+    return epoch != s->epoch ? epoch > s->epoch : version > s->version;
+}
+
+static void sight(struct world *w, const struct store_key *key, uint64_t epoch, uint64_t version,
+                  struct troupe_bytes state)
+{
+    struct noted *e = promises_note(w, key);
+    if (e == NULL)
+        return;
+    const struct sighting now = {epoch, version, name_text_hash(state)};
+    e->shaken |= failover_is_shaking(w);
+    for (const struct sighting *s = e->sightings; s < e->sightings + SIGHTINGS_KEPT; s++) {
+        if (s->epoch != epoch || s->version != version)
+            continue;
+        if (s->hash != now.hash && !e->shaken)
+            world_fail(w, "%s/%s: two states are version %" PRIu64 " of epoch %" PRIu64, e->kind,
+                       e->id, version, epoch);
+        return;
+    }
+    e->sightings[e->sightings_n++ % SIGHTINGS_KEPT] = now;
+    if (is_above(epoch, version, &e->top))
+        e->top = now;
+}
+
+/* The kinds that are watched need no context to save, so the run notices nothing of this. */
+void records_told(const struct entities *es, const struct entity *e)
+{
+    const struct kind *k = &es->kinds->all[e->kind];
+    const struct store_key key = {entity__pid(es, e), k->name, troupe_bytes(e->id, e->id_len)};
+    struct world *w = the_run == NULL ? NULL : the_run->node->w;
+    if (w == NULL || e->state == NULL || e->version == 0 || promises_note(w, &key) == NULL)
+        return;
+    struct arena arena;
+    arena_init(&arena, 1 << 10, 0);
+    struct troupe_buffer state = {.arena = &arena, .max = STORE_STATE_BYTES_MAX};
+    int rc = e->tombstone || e->absent ? 0 : k->def->save(NULL, e->state, &state);
+    INVARIANT(rc == 0);
+    sight(w, &key, es->ownership->entries[key.pid].epoch, e->version,
+          troupe_bytes(state.data, state.len));
+    arena_close(&arena);
+}
+
+static struct store_key key_of(const struct record *r)
+{
+    return (struct store_key){.pid = r->pid, .kind = r->kind, .id = r->id};
+}
+
+/* ---- the trail ---- */
+
+void __real_record_write(const struct record *r, uint8_t *to);
+void __wrap_record_write(const struct record *r, uint8_t *to);
+
+/* Writes some bytes of the record, at its front or its back, and ends the run there. */
+static void die_writing(struct run *run, const struct record *r, uint8_t *to)
+{
+    struct world *w = run->node->w;
+    size_t len = record_bytes(r), part = dice_below(&w->dice, len + 1);
+    size_t from = dice_below(&w->dice, 2) == 0 ? 0 : len - part;
+    uint8_t *whole = malloc(len);
+    INVARIANT(whole != NULL);
+    __real_record_write(r, whole);
+    memcpy(to + from, whole + from, part);
+    free(whole);
+    world_trace(w, "%s dies after %zu of a record's %zu bytes", run->node->client, part, len);
+    w->stats.torn++;
+    run_doom(run);
+}
+
+void __wrap_record_write(const struct record *r, uint8_t *to)
+{
+    struct run *run = the_run;
+    if (is_putting && run != NULL && run->dies_writing && !run->doomed && !run->node->w->quiet)
+        die_writing(run, r, to);
+    __real_record_write(r, to);
+}
+
+bool __real_trail_put(struct trail *t, trail_slot *slot, const struct record *record);
+bool __wrap_trail_put(struct trail *t, trail_slot *slot, const struct record *record);
+
+bool __wrap_trail_put(struct trail *t, trail_slot *slot, const struct record *record)
+{
+    if (the_run != NULL && the_run->node->w->mutant == MUTANT_FREED_FIRST)
+        trail_drop(t, slot);
+    is_putting = true;
+    bool put = __real_trail_put(t, slot, record);
+    is_putting = false;
+    return put;
+}
+
+/* ---- the store ---- */
+
+static void note_release(struct run *run, const struct store_backup *b)
+{
+    struct world *w = run->node->w;
+    for (size_t i = 0; i < b->partitions_n; i++) {
+        struct seal *seal = &w->copies->seals[run->node->index][b->partitions[i].pid];
+        *seal = (struct seal){b->generation, b->partitions[i].epoch, w->timeline, w->now_ns};
+        if (failover_is_shaking(w))
+            seal->epoch = 0;
+    }
+}
+
+static void asked(struct run *run, const struct store_request *r)
+{
+    struct world *w = run->node->w;
+    if (r->op == STORE_BACKUP && r->u.backup.what == STORE_BACKUP_RELEASE)
+        note_release(run, &r->u.backup);
+    for (size_t i = 0; r->op == STORE_SAVE && i < r->u.save.rows_n; i++) {
+        const struct store_row *row = &r->u.save.rows[i];
+        sight(w, &row->key, row->epoch, row->version, row->state);
+    }
+    struct noted *e = r->op == STORE_PURGE ? promises_note(w, &r->u.purge.key) : NULL;
+    if (e != NULL) {
+        promises_void(e);
+        e->purging = e->top;
+    }
+}
+
+static void check_stays_away(struct world *w, const struct store_row *row)
+{
+    struct noted *e = promises_note(w, &row->key);
+    struct store_row now;
+    struct arena arena;
+    if (e == NULL || e->shaken || is_above(row->epoch, row->version, &e->purged))
+        return;
+    arena_init(&arena, 1 << 10, 0);
+    if (disk_load(w, &e->key, &arena, &now) && !is_above(now.epoch, now.version, &e->purged))
+        world_fail(w, "%s/%s was purged, and a record has brought version %" PRIu64 " back",
+                   e->kind, e->id, now.version);
+    arena_close(&arena);
+}
+
+void records_committed(struct world *w, const struct store_request *r)
+{
+    for (size_t i = 0; r->op == STORE_SAVE && i < r->u.save.rows_n; i++) {
+        struct noted *saved = promises_note(w, &r->u.save.rows[i].key);
+        if (saved != NULL)
+            saved->rescued = r->u.save.rescue;
+    }
+    if (r->op == STORE_SAVE && r->u.save.rescue) {
+        w->stats.rescued += r->u.save.applied;
+        for (size_t i = 0; i < r->u.save.rows_n; i++)
+            check_stays_away(w, &r->u.save.rows[i]);
+    }
+    bool purges = r->op == STORE_PURGE && !r->u.purge.fenced;
+    struct noted *e = purges ? promises_note(w, &r->u.purge.key) : NULL;
+    if (e != NULL) {
+        e->purged = e->purging;
+        w->stats.purged++;
+    }
+}
+
+/* ---- backups ---- */
+
+static Troupe__Peer__Copy *unpack_copy(const struct rpc_request *rpc)
+{
+    struct troupe_bytes payload = rpc->calls[0].payload;
+    Troupe__Peer__Copy *copy = troupe__peer__copy__unpack(NULL, payload.len, payload.data);
+    INVARIANT(copy != NULL);
+    return copy;
+}
+
+/* Reads the record at *at, and goes behind it. False: there are no more. */
+static bool next_record(const Troupe__Peer__Copy *copy, size_t *at, struct record *r)
+{
+    if (*at == copy->records.len)
+        return false;
+    size_t len = record_read(troupe_bytes(copy->records.data + *at, copy->records.len - *at), r);
+    INVARIANT(len > 0);
+    *at += len;
+    return true;
+}
+
+static void sent(struct world *w, const struct rpc_request *rpc)
+{
+    Troupe__Peer__Copy *copy = unpack_copy(rpc);
+    struct record r;
+    for (size_t at = 0; next_record(copy, &at, &r);) {
+        struct store_key key = key_of(&r);
+        sight(w, &key, r.epoch, r.version, r.state);
+    }
+    troupe__peer__copy__free_unpacked(copy, NULL);
+}
+
+void records_collected(struct run *run)
+{
+    if (run->node->w->copies == NULL)
+        return;
+    for (const struct runtime_peer_request *p = run->fx.peers; p != NULL; p = p->next) {
+        if (ports_is_copy(&p->rpc))
+            sent(run->node->w, &p->rpc);
+    }
+    for (const struct store_request *r = run->fx.store; r != NULL; r = r->next)
+        asked(run, r);
+}
+
+static bool is_refused(const Troupe__Peer__Copied *answer, const struct record *r)
+{
+    for (size_t i = 0; i < answer->n_sealed; i++) {
+        if (answer->sealed[i]->pid == r->pid && answer->sealed[i]->epoch >= r->epoch)
+            return true;
+    }
+    return answer->full;
+}
+
+static void confirmed(struct run *run, const struct record *r, uint64_t since_ns)
+{
+    struct world *w = run->node->w;
+    const struct seal *seal = &w->copies->seals[run->node->index][r->pid];
+    struct run_name name = {node_name(run->node), peek_generation(run->rt)};
+    struct store_key key = key_of(r);
+    if (seal->generation == name.generation && seal->timeline == w->timeline &&
+        seal->at_ns < since_ns && r->epoch <= seal->epoch)
+        world_fail(w,
+                   "%s has released epoch %" PRIu64 " of partition %u, and confirms a record of "
+                   "epoch %" PRIu64,
+                   run->node->client, seal->epoch, r->pid, r->epoch);
+    /* Only if this Copy is the last thing that the run has been given. */
+    uint64_t held = since_ns == w->now_ns && run->stepped_ns == w->now_ns
+                        ? peek_held_epoch(run->rt, r->pid)
+                        : 0;
+    if (r->epoch < held)
+        world_fail(w,
+                   "%s holds epoch %" PRIu64
+                   " of partition %u, and confirms a record of epoch %" PRIu64,
+                   run->node->client, held, r->pid, r->epoch);
+    struct noted *e = promises_note(w, &key);
+    if (e != NULL)
+        e->arrivals[e->arrivals_n++ % ARRIVALS_KEPT] = (struct arrival){name, r->version};
+}
+
+void records_confirmed(struct run *run, const struct runtime_request *request, uint64_t since_ns)
+{
+    const struct rpc_result *result = &request->reply.results[0];
+    if (!ports_is_copy(request->rpc) || request->reply.results_n != 1 ||
+        result->status != TROUPE_OK)
+        return;
+    Troupe__Peer__Copy *copy = unpack_copy(request->rpc);
+    Troupe__Peer__Copied *answer =
+        troupe__peer__copied__unpack(NULL, result->payload.len, result->payload.data);
+    INVARIANT(answer != NULL);
+    run->node->w->stats.no_room += answer->full != 0;
+    struct record r;
+    for (size_t at = 0; next_record(copy, &at, &r);) {
+        if (!is_refused(answer, &r))
+            confirmed(run, &r, since_ns);
+    }
+    troupe__peer__copy__free_unpacked(copy, NULL);
+    troupe__peer__copied__free_unpacked(answer, NULL);
+}

@@ -1,0 +1,213 @@
+/* See keepers.h: what the store has of each shelf, and whether it may have come to that. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/invariant.h"
+#include "common/base/name.h"
+#include "tools/sim/faults/disk.h"
+#include "tools/sim/workloads/keepers_impl.h"
+
+/* Returns whether a node may still answer by what a failover has lost. */
+static bool is_shaking(const struct world *w)
+{
+    bool misled = false;
+    for (const struct run *run = w->runs; run != NULL; run = run->next)
+        misled |= !run->dead && run->timeline < w->timeline;
+    return misled || w->deposed != NULL || w->now_ns <= w->strays_until_ns;
+}
+
+static struct record *add_record(struct world *w)
+{
+    struct keepers *k = w->keepers;
+    struct record *r = calloc(1, sizeof *r);
+    struct record **more = realloc(k->records, (k->records_n + 1) * sizeof(struct record *));
+    INVARIANT(r != NULL && more != NULL);
+    /* All ids are of one length, as the store refuses by prefixes. */
+    snprintf(r->id, sizeof r->id, "%07u", k->records_n);
+    r->key = (struct store_key){.kind = troupe_bytes_of("shelf"), .id = troupe_bytes_of(r->id)};
+    r->key.pid = name_partition(name_hash(r->key.kind, r->key.id), PARTITION_BITS);
+    r->shaken = is_shaking(w);
+    k->records = more;
+    k->records[k->records_n++] = r;
+    return r;
+}
+
+struct record *keepers__draw(struct world *w)
+{
+    struct record **place = &w->keepers->in_use[dice_below(&w->dice, KEEPERS_IN_USE)];
+    if (*place == NULL || (*place)->writes >= KEEPERS_WRITES_MAX)
+        *place = add_record(w);
+    (*place)->writes++;
+    return *place;
+}
+
+uint32_t keepers__token(struct world *w, enum token_sort sort)
+{
+    return ++w->keepers->tokens * TOKEN_SORTS + sort;
+}
+
+struct record *keepers__find(const struct world *w, const struct store_key *key)
+{
+    if (w->keepers == NULL || !troupe_bytes_equal(key->kind, troupe_bytes_of("shelf")))
+        return NULL;
+    uint32_t number = 0;
+    for (size_t i = 0; i < key->id.len; i++)
+        number = number * 10 + (uint32_t)(key->id.data[i] - '0');
+    INVARIANT(number < w->keepers->records_n);
+    return w->keepers->records[number];
+}
+
+void keepers_retire(struct world *w, const struct store_key *key)
+{
+    struct record *r = keepers__find(w, key);
+    if (r != NULL)
+        r->writes = KEEPERS_WRITES_MAX;
+}
+
+/* ---- the truth ---- */
+
+bool keepers__rows(struct world *w, const struct record *r, struct shelf *rows)
+{
+    char json[32 + 12 * SHELF_TOKENS_MAX] = "", *at = json;
+    bool found = store_memory_get_rows(w->store, "shelf", r->id, json, sizeof json);
+    for (rows->n = 0; (at = strpbrk(at, "0123456789")) != NULL; rows->n++) {
+        INVARIANT(rows->n < SHELF_TOKENS_MAX);
+        rows->tokens[rows->n] = (uint32_t)strtoul(at, &at, 10);
+    }
+    return found;
+}
+
+static void read_state(struct world *w, const struct record *r, struct shelf *state)
+{
+    struct arena arena;
+    struct store_row row;
+    arena_init(&arena, 0, 0);
+    state->n = 0;
+    if (disk_load(w, &r->key, &arena, &row) && !shelf_unpack(state, row.state))
+        world_fail(w, "shelf/%s: what is saved is no shelf", r->id);
+    arena_close(&arena);
+}
+
+static void judge_growth(struct world *w, const struct record *r, const struct shelf *now,
+                         const char *who)
+{
+    struct shelf seen = {0};
+    for (uint32_t i = 0; i < r->truth.n; i++) {
+        if (i >= now->n || now->tokens[i] != r->truth.tokens[i])
+            world_fail(w, "shelf/%s: token %u was committed, and is lost by %s", r->id,
+                       r->truth.tokens[i], who);
+    }
+    for (; seen.n < now->n; seen.n++) {
+        if (seen.n >= r->truth.n && shelf_has(&seen, now->tokens[seen.n]))
+            world_fail(w, "shelf/%s: token %u is there twice, by %s", r->id, now->tokens[seen.n],
+                       who);
+        seen.tokens[seen.n] = now->tokens[seen.n];
+    }
+}
+
+void keepers__look(struct world *w, struct record *r, const char *who, bool may_move)
+{
+    struct shelf now;
+    bool troupe = !store_memory_tables_keep(w->store, "shelf", r->id), moves = troupe != r->troupe;
+    if (troupe)
+        read_state(w, r, &now);
+    else
+        keepers__rows(w, r, &now);
+    if (moves || now.n != r->truth.n)
+        world_trace(w, "shelf/%s: %s keeps %u tokens, the last one %u, by %s", r->id,
+                    troupe ? "Troupe" : "SQL", now.n, now.n == 0 ? 0 : now.tokens[now.n - 1], who);
+    if (moves && !may_move && !r->shaken)
+        world_fail(w, "shelf/%s changes its keeper by %s", r->id, who);
+    if (!r->shaken)
+        judge_growth(w, r, &now, who);
+    if (moves && !may_move && troupe) { /* written again after a failover: see keepers.h */
+        w->stats.overwritten += r->debts_n;
+        r->debts_n = 0;
+    }
+    w->stats.taken += moves && troupe;
+    w->stats.given_back += moves && !troupe;
+    r->changed_ns = moves ? w->now_ns : r->changed_ns;
+    r->floor = troupe || moves ? now.n : r->floor;
+    r->troupe = troupe;
+    r->truth = now;
+    uint32_t missing = keepers__missing(w, r, false);
+    if (missing != 0)
+        world_fail(w, "shelf/%s: token %u was acknowledged, and is missing after %s", r->id,
+                   missing, who);
+}
+
+/* ---- what was acknowledged ---- */
+
+static bool is_due(const struct world *w, const struct record *r, const struct debt *debt,
+                   bool at_rest)
+{
+    switch (debt->token % TOKEN_SORTS) {
+    case TOKEN_JOT:
+        return (at_rest || !r->troupe) && debt->claims_n == w->owners[r->key.pid].claims_n &&
+               !w->wrong_proofs;
+    case TOKEN_PASS:
+        return at_rest && !debt->sender->shaken && !shelf_has(&debt->sender->truth, debt->token);
+    default:
+        return true;
+    }
+}
+
+uint32_t keepers__missing(const struct world *w, const struct record *r, bool at_rest)
+{
+    for (const struct debt *debt = r->debts; debt < r->debts + r->debts_n; debt++) {
+        if (is_due(w, r, debt, at_rest) && !shelf_has(&r->truth, debt->token))
+            return debt->token;
+    }
+    return 0;
+}
+
+void keepers__owe(struct world *w, struct record *r, struct debt debt)
+{
+    if (r->shaken && debt.token % TOKEN_SORTS != TOKEN_SQL)
+        return;
+    INVARIANT(r->debts_n < SHELF_TOKENS_MAX);
+    r->debts[r->debts_n++] = debt;
+    if (keepers__missing(w, r, false) == debt.token)
+        world_fail(w, "shelf/%s: token %u is acknowledged, and its keeper does not have it", r->id,
+                   debt.token);
+}
+
+/* ---- commits ---- */
+
+static void look_at_rows(struct world *w, const struct run *run, const struct store_row *rows,
+                         size_t n, const char *what, bool may_move)
+{
+    char who[64];
+    for (size_t i = 0; i < n; i++) {
+        struct record *r = keepers__find(w, &rows[i].key);
+        if (r == NULL)
+            continue;
+        snprintf(who, sizeof who, "%s of %s", what, run->node->client);
+        bool troupe = r->troupe;
+        keepers__look(w, r, who, may_move);
+        if (troupe != r->troupe && w->owners[r->key.pid].run_number != run->number)
+            world_fail(w, "shelf/%s changes its keeper by %s, which does not own it", r->id, who);
+    }
+}
+
+void keepers_judge(struct world *w, const struct run *run, const struct store_request *request)
+{
+    if (request->op == STORE_SAVE)
+        look_at_rows(w, run, request->u.save.rows, request->u.save.rows_n, "a save", false);
+    else if (request->op == STORE_TABLES_WRITE)
+        look_at_rows(w, run, request->u.tables_write.rows, request->u.tables_write.rows_n,
+                     "a write of rows", false);
+    else if (request->op == STORE_KEEPER)
+        look_at_rows(w, run, request->u.keeper.rows, request->u.keeper.rows_n,
+                     request->u.keeper.to_troupe ? "a take" : "a give-back", true);
+}
+
+void keepers_fail_over(struct world *w)
+{
+    for (uint32_t i = 0; w->keepers != NULL && i < w->keepers->records_n; i++) {
+        struct record *r = w->keepers->records[i];
+        r->shaken = true;
+        r->debts_n = 0;
+        keepers__look(w, r, "the failover", true);
+    }
+}

@@ -1,0 +1,19 @@
+/* Why a story of an author's kinds has failed, for the author: the calls of the entity that it is
+ * about, and between them what has befallen the cluster. */
+#ifndef TROUPE_TOOLS_SIM_WORKLOADS_TELLING_H
+#define TROUPE_TOOLS_SIM_WORKLOADS_TELLING_H
+
+#include <stdint.h>
+#include <stdio.h>
+
+struct world;
+
+/* The story was told again to have its trace. argv: of the program; the command that repeats it
+ * comes last. */
+void telling_print(const struct world *w, uint64_t seed, char **argv, FILE *out);
+/* The command that tells that story. */
+void telling_print_command(uint64_t seed, char **argv, FILE *out);
+/* How a story went, in one line. */
+void telling_print_line(const struct world *w, uint64_t seed, FILE *out);
+
+#endif
