@@ -10,10 +10,10 @@
 #include "common/base/invariant.h"
 #include "node/calls/calls.h"
 #include "node/shell/auth/limits.h"
+#include "node/shell/guardian/regions.h"
+#include "node/shell/guardian/trail_file.h"
 #include "node/shell/log/log.h"
 #include "node/shell/peers/peers.h"
-#include "node/shell/system/regions.h"
-#include "node/shell/system/trail_file.h"
 #include "node/topics/topics.h"
 
 enum {

@@ -13,10 +13,10 @@
 #include "node/effects/effects.h"
 #include "node/rescue/redo.h"
 #include "node/shell/guardian/crash_recovery_process.h"
+#include "node/shell/guardian/regions.h"
 #include "node/shell/log/log.h"
 #include "node/shell/log/sink.h"
 #include "node/shell/system/clock.h"
-#include "node/shell/system/regions.h"
 
 enum {
     /* Of processes that end before the trail is written. Then the trail itself may be what ends

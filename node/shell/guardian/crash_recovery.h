@@ -13,7 +13,7 @@
 
 #include "node/shell/config/config.h"
 #include "node/shell/guardian/guardian_notes.h"
-#include "node/shell/system/trail_file.h"
+#include "node/shell/guardian/trail_file.h"
 #include "storage/store.h"
 
 enum { BURIAL_TROUBLE_BYTES = 192 };

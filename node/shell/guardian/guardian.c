@@ -14,13 +14,13 @@
 #include "node/shell/guardian/crash_recovery.h"
 #include "node/shell/guardian/death.h"
 #include "node/shell/guardian/guardian_notes.h"
+#include "node/shell/guardian/regions.h"
 #include "node/shell/guardian/watchdog.h"
 #include "node/shell/log/log.h"
 #include "node/shell/log/sink.h"
 #include "node/shell/system/clock.h"
 #include "node/shell/system/last_words.h"
 #include "node/shell/system/procfs.h"
-#include "node/shell/system/regions.h"
 
 enum {
     ABORT_MS = 2000,      /* for a child to die of SIGABRT, or to begin to write its memory */

@@ -15,7 +15,7 @@
 #include "tools/cli/common/output.h"
 #include "tools/cli/data/inventory.h"
 #include "tools/map/check/check.h"
-#include "tools/map/common/keepers.h"
+#include "tools/map/install/keepers.h"
 
 enum {
     BATCH_BYTES = 256 << 10,

@@ -10,8 +10,8 @@
 #include "tools/cli/cluster/view.h"
 #include "tools/cli/common/connect.h"
 #include "tools/map/common/catalog.h"
-#include "tools/map/common/keepers.h"
 #include "tools/map/install/change.h"
+#include "tools/map/install/keepers.h"
 
 struct parsing {
     struct choice *choice;

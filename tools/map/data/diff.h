@@ -6,7 +6,7 @@
 
 #include "tools/cli/data/inventory.h"
 #include "tools/map/check/check.h"
-#include "tools/map/common/keepers.h"
+#include "tools/map/install/keepers.h"
 
 struct diff {
     struct check check; /* first, so that its hook finds the rest; anew for each kind */

@@ -11,10 +11,10 @@
 #include "tools/cli/common/connect.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/data/fresh.h"
-#include "tools/map/common/keepers.h"
 #include "tools/map/common/query.h"
 #include "tools/map/data/find_grid.h"
 #include "tools/map/install/change.h"
+#include "tools/map/install/keepers.h"
 
 static const char about[] =
     "Lists the entities whose rows, in the tables of the kind's map, meet all conditions:\n"

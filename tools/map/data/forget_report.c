@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "tools/cli/common/output.h"
-#include "tools/map/common/keepers.h"
 #include "tools/map/data/forget.h"
+#include "tools/map/install/keepers.h"
 
 enum { FAILURES_SHOWN = 20 };
 

@@ -3,10 +3,10 @@
 #include <string.h>
 
 #include "tools/map/common/catalog.h"
-#include "tools/map/common/keepers.h"
 #include "tools/map/common/sql_words.h"
 #include "tools/map/data/find.h"
 #include "tools/map/install/change.h"
+#include "tools/map/install/keepers.h"
 
 static const char about[] =
     "Prints an id for a new entity. It is taken from the sequence of the kind's own\n"

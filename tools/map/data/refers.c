@@ -4,8 +4,8 @@
 
 #include <string.h>
 
-#include "tools/map/common/keepers.h"
 #include "tools/map/common/sql_words.h"
+#include "tools/map/install/keepers.h"
 #include "tools/map/install/maps.h"
 
 static struct db *db_of(const struct refers *r)

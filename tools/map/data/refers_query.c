@@ -2,8 +2,8 @@
  * finds it, and $2 the same as text: 007 is not the id of the row 7. */
 #include <string.h>
 
-#include "tools/map/common/keepers.h"
 #include "tools/map/data/refers.h"
+#include "tools/map/install/keepers.h"
 
 const char *refers_match(struct db *db, const char *expression)
 {

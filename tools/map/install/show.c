@@ -5,8 +5,8 @@
 #include "tools/cli/common/duration.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/common/table.h"
-#include "tools/map/common/keepers.h"
 #include "tools/map/install/change.h"
+#include "tools/map/install/keepers.h"
 #include "tools/map/install/writers.h"
 
 static const char about[] =

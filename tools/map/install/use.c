@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "tools/cli/common/output.h"
-#include "tools/map/common/keepers.h"
 #include "tools/map/common/query.h"
 #include "tools/map/install/change.h"
+#include "tools/map/install/keepers.h"
 
 static const char about[] =
     "Puts a map in use, or in place of the kind's former one. With `in`, each entity\n"

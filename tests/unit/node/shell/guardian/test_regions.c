@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "common/base/black_box.h"
-#include "node/shell/system/regions.h"
+#include "node/shell/guardian/regions.h"
 #include "tests/integration/fixtures/proc.h"
 
 /* last: cmocka wants the ones above */

@@ -10,8 +10,8 @@
  *
  * A folder that cannot be used (read-only, full, locked by another node) costs a warning, and the
  * regions are in memory. The lock is the kernel's, and ends with the last process of the node. */
-#ifndef TROUPE_NODE_SHELL_SYSTEM_REGIONS_H
-#define TROUPE_NODE_SHELL_SYSTEM_REGIONS_H
+#ifndef TROUPE_NODE_SHELL_GUARDIAN_REGIONS_H
+#define TROUPE_NODE_SHELL_GUARDIAN_REGIONS_H
 
 #include "node/shell/config/config.h"
 

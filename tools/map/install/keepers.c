@@ -1,6 +1,6 @@
 /* See keepers.h. A page goes on behind the last id of the one before, in the id's own type, so that
  * the index serves by which `in` finds an entity. */
-#include "tools/map/common/keepers.h"
+#include "tools/map/install/keepers.h"
 
 #include <ctype.h>
 #include <sqlite3.h>

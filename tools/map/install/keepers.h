@@ -1,8 +1,8 @@
 /* Which side keeps which entities of a kind, as the database tells. Ids are read in pages, each in
  * a short transaction that can write nothing. A function that returns false has left the reason in
  * db.error. */
-#ifndef TROUPE_TOOLS_MAP_COMMON_KEEPERS_H
-#define TROUPE_TOOLS_MAP_COMMON_KEEPERS_H
+#ifndef TROUPE_TOOLS_MAP_INSTALL_KEEPERS_H
+#define TROUPE_TOOLS_MAP_INSTALL_KEEPERS_H
 
 #include "tools/map/data/choice.h"
 

@@ -1,5 +1,5 @@
 /* See regions.h. */
-#include "node/shell/system/regions.h"
+#include "node/shell/guardian/regions.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /* See trail_file.h. */
-#include "node/shell/system/trail_file.h"
+#include "node/shell/guardian/trail_file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,9 +14,9 @@
 #include <unistd.h>
 
 #include "common/base/trail.h"
+#include "node/shell/guardian/regions.h"
 #include "node/shell/log/log.h"
 #include "node/shell/system/procfs.h"
-#include "node/shell/system/regions.h"
 
 #define LIVE        "trail"
 #define DEAD        "trail.dead"

@@ -9,8 +9,8 @@
  *
  * A folder without room costs a warning, and the trail is in memory. A file that this node cannot
  * take for its own is renamed and left alone. Nothing here allocates memory. */
-#ifndef TROUPE_NODE_SHELL_SYSTEM_TRAIL_FILE_H
-#define TROUPE_NODE_SHELL_SYSTEM_TRAIL_FILE_H
+#ifndef TROUPE_NODE_SHELL_GUARDIAN_TRAIL_FILE_H
+#define TROUPE_NODE_SHELL_GUARDIAN_TRAIL_FILE_H
 
 #include "node/shell/config/config.h"
 #include "troupe/bytes.h"
