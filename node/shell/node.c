@@ -17,6 +17,7 @@
 #include "node/shell/system/clock.h"
 #include "node/shell/system/last_words.h"
 #include "node/shell/system/notify.h"
+#include "node/shell/system/ready_file.h"
 #include "storage/url.h"
 
 enum {
@@ -35,6 +36,12 @@ const char *node_version(void)
     return TROUPE_VERSION;
 }
 
+static void remove_ready_file(const struct node *n)
+{
+    if (n->ready)
+        ready_file_remove(n->config->ready_file);
+}
+
 /* ---- the end ---- */
 
 /* Not the orderly end, but there is nothing more to lose by it. */
@@ -42,7 +49,7 @@ static void leave(struct node *n, enum log_level level, const char *why)
 {
     log_line(level, why, NULL);
     log_flush(true);
-    node__remove_ready_file(n);
+    remove_ready_file(n);
     last_words_leave(n->ties.box, (int)n->code);
     _exit(n->code);
 }
@@ -217,13 +224,15 @@ static void on_serves(void *data, bool serves)
         return;
     web_serves(n->web, serves);
     if (!serves) {
-        node__remove_ready_file(n);
+        remove_ready_file(n);
         return;
     }
     n->ready = true;
     log_line(LOG_LEVEL_INFO, "ready", "address", n->bound, "advertised", n->advertised, "name",
              n->config->name, n->web_bound[0] == '\0' ? NULL : "http", n->web_bound, NULL);
-    node__write_ready_file(n);
+    if (!ready_file_write(n->config->ready_file, n->bound))
+        log_line(LOG_LEVEL_ERROR, "cannot write the ready file", "file", n->config->ready_file,
+                 NULL);
     int rc = notify_send("READY=1");
     if (rc != 0)
         log_line(LOG_LEVEL_WARN, "cannot tell systemd that the node serves", "why", strerror(rc),
@@ -409,7 +418,7 @@ static enum node_exit run(struct node *n)
     node__look_at_security(n, false);
     core_run(&n->core);
     uv_run(&n->loop, UV_RUN_DEFAULT);
-    node__remove_ready_file(n);
+    remove_ready_file(n);
     return n->code;
 }
 
@@ -426,7 +435,7 @@ enum node_exit node_run(const struct config *config, const struct node_ties *tie
     log_line(LOG_LEVEL_INFO, "starting", "version", node_version(), "revision",
              config->revision == NULL ? "" : config->revision, "name", config->name, "cluster",
              config->cluster, "store", n->store_masked, "pid", pid, NULL);
-    node_is_not_ready(config); /* whatever an earlier run has left */
+    ready_file_remove(config->ready_file); /* whatever an earlier run has left */
     if (!has_descriptors())
         return cannot_start("there are too few descriptors for a node");
     int rc = uv_loop_init(&n->loop);

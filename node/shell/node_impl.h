@@ -73,9 +73,6 @@ enum node_exit node__open_workers(struct node *n);
 void node__start_workers(struct node *n);
 /* Callback of the core. */
 void node__to_workers(void *data, struct worker_frame *frames);
-/* Writes the file so that who waits for it finds it whole. */
-void node__write_ready_file(const struct node *n);
-void node__remove_ready_file(const struct node *n);
 /* Returns whether SIGTERM or SIGINT has come while they are held (node_hold_signals). */
 bool node__is_told_to_stop(void);
 /* Reads certificates again if they have changed, or it was asked for, and tells the runtime what is

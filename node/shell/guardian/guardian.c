@@ -21,6 +21,7 @@
 #include "node/shell/system/clock.h"
 #include "node/shell/system/last_words.h"
 #include "node/shell/system/procfs.h"
+#include "node/shell/system/ready_file.h"
 
 enum {
     ABORT_MS = 2000,      /* for a child to die of SIGABRT, or to begin to write its memory */
@@ -197,7 +198,7 @@ static void log_death(const struct guardian *g, const struct death *d)
 
 static void mourn(struct guardian *g, const struct death *d)
 {
-    node_is_not_ready(g->config);
+    ready_file_remove(g->config->ready_file);
     log_death(g, d);
     g->mourned = true;
     if (g->registered) /* the store cannot be told of a run that it does not know */

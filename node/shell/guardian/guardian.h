@@ -26,7 +26,7 @@
 #ifndef TROUPE_NODE_SHELL_GUARDIAN_GUARDIAN_H
 #define TROUPE_NODE_SHELL_GUARDIAN_GUARDIAN_H
 
-#include "node/shell/node.h"
+#include "node/shell/guardian/link.h"
 
 enum {
     GUARDIAN_RESTARTS_MAX = 5, /* at once, of runs that last less than GUARDIAN_WINDOW_MS */

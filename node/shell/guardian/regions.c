@@ -14,7 +14,6 @@
 #include "node/ops/history_kept.h"
 #include "node/shell/guardian/guardian_notes.h"
 #include "node/shell/log/log.h"
-#include "node/shell/node.h"
 #include "node/shell/system/procfs.h"
 
 enum {
@@ -58,7 +57,7 @@ static bool make_label(const struct config *c, const struct layout *l, char labe
     if (l->format != 0)
         snprintf(format, sizeof format, "%u", l->format);
     else
-        snprintf(format, sizeof format, "%s/%s", node_version(),
+        snprintf(format, sizeof format, "%s/%s", TROUPE_VERSION,
                  c->revision == NULL ? "" : c->revision);
     memset(label, 0, LABEL_BYTES);
     snprintf(label, LABEL_BYTES, "troupe %s format=%s boot=%s cluster=%.63s name=%.63s\n", l->name,

@@ -17,6 +17,7 @@
 
 #include "node/shell/guardian/guardian.h"
 #include "node/shell/log/log.h"
+#include "node/shell/node.h"
 #include "node/shell/system/last_words.h"
 #include "tests/integration/fixtures/proc.h"
 

@@ -3,22 +3,12 @@
 #ifndef TROUPE_TOOLS_MAP_DATA_CHOICE_H
 #define TROUPE_TOOLS_MAP_DATA_CHOICE_H
 
-#include "tools/map/common/map.h"
+#include "tools/map/install/keepers.h"
 #include "troupe/client.h"
 
 #define CHOICE_ARGUMENTS "KIND[,KIND]... [ID]... [OPTION]..."
 
 enum { CHOICE_KINDS_MAX = 64 };
-
-struct chosen {
-    const char *kind;
-    const char *where; /* NULL: no condition */
-    const char **ids;  /* sorted, distinct */
-    size_t ids_n;      /* 0: none are named */
-    /* After choice_open. */
-    struct sqlmap *map;
-    uint32_t revision;
-};
 
 struct choice {
     struct option_texts wheres; /* set by WHERE_OPTION */

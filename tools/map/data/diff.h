@@ -6,6 +6,7 @@
 
 #include "tools/cli/data/inventory.h"
 #include "tools/map/check/check.h"
+#include "tools/map/data/choice.h"
 #include "tools/map/install/keepers.h"
 
 struct diff {

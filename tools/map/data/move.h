@@ -8,6 +8,7 @@
 #include <jansson.h>
 
 #include "tools/cli/load/run.h"
+#include "tools/map/data/choice.h"
 #include "tools/map/install/keepers.h"
 
 /* The outcome for an entity, in kept.end. */

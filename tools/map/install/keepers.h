@@ -4,7 +4,18 @@
 #ifndef TROUPE_TOOLS_MAP_INSTALL_KEEPERS_H
 #define TROUPE_TOOLS_MAP_INSTALL_KEEPERS_H
 
-#include "tools/map/data/choice.h"
+#include "tools/map/common/map.h"
+
+/* The entities of one kind that a command is about. */
+struct chosen {
+    const char *kind;
+    const char *where; /* NULL: no condition */
+    const char **ids;  /* sorted, distinct */
+    size_t ids_n;      /* 0: none are named */
+    /* After choice_open. */
+    struct sqlmap *map;
+    uint32_t revision;
+};
 
 /* Takes apart the kind's map in use; to have none is an error. */
 bool keepers_find_map(struct map_session *session, const char *kind, struct sqlmap *map,
