@@ -143,6 +143,9 @@ bool partition_stop_writing_again(struct entities *es, uint32_t pid);
 
 /* Makes all changes due now. */
 void entities_persist_all(struct entities *es);
+/* Makes all changes due, and returns whether some change from since_ns or before is not saved. To
+ * be repeated until none is: an entity that is being saved queues its next change afterwards. */
+bool entities_hurry(struct entities *es, uint64_t since_ns);
 /* Refuses calls that wait for an entity, and letters to those that have to start: they have not
  * been executed. all: letters that wait for the turn of an active entity, too. */
 void entities_refuse_waiting(struct entities *es, bool all);

@@ -22,11 +22,13 @@
  * partition that is being handed to us, where it may send nothing and nothing follows until it is
  * ours. `save` runs while the store has the partition as ours, whatever the lease says: the store
  * checks the epoch. `stop` may run at any time: it ends what is in memory. */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/copies/trail.h"
 #include "node/entities/deferred/deferred.h"
+#include "node/entities/entities_impl.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/tables_in.h"
 
@@ -211,4 +213,23 @@ void entity__drop(struct entities *es, struct entity *e, bool uncertain)
     entity__move(es, e, ENTITY_DROPPED);
     if (!e->loading && e->saving == 0)
         entity__free(es, e);
+}
+
+const char *entity__name(struct entities *es, const struct entity *e)
+{
+    snprintf(es->name, sizeof es->name, "%s/%.*s", es->kinds->all[e->kind].def->name,
+             (int)e->id_len, (const char *)e->id);
+    return es->name;
+}
+
+struct entity_extra *entity__extra(struct entity *e)
+{
+    if (e->extra == NULL) {
+        e->extra = calloc(1, sizeof *e->extra);
+        if (e->extra != NULL) {
+            list_init(&e->extra->outcalls);
+            list_init(&e->extra->laters);
+        }
+    }
+    return e->extra;
 }

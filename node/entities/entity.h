@@ -221,9 +221,6 @@ void entity__forget_blame(struct entity *e);
 /* Drops an entity whose partition is lost, without persisting it. uncertain: see partition_drop. It
  * is freed when the load or save under way has come back. */
 void entity__drop(struct entities *es, struct entity *e, bool uncertain);
-
-/* ---- extra.c ---- */
-
 /* Returns the entity's `extra`, which is made on first use. NULL: out of memory. */
 struct entity_extra *entity__extra(struct entity *e);
 

@@ -6,7 +6,7 @@
  * packs it. */
 #include "inventory.pb-c.h"
 #include "node/entities/admin/inspect.h"
-#include "node/entities/persist/unsaved.h"
+#include "node/entities/entities.h"
 #include "node/ops/ops_impl.h"
 #include "proto/unpack.h"
 

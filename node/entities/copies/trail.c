@@ -58,7 +58,8 @@ void trail__stats(const struct entities *es, struct trail_figures *figures)
                                           .missing = t->missing_n};
 }
 
-bool trail__begin(const struct entities *es, struct trailing *t)
+/* Has the trail bear the run's generation. False: it cannot be written. */
+static bool begin_trail(const struct entities *es, struct trailing *t)
 {
     if (t->generation != es->self->generation && es->self->generation != 0 &&
         trail_begin(&t->trail, es->self->cluster_uid, es->self->generation)) {
@@ -68,7 +69,8 @@ bool trail__begin(const struct entities *es, struct trailing *t)
     return t->generation != 0;
 }
 
-void trail__set_missing(struct trailing *t, struct entity *e, bool missing)
+/* Notes whether the entity has an acknowledged change that is in neither trail nor store. */
+static void set_missing(struct trailing *t, struct entity *e, bool missing)
 {
     e->missing_late = missing && e->saving != 0;
     if (e->missing == missing)
@@ -79,7 +81,8 @@ void trail__set_missing(struct trailing *t, struct entity *e, bool missing)
         trail_set_missing(&t->trail, t->missing_n > 0);
 }
 
-void trail__note_full(struct entities *es, const struct entity *e, bool slow)
+/* Counts a change that gets no record. slow: for want of time, not of room. */
+static void note_full(struct entities *es, const struct entity *e, bool slow)
 {
     struct trailing *t = es->trailing;
     uint64_t now_ns = es->fx->now.mono_ns;
@@ -119,7 +122,7 @@ static bool has_room(const struct entities *es, struct trailing *t, uint64_t byt
 {
     if (bytes <= t->room_bytes)
         return true;
-    if (!trail__begin(es, t))
+    if (!begin_trail(es, t))
         return false;
     if (!trail_has_room(&t->trail, bytes + ROOM_AHEAD_BYTES))
         return trail_has_room(&t->trail, bytes);
@@ -136,7 +139,7 @@ bool trail__changed(struct entities *es, struct entity *e)
     bool slow = t->booked_ns >= BOOKED_MS_MAX * NS_PER_MS && t->costs[e->kind].ns > TRAIL_QUICK_NS;
     bytes += dedup_memory(e->dedup);
     if (slow || !has_room(es, t, bytes) || !push(t, e)) {
-        trail__note_full(es, e, slow);
+        note_full(es, e, slow);
         return false;
     }
     t->booked_bytes = bytes;
@@ -149,7 +152,7 @@ void trail__renew(struct entities *es, struct entity *e)
     if (es->trailing == NULL || (e->phase != ENTITY_ACTIVE && e->phase != ENTITY_STOPPING))
         return;
     if (!trail__changed(es, e))
-        trail__set_missing(es->trailing, e, true);
+        set_missing(es->trailing, e, true);
 }
 
 /* ---- replacing and freeing ---- */
@@ -164,7 +167,7 @@ void trail__keep(struct entities *es, struct entity *e, struct troupe_bytes reco
                 trail_put(&t->trail, &e->slot, &parts);
     if (!kept) /* the record before may be of a version that is lost */
         trail_drop(&t->trail, &e->slot);
-    trail__set_missing(t, e, !kept);
+    set_missing(t, e, !kept);
 }
 
 void trail__forget(struct entities *es, struct entity *e, bool keeps_record)
@@ -178,7 +181,7 @@ void trail__forget(struct entities *es, struct entity *e, bool keeps_record)
     if (keeps_record)
         return;
     trail_drop(&t->trail, &e->slot);
-    trail__set_missing(t, e, false);
+    set_missing(t, e, false);
 }
 
 void trail__saved(struct entities *es, struct entity *e)
@@ -194,7 +197,130 @@ void trail__saved(struct entities *es, struct entity *e)
     if (e->missing_late)
         e->missing_late = false;
     else
-        trail__set_missing(t, e, false);
+        set_missing(t, e, false);
     if (trail_get(&t->trail, e->slot, &record).len > 0 && record.version <= e->saved)
         trail_drop(&t->trail, &e->slot);
+}
+
+/* ---- writing the records, at the end of a turn ---- */
+
+enum {
+    /* A kind may turn slow without warning, and the lease has to be renewed. */
+    SLOW_MS_MAX = 1000,
+    SHRINK_MS = 250,
+    UNTIMED_N = 15, /* records that follow a quick one */
+};
+
+/* Has an entity saved whose record cannot be written. */
+static void save_instead(struct entities *es, struct entity *e)
+{
+    set_missing(es->trailing, e, true);
+    save__want_durable(es, e);
+    es->hurried = true;
+}
+
+/* Takes back the replies that counted on the record, with the others of its partition. */
+static void give_up(struct entities *es, struct entity *e, bool slow)
+{
+    note_full(es, e, slow);
+    save_instead(es, e);
+    ownership_note_loss(es->ownership, entity__pid(es, e));
+}
+
+static void write_record(struct entities *es, struct trailing *t, struct entity *e)
+{
+    struct record record;
+    if (trail__make(es, e, &record) != 0) {
+        save_instead(es, e); /* which crashes the entity, as it would have later */
+        return;
+    }
+    e->state_bytes = (uint32_t)record.state.len;
+    if (t->generation == 0 || !trail_put(&t->trail, &e->slot, &record))
+        give_up(es, e, false);
+    else if (e->missing)
+        set_missing(t, e, false);
+}
+
+/* Returns how long the record took, if its kind is slow; else 0. The lesser of two counts, since
+ * the process may have been paused. */
+static uint64_t write_timed(struct entities *es, struct trailing *t, struct entity *e)
+{
+    struct trail_cost *cost = &t->costs[e->kind];
+    uint64_t began_ns = turn_clock_ns(&es->fx->turn);
+    write_record(es, t, e);
+    uint64_t ns = turn_clock_ns(&es->fx->turn) - began_ns;
+    cost->ns = ns < cost->last_ns ? ns : cost->last_ns;
+    cost->last_ns = ns;
+    cost->untimed_n = ns <= TRAIL_QUICK_NS ? UNTIMED_N : 0;
+    return cost->ns > TRAIL_QUICK_NS ? cost->ns : 0;
+}
+
+/* Has the processor fetch what the records of a group need, as entities_prefetch does for calls: a
+ * turn touches more pages than the TLB holds, so its first entities are cold by its end. */
+static void prefetch(const struct trailing *t, uint32_t first)
+{
+    uint32_t end = first + PREFETCH_GROUP < t->changed_n ? first + PREFETCH_GROUP : t->changed_n;
+    for (uint32_t i = end; i < end + PREFETCH_GROUP && i < t->changed_n; i++) {
+        const struct entity *e = t->changed[i];
+        if (e == NULL)
+            continue;
+        prefetch_line(e);
+        prefetch_line(&e->extra);
+        prefetch_line(e->id);
+    }
+    for (uint32_t i = first; i < end; i++) {
+        const struct entity *e = t->changed[i];
+        if (e == NULL)
+            continue;
+        trail_prefetch(&t->trail, e->slot);
+        prefetch_bytes(e->state, PREFETCH_SMALL_BYTES);
+        dedup_prefetch(e->dedup);
+    }
+    for (uint32_t i = first; i < end; i++) {
+        if (t->changed[i] != NULL)
+            trail_prefetch_place(&t->trail, t->changed[i]->slot);
+    }
+}
+
+/* Only with nothing booked: a booking has counted on room that is reserved. A node has a turn each
+ * second at least, for its lease. */
+static void shrink(const struct entities *es, struct trailing *t)
+{
+    if (es->fx->now.mono_ns < t->shrink_ns)
+        return;
+    t->shrink_ns = es->fx->now.mono_ns + SHRINK_MS * NS_PER_MS;
+    t->room_bytes = 0;
+    trail_shrink(&t->trail);
+}
+
+void trail__flush(struct entities *es)
+{
+    struct trailing *t = es->trailing;
+    uint64_t slow_ns = 0;
+    begin_trail(es, t);
+    if (t->changed_n == 0) {
+        shrink(es, t);
+        return;
+    }
+    for (uint32_t i = 0; i < t->changed_n; i++) {
+        struct entity *e = t->changed[i];
+        if (i % PREFETCH_GROUP == 0)
+            prefetch(t, i);
+        if (e == NULL)
+            continue;
+        struct trail_cost *cost = &t->costs[e->kind];
+        e->changed_at = 0;
+        if (cost->untimed_n > 0) {
+            cost->untimed_n--;
+            write_record(es, t, e);
+        } else if (slow_ns < SLOW_MS_MAX * NS_PER_MS || cost->ns <= TRAIL_QUICK_NS) {
+            slow_ns += write_timed(es, t, e);
+        } else {
+            give_up(es, e, true);
+        }
+    }
+    t->changed_n = 0;
+    t->booked_bytes = t->booked_ns = t->room_bytes = 0;
+    if (trail_bytes_used(&t->trail) > t->trail.bytes / 2) /* before anybody has to wait */
+        entities_persist_all(es);
 }

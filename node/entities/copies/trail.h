@@ -69,13 +69,4 @@ struct trailing {
     struct trail_cost costs[UINT8_MAX + 1]; /* by kind */
 };
 
-/* ---- of trail.c, for trail_flush.c ---- */
-
-/* Has the trail bear the run's generation. False: it cannot be written. */
-bool trail__begin(const struct entities *es, struct trailing *t);
-/* Notes whether the entity has an acknowledged change that is in neither trail nor store. */
-void trail__set_missing(struct trailing *t, struct entity *e, bool missing);
-/* Counts a change that gets no record. slow: for want of time, not of room. */
-void trail__note_full(struct entities *es, const struct entity *e, bool slow);
-
 #endif

@@ -62,3 +62,19 @@ int planning__conclude(struct troupe_ctx *ctx, int outcome)
     timers__rearm(ctx->es, e);
     return outcome == TROUPE_DELETE ? outcome : TROUPE_DURABLE;
 }
+
+/* ---- durable sends that may arrive twice: see struct stray ---- */
+
+struct stray *planning__new_strays(const struct entities *es)
+{
+    return arena_calloc(es->self->arena, es->self->config.partitions, sizeof *es->strays);
+}
+
+struct stray *planning__stray(struct entities *es, uint32_t pid)
+{
+    struct stray *s = &es->strays[pid];
+    uint64_t epoch = es->ownership->entries[pid].epoch;
+    if (s->at_ms == 0 || s->epoch != epoch)
+        *s = (struct stray){epoch, es->fx->now.mono_ns / NS_PER_MS};
+    return s;
+}

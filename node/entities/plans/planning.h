@@ -54,8 +54,6 @@ static inline void planning__try(struct entity *e, uint64_t plan)
     e->extra->planning->tried_version = 0;
 }
 
-/* ---- planning_stray.c ---- */
-
 /* Makes one stray for each partition, in the node's arena. NULL: out of memory. */
 struct stray *planning__new_strays(const struct entities *es);
 /* Returns the stray of a partition that is ours, or comes to us. */

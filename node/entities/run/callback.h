@@ -5,7 +5,7 @@
 
 #include "node/entities/entity.h"
 
-/* ---- runqueue.c, runqueue_take.c: entities of kinds whose callbacks take long ---- */
+/* ---- runqueue.c: entities of kinds whose callbacks take long ---- */
 
 /* A callback begins or ends whose time is taken. */
 void turns__time(struct entities *es, const struct entity *e);

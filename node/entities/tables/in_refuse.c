@@ -179,3 +179,30 @@ bool tables_in__guards(const struct entities *es, const struct message *m)
         return true;
     return tables_in__applies(es, m->kind) && (e == NULL || e->phase == ENTITY_LOADING);
 }
+
+/* ---- changes that cannot be saved ---- */
+
+enum { TOLD_S = 60 }; /* of each kind, that long at least between two such lines in the log */
+
+bool tables_in__may_tell(const struct entities *es, uint64_t *told_ns)
+{
+    if (*told_ns != 0 && es->fx->now.mono_ns - *told_ns < TOLD_S * NS_PER_S)
+        return false;
+    *told_ns = es->fx->now.mono_ns;
+    return true;
+}
+
+int tables_in__conclude(struct troupe_ctx *ctx, int outcome)
+{
+    struct entities *es = ctx->es;
+    struct plans *p = entity__plans(ctx->e);
+    if (ctx->planned && p != NULL) {
+        plans_undo(p);
+        if (tables_in__may_tell(es, &es->tables_in->kinds[ctx->e->kind].plans_told_ns))
+            log_add(es->fx, RUNTIME_WARN,
+                    "reminders and durable sends of an entity are dropped: its tables keep it",
+                    "entity", entity__name(es, ctx->e), NULL);
+    }
+    ctx->planned = false;
+    return outcome == TROUPE_TRANSIENT ? outcome : TROUPE_UNCHANGED;
+}
