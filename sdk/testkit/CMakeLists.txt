@@ -1,5 +1,5 @@
 # A few nodes in one process, in virtual time: also for the stories in tests/sim.
-troupe_library(troupe_troop SOURCES cluster/testcluster.c cluster/calls.c cluster/store.c cluster/wire.c
+troupe_library(troupe_testcluster SOURCES cluster/testcluster.c cluster/calls.c cluster/store.c cluster/wire.c
   PUBLIC troupe_runtime troupe_storage_memory)
 
 # libtroupe-test, to which tests of kinds are linked. It is a shared library, so that only what
@@ -8,7 +8,7 @@ troupe_library(troupe_troop SOURCES cluster/testcluster.c cluster/calls.c cluste
 add_library(troupe_kit OBJECT caller.c calls.c settle.c checks.c child.c faults.c frames.c unchecked.c inspect.c messages.c outside.c plans.c
   program.c published.c records.c remote.c report.c world.c)
 target_include_directories(troupe_kit PRIVATE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/include)
-target_link_libraries(troupe_kit PUBLIC troupe_troop troupe_os PkgConfig::PROTOBUF_C PkgConfig::JANSSON)
+target_link_libraries(troupe_kit PUBLIC troupe_testcluster troupe_os PkgConfig::PROTOBUF_C PkgConfig::JANSSON)
 add_library(troupe_test_kit SHARED)
 target_include_directories(troupe_test_kit
   PUBLIC $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)

@@ -25,7 +25,7 @@ const char *caller__set(struct world *w, const struct troupe_caller *caller)
 {
     struct rpc_request rpc = {0};
     if (caller != NULL)
-        troop_put_caller(&rpc, caller);
+        testcluster_put_caller(&rpc, caller);
     if (rpc.proof == TROUPE_PROOF_NONE)
         rpc.proof = rpc.through.len > 0 ? TROUPE_PROOF_IMPERSONATED : TROUPE_PROOF_JWT;
     const char *why = check(&rpc);

@@ -14,8 +14,8 @@ bool world__once(struct world *w, uint64_t until_ns)
     uint64_t late_ns = messages__next_ns(w), worker_ns = remote__next_ns(w);
     uint64_t next_ns = late_ns < worker_ns ? late_ns : worker_ns;
     if (next_ns > until_ns)
-        return troop_once(&w->p->t, until_ns);
-    if (troop_once(&w->p->t, next_ns))
+        return testcluster_once(&w->p->t, until_ns);
+    if (testcluster_once(&w->p->t, next_ns))
         return true;
     if (worker_ns < late_ns)
         remote__wake(w);
@@ -60,21 +60,21 @@ static uint64_t acked(const struct world *w)
 
 static void send(struct world *w, struct asked *a)
 {
-    struct troop *t = &w->p->t;
+    struct testcluster *t = &w->p->t;
     struct rpc_call call = a->call;
     a->node = w->p->node;
     a->run = t->nodes[a->node].run;
     a->outcome = WORLD_NOT_RUN;
     t->acked = acked(w);
     t->caller = &a->caller;
-    a->peer = troop_begin(t, a->node, &call, 1, w->timeout_ms == 0 ? 5000 : w->timeout_ms);
+    a->peer = testcluster_begin(t, a->node, &call, 1, w->timeout_ms == 0 ? 5000 : w->timeout_ms);
     t->caller = NULL;
 }
 
 void calls__reconnect(struct world *w)
 {
     for (struct asked *a = w->p->asked; a != NULL; a = a->next) {
-        if (troop_answered(a->peer) == NULL && w->p->t.nodes[a->node].run != a->run)
+        if (testcluster_answered(a->peer) == NULL && w->p->t.nodes[a->node].run != a->run)
             send(w, a);
     }
 }
@@ -106,8 +106,8 @@ static void forget(struct asked *a)
 {
     if (a == NULL)
         return;
-    if (troop_answered(a->peer) != NULL)
-        troop_end(a->peer); /* the others go with the troop */
+    if (testcluster_answered(a->peer) != NULL)
+        testcluster_end(a->peer); /* the others go with the test cluster */
     arena_close(&a->arena);
     free(a);
 }
@@ -116,7 +116,7 @@ static void forget(struct asked *a)
 static void log_last(const struct world *w)
 {
     const struct rpc_call *call = &w->p->last->call;
-    printf("%8" PRIu64 " call %.*s/%.*s %.*s -> %s%s%s\n", w->p->t.now.mono_ns / TROOP_MS,
+    printf("%8" PRIu64 " call %.*s/%.*s %.*s -> %s%s%s\n", w->p->t.now.mono_ns / TESTCLUSTER_MS,
            (int)call->kind.len, (const char *)call->kind.data, (int)call->id.len,
            (const char *)call->id.data, (int)call->method.len, (const char *)call->method.data,
            troupe_status_name(w->status), w->text[0] == '\0' ? "" : ": ", w->text);
@@ -125,7 +125,7 @@ static void log_last(const struct world *w)
 
 static void show_last(struct world *w)
 {
-    const struct rpc_result *result = &troop_answered(w->p->last->peer)->results[0];
+    const struct rpc_result *result = &testcluster_answered(w->p->last->peer)->results[0];
     snprintf(w->p->text, sizeof w->p->text, "%.*s", (int)result->message.len,
              (const char *)result->message.data);
     w->status = (enum troupe_status)result->status;
@@ -142,8 +142,8 @@ static void wait_for(struct world *w, uint64_t sequence)
     struct asked *a = *asked_at(w, sequence);
     if (a == NULL)
         world__misuse("world_wait: there is no such call, or it has been waited for");
-    while (troop_answered(a->peer) == NULL)
-        (void)world__once(w, w->p->t.now.mono_ns + 1000 * TROOP_MS);
+    while (testcluster_answered(a->peer) == NULL)
+        (void)world__once(w, w->p->t.now.mono_ns + 1000 * TESTCLUSTER_MS);
     *asked_at(w, sequence) = a->next;
     forget(w->p->last);
     w->p->last = a;
@@ -251,7 +251,7 @@ enum troupe_status world_retry(struct world *w)
         world__misuse("world_retry: there is no last call");
     if (!world__enter(w))
         return fail(w);
-    troop_end(a->peer);
+    testcluster_end(a->peer);
     w->p->last = NULL;
     a->next = w->p->asked;
     w->p->asked = a;
@@ -281,7 +281,7 @@ uint64_t world_begin(struct world *w, const char *entity, const char *method, co
 bool world_is_answered(struct world *w, uint64_t call)
 {
     const struct asked *a = *asked_at(w, call);
-    return a == NULL || troop_answered(a->peer) != NULL;
+    return a == NULL || testcluster_answered(a->peer) != NULL;
 }
 
 enum troupe_status world_wait(struct world *w, uint64_t call)

@@ -46,7 +46,7 @@ static struct black_box *running_box(const struct world *w)
         if (p->mirror != NULL && (p->mirror->witness.box->turn & 1) != 0)
             return p->mirror->witness.box;
     }
-    for (uint32_t n = 0; n < TROOP_NODES_MAX; n++) {
+    for (uint32_t n = 0; n < TESTCLUSTER_NODES_MAX; n++) {
         struct black_box *box = w->p->witnesses[n].box;
         if (box != NULL && (box->turn & 1) != 0)
             return box;

@@ -322,7 +322,7 @@ static void run_now(struct run *r)
 static void run_advance(struct run *r)
 {
     uint64_t ms = number(r, "how many ms pass");
-    if (ms > UINT64_MAX / 2 / TROOP_MS)
+    if (ms > UINT64_MAX / 2 / TESTCLUSTER_MS)
         fail(r, "so much time does not pass");
     if (has_failed(r))
         return;

@@ -21,7 +21,7 @@ static void enter(struct world *w)
 static void run_until(struct world *w, bool (*condition)(struct world *w, const char *entity),
                       const char *entity, const char *what)
 {
-    uint64_t until_ns = w->p->t.now.mono_ns + MOVES_MS * TROOP_MS;
+    uint64_t until_ns = w->p->t.now.mono_ns + MOVES_MS * TESTCLUSTER_MS;
     while (!condition(w, entity)) {
         if (!world__once(w, until_ns))
             world__misuse("%s does not end within %d s of the world's time: set TROUPE_TEST_LOG=1 "
@@ -39,7 +39,7 @@ void world_fail_commits(struct world *w, size_t n)
 
 void world_delay_commits(struct world *w, uint64_t ms)
 {
-    w->p->t.save_ns = ms * TROOP_MS;
+    w->p->t.save_ns = ms * TESTCLUSTER_MS;
 }
 
 /* ---- one entity ---- */
@@ -56,11 +56,11 @@ static void reload_entity(struct world *w, const char *entity)
     struct place at = look__find(w, entity);
     if (at.e == NULL)
         return;
-    troop_wake(&w->p->t, at.node); /* for it to know the time */
+    testcluster_wake(&w->p->t, at.node); /* for it to know the time */
     at = look__find(w, entity);
     if (at.e != NULL)
         entity__stop_soon(&at.rt->entities, at.e);
-    troop_wake(&w->p->t, at.node);
+    testcluster_wake(&w->p->t, at.node);
     run_until(w, is_stopped, entity, "world_reload");
 }
 
@@ -69,20 +69,20 @@ static void crash_entity(struct world *w, const char *entity)
     struct place at = look__find(w, entity);
     if (at.e == NULL)
         return;
-    troop_wake(&w->p->t, at.node);
+    testcluster_wake(&w->p->t, at.node);
     at = look__find(w, entity);
     if (at.e != NULL && at.e->phase == ENTITY_ACTIVE)
         entity__crash(&at.rt->entities, at.e, "world_crash");
-    troop_wake(&w->p->t, at.node);
+    testcluster_wake(&w->p->t, at.node);
 }
 
 void world_fence(struct world *w, const char *entity)
 {
     enter(w);
     struct place at = look__find(w, entity);
-    troop_wake(&w->p->t, at.node);
+    testcluster_wake(&w->p->t, at.node);
     UPCALL(&at.rt->upcalls, fenced, name_partition(at.hash, at.rt->self.partition_bits), false);
-    troop_wake(&w->p->t, at.node);
+    testcluster_wake(&w->p->t, at.node);
     world__leave(w);
 }
 
@@ -104,7 +104,7 @@ void world_crash(struct world *w, const char *entity)
     if (entity != NULL) {
         crash_entity(w, entity);
     } else {
-        troop_crash(&w->p->t, w->p->node);
+        testcluster_crash(&w->p->t, w->p->node);
         restart(w);
         calls__reconnect(w);
     }
@@ -117,7 +117,7 @@ void world_reload(struct world *w, const char *entity)
     if (entity != NULL) {
         reload_entity(w, entity);
     } else {
-        troop_stop(&w->p->t, w->p->node);
+        testcluster_stop(&w->p->t, w->p->node);
         run_until(w, is_down, NULL, "world_reload");
         restart(w);
         calls__reconnect(w);
@@ -144,13 +144,13 @@ static bool is_shared(const struct world *w)
 static void join(struct world *w, struct program *program)
 {
     struct world_private *p = w->p;
-    if (p->second != TROOP_NODES_MAX)
+    if (p->second != TESTCLUSTER_NODES_MAX)
         world__misuse("world_join: there are two nodes already; call world_leave first");
-    uint32_t second = (p->node + 1) % TROOP_NODES_MAX;
+    uint32_t second = (p->node + 1) % TESTCLUSTER_NODES_MAX;
     world__start(w, second, program);
     p->second = second;
     /* A program that cannot write states as the other one reads them takes no partitions. */
-    uint64_t until_ns = p->t.now.mono_ns + SHARES_MS * TROOP_MS;
+    uint64_t until_ns = p->t.now.mono_ns + SHARES_MS * TESTCLUSTER_MS;
     while (!is_shared(w) && world__once(w, until_ns))
         continue;
 }
@@ -170,12 +170,12 @@ static bool is_alone(struct world *w, const char *entity)
 static void leave(struct world *w)
 {
     struct world_private *p = w->p;
-    if (p->second == TROOP_NODES_MAX)
+    if (p->second == TESTCLUSTER_NODES_MAX)
         world__misuse("world_leave: there is one node only; call world_join first");
-    troop_stop(&p->t, p->node);
+    testcluster_stop(&p->t, p->node);
     run_until(w, is_down, NULL, "world_leave");
     p->node = p->second;
-    p->second = TROOP_NODES_MAX;
+    p->second = TESTCLUSTER_NODES_MAX;
     calls__reconnect(w);
     run_until(w, is_alone, NULL, "world_leave");
 }

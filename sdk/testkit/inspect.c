@@ -42,7 +42,7 @@ struct place look__find(struct world *w, const char *entity)
     at.hash = name_hash(at.kind, at.id);
     const uint32_t nodes[] = {w->p->node, w->p->second};
     for (size_t i = 0; i < 2 && at.e == NULL; i++) {
-        struct runtime *rt = nodes[i] == TROOP_NODES_MAX ? NULL : w->p->t.nodes[nodes[i]].rt;
+        struct runtime *rt = nodes[i] == TESTCLUSTER_NODES_MAX ? NULL : w->p->t.nodes[nodes[i]].rt;
         const struct kind *k = rt == NULL ? NULL : kinds_named(&rt->kinds, at.kind);
         if (k == NULL)
             continue;
@@ -92,17 +92,17 @@ bool look__ask(struct world *w, const struct place *at, const char *method,
     struct rpc_call call = {.kind = at->kind, .id = at->id, .method = troupe_bytes_of(method)};
     if (!world__enter(w))
         world__misuse("%s", w->p->text);
-    struct troop_peer *peer = troop_begin(&w->p->t, w->p->node, &call, 1, 5000);
-    while (troop_answered(peer) == NULL)
-        (void)world__once(w, w->p->t.now.mono_ns + 1000 * TROOP_MS);
-    const struct rpc_result *result = &troop_answered(peer)->results[0];
+    struct testcluster_peer *peer = testcluster_begin(&w->p->t, w->p->node, &call, 1, 5000);
+    while (testcluster_answered(peer) == NULL)
+        (void)world__once(w, w->p->t.now.mono_ns + 1000 * TESTCLUSTER_MS);
+    const struct rpc_result *result = &testcluster_answered(peer)->results[0];
     if (result->status != TROUPE_OK && result->status != TROUPE_NOT_FOUND)
         world__misuse("%.*s/%.*s: %s cannot be read: %.*s", (int)at->kind.len,
                       (const char *)at->kind.data, (int)at->id.len, (const char *)at->id.data,
                       method, (int)result->message.len, (const char *)result->message.data);
     bool exists = result->status == TROUPE_OK;
     *reply = arena_copy(&w->p->shown, result->payload);
-    troop_end(peer);
+    testcluster_end(peer);
     world__leave(w);
     return exists;
 }

@@ -31,7 +31,7 @@ void world_lose(struct world *w, const char *to, size_t n)
 
 void world_delay(struct world *w, const char *to, size_t n, uint64_t ms)
 {
-    add_rule(w, &(struct rule){.what = RULE_DELAY, .left = n, .delay_ns = ms * TROOP_MS}, to);
+    add_rule(w, &(struct rule){.what = RULE_DELAY, .left = n, .delay_ns = ms * TESTCLUSTER_MS}, to);
 }
 
 void world_refuse(struct world *w, const char *to, size_t n, enum troupe_status status,
@@ -205,11 +205,11 @@ uint64_t messages__next_ns(const struct world *w)
 void messages__deliver(struct world *w)
 {
     struct late_letter *h = w->p->held;
-    struct troop_node *node = &w->p->t.nodes[h->node];
+    struct testcluster_node *node = &w->p->t.nodes[h->node];
     w->p->held = h->next;
     if (node->rt != NULL && node->run == h->run) {
         calls_post(&node->rt->calls, &h->letter->m);
-        troop_wake(&w->p->t, h->node);
+        testcluster_wake(&w->p->t, h->node);
     } else {
         free(h->letter); /* its node has ended */
     }

@@ -80,14 +80,14 @@ static enum troupe_status reread(struct world *w, const char *entity,
     (void)look__ask(w, &at, "$get", &unused); /* loads the entity */
     if (!world__enter(w))
         world__misuse("%s", w->p->text);
-    troop_wake(&w->p->t, look__find(w, entity).node); /* for it to know the time */
+    testcluster_wake(&w->p->t, look__find(w, entity).node); /* for it to know the time */
     at = look__find(w, entity);
     if (at.e == NULL || at.e->phase != ENTITY_ACTIVE)
         world__misuse("world_reread: %s does not stay in memory", entity);
     w->p->rereads = true;
     replace__reread(&at.rt->entities, at.e, saved, reread_done);
-    troop_wake(&w->p->t, at.node);
-    uint64_t until_ns = w->p->t.now.mono_ns + PATIENCE_MS * TROOP_MS;
+    testcluster_wake(&w->p->t, at.node);
+    uint64_t until_ns = w->p->t.now.mono_ns + PATIENCE_MS * TESTCLUSTER_MS;
     while (w->p->rereads && world__once(w, until_ns))
         continue;
     if (w->p->rereads)

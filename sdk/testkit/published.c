@@ -62,10 +62,10 @@ void world_publish(struct world *w, const char *topic, struct troupe_bytes paylo
                             .id = troupe_bytes_of(topic),
                             .method = troupe_bytes_of("publish"),
                             .payload = pack_message(&w->p->shown, &request.base)};
-    struct troop_peer *peer = troop_begin(&w->p->t, w->p->node, &call, 1, PUBLISH_MS);
-    while (troop_answered(peer) == NULL)
-        (void)world__once(w, w->p->t.now.mono_ns + 1000 * TROOP_MS);
-    troop_end(peer);
+    struct testcluster_peer *peer = testcluster_begin(&w->p->t, w->p->node, &call, 1, PUBLISH_MS);
+    while (testcluster_answered(peer) == NULL)
+        (void)world__once(w, w->p->t.now.mono_ns + 1000 * TESTCLUSTER_MS);
+    testcluster_end(peer);
     world__leave(w);
 }
 

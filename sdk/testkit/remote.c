@@ -11,14 +11,14 @@
 #include "node/runtime/runtime_impl.h"
 
 /* An errand's number tells which node's it is: the worker's number there, and 32 bits. */
-enum { NUMBER_BITS = 32, NO_NODE = TROOP_NODES_MAX };
+enum { NUMBER_BITS = 32, NO_NODE = TESTCLUSTER_NODES_MAX };
 
 /* ---- errands that are out ---- */
 
 static uint32_t node_of(const struct remote *r, uint64_t errand)
 {
     uint32_t n = 0;
-    while (n < TROOP_NODES_MAX && (r->ids[n] == 0 || r->ids[n] != errand >> NUMBER_BITS))
+    while (n < TESTCLUSTER_NODES_MAX && (r->ids[n] == 0 || r->ids[n] != errand >> NUMBER_BITS))
         n++;
     return n;
 }
@@ -113,7 +113,7 @@ static void hear(struct world *w, uint32_t n, struct troupe_bytes frame)
     struct worker_frame *f = worker_frame_new(w->p->remote->ids[n], WORKER_FRAME, frame);
     if (f == NULL)
         world__misuse("out of memory");
-    troop_hear_worker(&w->p->t, n, f, w->p->t.now.mono_ns);
+    testcluster_hear_worker(&w->p->t, n, f, w->p->t.now.mono_ns);
 }
 
 /* Hands each element of a message to the node whose errand it names, as element `at` of its own. */
@@ -223,7 +223,7 @@ uint64_t remote__next_ns(const struct world *w)
         return UINT64_MAX;
     const struct runtime_time *now = &w->p->t.now;
     return r->due_ms <= now->wall_ms ? now->mono_ns
-                                     : now->mono_ns + (r->due_ms - now->wall_ms) * TROOP_MS;
+                                     : now->mono_ns + (r->due_ms - now->wall_ms) * TESTCLUSTER_MS;
 }
 
 /* Notes the errands of a message `do`. */
@@ -256,7 +256,7 @@ static void forget_errands(struct remote *r, struct troupe_bytes all)
     }
 }
 
-static void on_worker(struct troop *t, uint32_t n, struct worker_frame *f)
+static void on_worker(struct testcluster *t, uint32_t n, struct worker_frame *f)
 {
     struct world *w = t->data;
     struct remote *r = w->p->remote;

@@ -18,10 +18,10 @@ struct remote_errand {
 
 struct remote {
     struct frames *frames;
-    struct arena arena;            /* of the kinds */
-    struct worker_hello hello;     /* the worker's */
-    struct troupe_bytes spoken;    /* the frame of the hello */
-    uint64_t ids[TROOP_NODES_MAX]; /* the worker's number at each node; 0: that is down */
+    struct arena arena;                  /* of the kinds */
+    struct worker_hello hello;           /* the worker's */
+    struct troupe_bytes spoken;          /* the frame of the hello */
+    uint64_t ids[TESTCLUSTER_NODES_MAX]; /* the worker's number at each node; 0: that is down */
     bool welcomed;
 
     struct remote_errand *out;

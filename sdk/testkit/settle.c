@@ -19,21 +19,21 @@ enum {
 
 /* ---- rest ---- */
 
-static bool is_work(const struct troop_event *e)
+static bool is_work(const struct testcluster_event *e)
 {
-    if (e->what == TROOP_STORE || e->what == TROOP_STORE_ANSWER)
+    if (e->what == TESTCLUSTER_STORE || e->what == TESTCLUSTER_STORE_ANSWER)
         return e->store->op == STORE_SAVE || e->store->op == STORE_LOAD;
-    return e->what != TROOP_FRAME && e->what != TROOP_BURIAL;
+    return e->what != TESTCLUSTER_FRAME && e->what != TESTCLUSTER_BURIAL;
 }
 
 /* Returns whether something goes on that has begun; late messages and timers have not. */
-static bool is_busy(const struct troop *t)
+static bool is_busy(const struct testcluster *t)
 {
-    for (const struct troop_event *e = t->events; e != NULL; e = e->next) {
+    for (const struct testcluster_event *e = t->events; e != NULL; e = e->next) {
         if (is_work(e))
             return true;
     }
-    for (uint32_t n = 0; n < TROOP_NODES_MAX; n++) {
+    for (uint32_t n = 0; n < TESTCLUSTER_NODES_MAX; n++) {
         if (t->nodes[n].rt != NULL && t->nodes[n].wake_ns <= t->now.mono_ns + AT_ONCE_NS)
             return true;
     }
@@ -42,8 +42,8 @@ static bool is_busy(const struct troop *t)
 
 void calm__rest(struct world *w)
 {
-    const struct troop *t = &w->p->t;
-    uint64_t until_ns = t->now.mono_ns + REST_MS * TROOP_MS;
+    const struct testcluster *t = &w->p->t;
+    uint64_t until_ns = t->now.mono_ns + REST_MS * TESTCLUSTER_MS;
     while (is_busy(t)) {
         if (world__once(w, until_ns))
             continue;
@@ -91,9 +91,9 @@ static uint64_t next_plan_ms(struct world *w, uint64_t until_ms)
 /* Returns whether nothing is under way, and nothing waits to be saved. */
 static bool is_calm(const struct world *w)
 {
-    const struct troop *t = &w->p->t;
+    const struct testcluster *t = &w->p->t;
     const struct runtime *rt = t->nodes[w->p->node].rt;
-    return t->events == NULL && w->p->second == TROOP_NODES_MAX && rt != NULL &&
+    return t->events == NULL && w->p->second == TESTCLUSTER_NODES_MAX && rt != NULL &&
            rt->self.phase == RUNTIME_SERVING && rt->entities.dirty_n == 0 &&
            rt->entities.sends_out_n == 0 && rt->calls.waiting_n == 0 && rt->calls.gated_n == 0 &&
            messages__next_ns(w) == UINT64_MAX && remote__next_ns(w) == UINT64_MAX;
@@ -101,19 +101,19 @@ static bool is_calm(const struct world *w)
 
 void calm__leap(struct world *w, uint64_t until_ns)
 {
-    struct troop_node *node = &w->p->t.nodes[w->p->node];
+    struct testcluster_node *node = &w->p->t.nodes[w->p->node];
     const struct runtime_time *now = &w->p->t.now;
-    if (until_ns - now->mono_ns < LEAP_MIN_MS * TROOP_MS || !is_calm(w))
+    if (until_ns - now->mono_ns < LEAP_MIN_MS * TESTCLUSTER_MS || !is_calm(w))
         return;
-    uint64_t to_ns = wheel_next_ns(&node->rt->fx.wheel), most_ns = LEAP_MAX_MS * TROOP_MS;
+    uint64_t to_ns = wheel_next_ns(&node->rt->fx.wheel), most_ns = LEAP_MAX_MS * TESTCLUSTER_MS;
     to_ns = to_ns < until_ns ? to_ns : until_ns;
     to_ns = to_ns < now->mono_ns + most_ns ? to_ns : now->mono_ns + most_ns;
-    if (to_ns < now->mono_ns + LEAP_MIN_MS * TROOP_MS)
+    if (to_ns < now->mono_ns + LEAP_MIN_MS * TESTCLUSTER_MS)
         return;
-    uint64_t ms = (to_ns - now->mono_ns) / TROOP_MS + LEAP_EARLY_MS;
+    uint64_t ms = (to_ns - now->mono_ns) / TESTCLUSTER_MS + LEAP_EARLY_MS;
     uint64_t plan_ms = next_plan_ms(w, now->wall_ms + ms);
     if (plan_ms < now->wall_ms + LEAP_EARLY_MS + LEAP_MIN_MS)
         return;
-    uint64_t plan_ns = now->mono_ns + (plan_ms - now->wall_ms - LEAP_EARLY_MS) * TROOP_MS;
+    uint64_t plan_ns = now->mono_ns + (plan_ms - now->wall_ms - LEAP_EARLY_MS) * TESTCLUSTER_MS;
     node->wake_ns = plan_ns < to_ns ? plan_ns : to_ns;
 }

@@ -21,7 +21,7 @@ static void tell_mistake(struct world *w)
 
 /* ---- nodes ---- */
 
-static void tune(struct troop *t, uint32_t n, struct runtime_config *config)
+static void tune(struct testcluster *t, uint32_t n, struct runtime_config *config)
 {
     struct world *w = t->data;
     struct witness *by = &w->p->witnesses[n];
@@ -33,13 +33,13 @@ static void tune(struct troop *t, uint32_t n, struct runtime_config *config)
     config->programs_n = by->program->hello == NULL ? 0 : 1;
 }
 
-static void opened(struct troop *t, uint32_t n)
+static void opened(struct testcluster *t, uint32_t n)
 {
     struct world *w = t->data;
     t->nodes[n].rt->entities.watch = &w->p->witnesses[n].watch;
 }
 
-static void collected(struct troop *t, uint32_t n)
+static void collected(struct testcluster *t, uint32_t n)
 {
     struct world *w = t->data;
     record__log(w, &t->fx);
@@ -47,7 +47,7 @@ static void collected(struct troop *t, uint32_t n)
         arena_close(&w->p->spent[--w->p->spent_n]);
 }
 
-static bool serves(struct troop *t, uint32_t n)
+static bool serves(struct testcluster *t, uint32_t n)
 {
     return t->nodes[n].rt != NULL && t->nodes[n].phase == RUNTIME_SERVING;
 }
@@ -55,7 +55,7 @@ static bool serves(struct troop *t, uint32_t n)
 void world__start(struct world *w, uint32_t n, struct program *program)
 {
     struct witness *by = &w->p->witnesses[n];
-    struct troop_node *node = &w->p->t.nodes[n];
+    struct testcluster_node *node = &w->p->t.nodes[n];
     if (w->p->remote != NULL)
         remote__leave(w, n);
     box__close(by);
@@ -67,10 +67,10 @@ void world__start(struct world *w, uint32_t n, struct program *program)
     node->believes = STORE_FATE_BURIED; /* whoever was there before has ended */
     if (program->hello == NULL && program->mirror == NULL)
         program->mirror = check__open_mirror(w, program);
-    troop_start(&w->p->t, n);
+    testcluster_start(&w->p->t, n);
     if (w->p->remote != NULL)
         remote__join(w, n);
-    if (!troop_until(&w->p->t, serves, n, WORLD_SERVES_MS))
+    if (!testcluster_until(&w->p->t, serves, n, WORLD_SERVES_MS))
         world__misuse("the node does not serve within %d s of the world's time: set "
                       "TROUPE_TEST_LOG=1 to see its log",
                       WORLD_SERVES_MS / 1000);
@@ -85,7 +85,7 @@ struct world *world__open(struct program *program, const struct world_start *sta
     struct world_private *p = w->p = world__allocate(sizeof *p);
     p->seed = start->seed;
     p->remote = start->remote;
-    p->second = TROOP_NODES_MAX;
+    p->second = TESTCLUSTER_NODES_MAX;
     arena_init(&p->shown, 0, 0);
     arena_init(&p->record, 0, 0);
     arena_init(&p->request, 0, 0);
@@ -93,7 +93,7 @@ struct world *world__open(struct program *program, const struct world_start *sta
     w->text = "";
     w->outcome = WORLD_NOT_RUN;
     p->programs = program;
-    troop_open(&p->t, program->kinds, program->n);
+    testcluster_open(&p->t, program->kinds, program->n);
     if (start->now_ms != 0)
         p->t.now.wall_ms = start->now_ms;
     p->t.trace = getenv("TROUPE_TEST_LOG") != NULL;
@@ -122,13 +122,13 @@ void world_close(struct world *w)
     heed__close(w);
     messages__close(w);
     calls__close(w);
-    troop_close(&p->t);
+    testcluster_close(&p->t);
     while (p->spent_n > 0)
         arena_close(&p->spent[--p->spent_n]);
     free(p->spent);
     free(p->sent);
     free(p->published);
-    for (uint32_t n = 0; n < TROOP_NODES_MAX; n++)
+    for (uint32_t n = 0; n < TESTCLUSTER_NODES_MAX; n++)
         box__close(&p->witnesses[n]);
     for (size_t i = 0; i < WORLD_RECORDS; i++) {
         for (struct record *r = p->records[i], *next; r != NULL; r = next) {
@@ -171,13 +171,13 @@ void world__leave(struct world *w)
 
 void world_advance(struct world *w, uint64_t ms)
 {
-    struct troop *t = &w->p->t;
+    struct testcluster *t = &w->p->t;
     if (!world__enter(w)) {
         world__mistake(w, "%s", w->p->text);
         tell_mistake(w);
         return;
     }
-    uint64_t until_ns = t->now.mono_ns + ms * TROOP_MS;
+    uint64_t until_ns = t->now.mono_ns + ms * TESTCLUSTER_MS;
     do
         calm__leap(w, until_ns);
     while (world__once(w, until_ns));

@@ -1,6 +1,6 @@
-/* What the files of the test kit share. A world is a troop (cluster/testcluster.h) of one node, or
- * two while entities move, with kinds that are wrapped (program.h), and a record of what has
- * happened.
+/* What the files of the test kit share. A world is a test cluster (cluster/testcluster.h) of one
+ * node, or two while entities move, with kinds that are wrapped (program.h), and a record of what
+ * has happened.
  *
  * Every public function that lets entities run does so between world__enter and world__leave:
  * there lies the rehearsal in a child process (child.c), and there a mistake is told, when the node
@@ -22,7 +22,7 @@ enum {
     WORLD_SERVES_MS = 60000,
     WORLD_GRACE_MS =
         48 * 3600000,  /* a node's lease lasts so long without the store: see settle.c */
-    WORLD_CLIENT = 77, /* as the troop calls */
+    WORLD_CLIENT = 77, /* as the test cluster calls */
 };
 
 /* What is remembered of an entity. */
@@ -41,8 +41,8 @@ struct asked {
     struct rpc_call call;
     struct troupe_caller caller;
     const struct troupe_method *method;
-    struct troop_peer *peer;
-    uint32_t node, run; /* of the troop, that had it */
+    struct testcluster_peer *peer;
+    uint32_t node, run; /* of the test cluster, that had it */
     int outcome;
 };
 
@@ -113,12 +113,13 @@ struct mirror {
 
 struct world_private {
     bool rereads; /* world_reread waits */
-    struct troop t;
+    struct testcluster t;
     uint64_t seed;
     struct remote *remote; /* runs the kinds' callbacks; NULL: this process does */
-    uint32_t node, second; /* places in the troop; second = TROOP_NODES_MAX: there is none */
+    uint32_t node,
+        second; /* places in the test cluster; second = CLUSTER_NODES_MAX: there is none */
     struct program *programs;
-    struct witness witnesses[TROOP_NODES_MAX];
+    struct witness witnesses[TESTCLUSTER_NODES_MAX];
 
     uint32_t inside;   /* between enter and leave */
     bool rehearses;    /* the process is the child */
@@ -278,7 +279,7 @@ void calm__leap(struct world *w, uint64_t until_ns);
 
 /* ---- remote.c ---- */
 
-/* Ends, or begins, the worker's connection to the node at that place of the troop. */
+/* Ends, or begins, the worker's connection to the node at that place of the test cluster. */
 void remote__leave(struct world *w, uint32_t n);
 void remote__join(struct world *w, uint32_t n);
 /* When the worker goes on by itself; UINT64_MAX: it does not wait for a time. */

@@ -1,10 +1,10 @@
-/* Calls of clients to the nodes of a troop. */
+/* Calls of clients to the nodes of a test cluster. */
 #include <stdio.h>
 #include <string.h>
 
 #include "sdk/testkit/cluster/impl.h"
 
-void troop_put_caller(struct rpc_request *rpc, const struct troupe_caller *caller)
+void testcluster_put_caller(struct rpc_request *rpc, const struct troupe_caller *caller)
 {
     bool secret = caller->proof == TROUPE_PROOF_SECRET; /* which has a name only in the ACL */
     rpc->caller = troupe_bytes_of(secret ? "@secret" : caller->name == NULL ? "" : caller->name);
@@ -13,8 +13,9 @@ void troop_put_caller(struct rpc_request *rpc, const struct troupe_caller *calle
     rpc->through = troupe_bytes_of(caller->through == NULL ? "" : caller->through);
 }
 
-struct troop_peer *troop_begin(struct troop *t, uint32_t n, struct rpc_call *calls, size_t calls_n,
-                               uint32_t timeout_ms)
+struct testcluster_peer *testcluster_begin(struct testcluster *t, uint32_t n,
+                                           struct rpc_call *calls, size_t calls_n,
+                                           uint32_t timeout_ms)
 {
     struct rpc_request rpc = {.timeout_ms = timeout_ms,
                               .client = 77,
@@ -24,43 +25,45 @@ struct troop_peer *troop_begin(struct troop *t, uint32_t n, struct rpc_call *cal
                               .calls = calls,
                               .calls_n = calls_n};
     if (t->caller != NULL && !t->caller->on_behalf)
-        troop_put_caller(&rpc, t->caller);
+        testcluster_put_caller(&rpc, t->caller);
     if (t->as_node)
         rpc.cluster_uid = troupe_bytes_of(t->cluster_uid);
-    struct troop_peer *p = troop__peer_new(t, &rpc);
+    struct testcluster_peer *p = testcluster__peer_new(t, &rpc);
     p->is_client = true;
     p->request.from_peer = t->as_node;
     p->request.from_entity = t->caller != NULL && t->caller->on_behalf;
     p->request.speaker = t->speaker;
     p->in = n;
-    troop__step(t, n, &(struct runtime_event){.type = RUNTIME_REQUEST, .u.request = &p->request});
+    testcluster__step(t, n,
+                      &(struct runtime_event){.type = RUNTIME_REQUEST, .u.request = &p->request});
     return p;
 }
 
-const struct rpc_reply *troop_answered(const struct troop_peer *p)
+const struct rpc_reply *testcluster_answered(const struct testcluster_peer *p)
 {
     return p->done_ns == 0 ? NULL : &p->request.reply;
 }
 
-void troop_end(struct troop_peer *p)
+void testcluster_end(struct testcluster_peer *p)
 {
     INVARIANT(p->done_ns != 0);
-    troop__peer_free(p);
+    testcluster__peer_free(p);
 }
 
-void troop_send(struct troop *t, uint32_t n, const char *kind, const char *id, const char *method,
-                uint64_t sequence, uint32_t timeout_ms)
+void testcluster_send(struct testcluster *t, uint32_t n, const char *kind, const char *id,
+                      const char *method, uint64_t sequence, uint32_t timeout_ms)
 {
     struct rpc_call call = {.kind = troupe_bytes_of(kind),
                             .id = troupe_bytes_of(id),
                             .method = troupe_bytes_of(method),
                             .sequence = sequence};
-    troop_begin(t, n, &call, 1, timeout_ms);
+    testcluster_begin(t, n, &call, 1, timeout_ms);
 }
 
-struct troop_answer troop_call(struct troop *t, uint32_t n, const char *kind, const char *id,
-                               const char *method, struct troupe_bytes payload, uint64_t sequence,
-                               uint32_t timeout_ms)
+struct testcluster_answer testcluster_call(struct testcluster *t, uint32_t n, const char *kind,
+                                           const char *id, const char *method,
+                                           struct troupe_bytes payload, uint64_t sequence,
+                                           uint32_t timeout_ms)
 {
     static uint8_t kept[1 << 20];
     struct rpc_call call = {.kind = troupe_bytes_of(kind),
@@ -69,15 +72,15 @@ struct troop_answer troop_call(struct troop *t, uint32_t n, const char *kind, co
                             .payload = payload,
                             .sequence = sequence};
     uint64_t begun_ns = t->now.mono_ns;
-    struct troop_peer *p = troop_begin(t, n, &call, 1, timeout_ms);
+    struct testcluster_peer *p = testcluster_begin(t, n, &call, 1, timeout_ms);
     while (p->done_ns == 0) {
-        bool more = troop_once(t, t->now.mono_ns + 3600000 * TROOP_MS);
+        bool more = testcluster_once(t, t->now.mono_ns + 3600000 * TESTCLUSTER_MS);
         INVARIANT(more);
     }
     const struct rpc_result *r = &p->request.reply.results[0];
-    struct troop_answer answer = {.status = (enum troupe_status)r->status,
-                                  .ack = (enum troupe_ack)r->ack,
-                                  .took_ns = t->now.mono_ns - begun_ns};
+    struct testcluster_answer answer = {.status = (enum troupe_status)r->status,
+                                        .ack = (enum troupe_ack)r->ack,
+                                        .took_ns = t->now.mono_ns - begun_ns};
     INVARIANT(r->payload.len <= sizeof kept);
     if (r->payload.len > 0)
         memcpy(kept, r->payload.data, r->payload.len);
@@ -90,6 +93,6 @@ struct troop_answer troop_call(struct troop *t, uint32_t n, const char *kind, co
     if (t->trace && r->status != TROUPE_OK)
         printf("%s/%s %s at %s: %d %.*s\n", kind, id, method, t->nodes[n].name, r->status,
                (int)r->message.len, (const char *)r->message.data);
-    troop__peer_free(p);
+    testcluster__peer_free(p);
     return answer;
 }

@@ -12,33 +12,35 @@
 #include "status.pb-c.h"
 #include "storage/memory/memory.h"
 
-#define TROOP_MS UINT64_C(1000000)
+#define TESTCLUSTER_MS UINT64_C(1000000)
 
-#define TROOP_NEVER UINT64_MAX
+#define TESTCLUSTER_NEVER UINT64_MAX
 
 enum {
-    TROOP_NODES_MAX = 8,
-    TROOP_LATENCY_NS = 1000000,
-    TROOP_HASTY_MAX = 1000,
-    TROOP_LOCK_MS = 400,  /* a save waits for a locked row, before it goes around it */
-    TROOP_SAVE_MS = 5000, /* one that would take longer is given up then, and not done */
+    TESTCLUSTER_NODES_MAX = 8,
+    TESTCLUSTER_LATENCY_NS = 1000000,
+    TESTCLUSTER_HASTY_MAX = 1000,
+    TESTCLUSTER_LOCK_MS = 400,  /* a save waits for a locked row, before it goes around it */
+    TESTCLUSTER_SAVE_MS = 5000, /* one that would take longer is given up then, and not done */
 };
 
-struct troop_event;
-struct troop;
+struct testcluster_event;
+struct testcluster;
 
 /* What becomes of a request to the store. All 0: it takes effect at once, and its answer is there
- * TROOP_LATENCY_NS later. */
-struct troop_fate {
-    uint64_t to_ns;     /* how long it is on its way there */
-    uint64_t orphan_ns; /* … and so much longer if its node is killed meanwhile; TROOP_NEVER */
-    bool lost;          /* on its way: it has no effect */
-    bool refused;       /* the store cannot do it: see store_request.refused */
-    int error;          /* what the node is told, whatever has happened; 0: the truth */
-    uint64_t back_ns;   /* what the answer takes longer; TROOP_NEVER: until troop_release */
+ * TESTCLUSTER_LATENCY_NS later. */
+struct testcluster_fate {
+    uint64_t to_ns; /* how long it is on its way there */
+    uint64_t
+        orphan_ns; /* … and so much longer if its node is killed meanwhile; TESTCLUSTER_NEVER */
+    bool lost;     /* on its way: it has no effect */
+    bool refused;  /* the store cannot do it: see store_request.refused */
+    int error;     /* what the node is told, whatever has happened; 0: the truth */
+    uint64_t
+        back_ns; /* what the answer takes longer; TESTCLUSTER_NEVER: until testcluster_release */
 };
 
-struct troop_node {
+struct testcluster_node {
     struct runtime *rt; /* NULL: down */
     uint32_t run;       /* grows with each start: what is meant for an earlier one gets lost */
     char name[16], address[32], gossip[32], peer[32];
@@ -48,7 +50,7 @@ struct troop_node {
     enum store_fate believes;               /* of whoever holds its name, and of who is down */
     bool misjudges;                         /* … and of all others, too */
     bool believes_own;                      /* … of whoever holds its name, and nobody else */
-    const struct troupe_kind *const *kinds; /* NULL: the troop's */
+    const struct troupe_kind *const *kinds; /* NULL: the test cluster's */
     size_t kinds_n;
     uint64_t wake_ns;
     uint64_t behind_ns; /* its CLOCK_BOOTTIME has stood still for so long, in all */
@@ -63,20 +65,20 @@ struct troop_node {
     uint32_t redials;    /* how often it has asked for new connections … */
     bool redials_lead;   /* … and whether these lead to the one that has succeeded it */
     bool lacks_later;    /* as an older program: it does not know the method $later */
-    bool loses_takes;    /* what it hands over comes late: see troop_release */
+    bool loses_takes;    /* what it hands over comes late: see testcluster_release */
     uint32_t doubtful;   /* bits of operations: done, but nobody tells it */
     bool lies_of_owner;  /* its next answer to a node: not executed, another has it, for ever */
     bool lies_of_epochs; /* the next partitions that it gives bear the highest number */
     enum troupe_status refuses; /* with it, requests of other nodes, as a whole; 0 = it does not */
 };
 
-struct troop {
+struct testcluster {
     struct runtime_time now;
     struct store *store;
     struct store *deposed; /* a server that it has succeeded, and that lives; or NULL */
-    struct troop_node nodes[TROOP_NODES_MAX];
-    struct troop_event *events; /* by time */
-    struct list peers;          /* requests on their way, or with a node */
+    struct testcluster_node nodes[TESTCLUSTER_NODES_MAX];
+    struct testcluster_event *events; /* by time */
+    struct list peers;                /* requests on their way, or with a node */
     struct runtime_effects fx;
     const struct troupe_kind *const *kinds;
     size_t kinds_n;
@@ -96,19 +98,19 @@ struct troop {
     struct {
         enum store_op op;
         uint32_t n; /* so many of the next requests of this kind … */
-        struct troop_fate fate;
+        struct testcluster_fate fate;
     } fault;
-    const char *locked; /* see troop_lock */
+    const char *locked; /* see testcluster_lock */
     uint64_t acked;     /* of the next requests of clients; see rpc.h */
     /* Each may be NULL: when a node sends a request to the store, before a node is opened, before
      * its first step, and when it has told what it wants done (fx). */
-    void (*on_store)(struct troop *t, uint32_t n, const struct store_request *request,
-                     struct troop_fate *fate);
-    void (*tune)(struct troop *t, uint32_t n, struct runtime_config *config);
-    void (*opened)(struct troop *t, uint32_t n);
-    void (*collected)(struct troop *t, uint32_t n);
+    void (*on_store)(struct testcluster *t, uint32_t n, const struct store_request *request,
+                     struct testcluster_fate *fate);
+    void (*tune)(struct testcluster *t, uint32_t n, struct runtime_config *config);
+    void (*opened)(struct testcluster *t, uint32_t n);
+    void (*collected)(struct testcluster *t, uint32_t n);
     /* Takes a frame for a worker of the node, to free it. NULL: the node has none. */
-    void (*on_worker)(struct troop *t, uint32_t n, struct worker_frame *frame);
+    void (*on_worker)(struct testcluster *t, uint32_t n, struct worker_frame *frame);
     void *worker_data; /* for on_worker */
     void *data;        /* theirs */
     bool store_down;
@@ -122,35 +124,37 @@ struct troop {
 };
 
 /* Makes the request that caller's own. */
-void troop_put_caller(struct rpc_request *rpc, const struct troupe_caller *caller);
+void testcluster_put_caller(struct rpc_request *rpc, const struct troupe_caller *caller);
 
-void troop_open(struct troop *t, const struct troupe_kind *const *kinds, size_t kinds_n);
+void testcluster_open(struct testcluster *t, const struct troupe_kind *const *kinds,
+                      size_t kinds_n);
 /* The store fails over to what it was when store_memory_keep was called, and the server before
  * lives on, as t->deposed. */
-void troop_depose(struct troop *t);
-void troop_close(struct troop *t);
+void testcluster_depose(struct testcluster *t);
+void testcluster_close(struct testcluster *t);
 /* Node n begins, or begins again. */
-void troop_start(struct troop *t, uint32_t n);
+void testcluster_start(struct testcluster *t, uint32_t n);
 /* SIGTERM; it goes down by itself when it is done. */
-void troop_stop(struct troop *t, uint32_t n);
+void testcluster_stop(struct testcluster *t, uint32_t n);
 /* kill -9. */
-void troop_crash(struct troop *t, uint32_t n);
-void troop_run(struct troop *t, uint64_t ms);
+void testcluster_crash(struct testcluster *t, uint32_t n);
+void testcluster_run(struct testcluster *t, uint64_t ms);
 /* The next thing that is due until then. False: there is none, and it is then now. */
-bool troop_once(struct troop *t, uint64_t until_ns);
+bool testcluster_once(struct testcluster *t, uint64_t until_ns);
 /* Node n does what there is to do now. */
-void troop_wake(struct troop *t, uint32_t n);
+void testcluster_wake(struct testcluster *t, uint32_t n);
 /* Does what steps of its runtime (runtime_step) have come to. */
-void troop_collect(struct troop *t, uint32_t n);
-/* For runtime_config.clock_ns, with the troop as its data: time goes on while handlers spend it. */
-uint64_t troop_clock(void *troop);
+void testcluster_collect(struct testcluster *t, uint32_t n);
+/* For runtime_config.clock_ns, with the test cluster as its data: time goes on while handlers spend
+ * it. */
+uint64_t testcluster_clock(void *tc);
 /* Runs until the condition holds; whether it does within so many ms. */
-bool troop_until(struct troop *t, bool (*condition)(struct troop *t, uint32_t n), uint32_t n,
-                 uint64_t ms);
+bool testcluster_until(struct testcluster *t, bool (*condition)(struct testcluster *t, uint32_t n),
+                       uint32_t n, uint64_t ms);
 
 /* One call, run until it is answered; the payload is valid until the next call. timeout_ms at
  * most. */
-struct troop_answer {
+struct testcluster_answer {
     enum troupe_status status;
     enum troupe_ack ack;
     struct troupe_bytes payload;
@@ -158,27 +162,30 @@ struct troop_answer {
     char message[512];
     uint64_t took_ns;
 };
-struct troop_answer troop_call(struct troop *t, uint32_t n, const char *kind, const char *id,
-                               const char *method, struct troupe_bytes payload, uint64_t sequence,
-                               uint32_t timeout_ms);
+struct testcluster_answer testcluster_call(struct testcluster *t, uint32_t n, const char *kind,
+                                           const char *id, const char *method,
+                                           struct troupe_bytes payload, uint64_t sequence,
+                                           uint32_t timeout_ms);
 /* A call without a payload whose answer nobody waits for. */
-void troop_send(struct troop *t, uint32_t n, const char *kind, const char *id, const char *method,
-                uint64_t sequence, uint32_t timeout_ms);
+void testcluster_send(struct testcluster *t, uint32_t n, const char *kind, const char *id,
+                      const char *method, uint64_t sequence, uint32_t timeout_ms);
 /* A worker of node n says this, or something befalls it, at that time; *frame is freed then. */
-void troop_hear_worker(struct troop *t, uint32_t n, struct worker_frame *frame, uint64_t at_ns);
+void testcluster_hear_worker(struct testcluster *t, uint32_t n, struct worker_frame *frame,
+                             uint64_t at_ns);
 /* What is held up arrives now: answers of the store, and what was on a connection that was given up
  * (its sender was told so at once). */
-void troop_release(struct troop *t);
+void testcluster_release(struct testcluster *t);
 /* Somebody locks the rows of all entities whose id begins so; NULL: none. */
-void troop_lock(struct troop *t, const char *prefix);
-void troop_stats(struct troop *t, uint32_t n, struct runtime_stats *stats);
+void testcluster_lock(struct testcluster *t, const char *prefix);
+void testcluster_stats(struct testcluster *t, uint32_t n, struct runtime_stats *stats);
 
 /* A request of many calls that is on its way, or answered. */
-struct troop_peer;
-struct troop_peer *troop_begin(struct troop *t, uint32_t n, struct rpc_call *calls, size_t calls_n,
-                               uint32_t timeout_ms);
-/* NULL: not yet. Valid until troop_end, which must come after the answer. */
-const struct rpc_reply *troop_answered(const struct troop_peer *p);
-void troop_end(struct troop_peer *p);
+struct testcluster_peer;
+struct testcluster_peer *testcluster_begin(struct testcluster *t, uint32_t n,
+                                           struct rpc_call *calls, size_t calls_n,
+                                           uint32_t timeout_ms);
+/* NULL: not yet. Valid until testcluster_end, which must come after the answer. */
+const struct rpc_reply *testcluster_answered(const struct testcluster_peer *p);
+void testcluster_end(struct testcluster_peer *p);
 
 #endif

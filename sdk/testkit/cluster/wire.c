@@ -1,5 +1,5 @@
-/* What the nodes of a troop send each other: gossip, requests, answers; and how tests make them
- * lie. */
+/* What the nodes of a test cluster send each other: gossip, requests, answers; and how tests make
+ * them lie. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,47 +10,49 @@
 static uint32_t node_at(const char *address)
 {
     if (strncmp(address, "sim-", 4) != 0)
-        return TROOP_NODES_MAX;
+        return TESTCLUSTER_NODES_MAX;
     unsigned long n = strtoul(address + 4, NULL, 10);
-    return n < TROOP_NODES_MAX ? (uint32_t)n : TROOP_NODES_MAX;
+    return n < TESTCLUSTER_NODES_MAX ? (uint32_t)n : TESTCLUSTER_NODES_MAX;
 }
 
-bool troop__can_reach(const struct troop *t, uint32_t from, uint32_t to)
+bool testcluster__can_reach(const struct testcluster *t, uint32_t from, uint32_t to)
 {
-    return to < TROOP_NODES_MAX && t->nodes[to].rt != NULL && !t->nodes[from].cut &&
+    return to < TESTCLUSTER_NODES_MAX && t->nodes[to].rt != NULL && !t->nodes[from].cut &&
            !t->nodes[to].cut;
 }
 
-void troop__send_frames(struct troop *t, uint32_t n, struct runtime_frame *f)
+void testcluster__send_frames(struct testcluster *t, uint32_t n, struct runtime_frame *f)
 {
     while (f != NULL) {
         struct runtime_frame *next = f->next;
         uint32_t to = node_at(f->address);
-        if (f->redial || !troop__can_reach(t, n, to))
+        if (f->redial || !testcluster__can_reach(t, n, to))
             free(f);
         else
-            troop__push(t, (struct troop_event){.at_ns = t->now.mono_ns + TROOP_LATENCY_NS,
-                                                .what = TROOP_FRAME,
-                                                .node = to,
-                                                .run = t->nodes[to].run,
-                                                .frame = f,
-                                                .speaker = t->nodes[n].name});
+            testcluster__push(
+                t, (struct testcluster_event){.at_ns = t->now.mono_ns + TESTCLUSTER_LATENCY_NS,
+                                              .what = TESTCLUSTER_FRAME,
+                                              .node = to,
+                                              .run = t->nodes[to].run,
+                                              .frame = f,
+                                              .speaker = t->nodes[n].name});
         f = next;
     }
 }
 
-void troop__peer_fails(struct troop *t, uint32_t n, struct troop_peer *p, uint64_t at_ns, int error)
+void testcluster__peer_fails(struct testcluster *t, uint32_t n, struct testcluster_peer *p,
+                             uint64_t at_ns, int error)
 {
     p->of->error = error;
-    troop__push(t, (struct troop_event){.at_ns = at_ns,
-                                        .what = TROOP_PEER_ANSWER,
-                                        .node = n,
-                                        .run = t->nodes[n].run,
-                                        .peer = p});
+    testcluster__push(t, (struct testcluster_event){.at_ns = at_ns,
+                                                    .what = TESTCLUSTER_PEER_ANSWER,
+                                                    .node = n,
+                                                    .run = t->nodes[n].run,
+                                                    .peer = p});
 }
 
 /* Nodes speak bytes with each other: what one writes the other reads. */
-static void copy_request(struct troop_peer *p, const struct rpc_request *rpc)
+static void copy_request(struct testcluster_peer *p, const struct rpc_request *rpc)
 {
     const char *why;
     size_t size = rpc_request_size(rpc);
@@ -62,22 +64,22 @@ static void copy_request(struct troop_peer *p, const struct rpc_request *rpc)
     free(bytes);
 }
 
-struct troop_peer *troop__peer_new(struct troop *t, const struct rpc_request *rpc)
+struct testcluster_peer *testcluster__peer_new(struct testcluster *t, const struct rpc_request *rpc)
 {
-    struct troop_peer *p = calloc(1, sizeof *p);
+    struct testcluster_peer *p = calloc(1, sizeof *p);
     INVARIANT(p != NULL);
     arena_init(&p->arena, 0, 0);
     copy_request(p, rpc);
     int rc = runtime_request_init(&p->request, &p->arena, &p->rpc);
     INVARIANT(rc == 0);
     p->request.data = p;
-    p->in = TROOP_NODES_MAX;
+    p->in = TESTCLUSTER_NODES_MAX;
     list_init(&p->link);
     list_push(&t->peers, &p->link);
     return p;
 }
 
-void troop__peer_free(struct troop_peer *p)
+void testcluster__peer_free(struct testcluster_peer *p)
 {
     p->over = true;
     if (p->dead != NULL)
@@ -88,7 +90,7 @@ void troop__peer_free(struct troop_peer *p)
 }
 
 /* Not those of the store, but the highest number that there is. */
-static void lie_of_epochs(struct troop *t, uint32_t n, struct troop_peer *p)
+static void lie_of_epochs(struct testcluster *t, uint32_t n, struct testcluster_peer *p)
 {
     struct rpc_call *call = &p->rpc.calls[0];
     if (p->rpc.calls_n != 1 || !troupe_bytes_equal(call->kind, troupe_bytes_of("$peer")) ||
@@ -108,7 +110,7 @@ static void lie_of_epochs(struct troop *t, uint32_t n, struct troop_peer *p)
     t->nodes[n].lies_of_epochs = false;
 }
 
-static bool is_take(const struct troop_peer *p)
+static bool is_take(const struct testcluster_peer *p)
 {
     const struct rpc_call *call = &p->rpc.calls[0];
     return p->rpc.calls_n == 1 && troupe_bytes_equal(call->kind, troupe_bytes_of("$peer")) &&
@@ -116,23 +118,23 @@ static bool is_take(const struct troop_peer *p)
 }
 
 /* A copy of it waits until the test lets it arrive. */
-static void be_late(struct troop *t, uint32_t to, const struct troop_peer *p)
+static void be_late(struct testcluster *t, uint32_t to, const struct testcluster_peer *p)
 {
-    struct troop_peer *copy = troop__peer_new(t, &p->rpc);
+    struct testcluster_peer *copy = testcluster__peer_new(t, &p->rpc);
     copy->request.from_peer = true;
     copy->request.speaker = p->request.speaker;
-    troop__push(t, (struct troop_event){.at_ns = UINT64_MAX,
-                                        .what = TROOP_REQUEST,
-                                        .node = to,
-                                        .run = t->nodes[to].run,
-                                        .peer = copy,
-                                        .is_held = true});
+    testcluster__push(t, (struct testcluster_event){.at_ns = UINT64_MAX,
+                                                    .what = TESTCLUSTER_REQUEST,
+                                                    .node = to,
+                                                    .run = t->nodes[to].run,
+                                                    .peer = copy,
+                                                    .is_held = true});
 }
 
-void troop_release(struct troop *t)
+void testcluster_release(struct testcluster *t)
 {
-    struct troop_event *late = NULL, **tail = &late;
-    for (struct troop_event **at = &t->events, *e; (e = *at) != NULL;) {
+    struct testcluster_event *late = NULL, **tail = &late;
+    for (struct testcluster_event **at = &t->events, *e; (e = *at) != NULL;) {
         if (!e->is_held) {
             at = &e->next;
             continue;
@@ -142,11 +144,11 @@ void troop_release(struct troop *t)
         *tail = e;
         tail = &e->next;
     }
-    for (struct troop_event *e = late, *next; e != NULL; e = next) {
+    for (struct testcluster_event *e = late, *next; e != NULL; e = next) {
         next = e->next;
         e->at_ns = t->now.mono_ns;
         e->is_held = false;
-        troop__push(t, *e);
+        testcluster__push(t, *e);
         free(e);
     }
 }
@@ -159,11 +161,11 @@ static void hide_later(const struct rpc_request *rpc)
     }
 }
 
-void troop__send_peers(struct troop *t, uint32_t n, struct runtime_peer_request *r)
+void testcluster__send_peers(struct testcluster *t, uint32_t n, struct runtime_peer_request *r)
 {
     while (r != NULL) {
         struct runtime_peer_request *next = r->next;
-        struct troop_peer *p = troop__peer_new(t, &r->rpc);
+        struct testcluster_peer *p = testcluster__peer_new(t, &r->rpc);
         uint32_t to = node_at(r->address);
         p->of = r;
         p->from = n;
@@ -172,7 +174,7 @@ void troop__send_peers(struct troop *t, uint32_t n, struct runtime_peer_request 
         p->request.speaker = t->nodes[n].name; /* each has a certificate */
         snprintf(t->cluster_uid, sizeof t->cluster_uid, "%.*s", (int)r->rpc.cluster_uid.len,
                  (const char *)r->rpc.cluster_uid.data);
-        if (to < TROOP_NODES_MAX && t->nodes[to].lacks_later)
+        if (to < TESTCLUSTER_NODES_MAX && t->nodes[to].lacks_later)
             hide_later(p->request.rpc);
         if (t->nodes[n].lies_of_epochs)
             lie_of_epochs(t, n, p);
@@ -180,21 +182,24 @@ void troop__send_peers(struct troop *t, uint32_t n, struct runtime_peer_request 
         if (late)
             be_late(t, to, p);
         if (late)
-            troop__peer_fails(t, n, p, t->now.mono_ns + TROOP_LATENCY_NS, TROUPE_EOUTCOME);
-        else if (!troop__can_reach(t, n, to))
-            troop__peer_fails(t, n, p, t->now.mono_ns + TROOP_LATENCY_NS, TROUPE_EUNAVAILABLE);
+            testcluster__peer_fails(t, n, p, t->now.mono_ns + TESTCLUSTER_LATENCY_NS,
+                                    TROUPE_EOUTCOME);
+        else if (!testcluster__can_reach(t, n, to))
+            testcluster__peer_fails(t, n, p, t->now.mono_ns + TESTCLUSTER_LATENCY_NS,
+                                    TROUPE_EUNAVAILABLE);
         else
-            troop__push(t, (struct troop_event){.at_ns = t->now.mono_ns + TROOP_LATENCY_NS,
-                                                .what = TROOP_REQUEST,
-                                                .node = to,
-                                                .run = t->nodes[to].run,
-                                                .peer = p});
+            testcluster__push(
+                t, (struct testcluster_event){.at_ns = t->now.mono_ns + TESTCLUSTER_LATENCY_NS,
+                                              .what = TESTCLUSTER_REQUEST,
+                                              .node = to,
+                                              .run = t->nodes[to].run,
+                                              .peer = p});
         r = next;
     }
 }
 
 /* The next node has all that was asked for, at an epoch that no store gives out. */
-static void lie_of_owner(struct troop *t, uint32_t n, struct troop_peer *p)
+static void lie_of_owner(struct testcluster *t, uint32_t n, struct testcluster_peer *p)
 {
     struct rpc_owner *owner = arena_calloc(&p->arena, 1, sizeof *owner);
     INVARIANT(owner != NULL);
@@ -208,22 +213,23 @@ static void lie_of_owner(struct troop *t, uint32_t n, struct troop_peer *p)
     t->nodes[n].lies_of_owner = false;
 }
 
-void troop__take_replies(struct troop *t, uint32_t n, struct runtime_request *r)
+void testcluster__take_replies(struct testcluster *t, uint32_t n, struct runtime_request *r)
 {
     while (r != NULL) {
         struct runtime_request *next = r->next;
-        struct troop_peer *p = r->data;
+        struct testcluster_peer *p = r->data;
         p->done_ns = t->now.mono_ns;
-        p->in = TROOP_NODES_MAX;
+        p->in = TESTCLUSTER_NODES_MAX;
         if (p->of != NULL && t->nodes[n].lies_of_owner)
             lie_of_owner(t, n, p);
         if (p->of == NULL && !p->is_client)
-            troop__peer_free(p);
-        else if (p->of != NULL && troop__can_reach(t, n, p->from))
-            troop__peer_fails(t, p->from, p, t->now.mono_ns + TROOP_LATENCY_NS + t->answer_ns, 0);
+            testcluster__peer_free(p);
+        else if (p->of != NULL && testcluster__can_reach(t, n, p->from))
+            testcluster__peer_fails(t, p->from, p,
+                                    t->now.mono_ns + TESTCLUSTER_LATENCY_NS + t->answer_ns, 0);
         else if (p->of != NULL)
-            troop__peer_fails(t, p->from, p, p->of->deadline_ns + t->nodes[p->from].behind_ns,
-                              TROUPE_EOUTCOME);
+            testcluster__peer_fails(t, p->from, p, p->of->deadline_ns + t->nodes[p->from].behind_ns,
+                                    TROUPE_EOUTCOME);
         r = next;
     }
 }

@@ -1,5 +1,5 @@
 /* Stories of changes that were acknowledged at level replica, in which their owner, their backup or
- * the store fails (docs/ownership.md). Nodes of a troop have no trail: a crash is that of a
+ * the store fails (docs/ownership.md). Nodes of a test cluster have no trail: a crash is that of a
  * machine. test_held.c has the backup's side of single messages. */
 #include <stdlib.h>
 
@@ -36,10 +36,10 @@ static uint64_t count_which(char *at)
     return n + (strncmp(at, "and ", 4) == 0 ? strtoull(at + 4, NULL, 10) : 0);
 }
 
-static void read_log(struct troop *troop, uint32_t n)
+static void read_log(struct testcluster *tc, uint32_t n)
 {
-    for (size_t i = 0; i < troop->fx.logs_n; i++) {
-        const struct runtime_log *l = &troop->fx.logs[i];
+    for (size_t i = 0; i < tc->fx.logs_n; i++) {
+        const struct runtime_log *l = &tc->fx.logs[i];
         waiting_lines += strstr(l->message, "until their backup has written") != NULL;
         if (strstr(l->message, "without their backup's copies") != NULL) {
             keep_fields(lost_line, l);
@@ -72,11 +72,11 @@ static enum troupe_ack add(uint32_t n, uint32_t bag, uint32_t k)
                             .payload = troupe_bytes(&token, sizeof token),
                             .sequence = token + 1,
                             .ack = TROUPE_ACK_REPLICA};
-    struct troop_peer *p = troop_begin(&t, n, &call, 1, 5000);
-    while (troop_answered(p) == NULL)
-        assert_true(troop_once(&t, t.now.mono_ns + 10000 * TROOP_MS));
-    struct rpc_result result = troop_answered(p)->results[0];
-    troop_end(p);
+    struct testcluster_peer *p = testcluster_begin(&t, n, &call, 1, 5000);
+    while (testcluster_answered(p) == NULL)
+        assert_true(testcluster_once(&t, t.now.mono_ns + 10000 * TESTCLUSTER_MS));
+    struct rpc_result result = testcluster_answered(p)->results[0];
+    testcluster_end(p);
     assert_int_equal(result.status, TROUPE_OK);
     return (enum troupe_ack)result.ack;
 }
@@ -87,7 +87,7 @@ static void replicate(uint32_t n, uint32_t bags, uint32_t k)
         assert_int_equal(add(n, bag, k), TROUPE_ACK_REPLICA);
 }
 
-static bool is_paired(struct troop *troop, uint32_t n)
+static bool is_paired(struct testcluster *tc, uint32_t n)
 {
     return stats_of(n).copies.partitions_paired == owned(n);
 }
@@ -100,51 +100,51 @@ static void start_paired(uint32_t nodes)
     written_rows = lost_named = 0;
     t.collected = read_log;
     start_calm(nodes);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     for (uint32_t bag = 0; bag < BAGS; bag++)
         add(0, bag, 0);
     for (uint32_t n = 0; n < nodes; n++)
-        assert_true(troop_until(&t, is_paired, n, 5000));
+        assert_true(testcluster_until(&t, is_paired, n, 5000));
     replicate(0, BAGS, 1);
 }
 
 /* The nodes that are up and not paused have all partitions. */
-static bool is_taken_over(struct troop *troop, uint32_t unused)
+static bool is_taken_over(struct testcluster *tc, uint32_t unused)
 {
     uint32_t all = 0;
-    for (uint32_t n = 0; n < TROOP_NODES_MAX; n++)
-        all += serves(troop, n) && !troop->nodes[n].paused ? owned(n) : 0;
+    for (uint32_t n = 0; n < TESTCLUSTER_NODES_MAX; n++)
+        all += serves(tc, n) && !tc->nodes[n].paused ? owned(n) : 0;
     return all == PARTITIONS;
 }
 
 static uint64_t lost(void)
 {
     uint64_t all = 0;
-    for (uint32_t n = 0; n < TROOP_NODES_MAX; n++) {
+    for (uint32_t n = 0; n < TESTCLUSTER_NODES_MAX; n++) {
         const struct copies_losses *losses = is_down(&t, n) ? NULL : stats_of(n).copies.losses;
         all += losses == NULL ? 0 : losses->partitions;
     }
     return all;
 }
 
-static bool has_rescued(struct troop *troop, uint32_t n)
+static bool has_rescued(struct testcluster *tc, uint32_t n)
 {
     return stats_of(n).copies.rescued > 0;
 }
 
-static bool holds_nothing(struct troop *troop, uint32_t n)
+static bool holds_nothing(struct testcluster *tc, uint32_t n)
 {
     return stats_of(n).copies.held == 0;
 }
 
-static bool awaits(struct troop *troop, uint32_t n)
+static bool awaits(struct testcluster *tc, uint32_t n)
 {
     return stats_of(n).copies.partitions_awaited > 0;
 }
 
 static void assert_nothing_lost(uint32_t n, size_t expected)
 {
-    assert_true(troop_until(&t, is_taken_over, 0, 20000));
+    assert_true(testcluster_until(&t, is_taken_over, 0, 20000));
     assert_tokens(n, BAGS, expected);
     assert_int_equal(lost(), 0);
     assert_string_equal(lost_line, "");
@@ -156,8 +156,8 @@ static void the_owner_dies(void **state)
 {
     start_paired(3);
     uint32_t had = owned(1);
-    troop_crash(&t, 0);
-    assert_true(troop_until(&t, has_rescued, 1, 5000));
+    testcluster_crash(&t, 0);
+    assert_true(testcluster_until(&t, has_rescued, 1, 5000));
     assert_int_equal(owned(1), had); /* written on suspicion, before the eviction */
     assert_nothing_lost(1, 2);
     assert_int_equal(waiting_lines, 0);
@@ -195,13 +195,13 @@ static void change_many(enum troupe_ack ack)
                                          .payload = troupe_bytes(&token, sizeof token),
                                          .ack = (uint8_t)ack};
         }
-        struct troop_peer *p = troop_begin(&t, 0, calls, BATCH, 5000);
-        while (troop_answered(p) == NULL)
-            assert_true(troop_once(&t, t.now.mono_ns + 10000 * TROOP_MS));
+        struct testcluster_peer *p = testcluster_begin(&t, 0, calls, BATCH, 5000);
+        while (testcluster_answered(p) == NULL)
+            assert_true(testcluster_once(&t, t.now.mono_ns + 10000 * TESTCLUSTER_MS));
         for (uint32_t i = 0; i < BATCH; i++)
-            assert_true(troop_answered(p)->results[i].status == TROUPE_OK &&
-                        troop_answered(p)->results[i].ack == ack);
-        troop_end(p);
+            assert_true(testcluster_answered(p)->results[i].status == TROUPE_OK &&
+                        testcluster_answered(p)->results[i].ack == ack);
+        testcluster_end(p);
     }
 }
 
@@ -214,16 +214,16 @@ static uint64_t restart_ms(enum troupe_ack ack)
         start_paired(3);
     else
         start_calm(3);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     change_many(ack);
     t.row_ns = 15000;
     uint64_t died_ns = t.now.mono_ns;
-    troop_crash(&t, 0);
+    testcluster_crash(&t, 0);
     t.nodes[0].believes = STORE_FATE_BURIED;
     t.nodes[0].believes_own = true;
     start_node(0);
-    assert_true(troop_until(&t, is_taken_over, 0, 20000));
-    return (t.now.mono_ns - died_ns) / TROOP_MS;
+    assert_true(testcluster_until(&t, is_taken_over, 0, 20000));
+    return (t.now.mono_ns - died_ns) / TESTCLUSTER_MS;
 }
 
 static void a_new_run_waits_only_for_the_writes(void **state)
@@ -247,8 +247,8 @@ static void a_paused_owner_wakes_up(void **state)
     assert_nothing_lost(1, 2);
     give_all(1, BAGS, "put", 2);
     t.nodes[0].paused = false;
-    assert_true(troop_until(&t, is_balanced, 3, 30000));
-    troop_run(&t, 40000);
+    assert_true(testcluster_until(&t, is_balanced, 3, 30000));
+    testcluster_run(&t, 40000);
     assert_nothing_lost(0, 3);
 }
 
@@ -257,14 +257,14 @@ static void a_suspected_owner_is_not_harmed(void **state)
     start_paired(3);
     uint64_t generation = stats_of(0).generation;
     t.nodes[0].paused = true;
-    assert_true(troop_until(&t, has_rescued, 1, 4000));
+    assert_true(testcluster_until(&t, has_rescued, 1, 4000));
     t.nodes[0].paused = false;
-    troop_run(&t, 5000);
+    testcluster_run(&t, 5000);
     assert_int_equal(stats_of(0).generation, generation);
-    assert_true(troop_until(&t, is_balanced, 3, 20000));
+    assert_true(testcluster_until(&t, is_balanced, 3, 20000));
     for (uint32_t bag = 0; bag < BAGS; bag++)
         add(0, bag, 2);
-    troop_crash(&t, 0);
+    testcluster_crash(&t, 0);
     assert_nothing_lost(1, 3);
 }
 
@@ -273,9 +273,9 @@ static void a_suspected_owner_is_not_harmed(void **state)
 static void both_die(void **state)
 {
     start_paired(3);
-    troop_crash(&t, 0);
-    troop_crash(&t, 1);
-    assert_true(troop_until(&t, has_all, 2, 20000));
+    testcluster_crash(&t, 0);
+    testcluster_crash(&t, 1);
+    assert_true(testcluster_until(&t, has_all, 2, 20000));
     bool short_of[PARTITIONS] = {0};
     uint64_t partitions = 0;
     for (uint32_t bag = 0; bag < BAGS; bag++) {
@@ -299,28 +299,28 @@ static void the_backup_cannot_write(void **state)
     start_paired(2);
     uint32_t bag = bag_of(1, "n0"), partitions = owned(0);
     t.nodes[1].saves_cut = true;
-    troop_crash(&t, 0);
-    assert_true(troop_until(&t, awaits, 1, 10000));
+    testcluster_crash(&t, 0);
+    assert_true(testcluster_until(&t, awaits, 1, 10000));
     uint64_t began_ns = t.now.mono_ns;
-    struct troop_answer a = call_bag(1, bag, "list", 0, 2000);
+    struct testcluster_answer a = call_bag(1, bag, "list", 0, 2000);
     assert_int_equal(a.status, TROUPE_UNAVAILABLE);
     assert_non_null(strstr(a.message, "its backup, node n1, has yet to write"));
     assert_int_equal(waiting_lines, 1);
 
-    assert_true(troop_until(&t, has_all, 1, 10000));
-    assert_in_range((t.now.mono_ns - began_ns) / TROOP_MS, 10000, 10500);
+    assert_true(testcluster_until(&t, has_all, 1, 10000));
+    assert_in_range((t.now.mono_ns - began_ns) / TESTCLUSTER_MS, 10000, 10500);
     assert_in_range(lost(), 1, partitions - 1); /* empty partitions were released */
     assert_non_null(strstr(lost_line, "not written them in time owner=n0 backup=n1 "));
     assert_false(awaits(&t, 1));
 
     t.nodes[1].saves_cut = false;
-    assert_true(troop_until(&t, holds_nothing, 1, 10000));
+    assert_true(testcluster_until(&t, holds_nothing, 1, 10000));
     assert_int_equal(stats_of(1).copies.rescued, 0);
     assert_int_equal(written_lines, 0);
     assert_int_equal(tokens(1, bag), 1);
 }
 
-static bool awaits_one(struct troop *troop, uint32_t n)
+static bool awaits_one(struct testcluster *tc, uint32_t n)
 {
     return owned(n) == PARTITIONS - 1;
 }
@@ -333,12 +333,12 @@ static void a_locked_row_holds_up_its_partition_only(void **state)
     while (strcmp(list(1, bag).owner, "n0") != 0)
         bag--;
     snprintf(id, sizeof id, "%u", bag);
-    troop_lock(&t, id);
-    troop_crash(&t, 0);
-    assert_true(troop_until(&t, awaits_one, 1, 10000));
-    troop_run(&t, 5000);
+    testcluster_lock(&t, id);
+    testcluster_crash(&t, 0);
+    assert_true(testcluster_until(&t, awaits_one, 1, 10000));
+    testcluster_run(&t, 5000);
     assert_int_equal(stats_of(1).copies.partitions_awaited, 1);
-    troop_lock(&t, NULL);
+    testcluster_lock(&t, NULL);
     assert_nothing_lost(1, 2);
 }
 
@@ -346,14 +346,14 @@ static void a_backup_that_stops_writes_first(void **state)
 {
     start_paired(3);
     t.nodes[0].paused = true; /* so that the owner saves nothing itself */
-    troop_stop(&t, 1);
-    assert_true(troop_until(&t, holds_nothing, 1, 100));
-    troop_crash(&t, 0);
-    assert_true(troop_until(&t, is_down, 1, 40000));
+    testcluster_stop(&t, 1);
+    assert_true(testcluster_until(&t, holds_nothing, 1, 100));
+    testcluster_crash(&t, 0);
+    assert_true(testcluster_until(&t, is_down, 1, 40000));
     assert_nothing_lost(2, 2);
 }
 
-static bool is_another_run(struct troop *troop, uint32_t n)
+static bool is_another_run(struct testcluster *tc, uint32_t n)
 {
     return stats_of(n).generation > 1;
 }
@@ -364,10 +364,10 @@ static void the_owner_dies_while_the_store_is_away(void **state)
 {
     start_paired(3);
     t.store_down = true;
-    troop_run(&t, 8000);
+    testcluster_run(&t, 8000);
     replicate(0, BAGS, 2);
-    troop_crash(&t, 0);
-    troop_run(&t, 300000);
+    testcluster_crash(&t, 0);
+    testcluster_run(&t, 300000);
     assert_false(holds_nothing(&t, 1));
     t.store_down = false;
     assert_nothing_lost(1, 3);
@@ -378,13 +378,13 @@ static void an_outage_does_not_use_up_the_patience(void **state)
 {
     start_paired(2);
     t.nodes[1].saves_cut = true;
-    troop_crash(&t, 0);
-    assert_true(troop_until(&t, awaits, 1, 10000));
-    troop_run(&t, 9000);
+    testcluster_crash(&t, 0);
+    assert_true(testcluster_until(&t, awaits, 1, 10000));
+    testcluster_run(&t, 9000);
     t.store_down = true;
-    troop_run(&t, 30000);
+    testcluster_run(&t, 30000);
     t.store_down = false;
-    troop_run(&t, 5000);
+    testcluster_run(&t, 5000);
     t.nodes[1].saves_cut = false;
     assert_nothing_lost(1, 2);
 }
@@ -394,8 +394,8 @@ static void a_release_is_repeated(void **state)
     start_paired(2);
     t.fault.op = STORE_BACKUP;
     t.fault.n = 3;
-    t.fault.fate = (struct troop_fate){.lost = true, .error = TROUPE_EOUTCOME};
-    troop_crash(&t, 0);
+    t.fault.fate = (struct testcluster_fate){.lost = true, .error = TROUPE_EOUTCOME};
+    testcluster_crash(&t, 0);
     assert_nothing_lost(1, 2);
     assert_int_equal(t.fault.n, 0);
 }

@@ -34,7 +34,7 @@ static void ask_store(struct store_request *r, struct arena *arena)
     assert_int_equal(r->error, 0);
 }
 
-static void tune(struct troop *troop, uint32_t n, struct runtime_config *config)
+static void tune(struct testcluster *tc, uint32_t n, struct runtime_config *config)
 {
     config->copies_bytes_max = copies_bytes_max;
 }
@@ -47,7 +47,7 @@ static void start(uint64_t bytes_max)
     copies_bytes_max = bytes_max;
     t.tune = tune;
     start_calm(3);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     ask_store(&r, &arena);
     const struct store_owner *row;
     uint32_t i = 0;
@@ -102,8 +102,8 @@ static struct copied send_copy(const Troupe__Peer__Copy *copy)
     struct arena arena;
     arena_init(&arena, 0, 0);
     t.as_node = true;
-    struct troop_answer a =
-        troop_call(&t, 1, "$peer", "self", "copy", pack_message(&arena, &copy->base), 0, 1000);
+    struct testcluster_answer a = testcluster_call(&t, 1, "$peer", "self", "copy",
+                                                   pack_message(&arena, &copy->base), 0, 1000);
     t.as_node = false;
     arena_close(&arena);
     Troupe__Peer__Copied *c = troupe__peer__copied__unpack(NULL, a.payload.len, a.payload.data);
@@ -167,7 +167,7 @@ static uint64_t held(void)
     return stats_of(1).copies.held;
 }
 
-static bool takes_no_memory(struct troop *troop, uint32_t n)
+static bool takes_no_memory(struct testcluster *tc, uint32_t n)
 {
     return stats_of(n).copies.held_bytes == 0;
 }
@@ -188,7 +188,7 @@ static void the_newest_record_stays_until_it_is_saved(void **state)
     assert_int_equal(held(), 1);
     say_saved(ghost.epoch, 5);
     assert_int_equal(held(), 0);
-    assert_true(troop_until(&t, takes_no_memory, 1, 40000));
+    assert_true(testcluster_until(&t, takes_no_memory, 1, 40000));
     assert_int_equal(stored(), 0);
 }
 
@@ -206,9 +206,9 @@ static void a_record_that_nobody_frees_is_written(void **state)
 {
     start(0);
     assert_confirmed(offer(ghost, 5));
-    troop_run(&t, 55000);
+    testcluster_run(&t, 55000);
     assert_int_equal(stored(), 0);
-    assert_true(troop_until(&t, takes_no_memory, 1, 80000));
+    assert_true(testcluster_until(&t, takes_no_memory, 1, 80000));
     assert_int_equal(stored(), 5);
 }
 
@@ -226,7 +226,7 @@ static void only_the_right_runs_are_heard(void **state)
     assert_int_equal(send_copy(&copy).status, TROUPE_UNAVAILABLE);
     assert_int_equal(held(), 0);
 
-    troop_crash(&t, 1);
+    testcluster_crash(&t, 1);
     t.nodes[1].believes = STORE_FATE_BURIED;
     start_node(1);
     assert_int_equal(offer(ghost, 1).status, TROUPE_NOT_FOUND);
@@ -264,7 +264,7 @@ static void lower_epochs_are_refused(void **state)
     assert_confirmed(offer(ghost, 5));
     assert_confirmed(offer(later, 1));
     assert_int_equal(offer(ghost, 6).sealed_n, 1);
-    assert_true(troop_until(&t, takes_no_memory, 1, 140000));
+    assert_true(testcluster_until(&t, takes_no_memory, 1, 140000));
     assert_int_equal(stored(), 5);
 }
 
@@ -279,8 +279,8 @@ static void no_room_is_told(void **state)
     assert_int_equal(stats_of(1).copies.no_room, 1);
     assert_in_range(stats_of(1).copies.held_bytes, 1, 2048);
     pair();
-    troop_crash(&t, 0);
-    assert_true(troop_until(&t, is_balanced, 2, 20000));
+    testcluster_crash(&t, 0);
+    assert_true(testcluster_until(&t, is_balanced, 2, 20000));
     assert_int_equal(stored(), 1);
 }
 
@@ -289,8 +289,8 @@ static void an_ended_owner_gets_nothing_confirmed(void **state)
     start(0);
     pair();
     assert_confirmed(offer(ghost, 5));
-    troop_crash(&t, 0);
-    assert_true(troop_until(&t, is_balanced, 2, 20000));
+    testcluster_crash(&t, 0);
+    assert_true(testcluster_until(&t, is_balanced, 2, 20000));
     assert_int_equal(offer(ghost, 6).sealed_n, 1);
     assert_int_equal(stored(), 5);
     assert_int_equal(held() + lost(), 0);
@@ -304,53 +304,54 @@ static void a_claimants_word_has_the_partition_sealed(void **state)
     start(0);
     pair();
     assert_confirmed(offer(ghost, 5));
-    troop_crash(&t, 0);
+    testcluster_crash(&t, 0);
     struct store_request r = {.op = STORE_LEAVE,
                               .u.leave = {.name = "n0", .generation = blank.from_generation}};
     ask_store(&r, &arena);
     t.speaker = "n2";
     release.from = pack_binary(troupe_bytes_of("n2"));
     t.as_node = true;
-    assert_int_equal(
-        troop_call(&t, 1, "$peer", "self", "release", pack_message(&arena, &release.base), 0, 1000)
-            .status,
-        TROUPE_OK);
+    assert_int_equal(testcluster_call(&t, 1, "$peer", "self", "release",
+                                      pack_message(&arena, &release.base), 0, 1000)
+                         .status,
+                     TROUPE_OK);
     arena_close(&arena);
-    troop_run(&t, 10);
+    testcluster_run(&t, 10);
     assert_int_equal(stored(), 5);
     t.speaker = "n0";
     assert_int_equal(offer(ghost, 6).sealed_n, 1);
 }
 
 /* Gives the next save of any node this fate. */
-static void doom_next_save(struct troop_fate fate)
+static void doom_next_save(struct testcluster_fate fate)
 {
     t.fault.op = STORE_SAVE;
     t.fault.n = 1;
     t.fault.fate = fate;
 }
 
-static bool has_begun_that_save(struct troop *troop, uint32_t unused)
+static bool has_begun_that_save(struct testcluster *tc, uint32_t unused)
 {
-    return troop->fault.n == 0;
+    return tc->fault.n == 0;
 }
 
-static const struct troop_fate REFUSED = {.lost = true, .refused = true, .error = TROUPE_EREJECTED};
+static const struct testcluster_fate REFUSED = {
+    .lost = true, .refused = true, .error = TROUPE_EREJECTED};
 
 static void a_write_frees_only_what_it_has_written(void **state)
 {
     start(0);
     pair();
     assert_confirmed(offer(ghost, 5));
-    doom_next_save((struct troop_fate){.back_ns = 100 * TROOP_MS});
-    troop_crash(&t, 0);
-    assert_true(troop_until(&t, has_begun_that_save, 0, 20000));
+    doom_next_save((struct testcluster_fate){.back_ns = 100 * TESTCLUSTER_MS});
+    testcluster_crash(&t, 0);
+    assert_true(testcluster_until(&t, has_begun_that_save, 0, 20000));
     assert_confirmed(offer(ghost, 6));
-    assert_true(troop_until(&t, is_balanced, 2, 20000));
+    assert_true(testcluster_until(&t, is_balanced, 2, 20000));
     assert_int_equal(stored(), 6);
 }
 
-static bool is_awaited(struct troop *troop, uint32_t unused)
+static bool is_awaited(struct testcluster *tc, uint32_t unused)
 {
     return stats_of(1).copies.partitions_awaited + stats_of(2).copies.partitions_awaited > 0;
 }
@@ -362,12 +363,12 @@ static void a_refused_record_keeps_its_partition_unreleased(void **state)
     assert_confirmed(offer(ghost, 5));
     doom_next_save(REFUSED);
     t.fault.n = 1000;
-    troop_crash(&t, 0);
-    assert_true(troop_until(&t, is_awaited, 0, 20000));
-    troop_run(&t, 3000);
+    testcluster_crash(&t, 0);
+    assert_true(testcluster_until(&t, is_awaited, 0, 20000));
+    testcluster_run(&t, 3000);
     assert_true(is_awaited(&t, 0));
     t.fault.n = 0;
-    assert_true(troop_until(&t, is_balanced, 2, 3000));
+    assert_true(testcluster_until(&t, is_balanced, 2, 3000));
     assert_int_equal(stored(), 5);
     assert_int_equal(lost(), 0);
 }
@@ -378,11 +379,11 @@ static void a_backup_that_stops_tries_refused_records_again(void **state)
     pair();
     assert_confirmed(offer(ghost, 5));
     doom_next_save(REFUSED);
-    assert_true(troop_until(&t, has_begun_that_save, 0, 100000)); /* the record is old */
-    troop_run(&t, 5000);
+    assert_true(testcluster_until(&t, has_begun_that_save, 0, 100000)); /* the record is old */
+    testcluster_run(&t, 5000);
     assert_int_equal(stored(), 0);
-    troop_stop(&t, 1);
-    assert_true(troop_until(&t, is_down, 1, 20000));
+    testcluster_stop(&t, 1);
+    assert_true(testcluster_until(&t, is_down, 1, 20000));
     assert_int_equal(stored(), 5);
 }
 
@@ -390,8 +391,8 @@ static void a_backup_that_never_heard_of_the_pair_releases_it(void **state)
 {
     start(0);
     pair();
-    troop_crash(&t, 0);
-    assert_true(troop_until(&t, is_balanced, 2, 9000));
+    testcluster_crash(&t, 0);
+    assert_true(testcluster_until(&t, is_balanced, 2, 9000));
     assert_int_equal(lost(), 0);
 }
 
@@ -400,12 +401,12 @@ static void a_backup_that_stops_seals_and_releases(void **state)
     start(0);
     pair();
     assert_confirmed(offer(ghost, 5));
-    troop_stop(&t, 1);
+    testcluster_stop(&t, 1);
     assert_int_equal(offer(ghost, 6).sealed_n, 1);
-    assert_true(troop_until(&t, is_down, 1, 20000));
+    assert_true(testcluster_until(&t, is_down, 1, 20000));
     assert_int_equal(stored(), 5);
-    troop_crash(&t, 0);
-    assert_true(troop_until(&t, has_all, 2, 20000));
+    testcluster_crash(&t, 0);
+    assert_true(testcluster_until(&t, has_all, 2, 20000));
     assert_int_equal(stats_of(2).copies.losses->partitions, 0);
 }
 
@@ -414,10 +415,10 @@ static void a_backup_that_holds_nothing_stops_without_the_store(void **state)
     start(0);
     assert_confirmed(send_copy(&blank));
     ask_node(1, "drain");
-    assert_true(troop_until(&t, has_none, 1, 20000));
+    assert_true(testcluster_until(&t, has_none, 1, 20000));
     t.store_down = true;
-    troop_stop(&t, 1);
-    assert_true(troop_until(&t, is_down, 1, 20000));
+    testcluster_stop(&t, 1);
+    assert_true(testcluster_until(&t, is_down, 1, 20000));
 }
 
 static void an_evicted_backup_still_writes(void **state)
@@ -425,11 +426,11 @@ static void an_evicted_backup_still_writes(void **state)
     start(0);
     assert_confirmed(offer(ghost, 5));
     t.nodes[1].store_cut = true;
-    assert_true(troop_until(&t, is_suspended, 1, 10000));
+    assert_true(testcluster_until(&t, is_suspended, 1, 10000));
     assert_int_equal(offer(ghost, 6).status, TROUPE_UNAVAILABLE);
-    troop_run(&t, 10000);
+    testcluster_run(&t, 10000);
     t.nodes[1].store_cut = false;
-    troop_run(&t, 4000);
+    testcluster_run(&t, 4000);
     assert_true(stats_of(1).generation > blank.to_generation);
     assert_int_equal(stored(), 5);
     assert_int_equal(held(), 0);

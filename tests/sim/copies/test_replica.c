@@ -100,18 +100,18 @@ static uint32_t own_id(const char *kind, uint32_t from, char id[16])
     }
 }
 
-/* Returns which node is the backup of the bag; TROOP_NODES_MAX: none. */
+/* Returns which node is the backup of the bag; CLUSTER_NODES_MAX: none. */
 static uint32_t backup_now(void)
 {
     const struct runtime *rt = t.nodes[0].rt;
     uint32_t node = replicas_backup(&rt->replicas, entity_pid("bag", bag_id));
-    return node == NODE_NONE ? TROOP_NODES_MAX
+    return node == NODE_NONE ? TESTCLUSTER_NODES_MAX
                              : (uint32_t)atoi(members_node(&rt->members, node)->name + 1);
 }
 
-static struct troop_peer *begin_call(uint32_t n, const char *kind, const char *id,
-                                     const char *method, struct troupe_bytes payload,
-                                     uint64_t sequence, enum troupe_ack ack)
+static struct testcluster_peer *begin_call(uint32_t n, const char *kind, const char *id,
+                                           const char *method, struct troupe_bytes payload,
+                                           uint64_t sequence, enum troupe_ack ack)
 {
     struct rpc_call call = {.kind = troupe_bytes_of(kind),
                             .id = troupe_bytes_of(id),
@@ -119,26 +119,26 @@ static struct troop_peer *begin_call(uint32_t n, const char *kind, const char *i
                             .payload = payload,
                             .sequence = sequence,
                             .ack = (uint8_t)ack};
-    return troop_begin(&t, n, &call, 1, 15000);
+    return testcluster_begin(&t, n, &call, 1, 15000);
 }
 
 /* Calls the bag, on its owner. The token is the request id, too; 0: there is none. */
-static struct troop_peer *begin(const char *method, uint64_t token, enum troupe_ack ack)
+static struct testcluster_peer *begin(const char *method, uint64_t token, enum troupe_ack ack)
 {
     return begin_call(0, "bag", bag_id, method, troupe_bytes(&token, sizeof token), token, ack);
 }
 
-static struct result finish(struct troop_peer *p)
+static struct result finish(struct testcluster_peer *p)
 {
     uint64_t began_ns = t.now.mono_ns;
-    while (troop_answered(p) == NULL)
-        assert_true(troop_once(&t, began_ns + 20000 * TROOP_MS));
-    struct rpc_result r = troop_answered(p)->results[0];
-    troop_end(p);
-    return (struct result){r.status, r.ack, r.version, (t.now.mono_ns - began_ns) / TROOP_MS};
+    while (testcluster_answered(p) == NULL)
+        assert_true(testcluster_once(&t, began_ns + 20000 * TESTCLUSTER_MS));
+    struct rpc_result r = testcluster_answered(p)->results[0];
+    testcluster_end(p);
+    return (struct result){r.status, r.ack, r.version, (t.now.mono_ns - began_ns) / TESTCLUSTER_MS};
 }
 
-static struct result assert_level(struct troop_peer *p, enum troupe_ack ack)
+static struct result assert_level(struct testcluster_peer *p, enum troupe_ack ack)
 {
     struct result r = finish(p);
     assert_int_equal(r.status, TROUPE_OK);
@@ -159,38 +159,38 @@ static struct copies_figures figures(uint32_t n)
     return stats_of(n).copies;
 }
 
-static bool is_paired(struct troop *troop, uint32_t n)
+static bool is_paired(struct testcluster *tc, uint32_t n)
 {
     return figures(n).partitions_paired == owned(n);
 }
 
-static bool is_saved(struct troop *troop, uint32_t n)
+static bool is_saved(struct testcluster *tc, uint32_t n)
 {
     return stats_of(n).entities_dirty == 0;
 }
 
-static bool holds_nothing(struct troop *troop, uint32_t n)
+static bool holds_nothing(struct testcluster *tc, uint32_t n)
 {
     return figures(n).held == 0;
 }
 
-static bool has_other_backup(struct troop *troop, uint32_t before)
+static bool has_other_backup(struct testcluster *tc, uint32_t before)
 {
-    return backup_now() != before && backup_now() != TROOP_NODES_MAX;
+    return backup_now() != before && backup_now() != TESTCLUSTER_NODES_MAX;
 }
 
-static bool has_backup(struct troop *troop, uint32_t n)
+static bool has_backup(struct testcluster *tc, uint32_t n)
 {
     return backup_now() == n;
 }
 
-static void count_asks(struct troop *troop, uint32_t n, const struct store_request *request,
-                       struct troop_fate *fate)
+static void count_asks(struct testcluster *tc, uint32_t n, const struct store_request *request,
+                       struct testcluster_fate *fate)
 {
     asked_n += request->op == STORE_BACKUP;
 }
 
-static void tune(struct troop *troop, uint32_t n, struct runtime_config *config)
+static void tune(struct testcluster *tc, uint32_t n, struct runtime_config *config)
 {
     config->copies_bytes_max = copies_bytes;
 }
@@ -200,7 +200,7 @@ static void start(uint32_t nodes)
     asked_n = 0;
     t.on_store = count_asks;
     start_calm(nodes);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     bag = own_id("bag", 0, bag_id);
 }
 
@@ -209,7 +209,7 @@ static void start_paired(uint32_t nodes)
 {
     start(nodes);
     add(1, TROUPE_ACK_DURABLE);
-    assert_true(troop_until(&t, is_paired, 0, 2000));
+    assert_true(testcluster_until(&t, is_paired, 0, 2000));
     add(2, TROUPE_ACK_REPLICA);
     backup = backup_now();
     assert_false(is_saved(&t, 0));
@@ -218,13 +218,13 @@ static void start_paired(uint32_t nodes)
 /* Returns how many tokens the bag has when all machines have died at once. */
 static size_t tokens_in_store(void)
 {
-    for (uint32_t n = 0; n < TROOP_NODES_MAX; n++) {
+    for (uint32_t n = 0; n < TESTCLUSTER_NODES_MAX; n++) {
         if (!is_down(&t, n))
-            troop_crash(&t, n);
+            testcluster_crash(&t, n);
         t.nodes[n].believes = STORE_FATE_BURIED;
     }
-    troop_start(&t, 0);
-    assert_true(troop_until(&t, has_all, 0, 60000));
+    testcluster_start(&t, 0);
+    assert_true(testcluster_until(&t, has_all, 0, 60000));
     return tokens(0, bag);
 }
 
@@ -235,7 +235,7 @@ static void who_never_asks_has_no_pairs(void **state)
     start(3);
     give_all(0, 50, "add", 1);
     give_all(0, 50, "put", 2);
-    troop_run(&t, 2000);
+    testcluster_run(&t, 2000);
     assert_int_equal(asked_n, 0);
     assert_null(t.nodes[0].rt->replicas.pairs);
 }
@@ -244,7 +244,7 @@ static void a_node_alone_saves(void **state)
 {
     start(1);
     add(1, TROUPE_ACK_DURABLE);
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     add(2, TROUPE_ACK_DURABLE);
     assert_true(figures(0).fallbacks[FALLBACK_ALONE] >= 1);
     assert_int_equal(asked_n, 0);
@@ -254,7 +254,7 @@ static void a_reply_waits_for_the_backup_only(void **state)
 {
     start_paired(3);
     uint64_t saved = stats_of(0).rows_saved;
-    t.answer_ns = 50 * TROOP_MS;
+    t.answer_ns = 50 * TESTCLUSTER_MS;
     assert_in_range(add(3, TROUPE_ACK_REPLICA).took_ms, 50, 60);
     uint64_t token = 4;
     assert_level(
@@ -263,11 +263,11 @@ static void a_reply_waits_for_the_backup_only(void **state)
     assert_int_equal(stats_of(0).rows_saved, saved);
     assert_int_equal(figures(0).replies, 3);
     assert_int_equal(figures(backup).held, 1);
-    assert_true(troop_until(&t, is_saved, 0, 30000));
-    assert_true(troop_until(&t, holds_nothing, backup, 200));
+    assert_true(testcluster_until(&t, is_saved, 0, 30000));
+    assert_true(testcluster_until(&t, holds_nothing, backup, 200));
 }
 
-static void in_zones(struct troop *troop, uint32_t n, struct runtime_config *config)
+static void in_zones(struct testcluster *tc, uint32_t n, struct runtime_config *config)
 {
     config->zone = n == 2 ? "b" : "a";
 }
@@ -284,13 +284,13 @@ static void the_backup_is_in_another_zone(void **state)
 
 static void changes_share_a_record(void **state)
 {
-    struct troop_peer *calls[20];
+    struct testcluster_peer *calls[20];
     start_paired(2);
     uint64_t sent = figures(0).sent;
-    t.answer_ns = 50 * TROOP_MS;
+    t.answer_ns = 50 * TESTCLUSTER_MS;
     for (uint32_t i = 0; i < 20; i++) {
         calls[i] = begin("add", 3 + i, TROUPE_ACK_REPLICA);
-        troop_run(&t, 1);
+        testcluster_run(&t, 1);
     }
     for (uint32_t i = 0; i < 20; i++)
         assert_level(calls[i], TROUPE_ACK_REPLICA);
@@ -307,28 +307,28 @@ static void reads_and_retries_reach_the_level(void **state)
     uint64_t sent = figures(0).sent;
     assert_level(begin("list", 0, TROUPE_ACK_REPLICA), TROUPE_ACK_REPLICA);
     assert_int_equal(figures(0).sent, sent);
-    troop_crash(&t, 0);
-    assert_true(troop_until(&t, has_all, 1, 20000));
+    testcluster_crash(&t, 0);
+    assert_true(testcluster_until(&t, has_all, 1, 20000));
     assert_int_equal(tokens(1, bag), 4);
 }
 
 static void nothing_overtakes_in_the_gate(void **state)
 {
     start_paired(2);
-    t.save_ns = 100 * TROOP_MS;
-    struct troop_peer *durable = begin("put", 3, TROUPE_ACK_MEMORY);
-    troop_run(&t, 5);
-    struct troop_peer *replica = begin("add", 4, TROUPE_ACK_REPLICA);
-    troop_run(&t, 50);
-    assert_null(troop_answered(replica));
+    t.save_ns = 100 * TESTCLUSTER_MS;
+    struct testcluster_peer *durable = begin("put", 3, TROUPE_ACK_MEMORY);
+    testcluster_run(&t, 5);
+    struct testcluster_peer *replica = begin("add", 4, TROUPE_ACK_REPLICA);
+    testcluster_run(&t, 50);
+    assert_null(testcluster_answered(replica));
     assert_level(durable, TROUPE_ACK_DURABLE);
     assert_in_range(assert_level(replica, TROUPE_ACK_REPLICA).took_ms, 0, 1); /* no second commit */
 
-    t.answer_ns = 100 * TROOP_MS;
+    t.answer_ns = 100 * TESTCLUSTER_MS;
     replica = begin("add", 5, TROUPE_ACK_REPLICA);
-    struct troop_peer *read = begin("list", 0, TROUPE_ACK_MEMORY);
-    troop_run(&t, 50);
-    assert_null(troop_answered(read));
+    struct testcluster_peer *read = begin("list", 0, TROUPE_ACK_MEMORY);
+    testcluster_run(&t, 50);
+    assert_null(testcluster_answered(read));
     assert_level(replica, TROUPE_ACK_REPLICA);
     assert_level(read, TROUPE_ACK_REPLICA);
 }
@@ -338,10 +338,10 @@ static void letters_and_later_answers_wait(void **state)
     char id[16];
     start_paired(2);
     own_id("echo", 0, id);
-    t.answer_ns = 100 * TROOP_MS;
-    struct troop_peer *p =
+    t.answer_ns = 100 * TESTCLUSTER_MS;
+    struct testcluster_peer *p =
         begin_call(0, "echo", id, "tell", troupe_bytes_of(bag_id), 0, TROUPE_ACK_REPLICA);
-    troop_run(&t, 50);
+    testcluster_run(&t, 50);
     assert_int_equal(tokens(0, bag), 2);
     assert_level(p, TROUPE_ACK_REPLICA);
     assert_int_equal(tokens(0, bag), 3);
@@ -366,17 +366,17 @@ static void at_most_4_mib_are_unanswered(void **state)
 {
     enum { N = 100 };
     static const uint8_t bytes[60000];
-    struct troop_peer *calls[N];
+    struct testcluster_peer *calls[N];
     char id[16];
     start_paired(2);
     uint64_t before = figures(0).sent_bytes;
-    t.answer_ns = 100 * TROOP_MS;
+    t.answer_ns = 100 * TESTCLUSTER_MS;
     for (uint32_t i = 0, at = 0; i < N; i++) {
         at = own_id("echo", at + 1, id);
         calls[i] = begin_call(0, "echo", id, "set", troupe_bytes(bytes, sizeof bytes), 0,
                               TROUPE_ACK_REPLICA);
     }
-    troop_run(&t, 50);
+    testcluster_run(&t, 50);
     assert_in_range(figures(0).sent_bytes - before, 4000000, (4 << 20) + (128 << 10));
     for (uint32_t i = 0; i < N; i++)
         assert_level(calls[i], TROUPE_ACK_REPLICA);
@@ -386,8 +386,8 @@ static void at_most_4_mib_are_unanswered(void **state)
 
 static void a_pair_counts_after_the_stores_answer(void **state)
 {
-    static const struct troop_fate fates[] = {
-        {.back_ns = 500 * TROOP_MS},
+    static const struct testcluster_fate fates[] = {
+        {.back_ns = 500 * TESTCLUSTER_MS},
         {.error = TROUPE_EOUTCOME},
         {.error = TROUPE_EOUTCOME, .lost = true},
     };
@@ -398,11 +398,11 @@ static void a_pair_counts_after_the_stores_answer(void **state)
         t.fault.n = 1000;
         t.fault.fate = fates[i];
         add(1, TROUPE_ACK_DURABLE);
-        troop_run(&t, 300);
+        testcluster_run(&t, 300);
         assert_true(asked_n > 0);
         add(2, TROUPE_ACK_DURABLE);
         t.fault.n = 0;
-        assert_true(troop_until(&t, is_paired, 0, 3000));
+        assert_true(testcluster_until(&t, is_paired, 0, 3000));
         add(3, TROUPE_ACK_REPLICA);
     }
 }
@@ -432,24 +432,24 @@ static void a_pair_that_the_store_leaves_out_does_not_count(void **state)
     assert_int_equal(later.error, 0);
     arena_close(&arena);
     add(1, TROUPE_ACK_DURABLE);
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     assert_int_equal(figures(0).partitions_paired, owned(0) - 1);
     add(2, TROUPE_ACK_DURABLE);
-    assert_true(troop_until(&t, is_paired, 0, 5000));
+    assert_true(testcluster_until(&t, is_paired, 0, 5000));
 }
 
 static void a_slow_backup_is_passed_over(void **state)
 {
     start_paired(2);
-    t.answer_ns = 400 * TROOP_MS;
+    t.answer_ns = 400 * TESTCLUSTER_MS;
     assert_in_range(add(3, TROUPE_ACK_DURABLE).took_ms, 250, 260);
-    troop_run(&t, 2000);
+    testcluster_run(&t, 2000);
     assert_in_range(add(4, TROUPE_ACK_DURABLE).took_ms, 0, 10);
     assert_int_equal(figures(0).fallbacks[FALLBACK_SLOW], 2);
     t.answer_ns = 0;
-    troop_run(&t, 900);
+    testcluster_run(&t, 900);
     add(5, TROUPE_ACK_DURABLE);
-    troop_run(&t, 900);
+    testcluster_run(&t, 900);
     add(6, TROUPE_ACK_REPLICA);
 }
 
@@ -461,19 +461,19 @@ static void a_full_backup_is_passed_over(void **state)
     t.tune = tune;
     start_paired(2);
     own_id("echo", 0, id);
-    struct troop_peer *p =
+    struct testcluster_peer *p =
         begin_call(0, "echo", id, "set", troupe_bytes(bytes, sizeof bytes), 0, TROUPE_ACK_REPLICA);
     assert_in_range(assert_level(p, TROUPE_ACK_DURABLE).took_ms, 0, 20);
     assert_int_equal(figures(0).fallbacks[FALLBACK_NO_ROOM], 1);
-    troop_run(&t, 2000);
+    testcluster_run(&t, 2000);
     add(3, TROUPE_ACK_REPLICA);
 }
 
 static void the_backup_dies(void **state)
 {
     start_paired(3);
-    troop_crash(&t, backup);
-    assert_true(troop_until(&t, has_other_backup, backup, 10000));
+    testcluster_crash(&t, backup);
+    assert_true(testcluster_until(&t, has_other_backup, backup, 10000));
     assert_true(is_saved(&t, 0));
     add(3, TROUPE_ACK_REPLICA);
     assert_int_equal(tokens_in_store(), 2);
@@ -482,24 +482,24 @@ static void the_backup_dies(void **state)
 static void the_backup_starts_anew(void **state)
 {
     start_paired(2);
-    troop_crash(&t, 1);
+    testcluster_crash(&t, 1);
     t.nodes[1].believes = STORE_FATE_BURIED;
     start_node(1);
-    assert_true(troop_until(&t, is_saved, 0, 3000));
-    assert_true(troop_until(&t, is_balanced, 2, 10000));
-    assert_true(troop_until(&t, has_backup, 1, 5000));
+    assert_true(testcluster_until(&t, is_saved, 0, 3000));
+    assert_true(testcluster_until(&t, is_balanced, 2, 10000));
+    assert_true(testcluster_until(&t, has_backup, 1, 5000));
     add(3, TROUPE_ACK_REPLICA);
-    troop_crash(&t, 0);
-    assert_true(troop_until(&t, has_all, 1, 20000));
+    testcluster_crash(&t, 0);
+    assert_true(testcluster_until(&t, has_all, 1, 20000));
     assert_int_equal(tokens(1, bag), 3);
 }
 
 static void a_sealed_record_is_not_confirmed(void **state)
 {
     start_paired(2);
-    t.save_ns = 100 * TROOP_MS;
-    struct troop_peer *p = begin("add", 3, TROUPE_ACK_REPLICA);
-    troop_stop(&t, 1);
+    t.save_ns = 100 * TESTCLUSTER_MS;
+    struct testcluster_peer *p = begin("add", 3, TROUPE_ACK_REPLICA);
+    testcluster_stop(&t, 1);
     assert_level(p, TROUPE_ACK_DURABLE);
     assert_int_equal(figures(0).sent, 2);
 }
@@ -507,11 +507,11 @@ static void a_sealed_record_is_not_confirmed(void **state)
 static void the_word_of_an_ended_backup_is_void(void **state)
 {
     start_paired(2);
-    t.save_ns = 2000 * TROOP_MS;
-    troop_crash(&t, 1);
+    t.save_ns = 2000 * TESTCLUSTER_MS;
+    testcluster_crash(&t, 1);
     t.nodes[1].believes = STORE_FATE_BURIED;
     start_node(1);
-    assert_true(troop_until(&t, has_backup, TROOP_NODES_MAX, 3000));
+    assert_true(testcluster_until(&t, has_backup, TESTCLUSTER_NODES_MAX, 3000));
     assert_false(is_saved(&t, 0));
     add(2, TROUPE_ACK_DURABLE); /* a retry */
 }
@@ -519,9 +519,9 @@ static void the_word_of_an_ended_backup_is_void(void **state)
 static uint32_t copies_n;
 
 /* Makes all other nodes seem to be of a program without the method `copy`. */
-static void hide_copy(struct troop *troop, uint32_t n)
+static void hide_copy(struct testcluster *tc, uint32_t n)
 {
-    for (struct runtime_peer_request *r = troop->fx.peers; r != NULL; r = r->next) {
+    for (struct runtime_peer_request *r = tc->fx.peers; r != NULL; r = r->next) {
         if (r->rpc.calls_n == 1 &&
             troupe_bytes_equal(r->rpc.calls[0].method, troupe_bytes_of("copy"))) {
             r->rpc.calls[0].method = troupe_bytes_of("unheard");
@@ -535,29 +535,29 @@ static void an_older_node_is_asked_once_in_each_run(void **state)
     t.collected = hide_copy;
     start(2);
     add(1, TROUPE_ACK_DURABLE);
-    troop_run(&t, 5000);
+    testcluster_run(&t, 5000);
     add(2, TROUPE_ACK_DURABLE);
     assert_int_equal(figures(0).fallbacks[FALLBACK_OLD_PEER], 1);
     assert_int_equal(copies_n, 1);
     assert_int_equal(asked_n, 0);
 
     t.collected = NULL; /* the upgrade */
-    troop_stop(&t, 1);
-    assert_true(troop_until(&t, is_down, 1, 20000));
+    testcluster_stop(&t, 1);
+    assert_true(testcluster_until(&t, is_down, 1, 20000));
     start_node(1);
-    assert_true(troop_until(&t, is_balanced, 2, 10000));
-    assert_true(troop_until(&t, has_backup, 1, 5000));
+    assert_true(testcluster_until(&t, is_balanced, 2, 10000));
+    assert_true(testcluster_until(&t, has_backup, 1, 5000));
     add(3, TROUPE_ACK_REPLICA);
 }
 
 static void the_ring_names_another_backup(void **state)
 {
     start_paired(3);
-    t.save_ns = 300 * TROOP_MS;
+    t.save_ns = 300 * TESTCLUSTER_MS;
     ask_node(backup, "drain");
-    assert_true(troop_until(&t, has_other_backup, backup, 10000));
+    assert_true(testcluster_until(&t, has_other_backup, backup, 10000));
     assert_true(is_saved(&t, 0));
-    assert_true(troop_until(&t, holds_nothing, backup, 500));
+    assert_true(testcluster_until(&t, holds_nothing, backup, 500));
     add(3, TROUPE_ACK_REPLICA);
 }
 
@@ -566,15 +566,15 @@ static void a_failover_ends_the_pairs(void **state)
     start(2);
     assert_true(store_memory_keep(t.store));
     add(1, TROUPE_ACK_DURABLE);
-    assert_true(troop_until(&t, is_paired, 0, 2000));
+    assert_true(testcluster_until(&t, is_paired, 0, 2000));
     add(2, TROUPE_ACK_REPLICA);
     uint32_t before = asked_n;
     store_memory_fail_over(t.store);
-    troop_run(&t, 4000);
+    testcluster_run(&t, 4000);
     assert_true(asked_n > before && is_paired(&t, 0));
     add(3, TROUPE_ACK_REPLICA);
-    troop_crash(&t, 0);
-    assert_true(troop_until(&t, has_all, 1, 30000));
+    testcluster_crash(&t, 0);
+    assert_true(testcluster_until(&t, has_all, 1, 30000));
     assert_int_equal(tokens(1, bag), 3);
 }
 
@@ -586,10 +586,10 @@ static void after_a_failover_versions_go_on_above_the_records(void **state)
     uint64_t version =
         assert_level(begin("add", 3, TROUPE_ACK_REPLICA), TROUPE_ACK_REPLICA).version;
     for (int i = 0; i < 1000 && has_resident(&t, 0); i++)
-        troop_run(&t, 5000);
+        testcluster_run(&t, 5000);
     assert_false(has_resident(&t, 0));
     store_memory_fail_over(t.store);
-    troop_run(&t, 4000);
+    testcluster_run(&t, 4000);
     assert_true(finish(begin("add", 4, TROUPE_ACK_DURABLE)).version > version);
 }
 
@@ -599,12 +599,12 @@ static void a_pair_from_before_a_failover_is_made_again(void **state)
     assert_true(store_memory_keep(t.store));
     t.fault.op = STORE_BACKUP;
     t.fault.n = 1;
-    t.fault.fate = (struct troop_fate){.back_ns = 4000 * TROOP_MS};
+    t.fault.fate = (struct testcluster_fate){.back_ns = 4000 * TESTCLUSTER_MS};
     add(1, TROUPE_ACK_DURABLE);
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     assert_int_equal(asked_n, 1);
     store_memory_fail_over(t.store);
-    assert_true(troop_until(&t, has_backup, 1, 10000));
+    assert_true(testcluster_until(&t, has_backup, 1, 10000));
     assert_true(asked_n > 1);
 }
 
@@ -616,13 +616,13 @@ static void pairs_go_on_without_the_store(void **state)
     t.store_down = true;
     for (uint64_t token = 3; token < 45; token++) {
         add(token, TROUPE_ACK_REPLICA);
-        troop_run(&t, 1000);
+        testcluster_run(&t, 1000);
     }
-    t.answer_ns = 300 * TROOP_MS; /* the late word of a backup counts */
+    t.answer_ns = 300 * TESTCLUSTER_MS; /* the late word of a backup counts */
     add(45, TROUPE_ACK_REPLICA);
     t.answer_ns = 0;
     assert_true(add(46, TROUPE_ACK_REPLICA).took_ms >= 1000);
-    troop_crash(&t, backup);
+    testcluster_crash(&t, backup);
     assert_int_not_equal(finish(begin("add", 47, TROUPE_ACK_REPLICA)).status, TROUPE_OK);
 }
 
@@ -632,13 +632,13 @@ static void a_backup_may_write_ahead_of_the_owner(void **state)
     start_paired(3);
     t.fault.op = STORE_SAVE;
     t.fault.n = 1;
-    t.fault.fate = (struct troop_fate){.to_ns = 3500 * TROOP_MS};
-    struct troop_peer *durable = begin("put", 3, TROUPE_ACK_MEMORY);
-    troop_run(&t, 5);
-    struct troop_peer *replica = begin("add", 4, TROUPE_ACK_REPLICA);
-    troop_run(&t, 10);
+    t.fault.fate = (struct testcluster_fate){.to_ns = 3500 * TESTCLUSTER_MS};
+    struct testcluster_peer *durable = begin("put", 3, TROUPE_ACK_MEMORY);
+    testcluster_run(&t, 5);
+    struct testcluster_peer *replica = begin("add", 4, TROUPE_ACK_REPLICA);
+    testcluster_run(&t, 10);
     t.nodes[0].cut = true;
-    troop_run(&t, 3400);
+    testcluster_run(&t, 3400);
     assert_true(figures(backup).rescued > 0);
     t.nodes[0].cut = false;
     assert_level(durable, TROUPE_ACK_DURABLE);
@@ -651,19 +651,19 @@ static void a_move_saves_first(void **state)
 {
     start_paired(3);
     ask_node(0, "drain");
-    assert_true(troop_until(&t, has_none, 0, 10000));
+    assert_true(testcluster_until(&t, has_none, 0, 10000));
     assert_int_equal(tokens_in_store(), 2);
 }
 
 static void a_locked_row_with_a_copy_stays(void **state)
 {
     start_paired(2);
-    troop_lock(&t, bag_id);
+    testcluster_lock(&t, bag_id);
     ask_node(0, "drain");
-    troop_run(&t, 10000);
+    testcluster_run(&t, 10000);
     assert_true(ownership_is_held(&t.nodes[0].rt->ownership, entity_pid("bag", bag_id)));
-    troop_lock(&t, NULL);
-    assert_true(troop_until(&t, has_none, 0, 10000));
+    testcluster_lock(&t, NULL);
+    assert_true(testcluster_until(&t, has_none, 0, 10000));
     assert_int_equal(tokens_in_store(), 2);
 }
 
@@ -671,16 +671,16 @@ static void a_locked_row_with_a_copy_stays(void **state)
 static void a_node_that_stops_moves_a_copied_row_that_stays_locked(void **state)
 {
     start_paired(2);
-    troop_lock(&t, bag_id);
-    troop_stop(&t, 0);
-    troop_run(&t, 9000);
+    testcluster_lock(&t, bag_id);
+    testcluster_stop(&t, 0);
+    testcluster_run(&t, 9000);
     assert_true(ownership_is_held(&t.nodes[0].rt->ownership, entity_pid("bag", bag_id)));
-    assert_true(troop_until(&t, is_down, 0, 10000));
-    troop_run(&t, 60000);
+    assert_true(testcluster_until(&t, is_down, 0, 10000));
+    testcluster_run(&t, 60000);
     assert_int_equal(tokens(1, bag), 2);
     assert_true(figures(1).losses == NULL || figures(1).losses->partitions == 0);
-    troop_lock(&t, NULL);
-    troop_run(&t, 1000);
+    testcluster_lock(&t, NULL);
+    testcluster_run(&t, 1000);
     assert_int_equal(tokens_in_store(), 2);
 }
 
@@ -688,8 +688,8 @@ static void a_stop_leaves_no_backup_in_the_rows(void **state)
 {
     start_paired(2);
     t.nodes[0].cut = true; /* nothing can move */
-    troop_stop(&t, 0);
-    assert_true(troop_until(&t, is_down, 0, 40000));
+    testcluster_stop(&t, 0);
+    assert_true(testcluster_until(&t, is_down, 0, 40000));
     assert_int_equal(tokens_in_store(), 2);
     assert_true(figures(0).losses == NULL || figures(0).losses->partitions == 0);
 }
@@ -699,19 +699,19 @@ static void a_stop_leaves_no_backup_in_the_rows(void **state)
 static void a_crash_goes_back_to_the_last_record(void **state)
 {
     start_paired(2);
-    t.answer_ns = 100 * TROOP_MS;
-    struct troop_peer *sent = begin("add", 3, TROUPE_ACK_REPLICA);
-    troop_run(&t, 10);
-    struct troop_peer *unsent = begin("add", 4, TROUPE_ACK_REPLICA);
-    troop_run(&t, 10);
+    t.answer_ns = 100 * TESTCLUSTER_MS;
+    struct testcluster_peer *sent = begin("add", 3, TROUPE_ACK_REPLICA);
+    testcluster_run(&t, 10);
+    struct testcluster_peer *unsent = begin("add", 4, TROUPE_ACK_REPLICA);
+    testcluster_run(&t, 10);
     assert_int_equal(finish(begin("crash", 0, TROUPE_ACK_MEMORY)).status, TROUPE_INTERNAL);
     assert_int_equal(finish(unsent).status, TROUPE_ABORTED);
     assert_level(sent, TROUPE_ACK_DURABLE);
     add(3, TROUPE_ACK_DURABLE); /* a retry: the record had its request id */
     assert_int_equal(tokens(0, bag), 3);
     assert_int_equal(add(5, TROUPE_ACK_REPLICA).version, 5); /* 4 is lost */
-    troop_crash(&t, 0);
-    assert_true(troop_until(&t, has_all, 1, 20000));
+    testcluster_crash(&t, 0);
+    assert_true(testcluster_until(&t, has_all, 1, 20000));
     assert_int_equal(tokens(1, bag), 4);
 }
 
@@ -721,13 +721,13 @@ static void a_crashed_entity_waits_for_its_row(void **state)
         begin_anew();
         start_paired(2);
         t.store_down = !locked;
-        troop_lock(&t, locked ? bag_id : NULL);
+        testcluster_lock(&t, locked ? bag_id : NULL);
         assert_int_equal(finish(begin("crash", 0, TROUPE_ACK_MEMORY)).status, TROUPE_INTERNAL);
-        struct troop_peer *read = begin("list", 0, TROUPE_ACK_MEMORY);
-        troop_run(&t, 3000);
-        assert_null(troop_answered(read));
+        struct testcluster_peer *read = begin("list", 0, TROUPE_ACK_MEMORY);
+        testcluster_run(&t, 3000);
+        assert_null(testcluster_answered(read));
         t.store_down = false;
-        troop_lock(&t, NULL);
+        testcluster_lock(&t, NULL);
         assert_int_equal(assert_level(read, TROUPE_ACK_DURABLE).version, 2);
         assert_int_equal(stats_of(0).entities_locked, 0);
         assert_true(is_saved(&t, 0));
@@ -739,7 +739,8 @@ static void a_refused_record_keeps_its_number(void **state)
     start_paired(2);
     t.fault.op = STORE_SAVE;
     t.fault.n = 1;
-    t.fault.fate = (struct troop_fate){.lost = true, .refused = true, .error = TROUPE_EREJECTED};
+    t.fault.fate =
+        (struct testcluster_fate){.lost = true, .refused = true, .error = TROUPE_EREJECTED};
     assert_int_equal(finish(begin("crash", 0, TROUPE_ACK_MEMORY)).status, TROUPE_INTERNAL);
     assert_int_equal(tokens(0, bag), 1);
     assert_int_equal(add(3, TROUPE_ACK_REPLICA).version, 3);
@@ -748,12 +749,12 @@ static void a_refused_record_keeps_its_number(void **state)
 static void what_a_backup_may_have_is_not_aborted(void **state)
 {
     start_paired(3);
-    t.answer_ns = 1000 * TROOP_MS;
-    struct troop_peer *p = begin("add", 3, TROUPE_ACK_REPLICA);
-    troop_run(&t, 10);
+    t.answer_ns = 1000 * TESTCLUSTER_MS;
+    struct testcluster_peer *p = begin("add", 3, TROUPE_ACK_REPLICA);
+    testcluster_run(&t, 10);
     t.answer_ns = 0;
     partition_drop(&t.nodes[0].rt->entities, entity_pid("bag", bag_id), false);
-    troop_wake(&t, 0);
+    testcluster_wake(&t, 0);
     assert_int_equal(finish(p).status, TROUPE_UNKNOWN);
 }
 
@@ -762,16 +763,16 @@ static void what_is_purged_stays_away(void **state)
     for (int anew = 0; anew < 2; anew++) {
         begin_anew();
         start_paired(2);
-        struct troop_peer *p =
+        struct testcluster_peer *p =
             begin_call(0, "bag", bag_id, "$purge", troupe_bytes(NULL, 0), 0, TROUPE_ACK_MEMORY);
         assert_int_equal(finish(p).status, TROUPE_OK);
         assert_int_equal(figures(1).held, 1);
         if (anew) {
-            troop_run(&t, 100);
+            testcluster_run(&t, 100);
             add(3, TROUPE_ACK_REPLICA);
         }
-        troop_crash(&t, 0);
-        assert_true(troop_until(&t, has_all, 1, 20000));
+        testcluster_crash(&t, 0);
+        assert_true(testcluster_until(&t, has_all, 1, 20000));
         assert_int_equal(tokens(1, bag), anew);
     }
 }
@@ -783,7 +784,7 @@ static struct result call_echo(uint32_t n, const char *id, const char *method, s
         begin_call(n, "echo", id, method, troupe_bytes(bytes, len), 0, TROUPE_ACK_MEMORY));
 }
 
-static void with_small_states(struct troop *troop, uint32_t n, struct runtime_config *config)
+static void with_small_states(struct testcluster *tc, uint32_t n, struct runtime_config *config)
 {
     config->state_bytes_max = 1000;
 }
@@ -806,15 +807,16 @@ static void a_purged_entity_moves_without_a_row(void **state)
 {
     start(2);
     add(1, TROUPE_ACK_DURABLE);
-    struct troop_peer *p =
+    struct testcluster_peer *p =
         begin_call(0, "bag", bag_id, "$purge", troupe_bytes(NULL, 0), 0, TROUPE_ACK_MEMORY);
     assert_int_equal(finish(p).status, TROUPE_OK);
     assert_int_equal(finish(begin("tick", 1, TROUPE_ACK_MEMORY)).status, TROUPE_OK);
     ask_node(0, "drain");
-    assert_true(troop_until(&t, has_none, 0, 900));
-    assert_true(troop_until(&t, has_all, 1, 100));
+    assert_true(testcluster_until(&t, has_none, 0, 900));
+    assert_true(testcluster_until(&t, has_all, 1, 100));
     assert_int_equal(stats_of(1).entities_resident, 1);
-    struct troop_answer a = troop_call(&t, 1, "bag", bag_id, "$get", troupe_bytes(NULL, 0), 0, 100);
+    struct testcluster_answer a =
+        testcluster_call(&t, 1, "bag", bag_id, "$get", troupe_bytes(NULL, 0), 0, 100);
     assert_non_null(strstr(a.message, "nothing was ever written"));
 }
 

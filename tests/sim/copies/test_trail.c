@@ -38,13 +38,13 @@ static enum troupe_outcome inky_call(struct troupe_ctx *ctx, void *state, size_t
     return outcome == TROUPE_TRANSIENT ? TROUPE_DIRTY : outcome;
 }
 
-static void tune(struct troop *troop, uint32_t n, struct runtime_config *config)
+static void tune(struct testcluster *tc, uint32_t n, struct runtime_config *config)
 {
     config->trail = memset(memories[n], 0, sizeof memories[n]);
     config->trail_bytes = trail_bytes;
     config->drain_ms = drain_ms;
-    config->clock_ns = troop_clock;
-    config->clock_data = troop;
+    config->clock_ns = testcluster_clock;
+    config->clock_data = tc;
 }
 
 static int open_trails(void **state)
@@ -106,7 +106,7 @@ static void bury(uint32_t n, uint64_t request_ms)
     struct estate *e = estate_open(&(struct estate_options){
         .name = t.nodes[n].name, .trail = memories[n], .trail_bytes = trail_bytes});
     for (struct store_request *r; (r = estate_next(e, t.now.mono_ns)) != NULL;) {
-        troop_run(&t, request_ms);
+        testcluster_run(&t, request_ms);
         r->done = done;
         store_submit(t.store, r);
         assert_int_equal(store_memory_poll(t.store, SIZE_MAX), 1);
@@ -121,27 +121,27 @@ static void restart(uint32_t n)
 {
     assert_true(store_memory_evict(t.store, t.nodes[n].name));
     t.nodes[n].saves_cut = false;
-    troop_start(&t, n);
-    assert_true(troop_until(&t, serves, n, 30000));
+    testcluster_start(&t, n);
+    assert_true(testcluster_until(&t, serves, n, 30000));
 }
 
 static void kill_and_restart(uint32_t n)
 {
-    troop_crash(&t, n);
+    testcluster_crash(&t, n);
     assert_false(reader_of(n).missing);
     bury(n, 0);
     restart(n);
 }
 
-static bool is_saved(struct troop *troop, uint32_t n)
+static bool is_saved(struct testcluster *tc, uint32_t n)
 {
     return stats_of(n).entities_dirty == 0;
 }
 
-static struct troop_answer call(const char *kind, const char *method)
+static struct testcluster_answer call(const char *kind, const char *method)
 {
     static const uint64_t token = 1;
-    return troop_call(&t, 0, kind, "0", method, troupe_bytes(&token, sizeof token), 0, 5000);
+    return testcluster_call(&t, 0, kind, "0", method, troupe_bytes(&token, sizeof token), 0, 5000);
 }
 
 /* ---- one node ---- */
@@ -163,21 +163,21 @@ static void a_record_stays_until_its_version_is_saved(void **state)
 {
     (void)state;
     start_calm(1);
-    t.save_ns = 50 * TROOP_MS;
+    t.save_ns = 50 * TESTCLUSTER_MS;
     assert_int_equal(tokens(0, 0), 0);
-    troop_send(&t, 0, "bag", "0", "put", 0, 5000);
-    troop_run(&t, 10);
+    testcluster_send(&t, 0, "bag", "0", "put", 0, 5000);
+    testcluster_run(&t, 10);
     assert_int_equal(records(0), 0); /* a durable change needs none */
     assert_int_equal(give(0, 0, "add", 1).ack, TROUPE_ACK_MEMORY);
     assert_true(stats_of(0).rows_saved == 1 && only_record(0).version == 2);
 
-    troop_send(&t, 0, "bag", "0", "put", 0, 5000);
-    troop_run(&t, 10);
-    troop_send(&t, 0, "bag", "0", "put", 0, 5000);
-    troop_run(&t, 60);
+    testcluster_send(&t, 0, "bag", "0", "put", 0, 5000);
+    testcluster_run(&t, 10);
+    testcluster_send(&t, 0, "bag", "0", "put", 0, 5000);
+    testcluster_run(&t, 60);
     assert_true(stats_of(0).entities_dirty == 1 && records(0) == 0);
     assert_int_equal(give(0, 0, "add", 2).status, TROUPE_OK);
-    assert_true(troop_until(&t, is_saved, 0, 31000));
+    assert_true(testcluster_until(&t, is_saved, 0, 31000));
     assert_true(records(0) == 0 && stats_of(0).trail.bytes == 0);
 }
 
@@ -187,7 +187,8 @@ static void a_record_has_the_plans(void **state)
     (void)state;
     start_calm(1);
     assert_int_equal(
-        troop_call(&t, 0, "diary", "0", "remind", troupe_bytes(&plan, sizeof plan), 0, 5000).status,
+        testcluster_call(&t, 0, "diary", "0", "remind", troupe_bytes(&plan, sizeof plan), 0, 5000)
+            .status,
         TROUPE_OK);
     assert_int_equal(call("diary", "pencil").ack, TROUPE_ACK_MEMORY);
     struct record record = only_record(0);
@@ -215,8 +216,8 @@ static void a_clean_stop_leaves_it_empty(void **state)
     (void)state;
     start_calm(1);
     give_all(0, 5, "add", 1);
-    troop_stop(&t, 0);
-    assert_true(troop_until(&t, is_down, 0, 10000));
+    testcluster_stop(&t, 0);
+    assert_true(testcluster_until(&t, is_down, 0, 10000));
     assert_int_equal(reader_of(0).state, TRAIL_EMPTY);
 }
 
@@ -226,9 +227,9 @@ static void a_stop_that_cannot_save_leaves_the_records(void **state)
     start_calm(1);
     give_all(0, 5, "add", 1);
     t.store_down = true;
-    troop_stop(&t, 0);
-    troop_run(&t, 60000);
-    troop_crash(&t, 0);
+    testcluster_stop(&t, 0);
+    testcluster_run(&t, 60000);
+    testcluster_crash(&t, 0);
     assert_int_equal(records(0), 5);
 }
 
@@ -240,9 +241,9 @@ static void replies_wait_for_the_store_while_it_is_full(void **state)
     (void)state;
     trail_bytes = 16384;
     start_calm(1);
-    t.save_ns = 300 * TROOP_MS;
+    t.save_ns = 300 * TESTCLUSTER_MS;
     for (uint32_t bag = 0; bag < 100; bag++) {
-        struct troop_answer a = give(0, bag, "add", 1);
+        struct testcluster_answer a = give(0, bag, "add", 1);
         assert_int_equal(a.status, TROUPE_OK);
         durable_n += a.ack == TROUPE_ACK_DURABLE;
     }
@@ -268,7 +269,7 @@ static void a_state_that_outgrows_the_room_at_once_is_not_acknowledged(void **st
     (void)state;
     trail_bytes = 65536;
     start_calm(1);
-    t.save_ns = 50 * TROOP_MS;
+    t.save_ns = 50 * TESTCLUSTER_MS;
     assert_int_equal(call("moody", "add").status, TROUPE_OK);
     mood.more_bytes = 100000;
     assert_int_equal(call("moody", "add").status, TROUPE_UNKNOWN);
@@ -278,7 +279,7 @@ static void a_state_that_outgrows_the_room_at_once_is_not_acknowledged(void **st
     assert_true(!reader_of(0).missing && records(0) == 0);
 }
 
-static bool has_saved(struct troop *troop, uint32_t n)
+static bool has_saved(struct testcluster *tc, uint32_t n)
 {
     return stats_of(n).rows_saved > 0;
 }
@@ -288,15 +289,15 @@ static void a_change_is_missing_until_its_own_save_is_over(void **state)
     (void)state;
     trail_bytes = 65536;
     start_calm(1);
-    t.save_ns = 200 * TROOP_MS;
+    t.save_ns = 200 * TESTCLUSTER_MS;
     assert_int_equal(call("moody", "add").status, TROUPE_OK);
-    troop_send(&t, 0, "moody", "0", "put", 0, 5000);
-    troop_run(&t, 10);
+    testcluster_send(&t, 0, "moody", "0", "put", 0, 5000);
+    testcluster_run(&t, 10);
     mood.more_bytes = 100000;
-    troop_send(&t, 0, "moody", "0", "add", 0, 5000);
-    assert_true(troop_until(&t, has_saved, 0, 1000));
+    testcluster_send(&t, 0, "moody", "0", "add", 0, 5000);
+    assert_true(testcluster_until(&t, has_saved, 0, 1000));
     assert_true(reader_of(0).missing);
-    assert_true(troop_until(&t, is_saved, 0, 1000));
+    assert_true(testcluster_until(&t, is_saved, 0, 1000));
     assert_false(reader_of(0).missing);
 }
 
@@ -307,8 +308,8 @@ static void a_trail_that_is_half_full_is_saved_early(void **state)
     mood.more_bytes = 100000;
     for (char id[] = "0"; id[0] < '6'; id[0]++) {
         assert_int_equal(stats_of(0).rows_saved, 0);
-        troop_send(&t, 0, "moody", id, "add", 0, 5000);
-        troop_run(&t, 100);
+        testcluster_send(&t, 0, "moody", id, "add", 0, 5000);
+        testcluster_run(&t, 100);
     }
     assert_true(records(0) == 0 && stats_of(0).trail.full == 0);
 }
@@ -325,15 +326,15 @@ static void a_kind_that_turns_slow_gets_a_second_for_its_records(void **state)
         calls[i] = (struct rpc_call){.kind = troupe_bytes_of("moody"),
                                      .id = troupe_bytes_of(ids[i]),
                                      .method = troupe_bytes_of("add")};
-        troop_call(&t, 0, "moody", ids[i], "list", troupe_bytes(NULL, 0), 0, 5000);
+        testcluster_call(&t, 0, "moody", ids[i], "list", troupe_bytes(NULL, 0), 0, 5000);
     }
-    mood.save_ns = 40 * TROOP_MS;
-    struct troop_peer *p = troop_begin(&t, 0, calls, CALLS, 10000);
-    troop_run(&t, 5000);
-    assert_non_null(troop_answered(p));
-    assert_int_equal(troop_answered(p)->results[CALLS - 1].status, TROUPE_UNKNOWN);
+    mood.save_ns = 40 * TESTCLUSTER_MS;
+    struct testcluster_peer *p = testcluster_begin(&t, 0, calls, CALLS, 10000);
+    testcluster_run(&t, 5000);
+    assert_non_null(testcluster_answered(p));
+    assert_int_equal(testcluster_answered(p)->results[CALLS - 1].status, TROUPE_UNKNOWN);
     assert_in_range(stats_of(0).trail.full, 10, 15);
-    troop_end(p);
+    testcluster_end(p);
 }
 
 static void a_save_that_fails_crashes_its_entity_alone(void **state)
@@ -356,25 +357,25 @@ static void a_slow_save_does_not_hold_up_the_turn(void **state)
     size_t from_memory_n = 0;
     (void)state;
     start_calm(1);
-    mood.save_ns = 20 * TROOP_MS;
+    mood.save_ns = 20 * TESTCLUSTER_MS;
     for (uint32_t i = 0; i < CALLS; i++) {
         snprintf(ids[i], sizeof ids[i], "%u", i);
         calls[i] = (struct rpc_call){.kind = troupe_bytes_of("moody"),
                                      .id = troupe_bytes_of(ids[i]),
                                      .method = troupe_bytes_of("add")};
-        troop_call(&t, 0, "moody", ids[i], "list", troupe_bytes(NULL, 0), 0, 5000);
+        testcluster_call(&t, 0, "moody", ids[i], "list", troupe_bytes(NULL, 0), 0, 5000);
     }
     for (int i = 0; i < 20; i++)
         assert_int_equal(call("moody", "add").ack, TROUPE_ACK_MEMORY);
-    struct troop_peer *p = troop_begin(&t, 0, calls, CALLS, 10000);
-    troop_run(&t, 5000);
-    const struct rpc_reply *reply = troop_answered(p);
+    struct testcluster_peer *p = testcluster_begin(&t, 0, calls, CALLS, 10000);
+    testcluster_run(&t, 5000);
+    const struct rpc_reply *reply = testcluster_answered(p);
     assert_non_null(reply);
     for (size_t i = 0; i < CALLS; i++) {
         assert_int_equal(reply->results[i].status, TROUPE_OK);
         from_memory_n += reply->results[i].ack == TROUPE_ACK_MEMORY;
     }
-    troop_end(p);
+    testcluster_end(p);
     assert_in_range(from_memory_n, 1, CALLS / 2);
     assert_int_equal(stats_of(0).trail.full, CALLS - from_memory_n);
 }
@@ -389,7 +390,7 @@ static void records_follow_a_run_that_registers_anew(void **state)
     uint64_t generation = reader_of(0).generation;
     t.nodes[0].saves_cut = true;
     assert_true(store_memory_evict(t.store, t.nodes[0].name));
-    troop_run(&t, 5000);
+    testcluster_run(&t, 5000);
     assert_true(has_all(&t, 0) && reader_of(0).generation > generation && records(0) == 20);
     t.nodes[0].saves_cut = false;
     kill_and_restart(0);
@@ -405,10 +406,10 @@ static void records_that_cannot_follow_a_new_epoch_are_missing(void **state)
         assert_int_equal(give(0, bag, "add", 1).ack, TROUPE_ACK_MEMORY);
     t.nodes[0].saves_cut = true;
     assert_true(store_memory_evict(t.store, t.nodes[0].name));
-    troop_run(&t, 5000);
+    testcluster_run(&t, 5000);
     assert_true(has_all(&t, 0) && reader_of(0).missing);
     t.nodes[0].saves_cut = false;
-    assert_true(troop_until(&t, is_saved, 0, 31000));
+    assert_true(testcluster_until(&t, is_saved, 0, 31000));
     assert_false(reader_of(0).missing);
 }
 
@@ -420,19 +421,19 @@ static void records_that_have_not_followed_a_new_epoch_are_written(void **state)
     give_all(0, 15, "add", 1);
     t.nodes[0].saves_cut = true;
     assert_true(store_memory_evict(t.store, t.nodes[0].name));
-    troop_run(&t, 5000);
-    troop_crash(&t, 0);
+    testcluster_run(&t, 5000);
+    testcluster_crash(&t, 0);
     bury(0, 0);
     restart(0);
     assert_tokens(0, 15, 1);
 }
 
-static bool fault_is_over(struct troop *troop, uint32_t n)
+static bool fault_is_over(struct testcluster *tc, uint32_t n)
 {
-    return troop->fault.n == 0;
+    return tc->fault.n == 0;
 }
 
-static void befall(enum store_op op, struct troop_fate fate)
+static void befall(enum store_op op, struct testcluster_fate fate)
 {
     t.fault.op = op;
     t.fault.n = 1;
@@ -443,10 +444,11 @@ static void befall(enum store_op op, struct troop_fate fate)
 static void kill_while_it_claims_again(uint64_t claim_ms)
 {
     t.nodes[0].saves_cut = true;
-    befall(STORE_CLAIM, (struct troop_fate){.to_ns = claim_ms * TROOP_MS, .back_ns = TROOP_NEVER});
+    befall(STORE_CLAIM, (struct testcluster_fate){.to_ns = claim_ms * TESTCLUSTER_MS,
+                                                  .back_ns = TESTCLUSTER_NEVER});
     assert_true(store_memory_evict(t.store, t.nodes[0].name));
-    assert_true(troop_until(&t, fault_is_over, 0, 10000));
-    troop_crash(&t, 0);
+    assert_true(testcluster_until(&t, fault_is_over, 0, 10000));
+    testcluster_crash(&t, 0);
 }
 
 /* The claim takes effect before the burial, between any two of its requests, and after it. */
@@ -470,7 +472,7 @@ static void the_epoch_that_it_claims_may_be_the_first_after_a_failover(void **st
     start_calm(1);
     assert_true(store_memory_keep(t.store));
     store_memory_fail_over(t.store);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     give_all(0, 20, "add", 1);
     kill_while_it_claims_again(0);
     bury(0, 1);
@@ -483,7 +485,7 @@ static void a_record_of_the_epoch_before_takes_no_commit_back(void **state)
     (void)state;
     start_calm(1);
     give_all(0, 1, "add", 1);
-    befall(STORE_SAVE, (struct troop_fate){.back_ns = TROOP_NEVER});
+    befall(STORE_SAVE, (struct testcluster_fate){.back_ns = TESTCLUSTER_NEVER});
     assert_int_not_equal(give(0, 0, "put", 2).status, TROUPE_OK);
     kill_while_it_claims_again(0);
     bury(0, 10);
@@ -498,11 +500,11 @@ static void records_do_not_follow_the_claim_of_another_run(void **state)
     give_all(0, 20, "add", 1);
     static uint64_t old[TRAIL_BYTES / 8];
     memcpy(old, memories[0], sizeof old);
-    troop_crash(&t, 0);
+    testcluster_crash(&t, 0);
     restart(0); /* without a burial */
     give_all(0, 20, "put", 2);
     give_all(0, 20, "put", 3);
-    troop_crash(&t, 0);
+    testcluster_crash(&t, 0);
     memcpy(memories[0], old, sizeof old);
     bury(0, 0);
     restart(0);
@@ -517,7 +519,7 @@ static void what_is_written_again_after_a_failover_has_records(void **state)
     give_all(0, 20, "put", 1);
     t.nodes[0].saves_cut = true;
     store_memory_fail_over(t.store);
-    troop_run(&t, 2000);
+    testcluster_run(&t, 2000);
     t.nodes[0].saves_cut = false;
     kill_and_restart(0);
     assert_tokens(0, 20, 1);
@@ -530,10 +532,10 @@ static void a_lost_partition_takes_its_records_along(void **state)
     give_all(0, 40, "add", 1);
     assert_true(records(0) > 0);
     t.nodes[0].paused = true;
-    assert_true(troop_until(&t, has_all, 1, 60000));
+    assert_true(testcluster_until(&t, has_all, 1, 60000));
     t.nodes[0].paused = false;
-    troop_wake(&t, 0);
-    troop_run(&t, 3000);
+    testcluster_wake(&t, 0);
+    testcluster_run(&t, 3000);
     assert_int_equal(records(0), 0);
 }
 
@@ -546,12 +548,12 @@ static void giver_or_receiver_may_be_killed_at_any_step_of_a_move(void **state)
         open_trails(state);
         start_calm(1);
         give_all(0, 40, "add", 1);
-        troop_start(&t, 1);
-        assert_true(troop_until(&t, has_saved, 0, 10000));
-        troop_run(&t, step / 2);
+        testcluster_start(&t, 1);
+        assert_true(testcluster_until(&t, has_saved, 0, 10000));
+        testcluster_run(&t, step / 2);
         has_moved |= has_resident(&t, 1) && has_some(&t, 1);
         kill_and_restart(step % 2);
-        assert_true(troop_until(&t, is_balanced, 2, 60000));
+        assert_true(testcluster_until(&t, is_balanced, 2, 60000));
         assert_tokens(0, 40, 1);
     }
     assert_true(has_moved);
@@ -563,7 +565,7 @@ static void lock_changed_rows(void)
 {
     give_all(0, 20, "put", 1);
     give_all(0, 20, "add", 2);
-    troop_lock(&t, "");
+    testcluster_lock(&t, "");
 }
 
 static void a_partition_stays_while_a_changed_row_is_locked(void **state)
@@ -573,12 +575,12 @@ static void a_partition_stays_while_a_changed_row_is_locked(void **state)
     lock_changed_rows();
     start_node(1);
     for (uint32_t i = 0; i < 300; i++) {
-        troop_run(&t, 100);
-        assert_true(list(0, i % 20).took_ns < 1000 * TROOP_MS);
+        testcluster_run(&t, 100);
+        assert_true(list(0, i % 20).took_ns < 1000 * TESTCLUSTER_MS);
     }
     assert_true(has_half(&t, 1) && records(0) == 20);
-    troop_lock(&t, NULL);
-    troop_run(&t, 10000);
+    testcluster_lock(&t, NULL);
+    testcluster_run(&t, 10000);
     assert_true(is_balanced(&t, 2) && stats_of(1).entities_resident > 0);
     assert_tokens(0, 20, 2);
 }
@@ -590,15 +592,15 @@ static void kill_the_receiver_of_locked_rows(void)
     for (uint32_t ms = 0; stats_of(1).entities_resident == 0; ms++) {
         assert_true(ms < 20000);
         if (ms == 3000)
-            troop_lock(&t, NULL);
-        troop_run(&t, 1);
+            testcluster_lock(&t, NULL);
+        testcluster_run(&t, 1);
     }
-    befall(STORE_TRANSFER, (struct troop_fate){.back_ns = 100 * TROOP_MS});
-    assert_true(troop_until(&t, fault_is_over, 0, 1000));
-    troop_run(&t, 10);
-    troop_lock(&t, NULL);
+    befall(STORE_TRANSFER, (struct testcluster_fate){.back_ns = 100 * TESTCLUSTER_MS});
+    assert_true(testcluster_until(&t, fault_is_over, 0, 1000));
+    testcluster_run(&t, 10);
+    testcluster_lock(&t, NULL);
     kill_and_restart(1);
-    troop_run(&t, 10000);
+    testcluster_run(&t, 10000);
     assert_tokens(1, 20, 2);
 }
 
@@ -607,7 +609,7 @@ static void a_node_that_joins_may_be_killed_while_rows_are_locked(void **state)
     (void)state;
     start_calm(1);
     lock_changed_rows();
-    troop_start(&t, 1);
+    testcluster_start(&t, 1);
     kill_the_receiver_of_locked_rows();
 }
 
@@ -617,8 +619,8 @@ static void stop_with_locked_rows(void)
     start_calm(1);
     lock_changed_rows();
     start_node(1);
-    troop_run(&t, 1000);
-    troop_stop(&t, 0);
+    testcluster_run(&t, 1000);
+    testcluster_stop(&t, 0);
 }
 
 static void a_node_that_stops_waits_for_a_lock(void **state)
@@ -632,17 +634,17 @@ static void a_node_that_stops_moves_rows_that_stay_locked_unsaved(void **state)
 {
     (void)state;
     stop_with_locked_rows();
-    assert_true(troop_until(&t, is_down, 0, 15000));
+    assert_true(testcluster_until(&t, is_down, 0, 15000));
     assert_int_equal(records(1), 20);
-    troop_lock(&t, NULL);
+    testcluster_lock(&t, NULL);
     kill_and_restart(1);
     assert_tokens(1, 20, 2);
 }
 
 static void assert_all_has_moved_unsaved(uint32_t within_ms)
 {
-    assert_true(troop_until(&t, is_down, 0, within_ms));
-    troop_lock(&t, NULL);
+    assert_true(testcluster_until(&t, is_down, 0, within_ms));
+    testcluster_lock(&t, NULL);
     assert_tokens(1, 20, 2);
 }
 
@@ -653,8 +655,8 @@ static void a_lock_that_is_met_late_in_a_stop_does_not_outlast_it(void **state)
     start_calm(2);
     lock_changed_rows();
     t.nodes[0].saves_cut = true;
-    troop_stop(&t, 0);
-    troop_run(&t, 21000);
+    testcluster_stop(&t, 0);
+    testcluster_run(&t, 21000);
     t.nodes[0].saves_cut = false;
     assert_all_has_moved_unsaved(9000);
 }
@@ -667,7 +669,7 @@ static void a_short_stop_has_time_for_locked_rows(void **state)
         drain_ms = ms;
         start_calm(2);
         lock_changed_rows();
-        troop_stop(&t, 0);
+        testcluster_stop(&t, 0);
         assert_all_has_moved_unsaved(ms + 1000);
     }
 }

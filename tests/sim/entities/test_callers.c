@@ -157,7 +157,7 @@ static void call_all(uint32_t n, const struct troupe_caller *as, struct word wor
     }
     assert_string_equal(behalf_read(calls[0].behalf).name, "ann");
     t.caller = as;
-    troop_begin(&t, n, calls, relays, 5000);
+    testcluster_begin(&t, n, calls, relays, 5000);
     t.caller = NULL;
 }
 
@@ -168,7 +168,7 @@ static void the_owner_sees_who_has_called_another_node(void **state)
     memset(seen, 0, sizeof seen);
     for (uint8_t user = 0; user < USERS; user++)
         call_all(0, &users[user], (struct word){.user = user}, RELAYS);
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     assert_int_equal(seen[DIRECT], (USERS - 1) * RELAYS);
     assert_true(stats_of(0).forwarded > 0);
 }
@@ -180,7 +180,7 @@ static void who_has_proved_nothing_is_nobody(void **state)
     call_all(0, &(struct troupe_caller){.name = "@anybody"}, (struct word){.depth = 2}, RELAYS);
     call_all(0, &(struct troupe_caller){.name = "@secret", .proof = TROUPE_PROOF_UNKNOWN},
              (struct word){.depth = 2}, RELAYS);
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     assert_true(stats_of(1).entities_resident > 0);
 }
 
@@ -188,11 +188,11 @@ static void do_harm(void)
 {
     uint32_t n = (uint32_t)dice_below(&dice, NODES);
     if (is_down(&t, n))
-        troop_start(&t, n);
+        testcluster_start(&t, n);
     else if (dice_below(&dice, 2) == 0)
-        troop_stop(&t, n);
+        testcluster_stop(&t, n);
     else
-        troop_crash(&t, n);
+        testcluster_crash(&t, n);
 }
 
 static void tell_story(void)
@@ -204,19 +204,19 @@ static void tell_story(void)
         uint32_t n = (uint32_t)dice_below(&dice, NODES);
         for (uint8_t user = 0; user < USERS && serves(&t, n); user++)
             call_all(n, &users[user], (struct word){.user = user, .depth = DEPTH}, 1);
-        troop_run(&t, dice_below(&dice, 20));
+        testcluster_run(&t, dice_below(&dice, 20));
         if (round % 8 == 7)
             do_harm();
-        troop_run(&t, dice_below(&dice, 500));
+        testcluster_run(&t, dice_below(&dice, 500));
     }
     for (uint32_t n = 0; n < NODES; n++) { /* later callers come from the store alone */
         if (!is_down(&t, n))
-            troop_crash(&t, n);
+            testcluster_crash(&t, n);
     }
     uint32_t reminded = seen[REMINDER];
-    troop_start(&t, 0);
-    assert_true(troop_until(&t, has_all, 0, 120000));
-    troop_run(&t, 10000);
+    testcluster_start(&t, 0);
+    assert_true(testcluster_until(&t, has_all, 0, 120000));
+    testcluster_run(&t, 10000);
     assert_true(seen[REMINDER] > reminded);
 }
 

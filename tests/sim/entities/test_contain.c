@@ -283,8 +283,8 @@ static void a_kind_may_end_the_node(void **state)
     assert_int_equal(t.nodes[NODE].phase, RUNTIME_STOPPED);
     assert_int_not_equal(single.failure_code, 0);
     assert_non_null(strstr(single.failure, "3 of its entities have crashed"));
-    troop_crash(&t, NODE); /* there is nothing left of it */
-    troop_start(&t, NODE);
+    testcluster_crash(&t, NODE); /* there is nothing left of it */
+    testcluster_start(&t, NODE);
     assert_true(single_serve(&t, 5000));
     assert_int_equal(tokens("good"), 1);
 }

@@ -62,7 +62,7 @@ struct attempt {
 };
 
 struct story {
-    struct troop t;
+    struct testcluster t;
     struct single single;
     uint64_t outage_until_ns;
     struct op ops[OPS_MAX];
@@ -73,7 +73,7 @@ struct story {
 
 static uint64_t now_ms(const struct story *s)
 {
-    return s->t.now.mono_ns / TROOP_MS;
+    return s->t.now.mono_ns / TESTCLUSTER_MS;
 }
 
 /* ---- requests ---- */
@@ -106,7 +106,7 @@ static void attempt_send(struct story *s, struct attempt *a)
 {
     assert_int_equal(runtime_request_init(&a->request, &a->arena, &a->rpc), 0);
     single_step(&s->t, &a->request);
-    troop_collect(&s->t, NODE);
+    testcluster_collect(&s->t, NODE);
 }
 
 static void attempt_free(struct attempt *a)
@@ -220,14 +220,14 @@ static void *ask(struct story *s, const struct troupe_kind *kind, uint32_t id, c
         a->data = &answer;
         attempt_send(s, a);
         while (!answer.came)
-            troop_run(&s->t, 10);
+            testcluster_run(&s->t, 10);
         void *message = NULL;
         if (answer.status == TROUPE_OK)
             message = protobuf_c_message_unpack(response, NULL, answer.len, answer.payload);
         free(answer.payload);
         if (message != NULL)
             return message;
-        troop_run(&s->t, 100);
+        testcluster_run(&s->t, 100);
     }
     fail_msg("%s/%u never answers %s", kind->name, id, method);
     return NULL;
@@ -273,7 +273,7 @@ static void somebody_cancels(struct story *s)
 
 static void crash(struct story *s)
 {
-    troop_crash(&s->t, NODE);
+    testcluster_crash(&s->t, NODE);
     s->crashes++;
     for (struct list *l = s->attempts.next; l != &s->attempts; l = l->next) {
         struct attempt *a = LIST_ENTRY(l, struct attempt, link);
@@ -285,7 +285,7 @@ static void crash(struct story *s)
         a->then = NULL;
     }
     s->out = 0;
-    troop_start(&s->t, NODE);
+    testcluster_start(&s->t, NODE);
 }
 
 static void something_happens(struct story *s)
@@ -294,7 +294,7 @@ static void something_happens(struct story *s)
     switch (dice_below(dice, 6)) {
     case 0:
         s->t.store_down = true;
-        s->outage_until_ns = s->t.now.mono_ns + dice_below(dice, 6000) * TROOP_MS;
+        s->outage_until_ns = s->t.now.mono_ns + dice_below(dice, 6000) * TESTCLUSTER_MS;
         break;
     case 1:
         s->single.lost_percent = (unsigned)dice_below(dice, 30);
@@ -320,7 +320,7 @@ static void tell(struct story *s)
     uint64_t until = now_ms(s) + STORY_MS, next_event = now_ms(s) + 2000;
     while (now_ms(s) < until) {
         s->t.store_down &= s->t.now.mono_ns < s->outage_until_ns;
-        troop_run(&s->t, 1 + dice_below(dice, 100));
+        testcluster_run(&s->t, 1 + dice_below(dice, 100));
         if (now_ms(s) >= next_event) {
             something_happens(s);
             next_event = now_ms(s) + 500 + dice_below(dice, 4000);
@@ -339,7 +339,7 @@ static void calm_down(struct story *s)
     s->single.lost_percent = 0;
     s->t.store_down = false;
     for (int i = 0; i < 10000; i++) {
-        troop_run(&s->t, 50);
+        testcluster_run(&s->t, 50);
         retry_due(s);
     }
     for (uint32_t i = 0; i < s->ops_n; i++)
@@ -432,7 +432,7 @@ static uint64_t run_story(uint64_t seed, struct story *s)
     list_init(&s->attempts);
     s->single = (struct single){.reply = on_reply, .data = s};
     single_open(&s->t, &s->single, seed, kinds, 2);
-    troop_start(&s->t, NODE);
+    testcluster_start(&s->t, NODE);
     for (uint32_t v = 0; v < VENUES; v++) {
         Gigbook__CreateVenueRequest r = GIGBOOK__CREATE_VENUE_REQUEST__INIT;
         char name[] = "Ordino", country[] = "AD";
@@ -448,10 +448,10 @@ static uint64_t run_story(uint64_t seed, struct story *s)
     look_at_users(s, seen, look_at_venues(s, seen));
     /* The same from the store. */
     assert_true(single_stop(&s->t, 60000));
-    troop_start(&s->t, NODE);
+    testcluster_start(&s->t, NODE);
     look_at_users(s, seen, look_at_venues(s, seen));
     uint64_t hash = s->single.hash;
-    troop_close(&s->t);
+    testcluster_close(&s->t);
     while (!list_is_empty(&s->attempts))
         attempt_free(LIST_ENTRY(s->attempts.next, struct attempt, link));
     return hash;

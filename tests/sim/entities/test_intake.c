@@ -29,7 +29,7 @@ struct batch {
     unsigned place; /* among those that were answered; 0: none yet */
 };
 
-static struct troop t;
+static struct testcluster t;
 static struct single single;
 static struct batch batches[RACE_N];
 static unsigned answered_n, asked_n;
@@ -66,14 +66,14 @@ static int set_up(void **state)
     is_late = false;
     single = (struct single){.reply = on_reply, .tune = tune};
     single_open(&t, &single, 1, kinds, 1);
-    troop_start(&t, NODE);
+    testcluster_start(&t, NODE);
     return single_serve(&t, 5000) ? 0 : -1;
 }
 
 static int tear_down(void **state)
 {
     (void)state;
-    troop_close(&t);
+    testcluster_close(&t);
     for (size_t i = 0; i < RACE_N; i++)
         arena_close(&batches[i].arena);
     return 0;
@@ -101,13 +101,13 @@ static void send(struct batch *b)
 {
     assert_int_equal(runtime_request_init(&b->request, &b->arena, &b->rpc), 0);
     single_step(&t, &b->request);
-    troop_collect(&t, NODE);
+    testcluster_collect(&t, NODE);
 }
 
 static void warm_up(const char *id)
 {
     send(prepare(RACE_N - 1, "bag", id, "add", 1));
-    troop_run(&t, 50);
+    testcluster_run(&t, 50);
     assert_int_equal(batches[RACE_N - 1].place, 1);
 }
 
@@ -141,10 +141,10 @@ static void a_long_batch_goes_on_in_the_next_step(void **state)
         assert_true(steps < CALLS / GROUP + 2);
         assert_true(t.nodes[NODE].wake_ns <= t.now.mono_ns); /* it wants to go on at once */
         assert_int_equal(next->place, 0);
-        troop_wake(&t, NODE);
+        testcluster_wake(&t, NODE);
     }
     while (next->place == 0)
-        troop_wake(&t, NODE);
+        testcluster_wake(&t, NODE);
     assert_int_equal(next->place, b->place + 1);
     for (size_t i = 0; i < CALLS; i++)
         assert_int_equal(results(b)[i].status, TROUPE_OK);
@@ -166,7 +166,7 @@ static void a_question_takes_no_call_with_it(void **state)
     send(mixed);
     while (b->place == 0) {
         assert_int_equal(mixed->place, 0);
-        troop_wake(&t, NODE);
+        testcluster_wake(&t, NODE);
     }
 }
 
@@ -181,7 +181,7 @@ static void calls_that_look_for_their_entity_anew_stay_first(void **state)
     struct batch *b = prepare(0, "bag", "2", "add", CALLS);
     send(b);
     partition_drop_stateless(&rt->entities, name_partition(hash, rt->self.partition_bits));
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     struct batch *list = prepare(1, "bag", "2", "list", 1);
     send(list);
     expect_order(b, &results(list)[0]);
@@ -206,9 +206,9 @@ static void what_was_left_over_ends_at_its_deadline(void **state)
     struct batch *b = prepare(0, "bag", "1", "add", CALLS);
     send(b);
     assert_int_equal(b->place, 0);
-    t.now.mono_ns += 2001 * TROOP_MS;
+    t.now.mono_ns += 2001 * TESTCLUSTER_MS;
     t.now.wall_ms += 2001;
-    troop_wake(&t, NODE);
+    testcluster_wake(&t, NODE);
     size_t done = 0;
     for (size_t i = 0; i < CALLS; i++) {
         bool in_time = results(b)[i].status == TROUPE_OK;
@@ -242,7 +242,7 @@ static struct batch *wait_for_the_lease(void)
 {
     warm_up("1");
     t.store_down = true; /* a node that is alone: grace */
-    troop_run(&t, 601000);
+    testcluster_run(&t, 601000);
     assert_int_equal(t.nodes[NODE].phase, RUNTIME_SUSPENDED);
     struct batch *b = prepare(0, "bag", "1", "add", WAITS);
     b->rpc.timeout_ms = 300000;
@@ -259,14 +259,14 @@ static void those_that_waited_go_on_a_few_at_a_time(void **state)
     t.store_down = false;
     is_late = true;
     serves = false;
-    uint64_t until_ns = t.now.mono_ns + 10000 * TROOP_MS;
+    uint64_t until_ns = t.now.mono_ns + 10000 * TESTCLUSTER_MS;
     while (!serves) /* until the first few have been executed */
-        assert_true(troop_once(&t, until_ns));
+        assert_true(testcluster_once(&t, until_ns));
     assert_int_equal(b->place, 0);
     send(list);
     for (size_t steps = 0; list->place == 0; steps++) {
         assert_true(steps < WAITS / GROUP + 4);
-        troop_wake(&t, NODE);
+        testcluster_wake(&t, NODE);
     }
     assert_int_equal(list->place, b->place + 1);
     expect_order(b, &results(list)[0]);
@@ -281,14 +281,14 @@ static void those_that_wait_on_are_looked_at_once(void **state)
     t.nodes[NODE].rt->calls.unpark_ns = t.now.mono_ns; /* as when owners change */
     size_t steps = 0;
     do {
-        troop_wake(&t, NODE);
+        testcluster_wake(&t, NODE);
         assert_true(++steps < WAITS / GROUP + 4);
     } while (t.nodes[NODE].wake_ns <= t.now.mono_ns);
     assert_true(steps > WAITS / GROUP - 4);
     assert_int_equal(b->place, 0);
     is_late = false;
     t.store_down = false;
-    troop_run(&t, 10000);
+    testcluster_run(&t, 10000);
     struct batch *list = prepare(1, "bag", "1", "list", 1);
     send(list);
     expect_order(b, &results(list)[0]);
@@ -334,7 +334,7 @@ static void no_call_overtakes_one_that_found_no_room(void **state)
     assert_int_equal(b->place, 0);
     config->memory_bytes_max = 0;
     is_late = false;
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     for (size_t i = 0; i < CALLS; i++) {
         const struct rpc_result *r = &results(b)[i];
         assert_true(i == CALLS - 2 ? r->status == TROUPE_OK : rpc_result_is_refusal(r));
@@ -349,8 +349,8 @@ static void nor_one_for_which_the_driver_had_no_room(void **state)
     assert_int_equal(runtime_request_init(&b->request, &b->arena, &b->rpc), 0);
     runtime_request_refuse(&b->request, 1, TROUPE_RESOURCE_EXHAUSTED, "no room");
     single_step(&t, &b->request);
-    troop_collect(&t, NODE);
-    troop_run(&t, 50);
+    testcluster_collect(&t, NODE);
+    testcluster_run(&t, 50);
     assert_int_equal(results(b)[0].status, TROUPE_OK);
     assert_true(troupe_bytes_equal(results(b)[2].message, troupe_bytes_of("no room")));
 }
@@ -366,8 +366,8 @@ static void other_entities_are_not_refused_with_them(void **state)
     for (size_t i = 0; i < CALLS / 2; i++)
         runtime_request_refuse(&b->request, i, TROUPE_RESOURCE_EXHAUSTED, "no room");
     single_step(&t, &b->request);
-    troop_collect(&t, NODE);
-    troop_run(&t, 100);
+    testcluster_collect(&t, NODE);
+    testcluster_run(&t, 100);
     assert_int_not_equal(b->place, 0);
     for (size_t i = CALLS / 2; i < CALLS; i++)
         assert_int_equal(results(b)[i].status, TROUPE_OK);
@@ -399,8 +399,8 @@ static void nor_is_a_remembered_reply_cut(void **state)
         while (i == 1 && arena_alloc(&b->arena, 16) != NULL)
             continue;
         single_step(&t, &b->request);
-        troop_collect(&t, NODE);
-        troop_run(&t, 50);
+        testcluster_collect(&t, NODE);
+        testcluster_run(&t, 50);
         assert_int_equal(results(b)[0].status, i == 0 ? TROUPE_OK : TROUPE_RESOURCE_EXHAUSTED);
     }
 }
@@ -412,7 +412,7 @@ static void few_questions_to_the_node_in_a_batch(void **state)
     (void)state;
     struct batch *b = prepare(0, "$node", "self", "ring", 40);
     send(b);
-    troop_run(&t, 50);
+    testcluster_run(&t, 50);
     for (size_t i = 0; i < 40; i++)
         assert_int_equal(results(b)[i].status, i < 16 ? TROUPE_OK : TROUPE_RESOURCE_EXHAUSTED);
     assert_non_null(
@@ -423,7 +423,7 @@ static uint64_t calls_told(size_t at)
 {
     struct batch *b = prepare(at, "$node", "self", "status", 1);
     send(b);
-    troop_run(&t, 1);
+    testcluster_run(&t, 1);
     const struct rpc_result *r = &results(b)[0];
     Troupe__Rpc__NodeStatus *s =
         troupe__rpc__node_status__unpack(NULL, r->payload.len, r->payload.data);
@@ -438,7 +438,7 @@ static void an_answer_of_the_node_is_given_again_for_a_moment(void **state)
     (void)state;
     uint64_t first = calls_told(0);
     assert_int_equal(calls_told(1), first);
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     assert_int_equal(calls_told(2), first + 2);
 }
 

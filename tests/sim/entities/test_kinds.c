@@ -15,18 +15,18 @@ static void start(uint32_t n, const struct troupe_kind *const *kinds, size_t kin
 {
     t.nodes[n].kinds = kinds;
     t.nodes[n].kinds_n = kinds_n;
-    troop_start(&t, n);
+    testcluster_start(&t, n);
 }
 
 static void stop(uint32_t n)
 {
-    troop_stop(&t, n);
-    assert_true(troop_until(&t, is_down, n, 60000));
+    testcluster_stop(&t, n);
+    assert_true(testcluster_until(&t, is_down, n, 60000));
 }
 
 static enum troupe_status put(uint32_t n, const char *id, const char *method, uint64_t value)
 {
-    return troop_call(&t, n, "note", id, method, troupe_bytes(&value, 8), 0, 5000).status;
+    return testcluster_call(&t, n, "note", id, method, troupe_bytes(&value, 8), 0, 5000).status;
 }
 
 struct read {
@@ -37,7 +37,8 @@ struct read {
 
 static struct read look(uint32_t n, const char *id)
 {
-    struct troop_answer a = troop_call(&t, n, "note", id, "read", troupe_bytes(NULL, 0), 0, 5000);
+    struct testcluster_answer a =
+        testcluster_call(&t, n, "note", id, "read", troupe_bytes(NULL, 0), 0, 5000);
     struct read r = {.status = a.status};
     if (a.status == TROUPE_OK && a.payload.len == 16) {
         memcpy(&r.number, a.payload.data, 8);
@@ -66,7 +67,8 @@ static enum troupe_status forget(uint32_t n, const char *kind)
     snprintf(name, sizeof name, "%s", kind);
     f.name = name;
     size_t len = troupe__rpc__forget_kind__pack(&f, packed);
-    return troop_call(&t, n, "$node", "self", "forget_kind", troupe_bytes(packed, len), 0, 5000)
+    return testcluster_call(&t, n, "$node", "self", "forget_kind", troupe_bytes(packed, len), 0,
+                            5000)
         .status;
 }
 
@@ -80,7 +82,7 @@ static enum troupe_status put_in_bag(uint32_t n, uint64_t token)
 static const char *held_by(uint32_t n)
 {
     static char held[512];
-    troop_run(&t, 200);
+    testcluster_run(&t, 200);
     Troupe__Rpc__NodeStatus *s = status_of(n);
     snprintf(held, sizeof held, "%s", s->n_kinds_held == 1 ? s->kinds_held[0] : "");
     troupe__rpc__node_status__free_unpacked(s, NULL);
@@ -90,7 +92,7 @@ static const char *held_by(uint32_t n)
 /* What n says of itself: why it takes no partitions. */
 static void get_lacks(uint32_t n, char lacks[256])
 {
-    troop_run(&t, 200); /* an answer is given again for a while */
+    testcluster_run(&t, 200); /* an answer is given again for a while */
     Troupe__Rpc__NodeStatus *s = status_of(n);
     snprintf(lacks, 256, "%s", s->lacks);
     troupe__rpc__node_status__free_unpacked(s, NULL);
@@ -102,23 +104,23 @@ static void newer_state_is_left_alone(void **unused)
 {
     (void)unused;
     start(0, v0, 2);
-    assert_true(troop_until(&t, serves, 0, 10000));
+    assert_true(testcluster_until(&t, serves, 0, 10000));
     assert_int_equal(put(0, "x", "set", 7), TROUPE_OK);
     stop(0);
 
     start(0, v2, 2);
-    assert_true(troop_until(&t, serves, 0, 10000));
+    assert_true(testcluster_until(&t, serves, 0, 10000));
     assert_note(0, "x", 7, 0);
     assert_int_equal(put(0, "x", "annotate", 9), TROUPE_OK);
     stop(0);
 
     start(0, few, 1); /* an operator gives the kind up, and then thinks better of it */
-    assert_true(troop_until(&t, serves, 0, 10000));
+    assert_true(testcluster_until(&t, serves, 0, 10000));
     assert_int_equal(forget(0, "note"), TROUPE_OK);
     stop(0);
     for (int round = 0; round < 2; round++) {
         start(0, round == 0 ? v0 : v1, 2);
-        assert_true(troop_until(&t, has_all, 0, 10000));
+        assert_true(testcluster_until(&t, has_all, 0, 10000));
         struct read r = look(0, "x");
         assert_int_equal(r.status, TROUPE_UNAVAILABLE);
         assert_non_null(strstr(r.why, "version 2"));
@@ -127,7 +129,7 @@ static void newer_state_is_left_alone(void **unused)
         stop(0);
     }
     start(0, v2, 2);
-    assert_true(troop_until(&t, serves, 0, 10000));
+    assert_true(testcluster_until(&t, serves, 0, 10000));
     assert_note(0, "x", 7, 9);
     assert_note(0, "y", 8, 0);
 }
@@ -141,14 +143,15 @@ static void a_rolling_upgrade_loses_nothing(void **unused)
     char id[16], lacks[256];
     start(0, v1, 2);
     start(1, v1, 2);
-    assert_true(troop_until(&t, has_some, 0, 10000) && troop_until(&t, has_some, 1, 10000));
+    assert_true(testcluster_until(&t, has_some, 0, 10000) &&
+                testcluster_until(&t, has_some, 1, 10000));
     for (int i = 0; i < 20; i++) {
         snprintf(id, sizeof id, "n%d", i);
         assert_int_equal(put(0, id, "set", 100 + (uint64_t)i), TROUPE_OK);
     }
     stop(0);
     start(0, v2, 2);
-    assert_true(troop_until(&t, has_some, 0, 10000));
+    assert_true(testcluster_until(&t, has_some, 0, 10000));
     for (int i = 0; i < 20; i++) {
         snprintf(id, sizeof id, "n%d", i);
         enum troupe_status status = put(0, id, "annotate", 5);
@@ -160,16 +163,16 @@ static void a_rolling_upgrade_loses_nothing(void **unused)
     }
     stop(1);
     start(1, v2, 2);
-    assert_true(troop_until(&t, has_some, 1, 10000));
-    troop_run(&t, 2000);
+    assert_true(testcluster_until(&t, has_some, 1, 10000));
+    testcluster_run(&t, 2000);
     for (int i = 0; i < 20; i++) {
         snprintf(id, sizeof id, "n%d", i);
         assert_int_equal(put(0, id, "annotate", 300 + (uint64_t)i), TROUPE_OK);
     }
     stop(1);
     start(1, v1, 2); /* by mistake */
-    assert_true(troop_until(&t, serves, 1, 10000));
-    troop_run(&t, 5000);
+    assert_true(testcluster_until(&t, serves, 1, 10000));
+    testcluster_run(&t, 5000);
     assert_true(has_none(&t, 1));
     assert_true(has_all(&t, 0));
     get_lacks(1, lacks);
@@ -188,17 +191,17 @@ static void a_new_form_waits_for_the_old_nodes(void **unused)
     (void)unused;
     char lacks[256];
     start(0, v1, 2);
-    assert_true(troop_until(&t, serves, 0, 10000));
+    assert_true(testcluster_until(&t, serves, 0, 10000));
     assert_int_equal(put(0, "x", "set", 7), TROUPE_OK);
     start(1, v2_only, 2);
-    assert_true(troop_until(&t, serves, 1, 10000));
-    troop_run(&t, 5000);
+    assert_true(testcluster_until(&t, serves, 1, 10000));
+    testcluster_run(&t, 5000);
     assert_true(has_all(&t, 0) && has_none(&t, 1));
     get_lacks(1, lacks);
     assert_non_null(strstr(lacks, "cannot write"));
     assert_int_equal(put(1, "x", "set", 8), TROUPE_OK);
     stop(0);
-    assert_true(troop_until(&t, has_all, 1, 20000));
+    assert_true(testcluster_until(&t, has_all, 1, 20000));
     assert_note(1, "x", 8, 0);
     assert_int_equal(put(1, "x", "annotate", 9), TROUPE_OK);
 }
@@ -211,7 +214,8 @@ static void a_forgotten_kind_hides_nothing(void **unused)
     char id[16], lacks[256];
     start(0, v1, 2);
     start(1, v1, 2);
-    assert_true(troop_until(&t, has_some, 0, 10000) && troop_until(&t, has_some, 1, 10000));
+    assert_true(testcluster_until(&t, has_some, 0, 10000) &&
+                testcluster_until(&t, has_some, 1, 10000));
     for (int i = 0; i < 50; i++) {
         snprintf(id, sizeof id, "n%d", i);
         assert_int_equal(put(0, id, "set", 100 + (uint64_t)i), TROUPE_OK);
@@ -223,18 +227,20 @@ static void a_forgotten_kind_hides_nothing(void **unused)
         snprintf(id, sizeof id, "n%d", i);
         assert_int_equal(look(1 + (uint32_t)i % 2, id).status, TROUPE_OK);
     }
-    troop_run(&t, 5000);
+    testcluster_run(&t, 5000);
     assert_true(has_none(&t, 1) && has_none(&t, 2) && has_all(&t, 0));
     get_lacks(1, lacks);
     assert_non_null(strstr(lacks, "note"));
     assert_int_equal(forget(1, "note"), TROUPE_FAILED_PRECONDITION); /* n0 has it */
     assert_int_equal(forget(1, "nothing"), TROUPE_NOT_FOUND);
-    struct troop_answer a = troop_call(&t, 1, "typo", "x", "read", troupe_bytes(NULL, 0), 0, 5000);
+    struct testcluster_answer a =
+        testcluster_call(&t, 1, "typo", "x", "read", troupe_bytes(NULL, 0), 0, 5000);
     assert_int_equal(a.status, TROUPE_NOT_FOUND);
 
     assert_int_equal(put_in_bag(1, 5), TROUPE_OK);
     stop(0); /* now nobody has it: it may be, and nobody says that it is not */
-    assert_true(troop_until(&t, has_some, 1, 10000) && troop_until(&t, has_some, 2, 10000));
+    assert_true(testcluster_until(&t, has_some, 1, 10000) &&
+                testcluster_until(&t, has_some, 2, 10000));
     for (int i = 0; i < 50; i++) {
         snprintf(id, sizeof id, "n%d", i);
         struct read r = look(1, id);
@@ -248,16 +254,17 @@ static void a_forgotten_kind_hides_nothing(void **unused)
     assert_non_null(strstr(held_by(1), "note: no node has it"));
 
     start(0, v1, 2); /* the notes are all there again */
-    assert_true(troop_until(&t, has_all, 0, 20000));
+    assert_true(testcluster_until(&t, has_all, 0, 20000));
     for (int i = 0; i < 50; i++) {
         snprintf(id, sizeof id, "n%d", i);
         assert_note(1 + (uint32_t)i % 2, id, 100 + (uint64_t)i, 0);
     }
     stop(0);
-    troop_run(&t, 1500);
+    testcluster_run(&t, 1500);
     assert_int_equal(forget(1, "note"), TROUPE_OK);
-    assert_true(troop_until(&t, has_some, 1, 10000) && troop_until(&t, has_some, 2, 10000));
-    a = troop_call(&t, 1, "note", "n1", "read", troupe_bytes(NULL, 0), 0, 5000);
+    assert_true(testcluster_until(&t, has_some, 1, 10000) &&
+                testcluster_until(&t, has_some, 2, 10000));
+    a = testcluster_call(&t, 1, "note", "n1", "read", troupe_bytes(NULL, 0), 0, 5000);
     assert_int_equal(a.status, TROUPE_NOT_FOUND);
 }
 
@@ -266,18 +273,18 @@ static void nodes_that_lack_different_kinds_go_on(void **unused)
 {
     (void)unused;
     start(0, v1, 2);
-    assert_true(troop_until(&t, has_all, 0, 10000));
-    troop_run(&t, 1500);
+    assert_true(testcluster_until(&t, has_all, 0, 10000));
+    testcluster_run(&t, 1500);
     assert_int_equal(put(0, "x", "set", 7), TROUPE_OK);
     assert_int_equal(put_in_bag(0, 1), TROUPE_OK);
     stop(0);
     start(0, few, 1);
     start(1, others, 1);
-    assert_true(troop_until(&t, has_all, 1, 10000)); /* notes have opened first */
-    troop_run(&t, 3000);
+    assert_true(testcluster_until(&t, has_all, 1, 10000)); /* notes have opened first */
+    testcluster_run(&t, 3000);
     for (uint32_t n = 0; n < 2; n++) {
         assert_note(n, "x", 7, 0);
-        struct troop_answer a = call_bag(n, 1, "list", 0, 5000);
+        struct testcluster_answer a = call_bag(n, 1, "list", 0, 5000);
         assert_int_equal(a.status, TROUPE_UNAVAILABLE);
         assert_non_null(strstr(a.message, "start every node with all kinds"));
     }
@@ -292,7 +299,7 @@ static void a_kind_may_fail_on_a_running_node(void **unused)
     for (uint32_t n = 0; n < 2; n++)
         start(n, v1, 2);
     for (uint32_t n = 0; n < 2; n++) {
-        assert_true(troop_until(&t, has_half, n, 20000));
+        assert_true(testcluster_until(&t, has_half, n, 20000));
         kinds[n] = &t.nodes[n].rt->kinds;
     }
     for (int i = 0; i < 50; i++) {
@@ -304,16 +311,16 @@ static void a_kind_may_fail_on_a_running_node(void **unused)
         snprintf(id, sizeof id, "n%d", i);
         assert_note((uint32_t)i % 2, id, (uint64_t)i, 0);
     }
-    assert_true(troop_until(&t, has_all, 1, 20000));
+    assert_true(testcluster_until(&t, has_all, 1, 20000));
     kinds_serve(kinds[1], &kinds[1]->all[0], false);
-    assert_true(troop_until(&t, has_half, 0, 20000));
+    assert_true(testcluster_until(&t, has_half, 0, 20000));
     for (uint32_t n = 0; n < 2; n++) {
         assert_int_equal(look(n, "n1").status, TROUPE_UNAVAILABLE);
         assert_int_equal(put_in_bag(n, n), TROUPE_OK);
     }
     for (uint32_t n = 0; n < 2; n++)
         kinds_serve(kinds[n], &kinds[n]->all[0], true);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     for (int i = 0; i < 50; i++) {
         snprintf(id, sizeof id, "n%d", i);
         assert_note((uint32_t)i % 2, id, (uint64_t)i, 0);
@@ -326,11 +333,12 @@ static void a_new_kind_opens_when_all_have_it(void **unused)
     (void)unused;
     start(0, few, 1);
     start(1, few, 1);
-    assert_true(troop_until(&t, has_some, 0, 10000) && troop_until(&t, has_some, 1, 10000));
+    assert_true(testcluster_until(&t, has_some, 0, 10000) &&
+                testcluster_until(&t, has_some, 1, 10000));
     stop(0);
     start(0, v1, 2);
-    assert_true(troop_until(&t, has_some, 0, 10000));
-    troop_run(&t, 1500);
+    assert_true(testcluster_until(&t, has_some, 0, 10000));
+    testcluster_run(&t, 1500);
     for (uint32_t n = 0; n < 2; n++) {
         struct read r = look(n, "x");
         assert_int_equal(r.status, TROUPE_UNAVAILABLE);
@@ -349,12 +357,12 @@ static void equal_nodes_start_at_once(void **unused)
     start(0, v1, 2);
     uint64_t begun = t.now.mono_ns;
     assert_int_equal(put(0, "x", "set", 7), TROUPE_OK);
-    assert_true(t.now.mono_ns - begun < 250 * TROOP_MS);
+    assert_true(t.now.mono_ns - begun < 250 * TESTCLUSTER_MS);
     for (uint32_t n = 1; n < 4; n++)
         start(n, v1, 2);
     for (uint32_t n = 1; n < 4; n++)
         assert_int_equal(put(n, "x", "set", 7), TROUPE_OK);
-    assert_true(t.now.mono_ns - begun < 2500 * TROOP_MS);
+    assert_true(t.now.mono_ns - begun < 2500 * TESTCLUSTER_MS);
 }
 
 static void call_names(const char *own, size_t own_len, size_t kind_n, size_t id_n, size_t method_n,
@@ -367,12 +375,12 @@ static void call_names(const char *own, size_t own_len, size_t kind_n, size_t id
         .id = troupe_bytes(name, id_n),
         .method = troupe_bytes(name, method_n),
     };
-    struct troop_peer *p = troop_begin(&t, 0, &call, 1, 50);
-    for (uint32_t ms = 0; ms < 500 && troop_answered(p) == NULL; ms += 10)
-        troop_run(&t, 10);
-    assert_non_null(troop_answered(p));
-    assert_int_not_equal(troop_answered(p)->results[0].status, TROUPE_OK);
-    troop_end(p);
+    struct testcluster_peer *p = testcluster_begin(&t, 0, &call, 1, 50);
+    for (uint32_t ms = 0; ms < 500 && testcluster_answered(p) == NULL; ms += 10)
+        testcluster_run(&t, 10);
+    assert_non_null(testcluster_answered(p));
+    assert_int_not_equal(testcluster_answered(p)->results[0].status, TROUPE_OK);
+    testcluster_end(p);
 }
 
 /* Whoever writes the protocol by hand writes names of any length, of any bytes, and of kinds that
@@ -384,9 +392,9 @@ static void names_of_any_length_are_answered(void **state)
     static const uint8_t bytes[] = {'x', '$', 0, 0xFF};
     enum { LENGTHS = sizeof lengths / sizeof lengths[0] };
     start(0, v1, 2);
-    troop_run(&t, 2000);
+    testcluster_run(&t, 2000);
     start(1, v1, 2);
-    troop_run(&t, 2000);
+    testcluster_run(&t, 2000);
     for (uint32_t as_node = 0; as_node < 2; as_node++) {
         t.as_node = as_node != 0;
         for (size_t b = 0; b < sizeof bytes; b++) {

@@ -28,25 +28,26 @@ static void give_little_to_n1(void)
     for (uint32_t i = 0; i < 1000; i++) {
         char id[16];
         snprintf(id, sizeof id, "%u", i);
-        troop_send(&t, 0, "heavy", id, "list", 0, 1000);
+        testcluster_send(&t, 0, "heavy", id, "list", 0, 1000);
     }
     start_node(1);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
 }
 
-static bool renews_before_n1(struct troop *troop, uint32_t n)
+static bool renews_before_n1(struct testcluster *tc, uint32_t n)
 {
-    return troop->nodes[n].rt->lease.next_ns + 50 * TROOP_MS < troop->nodes[1].rt->lease.next_ns;
+    return tc->nodes[n].rt->lease.next_ns + 50 * TESTCLUSTER_MS < tc->nodes[1].rt->lease.next_ns;
 }
 
 /* n0 registers anew, and hears nothing of what n1 claims meanwhile. */
 static void evict_n0_unseen(void)
 {
-    assert_true(troop_until(&t, renews_before_n1, 0, 5000)); /* n1 only sees that n0 is back */
-    t.owners_ns = 10 * TROOP_MS; /* n0 hears of n1 before it claims anything */
+    assert_true(
+        testcluster_until(&t, renews_before_n1, 0, 5000)); /* n1 only sees that n0 is back */
+    t.owners_ns = 10 * TESTCLUSTER_MS; /* n0 hears of n1 before it claims anything */
     assert_true(store_memory_evict(t.store, "n0"));
-    assert_true(troop_until(&t, serves_not, 0, 2000));
-    assert_true(troop_until(&t, serves, 0, 2000));
+    assert_true(testcluster_until(&t, serves_not, 0, 2000));
+    assert_true(testcluster_until(&t, serves, 0, 2000));
     t.nodes[1].cut = true;
 }
 
@@ -54,7 +55,7 @@ enum { LOOKS = 40 };
 
 struct late {
     char id[16];
-    struct troop_peer *sent;
+    struct testcluster_peer *sent;
     bool theirs; /* the other node has it, and has put something in */
 };
 
@@ -63,7 +64,7 @@ static void look_into(struct late *late, uint32_t n)
     struct rpc_call list = {.kind = troupe_bytes_of("bag"),
                             .id = troupe_bytes_of(late->id),
                             .method = troupe_bytes_of("list")};
-    late->sent = troop_begin(&t, n, &list, 1, 60000);
+    late->sent = testcluster_begin(&t, n, &list, 1, 60000);
 }
 
 /* A node asks for rows, is evicted, and registers anew. Some of its partitions are another's then,
@@ -78,33 +79,33 @@ static void a_load_from_before_an_eviction_starts_nothing(void **state)
     uint32_t moved = owned(1);
     assert_true(moved < 30);
 
-    t.load_ns = 2800 * TROOP_MS;
+    t.load_ns = 2800 * TESTCLUSTER_MS;
     for (uint32_t i = 0; i < LOOKS; i++) {
         snprintf(bags[i].id, sizeof bags[i].id, "%u", i);
         look_into(&bags[i], 0);
     }
-    troop_run(&t, 1);
+    testcluster_run(&t, 1);
     t.load_ns = 0;
     evict_n0_unseen();
-    troop_run(&t, 200); /* it sees that the run is gone, and claims */
+    testcluster_run(&t, 200); /* it sees that the run is gone, and claims */
     assert_true(owned(1) > moved + 30);
     uint32_t theirs = 0;
     for (uint32_t i = 0; i < LOOKS; i++) {
         bags[i].theirs = call_bag(1, i, "put", 7, 20).status == TROUPE_OK;
         theirs += bags[i].theirs;
-        assert_true(!bags[i].theirs || troop_answered(bags[i].sent) == NULL);
+        assert_true(!bags[i].theirs || testcluster_answered(bags[i].sent) == NULL);
     }
     assert_true(theirs > 5);
 
-    troop_run(&t, 1500); /* the rows have come by then … */
+    testcluster_run(&t, 1500); /* the rows have come by then … */
     t.nodes[1].cut = false;
-    troop_run(&t, 10000); /* … and what waited has found its way */
+    testcluster_run(&t, 10000); /* … and what waited has found its way */
     for (uint32_t i = 0; i < LOOKS; i++) {
-        const struct rpc_reply *reply = troop_answered(bags[i].sent);
+        const struct rpc_reply *reply = testcluster_answered(bags[i].sent);
         assert_non_null(reply);
         assert_int_equal(reply->results[0].status, TROUPE_OK);
         assert_int_equal(reply->results[0].payload.len, bags[i].theirs ? 8 : 0);
-        troop_end(bags[i].sent);
+        testcluster_end(bags[i].sent);
     }
 }
 
@@ -112,7 +113,7 @@ static void a_load_from_before_an_eviction_starts_nothing(void **state)
 
 /* Two calls: the first one is executed at once, the other one waits for a row. */
 struct pair {
-    struct troop_peer *sent;
+    struct testcluster_peer *sent;
     char id[16], other[16];
     uint64_t token;
 };
@@ -131,7 +132,7 @@ static void send_pair(struct pair *pair, uint32_t n, uint32_t bag, uint32_t time
          .id = troupe_bytes_of(pair->other),
          .method = troupe_bytes_of("list")},
     };
-    pair->sent = troop_begin(&t, n, calls, 2, timeout_ms);
+    pair->sent = testcluster_begin(&t, n, calls, 2, timeout_ms);
 }
 
 /* A node executes calls, is evicted, and registers anew, before their replies are complete. Some of
@@ -144,7 +145,7 @@ static void a_reply_waits_for_no_lost_partition(void **state)
     start_paced();
     all(0, "put", 1);
     give_little_to_n1();
-    t.load_ns = 20000 * TROOP_MS;
+    t.load_ns = 20000 * TESTCLUSTER_MS;
     uint32_t mine = 0;
     for (uint32_t bag = 0; bag < BAGS; bag++) {
         pairs[bag].sent = NULL;
@@ -155,24 +156,24 @@ static void a_reply_waits_for_no_lost_partition(void **state)
     assert_true(mine > 50);
     uint32_t had = owned(1);
     evict_n0_unseen();
-    t.owners_ns = 60000 * TROOP_MS;
-    troop_run(&t, 200); /* it sees that the run is gone, and claims */
+    t.owners_ns = 60000 * TESTCLUSTER_MS;
+    testcluster_run(&t, 200); /* it sees that the run is gone, and claims */
     assert_true(owned(1) > had);
-    troop_run(&t, 2000); /* the deadline has come */
+    testcluster_run(&t, 2000); /* the deadline has come */
     t.load_ns = t.owners_ns = 0;
     t.nodes[1].cut = false;
-    troop_run(&t, 20000);
+    testcluster_run(&t, 20000);
     for (uint32_t bag = 0; bag < BAGS; bag++) {
         if (pairs[bag].sent == NULL)
             continue;
-        const struct rpc_reply *reply = troop_answered(pairs[bag].sent);
+        const struct rpc_reply *reply = testcluster_answered(pairs[bag].sent);
         assert_non_null(reply);
-        struct troop_answer a = call_bag(0, bag, "list", 0, 5000);
+        struct testcluster_answer a = call_bag(0, bag, "list", 0, 5000);
         assert_int_equal(a.status, TROUPE_OK);
         bool lost = a.payload.len == 8;
         theirs += lost;
         assert_int_equal(reply->results[0].status, lost ? TROUPE_UNKNOWN : TROUPE_OK);
-        troop_end(pairs[bag].sent);
+        testcluster_end(pairs[bag].sent);
     }
     assert_true(theirs > 10);
     assert_true(theirs < mine);
@@ -186,26 +187,26 @@ static void a_node_that_stops_in_doubt_tells_nothing(void **state)
     struct pair pair;
     start_node(0);
     start_node(1);
-    assert_true(troop_until(&t, has_half, 1, 20000));
+    assert_true(testcluster_until(&t, has_half, 1, 20000));
     all(0, "put", 1);
     uint32_t bag = bag_of(0, "n1");
-    t.load_ns = 60000 * TROOP_MS;
+    t.load_ns = 60000 * TESTCLUSTER_MS;
     send_pair(&pair, 1, bag, 60000);
-    assert_null(troop_answered(pair.sent));
-    t.transfer_ns = 60000 * TROOP_MS; /* it drains until … */
-    troop_stop(&t, 1);
-    troop_run(&t, 100);
+    assert_null(testcluster_answered(pair.sent));
+    t.transfer_ns = 60000 * TESTCLUSTER_MS; /* it drains until … */
+    testcluster_stop(&t, 1);
+    testcluster_run(&t, 100);
     assert_true(serves(&t, 1));
     assert_true(store_memory_keep(t.store));
     store_memory_fail_over(t.store); /* … it hears of this */
-    assert_true(troop_until(&t, serves_not, 1, 5000));
-    troop_run(&t, 100);
+    assert_true(testcluster_until(&t, serves_not, 1, 5000));
+    testcluster_run(&t, 100);
     t.load_ns = t.transfer_ns = 0;
-    assert_true(troop_until(&t, is_down, 1, 80000));
-    const struct rpc_reply *reply = troop_answered(pair.sent);
+    assert_true(testcluster_until(&t, is_down, 1, 80000));
+    const struct rpc_reply *reply = testcluster_answered(pair.sent);
     assert_non_null(reply);
     assert_int_equal(reply->results[0].status, TROUPE_UNKNOWN);
-    troop_end(pair.sent);
+    testcluster_end(pair.sent);
 }
 
 /* … nor when that happens while it stops already, and waits for a commit. */
@@ -225,36 +226,36 @@ static void a_failover_during_a_stop_voids_its_answers(void **state)
          .method = troupe_bytes_of("put"),
          .payload = troupe_bytes(&token, sizeof token)},
     };
-    struct troop_peer *sent = troop_begin(&t, 0, calls, 2, 60000);
-    troop_run(&t, 100);
-    troop_stop(&t, 0);
-    troop_run(&t, 100);
+    struct testcluster_peer *sent = testcluster_begin(&t, 0, calls, 2, 60000);
+    testcluster_run(&t, 100);
+    testcluster_stop(&t, 0);
+    testcluster_run(&t, 100);
     assert_int_equal(t.nodes[0].phase, RUNTIME_STOPPING);
     assert_true(store_memory_keep(t.store));
     store_memory_fail_over(t.store);
-    troop_run(&t, 3000); /* it has renewed its lease since */
-    assert_null(troop_answered(sent));
+    testcluster_run(&t, 3000); /* it has renewed its lease since */
+    assert_null(testcluster_answered(sent));
     t.nodes[0].saves_cut = false;
-    assert_true(troop_until(&t, is_down, 0, 60000));
-    assert_non_null(troop_answered(sent));
+    assert_true(testcluster_until(&t, is_down, 0, 60000));
+    assert_non_null(testcluster_answered(sent));
     for (uint32_t i = 0; i < 2; i++)
-        assert_int_equal(troop_answered(sent)->results[i].status, TROUPE_UNKNOWN);
-    troop_end(sent);
+        assert_int_equal(testcluster_answered(sent)->results[i].status, TROUPE_UNKNOWN);
+    testcluster_end(sent);
 }
 
 /* ---- batches ---- */
 
 static uint32_t transfers;
 
-static void count_transfers(struct troop *troop, uint32_t n, const struct store_request *r,
-                            struct troop_fate *fate)
+static void count_transfers(struct testcluster *tc, uint32_t n, const struct store_request *r,
+                            struct testcluster_fate *fate)
 {
     transfers += n == 0 && r->op == STORE_TRANSFER;
 }
 
-static bool is_committing(struct troop *troop, uint32_t n)
+static bool is_committing(struct testcluster *tc, uint32_t n)
 {
-    (void)troop;
+    (void)tc;
     (void)n;
     return transfers > 0;
 }
@@ -270,15 +271,15 @@ static void a_batch_that_was_given_up_is_not_taken(void **state)
     t.on_store = count_transfers;
     transfers = 0;
     start_node(1);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     assert_int_equal(transfers, 0);
     all(0, "add", 2); /* nothing of it is in the store */
     t.nodes[0].loses_takes = false;
-    t.transfer_ns = 300 * TROOP_MS;
-    assert_true(troop_until(&t, is_committing, 0, 20000));
-    troop_run(&t, 10);
-    troop_release(&t);
-    assert_true(troop_until(&t, has_half, 1, 20000));
+    t.transfer_ns = 300 * TESTCLUSTER_MS;
+    assert_true(testcluster_until(&t, is_committing, 0, 20000));
+    testcluster_run(&t, 10);
+    testcluster_release(&t);
+    assert_true(testcluster_until(&t, has_half, 1, 20000));
     assert_tokens(1, BAGS, 2);
 }
 
@@ -291,10 +292,10 @@ static void a_batch_that_comes_after_its_end_is_not_taken(void **state)
     all(0, "put", 1);
     t.nodes[0].loses_takes = true;
     start_node(1);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     all(0, "put", 2);
-    troop_release(&t);
-    troop_run(&t, 100);
+    testcluster_release(&t);
+    testcluster_run(&t, 100);
     assert_false(has_resident(&t, 1));
 }
 
@@ -306,20 +307,20 @@ static void an_unsure_claim_does_not_make_a_batch_right(void **state)
     (void)state;
     start_node(0);
     all(0, "put", 1);
-    troop_start(&t, 1);
-    assert_true(troop_until(&t, has_resident, 1, 20000)); /* a batch is coming */
-    t.nodes[0].store_cut = true;                          /* the commit fails … */
-    t.nodes[1].refuses = TROUPE_RESOURCE_EXHAUSTED;       /* … and so does Keep */
-    troop_run(&t, 20);
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, has_resident, 1, 20000)); /* a batch is coming */
+    t.nodes[0].store_cut = true;                                /* the commit fails … */
+    t.nodes[1].refuses = TROUPE_RESOURCE_EXHAUSTED;             /* … and so does Keep */
+    testcluster_run(&t, 20);
     t.nodes[0].store_cut = false;
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     all(0, "put", 2);
     t.nodes[1].doubtful = 1u << STORE_CLAIM;
-    troop_crash(&t, 0);
+    testcluster_crash(&t, 0);
     t.nodes[1].refuses = TROUPE_OK;
-    troop_run(&t, 12000);
+    testcluster_run(&t, 12000);
     t.nodes[1].doubtful = 0;
-    troop_run(&t, 20000);
+    testcluster_run(&t, 20000);
     assert_int_equal(owned(1), 256);
     assert_tokens(1, BAGS, 2);
 }
@@ -333,21 +334,21 @@ static void what_a_deposed_server_has_moved_is_not_believed(void **state)
     (void)state;
     start_node(0);
     start_node(1);
-    assert_true(troop_until(&t, has_half, 1, 20000));
+    assert_true(testcluster_until(&t, has_half, 1, 20000));
     all(0, "put", 1);
     assert_true(store_memory_keep(t.store));
-    troop_depose(&t);
+    testcluster_depose(&t);
     t.nodes[1].misled = ~(uint32_t)0;
-    assert_true(troop_until(&t, serves_not, 0, 3000));
-    assert_true(troop_until(&t, serves, 0, 3000));
+    assert_true(testcluster_until(&t, serves_not, 0, 3000));
+    assert_true(testcluster_until(&t, serves, 0, 3000));
     uint32_t had = owned(0);
     assert_true(had < 156);
     ask_node(1, "drain");
-    troop_run(&t, 300); /* it has given all away, as it believes */
+    testcluster_run(&t, 300); /* it has given all away, as it believes */
     assert_int_equal(owned(1), 0);
     assert_int_equal(owned(0), had);
     t.nodes[1].misled = 0;
-    troop_run(&t, 20000);
+    testcluster_run(&t, 20000);
     assert_tokens(0, BAGS, 1);
     assert_tokens(1, BAGS, 1);
 }
@@ -360,25 +361,25 @@ static void a_reply_vouches_for_nothing_given_away(void **state)
     struct pair pair;
     start_node(0);
     start_node(1);
-    assert_true(troop_until(&t, has_half, 1, 20000));
+    assert_true(testcluster_until(&t, has_half, 1, 20000));
     all(0, "put", 1);
     uint32_t bag = bag_of(0, "n1");
     assert_true(store_memory_keep(t.store));
-    troop_depose(&t);
+    testcluster_depose(&t);
     t.nodes[0].misled = t.nodes[1].misled = ~(uint32_t)0;
-    t.load_ns = 60000 * TROOP_MS;
+    t.load_ns = 60000 * TESTCLUSTER_MS;
     send_pair(&pair, 1, bag, 6000);
     ask_node(1, "drain");
-    troop_run(&t, 500);
+    testcluster_run(&t, 500);
     assert_int_equal(owned(1), 0);
-    assert_null(troop_answered(pair.sent));
+    assert_null(testcluster_answered(pair.sent));
     t.nodes[0].misled = t.nodes[1].misled = 0;
-    assert_true(troop_until(&t, serves_not, 1, 3000));
-    assert_null(troop_answered(pair.sent));
-    troop_run(&t, 7000);
-    assert_non_null(troop_answered(pair.sent));
-    assert_int_equal(troop_answered(pair.sent)->results[0].status, TROUPE_UNKNOWN);
-    troop_end(pair.sent);
+    assert_true(testcluster_until(&t, serves_not, 1, 3000));
+    assert_null(testcluster_answered(pair.sent));
+    testcluster_run(&t, 7000);
+    assert_non_null(testcluster_answered(pair.sent));
+    assert_int_equal(testcluster_answered(pair.sent)->results[0].status, TROUPE_UNKNOWN);
+    testcluster_end(pair.sent);
 }
 
 int main(void)

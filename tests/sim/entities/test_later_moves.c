@@ -5,7 +5,7 @@
 
 enum { CLERKS = 200, PATIENCE_MS = 120000 };
 
-static struct troop_peer *callers[CLERKS];
+static struct testcluster_peer *callers[CLERKS];
 
 static int open_clerks(void **state)
 {
@@ -19,8 +19,8 @@ static int open_clerks(void **state)
 #define CLERK_STORY(name) cmocka_unit_test_setup_teardown(name, open_clerks, close_story)
 
 /* sequence 0: it bears no request id. */
-static struct troop_peer *begin(uint32_t n, uint32_t clerk, const char *method, uint64_t ticket,
-                                uint64_t more, uint64_t sequence)
+static struct testcluster_peer *begin(uint32_t n, uint32_t clerk, const char *method,
+                                      uint64_t ticket, uint64_t more, uint64_t sequence)
 {
     char id[16];
     snprintf(id, sizeof id, "%u", clerk);
@@ -30,17 +30,17 @@ static struct troop_peer *begin(uint32_t n, uint32_t clerk, const char *method, 
                             .method = troupe_bytes_of(method),
                             .payload = troupe_bytes(&order, sizeof order),
                             .sequence = sequence};
-    return troop_begin(&t, n, &call, 1, PATIENCE_MS);
+    return testcluster_begin(&t, n, &call, 1, PATIENCE_MS);
 }
 
-static struct troop_answer order(uint32_t n, uint32_t clerk, const char *method, uint64_t ticket,
-                                 uint64_t more)
+static struct testcluster_answer order(uint32_t n, uint32_t clerk, const char *method,
+                                       uint64_t ticket, uint64_t more)
 {
     char id[16];
     snprintf(id, sizeof id, "%u", clerk);
     struct clerk_order payload = {ticket, more};
-    struct troop_answer a =
-        troop_call(&t, n, "clerk", id, method, troupe_bytes(&payload, sizeof payload), 0, 5000);
+    struct testcluster_answer a = testcluster_call(&t, n, "clerk", id, method,
+                                                   troupe_bytes(&payload, sizeof payload), 0, 5000);
     assert_int_equal(a.status, TROUPE_OK);
     return a;
 }
@@ -48,17 +48,17 @@ static struct troop_answer order(uint32_t n, uint32_t clerk, const char *method,
 static struct clerk_state look(uint32_t n, uint32_t clerk)
 {
     struct clerk_state c;
-    struct troop_answer a = order(n, clerk, "list", 0, 0);
+    struct testcluster_answer a = order(n, clerk, "list", 0, 0);
     assert_int_equal(a.payload.len, sizeof c);
     memcpy(&c, a.payload.data, sizeof c);
     return c;
 }
 
 /* The answer is that ticket. */
-static void expect(struct troop_peer *p, uint64_t ticket)
+static void expect(struct testcluster_peer *p, uint64_t ticket)
 {
     uint64_t word = 0;
-    const struct rpc_reply *reply = troop_answered(p);
+    const struct rpc_reply *reply = testcluster_answered(p);
     assert_non_null(reply);
     const struct rpc_result *r = &reply->results[0];
     if (r->status != TROUPE_OK)
@@ -67,7 +67,7 @@ static void expect(struct troop_peer *p, uint64_t ticket)
     assert_int_equal(r->payload.len, sizeof word);
     memcpy(&word, r->payload.data, sizeof word);
     assert_int_equal(word, ticket);
-    troop_end(p);
+    testcluster_end(p);
 }
 
 /* The first clerk of that owner, as node n says. */
@@ -85,17 +85,17 @@ static void ask_all(uint32_t nodes)
     for (uint32_t i = 0; i < CLERKS; i++)
         callers[i] = begin(i % nodes, i, "ask", i % CLERK_TICKETS,
                            i % 2 == 0 ? TROUPE_DIRTY : TROUPE_UNCHANGED, i % 2 == 0 ? 100 + i : 0);
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
 }
 
 static void answer_all(uint32_t n)
 {
     for (uint32_t i = 0; i < CLERKS; i++) {
-        assert_null(troop_answered(callers[i]));
-        struct troop_answer a = order(n, i, "answer", i % CLERK_TICKETS, TROUPE_DURABLE);
+        assert_null(testcluster_answered(callers[i]));
+        struct testcluster_answer a = order(n, i, "answer", i % CLERK_TICKETS, TROUPE_DURABLE);
         assert_int_equal(*(const int64_t *)(const void *)a.payload.data, 0);
     }
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     for (uint32_t i = 0; i < CLERKS; i++) {
         expect(callers[i], i % CLERK_TICKETS);
         assert_int_equal(look(n, i).calls, i % 2 == 0);
@@ -107,8 +107,8 @@ static void callers_follow_their_entities(void **state)
     (void)state;
     start_calm(1);
     ask_all(1);
-    troop_start(&t, 1);
-    assert_true(troop_until(&t, is_balanced, 2, 60000));
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, is_balanced, 2, 60000));
     answer_all(0);
 }
 
@@ -121,9 +121,9 @@ static void they_follow_more_than_once(void **state)
     ask_all(3);
     for (uint32_t n = 0; n < 3; n++) {
         ask_node(n, "drain");
-        assert_true(troop_until(&t, has_none, n, 60000));
+        assert_true(testcluster_until(&t, has_none, n, 60000));
         ask_node(n, "undrain");
-        assert_true(troop_until(&t, is_balanced, 3, 60000));
+        assert_true(testcluster_until(&t, is_balanced, 3, 60000));
     }
     answer_all(2);
 }
@@ -135,9 +135,9 @@ static void an_answer_does_not_miss_its_caller(void **state)
     start_calm(1);
     for (uint32_t i = 0; i < CLERKS; i++)
         callers[i] = begin(0, i, "wait", i % CLERK_TICKETS, 1 + i * 15, i % 2 == 0 ? 100 + i : 0);
-    troop_start(&t, 1);
-    assert_true(troop_until(&t, is_balanced, 2, 60000));
-    troop_run(&t, 5000);
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, is_balanced, 2, 60000));
+    testcluster_run(&t, 5000);
     for (uint32_t i = 0; i < CLERKS; i++)
         expect(callers[i], i % CLERK_TICKETS);
 }
@@ -147,16 +147,16 @@ static void an_answer_does_not_miss_its_caller(void **state)
 static void an_answer_waits_for_its_caller(void **state)
 {
     (void)state;
-    struct troop_peer *tellers[CLERKS];
+    struct testcluster_peer *tellers[CLERKS];
     start_calm(1);
     ask_all(1);
-    t.transfer_ns = 50 * TROOP_MS;
-    troop_start(&t, 1);
-    assert_true(troop_until(&t, has_resident, 1, 20000)); /* a batch is coming */
+    t.transfer_ns = 50 * TESTCLUSTER_MS;
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, has_resident, 1, 20000)); /* a batch is coming */
     for (uint32_t i = 0; i < CLERKS; i++)
         tellers[i] = begin(1, i, "answer", i % CLERK_TICKETS, TROUPE_UNCHANGED, 0);
-    assert_true(troop_until(&t, is_balanced, 2, 60000));
-    troop_run(&t, 1000);
+    assert_true(testcluster_until(&t, is_balanced, 2, 60000));
+    testcluster_run(&t, 1000);
     for (uint32_t i = 0; i < CLERKS; i++) {
         expect(tellers[i], 0);
         expect(callers[i], i % CLERK_TICKETS);
@@ -167,20 +167,20 @@ static void an_answer_waits_for_its_caller(void **state)
 static void an_answer_waits_for_all_its_callers(void **state)
 {
     (void)state;
-    struct troop_peer *others[CLERKS], *tellers[CLERKS];
+    struct testcluster_peer *others[CLERKS], *tellers[CLERKS];
     start_calm(1);
     for (uint32_t i = 0; i < CLERKS; i++) {
         callers[i] = begin(0, i, "ask", 7, TROUPE_UNCHANGED, 100 + i);
         others[i] = begin(0, i, "ask", 7, TROUPE_UNCHANGED, 100 + i);
     }
-    troop_run(&t, 100);
-    t.transfer_ns = 50 * TROOP_MS;
-    troop_start(&t, 1);
-    assert_true(troop_until(&t, has_resident, 1, 20000));
+    testcluster_run(&t, 100);
+    t.transfer_ns = 50 * TESTCLUSTER_MS;
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, has_resident, 1, 20000));
     for (uint32_t i = 0; i < CLERKS; i++)
         tellers[i] = begin(1, i, "answer", 7, TROUPE_UNCHANGED, 0);
-    assert_true(troop_until(&t, is_balanced, 2, 60000));
-    troop_run(&t, 1000);
+    assert_true(testcluster_until(&t, is_balanced, 2, 60000));
+    testcluster_run(&t, 1000);
     for (uint32_t i = 0; i < CLERKS; i++) {
         expect(tellers[i], 0);
         expect(callers[i], 7);
@@ -195,12 +195,12 @@ static void a_durable_call_stays_durable(void **state)
     start_calm(1);
     for (uint32_t i = 0; i < CLERKS; i++)
         callers[i] = begin(0, i, "ask", 7, TROUPE_DURABLE, 100 + i);
-    troop_run(&t, 500);
-    troop_start(&t, 1);
-    assert_true(troop_until(&t, is_balanced, 2, 60000));
+    testcluster_run(&t, 500);
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, is_balanced, 2, 60000));
     for (uint32_t i = 0; i < CLERKS; i++) {
         order(0, i, "answer", 7, TROUPE_UNCHANGED);
-        assert_int_equal(troop_answered(callers[i])->results[0].ack, TROUPE_ACK_DURABLE);
+        assert_int_equal(testcluster_answered(callers[i])->results[0].ack, TROUPE_ACK_DURABLE);
         expect(callers[i], 7);
     }
 }
@@ -214,9 +214,9 @@ static void a_swollen_state_holds_up_no_move(void **state)
         order(0, i, "list", 0, 0);
         order(0, i, "swell", 7, 5 << 20);
     }
-    troop_start(&t, 1);
-    assert_true(troop_until(&t, is_balanced, 2, 60000));
-    troop_run(&t, 40000); /* longer than persist_interval_ms */
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, is_balanced, 2, 60000));
+    testcluster_run(&t, 40000); /* longer than persist_interval_ms */
     for (uint32_t i = 0; i < 4; i++)
         assert_int_equal(look(0, i).swollen, 0);
 }
@@ -226,12 +226,12 @@ static void a_retry_finds_the_new_owner(void **state)
     (void)state;
     start_calm(1);
     ask_all(1);
-    troop_start(&t, 1);
-    assert_true(troop_until(&t, is_balanced, 2, 60000));
-    struct troop_peer *retries[CLERKS];
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, is_balanced, 2, 60000));
+    struct testcluster_peer *retries[CLERKS];
     for (uint32_t i = 0; i < CLERKS; i += 2)
         retries[i] = begin(1, i, "ask", i % CLERK_TICKETS, TROUPE_DIRTY, 100 + i);
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     answer_all(1);
     for (uint32_t i = 0; i < CLERKS; i += 2)
         expect(retries[i], i % CLERK_TICKETS);
@@ -245,16 +245,16 @@ static void entities_of_two_nodes_wait_for_each_other(void **state)
     start_calm(2);
     uint32_t here = clerk_of(0, ""), there = clerk_of(0, "n1");
     assert_int_not_equal(here, there);
-    struct troop_peer *slow = begin(0, here, "relay", 1, there, 0);
-    struct troop_peer *quick = begin(0, here, "relay", 2, there, 0);
-    troop_run(&t, 10000);
+    struct testcluster_peer *slow = begin(0, here, "relay", 1, there, 0);
+    struct testcluster_peer *quick = begin(0, here, "relay", 2, there, 0);
+    testcluster_run(&t, 10000);
     order(0, there, "answer", 2, TROUPE_UNCHANGED);
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     expect(quick, 2);
-    assert_null(troop_answered(slow));
-    troop_run(&t, 10000);
+    assert_null(testcluster_answered(slow));
+    testcluster_run(&t, 10000);
     order(0, there, "answer", 1, TROUPE_DURABLE);
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     expect(slow, 1);
 }
 
@@ -264,7 +264,7 @@ static void calls_of_entities_outlive_a_rolling_restart(void **state)
     (void)state;
     enum { ASKED = 60 };
     uint32_t asked[ASKED], n = 0;
-    struct troop_peer *all[ASKED];
+    struct testcluster_peer *all[ASKED];
     start_calm(3);
     uint32_t here = clerk_of(0, "");
     for (uint32_t i = 0; n < ASKED; i++) {
@@ -274,15 +274,15 @@ static void calls_of_entities_outlive_a_rolling_restart(void **state)
     for (uint32_t i = 0; i < ASKED; i++)
         all[i] = begin(0, here, "relay", i, asked[i], 0);
     for (uint32_t node = 1; node < 3; node++) {
-        troop_run(&t, 6000); /* longer than other calls may look for their way */
-        troop_stop(&t, node);
-        assert_true(troop_until(&t, is_down, node, 10000));
-        troop_start(&t, node);
+        testcluster_run(&t, 6000); /* longer than other calls may look for their way */
+        testcluster_stop(&t, node);
+        assert_true(testcluster_until(&t, is_down, node, 10000));
+        testcluster_start(&t, node);
     }
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     for (uint32_t i = 0; i < ASKED; i++)
         order(0, asked[i], "answer", i, TROUPE_UNCHANGED);
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     for (uint32_t i = 0; i < ASKED; i++)
         expect(all[i], i);
 }
@@ -293,7 +293,7 @@ static void they_leave_the_way_free(void **state)
     (void)state;
     enum { EACH = 900, BATCHES = 5 };
     static struct rpc_call calls[EACH];
-    struct troop_peer *batches[BATCHES];
+    struct testcluster_peer *batches[BATCHES];
     start_calm(2);
     uint32_t here[BATCHES], there[BATCHES], heres = 0, theres = 0;
     for (uint32_t i = 0; heres < BATCHES || theres < BATCHES; i++) {
@@ -312,13 +312,13 @@ static void they_leave_the_way_free(void **state)
                                          .id = troupe_bytes_of(id),
                                          .method = troupe_bytes_of("relay"),
                                          .payload = troupe_bytes(&upcalls, sizeof upcalls)};
-        batches[b] = troop_begin(&t, 0, calls, EACH, 2000);
-        troop_run(&t, 100);
+        batches[b] = testcluster_begin(&t, 0, calls, EACH, 2000);
+        testcluster_run(&t, 100);
     }
     order(0, there[0], "list", 0, 0);
-    troop_run(&t, 5000);
+    testcluster_run(&t, 5000);
     for (uint32_t b = 0; b < BATCHES; b++)
-        troop_end(batches[b]);
+        testcluster_end(batches[b]);
 }
 
 /* What was remembered under a request id is told by the entity itself. */
@@ -328,20 +328,20 @@ static void an_older_node_leaves_them_in_doubt(void **state)
     start_calm(1);
     ask_all(1);
     t.nodes[1].lacks_later = true;
-    troop_start(&t, 1);
-    assert_true(troop_until(&t, is_balanced, 2, 60000));
-    troop_run(&t, 1000);
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, is_balanced, 2, 60000));
+    testcluster_run(&t, 1000);
     uint32_t moved = 0;
     for (uint32_t i = 0; i < CLERKS; i++) {
-        struct troop_answer a = order(0, i, "list", 0, 0);
-        const struct rpc_reply *reply = troop_answered(callers[i]);
+        struct testcluster_answer a = order(0, i, "list", 0, 0);
+        const struct rpc_reply *reply = testcluster_answered(callers[i]);
         assert_int_equal(reply != NULL, strcmp(a.owner, "n1") == 0);
         if (reply == NULL)
             continue;
         const struct rpc_result *r = &reply->results[0];
         assert_int_equal(r->status, TROUPE_UNKNOWN);
         assert_non_null(memmem(r->message.data, r->message.len, "Read the state", 14));
-        troop_end(callers[i]);
+        testcluster_end(callers[i]);
         moved++;
     }
     assert_true(moved > 0 && moved < CLERKS);
@@ -354,17 +354,17 @@ static void an_owner_that_dies_leaves_them_in_doubt(void **state)
     (void)state;
     start_calm(2);
     uint32_t there = clerk_of(0, "n1");
-    struct troop_peer *a = begin(0, there, "ask", 1, TROUPE_DURABLE, 100);
-    struct troop_peer *b = begin(0, there, "ask", 2, TROUPE_DURABLE, 0);
-    troop_run(&t, 1000);
-    troop_crash(&t, 1);
-    assert_true(troop_until(&t, has_all, 0, 60000));
-    troop_run(&t, 5000);
-    assert_int_equal(troop_answered(a)->results[0].status, TROUPE_ALREADY_EXISTS);
-    assert_int_equal(troop_answered(b)->results[0].status, TROUPE_UNKNOWN);
+    struct testcluster_peer *a = begin(0, there, "ask", 1, TROUPE_DURABLE, 100);
+    struct testcluster_peer *b = begin(0, there, "ask", 2, TROUPE_DURABLE, 0);
+    testcluster_run(&t, 1000);
+    testcluster_crash(&t, 1);
+    assert_true(testcluster_until(&t, has_all, 0, 60000));
+    testcluster_run(&t, 5000);
+    assert_int_equal(testcluster_answered(a)->results[0].status, TROUPE_ALREADY_EXISTS);
+    assert_int_equal(testcluster_answered(b)->results[0].status, TROUPE_UNKNOWN);
     assert_int_equal(look(0, there).calls, 2);
-    troop_end(a);
-    troop_end(b);
+    testcluster_end(a);
+    testcluster_end(b);
 }
 
 int main(void)

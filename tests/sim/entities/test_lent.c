@@ -33,9 +33,9 @@ static struct kind *kind(void)
 static void use_budget_up(const char *id)
 {
     assert_status(tell(id, "keep", LENDER_COPIES, 300), TROUPE_OK);
-    for (int i = 0; i < 10 && kind()->search_ns[0] < t.now.mono_ns + 100 * TROOP_MS; i++)
+    for (int i = 0; i < 10 && kind()->search_ns[0] < t.now.mono_ns + 100 * TESTCLUSTER_MS; i++)
         assert_status(tell(id, "keep", LENDER_COPIES, 0), TROUPE_OK);
-    assert_true(kind()->search_ns[0] >= t.now.mono_ns + 100 * TROOP_MS);
+    assert_true(kind()->search_ns[0] >= t.now.mono_ns + 100 * TESTCLUSTER_MS);
 }
 
 static void with_images(struct runtime_config *config)

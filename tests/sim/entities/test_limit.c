@@ -211,7 +211,7 @@ static void a_saved_state_that_cannot_be_read_is_data_loss(void **state)
     open_sacks();
     assert_status(ask("keep", "torn", 4), TROUPE_OK);
     assert_true(single_stop(&t, 5000));
-    troop_start(&t, NODE);
+    testcluster_start(&t, NODE);
     assert_true(single_serve(&t, 5000));
     struct ask *a = ask("fill", "new", 3);
     assert_status(a, TROUPE_DATA_LOSS);

@@ -40,7 +40,7 @@ static void others_wait_for_a_moment_at_most(void **state)
 {
     (void)state;
     load_all();
-    troop_lock(&t, "a");
+    testcluster_lock(&t, "a");
     struct ask *stuck = put_patiently("a", 2);
     put_others(2);
     pass_ms(150); /* the next flight does not wait for the one that is stuck */
@@ -51,7 +51,7 @@ static void others_wait_for_a_moment_at_most(void **state)
         assert_others();
     }
     assert_false(stuck->answered);
-    troop_lock(&t, NULL);
+    testcluster_lock(&t, NULL);
     pass_ms(300);
     assert_status(stuck, TROUPE_OK);
     assert_int_equal(tokens("a"), 2);
@@ -61,11 +61,11 @@ static void neighbours_in_its_batch_wait_for_a_moment(void **state)
 {
     (void)state;
     load_all();
-    troop_lock(&t, "a");
+    testcluster_lock(&t, "a");
     struct ask *first = call("b0", "put", 2); /* meanwhile, the others gather */
     struct ask *stuck = put_patiently("a", 2);
     put_others(3);
-    pass_ms(TROOP_LOCK_MS + 50);
+    pass_ms(TESTCLUSTER_LOCK_MS + 50);
     assert_status(first, TROUPE_OK);
     assert_others();
     assert_false(stuck->answered);
@@ -75,14 +75,14 @@ static void its_caller_is_told_why(void **state)
 {
     (void)state;
     load_all();
-    troop_lock(&t, "a");
+    testcluster_lock(&t, "a");
     unsigned warns_n = single.warns_n;
     struct ask *stuck = call("a", "put", 2);
     pass_ms(10000);
     assert_status(stuck, TROUPE_UNAVAILABLE);
     assert_true(says(stuck, "somebody has locked the entity's row in the database (somebody)"));
     assert_int_equal(single.warns_n, warns_n + 1);
-    troop_lock(&t, NULL);
+    testcluster_lock(&t, NULL);
     pass_ms(500);
     assert_int_equal(tokens("a"), 2); /* it was committed all the same */
 }
@@ -91,7 +91,7 @@ static void many_locked_rows_are_like_one(void **state)
 {
     (void)state;
     load_all();
-    troop_lock(&t, "b");
+    testcluster_lock(&t, "b");
     unsigned warns_n = single.warns_n;
     put_others(2);
     pass_ms(1000);
@@ -100,7 +100,7 @@ static void many_locked_rows_are_like_one(void **state)
     assert_status(a, TROUPE_OK);
     pass_ms(20000);
     assert_true(single.warns_n - warns_n <= 5);
-    troop_lock(&t, NULL);
+    testcluster_lock(&t, NULL);
     pass_ms(500);
     assert_int_equal(tokens("b0"), 2);
     assert_int_equal(tokens("b9"), 2);
@@ -115,14 +115,14 @@ static void a_locked_row_of_unknown_outcome_keeps_its_place(void **state)
     struct ask *stuck = put_patiently("a", 2);
     pass_ms(50);
     refuse(STORE_SAVE, 0);
-    troop_lock(&t, "a");
+    testcluster_lock(&t, "a");
     struct ask *next = put_patiently("a", 3);
     pass_ms(3000);
     put_others(2);
     pass_ms(150);
     assert_others();
     assert_false(stuck->answered || next->answered);
-    troop_lock(&t, NULL);
+    testcluster_lock(&t, NULL);
     pass_ms(500);
     assert_status(stuck, TROUPE_OK);
     assert_status(next, TROUPE_OK);

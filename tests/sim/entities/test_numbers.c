@@ -19,13 +19,13 @@ static struct told ask(uint32_t bag, const char *method)
                             .id = troupe_bytes_of(id),
                             .method = troupe_bytes_of(method),
                             .payload = troupe_bytes(&token, sizeof token)};
-    struct troop_peer *p = troop_begin(&t, 0, &call, 1, 5000);
-    while (troop_answered(p) == NULL)
-        troop_run(&t, 1);
-    const struct rpc_result *result = &troop_answered(p)->results[0];
+    struct testcluster_peer *p = testcluster_begin(&t, 0, &call, 1, 5000);
+    while (testcluster_answered(p) == NULL)
+        testcluster_run(&t, 1);
+    const struct rpc_result *result = &testcluster_answered(p)->results[0];
     assert_int_equal(result->status, TROUPE_OK);
     struct told told = {result->version, result->ack, result->payload.len / 8};
-    troop_end(p);
+    testcluster_end(p);
     return told;
 }
 
@@ -57,7 +57,7 @@ static void lose_four_changes(const char *method)
 static void let_all_idle(void)
 {
     for (int i = 0; i < 1000 && has_resident(&t, 0); i++)
-        troop_run(&t, 5000);
+        testcluster_run(&t, 5000);
     assert_false(has_resident(&t, 0));
 }
 
@@ -131,17 +131,17 @@ static void under_a_new_epoch_an_entity_counts_on_from_its_row(void **state)
     lose_four_changes("crash");
     assert_int_equal(ask(0, "list").version, 1);
     assert_true(store_memory_evict(t.store, t.nodes[0].name));
-    troop_run(&t, 5000);
+    testcluster_run(&t, 5000);
     assert_true(has_resident(&t, 0));
     assert_int_equal(ask(0, "put").version, 2);
 }
 
 static uint64_t purged_up_to;
 
-static void note_purge(struct troop *troop, uint32_t n, const struct store_request *request,
-                       struct troop_fate *fate)
+static void note_purge(struct testcluster *tc, uint32_t n, const struct store_request *request,
+                       struct testcluster_fate *fate)
 {
-    (void)troop, (void)n, (void)fate;
+    (void)tc, (void)n, (void)fate;
     if (request->op == STORE_PURGE)
         purged_up_to = request->u.purge.version;
 }
@@ -167,10 +167,10 @@ static void a_second_purge_keeps_the_number_of_the_first(void **state)
 }
 
 /* The memory store knows no restores, and leaves that part of its answers as it is. */
-static void tell_of_a_restore(struct troop *troop, uint32_t n, const struct store_request *request,
-                              struct troop_fate *fate)
+static void tell_of_a_restore(struct testcluster *tc, uint32_t n,
+                              const struct store_request *request, struct testcluster_fate *fate)
 {
-    (void)troop, (void)n, (void)fate;
+    (void)tc, (void)n, (void)fate;
     ((struct store_request *)(uintptr_t)request)->restores = 1;
 }
 
@@ -183,8 +183,8 @@ static void restore_after_a_crash(void)
     assert_true(store_memory_keep(t.store));
     store_memory_fail_over(t.store);
     t.on_store = tell_of_a_restore;
-    troop_lock(&t, "");
-    troop_run(&t, 3000);
+    testcluster_lock(&t, "");
+    testcluster_run(&t, 3000);
     assert_int_equal(stats_of(0).entities_dirty, 1);
 }
 
@@ -193,7 +193,7 @@ static void to_be_written_again_is_no_change(void **state)
 {
     (void)state;
     restore_after_a_crash();
-    troop_lock(&t, NULL);
+    testcluster_lock(&t, NULL);
     assert_int_equal(ask(0, "list").version, 1);
     assert_int_equal(ask(0, "put").version, 6);
 }
@@ -203,7 +203,7 @@ static void an_entity_skips_while_it_waits_to_be_written_again(void **state)
     (void)state;
     restore_after_a_crash();
     call_bag(0, 0, "add", 1, 100);
-    troop_lock(&t, NULL);
+    testcluster_lock(&t, NULL);
     assert_true(ask(0, "list").version >= 6);
 }
 

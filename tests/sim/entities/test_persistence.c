@@ -99,7 +99,7 @@ static void a_clean_stop_loses_nothing(void **state)
     assert_true(single_stop(&t, 5000));
     assert_true(late->answered); /* refused or done, but told */
     size_t expected = result(late)->status == TROUPE_OK;
-    troop_start(&t, NODE);
+    testcluster_start(&t, NODE);
     assert_true(single_serve(&t, 5000)); /* at once: the lease was given back */
     assert_int_equal(tokens("1"), 1);
     assert_int_equal(tokens("2"), 1);

@@ -21,12 +21,12 @@ static const char *name_of(uint32_t i)
 }
 
 /* Calls that do not get through are made again, as a client would. */
-static struct troop_answer ask(uint32_t n, const char *id, const char *method,
-                               struct troupe_bytes payload)
+static struct testcluster_answer ask(uint32_t n, const char *id, const char *method,
+                                     struct troupe_bytes payload)
 {
-    struct troop_answer a = {.status = TROUPE_UNAVAILABLE};
+    struct testcluster_answer a = {.status = TROUPE_UNAVAILABLE};
     for (int i = 0; i < 20 && a.status != TROUPE_OK; i++)
-        a = troop_call(&t, n, "diary", id, method, payload, 0, 2000);
+        a = testcluster_call(&t, n, "diary", id, method, payload, 0, 2000);
     if (a.status != TROUPE_OK)
         fail_msg("%s %s: %s", method, id, a.message);
     return a;
@@ -47,7 +47,7 @@ static struct diary_plan to(uint32_t i, uint64_t token, uint64_t count)
 static void expect(uint32_t n, uint32_t i, enum diary_what what, uint64_t from, uint64_t step,
                    size_t count)
 {
-    struct troop_answer a = ask(n, name_of(i), "read", troupe_bytes(NULL, 0));
+    struct testcluster_answer a = ask(n, name_of(i), "read", troupe_bytes(NULL, 0));
     const struct diary_entry *all = (const struct diary_entry *)(const void *)a.payload.data;
     assert_int_equal(a.payload.len / sizeof *all, count);
     for (size_t k = 0; k < count; k++) {
@@ -74,7 +74,7 @@ static void sends_find_their_way(void **state)
     (void)state;
     start_calm(3);
     send_round(0, 1, 5);
-    troop_run(&t, 5000);
+    testcluster_run(&t, 5000);
     expect_round(1, 1, 5);
     assert_int_equal(stats_of(0).crashes, 0);
 }
@@ -87,8 +87,8 @@ static void very_many_elsewhere_have_one_receiver(void **state)
     start_calm(3);
     for (uint32_t i = 0; i < SENDERS; i++)
         plan(0, name_of(DIARIES + i), "send", to(0, i, 1));
-    troop_run(&t, 2000);
-    struct troop_answer a = ask(1, name_of(0), "read", troupe_bytes(NULL, 0));
+    testcluster_run(&t, 2000);
+    struct testcluster_answer a = ask(1, name_of(0), "read", troupe_bytes(NULL, 0));
     assert_int_equal(a.payload.len / sizeof(struct diary_entry), SENDERS);
 }
 
@@ -102,14 +102,14 @@ static void moves_lose_and_repeat_nothing(void **state)
         plan(0, name_of(DIARIES + i), "remind",
              (struct diary_plan){.name = "r", .due_ms = due_ms, .period_ms = MINUTE_MS});
     send_round(0, 1, 10);
-    troop_start(&t, 1);
-    troop_run(&t, 200);
+    testcluster_start(&t, 1);
+    testcluster_run(&t, 200);
     send_round(0, 11, 10);
-    assert_true(troop_until(&t, is_balanced, 2, 20000));
-    troop_stop(&t, 0);
+    assert_true(testcluster_until(&t, is_balanced, 2, 20000));
+    testcluster_stop(&t, 0);
     send_round(1, 21, 10);
-    assert_true(troop_until(&t, is_down, 0, 60000));
-    troop_run(&t, due_ms + 3 * MINUTE_MS + 30000 - t.now.wall_ms);
+    assert_true(testcluster_until(&t, is_down, 0, 60000));
+    testcluster_run(&t, due_ms + 3 * MINUTE_MS + 30000 - t.now.wall_ms);
     expect_round(1, 1, 30);
     for (uint32_t i = 0; i < DIARIES; i++)
         expect(1, DIARIES + i, DIARY_REMINDED, due_ms, MINUTE_MS, 4);
@@ -127,12 +127,12 @@ static void a_node_that_dies_loses_and_repeats_nothing(void **state)
                  (struct diary_plan){.name = "r", .due_ms = due_ms});
         send_round(1, 1, 3);
         if (t.now.wall_ms < due_ms)
-            troop_run(&t, due_ms - t.now.wall_ms);
-        troop_run(&t, ms);
-        troop_crash(&t, 0);
-        troop_run(&t, 1000);
-        troop_start(&t, 0);
-        troop_run(&t, 2 * MINUTE_MS);
+            testcluster_run(&t, due_ms - t.now.wall_ms);
+        testcluster_run(&t, ms);
+        testcluster_crash(&t, 0);
+        testcluster_run(&t, 1000);
+        testcluster_start(&t, 0);
+        testcluster_run(&t, 2 * MINUTE_MS);
         expect_round(1, 1, 3);
         for (uint32_t i = 0; i < DIARIES; i++)
             expect(2, DIARIES + i, DIARY_REMINDED, due_ms, 0, 1);
@@ -154,14 +154,14 @@ static void rolling_restarts_stop_no_reminder(void **state)
                                  .period_ms = 10000,
                                  .catch_up = TROUPE_CATCH_UP_EACH});
     for (uint32_t n = 0; n < 6; n++) {
-        troop_stop(&t, n % 3);
-        assert_true(troop_until(&t, is_down, n % 3, 60000));
-        troop_run(&t, 5000);
+        testcluster_stop(&t, n % 3);
+        assert_true(testcluster_until(&t, is_down, n % 3, 60000));
+        testcluster_run(&t, 5000);
         start_node(n % 3);
-        troop_run(&t, 5000);
+        testcluster_run(&t, 5000);
     }
     uint64_t over = (t.now.wall_ms - due_ms) / 10000 + 2;
-    troop_run(&t, due_ms + over * 10000 + 5000 - t.now.wall_ms);
+    testcluster_run(&t, due_ms + over * 10000 + 5000 - t.now.wall_ms);
     for (uint32_t i = 0; i < DIARIES; i++)
         expect(0, i, DIARY_REMINDED, due_ms, 10000, over + 1);
 }
@@ -175,9 +175,9 @@ static void an_outage_of_the_store_only_delays(void **state)
         plan(0, name_of(DIARIES + i), "remind", (struct diary_plan){.name = "r", .due_ms = due_ms});
     send_round(0, 1, 10);
     t.store_down = true;
-    troop_run(&t, 5 * MINUTE_MS);
+    testcluster_run(&t, 5 * MINUTE_MS);
     t.store_down = false;
-    troop_run(&t, 5 * MINUTE_MS); /* no longer than the outage was */
+    testcluster_run(&t, 5 * MINUTE_MS); /* no longer than the outage was */
     expect_round(0, 1, 10);
     for (uint32_t i = 0; i < DIARIES; i++)
         expect(0, DIARIES + i, DIARY_REMINDED, due_ms, 0, 1);
@@ -192,13 +192,13 @@ static void a_failover_repeats_nothing(void **state)
     for (uint32_t i = 0; i < DIARIES; i++)
         plan(0, name_of(DIARIES + i), "remind",
              (struct diary_plan){.name = "r", .due_ms = due_ms, .period_ms = MINUTE_MS});
-    troop_run(&t, 500);
+    testcluster_run(&t, 500);
     store_memory_keep(t.store);
     send_round(0, 1, 5);
     if (t.now.wall_ms < due_ms + 100)
-        troop_run(&t, due_ms + 100 - t.now.wall_ms);
-    troop_depose(&t);
-    troop_run(&t, due_ms + 2 * MINUTE_MS + 30000 - t.now.wall_ms);
+        testcluster_run(&t, due_ms + 100 - t.now.wall_ms);
+    testcluster_depose(&t);
+    testcluster_run(&t, due_ms + 2 * MINUTE_MS + 30000 - t.now.wall_ms);
     expect_round(1, 1, 5);
     for (uint32_t i = 0; i < DIARIES; i++)
         expect(1, DIARIES + i, DIARY_REMINDED, due_ms, MINUTE_MS, 3);

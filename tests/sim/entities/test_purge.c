@@ -120,7 +120,7 @@ static void nothing_is_purged_while_a_change_may_come(void **state)
     take("2", 1);
     pass_ms(50);
     lose_answer(STORE_SAVE);
-    t.fault.fate = (struct troop_fate){.error = TROUPE_EOUTCOME};
+    t.fault.fate = (struct testcluster_fate){.error = TROUPE_EOUTCOME};
     take("2", 2);
     pass_ms(500);
     struct ask *a = purge("1");
@@ -138,13 +138,13 @@ static void nothing_is_purged_while_a_change_may_come(void **state)
  * node that has sent it is no more. */
 static struct store_request lost;
 
-static void lose_purge(struct troop *troop, uint32_t n, const struct store_request *r,
-                       struct troop_fate *fate)
+static void lose_purge(struct testcluster *tc, uint32_t n, const struct store_request *r,
+                       struct testcluster_fate *fate)
 {
     static char name[32], id[32];
     if (r->op != STORE_PURGE)
         return;
-    *fate = (struct troop_fate){.lost = true, .error = TROUPE_EOUTCOME};
+    *fate = (struct testcluster_fate){.lost = true, .error = TROUPE_EOUTCOME};
     struct store_purge *purge = &lost.u.purge;
     *purge = r->u.purge;
     assert_true(purge->key.id.len <= sizeof id);

@@ -86,7 +86,7 @@ static void a_crash_of_the_node_loses_none(void **state)
         plan(id, "remind", (struct diary_plan){.name = "r", .due_ms = due_ms});
     }
     pass_ms(100);
-    troop_crash(&t, NODE);
+    testcluster_crash(&t, NODE);
     pass_ms(5 * MINUTE_MS);
     start();
     pass_ms(5000);
@@ -109,7 +109,7 @@ static void a_crash_in_the_middle_does_none_twice(void **state)
             (struct diary_plan){.name = "r", .due_ms = due_ms + (uint64_t)i, .period_ms = HOUR_MS});
     }
     pass_ms(2030); /* some are done and saved, some are not saved, some not done */
-    troop_crash(&t, NODE);
+    testcluster_crash(&t, NODE);
     start();
     pass_ms(30 * MINUTE_MS);
     for (int i = 0; i < 60; i++) {
@@ -131,7 +131,7 @@ static void what_was_missed_is_caught_up_by_policy(void **state)
     plan_and_wait("each", "remind", p);
     p.catch_up = TROUPE_CATCH_UP_SKIP;
     plan_and_wait("skip", "remind", p);
-    troop_crash(&t, NODE);
+    testcluster_crash(&t, NODE);
     pass_ms(10 * MINUTE_MS + 30000);
     start();
     pass_ms(10000);
@@ -229,7 +229,7 @@ static void one_that_is_set_to_an_earlier_time_outlives_the_node(void **state)
     uint64_t due_ms = now_ms() + 3 * HOUR_MS;
     plan_and_wait("1", "remind", (struct diary_plan){.name = "r", .due_ms = due_ms + HOUR_MS});
     plan_and_wait("1", "remind", (struct diary_plan){.name = "r", .due_ms = due_ms});
-    troop_crash(&t, NODE);
+    testcluster_crash(&t, NODE);
     pass_ms(2 * HOUR_MS);
     start();
     pass_ms(HOUR_MS);
@@ -272,7 +272,7 @@ static void one_that_is_set_again_after_a_crash_is_told_again(void **state)
     assert_int_equal(wakes().rows_n, 0);
     plan_and_wait("1", "remind", p);
     assert_int_equal(wakes().rows_n, 1);
-    troop_crash(&t, NODE);
+    testcluster_crash(&t, NODE);
     start();
     pass_ms(HOUR_MS);
     expect_reminded("1", 0, p.due_ms, 0, 1000);
@@ -352,7 +352,7 @@ static void very_many_at_once_are_all_done(void **state)
     plans_free(p);
     arena_close(&a);
     uint64_t most = 0;
-    troop_crash(&t, NODE);
+    testcluster_crash(&t, NODE);
     pass_ms(20000);
     start();
     for (int i = 0; i < 20 && stats().wakes < MANY; i++) {

@@ -56,7 +56,7 @@ struct attempt {
 };
 
 struct story {
-    struct troop t;
+    struct testcluster t;
     struct single single;
     uint64_t outage_until_ns;
     struct op *ops;
@@ -76,7 +76,7 @@ struct story {
 
 static uint64_t now_ms(const struct story *s)
 {
-    return s->t.now.mono_ns / TROOP_MS;
+    return s->t.now.mono_ns / TESTCLUSTER_MS;
 }
 
 /* A change is saved within PERSIST_S in which the store can do it. */
@@ -126,7 +126,7 @@ static void send_op(struct story *s, struct op *op)
     op->attempts++;
     s->out++;
     single_step(&s->t, &a->request);
-    troop_collect(&s->t, NODE);
+    testcluster_collect(&s->t, NODE);
 }
 
 static struct op *op_of(struct story *s, uint64_t token)
@@ -247,7 +247,7 @@ static void forget_node(struct story *s)
 
 static void something_happens(struct story *s)
 {
-    struct troop *t = &s->t;
+    struct testcluster *t = &s->t;
     struct dice *dice = &s->single.dice;
     static const char *const locked[] = {"1", "2", "33", ""};
     switch (dice_below(dice, 14)) {
@@ -255,7 +255,7 @@ static void something_happens(struct story *s)
     case 1:
     case 2:
         t->store_down = true;
-        s->outage_until_ns = t->now.mono_ns + dice_below(dice, 9000) * TROOP_MS;
+        s->outage_until_ns = t->now.mono_ns + dice_below(dice, 9000) * TESTCLUSTER_MS;
         break;
     case 3:
         s->single.lost_percent = (unsigned)dice_below(dice, 40);
@@ -271,22 +271,22 @@ static void something_happens(struct story *s)
         if (!t->store_down && s->single.lost_percent == 0 && t->locked == NULL &&
             single_stop(t, 60000)) {
             forget_node(s);
-            troop_start(t, NODE);
+            testcluster_start(t, NODE);
         }
         break;
     case 8:
         note_crash(s);
-        troop_crash(t, NODE);
+        testcluster_crash(t, NODE);
         forget_node(s);
-        t->now.mono_ns += dice_below(dice, 3000) * TROOP_MS;
-        troop_start(t, NODE);
+        t->now.mono_ns += dice_below(dice, 3000) * TESTCLUSTER_MS;
+        testcluster_start(t, NODE);
         break;
     case 9:
-        troop_lock(t, locked[dice_below(dice, 4)]);
+        testcluster_lock(t, locked[dice_below(dice, 4)]);
         break;
     case 10:
     case 11:
-        troop_lock(t, NULL);
+        testcluster_lock(t, NULL);
         break;
     default:
         break;
@@ -304,13 +304,13 @@ static void retry_due(struct story *s, bool all)
 
 static void tell(struct story *s)
 {
-    struct troop *t = &s->t;
+    struct testcluster *t = &s->t;
     struct dice *dice = &s->single.dice;
     uint64_t until = now_ms(s) + STORY_MS;
     uint64_t next_event = now_ms(s) + 2000;
     while (now_ms(s) < until) {
         t->store_down &= t->now.mono_ns < s->outage_until_ns;
-        troop_run(t, 1 + dice_below(dice, 60));
+        testcluster_run(t, 1 + dice_below(dice, 60));
         if (t->locked != NULL || t->store_down)
             s->hindered[now_ms(s) / 1000 % STORY_S_MAX] = true;
         if (now_ms(s) >= next_event) {
@@ -326,13 +326,13 @@ static void tell(struct story *s)
 /* The faults end; everything must come to an answer, and then the bags are opened. */
 static void calm_down(struct story *s)
 {
-    struct troop *t = &s->t;
+    struct testcluster *t = &s->t;
     s->quiet = true;
     s->single.lost_percent = 0;
     t->store_down = false;
-    troop_lock(t, NULL);
+    testcluster_lock(t, NULL);
     for (int i = 0; i < 4000; i++) {
-        troop_run(t, 20);
+        testcluster_run(t, 20);
         retry_due(s, false);
     }
     for (size_t i = 0; i < s->ops_n; i++)
@@ -343,7 +343,7 @@ static void calm_down(struct story *s)
         for (uint32_t bag = 0; bag < BAGS; bag++)
             send_op(s, new_op(s, BAG_LIST, bag));
         for (int i = 0; i < 600 && s->out > 0; i++) {
-            troop_run(t, 100);
+            testcluster_run(t, 100);
             retry_due(s, true);
         }
         assert_int_equal(s->out, 0);
@@ -351,7 +351,7 @@ static void calm_down(struct story *s)
             assert_int_equal(s->ops[s->ops_n - 1 - bag].state, OP_ACKED);
         if (round == 0) {
             assert_true(single_stop(t, 60000));
-            troop_start(t, NODE);
+            testcluster_start(t, NODE);
         }
     }
 }
@@ -406,12 +406,12 @@ static uint64_t run_story(uint64_t seed, struct story *s)
     list_init(&s->attempts);
     s->single = (struct single){.reply = on_reply, .data = s};
     single_open(&s->t, &s->single, seed, kinds, 1);
-    troop_start(&s->t, NODE);
+    testcluster_start(&s->t, NODE);
     tell(s);
     calm_down(s);
     judge(s);
     uint64_t hash = s->single.hash;
-    troop_close(&s->t);
+    testcluster_close(&s->t);
     struct list *node;
     while ((node = list_pop(&s->attempts)) != NULL) {
         struct attempt *a = LIST_ENTRY(node, struct attempt, link);

@@ -301,7 +301,7 @@ static void a_crash_of_the_node_repeats_nothing(void **state)
         struct ask *a = plan(from, "send", to(into, 2, 3));
         pass_ms(i * 2);
         bool promised = a->answered;
-        troop_crash(&t, NODE);
+        testcluster_crash(&t, NODE);
         start();
         pass_ms(3000);
         size_t n = read_diary(into).n;
@@ -357,7 +357,7 @@ static void what_a_dead_node_has_sent_may_come_late(void **state)
     (void)state;
     pass_ms(10 * MINUTE_MS);
     uint64_t number = send_one(1);
-    troop_crash(&t, NODE);
+    testcluster_crash(&t, NODE);
     start();
     pass_ms(MINUTE_MS);
     expect_taken("2", 1, 1);
@@ -393,7 +393,7 @@ static void a_clock_that_was_ahead_holds_up_nothing(void **state)
     struct ask *a = plan("1", "send", to("2", 2, 1));
     while (!a->answered)
         pass_ms(1);
-    troop_crash(&t, NODE);
+    testcluster_crash(&t, NODE);
     pass_ms(2 * HOUR_MS); /* nobody loads it as one that was in use */
     start();
     pass_ms(MINUTE_MS);

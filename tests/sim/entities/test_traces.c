@@ -100,10 +100,10 @@ static void tell_down(const char *method, uint32_t callbacks)
     for (int traced = 1; traced >= 0; traced--) {
         memset(&seen, 0, sizeof seen);
         t.traceparent = traced == 1 ? trace : NULL;
-        struct troop_answer a =
-            troop_call(&t, 0, "link", top, method, troupe_bytes(top, sizeof top), 0, 5000);
+        struct testcluster_answer a =
+            testcluster_call(&t, 0, "link", top, method, troupe_bytes(top, sizeof top), 0, 5000);
         assert_int_equal(a.status, TROUPE_OK);
-        troop_run(&t, 1000);
+        testcluster_run(&t, 1000);
         assert_int_equal(seen.begun, callbacks);
         assert_int_equal(seen.traced, traced == 1 ? callbacks : 0);
     }
@@ -124,10 +124,10 @@ static void many_traces_do_not_keep_casts_from_going(void **state)
     start_calm(2);
     tell_down("cast_on", LINKS); /* they are in memory then */
     memset(&seen, 0, sizeof seen);
-    struct troop_answer a =
-        troop_call(&t, 0, "link", "0", "scatter", troupe_bytes("0", 2), 0, 5000);
+    struct testcluster_answer a =
+        testcluster_call(&t, 0, "link", "0", "scatter", troupe_bytes("0", 2), 0, 5000);
     assert_int_equal(a.status, TROUPE_OK);
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     assert_int_equal(seen.begun, 1 + CASTS);
 }
 
@@ -136,8 +136,8 @@ static void what_is_no_trace_is_ignored(void **state)
     (void)state;
     start_calm(1);
     t.traceparent = "00-nonsense";
-    struct troop_answer a =
-        troop_call(&t, 0, "link", "0", "cast_on", troupe_bytes("0", 2), 0, 5000);
+    struct testcluster_answer a =
+        testcluster_call(&t, 0, "link", "0", "cast_on", troupe_bytes("0", 2), 0, 5000);
     assert_int_equal(a.status, TROUPE_OK);
     assert_int_equal(seen.traced, 0);
 }

@@ -37,7 +37,7 @@ struct batch {
     uint64_t sent_ns, took_ns; /* took: 0 until it is answered */
 };
 
-static struct troop t;
+static struct testcluster t;
 static struct single single;
 static struct batch batches[BATCHES], other;
 static uint32_t order[BATCHES * CALLS], ran_n;
@@ -56,7 +56,9 @@ static enum troupe_outcome slow_call(struct troupe_ctx *ctx, void *state, size_t
                                      struct troupe_bytes payload)
 {
     (void)state;
-    t.spent_ns += method >= NOTE ? QUICK_NS : method == BRIEF ? BRIEF_NS : HANDLER_MS * TROOP_MS;
+    t.spent_ns += method >= NOTE    ? QUICK_NS
+                  : method == BRIEF ? BRIEF_NS
+                                    : HANDLER_MS * TESTCLUSTER_MS;
     heard_n += method == HEAR;
     if (method == NOTE) {
         tell(ctx, troupe_bytes_of("all"), "hear", 1);
@@ -77,7 +79,7 @@ static enum troupe_outcome slow_info(struct troupe_ctx *ctx, void *state,
                                      const struct troupe_info *info)
 {
     (void)state, (void)info;
-    t.spent_ns += HANDLER_MS * TROOP_MS;
+    t.spent_ns += HANDLER_MS * TESTCLUSTER_MS;
     timers_n++;
     (void)troupe_timer_set(ctx, 1, 1); /* again, at once */
     return TROUPE_UNCHANGED;
@@ -125,7 +127,7 @@ static void on_reply(void *data, struct runtime_request *request)
 
 static void tune(struct runtime_config *config)
 {
-    config->clock_ns = troop_clock;
+    config->clock_ns = testcluster_clock;
     config->clock_data = &t;
 }
 
@@ -145,7 +147,7 @@ static void send(struct batch *b, const char *kind, const char *method, unsigned
     b->took_ns = 0;
     assert_int_equal(runtime_request_init(&b->request, &b->arena, &b->rpc), 0);
     single_step(&t, &b->request);
-    troop_collect(&t, NODE);
+    testcluster_collect(&t, NODE);
 }
 
 static int set_up(void **state)
@@ -155,14 +157,14 @@ static int set_up(void **state)
     ran_n = timers_n = sent_n = heard_n = 0;
     single = (struct single){.reply = on_reply, .tune = tune};
     single_open(&t, &single, 1, kinds, 2);
-    troop_start(&t, NODE);
+    testcluster_start(&t, NODE);
     return single_serve(&t, 5000) ? 0 : -1;
 }
 
 static int tear_down(void **state)
 {
     (void)state;
-    troop_close(&t);
+    testcluster_close(&t);
     for (size_t i = 0; i < BATCHES; i++) {
         arena_close(&batches[i].arena);
         batches[i] = (struct batch){0};
@@ -176,11 +178,11 @@ static int tear_down(void **state)
  * which the node finds out. */
 static uint64_t worst_of_others_ms(unsigned entities)
 {
-    uint64_t worst_ns = 0, until_ns = t.now.mono_ns + 6000 * TROOP_MS;
+    uint64_t worst_ns = 0, until_ns = t.now.mono_ns + 6000 * TESTCLUSTER_MS;
     send(&other, "bag", "other", 1, 0);
     for (size_t i = 0; i < BATCHES; i++)
         send(&batches[i], "slow", "work", entities, CALLS);
-    uint64_t counts_ns = t.now.mono_ns + 1000 * TROOP_MS;
+    uint64_t counts_ns = t.now.mono_ns + 1000 * TESTCLUSTER_MS;
     while (t.now.mono_ns < until_ns) {
         if (other.took_ns != 0) {
             if (other.sent_ns > counts_ns && other.took_ns > worst_ns)
@@ -191,10 +193,10 @@ static uint64_t worst_of_others_ms(unsigned entities)
             if (batches[i].took_ns != 0)
                 send(&batches[i], "slow", "work", entities, CALLS);
         }
-        troop_run(&t, 1);
+        testcluster_run(&t, 1);
         assert_int_equal(t.nodes[NODE].phase, RUNTIME_SERVING); /* the lease is renewed in time */
     }
-    return worst_ns / TROOP_MS;
+    return worst_ns / TESTCLUSTER_MS;
 }
 
 static void others_do_not_wait_for_one_slow_entity(void **state)
@@ -217,16 +219,16 @@ static void nor_for_timers_that_take_long(void **state)
     (void)state;
     uint64_t worst_ns = 0;
     send(&batches[0], "slow", "tick", CALLS, CALLS);
-    troop_run(&t, 2000);
+    testcluster_run(&t, 2000);
     for (int i = 0; i < 100; i++) {
         send(&other, "bag", "list", 1, 1);
         while (other.took_ns == 0)
-            troop_run(&t, 1);
+            testcluster_run(&t, 1);
         worst_ns = other.took_ns > worst_ns ? other.took_ns : worst_ns;
     }
     printf("%u timers, others waited for %u ms at worst\n", timers_n,
-           (unsigned)(worst_ns / TROOP_MS));
-    assert_true(timers_n > CALLS && worst_ns < OTHERS_MS * TROOP_MS);
+           (unsigned)(worst_ns / TESTCLUSTER_MS));
+    assert_true(timers_n > CALLS && worst_ns < OTHERS_MS * TESTCLUSTER_MS);
 }
 
 /* The calls of one entity run in the order in which they came, whatever the node finds out about
@@ -249,10 +251,10 @@ static void the_order_of_an_entity_stays(void **state)
         b->request = (struct runtime_request){.data = b};
         assert_int_equal(runtime_request_init(&b->request, &b->arena, &b->rpc), 0);
         single_step(&t, &b->request);
-        troop_collect(&t, NODE);
+        testcluster_collect(&t, NODE);
     }
     while (batches[BATCHES - 1].took_ns == 0)
-        troop_run(&t, 1);
+        testcluster_run(&t, 1);
     assert_int_equal(ran_n, BATCHES * CALLS);
     for (uint32_t i = 0; i < ran_n; i++)
         assert_int_equal(order[i], i);
@@ -267,13 +269,13 @@ static void an_entity_catches_up_with_its_mailbox(void **state)
     uint32_t lost_n = 0;
     for (size_t i = 0; i < BATCHES; i++)
         send(&batches[i], "slow", "note", CALLS, CALLS);
-    while (t.now.mono_ns < began_ns + 3000 * TROOP_MS) {
+    while (t.now.mono_ns < began_ns + 3000 * TESTCLUSTER_MS) {
         for (size_t i = 0; i < BATCHES; i++) {
             if (batches[i].took_ns != 0)
                 send(&batches[i], "slow", "note", CALLS, CALLS);
         }
-        troop_run(&t, 1);
-        if (t.now.mono_ns < began_ns + 1000 * TROOP_MS)
+        testcluster_run(&t, 1);
+        if (t.now.mono_ns < began_ns + 1000 * TESTCLUSTER_MS)
             lost_n = sent_n - heard_n;
     }
     assert_true(heard_n > 10000);
@@ -286,12 +288,12 @@ static void calls_of_one_slow_entity_are_not_refused(void **state)
     static struct batch many[MANY];
     (void)state;
     send(&other, "slow", "brief", 1, 1);
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     for (size_t i = 0; i < MANY; i++)
         send(&many[i], "slow", "brief", 1, CALLS);
     for (size_t i = 0; i < MANY; i++) {
         while (many[i].took_ns == 0)
-            troop_run(&t, 1);
+            testcluster_run(&t, 1);
         for (size_t k = 0; k < CALLS; k++)
             assert_int_equal(many[i].request.reply.results[k].status, TROUPE_OK);
         arena_close(&many[i].arena);
@@ -304,7 +306,7 @@ static void status_names_who_keeps_the_node_busy(void **state)
     (void)state;
     for (size_t i = 0; i < BATCHES; i++)
         send(&batches[i], "slow", "work", 1, CALLS);
-    troop_run(&t, 1900);
+    testcluster_run(&t, 1900);
     send(&other, "$node", "status", 1, 1);
     assert_int_not_equal(other.took_ns, 0); /* at once, before the calls that wait */
     const struct rpc_result *r = &other.request.reply.results[0];
@@ -325,11 +327,11 @@ static void send_letters(const char *method)
         send(&batches[i], "slow", "work", 1, CALLS);
     for (size_t i = 0; i < BATCHES; i++) {
         while (batches[i].took_ns == 0)
-            troop_run(&t, 1);
+            testcluster_run(&t, 1);
     }
     send(&other, "slow", method, 1, 1);
     while (other.took_ns == 0)
-        troop_wake(&t, NODE);
+        testcluster_wake(&t, NODE);
 }
 
 /* An entity that crashes as the node stops is not started again. */

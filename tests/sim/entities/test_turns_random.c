@@ -21,13 +21,13 @@ enum { NODES = 3, ENTITIES = 24, BATCH = 8, BATCHES_MAX = 64, ROUNDS = 400, STOR
 enum { ADD, TELL, CRASH, LEAVE, TICK, PUBLISH, SEND, GET, METHODS };
 
 struct batch {
-    struct troop_peer *peer;
+    struct testcluster_peer *peer;
     uint32_t node, run;
     struct rpc_call calls[BATCH];
     char ids[BATCH][8];
 };
 
-static struct troop t;
+static struct testcluster t;
 static struct dice dice;
 static struct batch batches[BATCHES_MAX];
 static uint64_t acked[ENTITIES], asked[ENTITIES];
@@ -131,16 +131,16 @@ static const struct troupe_kind slow = {.name = "slow",
 
 /* ---- the story ---- */
 
-static void tune(struct troop *troop, uint32_t n, struct runtime_config *config)
+static void tune(struct testcluster *tc, uint32_t n, struct runtime_config *config)
 {
     (void)n;
-    config->clock_ns = troop_clock;
-    config->clock_data = troop;
+    config->clock_ns = testcluster_clock;
+    config->clock_data = tc;
 }
 
 static void collect(struct batch *b)
 {
-    const struct rpc_reply *reply = b->peer == NULL ? NULL : troop_answered(b->peer);
+    const struct rpc_reply *reply = b->peer == NULL ? NULL : testcluster_answered(b->peer);
     if (reply == NULL && t.nodes[b->node].run != b->run)
         b->peer = NULL; /* the request has gone with its node */
     if (reply == NULL)
@@ -148,7 +148,7 @@ static void collect(struct batch *b)
     for (size_t i = 0; i < reply->results_n; i++)
         acked[atoi(b->ids[i])] += reply->results[i].status == TROUPE_OK &&
                                   troupe_bytes_equal(b->calls[i].method, troupe_bytes_of("add"));
-    troop_end(b->peer);
+    testcluster_end(b->peer);
     b->peer = NULL;
 }
 
@@ -170,7 +170,7 @@ static void ask(uint32_t n)
     }
     b->node = n;
     b->run = t.nodes[n].run;
-    b->peer = troop_begin(&t, n, b->calls, BATCH, 5000);
+    b->peer = testcluster_begin(&t, n, b->calls, BATCH, 5000);
 }
 
 static void happen(void)
@@ -179,17 +179,17 @@ static void happen(void)
     switch (dice_below(&dice, 60)) {
     case 0:
         if (t.nodes[n].rt != NULL)
-            troop_stop(&t, n);
+            testcluster_stop(&t, n);
         break;
     case 1:
         if (t.nodes[n].rt != NULL)
-            troop_crash(&t, n);
+            testcluster_crash(&t, n);
         break;
     case 2:
     case 3:
     case 4:
         if (t.nodes[n].rt == NULL)
-            troop_start(&t, n);
+            testcluster_start(&t, n);
         break;
     case 5:
         t.store_down = !t.store_down;
@@ -199,14 +199,14 @@ static void happen(void)
     }
 }
 
-static bool is_down(struct troop *troop, uint32_t n)
+static bool is_down(struct testcluster *tc, uint32_t n)
 {
-    return troop->nodes[n].rt == NULL;
+    return tc->nodes[n].rt == NULL;
 }
 
-static bool serves(struct troop *troop, uint32_t n)
+static bool serves(struct testcluster *tc, uint32_t n)
 {
-    return troop->nodes[n].phase == RUNTIME_SERVING;
+    return tc->nodes[n].phase == RUNTIME_SERVING;
 }
 
 static void tell_story(uint64_t seed)
@@ -215,46 +215,46 @@ static void tell_story(uint64_t seed)
     dice = (struct dice){.state = seed};
     memset(acked, 0, sizeof acked);
     memset(asked, 0, sizeof asked);
-    troop_open(&t, kinds, 1);
+    testcluster_open(&t, kinds, 1);
     t.tune = tune;
     t.trace = getenv("TROUPE_SIM_LOG") != NULL;
     for (uint32_t n = 0; n < NODES; n++) {
         t.nodes[n].believes = STORE_FATE_GONE;
-        troop_start(&t, n);
+        testcluster_start(&t, n);
     }
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     for (int i = 0; i < ROUNDS; i++) {
         happen();
-        troop_run(&t, dice_below(&dice, 60));
+        testcluster_run(&t, dice_below(&dice, 60));
         for (size_t b = 0; b < BATCHES_MAX; b++)
             collect(&batches[b]);
     }
     t.store_down = false;
-    troop_run(&t, 8000);
+    testcluster_run(&t, 8000);
     for (size_t b = 0; b < BATCHES_MAX; b++) {
         collect(&batches[b]);
         assert_null(batches[b].peer); /* each call has ended by its deadline */
     }
     for (uint32_t n = 0; n < NODES; n++) {
         if (t.nodes[n].rt != NULL)
-            troop_stop(&t, n);
-        assert_true(troop_until(&t, is_down, n, 60000));
+            testcluster_stop(&t, n);
+        assert_true(testcluster_until(&t, is_down, n, 60000));
     }
-    troop_start(&t, 0);
-    assert_true(troop_until(&t, serves, 0, 60000));
+    testcluster_start(&t, 0);
+    assert_true(testcluster_until(&t, serves, 0, 60000));
     for (uint32_t i = 0; i < ENTITIES; i++) {
         char id[8];
         uint64_t count;
-        struct troop_answer a;
+        struct testcluster_answer a;
         snprintf(id, sizeof id, "%u", i);
         do
-            a = troop_call(&t, 0, "slow", id, "get", troupe_bytes("", 0), 0, 5000);
+            a = testcluster_call(&t, 0, "slow", id, "get", troupe_bytes("", 0), 0, 5000);
         while (a.status == TROUPE_UNAVAILABLE);
         assert_int_equal(a.status, TROUPE_OK);
         memcpy(&count, a.payload.data, sizeof count);
         assert_in_range(count, acked[i], asked[i]);
     }
-    troop_close(&t);
+    testcluster_close(&t);
 }
 
 static void nothing_is_lost_that_waits_for_its_turn(void **state)

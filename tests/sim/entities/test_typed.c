@@ -202,7 +202,7 @@ static int open_shelves(void **state)
 
 static void restart_with(const struct troupe_kind *kind)
 {
-    troop_crash(&t, NODE);
+    testcluster_crash(&t, NODE);
     kinds[0] = kind;
     start();
 }

@@ -6,13 +6,13 @@
 enum { NODES = 3, BAGS = 300, IDLE_MS = 60000 /* of a bag */, PARTITION_BITS = 8 };
 
 /* All partitions are served by n nodes, and nobody has any left to look at. */
-static bool is_warm(struct troop *troop, uint32_t n)
+static bool is_warm(struct testcluster *tc, uint32_t n)
 {
     uint32_t up = 0, all = 0;
-    for (uint32_t i = 0; i < TROOP_NODES_MAX; i++) {
-        if (troop->nodes[i].rt == NULL)
+    for (uint32_t i = 0; i < TESTCLUSTER_NODES_MAX; i++) {
+        if (tc->nodes[i].rt == NULL)
             continue;
-        if (!serves(troop, i) || stats_of(i).partitions_to_warm > 0 ||
+        if (!serves(tc, i) || stats_of(i).partitions_to_warm > 0 ||
             stats_of(i).entities_loading > 0)
             return false;
         up++;
@@ -24,7 +24,7 @@ static bool is_warm(struct troop *troop, uint32_t n)
 static uint64_t sum(size_t offset)
 {
     uint64_t all = 0;
-    for (uint32_t i = 0; i < TROOP_NODES_MAX; i++) {
+    for (uint32_t i = 0; i < TESTCLUSTER_NODES_MAX; i++) {
         if (t.nodes[i].rt == NULL)
             continue;
         struct runtime_stats s = stats_of(i);
@@ -39,8 +39,8 @@ static void start(uint32_t n)
 {
     for (uint32_t i = 0; i < n; i++)
         start_node(i);
-    assert_true(troop_until(&t, is_warm, n, 20000));
-    troop_run(&t, 5000); /* moves are over, and all know each other */
+    assert_true(testcluster_until(&t, is_warm, n, 20000));
+    testcluster_run(&t, 5000); /* moves are over, and all know each other */
 }
 
 static void use(uint32_t n, const char *method, uint32_t from, uint32_t to)
@@ -52,10 +52,10 @@ static void use(uint32_t n, const char *method, uint32_t from, uint32_t to)
 /* Node 0 dies; its partitions are owned by the others. */
 static void lose_node_0(void)
 {
-    troop_crash(&t, 0);
-    assert_true(troop_until(&t, is_warm, NODES - 1, 20000));
-    troop_run(&t, 1000);
-    assert_true(troop_until(&t, is_warm, NODES - 1, 20000));
+    testcluster_crash(&t, 0);
+    assert_true(testcluster_until(&t, is_warm, NODES - 1, 20000));
+    testcluster_run(&t, 1000);
+    assert_true(testcluster_until(&t, is_warm, NODES - 1, 20000));
 }
 
 static void what_was_in_use_is_loaded(void **state)
@@ -63,7 +63,7 @@ static void what_was_in_use_is_loaded(void **state)
     (void)state;
     start(NODES);
     use(0, "put", 1000, 1100); /* these will be old */
-    troop_run(&t, IDLE_MS + 1000);
+    testcluster_run(&t, IDLE_MS + 1000);
     use(0, "put", 0, BAGS);
     uint64_t died_with = stats_of(0).entities_resident;
     assert_int_equal(SUM(entities_resident), BAGS);
@@ -86,10 +86,10 @@ static void what_is_warmed_ages(void **state)
     start(NODES);
     use(0, "put", 0, BAGS);
     uint64_t used_ns = t.now.mono_ns;
-    troop_run(&t, IDLE_MS / 2);
+    testcluster_run(&t, IDLE_MS / 2);
     lose_node_0();
     assert_int_equal(SUM(entities_resident), BAGS);
-    troop_run(&t, IDLE_MS + 1000 - (t.now.mono_ns - used_ns) / TROOP_MS);
+    testcluster_run(&t, IDLE_MS + 1000 - (t.now.mono_ns - used_ns) / TESTCLUSTER_MS);
     assert_int_equal(SUM(entities_resident), 0);
 }
 
@@ -137,8 +137,8 @@ static struct {
     uint32_t loads, looks, loads_before_look;
 } seen;
 
-static void note(struct troop *troop, uint32_t n, const struct store_request *request,
-                 struct troop_fate *fate)
+static void note(struct testcluster *tc, uint32_t n, const struct store_request *request,
+                 struct testcluster_fate *fate)
 {
     if (n != 1)
         return;
@@ -162,14 +162,14 @@ static void loads_of_calls_go_first(void **state)
         if (strcmp(list(1, bag).owner, "n0") == 0)
             bags[n++] = bag;
     }
-    troop_crash(&t, 0);
+    testcluster_crash(&t, 0);
     t.on_store = note;
     for (uint32_t i = 0; i < COLD; i++) {
         send_list(1, bags[i], 60000);
         send_list(2, bags[i], 60000);
     }
-    assert_true(troop_until(&t, is_warm, NODES - 1, 20000));
-    troop_run(&t, 1000);
+    assert_true(testcluster_until(&t, is_warm, NODES - 1, 20000));
+    testcluster_run(&t, 1000);
     print_message("%u loads before the first look\n", seen.loads_before_look);
     assert_true(seen.looks > 0);
     assert_true(seen.loads_before_look >= COLD / 4 / KEYS); /* about half of them are its own now */
@@ -179,7 +179,7 @@ static void loads_of_calls_go_first(void **state)
 /* ---- what is lost meanwhile ---- */
 
 /* In small batches: some are there, and more are to come. */
-static bool is_warming(struct troop *troop, uint32_t n)
+static bool is_warming(struct testcluster *tc, uint32_t n)
 {
     return stats_of(n).entities_warmed > 0;
 }
@@ -197,18 +197,18 @@ static void what_is_lost_meanwhile_is_not_kept(void **state)
 {
     (void)state;
     begin_to_warm();
-    troop_crash(&t, 0);
-    assert_true(troop_until(&t, is_warming, 1, 20000));
+    testcluster_crash(&t, 0);
+    assert_true(testcluster_until(&t, is_warming, 1, 20000));
     t.nodes[1].cut = t.nodes[1].store_cut = true;
-    troop_run(&t, 6000);
+    testcluster_run(&t, 6000);
     assert_int_equal(t.nodes[1].phase, RUNTIME_SUSPENDED);
     assert_true(stats_of(1).entities_warmed < 20);
-    troop_run(&t, 10000);
+    testcluster_run(&t, 10000);
     assert_int_equal(owned(2), 256);
     assert_int_equal(stats_of(2).entities_resident, BAGS);
     t.nodes[1].cut = t.nodes[1].store_cut = false;
-    troop_run(&t, 5000);
-    assert_true(troop_until(&t, is_warm, NODES - 1, 20000));
+    testcluster_run(&t, 5000);
+    assert_true(testcluster_until(&t, is_warm, NODES - 1, 20000));
     assert_true(owned(1) > 0);
     assert_int_equal(SUM(entities_resident), BAGS);
 }
@@ -217,14 +217,14 @@ static void a_stop_does_not_wait_for_it(void **state)
 {
     (void)state;
     begin_to_warm();
-    troop_crash(&t, 0);
-    assert_true(troop_until(&t, is_warming, 1, 20000));
+    testcluster_crash(&t, 0);
+    assert_true(testcluster_until(&t, is_warming, 1, 20000));
     uint64_t began_ns = t.now.mono_ns;
-    troop_stop(&t, 1);
-    while (t.nodes[1].rt != NULL && t.now.mono_ns - began_ns < 5000 * TROOP_MS)
-        troop_run(&t, 10);
+    testcluster_stop(&t, 1);
+    while (t.nodes[1].rt != NULL && t.now.mono_ns - began_ns < 5000 * TESTCLUSTER_MS)
+        testcluster_run(&t, 10);
     assert_null(t.nodes[1].rt);
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     assert_int_equal(owned(2), 256);
 }
 
@@ -234,13 +234,13 @@ static void an_outage_is_sat_out(void **state)
     (void)state;
     begin_to_warm();
     uint64_t died_with = stats_of(0).entities_resident;
-    troop_crash(&t, 0);
-    assert_true(troop_until(&t, is_warming, 1, 20000));
+    testcluster_crash(&t, 0);
+    assert_true(testcluster_until(&t, is_warming, 1, 20000));
     t.store_down = true;
-    troop_run(&t, 500);
+    testcluster_run(&t, 500);
     t.store_down = false;
-    assert_true(troop_until(&t, is_warm, NODES - 1, 20000));
-    troop_run(&t, 5000);
+    assert_true(testcluster_until(&t, is_warm, NODES - 1, 20000));
+    testcluster_run(&t, 5000);
     assert_int_equal(SUM(entities_warmed), died_with);
 }
 

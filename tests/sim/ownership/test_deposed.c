@@ -13,7 +13,7 @@ static void depose(uint32_t misled)
     give_all(0, BAGS, "put", 1);
     assert_true(store_memory_keep(t.store));
     give_all(0, BAGS, "put", 2);
-    troop_depose(&t);
+    testcluster_depose(&t);
     t.nodes[0].misled = misled;
 }
 
@@ -21,11 +21,11 @@ static void depose(uint32_t misled)
 static void assert_recovers(size_t tokens)
 {
     t.nodes[0].misled = 0;
-    assert_true(troop_until(&t, serves, 0, 20000));
+    assert_true(testcluster_until(&t, serves, 0, 20000));
     assert_tokens(0, BAGS, tokens);
-    troop_crash(&t, 0);
-    troop_start(&t, 0);
-    assert_true(troop_until(&t, serves, 0, 700000)); /* alone, it had a long lease */
+    testcluster_crash(&t, 0);
+    testcluster_start(&t, 0);
+    assert_true(testcluster_until(&t, serves, 0, 700000)); /* alone, it had a long lease */
     assert_tokens(0, BAGS, tokens);
 }
 
@@ -34,8 +34,8 @@ static void what_it_saves_is_not_acknowledged(void **state)
     (void)state;
     depose(1u << STORE_SAVE);
     give_all(0, BAGS, "put", 3); /* nobody can know yet; they are in memory, too */
-    assert_true(troop_until(&t, serves_not, 0, 3000));
-    troop_run(&t, 3000);
+    assert_true(testcluster_until(&t, serves_not, 0, 3000));
+    testcluster_run(&t, 3000);
     assert_false(serves(&t, 0)); /* it cannot write again what is missing */
     assert_int_not_equal(give(0, 0, "put", 4).status, TROUPE_OK);
     assert_recovers(3);
@@ -45,8 +45,8 @@ static void nothing_that_it_says_counts(void **state)
 {
     (void)state;
     depose(~(uint32_t)LEASE_OPS);
-    assert_true(troop_until(&t, serves_not, 0, 3000));
-    troop_run(&t, 3000);
+    assert_true(testcluster_until(&t, serves_not, 0, 3000));
+    testcluster_run(&t, 3000);
     assert_false(serves(&t, 0));
     assert_recovers(2);
 }
@@ -57,25 +57,25 @@ static void its_lease_is_none(void **state)
     (void)state;
     depose(LEASE_OPS);
     uint64_t generation = stats_of(0).generation;
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     assert_true(serves(&t, 0)); /* nothing has told it */
     give(0, 0, "put", 3);
-    assert_true(troop_until(&t, serves_not, 0, 1000));
-    troop_run(&t, 10000);
+    assert_true(testcluster_until(&t, serves_not, 0, 1000));
+    testcluster_run(&t, 10000);
     assert_false(serves(&t, 0));
     /* … nor is an eviction. */
     assert_true(store_memory_evict(t.deposed, t.nodes[0].name));
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     t.nodes[0].misled = 0;
-    assert_true(troop_until(&t, serves, 0, 20000));
+    assert_true(testcluster_until(&t, serves, 0, 20000));
     assert_int_equal(stats_of(0).generation, generation);
 }
 
 /* ---- what others tell ---- */
 
-static bool have_halves(struct troop *troop, uint32_t n)
+static bool have_halves(struct testcluster *tc, uint32_t n)
 {
-    return serves(troop, n) && owned(n) > 100 && owned(1 - n) > 100;
+    return serves(tc, n) && owned(n) > 100 && owned(1 - n) > 100;
 }
 
 static bool is_of_n1[BAGS];
@@ -85,19 +85,19 @@ static bool is_of_n1[BAGS];
 static void depose_for_the_other(void)
 {
     start_node(0);
-    troop_start(&t, 1);
-    assert_true(troop_until(&t, have_halves, 1, 30000));
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, have_halves, 1, 30000));
     give_all(0, BAGS, "put", 1);
     for (uint32_t bag = 0; bag < BAGS; bag++)
         is_of_n1[bag] = give(1, bag, "put", 1).owner[0] == '\0'; /* a retry */
     assert_true(store_memory_keep(t.store));
-    troop_depose(&t);
+    testcluster_depose(&t);
     t.nodes[1].misled = ~(uint32_t)0;
 }
 
-static bool has_redialed(struct troop *troop, uint32_t n)
+static bool has_redialed(struct testcluster *tc, uint32_t n)
 {
-    return troop->nodes[n].redials > 0;
+    return tc->nodes[n].redials > 0;
 }
 
 /* n0, with the new server, tells of it. n1 looks where a new connection leads, goes there before it
@@ -114,20 +114,20 @@ static void a_node_that_nothing_breaks_hears_of_it(void **state)
     }
     assert_int_equal(t.nodes[1].redials, 0); /* acknowledged in vain */
     give_all(0, BAGS, "put", 2);             /* the rest; of these it is a retry */
-    assert_true(troop_until(&t, has_redialed, 1, 3000));
-    troop_run(&t, 3000);
+    assert_true(testcluster_until(&t, has_redialed, 1, 3000));
+    testcluster_run(&t, 3000);
     assert_true(serves(&t, 1));
     give_all(0, BAGS, "put", 3);
-    troop_run(&t, 120000);
+    testcluster_run(&t, 120000);
     assert_int_equal(stats_of(1).generation, generation);
     assert_int_equal(stats_of(1).store_redials, 1); /* there is no more to look for */
     assert_int_equal(t.nodes[0].redials, 0);
-    troop_crash(&t, 0);
-    troop_crash(&t, 1);
+    testcluster_crash(&t, 0);
+    testcluster_crash(&t, 1);
     t.nodes[0].believes = STORE_FATE_BURIED;
-    troop_start(&t, 0);
-    assert_true(troop_until(&t, serves, 0, 20000));
-    troop_run(&t, 20000);
+    testcluster_start(&t, 0);
+    assert_true(testcluster_until(&t, serves, 0, 20000));
+    testcluster_run(&t, 20000);
     assert_tokens(0, BAGS, 3);
 }
 
@@ -137,11 +137,11 @@ static void a_node_hears_of_it_from_new_runs(void **state)
     (void)state;
     depose_for_the_other();
     t.nodes[1].redials_lead = true;
-    troop_crash(&t, 0);
+    testcluster_crash(&t, 0);
     t.nodes[0].believes = STORE_FATE_BURIED;
-    troop_start(&t, 0);
-    assert_true(troop_until(&t, has_redialed, 1, 1000)); /* before it is told by a request */
-    assert_true(troop_until(&t, have_halves, 1, 30000));
+    testcluster_start(&t, 0);
+    assert_true(testcluster_until(&t, has_redialed, 1, 1000)); /* before it is told by a request */
+    assert_true(testcluster_until(&t, have_halves, 1, 30000));
     give_all(0, BAGS, "put", 2);
     assert_tokens(0, BAGS, 2);
 }
@@ -152,16 +152,16 @@ static void what_leads_nowhere_is_looked_at_less_and_less(void **state)
 {
     (void)state;
     depose_for_the_other();
-    assert_true(troop_until(&t, has_redialed, 1, 3000));
-    troop_run(&t, 4000);
+    assert_true(testcluster_until(&t, has_redialed, 1, 3000));
+    testcluster_run(&t, 4000);
     assert_int_equal(t.nodes[1].redials, 3);
     assert_true(serves(&t, 1));
-    troop_run(&t, 600000);
+    testcluster_run(&t, 600000);
     assert_in_range(t.nodes[1].redials, 11, 17); /* after 1, 2, 4 … and 60 s each */
-    troop_crash(&t, 0);
-    troop_run(&t, 120000);
+    testcluster_crash(&t, 0);
+    testcluster_run(&t, 120000);
     uint32_t redials = t.nodes[1].redials;
-    troop_run(&t, 600000); /* nobody says it any more */
+    testcluster_run(&t, 600000); /* nobody says it any more */
     assert_int_equal(t.nodes[1].redials, redials);
 }
 
@@ -170,11 +170,11 @@ static void each_failover_is_looked_into_anew(void **state)
 {
     (void)state;
     depose_for_the_other();
-    troop_run(&t, 600000);
+    testcluster_run(&t, 600000);
     uint32_t redials = t.nodes[1].redials;
     assert_true(store_memory_keep(t.store));
     store_memory_fail_over(t.store);
-    troop_run(&t, 6000);
+    testcluster_run(&t, 6000);
     assert_int_equal(t.nodes[1].redials, redials + 3);
 }
 
@@ -184,11 +184,11 @@ static void a_wrong_epoch_costs_a_few_looks(void **state)
     (void)state;
     start_node(0);
     t.nodes[0].lies_of_epochs = true;
-    troop_start(&t, 1);
-    assert_true(troop_until(&t, has_redialed, 1, 30000));
-    troop_run(&t, 4000);
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, has_redialed, 1, 30000));
+    testcluster_run(&t, 4000);
     assert_int_equal(t.nodes[1].redials, 3);
-    troop_run(&t, 1200000);
+    testcluster_run(&t, 1200000);
     assert_in_range(t.nodes[1].redials, 3, 8);
     assert_int_equal(t.nodes[0].redials, 0);
     assert_true(serves(&t, 0) && serves(&t, 1));
@@ -203,14 +203,14 @@ static void a_node_that_is_told_does_not_begin_with_the_old_one(void **state)
     (void)state;
     depose_for_the_other();
     t.nodes[1].store_cut = true;
-    assert_true(troop_until(&t, serves_not, 1, 8000));
+    assert_true(testcluster_until(&t, serves_not, 1, 8000));
     t.nodes[1].store_cut = false; /* it reaches the old one again */
     for (uint32_t ms = 0; ms < 20000; ms += 10) {
-        troop_run(&t, 10);
+        testcluster_run(&t, 10);
         assert_false(serves(&t, 1));
     }
     t.nodes[1].redials_lead = true;
-    assert_true(troop_until(&t, serves, 1, 8000));
+    assert_true(testcluster_until(&t, serves, 1, 8000));
     give_all(0, BAGS, "put", 2);
 }
 

@@ -7,9 +7,9 @@ static void a_node_drains(void **state)
     (void)state;
     start_calm(3);
     give_all(0, 300, "add", 1);
-    troop_stop(&t, 0);
-    assert_true(troop_until(&t, is_down, 0, 20000));
-    assert_true(troop_until(&t, is_balanced, 2, 1000));
+    testcluster_stop(&t, 0);
+    assert_true(testcluster_until(&t, is_down, 0, 20000));
+    assert_true(testcluster_until(&t, is_balanced, 2, 1000));
     struct runtime_stats s[] = {stats_of(1), stats_of(2)};
     assert_int_equal(s[0].entities_resident + s[1].entities_resident, 300);
     assert_int_equal(s[0].rows_loaded + s[1].rows_loaded, 0);
@@ -23,24 +23,24 @@ static void a_stop_does_not_wait_for_others(void **state)
     (void)state;
     char id[16];
     start_calm(2);
-    troop_run(&t, 2000);
+    testcluster_run(&t, 2000);
     snprintf(id, sizeof id, "%u", bag_of(0, "n1"));
     t.nodes[1].paused = true;
-    troop_send(&t, 0, "bag", id, "list", 1, 120000);
-    troop_run(&t, 100);
-    troop_stop(&t, 0);
+    testcluster_send(&t, 0, "bag", id, "list", 1, 120000);
+    testcluster_run(&t, 100);
+    testcluster_stop(&t, 0);
     uint64_t began_ns = t.now.mono_ns;
-    assert_true(troop_until(&t, is_down, 0, 60000));
-    print_message("stopped after %u ms\n", (unsigned)((t.now.mono_ns - began_ns) / TROOP_MS));
-    assert_true(t.now.mono_ns - began_ns < 45000 * TROOP_MS);
+    assert_true(testcluster_until(&t, is_down, 0, 60000));
+    print_message("stopped after %u ms\n", (unsigned)((t.now.mono_ns - began_ns) / TESTCLUSTER_MS));
+    assert_true(t.now.mono_ns - began_ns < 45000 * TESTCLUSTER_MS);
     t.nodes[1].paused = false;
 }
 
-static bool all_are_down(struct troop *troop, uint32_t n)
+static bool all_are_down(struct testcluster *tc, uint32_t n)
 {
     bool down = true;
     for (uint32_t i = 0; i < n; i++)
-        down &= troop->nodes[i].rt == NULL;
+        down &= tc->nodes[i].rt == NULL;
     return down;
 }
 
@@ -52,17 +52,17 @@ static void stop_amid_handoffs(uint32_t moment)
     static const uint32_t order[3][3] = {{2, 0, 1}, {0, 2, 1}, {1, 0, 2}};
     start_calm(2);
     give_all(0, BAGS, "add", 1);
-    troop_start(&t, 2);
-    assert_true(troop_until(&t, has_some, 2, 20000));
-    troop_run(&t, moment % 20);
+    testcluster_start(&t, 2);
+    assert_true(testcluster_until(&t, has_some, 2, 20000));
+    testcluster_run(&t, moment % 20);
     for (uint32_t i = 0; i < 3; i++) {
         if (t.nodes[order[moment % 3][i]].rt != NULL)
-            troop_stop(&t, order[moment % 3][i]);
-        troop_run(&t, moment / 20);
+            testcluster_stop(&t, order[moment % 3][i]);
+        testcluster_run(&t, moment / 20);
     }
-    assert_true(troop_until(&t, all_are_down, 3, 40000));
-    troop_start(&t, 0);
-    assert_true(troop_until(&t, serves, 0, 20000));
+    assert_true(testcluster_until(&t, all_are_down, 3, 40000));
+    testcluster_start(&t, 0);
+    assert_true(testcluster_until(&t, serves, 0, 20000));
     assert_tokens(0, BAGS, 1);
 }
 
@@ -77,7 +77,7 @@ static void all_stop_amid_handoffs(void **state)
 
 static Troupe__Rpc__Drain *ask_drain(uint32_t n, const char *method)
 {
-    struct troop_answer a = ask_node(n, method);
+    struct testcluster_answer a = ask_node(n, method);
     Troupe__Rpc__Drain *d = troupe__rpc__drain__unpack(NULL, a.payload.len, a.payload.data);
     assert_non_null(d);
     return d;
@@ -85,7 +85,7 @@ static Troupe__Rpc__Drain *ask_drain(uint32_t n, const char *method)
 
 static void assert_state(uint32_t asked, uint32_t of, const char *state)
 {
-    struct troop_answer a = ask_node(asked, "members");
+    struct testcluster_answer a = ask_node(asked, "members");
     Troupe__Rpc__Members *m = troupe__rpc__members__unpack(NULL, a.payload.len, a.payload.data);
     bool found = false;
     for (size_t i = 0; i < m->n_members; i++) {
@@ -107,8 +107,8 @@ static void assert_latest(uint32_t pid, uint32_t owner, const char *cause)
         payload[1] |= 0x80;
         payload[len++] = (uint8_t)(pid >> 7);
     }
-    struct troop_answer a =
-        troop_call(&t, 1, "$node", "self", "history", troupe_bytes(payload, len), 0, 1000);
+    struct testcluster_answer a =
+        testcluster_call(&t, 1, "$node", "self", "history", troupe_bytes(payload, len), 0, 1000);
     assert_int_equal(a.status, TROUPE_OK);
     Troupe__Rpc__History *h = troupe__rpc__history__unpack(NULL, a.payload.len, a.payload.data);
     assert_non_null(h);
@@ -122,12 +122,12 @@ static void assert_latest(uint32_t pid, uint32_t owner, const char *cause)
 /* Whose the partition is, as the store says. */
 static uint32_t stored_owner(uint32_t asked, uint32_t pid)
 {
-    struct troop_answer a = ask_node(asked, "owners");
+    struct testcluster_answer a = ask_node(asked, "owners");
     Troupe__Rpc__Owners *o = troupe__rpc__owners__unpack(NULL, a.payload.len, a.payload.data);
-    uint32_t found = TROOP_NODES_MAX;
+    uint32_t found = TESTCLUSTER_NODES_MAX;
     assert_non_null(o);
     assert_int_equal(o->n_owner, 256);
-    for (uint32_t i = 0; i < TROOP_NODES_MAX; i++) {
+    for (uint32_t i = 0; i < TESTCLUSTER_NODES_MAX; i++) {
         if (o->owner[pid] != 0 && strcmp(o->nodes[o->owner[pid] - 1]->name, t.nodes[i].name) == 0)
             found = i;
     }
@@ -150,8 +150,8 @@ static void an_operator_drains_a_node(void **state)
     assert_string_equal(d->state, "draining");
     assert_true(d->partitions > 60);
     troupe__rpc__drain__free_unpacked(d, NULL);
-    assert_true(troop_until(&t, has_none, 0, 20000));
-    troop_run(&t, 3000);
+    assert_true(testcluster_until(&t, has_none, 0, 20000));
+    testcluster_run(&t, 3000);
     d = ask_drain(0, "drain");
     assert_string_equal(d->state, "drained");
     assert_int_equal(d->partitions + d->entities, 0);
@@ -165,7 +165,7 @@ static void an_operator_drains_a_node(void **state)
     d = ask_drain(0, "undrain");
     assert_string_equal(d->state, "active");
     troupe__rpc__drain__free_unpacked(d, NULL);
-    assert_true(troop_until(&t, is_balanced, 3, 20000));
+    assert_true(testcluster_until(&t, is_balanced, 3, 20000));
     assert_state(1, 0, "active");
     assert_latest(moved, 0, "join");
     for (uint32_t i = 0; i < 3; i++)
@@ -179,13 +179,13 @@ static void the_last_node_is_not_drained(void **state)
     start_calm(2);
     Troupe__Rpc__Drain *d = ask_drain(0, "drain");
     troupe__rpc__drain__free_unpacked(d, NULL);
-    assert_true(troop_until(&t, has_none, 0, 20000));
-    troop_run(&t, 1000);
-    struct troop_answer a =
-        troop_call(&t, 1, "$node", "self", "drain", troupe_bytes(NULL, 0), 0, 1000);
+    assert_true(testcluster_until(&t, has_none, 0, 20000));
+    testcluster_run(&t, 1000);
+    struct testcluster_answer a =
+        testcluster_call(&t, 1, "$node", "self", "drain", troupe_bytes(NULL, 0), 0, 1000);
     assert_int_equal(a.status, TROUPE_FAILED_PRECONDITION);
-    troop_stop(&t, 0); /* and a drained one stops like any other */
-    assert_true(troop_until(&t, is_down, 0, 20000));
+    testcluster_stop(&t, 0); /* and a drained one stops like any other */
+    assert_true(testcluster_until(&t, is_down, 0, 20000));
     assert_int_equal(owned(1), 256);
 }
 
@@ -193,7 +193,7 @@ static void the_last_node_is_not_drained(void **state)
  * own. */
 static uint64_t taken(uint32_t n, uint64_t *received)
 {
-    struct troop_answer a = ask_node(n, "transfers");
+    struct testcluster_answer a = ask_node(n, "transfers");
     Troupe__Rpc__Transfers *x = troupe__rpc__transfers__unpack(NULL, a.payload.len, a.payload.data);
     assert_non_null(x);
     uint64_t partitions = x->partitions_in;
@@ -214,15 +214,15 @@ static void a_drained_node_takes_nothing(void **state)
     t.handoff_bytes_per_s = 400000; /* the drain is written into the store first */
     start_calm(1);
     give_all(0, 9000, "add", 1);
-    troop_start(&t, 1);
-    assert_true(troop_until(&t, has_some, 1, 20000));
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, has_some, 1, 20000));
     uint64_t received, none;
     Troupe__Rpc__Drain *d = ask_drain(1, "drain");
     uint64_t before = taken(1, &received);
     assert_true(d->partitions > 0 && d->partitions < 100);
     troupe__rpc__drain__free_unpacked(d, NULL);
-    assert_true(troop_until(&t, has_none, 1, 20000));
-    troop_run(&t, 1000);
+    assert_true(testcluster_until(&t, has_none, 1, 20000));
+    testcluster_run(&t, 1000);
     assert_int_equal(taken(1, &none), before + received);
     assert_int_equal(owned(0), 256);
     for (uint32_t bag = 0; bag < 9000; bag += 90)
@@ -246,16 +246,16 @@ static void all_drain_and_one_stays(void **state)
     (void)state;
     start_known(3);
     for (uint32_t i = 0; i < 3; i++)
-        troop_send(&t, i, "$node", "self", "drain", 0, 5000);
-    troop_run(&t, 10000);
+        testcluster_send(&t, i, "$node", "self", "drain", 0, 5000);
+    testcluster_run(&t, 10000);
     assert_int_equal(drained(3), 2);
     uint32_t most = 0;
     for (uint32_t i = 0; i < 3; i++)
         most = owned(i) > most ? owned(i) : most;
     assert_int_equal(most, 256);
     for (uint32_t i = 0; i < 3; i++)
-        troop_send(&t, i, "$node", "self", "undrain", 0, 5000);
-    troop_run(&t, 10000);
+        testcluster_send(&t, i, "$node", "self", "undrain", 0, 5000);
+    testcluster_run(&t, 10000);
     assert_int_equal(drained(3), 0);
     for (uint32_t i = 0; i < 3; i++)
         assert_true(owned(i) > 0 && owned(i) < 128);
@@ -267,8 +267,8 @@ static void no_drain_without_the_store(void **state)
     (void)state;
     start_known(2);
     t.store_down = true;
-    struct troop_answer a =
-        troop_call(&t, 0, "$node", "self", "drain", troupe_bytes(NULL, 0), 0, 1000);
+    struct testcluster_answer a =
+        testcluster_call(&t, 0, "$node", "self", "drain", troupe_bytes(NULL, 0), 0, 1000);
     assert_int_equal(a.status, TROUPE_UNAVAILABLE);
     t.store_down = false;
     assert_int_equal(drained(2), 0);
@@ -279,15 +279,15 @@ static void a_drain_outlives_an_eviction(void **state)
 {
     (void)state;
     start_known(2);
-    troop_send(&t, 0, "$node", "self", "drain", 0, 5000);
-    troop_run(&t, 3000);
+    testcluster_send(&t, 0, "$node", "self", "drain", 0, 5000);
+    testcluster_run(&t, 3000);
     assert_int_equal(owned(0), 0);
     assert_true(store_memory_evict(t.store, "n0"));
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     assert_true(serves(&t, 0));
     assert_int_equal(owned(0), 0);
-    struct troop_answer a =
-        troop_call(&t, 1, "$node", "self", "drain", troupe_bytes(NULL, 0), 0, 1000);
+    struct testcluster_answer a =
+        testcluster_call(&t, 1, "$node", "self", "drain", troupe_bytes(NULL, 0), 0, 1000);
     assert_int_equal(a.status, TROUPE_FAILED_PRECONDITION);
 }
 
@@ -297,16 +297,17 @@ static void questions_to_the_store_end(void **state)
     (void)state;
     start_calm(2);
     t.store_down = true;
-    struct troop_answer a =
-        troop_call(&t, 0, "$node", "self", "owners", troupe_bytes(NULL, 0), 0, 500);
+    struct testcluster_answer a =
+        testcluster_call(&t, 0, "$node", "self", "owners", troupe_bytes(NULL, 0), 0, 500);
     assert_int_not_equal(a.status, TROUPE_OK);
-    assert_true(a.took_ns < 600 * TROOP_MS);
+    assert_true(a.took_ns < 600 * TESTCLUSTER_MS);
     t.store_down = false;
-    troop_run(&t, 8000);
+    testcluster_run(&t, 8000);
     assert_true(stored_owner(0, 0) < 2);
-    a = troop_call(&t, 0, "$node", "self", "history", troupe_bytes("\x08\x80\x02", 3), 0, 500);
+    a = testcluster_call(&t, 0, "$node", "self", "history", troupe_bytes("\x08\x80\x02", 3), 0,
+                         500);
     assert_int_equal(a.status, TROUPE_INVALID_ARGUMENT); /* 256 */
-    a = troop_call(&t, 0, "$node", "self", "history", troupe_bytes("\xff", 1), 0, 500);
+    a = testcluster_call(&t, 0, "$node", "self", "history", troupe_bytes("\xff", 1), 0, 500);
     assert_int_equal(a.status, TROUPE_INVALID_ARGUMENT);
 }
 

@@ -14,13 +14,13 @@ static void lost_commits_are_written_again(void **state)
     assert_true(store_memory_keep(t.store));
     give_all(0, 200, "put", 2);
     store_memory_fail_over(t.store);
-    troop_run(&t, 1500); /* longer than from one renewal to the next */
+    testcluster_run(&t, 1500); /* longer than from one renewal to the next */
     assert_true(serves(&t, 0) && serves(&t, 1) && serves(&t, 2));
     for (uint32_t bag = 0; bag < 200; bag++)
         assert_int_equal(tokens(0, bag), bag < 100 ? 2 : 1);
-    troop_crash(&t, 0);
-    troop_crash(&t, 1);
-    assert_true(troop_until(&t, has_all, 2, 60000));
+    testcluster_crash(&t, 0);
+    testcluster_crash(&t, 1);
+    assert_true(testcluster_until(&t, has_all, 2, 60000));
     for (uint32_t bag = 0; bag < 200; bag++)
         assert_int_equal(tokens(2, bag), bag < 100 ? 2 : 1);
 }
@@ -30,24 +30,24 @@ static void lost_commits_are_written_again(void **state)
 static void lost_claims_are_made_again(void **state)
 {
     (void)state;
-    troop_start(&t, 0);
-    assert_true(troop_until(&t, is_registered, 0, 1000));
+    testcluster_start(&t, 0);
+    assert_true(testcluster_until(&t, is_registered, 0, 1000));
     assert_int_equal(owned(0), 0);
     assert_true(store_memory_keep(t.store));
-    assert_true(troop_until(&t, has_all, 0, 10000));
-    assert_true(troop_until(&t, serves, 0, 10000));
+    assert_true(testcluster_until(&t, has_all, 0, 10000));
+    assert_true(testcluster_until(&t, serves, 0, 10000));
     give_all(0, 100, "put", 1);
     store_memory_fail_over(t.store);
-    troop_run(&t, 2000);
+    testcluster_run(&t, 2000);
     assert_true(serves(&t, 0) && has_all(&t, 0));
     for (uint32_t bag = 0; bag < 100; bag++) {
         assert_int_equal(tokens(0, bag), 1);
         assert_int_equal(give(0, bag, "put", 2).status, TROUPE_OK);
     }
-    troop_stop(&t, 0);
-    assert_true(troop_until(&t, is_down, 0, 10000));
-    troop_start(&t, 0);
-    assert_true(troop_until(&t, serves, 0, 20000));
+    testcluster_stop(&t, 0);
+    assert_true(testcluster_until(&t, is_down, 0, 10000));
+    testcluster_start(&t, 0);
+    assert_true(testcluster_until(&t, serves, 0, 20000));
     assert_tokens(0, 100, 2);
 }
 
@@ -55,17 +55,17 @@ static void lost_claims_are_made_again(void **state)
 static void lost_claims_keep_the_memory(void **state)
 {
     (void)state;
-    troop_start(&t, 0);
-    assert_true(troop_until(&t, is_registered, 0, 1000));
+    testcluster_start(&t, 0);
+    assert_true(testcluster_until(&t, is_registered, 0, 1000));
     assert_true(store_memory_keep(t.store));
-    assert_true(troop_until(&t, has_all, 0, 10000));
-    assert_true(troop_until(&t, serves, 0, 10000));
+    assert_true(testcluster_until(&t, has_all, 0, 10000));
+    assert_true(testcluster_until(&t, serves, 0, 10000));
     give_all(0, 100, "add", 1);
     t.nodes[0].saves_cut = true;
     store_memory_fail_over(t.store);
-    troop_run(&t, 2000);
+    testcluster_run(&t, 2000);
     t.nodes[0].saves_cut = false;
-    assert_true(troop_until(&t, serves, 0, 20000));
+    assert_true(testcluster_until(&t, serves, 0, 20000));
     assert_true(has_all(&t, 0));
     assert_tokens(0, 100, 1);
 }
@@ -79,13 +79,13 @@ static void lost_moves_are_made_again(void **state)
     give_all(0, 200, "put", 1);
     assert_true(store_memory_keep(t.store));
     ask_node(0, "drain");
-    assert_true(troop_until(&t, has_none, 0, 5000));
+    assert_true(testcluster_until(&t, has_none, 0, 5000));
     store_memory_fail_over(t.store);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     for (uint32_t bag = 0; bag < 200; bag++) {
-        struct troop_answer answer = list(bag % 3, bag);
+        struct testcluster_answer answer = list(bag % 3, bag);
         assert_int_equal(answer.payload.len, 8);
-        assert_true(answer.took_ns < 20 * TROOP_MS);
+        assert_true(answer.took_ns < 20 * TESTCLUSTER_MS);
     }
     assert_int_equal(owned(0), 0);
     assert_int_equal(owned(1) + owned(2), 256);
@@ -101,12 +101,12 @@ static void what_is_lost_moves_along(void **state)
     give_all(0, 200, "put", 1);
     store_memory_fail_over(t.store);
     t.nodes[0].unaware = t.nodes[1].unaware = true;
-    troop_start(&t, 2);
-    assert_true(troop_until(&t, is_balanced, 3, 20000));
+    testcluster_start(&t, 2);
+    assert_true(testcluster_until(&t, is_balanced, 3, 20000));
     t.nodes[0].unaware = t.nodes[1].unaware = false;
-    troop_run(&t, 2000); /* until the others know it well enough to evict it soon */
-    troop_crash(&t, 2);
-    assert_true(troop_until(&t, is_balanced, 2, 30000));
+    testcluster_run(&t, 2000); /* until the others know it well enough to evict it soon */
+    testcluster_crash(&t, 2);
+    assert_true(testcluster_until(&t, is_balanced, 2, 30000));
     assert_tokens(0, 200, 1);
 }
 
@@ -121,20 +121,20 @@ static void who_comes_back_may_have_written(void **state)
     assert_int_equal(give(0, bag, "put", 1).status, TROUPE_OK);
     assert_true(store_memory_keep(t.store));
     t.nodes[2].paused = true;
-    troop_run(&t, 15000);
+    testcluster_run(&t, 15000);
     assert_int_equal(owned(0) + owned(1), 256);
     assert_int_equal(tokens(0, bag), 1);
     store_memory_fail_over(t.store);
     t.nodes[0].unaware = t.nodes[1].unaware = true;
     t.nodes[2].paused = false;
-    assert_true(troop_until(&t, serves, 2, 5000));
-    struct troop_answer answer = give(2, bag, "put", 2);
+    assert_true(testcluster_until(&t, serves, 2, 5000));
+    struct testcluster_answer answer = give(2, bag, "put", 2);
     assert_int_equal(answer.status, TROUPE_OK);
     assert_string_equal(answer.owner, "");
-    troop_crash(&t, 2);
+    testcluster_crash(&t, 2);
     assert_true(store_memory_evict(t.store, t.nodes[2].name));
     t.nodes[0].unaware = t.nodes[1].unaware = false;
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     assert_int_equal(tokens(0, bag), 2);
 }
 
@@ -143,17 +143,17 @@ static void who_comes_back_may_have_written(void **state)
 static void a_lost_registration_costs_no_memory(void **state)
 {
     (void)state;
-    troop_start(&t, 0);
-    assert_true(troop_until(&t, serves, 0, 1000));
+    testcluster_start(&t, 0);
+    assert_true(testcluster_until(&t, serves, 0, 1000));
     assert_true(store_memory_keep(t.store));
-    troop_crash(&t, 0);
-    troop_start(&t, 0);
-    assert_true(troop_until(&t, serves, 0, 700000)); /* alone, it had a long lease */
+    testcluster_crash(&t, 0);
+    testcluster_start(&t, 0);
+    assert_true(testcluster_until(&t, serves, 0, 700000)); /* alone, it had a long lease */
     uint64_t generation = stats_of(0).generation;
     give_all(0, 100, "put", 1);
     store_memory_fail_over(t.store);
-    troop_run(&t, 2000);
-    assert_true(troop_until(&t, serves, 0, 700000));
+    testcluster_run(&t, 2000);
+    assert_true(testcluster_until(&t, serves, 0, 700000));
     assert_tokens(0, 100, 1);
     assert_true(stats_of(0).generation > generation);
 }
@@ -166,10 +166,10 @@ enum { BAGS = 40 };
  */
 static void begin_with_claims_to_lose(void)
 {
-    troop_start(&t, 0);
-    assert_true(troop_until(&t, is_registered, 0, 1000));
+    testcluster_start(&t, 0);
+    assert_true(testcluster_until(&t, is_registered, 0, 1000));
     assert_true(store_memory_keep(t.store));
-    assert_true(troop_until(&t, serves, 0, 10000));
+    assert_true(testcluster_until(&t, serves, 0, 10000));
     give_all(0, BAGS, "put", 1);
 }
 
@@ -182,13 +182,13 @@ static void a_refusal_before_the_recheck_costs_nothing(void **state)
     t.nodes[0].doubtful = 1u << STORE_RENEW;
     t.nodes[0].saves_cut = true;
     store_memory_fail_over(t.store);
-    assert_true(troop_until(&t, serves_not, 0, 5000));
-    troop_run(&t, 100);
+    assert_true(testcluster_until(&t, serves_not, 0, 5000));
+    testcluster_run(&t, 100);
     t.nodes[0].saves_cut = false;
-    troop_run(&t, 2000);
+    testcluster_run(&t, 2000);
     assert_false(serves(&t, 0));
     t.nodes[0].doubtful = 0;
-    assert_true(troop_until(&t, serves, 0, 10000));
+    assert_true(testcluster_until(&t, serves, 0, 10000));
     assert_tokens(0, BAGS, 1);
 }
 
@@ -208,18 +208,18 @@ static void a_reply_vouches_for_no_lost_commit(void **state)
          .method = troupe_bytes_of("list")},
     };
     begin_with_claims_to_lose();
-    t.load_ns = 60000 * TROOP_MS;
-    struct troop_peer *sent = troop_begin(&t, 0, calls, 2, 10000);
-    troop_run(&t, 100); /* the first one is done, and committed */
+    t.load_ns = 60000 * TESTCLUSTER_MS;
+    struct testcluster_peer *sent = testcluster_begin(&t, 0, calls, 2, 10000);
+    testcluster_run(&t, 100); /* the first one is done, and committed */
     t.nodes[0].saves_cut = true;
     store_memory_fail_over(t.store);
-    assert_true(troop_until(&t, serves_not, 0, 5000));
-    assert_true(troop_until(&t, serves, 0, 4000));
-    assert_null(troop_answered(sent));
-    troop_run(&t, 10000);
-    assert_non_null(troop_answered(sent));
-    assert_int_equal(troop_answered(sent)->results[0].status, TROUPE_UNKNOWN);
-    troop_end(sent);
+    assert_true(testcluster_until(&t, serves_not, 0, 5000));
+    assert_true(testcluster_until(&t, serves, 0, 4000));
+    assert_null(testcluster_answered(sent));
+    testcluster_run(&t, 10000);
+    assert_non_null(testcluster_answered(sent));
+    assert_int_equal(testcluster_answered(sent)->results[0].status, TROUPE_UNKNOWN);
+    testcluster_end(sent);
 }
 
 /* A batch has come, and nobody tells what has become of it. It is not the node's to write again: it
@@ -228,25 +228,25 @@ static void what_is_being_handed_over_is_not_waited_for(void **state)
 {
     (void)state;
     begin_with_claims_to_lose();
-    t.transfer_ns = 60000 * TROOP_MS;
-    troop_start(&t, 1);
-    assert_true(troop_until(&t, has_resident, 1, 20000));
+    t.transfer_ns = 60000 * TESTCLUSTER_MS;
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, has_resident, 1, 20000));
     assert_true(serves(&t, 1));
     assert_true(store_memory_keep(t.store));
     store_memory_fail_over(t.store);
-    assert_true(troop_until(&t, serves_not, 1, 5000));
-    assert_true(troop_until(&t, serves, 1, 1000));
+    assert_true(testcluster_until(&t, serves_not, 1, 5000));
+    assert_true(testcluster_until(&t, serves, 1, 1000));
     t.transfer_ns = 0;
-    troop_run(&t, 80000);
+    testcluster_run(&t, 80000);
     assert_tokens(0, BAGS, 1);
 }
 
 static uint64_t renewed_as;
 
-static void note_generation(struct troop *troop, uint32_t n, const struct store_request *request,
-                            struct troop_fate *fate)
+static void note_generation(struct testcluster *tc, uint32_t n, const struct store_request *request,
+                            struct testcluster_fate *fate)
 {
-    (void)troop, (void)fate;
+    (void)tc, (void)fate;
     if (n == 1 && request->op == STORE_RENEW)
         renewed_as = request->u.renew.generation;
 }
@@ -260,13 +260,13 @@ static void a_generation_never_goes_back(void **state)
     start_known(2);
     assert_true(store_memory_keep(t.store));
     assert_true(store_memory_evict(t.store, t.nodes[1].name));
-    troop_run(&t, 5000);
+    testcluster_run(&t, 5000);
     assert_int_equal(renewed_as, 2);
     give_all(0, 100, "put", 1);
     store_memory_fail_over(t.store);
-    troop_run(&t, 5000);
+    testcluster_run(&t, 5000);
     assert_true(renewed_as > 2 && serves(&t, 0) && serves(&t, 1));
-    assert_true(troop_until(&t, is_balanced, 2, 20000));
+    assert_true(testcluster_until(&t, is_balanced, 2, 20000));
     assert_tokens(0, 100, 1);
 }
 

@@ -31,8 +31,8 @@ static void offer(uint32_t to, const char *id, uint64_t number, uint64_t version
     INVARIANT(troupe__peer__take__get_packed_size(&take) <= sizeof packed);
     size_t len = troupe__peer__take__pack(&take, packed);
     t.as_node = true;
-    struct troop_answer a =
-        troop_call(&t, to, "$peer", "x", "take", troupe_bytes(packed, len), 0, 5000);
+    struct testcluster_answer a =
+        testcluster_call(&t, to, "$peer", "x", "take", troupe_bytes(packed, len), 0, 5000);
     t.as_node = false;
     assert_int_equal(a.status, TROUPE_OK);
 }
@@ -47,11 +47,11 @@ static void a_last_version_is_not_taken(void **state)
     uint64_t before = stats_of(0).entities_resident;
     offer(0, id, 1000, INT64_MAX - 1);
     assert_int_equal(stats_of(0).entities_resident, before + 1);
-    troop_run(&t, 10);
+    testcluster_run(&t, 10);
     assert_int_equal(stats_of(0).entities_resident, before);
     offer(0, id, 1001, INT64_MAX);
     assert_int_equal(stats_of(0).entities_resident, before);
-    troop_run(&t, 10);
+    testcluster_run(&t, 10);
     offer(0, id, 1002, UINT64_MAX);
     assert_int_equal(stats_of(0).entities_resident, before);
 }
@@ -72,13 +72,13 @@ static void too_large_to_be_forwarded(void **state)
     struct rpc_request rpc = {.timeout_ms = 5000, .client = 77, .calls = &call, .calls_n = 1};
     size_t room = RPC_FRAME_BYTES_MAX - rpc_request_size(&rpc);
     struct troupe_bytes fits = troupe_bytes(payload, call.payload.len + room);
-    struct troop_answer a = troop_call(&t, 1, "bag", id, "add", fits, 1, 5000);
+    struct testcluster_answer a = testcluster_call(&t, 1, "bag", id, "add", fits, 1, 5000);
     assert_int_equal(a.status, TROUPE_OK); /* by its owner itself */
-    a = troop_call(&t, 0, "bag", id, "add", fits, 2, 5000);
+    a = testcluster_call(&t, 0, "bag", id, "add", fits, 2, 5000);
     assert_int_equal(a.status, TROUPE_RESOURCE_EXHAUSTED);
-    assert_true(a.took_ns < TROOP_MS);
+    assert_true(a.took_ns < TESTCLUSTER_MS);
     fits.len -= RPC_REQUEST_HEAD_BYTES_MAX;
-    a = troop_call(&t, 0, "bag", id, "add", fits, 3, 5000);
+    a = testcluster_call(&t, 0, "bag", id, "add", fits, 3, 5000);
     assert_int_equal(a.status, TROUPE_OK);
     free(payload);
 }
@@ -90,9 +90,9 @@ static void a_refused_request_is_answered_at_once(void **state)
     start_calm(2);
     uint32_t bag = bag_of(0, "n1");
     t.nodes[1].refuses = TROUPE_RESOURCE_EXHAUSTED;
-    struct troop_answer a = give(0, bag, "add", 1);
+    struct testcluster_answer a = give(0, bag, "add", 1);
     assert_int_equal(a.status, TROUPE_RESOURCE_EXHAUSTED);
-    assert_true(a.took_ns < 5 * TROOP_MS);
+    assert_true(a.took_ns < 5 * TESTCLUSTER_MS);
     t.nodes[1].refuses = TROUPE_OK;
     assert_int_equal(give(0, bag, "add", 1).status, TROUPE_OK);
 }
@@ -104,13 +104,13 @@ static void an_absurd_epoch_is_not_believed(void **state)
     (void)state;
     start_calm(1);
     t.nodes[0].lies_of_epochs = true;
-    troop_start(&t, 1);
-    assert_true(troop_until(&t, is_balanced, 2, 30000));
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, is_balanced, 2, 30000));
     assert_false(t.nodes[0].lies_of_epochs);
     for (uint32_t bag = 0; bag < 200; bag++)
         assert_int_equal(give(bag % 2, bag, "add", 0).status, TROUPE_OK);
-    troop_start(&t, 2);
-    assert_true(troop_until(&t, is_balanced, 3, 30000));
+    testcluster_start(&t, 2);
+    assert_true(testcluster_until(&t, is_balanced, 3, 30000));
     uint32_t bag = bag_of(0, "n1");
     t.nodes[1].lies_of_owner = true;
     for (int i = 0; i < 2; i++)
@@ -132,13 +132,13 @@ static void large_casts_leave_in_several_frames(void **state)
         payload[0] = token;
         payload[1] = there;
         snprintf(id, sizeof id, "%u", here);
-        struct troop_answer a =
-            troop_call(&t, 0, "bag", id, "pass", troupe_bytes(payload, CAST_BYTES), token, 5000);
+        struct testcluster_answer a = testcluster_call(
+            &t, 0, "bag", id, "pass", troupe_bytes(payload, CAST_BYTES), token, 5000);
         assert_int_equal(a.status, TROUPE_OK);
     }
-    troop_run(&t, 200);
+    testcluster_run(&t, 200);
     t.nodes[1].cut = false;
-    troop_run(&t, 500);
+    testcluster_run(&t, 500);
     assert_int_equal(tokens(1, there), 3);
     free(payload);
 }
@@ -182,8 +182,8 @@ static void a_refusal_says_nothing_of_an_earlier_attempt(void **state)
     uint64_t tokens_of[BAGS];
     start_calm(4);
     uint64_t generation = stats_of(3).generation;
-    troop_crash(&t, 3);
-    assert_true(troop_until(&t, is_balanced, 3, 60000));
+    testcluster_crash(&t, 3);
+    assert_true(testcluster_until(&t, is_balanced, 3, 60000));
     for (uint32_t i = 0, bag = 0; i < BAGS; bag++) {
         if (strcmp(list(0, bag).owner, "n1") != 0)
             continue;
@@ -196,22 +196,22 @@ static void a_refusal_says_nothing_of_an_earlier_attempt(void **state)
                                      .sequence = 1000 + i};
         i++;
     }
-    t.save_ns = 1000 * TROOP_MS;
-    struct troop_peer *sent = troop_begin(&t, 0, calls, BAGS, 60000);
-    troop_run(&t, 500);
+    t.save_ns = 1000 * TESTCLUSTER_MS;
+    struct testcluster_peer *sent = testcluster_begin(&t, 0, calls, BAGS, 60000);
+    testcluster_run(&t, 500);
     for (uint32_t i = 0; i < 3 * BAGS; i++) /* so often that it is not forgotten */
         blame(ids[i % BAGS], generation + i / BAGS);
-    troop_crash(&t, 1);
+    testcluster_crash(&t, 1);
     t.save_ns = 0;
-    while (troop_answered(sent) == NULL)
-        troop_run(&t, 10);
+    while (testcluster_answered(sent) == NULL)
+        testcluster_run(&t, 10);
     for (uint32_t i = 0; i < BAGS; i++) {
-        const struct rpc_result *r = &troop_answered(sent)->results[i];
+        const struct rpc_result *r = &testcluster_answered(sent)->results[i];
         assert_int_equal(r->status, TROUPE_UNKNOWN);
         assert_non_null(memmem(r->message.data, r->message.len, "abort() in info", 15));
     }
     assert_true(owned(0) > 0 && owned(2) > 0);
-    troop_end(sent);
+    testcluster_end(sent);
 }
 
 int main(void)

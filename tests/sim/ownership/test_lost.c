@@ -42,7 +42,7 @@ static struct ask *send_two(struct rpc_call calls[2])
     calls[1].id = troupe_bytes_of("2");
     a->rpc.calls = calls;
     a->rpc.calls_n = 2;
-    t.load_ns = 5000 * TROOP_MS;
+    t.load_ns = 5000 * TESTCLUSTER_MS;
     send_off(a);
     t.load_ns = 0;
     return a;
@@ -98,9 +98,9 @@ static void forwarded_replies_are_held_too(void **state)
     a->rpc.cluster_uid = troupe_bytes_of(other.cluster_uid);
     a->from_peer = true;
     run_handler(a);
-    t.now.mono_ns += 20000 * TROOP_MS;
+    t.now.mono_ns += 20000 * TESTCLUSTER_MS;
     t.now.wall_ms += 20000;
-    troop_wake(&t, NODE);
+    testcluster_wake(&t, NODE);
     assert_int_equal(t.nodes[NODE].phase, RUNTIME_SUSPENDED);
     assert_false(a->answered);
     t.store_down = false;
@@ -125,7 +125,7 @@ static void every_fenced_partition_is_noticed(void **state)
     give_away(all, LOST);
     for (size_t i = 0; i < BAGS; i++) /* all in one commit */
         asks[i] = run_handler(prepare_patient(all[i], "put", 9));
-    troop_collect(&t, NODE);
+    testcluster_collect(&t, NODE);
     pass_ms(500);
     for (size_t i = 0; i < BAGS; i++)
         assert_int_equal(status(asks[i], 0), i < LOST ? TROUPE_ABORTED : TROUPE_OK);
@@ -187,7 +187,7 @@ static void what_a_commit_has_written_is_not_denied(void **state)
     write_row("7", 100, 77);
     for (size_t i = 0; i < 2; i++)
         asks[i] = run_handler(prepare_patient(bags[i], "put", 1));
-    troop_collect(&t, NODE);
+    testcluster_collect(&t, NODE);
     unsigned before = single.saves_n;
     for (int ms = 0; ms < 1000 && single.saves_n < before + 2; ms++)
         pass_ms(1);
@@ -256,7 +256,7 @@ static void put_many(struct ask *asks[MANY])
         snprintf(id, sizeof id, "%u", (unsigned)i);
         asks[i] = run_handler(prepare_patient(id, "put", i));
     }
-    troop_collect(&t, NODE);
+    testcluster_collect(&t, NODE);
 }
 
 static void assert_all_ok(struct ask *asks[MANY])
@@ -274,11 +274,11 @@ static void a_slow_store_gets_smaller_commits(void **state)
     put_many(asks);
     pass_ms(1000);
     assert_all_ok(asks);
-    t.row_ns = 400 * TROOP_MS; /* 12 rows in 5 s; a commit may have 16 */
+    t.row_ns = 400 * TESTCLUSTER_MS; /* 12 rows in 5 s; a commit may have 16 */
     put_many(asks);
     pass_ms(50000);
     assert_all_ok(asks);
-    t.row_ns = 1 * TROOP_MS;
+    t.row_ns = 1 * TESTCLUSTER_MS;
     put_many(asks);
     pass_ms(2000);
     assert_all_ok(asks);

@@ -10,11 +10,11 @@ static void a_full_node_takes_nothing_that_is_not_saved(void **state)
     start_calm(1);
     give_all(0, 4000, "add", 1);
     t.entities_max = 1;
-    troop_start(&t, 1);
-    assert_true(troop_until(&t, has_some, 1, 60000));
-    assert_true(troop_until(&t, is_balanced, 2, 60000));
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, has_some, 1, 60000));
+    assert_true(testcluster_until(&t, is_balanced, 2, 60000));
     for (uint32_t bag = 0; bag < 4000; bag++) {
-        struct troop_answer a = call_bag(bag % 2, bag, "list", 0, 5000);
+        struct testcluster_answer a = call_bag(bag % 2, bag, "list", 0, 5000);
         if (a.status == TROUPE_OK) /* or the node is too full to start it */
             assert_int_equal(a.payload.len, 8);
         else
@@ -29,16 +29,16 @@ static void a_lost_keep_is_said_again(void **state)
     (void)state;
     start_calm(1);
     give_all(0, 500, "add", 1);
-    troop_start(&t, 1);
-    assert_true(troop_until(&t, has_resident, 1, 20000)); /* a batch is coming */
-    t.nodes[0].store_cut = true;                          /* the commit fails … */
-    t.nodes[1].refuses = TROUPE_RESOURCE_EXHAUSTED;       /* … and so does Keep */
-    troop_run(&t, 20);
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, has_resident, 1, 20000)); /* a batch is coming */
+    t.nodes[0].store_cut = true;                                /* the commit fails … */
+    t.nodes[1].refuses = TROUPE_RESOURCE_EXHAUSTED;             /* … and so does Keep */
+    testcluster_run(&t, 20);
     t.nodes[0].store_cut = false;
     ask_node(1, "drain");
-    troop_run(&t, 200);
+    testcluster_run(&t, 200);
     t.nodes[1].refuses = TROUPE_OK;
-    troop_run(&t, 10000);
+    testcluster_run(&t, 10000);
     assert_int_equal(owned(0), 256);
     assert_tokens(0, 500, 1);
     assert_tokens(1, 500, 1);
@@ -50,17 +50,17 @@ static void a_lost_keep_leaves_nothing_unserved(void **state)
     (void)state;
     start_calm(1);
     give_all(0, 500, "add", 1);
-    troop_start(&t, 1);
-    assert_true(troop_until(&t, has_resident, 1, 20000));
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, has_resident, 1, 20000));
     t.nodes[0].store_cut = true;
     t.nodes[1].refuses = TROUPE_RESOURCE_EXHAUSTED;
-    troop_run(&t, 20);
+    testcluster_run(&t, 20);
     t.nodes[0].store_cut = false;
-    troop_run(&t, 1000);
-    troop_crash(&t, 0);
+    testcluster_run(&t, 1000);
+    testcluster_crash(&t, 0);
     t.nodes[1].refuses = TROUPE_OK;
-    assert_true(troop_until(&t, serves, 1, 20000));
-    troop_run(&t, 12000);
+    assert_true(testcluster_until(&t, serves, 1, 20000));
+    testcluster_run(&t, 12000);
     assert_int_equal(owned(1), 256);
 }
 
@@ -69,13 +69,13 @@ static void a_slow_map_is_good_enough(void **state)
 {
     (void)state;
     start_calm(2);
-    t.owners_ns = 1700 * TROOP_MS;
+    t.owners_ns = 1700 * TESTCLUSTER_MS;
     assert_true(store_memory_keep(t.store));
     store_memory_fail_over(t.store);
-    troop_run(&t, 1500);
+    testcluster_run(&t, 1500);
     assert_false(serves(&t, 0));
-    assert_true(troop_until(&t, serves, 0, 6000));
-    assert_true(troop_until(&t, serves, 1, 6000));
+    assert_true(testcluster_until(&t, serves, 0, 6000));
+    assert_true(testcluster_until(&t, serves, 1, 6000));
 }
 
 /* Of what waits to be loaded nothing has to come to rest. */
@@ -83,12 +83,12 @@ static void what_loads_does_not_hold_a_move_up(void **state)
 {
     (void)state;
     start_calm(1);
-    t.load_ns = 4000 * TROOP_MS;
-    troop_start(&t, 1);
+    t.load_ns = 4000 * TESTCLUSTER_MS;
+    testcluster_start(&t, 1);
     for (uint32_t bag = 0; bag < 4000; bag++)
         send_list(0, bag, 30000);
-    assert_true(troop_until(&t, is_balanced, 2, 60000));
-    struct troop_answer a = ask_node(0, "transfers");
+    assert_true(testcluster_until(&t, is_balanced, 2, 60000));
+    struct testcluster_answer a = ask_node(0, "transfers");
     Troupe__Rpc__Transfers *x = troupe__rpc__transfers__unpack(NULL, a.payload.len, a.payload.data);
     assert_non_null(x);
     assert_true(x->freeze_max_us < 50000);
@@ -104,19 +104,19 @@ static void what_loads_is_not_captured(void **state)
     start_calm(1);
     for (uint32_t bag = 0; bag < 4000; bag++)
         send_list(0, bag, 5000);
-    troop_run(&t, 2000);
+    testcluster_run(&t, 2000);
     for (uint32_t round = 0; round < 3; round++) {
-        t.load_ns = 4000 * TROOP_MS;
+        t.load_ns = 4000 * TESTCLUSTER_MS;
         for (uint32_t bag = 0; bag < 4000; bag++)
             send_list(round % 2, (round + 1) * 4000 + bag, 30000);
         if (round == 0)
-            troop_start(&t, 1);
+            testcluster_start(&t, 1);
         else
             ask_node(round % 2, round == 1 ? "drain" : "undrain");
-        troop_run(&t, 8000);
+        testcluster_run(&t, 8000);
         t.load_ns = 0;
     }
-    troop_run(&t, 20000);
+    testcluster_run(&t, 20000);
     assert_true(owned(0) + owned(1) == 256);
 }
 
@@ -125,8 +125,8 @@ enum { MOVES_MAX = 4096 };
 static uint64_t moved_at_ns[MOVES_MAX];
 static uint32_t moved_n;
 
-static void note_move(struct troop *troop, uint32_t n, const struct store_request *r,
-                      struct troop_fate *fate)
+static void note_move(struct testcluster *tc, uint32_t n, const struct store_request *r,
+                      struct testcluster_fate *fate)
 {
     if (n == 0 && r->op == STORE_TRANSFER && moved_n < MOVES_MAX)
         moved_at_ns[moved_n++] = t.now.mono_ns;
@@ -136,14 +136,14 @@ static void note_move(struct troop *troop, uint32_t n, const struct store_reques
 static void moves_rest(void **state)
 {
     (void)state;
-    const uint64_t takes_ns = 20 * TROOP_MS;
+    const uint64_t takes_ns = 20 * TESTCLUSTER_MS;
     start_calm(1);
     give_all(0, 20000, "add", 1);
     moved_n = 0;
     t.on_store = note_move;
     t.transfer_ns = takes_ns;
-    troop_start(&t, 1);
-    assert_true(troop_until(&t, is_balanced, 2, 60000));
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, is_balanced, 2, 60000));
     assert_true(moved_n > 4 && moved_n < MOVES_MAX);
     uint64_t busy_ns = 0, until_ns = 0;
     for (uint32_t i = 0; i < moved_n; i++) { /* in their order */
@@ -156,8 +156,8 @@ static void moves_rest(void **state)
 
 static bool evict_at_transfer;
 
-static void on_store(struct troop *troop, uint32_t n, const struct store_request *r,
-                     struct troop_fate *fate)
+static void on_store(struct testcluster *tc, uint32_t n, const struct store_request *r,
+                     struct testcluster_fate *fate)
 {
     if (r->op != STORE_TRANSFER || !evict_at_transfer || n != 0)
         return;
@@ -173,21 +173,21 @@ static void a_late_fence_is_about_an_earlier_run(void **state)
     start_calm(1);
     evict_at_transfer = true;
     t.on_store = on_store;
-    t.transfer_ns = 4000 * TROOP_MS;
-    troop_start(&t, 1);
-    troop_run(&t, 3000);
+    t.transfer_ns = 4000 * TESTCLUSTER_MS;
+    testcluster_start(&t, 1);
+    testcluster_run(&t, 3000);
     assert_false(evict_at_transfer);
     assert_true(serves(&t, 0));
     for (uint32_t ms = 0; ms < 6000; ms += 5) {
-        troop_run(&t, 5);
+        testcluster_run(&t, 5);
         assert_true(serves(&t, 0));
     }
-    assert_true(troop_until(&t, is_balanced, 2, 20000));
+    assert_true(testcluster_until(&t, is_balanced, 2, 20000));
 }
 
 /* The receiver is gone when the store gets the transfer, and from then on the store is. */
-static void refuse_transfer(struct troop *troop, uint32_t n, const struct store_request *r,
-                            struct troop_fate *fate)
+static void refuse_transfer(struct testcluster *tc, uint32_t n, const struct store_request *r,
+                            struct testcluster_fate *fate)
 {
     if (r->op == STORE_TRANSFER) {
         store_memory_evict(t.store, t.nodes[1].name);
@@ -198,17 +198,17 @@ static void refuse_transfer(struct troop *troop, uint32_t n, const struct store_
     }
 }
 
-static bool is_suspended_now(struct troop *troop, uint32_t n)
+static bool is_suspended_now(struct testcluster *tc, uint32_t n)
 {
-    return troop->nodes[n].phase == RUNTIME_SUSPENDED;
+    return tc->nodes[n].phase == RUNTIME_SUSPENDED;
 }
 
 static uint32_t saves_n;
 
-static void delay_first_save(struct troop *troop, uint32_t n, const struct store_request *r,
-                             struct troop_fate *fate)
+static void delay_first_save(struct testcluster *tc, uint32_t n, const struct store_request *r,
+                             struct testcluster_fate *fate)
 {
-    (void)troop, (void)n;
+    (void)tc, (void)n;
     if (r->op == STORE_SAVE && saves_n++ == 0)
         fate->back_ns = 4 * NS_PER_S;
 }
@@ -221,16 +221,16 @@ static void a_stop_saves_what_a_refused_transfer_has_left_frozen(void **state)
     start_calm(1);
     give_all(0, 500, "add", 1);
     t.on_store = refuse_transfer;
-    troop_start(&t, 1);
-    assert_true(troop_until(&t, is_suspended_now, 0, 20000));
-    troop_crash(&t, 1);
-    troop_stop(&t, 0);
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, is_suspended_now, 0, 20000));
+    testcluster_crash(&t, 1);
+    testcluster_stop(&t, 0);
     t.on_store = delay_first_save;
-    troop_run(&t, 3500);
+    testcluster_run(&t, 3500);
     assert_true(saves_n >= 2);
-    assert_true(troop_until(&t, is_down, 0, 20000));
-    troop_start(&t, 0);
-    assert_true(troop_until(&t, has_all, 0, 20000));
+    assert_true(testcluster_until(&t, is_down, 0, 20000));
+    testcluster_start(&t, 0);
+    assert_true(testcluster_until(&t, has_all, 0, 20000));
     assert_tokens(0, 500, 1);
 }
 
@@ -238,10 +238,10 @@ static uint64_t transfer_ns;
 
 /* After a failover the transfer is refused at 3 s, the save that is made again is answered at 4 s,
  * and the map that the refusal has asked for at 5 s. */
-static void fail_over_in_transfer(struct troop *troop, uint32_t n, const struct store_request *r,
-                                  struct troop_fate *fate)
+static void fail_over_in_transfer(struct testcluster *tc, uint32_t n, const struct store_request *r,
+                                  struct testcluster_fate *fate)
 {
-    (void)troop, (void)n;
+    (void)tc, (void)n;
     uint64_t since_ns = t.now.mono_ns - transfer_ns;
     if (transfer_ns == 0 && r->op == STORE_TRANSFER) {
         transfer_ns = t.now.mono_ns;
@@ -266,9 +266,9 @@ static void a_failover_leaves_nothing_frozen_by_a_refused_transfer(void **state)
         start_calm(1);
         assert_int_equal(give(0, saved, "put", 1).status, TROUPE_OK);
         t.on_store = fail_over_in_transfer;
-        troop_start(&t, 1);
-        assert_true(troop_until(&t, is_suspended_now, 0, 20000));
-        troop_run(&t, 15000);
+        testcluster_start(&t, 1);
+        assert_true(testcluster_until(&t, is_suspended_now, 0, 20000));
+        testcluster_run(&t, 15000);
         for (uint32_t bag = 0; bag < 1000; bag++)
             assert_int_equal(tokens(0, bag), bag == saved);
     }
@@ -321,8 +321,8 @@ static uint8_t glance(uint32_t n, uint32_t id)
 {
     char text[16];
     snprintf(text, sizeof text, "%u", id);
-    struct troop_answer a =
-        troop_call(&t, n, "glance", text, "look", troupe_bytes(NULL, 0), 0, 5000);
+    struct testcluster_answer a =
+        testcluster_call(&t, n, "glance", text, "look", troupe_bytes(NULL, 0), 0, 5000);
     assert_int_equal(a.status, TROUPE_OK);
     assert_int_equal(a.payload.len, 1);
     return a.payload.data[0];
@@ -338,23 +338,23 @@ static void what_may_be_lost_moves_all_the_same(void **state)
     start_calm(1);
     for (uint32_t id = 0; id < 200; id++)
         assert_int_equal(glance(0, id), 1);
-    troop_start(&t, 1);
-    assert_true(troop_until(&t, is_balanced, 2, 60000));
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, is_balanced, 2, 60000));
     assert_true(stats_of(1).entities_resident > 0);
     for (uint32_t id = 0; id < 200; id++)
         assert_int_equal(glance(0, id), 2);
     ask_node(1, "drain");
-    assert_true(troop_until(&t, has_all, 0, 60000));
+    assert_true(testcluster_until(&t, has_all, 0, 60000));
     for (uint32_t id = 0; id < 200; id++)
         assert_int_equal(glance(0, id), 3);
     assert_int_equal(stats_of(0).rows_saved + stats_of(1).rows_saved, 0);
 }
 
 /* The store cannot write the row of bag/7. */
-static void refuse_one(struct troop *troop, uint32_t n, const struct store_request *r,
-                       struct troop_fate *fate)
+static void refuse_one(struct testcluster *tc, uint32_t n, const struct store_request *r,
+                       struct testcluster_fate *fate)
 {
-    (void)troop, (void)n;
+    (void)tc, (void)n;
     for (size_t i = 0; r->op == STORE_SAVE && i < r->u.save.rows_n; i++)
         fate->lost |= troupe_bytes_equal(r->u.save.rows[i].key.id, troupe_bytes_of("7"));
     fate->refused = fate->lost;
@@ -368,10 +368,10 @@ static void a_row_that_cannot_be_written_holds_up_no_other_move(void **state)
     start_calm(1);
     give_all(0, 20, "put", 1);
     t.on_store = refuse_one;
-    troop_send(&t, 0, "bag", "7", "put", 1, 1000);
-    troop_run(&t, 5000);
-    troop_start(&t, 1);
-    assert_true(troop_until(&t, is_balanced, 2, 60000));
+    testcluster_send(&t, 0, "bag", "7", "put", 1, 1000);
+    testcluster_run(&t, 5000);
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, is_balanced, 2, 60000));
     t.on_store = NULL;
 }
 

@@ -36,7 +36,7 @@ static uint32_t wrong_entries(uint32_t n, uint32_t nodes)
     for (uint32_t pid = 0; pid < 256; pid++) {
         struct runtime *rt = t.nodes[n].rt;
         struct owner owner = owner_map_get(&rt->ownership_part.owner_map, pid);
-        uint32_t held = TROOP_NODES_MAX;
+        uint32_t held = TESTCLUSTER_NODES_MAX;
         for (uint32_t i = 0; i < nodes; i++) {
             if (ownership_is_held(&t.nodes[i].rt->ownership, pid))
                 held = i;
@@ -64,21 +64,21 @@ static void wrong_epochs_are_forgotten(void **state)
         start_known(3);
         poison(0, "n2", owners[k], 1000);
         assert_true(wrong_entries(0, 3) > 150);
-        troop_run(&t, 4000);
+        testcluster_run(&t, 4000);
         for (uint32_t i = 0; i < 3; i++)
             poison(i, i == 2 ? "n0" : "n2", owners[k], 2000 + i);
-        troop_run(&t, 30000);
+        testcluster_run(&t, 30000);
         for (uint32_t i = 0; i < 3; i++)
             assert_int_equal(wrong_entries(i, 3), 0);
-        troop_run(&t, 10000);
+        testcluster_run(&t, 10000);
         uint64_t reads[3];
         for (uint32_t i = 0; i < 3; i++)
             reads[i] = t.nodes[i].rt->ownership_part.gossip_doubts_n;
-        troop_run(&t, 60000); /* and there is peace */
+        testcluster_run(&t, 60000); /* and there is peace */
         for (uint32_t i = 0; i < 3; i++)
             assert_int_equal(t.nodes[i].rt->ownership_part.gossip_doubts_n, reads[i]);
-        troop_start(&t, 3); /* partitions move on, at epochs that were called wrong before */
-        troop_run(&t, 20000);
+        testcluster_start(&t, 3); /* partitions move on, at epochs that were called wrong before */
+        testcluster_run(&t, 20000);
         for (uint32_t i = 0; i < 4; i++)
             assert_int_equal(wrong_entries(i, 4), 0);
         begin_anew();
@@ -104,18 +104,18 @@ static void a_wrong_epoch_is_forgotten_after_a_batch(void **state)
 {
     (void)state;
     start_known(2);
-    t.owners_ns = 1000 * TROOP_MS;
+    t.owners_ns = 1000 * TESTCLUSTER_MS;
     poison(1, "n0", "n0", 1000);
-    t.answer_ns = 7000 * TROOP_MS; /* that n1 has taken it, n0 hears so late */
-    troop_send(&t, 0, "$node", "self", "drain", 0, 5000);
-    troop_run(&t, 6200);
-    troop_send(&t, 0, "$node", "self", "undrain", 0, 5000);
-    troop_run(&t, 300);
+    t.answer_ns = 7000 * TESTCLUSTER_MS; /* that n1 has taken it, n0 hears so late */
+    testcluster_send(&t, 0, "$node", "self", "drain", 0, 5000);
+    testcluster_run(&t, 6200);
+    testcluster_send(&t, 0, "$node", "self", "undrain", 0, 5000);
+    testcluster_run(&t, 300);
     t.nodes[0].store_cut = true; /* the commit fails */
     t.answer_ns = t.owners_ns = 0;
-    troop_run(&t, 1500);
+    testcluster_run(&t, 1500);
     t.nodes[0].store_cut = false;
-    troop_run(&t, 12000);
+    testcluster_run(&t, 12000);
     assert_int_equal(owned(0) + owned(1), 256);
     assert_int_equal(wrong_entries(1, 2), 0);
 }
@@ -128,20 +128,20 @@ static void hearsay_costs_no_memory(void **state)
     start_known(2);
     give_all(0, 40, "add", 1);
     t.nodes[1].store_cut = true; /* it does not see the eviction, and claims nothing */
-    t.owners_ns = 50 * TROOP_MS;
+    t.owners_ns = 50 * TESTCLUSTER_MS;
     assert_true(store_memory_evict(t.store, "n0"));
-    assert_true(troop_until(&t, serves_not, 0, 3000));
+    assert_true(testcluster_until(&t, serves_not, 0, 3000));
     poison(0, "n1", "nobody-there", 1000);
     t.nodes[1].store_cut = false;
-    assert_true(troop_until(&t, serves, 0, 3000));
+    assert_true(testcluster_until(&t, serves, 0, 3000));
     t.owners_ns = 0;
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     assert_tokens(0, 40, 1);
 }
 
-static bool asks_for_map(struct troop *troop, uint32_t n)
+static bool asks_for_map(struct testcluster *tc, uint32_t n)
 {
-    return troop->nodes[n].rt->ownership_part.map.out;
+    return tc->nodes[n].rt->ownership_part.map.out;
 }
 
 /* A node asks for the map, hears that the store has failed over and lacks its registration, and
@@ -153,19 +153,19 @@ static void a_map_from_before_the_news_is_not_the_last(void **state)
     start_known(1);
     assert_true(store_memory_keep(t.store));
     start_node(1);
-    troop_run(&t, 3000);
-    t.owners_ns = 2500 * TROOP_MS;
+    testcluster_run(&t, 3000);
+    t.owners_ns = 2500 * TESTCLUSTER_MS;
     t.nodes[1].rt->ownership_part.want_map = true;
     store_memory_fail_over(t.store);
-    assert_true(troop_until(&t, asks_for_map, 1, 1000));
+    assert_true(testcluster_until(&t, asks_for_map, 1, 1000));
     t.owners_ns = 0;
-    troop_run(&t, 2000);
-    assert_true(troop_until(&t, serves, 1, 5000));
-    troop_run(&t, 20);
+    testcluster_run(&t, 2000);
+    assert_true(testcluster_until(&t, serves, 1, 5000));
+    testcluster_run(&t, 20);
     assert_false(
         t.nodes[1].rt->ownership_part.failed_over); /* while it is so, nothing is claimed */
-    troop_crash(&t, 0);
-    troop_run(&t, 15000);
+    testcluster_crash(&t, 0);
+    testcluster_run(&t, 15000);
     assert_true(serves(&t, 1));
     assert_int_equal(owned(1), 256);
 }
@@ -179,12 +179,12 @@ static void hearsay_that_is_true_costs_what_was_kept(void **state)
     start_known(2);
     give_all(0, 40, "add", 1);
     assert_true(store_memory_evict(t.store, "n0"));
-    assert_true(troop_until(&t, serves_not, 0, 3000));
+    assert_true(testcluster_until(&t, serves_not, 0, 3000));
     t.nodes[0].store_cut = true; /* n1 claims them all, and tells it */
-    troop_run(&t, 5000);
+    testcluster_run(&t, 5000);
     assert_int_equal(owned(1), 256);
     t.nodes[0].store_cut = false;
-    assert_true(troop_until(&t, serves, 0, 10000));
+    assert_true(testcluster_until(&t, serves, 0, 10000));
     assert_int_equal(owned(0), 0);
     assert_int_equal(stats_of(0).entities_resident, 0);
 }

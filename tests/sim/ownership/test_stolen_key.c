@@ -27,7 +27,7 @@ static void open_calm(void)
 {
     start_calm(3);
     give_all(0, BAGS, "add", 1);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     for (uint32_t n = 0; n < 3; n++) /* honest nodes have certificates, too */
         assert_int_equal(refused(n), 0);
 }
@@ -53,7 +53,7 @@ static void hear_of_n1(const char *from, enum gossip_state state)
     runtime_step(t.nodes[0].rt, t.now,
                  &(struct runtime_event){
                      .type = RUNTIME_FRAME, .u.frame = troupe_bytes(bytes, len), .speaker = "n2"});
-    troop_wake(&t, 0);
+    testcluster_wake(&t, 0);
 }
 
 static void a_node_does_not_gossip_as_another(void **state)
@@ -67,7 +67,7 @@ static void a_node_does_not_gossip_as_another(void **state)
     }
     hear_of_n1("n2", GOSSIP_SUSPECT); /* what n2 says of others is gossip as ever */
     assert_int_equal(refused(0), TIMES);
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     assert_int_equal(n1_as_seen_by_n0()->state, GOSSIP_ACTIVE);
     assert_true(is_balanced(&t, 3));
     assert_tokens(0, BAGS, 1);
@@ -83,8 +83,8 @@ static enum troupe_status ask(const char *method, const ProtobufCMessage *messag
     size_t len = protobuf_c_message_pack(message, packed);
     t.as_node = true;
     t.speaker = "n2";
-    struct troop_answer a =
-        troop_call(&t, 0, "$peer", "x", method, troupe_bytes(packed, len), 0, 1000);
+    struct testcluster_answer a =
+        testcluster_call(&t, 0, "$peer", "x", method, troupe_bytes(packed, len), 0, 1000);
     t.as_node = false;
     t.speaker = NULL;
     return a.status;
@@ -125,7 +125,7 @@ static void a_node_does_not_ask_as_another(void **state)
     assert_int_equal(refused(0), 12);
     assert_int_equal(ask_as("n2", stats_of(2).generation), 0);
     assert_int_equal(refused(0), 12);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     assert_true(is_balanced(&t, 3));
     assert_tokens(0, BAGS, 1);
 }
@@ -142,14 +142,15 @@ static void a_node_does_not_operate_another(void **state)
     t.speaker = "n2";
     for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++)
         assert_int_equal(
-            troop_call(&t, 0, "$node", "self", methods[i], troupe_bytes(NULL, 0), 0, 1000).status,
+            testcluster_call(&t, 0, "$node", "self", methods[i], troupe_bytes(NULL, 0), 0, 1000)
+                .status,
             TROUPE_PERMISSION_DENIED);
     assert_int_equal(
-        troop_call(&t, 0, "$node", "self", "status", troupe_bytes(NULL, 0), 0, 1000).status,
+        testcluster_call(&t, 0, "$node", "self", "status", troupe_bytes(NULL, 0), 0, 1000).status,
         TROUPE_OK);
     t.as_node = false;
     t.speaker = NULL;
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     assert_true(is_balanced(&t, 3));
 }
 

@@ -23,7 +23,7 @@ static void memory_calls_go_on_without_the_store(void **state)
     assert_int_equal(stats().entities_dirty, 1);
     assert_int_equal(tokens("2"), 2); /* it was kept and committed */
     assert_true(single_stop(&t, 5000));
-    troop_start(&t, NODE);
+    testcluster_start(&t, NODE);
     assert_true(single_serve(&t, 5000));
     assert_int_equal(tokens("1"), 2);
 }
@@ -59,9 +59,9 @@ static void the_lease_is_checked_after_the_handler(void **state)
     struct ask *a = prepare("bag", "1", "add", 2);
     a->rpc.timeout_ms = 60000;
     run_handler(a);
-    t.now.mono_ns += 20000 * TROOP_MS; /* the process is frozen right after its handler */
+    t.now.mono_ns += 20000 * TESTCLUSTER_MS; /* the process is frozen right after its handler */
     t.now.wall_ms += 20000;
-    troop_wake(&t, NODE);
+    testcluster_wake(&t, NODE);
     assert_false(a->answered);
     t.store_down = false;
     pass_ms(4000);
@@ -237,7 +237,7 @@ static void what_hangs_shows(void **state)
         pass_ms(2000);
         assert_true(stats().store_ok);
         refuse(cases[i].op, TROUPE_EUNAVAILABLE);
-        t.fault.fate.back_ns = TROOP_NEVER;
+        t.fault.fate.back_ns = TESTCLUSTER_NEVER;
         call(cases[i].op == STORE_LOAD ? "cold" : "1", cases[i].method, 7);
         pass_ms(cases[i].from_ms - 1500);
         assert_true(stats().store_ok);
@@ -245,7 +245,7 @@ static void what_hangs_shows(void **state)
         assert_false(stats().store_ok);
         assert_in_range(trouble_ms(cases[i].doing), cases[i].from_ms, 8000);
         refuse(cases[i].op, 0);
-        troop_release(&t); /* the connections break */
+        testcluster_release(&t); /* the connections break */
         pass_ms(4000);
         if (cases[i].op == STORE_LOAD) /* nobody waits for it any more, so it is not tried again */
             pass_ms(32000);
@@ -267,7 +267,7 @@ static void what_waits_for_its_turn_shows(void **state)
     (void)state;
     open_with(single_rows);
     pass_ms(2000);
-    t.row_ns = ROW_MS * TROOP_MS;
+    t.row_ns = ROW_MS * TESTCLUSTER_MS;
     for (unsigned i = 0; i < CALLS; i++) {
         snprintf(id, sizeof id, "%u", i);
         call(id, "put", 1);

@@ -43,7 +43,7 @@ static void hear(uint32_t n, const struct gossip_record *records, size_t records
     runtime_step(
         t.nodes[n].rt, t.now,
         &(struct runtime_event){.type = RUNTIME_FRAME, .u.frame = troupe_bytes(bytes, len)});
-    troop_wake(&t, n);
+    testcluster_wake(&t, n);
 }
 
 /* About the run of n1 that there is. */
@@ -80,7 +80,7 @@ static uint64_t open_calm(void)
 {
     start_calm(3);
     give_all(0, 20, "add", 1);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     return members_ring_hash(members_of(0));
 }
 
@@ -91,12 +91,12 @@ static void nobody_has_left_but_by_the_store(void **state)
     struct gossip_record left = about_n1(0, GOSSIP_LEFT, 0);
     hear(0, &left, 1);
     assert_int_equal(seen(0, "n1")->state, GOSSIP_ACTIVE);
-    troop_run(&t, SEEN_MS);
+    testcluster_run(&t, SEEN_MS);
     assert_int_equal(refused(0, REFUSED_LEFT), 1);
     assert_unmoved(ring);
-    troop_stop(&t, 1); /* if it is true, it is believed at once */
-    assert_true(troop_until(&t, is_down, 1, 10000));
-    troop_run(&t, SEEN_MS);
+    testcluster_stop(&t, 1); /* if it is true, it is believed at once */
+    assert_true(testcluster_until(&t, is_down, 1, 10000));
+    testcluster_run(&t, SEEN_MS);
     assert_int_equal(seen(0, "n1")->state, GOSSIP_LEFT);
     assert_int_equal(seen(2, "n1")->state, GOSSIP_LEFT);
 }
@@ -111,13 +111,13 @@ static void no_run_is_believed_that_is_not_in_the_store(void **state)
     last.meta = meta("liar:1", 1);
     for (uint32_t n = 0; n < 3; n++)
         hear(n, &last, 1); /* n1 as well */
-    troop_run(&t, SEEN_MS);
+    testcluster_run(&t, SEEN_MS);
     assert_int_equal(refused(0, REFUSED_RUN), 1);
     assert_int_equal(refused(1, REFUSED_RUN), 1);
     assert_unmoved(ring);
-    troop_crash(&t, 1);
+    testcluster_crash(&t, 1);
     start_node(1);
-    troop_run(&t, 2000);
+    testcluster_run(&t, 2000);
     assert_true(is_balanced(&t, 3));
     assert_int_equal(seen(0, "n1")->generation, stats_of(1).generation);
 }
@@ -138,7 +138,7 @@ static void nobody_is_elsewhere_than_the_store_says(void **state)
     assert_int_equal(refused(0, REFUSED_INCARNATION), 1);
     assert_int_equal(refused(1, REFUSED_INCARNATION), 1);
     assert_unmoved(ring);
-    troop_run(&t, SEEN_MS);
+    testcluster_run(&t, SEEN_MS);
     assert_unmoved(ring);
 }
 
@@ -152,7 +152,7 @@ static void an_invented_node_gets_nothing(void **state)
                                         .meta = meta("liar:1", RING_WEIGHT_MAX)};
     for (uint32_t n = 0; n < 3; n++)
         hear(n, &ghost, 1);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     assert_null(seen(0, "ghost"));
     assert_int_equal(refused(0, REFUSED_RUN), 1);
     assert_unmoved(ring);
@@ -168,11 +168,11 @@ static void nobody_drains_but_by_his_own_word(void **state)
     for (uint32_t i = 0; i < 20; i++) {
         struct gossip_record drains = about_n1(0, GOSSIP_DRAINING, 1);
         hear(0, &drains, 1);
-        troop_run(&t, 200);
+        testcluster_run(&t, 200);
         assert_int_equal(members_ring_hash(members_of(0)), ring);
     }
     assert_true(refused(0, REFUSED_DRAINING) >= 10);
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     assert_unmoved(ring);
     for (uint32_t n = 0; n < 3; n++)
         moved -= handoff_totals(&t.nodes[n].rt->handoffs)->partitions_in;
@@ -190,10 +190,10 @@ static void a_death_is_taken_back(void **state)
         struct gossip_record dead = about_n1(0, GOSSIP_DEAD, 0);
         hear(0, &dead, 1);
         waited_ns += list(0, bag).took_ns;
-        troop_run(&t, 10);
+        testcluster_run(&t, 10);
     }
-    assert_in_range(waited_ns / TROOP_MS, 0, 100 * 150);
-    troop_run(&t, 1000);
+    assert_in_range(waited_ns / TESTCLUSTER_MS, 0, 100 * 150);
+    testcluster_run(&t, 1000);
     assert_unmoved(ring);
 }
 
@@ -203,8 +203,8 @@ enum { GHOSTS = 50 /* in a frame */ };
 
 static uint32_t asked_n;
 
-static void count_asked(struct troop *troop, uint32_t n, const struct store_request *request,
-                        struct troop_fate *fate)
+static void count_asked(struct testcluster *tc, uint32_t n, const struct store_request *request,
+                        struct testcluster_fate *fate)
 {
     bool because = request->op == STORE_RENEW || request->op == STORE_OWNERS ||
                    request->op == STORE_CLAIM || request->op == STORE_EVICT;
@@ -229,11 +229,11 @@ static void any_number_of_ghosts_costs_the_store_little(void **state)
                                                .meta = meta("liar:1", 1)};
         }
         hear(0, ghosts, GHOSTS);
-        troop_run(&t, 10);
+        testcluster_run(&t, 10);
         if (k == 3000) { /* half of the time */
             assert_in_range(asked_n, 30, 60);
             t.on_store = NULL;
-            troop_start(&t, 3);
+            testcluster_start(&t, 3);
         }
         if (k == 3300)
             assert_true(serves(&t, 3) && owned(3) > 0);
@@ -251,8 +251,8 @@ static enum troupe_status tell(uint32_t n, const char *method, const ProtobufCMe
     assert_true(protobuf_c_message_get_packed_size(message) <= sizeof packed);
     size_t len = protobuf_c_message_pack(message, packed);
     t.as_node = true;
-    struct troop_answer a =
-        troop_call(&t, n, "$peer", "x", method, troupe_bytes(packed, len), 0, 1000);
+    struct testcluster_answer a =
+        testcluster_call(&t, n, "$peer", "x", method, troupe_bytes(packed, len), 0, 1000);
     t.as_node = false;
     return a.status;
 }
@@ -293,8 +293,8 @@ static void what_a_node_does_not_give_is_not_taken(void **state)
     }
     assert_int_equal(refused(2, REFUSED_TAKE), 10);
     assert_unmoved(ring);
-    troop_stop(&t, 1); /* what it really gives is taken, whatever number has been heard */
-    assert_true(troop_until(&t, is_down, 1, 10000));
+    testcluster_stop(&t, 1); /* what it really gives is taken, whatever number has been heard */
+    assert_true(testcluster_until(&t, is_down, 1, 10000));
     assert_true(is_balanced(&t, 2));
     assert_tokens(2, 20, 1);
 }

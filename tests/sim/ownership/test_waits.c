@@ -10,9 +10,9 @@ enum { TTL_MS = 5000 };
 static uint64_t takes_all_ms(uint32_t n, uint64_t most_ms)
 {
     uint64_t begun_ns = t.now.mono_ns;
-    troop_start(&t, n);
-    assert_true(troop_until(&t, has_all, n, most_ms));
-    uint64_t ms = (t.now.mono_ns - begun_ns) / TROOP_MS;
+    testcluster_start(&t, n);
+    assert_true(testcluster_until(&t, has_all, n, most_ms));
+    uint64_t ms = (t.now.mono_ns - begun_ns) / TESTCLUSTER_MS;
     print_message("n%u has all after %u ms\n", (unsigned)n, (unsigned)ms);
     return ms;
 }
@@ -26,8 +26,8 @@ static void a_wrong_proof_costs_no_name(void **state)
     memcpy(t.nodes[3].name, t.nodes[0].name, sizeof t.nodes[3].name);
     t.nodes[3].believes = t.nodes[0].believes = STORE_FATE_GONE;
     for (uint32_t round = 0; round < 3; round++) {
-        troop_start(&t, 3);
-        assert_true(troop_until(&t, is_down, 3, 20000));
+        testcluster_start(&t, 3);
+        assert_true(testcluster_until(&t, is_down, 3, 20000));
         assert_true(all_serve(&t, 2));
     }
 }
@@ -44,14 +44,15 @@ static void a_dead_holder_is_succeeded_by_proof(void **state)
     for (size_t i = 0; i < sizeof fates / sizeof fates[0]; i++) {
         start_known(2);
         t.nodes[0].believes = fates[i].fate;
-        troop_crash(&t, 0);
-        troop_start(&t, 0);
-        assert_true(troop_until(&t, serves, 0, fates[i].ms + 1100)); /* it looks for others, too */
-        troop_crash(&t, 0);
-        troop_run(&t, 5000); /* silent for a TTL already, by the store's clock */
+        testcluster_crash(&t, 0);
+        testcluster_start(&t, 0);
+        assert_true(
+            testcluster_until(&t, serves, 0, fates[i].ms + 1100)); /* it looks for others, too */
+        testcluster_crash(&t, 0);
+        testcluster_run(&t, 5000); /* silent for a TTL already, by the store's clock */
         t.nodes[0].believes = STORE_FATE_GONE;
-        troop_start(&t, 0);
-        assert_true(troop_until(&t, serves, 0, 1200));
+        testcluster_start(&t, 0);
+        assert_true(testcluster_until(&t, serves, 0, 1200));
         begin_anew();
     }
 }
@@ -68,7 +69,7 @@ static void proof_counts_for_whoever_asks(void **state)
     for (size_t i = 0; i < sizeof fates / sizeof fates[0]; i++) {
         start_known(3);
         for (uint32_t n = 0; n < 3; n++)
-            troop_crash(&t, n);
+            testcluster_crash(&t, n);
         t.nodes[5].believes = fates[i].fate;
         assert_in_range(takes_all_ms(5, 60000), 0, fates[i].ms);
         begin_anew();
@@ -81,14 +82,14 @@ static void who_has_certainly_died_is_evicted_at_the_second_look(void **state)
 {
     (void)state;
     start_known(2);
-    troop_run(&t, 3000); /* it renews once a second now */
+    testcluster_run(&t, 3000); /* it renews once a second now */
     t.nodes[1].believes = STORE_FATE_BURIED;
-    troop_crash(&t, 0);
-    assert_false(troop_until(&t, has_all, 1, 1000));
-    assert_true(troop_until(&t, has_all, 1, 1500));
+    testcluster_crash(&t, 0);
+    assert_false(testcluster_until(&t, has_all, 1, 1000));
+    assert_true(testcluster_until(&t, has_all, 1, 1500));
 }
 
-static bool is_owned_otherwise(struct troop *troop, uint32_t n)
+static bool is_owned_otherwise(struct testcluster *tc, uint32_t n)
 {
     return owned(0) != n;
 }
@@ -105,16 +106,16 @@ static void a_wrong_proof_costs_nobody_its_lease(void **state)
     assert_true(own > 0 && own < 256);
     for (uint32_t round = 0; round < 3; round++) {
         t.nodes[0].store_cut = true;
-        troop_run(&t, 3000);
+        testcluster_run(&t, 3000);
         t.nodes[0].store_cut = false;
-        assert_false(troop_until(&t, is_owned_otherwise, own, 5000));
+        assert_false(testcluster_until(&t, is_owned_otherwise, own, 5000));
         assert_true(all_serve(&t, 2));
     }
 }
 
-static bool has_looked(struct troop *troop, uint32_t n)
+static bool has_looked(struct testcluster *tc, uint32_t n)
 {
-    const struct runtime *rt = troop->nodes[n].rt;
+    const struct runtime *rt = tc->nodes[n].rt;
     return rt->ownership_part.rows_ns != 0;
 }
 
@@ -128,18 +129,18 @@ static void an_outage_makes_no_proof_right(void **state)
     start_known(1);
     uint64_t generation = t.nodes[0].rt->self.generation;
     t.nodes[0].cut = true; /* it does not hear of n1, and does not renew more often for that */
-    troop_start(&t, 1);
-    assert_true(troop_until(&t, has_looked, 1, 5000));
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, has_looked, 1, 5000));
     t.store_down = true;
-    troop_run(&t, 1900);
+    testcluster_run(&t, 1900);
     t.nodes[0].store_cut = true; /* n1 is the first to reach it again */
     t.store_down = false;
-    troop_run(&t, 500);
+    testcluster_run(&t, 500);
     t.nodes[0].store_cut = false;
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     assert_int_equal(t.nodes[0].rt->self.generation, generation);
     t.nodes[0].cut = false;
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     assert_true(all_serve(&t, 2));
 }
 
@@ -150,23 +151,23 @@ static void one_of_a_dead_cluster_is_enough(void **state)
     (void)state;
     start_known(3);
     for (uint32_t i = 0; i < 3; i++)
-        troop_crash(&t, i);
+        testcluster_crash(&t, i);
     t.nodes[1].believes = STORE_FATE_BURIED;
     t.nodes[1].believes_own = true;
     uint64_t first_ms = takes_all_ms(1, 700000);
     assert_in_range(first_ms, TTL_MS, TTL_MS + 5000);
     /* And so for a run after the next. */
-    troop_start(&t, 0);
-    assert_true(troop_until(&t, serves, 0, 700000));
-    troop_run(&t, 3000);
+    testcluster_start(&t, 0);
+    assert_true(testcluster_until(&t, serves, 0, 700000));
+    testcluster_run(&t, 3000);
     for (uint32_t round = 0; round < 2; round++) {
-        troop_crash(&t, 1);
-        troop_start(&t, 1);
-        assert_true(troop_until(&t, serves, 1, 10000));
-        troop_run(&t, 1000);
+        testcluster_crash(&t, 1);
+        testcluster_start(&t, 1);
+        assert_true(testcluster_until(&t, serves, 1, 10000));
+        testcluster_run(&t, 1000);
     }
-    troop_crash(&t, 0);
-    troop_crash(&t, 1);
+    testcluster_crash(&t, 0);
+    testcluster_crash(&t, 1);
     assert_in_range(takes_all_ms(1, 700000), TTL_MS, TTL_MS + 5000);
 }
 
@@ -181,13 +182,13 @@ static void who_cannot_know_is_waited_for(void **state)
         start_known(story == 0 ? 1 : 2);
         t.nodes[1].believes_own = true;
         if (story == 1) { /* it leaves, and is back after n0 has died */
-            troop_stop(&t, 1);
-            assert_true(troop_until(&t, is_down, 1, 20000));
-            troop_run(&t, 2000);
+            testcluster_stop(&t, 1);
+            assert_true(testcluster_until(&t, is_down, 1, 20000));
+            testcluster_run(&t, 2000);
         }
-        troop_crash(&t, 0);
+        testcluster_crash(&t, 0);
         if (story == 2) /* its end is not known */
-            troop_crash(&t, 1);
+            testcluster_crash(&t, 1);
         else
             t.nodes[1].believes = STORE_FATE_BURIED;
         assert_in_range(takes_all_ms(1, 700000), 55000, 130000);
@@ -201,8 +202,8 @@ static bool refuses_evict(uint32_t n, const char *name, char state[16])
     uint8_t packed[64];
     r.node = (char *)(uintptr_t)name;
     size_t len = troupe__rpc__evict_request__pack(&r, packed);
-    struct troop_answer a =
-        troop_call(&t, n, "$node", "self", "evict", troupe_bytes(packed, len), 0, 1000);
+    struct testcluster_answer a =
+        testcluster_call(&t, n, "$node", "self", "evict", troupe_bytes(packed, len), 0, 1000);
     if (a.status != TROUPE_OK)
         return true;
     Troupe__Rpc__Evict *e = troupe__rpc__evict__unpack(NULL, a.payload.len, a.payload.data);
@@ -218,11 +219,12 @@ static void who_waits_says_for_whom(void **state)
     (void)state;
     char what[16] = "";
     start_known(1);
-    troop_crash(&t, 0);
+    testcluster_crash(&t, 0);
     start_node(1);
     assert_false(t.fx.serves);
-    troop_run(&t, 1000);
-    struct troop_answer a = troop_call(&t, 1, "bag", "x", "$get", troupe_bytes(NULL, 0), 0, 3000);
+    testcluster_run(&t, 1000);
+    struct testcluster_answer a =
+        testcluster_call(&t, 1, "bag", "x", "$get", troupe_bytes(NULL, 0), 0, 3000);
     assert_int_equal(a.status, TROUPE_UNAVAILABLE);
     assert_non_null(strstr(a.message, "the entity is with node n0, at "));
     assert_non_null(strstr(a.message, " 9 min "));
@@ -233,10 +235,10 @@ static void who_waits_says_for_whom(void **state)
     assert_int_equal(s->waits[0]->partitions, 256);
     assert_in_range(s->waits[0]->left_ms, 500000, 600000);
     troupe__rpc__node_status__free_unpacked(s, NULL);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     assert_false(refuses_evict(1, "n0", what));
     assert_string_equal(what, "evicted");
-    troop_run(&t, 500);
+    testcluster_run(&t, 500);
     assert_int_equal(owned(1), 256);
     s = status_of(1);
     assert_int_equal(s->n_waits, 0);
@@ -252,18 +254,19 @@ static void a_lost_run_of_the_own_name_is_evicted(void **state)
     start_known(1);
     memcpy(t.nodes[3].name, t.nodes[0].name, sizeof t.nodes[3].name);
     assert_true(refuses_evict(0, "n0", what)); /* it lives */
-    troop_crash(&t, 0);
-    troop_start(&t, 3);
-    troop_run(&t, 2000);
-    struct troop_answer a = troop_call(&t, 3, "bag", "x", "$get", troupe_bytes(NULL, 0), 0, 1000);
+    testcluster_crash(&t, 0);
+    testcluster_start(&t, 3);
+    testcluster_run(&t, 2000);
+    struct testcluster_answer a =
+        testcluster_call(&t, 3, "bag", "x", "$get", troupe_bytes(NULL, 0), 0, 1000);
     assert_int_equal(a.status, TROUPE_UNAVAILABLE);
     assert_non_null(strstr(a.message, "waits for an earlier run of its name"));
     assert_false(refuses_evict(3, "n0", what));
     assert_string_equal(what, "watched");
-    troop_run(&t, 4000);
+    testcluster_run(&t, 4000);
     assert_false(refuses_evict(3, "n0", what));
     assert_string_equal(what, "evicted");
-    assert_true(troop_until(&t, serves, 3, 4000));
+    assert_true(testcluster_until(&t, serves, 3, 4000));
     assert_int_equal(owned(3), 256);
 }
 
@@ -275,11 +278,11 @@ static void who_was_evicted_and_lives_is_not_called_gone(void **state)
     char what[16] = "";
     start_known(2);
     assert_true(store_memory_evict(t.store, "n0"));
-    for (uint64_t end = t.now.mono_ns + 3000 * TROOP_MS; t.now.mono_ns < end;) {
+    for (uint64_t end = t.now.mono_ns + 3000 * TESTCLUSTER_MS; t.now.mono_ns < end;) {
         bool refused = refuses_evict(1, "n0", what);
         if (!refused) /* it has a row again, and is watched */
             assert_string_equal(what, "watched");
-        troop_run(&t, 10);
+        testcluster_run(&t, 10);
     }
 }
 
@@ -292,13 +295,13 @@ static void who_lives_is_not_evicted(void **state)
     for (uint32_t round = 0; round < 20; round++) {
         assert_false(refuses_evict(0, "n1", what));
         assert_string_equal(what, "watched");
-        troop_run(&t, 500);
+        testcluster_run(&t, 500);
     }
     t.nodes[1].store_cut = true;
     for (uint32_t round = 0; round < 9; round++) {
         assert_false(refuses_evict(0, "n1", what));
         assert_string_equal(what, "watched");
-        troop_run(&t, 500);
+        testcluster_run(&t, 500);
     }
     assert_true(refuses_evict(0, "n9", what));
 }

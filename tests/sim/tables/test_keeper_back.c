@@ -19,9 +19,9 @@ static void a_dropped_plan_stays_dropped_without_the_map(void **state)
     assert_true(moved("p", TO_TROUPE) == MOVED && moved("p", TO_TABLES) == MOVED);
     assert_non_null(strstr(said, "reminder r"));
     store_memory_map(t.store, "leaf", false, false);
-    troop_run(&t, 1100);
+    testcluster_run(&t, 1100);
     ask("p", "price");
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     assert_int_equal(reminded, 0);
 }
 
@@ -46,14 +46,14 @@ static void both_ways_at_once(void **state)
     begin(1, true, true);
     set("first", "a", 1), set("y", "a", 1);
     ask("x", "add");
-    row_ns = 100 * TROOP_MS; /* so that the other two wait together */
-    struct troop_peer *first = troop_begin(&t, 0, calls, 1, 5000);
-    troop_run(&t, 20);
-    struct troop_peer *p = troop_begin(&t, 0, calls + 1, 2, 5000);
+    row_ns = 100 * TESTCLUSTER_MS; /* so that the other two wait together */
+    struct testcluster_peer *first = testcluster_begin(&t, 0, calls, 1, 5000);
+    testcluster_run(&t, 20);
+    struct testcluster_peer *p = testcluster_begin(&t, 0, calls + 1, 2, 5000);
     const struct rpc_result *r = results_of(p);
     assert_true(outcome_in(r[0].payload) == MOVED && outcome_in(r[1].payload) == MOVED);
-    troop_end(p);
-    troop_end(first);
+    testcluster_end(p);
+    testcluster_end(first);
     assert_true(tables_keep("x") && !tables_keep("y") && rows_max == 1);
 }
 
@@ -67,14 +67,14 @@ static void tables_that_lack_the_state_refuse(void **state)
     assert_int_equal(ask("x", "add"), 2);
     ask("x", "tick");
     assert_refused(move("x", TO_TABLES), TROUPE_FAILED_PRECONDITION, "the table refuses");
-    troop_run(&t, 3100);
+    testcluster_run(&t, 3100);
     assert_true(ticks == 1 && ask("x", "add") == 3); /* even the timer has been kept */
     assert_int_equal(moved("x", TO_TABLES | DISCARD), MOVED);
     store_memory_refuse(t.store, NULL);
-    troop_run(&t, 5000);
+    testcluster_run(&t, 5000);
     assert_int_equal(ask("x", "price"), 1);
     store_memory_map(t.store, "leaf", true, false);
-    troop_run(&t, 1100);
+    testcluster_run(&t, 1100);
     assert_int_equal(moved("x", TO_TROUPE), MOVED);
     assert_refused(move("x", TO_TABLES), TROUPE_FAILED_PRECONDITION, "no `out`");
     assert_int_equal(moved("x", TO_TABLES | DISCARD), MOVED);
@@ -91,10 +91,10 @@ static void a_late_retry_is_not_executed_again(void **state)
     assert_int_equal(number_in(ask_as("x", "add", id)), 2);
     assert_true(tables_keep("x"));
     set("x", "a", -1);
-    troop_run(&t, 200);
+    testcluster_run(&t, 200);
     assert_refused(ask_as("x", "add", id), TROUPE_UNKNOWN, "has come before");
     set("x", "a", 10);
-    troop_run(&t, 200);
+    testcluster_run(&t, 200);
     assert_int_equal(ask("x", "add"), 11);
     assert_int_equal(number_in(ask_as("x", "add", id)), 2);
     assert_int_equal(ask("x", "price"), 11);
@@ -115,9 +115,9 @@ static void messages_take_their_receiver_and_are_waited_for(void **state)
     assert_true(!tables_keep("y") && price_in_rows("y") == 11 && sends_refused == 0);
     assert_int_equal(moved("x", TO_TROUPE), MOVED);
     assert_int_equal(ask_as("y", "$purge", 0).status, TROUPE_OK);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     ask("x", "pass_on");
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     assert_true(tables_keep("y") && sends_refused == 1); /* a purged name stays away */
 }
 
@@ -128,9 +128,9 @@ static void a_message_that_comes_again_is_known(void **state)
     set("x", "a", 1), set("y", "a", 10);
     assert_int_equal(moved("x", TO_TROUPE), MOVED);
     ask("x", "pass_on");
-    troop_run(&t, 50);
+    testcluster_run(&t, 50);
     assert_int_equal(moved("y", TO_TABLES), MOVED);
-    troop_crash(&t, 0); /* before the sender has saved that its message has arrived */
+    testcluster_crash(&t, 0); /* before the sender has saved that its message has arrived */
     restart();
     assert_int_equal(stats_of(0).messages, 1);
     assert_true(tables_keep("y") && price_in_rows("y") == 11 && sends_refused == 0);

@@ -10,14 +10,14 @@ static void a_change_takes_the_name_and_nothing_else_does(void **state)
     assert_int_equal(ask("new", "add"), 1);
     assert_refused(ask_as("other", "decline", 0), TROUPE_ALREADY_EXISTS, "declined");
     assert_refused(ask_as("old", "decline", 0), TROUPE_ALREADY_EXISTS, "declined");
-    troop_run(&t, 200);
+    testcluster_run(&t, 200);
     assert_true(tables_keep("other") && tables_keep("old"));
     assert_int_equal(ask("old", "add"), 6);
-    troop_run(&t, 60000);
+    testcluster_run(&t, 60000);
     assert_false(write_rows("new", "a", 1) || write_rows("old", "a", 1));
     assert_int_equal(stats_of(0).wakes + stats_of(0).entities_resident, 0);
     ask("new", "drop");
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     set("new", "a", 30);
     assert_int_equal(ask("new", "add"), 31);
     assert_refused(ask_as("other", "decline", 0), TROUPE_ALREADY_EXISTS, "declined");
@@ -25,7 +25,7 @@ static void a_change_takes_the_name_and_nothing_else_does(void **state)
     set("firm", "a", 1);
     assert_refused(ask_as("firm", "decline", 0), TROUPE_ALREADY_EXISTS, "declined");
     assert_int_equal(moved("firm", TO_TROUPE), MOVED);
-    troop_run(&t, 30000);
+    testcluster_run(&t, 30000);
     assert_true(tables_keep("other") && !tables_keep("firm"));
 }
 
@@ -37,7 +37,7 @@ static void a_name_goes_back_though_it_is_read(void **state)
     for (int ms = 0; !tables_keep("x"); ms += 20) {
         assert_in_range(ms, 0, 1100);
         assert_int_equal(ask("x", "price"), 0);
-        troop_run(&t, 20);
+        testcluster_run(&t, 20);
     }
 }
 
@@ -50,28 +50,28 @@ static void a_name_goes_back_soon_after_a_lock(void **state)
     store_memory_hold_keeper(t.store, "leaf", "x", true);
     ask("x", "drop");
     for (int i = 0; i < 10; i++) { /* each read is followed by an attempt of its own */
-        troop_run(&t, 370);
+        testcluster_run(&t, 370);
         assert_int_equal(ask("x", "price"), 0);
     }
-    troop_run(&t, 2000);
+    testcluster_run(&t, 2000);
     asked[STORE_KEEPER] = 0;
-    troop_run(&t, 5000);
+    testcluster_run(&t, 5000);
     assert_false(tables_keep("x"));
     assert_in_range(asked[STORE_KEEPER], 4, 6);
     store_memory_hold_keeper(t.store, "leaf", "x", false);
-    troop_run(&t, 1100);
+    testcluster_run(&t, 1100);
     assert_true(tables_keep("x"));
     uint64_t wakes = stats_of(0).wakes;
-    troop_run(&t, 60000);
+    testcluster_run(&t, 60000);
     assert_int_equal(stats_of(0).wakes, wakes);
 }
 
 static uint64_t refused_until_ns;
 
-static void lose_then_refuse(const struct store_request *request, struct troop_fate *fate)
+static void lose_then_refuse(const struct store_request *request, struct testcluster_fate *fate)
 {
     if (request->op == STORE_KEEPER && t.now.mono_ns < refused_until_ns)
-        *fate = (struct troop_fate){
+        *fate = (struct testcluster_fate){
             .lost = true, .error = asked[STORE_KEEPER] == 1 ? TROUPE_EOUTCOME : TROUPE_EINVAL};
 }
 
@@ -84,9 +84,9 @@ static void a_name_goes_back_soon_after_a_doubt(void **state)
     refused_until_ns = t.now.mono_ns + 25 * NS_PER_S;
     meddle = lose_then_refuse;
     ask("x", "drop");
-    troop_run(&t, 24000);
+    testcluster_run(&t, 24000);
     assert_false(tables_keep("x"));
-    troop_run(&t, 2100);
+    testcluster_run(&t, 2100);
     assert_true(tables_keep("x"));
 }
 
@@ -96,9 +96,9 @@ static void a_change_makes_a_name_firm_before_it_is_saved(void **state)
     struct rpc_call calls[] = {call_of("x", "add", troupe_bytes_of("")),
                                call_of("x", "$keeper", request_for(TO_TROUPE))};
     begin(1, false, true);
-    struct troop_peer *p = troop_begin(&t, 0, calls, 2, 5000);
+    struct testcluster_peer *p = testcluster_begin(&t, 0, calls, 2, 5000);
     assert_int_equal(outcome_in(results_of(p)[1].payload), ALREADY);
-    troop_end(p);
+    testcluster_end(p);
 }
 
 static void a_name_goes_back_after_a_crash(void **state)
@@ -108,14 +108,14 @@ static void a_name_goes_back_after_a_crash(void **state)
     ask("dropped", "add");
     assert_refused(ask_as("declined", "decline", 0), TROUPE_ALREADY_EXISTS, "declined");
     t.fault.op = STORE_KEEPER, t.fault.n = 1;
-    t.fault.fate = (struct troop_fate){.lost = true, .error = TROUPE_EOUTCOME};
+    t.fault.fate = (struct testcluster_fate){.lost = true, .error = TROUPE_EOUTCOME};
     ask("dropped", "drop");
-    troop_crash(&t, 0);
+    testcluster_crash(&t, 0);
     assert_false(tables_keep("dropped") || tables_keep("declined"));
     restart();
     assert_true(tables_keep("dropped") && tables_keep("declined"));
     uint64_t wakes = stats_of(0).wakes;
-    troop_run(&t, 60000);
+    testcluster_run(&t, 60000);
     assert_int_equal(stats_of(0).wakes, wakes);
 }
 

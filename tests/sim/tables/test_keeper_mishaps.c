@@ -6,7 +6,7 @@ static enum mishap mishap;
 static int steps_left;
 static bool befalls;
 
-static void befall(const struct store_request *request, struct troop_fate *fate)
+static void befall(const struct store_request *request, struct testcluster_fate *fate)
 {
     enum store_op op = request->op;
     bool writes = op == STORE_SAVE || op == STORE_KEEPER;
@@ -16,14 +16,15 @@ static void befall(const struct store_request *request, struct troop_fate *fate)
     if (mishap == FAILS_OVER)
         assert_true(store_memory_keep(t.store));
     if (befalls)
-        *fate = (struct troop_fate){.to_ns = mishap == FAILS_OVER ? 0 : 300 * TROOP_MS,
-                                    .back_ns = 300 * TROOP_MS};
+        *fate = (struct testcluster_fate){.to_ns = mishap == FAILS_OVER ? 0 : 300 * TESTCLUSTER_MS,
+                                          .back_ns = 300 * TESTCLUSTER_MS};
     else if (mishap == FAILS || !writes)
-        *fate = (struct troop_fate){.lost = true, .error = TROUPE_EUNAVAILABLE};
+        *fate = (struct testcluster_fate){.lost = true, .error = TROUPE_EUNAVAILABLE};
     else
-        *fate = (struct troop_fate){.lost = mishap == LOST_UNSAID,
-                                    .to_ns = mishap == LATE_UNSAID ? 2000 * TROOP_MS : 0,
-                                    .error = TROUPE_EOUTCOME};
+        *fate =
+            (struct testcluster_fate){.lost = mishap == LOST_UNSAID,
+                                      .to_ns = mishap == LATE_UNSAID ? 2000 * TESTCLUSTER_MS : 0,
+                                      .error = TROUPE_EOUTCOME};
 }
 
 /* Repeats the call until it has worked, and lets the mishap befall node 1 meanwhile. */
@@ -32,17 +33,17 @@ static void insist(const char *id, const char *method, struct troupe_bytes paylo
     struct rpc_call call = call_of(id, method, payload);
     call.sequence = new_id();
     for (int attempt = 0; attempt < 10; attempt++) {
-        struct troop_peer *p = troop_begin(&t, 0, &call, 1, 20000);
-        for (; troop_answered(p) == NULL; befalls = false) {
-            troop_run(&t, 1);
+        struct testcluster_peer *p = testcluster_begin(&t, 0, &call, 1, 20000);
+        for (; testcluster_answered(p) == NULL; befalls = false) {
+            testcluster_run(&t, 1);
             if (befalls && mishap == FAILS_OVER)
-                troop_run(&t, 5), store_memory_fail_over(t.store);
+                testcluster_run(&t, 5), store_memory_fail_over(t.store);
             else if (befalls)
-                (mishap == DRAINS ? troop_stop : troop_crash)(&t, 1);
+                (mishap == DRAINS ? testcluster_stop : testcluster_crash)(&t, 1);
         }
         const struct rpc_result *r = results_of(p);
         bool done = r->status == TROUPE_OK && (method[0] != '$' || outcome_in(r->payload) != BUSY);
-        troop_end(p);
+        testcluster_end(p);
         if (done)
             return;
     }
@@ -57,7 +58,7 @@ static bool survives_mishap_at(int step)
     for (int i = 1; strcmp(ask_as(id, "price", 0).owner, t.nodes[1].name) != 0; i++)
         snprintf(id, sizeof id, "%d", i);
     set(id, "a", 1);
-    troop_run(&t, 200);
+    testcluster_run(&t, 200);
     steps_left = step;
     meddle = befall;
     insist(id, "$keeper", request_for(TO_TROUPE));
@@ -68,7 +69,7 @@ static bool survives_mishap_at(int step)
     set(id, "a", 10);
     insist(id, "add", troupe_bytes_of(""));
     meddle = NULL;
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     assert_true(ask(id, "price") == 11 && price_in_rows(id) == 11 && !tables_keep(id));
     return steps_left < 0;
 }
@@ -89,7 +90,7 @@ static void any_step_may_go_wrong(void **state)
 static void lose_keeper(void)
 {
     t.fault.op = STORE_KEEPER, t.fault.n = 1;
-    t.fault.fate = (struct troop_fate){.lost = true, .error = TROUPE_EOUTCOME};
+    t.fault.fate = (struct testcluster_fate){.lost = true, .error = TROUPE_EOUTCOME};
 }
 
 static void a_lock_does_not_end_a_doubt(void **state)
@@ -100,11 +101,11 @@ static void a_lock_does_not_end_a_doubt(void **state)
     set("x", "a", 1);
     store_memory_hold_keeper(t.store, "leaf", "x", true);
     lose_keeper();
-    struct troop_peer *p = troop_begin(&t, 0, &call, 1, 20000);
-    troop_run(&t, 1900);
+    struct testcluster_peer *p = testcluster_begin(&t, 0, &call, 1, 20000);
+    testcluster_run(&t, 1900);
     store_memory_hold_keeper(t.store, "leaf", "x", false);
     assert_int_equal(outcome_in(results_of(p)->payload), MOVED);
-    troop_end(p);
+    testcluster_end(p);
 }
 
 static void a_give_back_in_doubt_is_outdated_by_a_save(void **state)
@@ -126,13 +127,13 @@ static void an_answer_from_before_a_failover_does_not_count(void **state)
     begin(1, true, false);
     set("x", "a", 1);
     assert_true(store_memory_keep(t.store));
-    row_ns = 3000 * TROOP_MS;
-    struct troop_peer *p = troop_begin(&t, 0, &call, 1, 20000);
-    troop_run(&t, 50);
+    row_ns = 3000 * TESTCLUSTER_MS;
+    struct testcluster_peer *p = testcluster_begin(&t, 0, &call, 1, 20000);
+    testcluster_run(&t, 50);
     assert_false(tables_keep("x"));
     store_memory_fail_over(t.store);
     assert_int_equal(results_of(p)->status, TROUPE_OK);
-    troop_end(p);
+    testcluster_end(p);
     assert_false(tables_keep("x"));
 }
 

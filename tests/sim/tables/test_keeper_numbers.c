@@ -5,7 +5,7 @@
 
 static uint64_t moved_as; /* the version of the last row that was to change its keeper */
 
-static void note_version(const struct store_request *request, struct troop_fate *fate)
+static void note_version(const struct store_request *request, struct testcluster_fate *fate)
 {
     (void)fate;
     if (request->op == STORE_KEEPER)
@@ -45,7 +45,7 @@ static void a_give_back_skips_lost_numbers(void **state)
     set("x", "a", 1);
     assert_int_equal(moved("x", TO_TROUPE), MOVED);
     assert_int_equal(moved_as, 1);
-    troop_run(&t, 60000);
+    testcluster_run(&t, 60000);
     lose_five_numbers();
     assert_int_equal(moved("x", TO_TABLES | DISCARD), MOVED);
     assert_int_equal(moved_as, 6);

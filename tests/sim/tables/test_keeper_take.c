@@ -18,7 +18,7 @@ static void there_and_back(void **state)
     assert_string_equal(said, "reminder pay, due in 2 h");
     assert_int_equal(price_in_rows("x"), 9);
     set("x", "a", 20);
-    troop_run(&t, 200);
+    testcluster_run(&t, 200);
     assert_int_equal(ask("x", "price"), 20);
     assert_refused(ask_as("x", "add", 0), TROUPE_FAILED_PRECONDITION, "kept by its tables");
     assert_int_equal(moved("x", TO_TROUPE), MOVED); /* above its tombstone */
@@ -28,10 +28,10 @@ static void there_and_back(void **state)
     assert_true(stats_of(0).entities_taken == 2 && stats_of(0).entities_given_back == 1);
     assert_refused(ask_as("x", "$keeper", 0), TROUPE_INVALID_ARGUMENT, "TROUPE");
     store_memory_map(t.store, "leaf", false, true);
-    troop_run(&t, 1100);
+    testcluster_run(&t, 1100);
     assert_refused(move("x", TO_TABLES), TROUPE_FAILED_PRECONDITION, "no `in`");
     store_memory_map(t.store, "leaf", false, false);
-    troop_run(&t, 1100);
+    testcluster_run(&t, 1100);
     assert_refused(move("x", TO_TROUPE), TROUPE_FAILED_PRECONDITION, "no map");
 }
 
@@ -48,18 +48,18 @@ static void the_kind_is_told_and_may_refuse(void **state)
     store_memory_hold_keeper(t.store, "leaf", "p", true);
     store_memory_hold_keeper(t.store, "leaf", "d", true);
     assert_true(moved("p", TO_TROUPE) == BUSY && moved("d", TO_TROUPE) == BUSY);
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     assert_true(reminded == 0 && ask("d", "price") == 2 && tables_keep("p"));
     store_memory_hold_keeper(t.store, "leaf", "p", false);
     store_memory_hold_keeper(t.store, "leaf", "d", false);
     assert_true(moved("p", TO_TROUPE) == MOVED && moved("d", TO_TROUPE) == MOVED);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     assert_true(reminded == 1 && ask("d", "price") == 4 && price_in_rows("d") == 4);
 }
 
 static uint32_t changes_left;
 
-static void change_rows(const struct store_request *request, struct troop_fate *fate)
+static void change_rows(const struct store_request *request, struct testcluster_fate *fate)
 {
     (void)fate;
     if (request->op == STORE_KEEPER && changes_left > 0)
@@ -89,16 +89,16 @@ static void calls_keep_their_order(void **state)
         call_of("x", "add", none), call_of("x", "$purge", none)};
     begin(1, true, false);
     set("x", "a", 1);
-    struct troop_peer *p = troop_begin(&t, 0, calls, 5, 5000);
+    struct testcluster_peer *p = testcluster_begin(&t, 0, calls, 5, 5000);
     const struct rpc_result *r = results_of(p);
     for (int i = 0; i < 5; i++)
         assert_int_equal(r[i].status, i % 4 == 0 ? TROUPE_FAILED_PRECONDITION : TROUPE_OK);
-    troop_end(p);
+    testcluster_end(p);
     assert_true(tables_keep("x") && price_in_rows("x") == 2);
     calls[4] = calls[1];
-    p = troop_begin(&t, 0, calls + 4, 2, 5000);
+    p = testcluster_begin(&t, 0, calls + 4, 2, 5000);
     assert_int_equal(results_of(p)[1].status, TROUPE_OK);
-    troop_end(p);
+    testcluster_end(p);
     assert_int_equal(asked[STORE_PURGE], 1);
 }
 
@@ -114,15 +114,15 @@ static uint32_t move_many(int to)
         if (to == TO_TROUPE)
             set(ids[i], "a", i + 1);
     }
-    struct troop_peer *p = troop_begin(&t, 0, calls, 1000, 5000);
+    struct testcluster_peer *p = testcluster_begin(&t, 0, calls, 1000, 5000);
     const struct rpc_result *r = results_of(p);
     for (uint32_t i = 0; i < 1000; i++)
         n += r[i].status == TROUPE_OK && outcome_in(r[i].payload) == MOVED;
-    troop_end(p);
+    testcluster_end(p);
     return n;
 }
 
-static void refuse_one(const struct store_request *request, struct troop_fate *fate)
+static void refuse_one(const struct store_request *request, struct testcluster_fate *fate)
 {
     (void)fate;
     if (request->op == STORE_KEEPER)
@@ -133,7 +133,7 @@ static void many_go_in_short_requests_and_leave_memory(void **state)
 {
     (void)state;
     begin(1, true, false);
-    row_ns = TROOP_MS / 10;
+    row_ns = TESTCLUSTER_MS / 10;
     assert_int_equal(move_many(TO_TROUPE), 1000);
     assert_in_range(asked[STORE_KEEPER], 8, 20);
     assert_in_range(rows_max, 64, 110);
@@ -144,10 +144,10 @@ static void many_go_in_short_requests_and_leave_memory(void **state)
     assert_int_equal(move_many(TO_TROUPE), 999);
 }
 
-static void read_slowly(const struct store_request *request, struct troop_fate *fate)
+static void read_slowly(const struct store_request *request, struct testcluster_fate *fate)
 {
     if (request->op == STORE_TABLES_READ)
-        fate->back_ns = 300 * TROOP_MS;
+        fate->back_ns = 300 * TESTCLUSTER_MS;
 }
 
 static void a_take_waits_until_a_new_map_is_read(void **state)
@@ -155,15 +155,15 @@ static void a_take_waits_until_a_new_map_is_read(void **state)
     (void)state;
     begin(1, true, false);
     store_memory_map(t.store, "leaf", false, false);
-    troop_run(&t, 1100);
+    testcluster_run(&t, 1100);
     ask("x", "tick"); /* a timer keeps it in memory, as a new one */
     store_memory_map(t.store, "leaf", true, true);
     set("x", "a", 4);
     meddle = read_slowly;
-    struct troop_answer a;
+    struct testcluster_answer a;
     for (int ms = 0; (a = move("x", TO_TROUPE)).status != TROUPE_OK; ms += 10) {
         assert_in_range(ms, 0, 2000);
-        troop_run(&t, 10);
+        testcluster_run(&t, 10);
     }
     assert_int_equal(outcome_in(a.payload), MOVED);
     assert_false(tables_keep("x"));
@@ -175,9 +175,9 @@ static void a_take_finds_rows_that_are_new(void **state)
     struct rpc_call calls[] = {call_of("x", "price", troupe_bytes_of("")),
                                call_of("x", "$keeper", request_for(TO_TABLES))};
     begin(1, true, false);
-    struct troop_peer *p = troop_begin(&t, 0, calls, 2, 5000);
+    struct testcluster_peer *p = testcluster_begin(&t, 0, calls, 2, 5000);
     assert_int_equal(outcome_in(results_of(p)[1].payload), ALREADY);
-    troop_end(p);
+    testcluster_end(p);
     set("x", "a", 1); /* the entity has not heard of it yet */
     assert_int_equal(moved("x", TO_TROUPE), MOVED);
 }
@@ -189,7 +189,7 @@ static void a_take_finds_rows_that_are_newer_than_a_retry(void **state)
     uint64_t id = new_id();
     assert_int_equal(ask_as("x", "drop", id).status, TROUPE_OK);
     assert_int_equal(moved("x", TO_TABLES), MOVED);
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     assert_int_equal(ask_as("x", "drop", id).status, TROUPE_OK);
     set("x", "a", 1);
     assert_int_equal(moved("x", TO_TROUPE), MOVED);
@@ -199,11 +199,11 @@ static void a_plan_of_the_take_is_on_time(void **state)
 {
     (void)state;
     begin(1, true, false);
-    row_ns = 200 * TROOP_MS;                       /* the plan is due before the take is done */
+    row_ns = 200 * TESTCLUSTER_MS;                 /* the plan is due before the take is done */
     for (char id[] = "1"; id[0] <= '5'; id[0]++) { /* a look at the store may find one in time */
         set(id, "plans", 1);
         assert_int_equal(moved(id, TO_TROUPE), MOVED);
-        troop_run(&t, 30);
+        testcluster_run(&t, 30);
         assert_int_equal(reminded, id[0] - '0');
     }
 }
@@ -215,7 +215,7 @@ static void a_purged_name_is_taken_above_its_mark(void **state)
     for (int i = 0; i < 5; i++)
         ask("x", "add");
     assert_int_equal(ask_as("x", "$purge", 0).status, TROUPE_OK);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     assert_true(version_after("x", "add") > 6);
 }
 
@@ -227,9 +227,9 @@ static void a_message_waits_for_rows_to_be_mended(void **state)
         set("x", "a", 1), set("y", refuses ? "refuses" : "a", refuses ? 1 : -1);
         assert_int_equal(moved("x", TO_TROUPE), MOVED);
         ask("x", "pass_on");
-        troop_run(&t, 1000);
+        testcluster_run(&t, 1000);
         set("y", "a", 10);
-        troop_run(&t, 10000);
+        testcluster_run(&t, 10000);
         assert_true(sends_refused == 0 && price_in_rows("y") == 11);
         begin_anew();
     }

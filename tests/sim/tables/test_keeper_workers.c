@@ -15,7 +15,7 @@ static void begin_with_map(bool writes, bool takes)
     else
         store_memory_map(t.store, "jar", true, writes);
     assert_true(store_memory_set_rows(t.store, "jar", "a", "{\"n\":[7]}", 0));
-    troop_run(&t, 1100);
+    testcluster_run(&t, 1100);
 }
 
 static bool tables_keep(const char *id)
@@ -58,10 +58,10 @@ static void no_handler_runs_before_its_entity_is_taken(void **state)
         (enum troupe_status[]){TROUPE_OK, TROUPE_OK, TROUPE_OK, TROUPE_NOT_FOUND});
     expect_in("a", "[7,0,1]");
     expect_in("b", "[2]");
-    troop_run(&t, 200); /* although jars subscribe to a topic */
+    testcluster_run(&t, 200); /* although jars subscribe to a topic */
     assert_true(tables_keep("c") && !tables_keep("a") && !tables_keep("b"));
     expect(call("b", "gone", ""), TROUPE_OK, NULL);
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     assert_true(tables_keep("b"));
 }
 

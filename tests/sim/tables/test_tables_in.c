@@ -68,10 +68,10 @@ static const struct troupe_kind leaf_kind = {.name = "leaf",
 
 /* ---- the application ---- */
 
-static void count(struct troop *troop, uint32_t n, const struct store_request *request,
-                  struct troop_fate *fate)
+static void count(struct testcluster *tc, uint32_t n, const struct store_request *request,
+                  struct testcluster_fate *fate)
 {
-    (void)troop, (void)n;
+    (void)tc, (void)n;
     asked[request->op]++;
     if (request->op == STORE_SAVE)
         rows_saved += (uint32_t)request->u.save.rows_n;
@@ -96,7 +96,7 @@ static void begin(uint32_t nodes)
 static void use_map(bool reads, bool writes)
 {
     store_memory_map(t.store, "leaf", reads, writes);
-    troop_run(&t, 1100);
+    testcluster_run(&t, 1100);
 }
 
 static void set_noted(const char *id, const char *name, int64_t price, uint64_t number)
@@ -118,15 +118,15 @@ static const char *id_of(uint32_t i)
     return id;
 }
 
-static struct troop_answer ask(uint32_t n, const char *id, const char *method)
+static struct testcluster_answer ask(uint32_t n, const char *id, const char *method)
 {
-    return troop_call(&t, n, "leaf", id, method, troupe_bytes_of("x"), 0, 30000);
+    return testcluster_call(&t, n, "leaf", id, method, troupe_bytes_of("x"), 0, 30000);
 }
 
 /* 0: it has no rows. */
 static int64_t price(uint32_t n, const char *id)
 {
-    struct troop_answer a = ask(n, id, "price");
+    struct testcluster_answer a = ask(n, id, "price");
     int64_t value;
     if (a.status != TROUPE_OK)
         fail_msg("leaf/%s: %s", id, a.message);
@@ -137,7 +137,7 @@ static int64_t price(uint32_t n, const char *id)
 static void assert_refused(const char *id, const char *method, enum troupe_status status,
                            const char *text)
 {
-    struct troop_answer a = ask(0, id, method);
+    struct testcluster_answer a = ask(0, id, method);
     if (a.status != status || strstr(a.message, text) == NULL)
         fail_msg("%s of leaf/%s: %s: %s", method, id, troupe_status_name(a.status), a.message);
 }
@@ -154,12 +154,12 @@ static uint32_t call_many(uint32_t n)
                                      .id = troupe_bytes_of(ids[i]),
                                      .method = troupe_bytes_of("price")};
     }
-    struct troop_peer *p = troop_begin(&t, 0, calls, n, 5000);
-    while (troop_answered(p) == NULL)
-        troop_run(&t, 1);
+    struct testcluster_peer *p = testcluster_begin(&t, 0, calls, n, 5000);
+    while (testcluster_answered(p) == NULL)
+        testcluster_run(&t, 1);
     for (uint32_t i = 0; i < n; i++)
-        good += troop_answered(p)->results[i].status == TROUPE_OK;
-    troop_end(p);
+        good += testcluster_answered(p)->results[i].status == TROUPE_OK;
+    testcluster_end(p);
     return good;
 }
 
@@ -171,7 +171,7 @@ static void maps_come_and_go(void **state)
     begin(1);
     set("x", 7);
     assert_int_equal(price(0, "x"), 0);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     assert_int_equal(asked[STORE_TABLES_READ] + asked[STORE_CHANGES], 0);
     use_map(true, false);
     assert_int_equal(price(0, "x"), 7);
@@ -185,7 +185,7 @@ static void maps_come_and_go(void **state)
     use_map(false, true);
     forget_counts();
     assert_int_equal(price(0, "x"), 0);
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     assert_int_equal(asked[STORE_TABLES_READ] + asked[STORE_CHANGES], 0);
     use_map(true, false);
     assert_int_equal(price(0, "x"), 8);
@@ -200,8 +200,8 @@ static void nothing_of_it_is_changed_or_saved(void **state)
     begin(1);
     assert_int_equal(ask(0, "ours", "set").status, TROUPE_OK);
     assert_int_equal(ask(0, "purged", "set").status, TROUPE_OK);
-    troop_stop(&t, 0);
-    assert_true(troop_until(&t, is_down, 0, 10000));
+    testcluster_stop(&t, 0);
+    assert_true(testcluster_until(&t, is_down, 0, 10000));
     set("x", 7);
     store_memory_map(t.store, "leaf", true, false);
     start_node(0);
@@ -212,11 +212,11 @@ static void nothing_of_it_is_changed_or_saved(void **state)
         assert_refused("y", "$import", TROUPE_FAILED_PRECONDITION, "kept by its tables");
     }
     assert_int_equal(ask(0, "x", "scheme").status, TROUPE_OK);
-    troop_run(&t, 40000);
+    testcluster_run(&t, 40000);
     assert_int_equal(rows_saved + asked[STORE_PURGE] + sends_refused, 0);
     assert_int_equal(price(0, "x"), 7);
     assert_int_equal(ask(0, "ours", "pass_on").status, TROUPE_OK);
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     assert_int_equal(sends_refused, 1);
     assert_int_equal(ask(0, "purged", "$purge").status, TROUPE_OK);
     assert_int_equal(asked[STORE_PURGE], 1);
@@ -239,17 +239,17 @@ static void bad_rows_stop_only_their_entities(void **state)
     set("5", 5);
     assert_true(store_memory_set_rows(t.store, "leaf", "600", "{\"prize\":1}", 0));
     set("601", -1);
-    troop_run(&t, 200);
+    testcluster_run(&t, 200);
     assert_int_equal(price(0, "5"), 5);
     assert_refused("600", "price", TROUPE_FAILED_PRECONDITION, "prize");
     assert_refused("601", "price", TROUPE_FAILED_PRECONDITION, "a price is not negative");
     store_memory_refuse(t.store, "");
-    troop_run(&t, 60000);
+    testcluster_run(&t, 60000);
     forget_counts();
     assert_int_equal(call_many(1000), 0);
     assert_in_range(asked[STORE_TABLES_READ], 1, 12);
     store_memory_refuse(t.store, NULL);
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     assert_int_equal(price(0, "777"), 1);
     assert_int_equal(store_memory_count_notes(t.store), 0);
 }
@@ -264,34 +264,34 @@ static void it_follows_its_rows(void **state)
     forget_counts();
     for (int i = 1; i <= 10; i++)
         set("x", i);
-    troop_run(&t, 200);
+    testcluster_run(&t, 200);
     assert_int_equal(price(0, "x"), 10);
     assert_true(asked[STORE_TABLES_READ] == 1 && rereads == 1);
     set_noted("x", "a", 11, early);
-    troop_run(&t, 200);
+    testcluster_run(&t, 200);
     assert_int_equal(price(0, "x"), 11);
-    read_back_ns = 300 * TROOP_MS;
+    read_back_ns = 300 * TESTCLUSTER_MS;
     set("x", 12);
-    troop_run(&t, 150);
+    testcluster_run(&t, 150);
     set("x", 13); /* while 12 is being read */
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     assert_int_equal(store_memory_count_notes(t.store), 2); /* neither has been heeded yet */
-    troop_run(&t, 750);
+    testcluster_run(&t, 750);
     assert_int_equal(price(0, "x"), 13);
     set("y", 1);
-    troop_send(&t, 0, "leaf", "y", "price", 0, 1000);
-    troop_run(&t, 50);
+    testcluster_send(&t, 0, "leaf", "y", "price", 0, 1000);
+    testcluster_run(&t, 50);
     set("y", 2); /* while it is read for the first time */
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     assert_int_equal(price(0, "y"), 2);
     read_back_ns = 0;
     assert_true(store_memory_set_rows(t.store, "leaf", "x", NULL, 0));
-    troop_run(&t, 200);
+    testcluster_run(&t, 200);
     assert_refused("x", "$get", TROUPE_NOT_FOUND, "no rows");
     store_memory_truncate(t.store, "leaf");
-    troop_run(&t, 200);
+    testcluster_run(&t, 200);
     assert_int_equal(price(0, "y"), 0);
-    troop_run(&t, 61000);
+    testcluster_run(&t, 61000);
     assert_int_equal(store_memory_count_notes(t.store), 0);
 }
 
@@ -330,12 +330,12 @@ static void notes_of_a_dead_node_hold_nobody_up(void **state)
         set(id_of(theirs), 1);
     for (int i = 1; i < 4; i++) {
         set(id_of(ours), i);
-        troop_run(&t, 400);
+        testcluster_run(&t, 400);
         assert_int_equal(price(0, id_of(ours)), i);
     }
-    troop_crash(&t, 1);
-    assert_true(troop_until(&t, has_all, 0, 60000));
-    troop_run(&t, 2000);
+    testcluster_crash(&t, 1);
+    assert_true(testcluster_until(&t, has_all, 0, 60000));
+    testcluster_run(&t, 2000);
     assert_int_equal(store_memory_count_notes(t.store), 0);
 }
 
@@ -348,9 +348,9 @@ static void a_failover_leaves_nothing_stale(void **state)
     assert_true(store_memory_keep(t.store));
     set("x", 2);
     assert_int_equal(price(0, "x"), 2);
-    troop_run(&t, 300);
+    testcluster_run(&t, 300);
     store_memory_fail_over(t.store);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     assert_int_equal(price(0, "x"), 1);
     assert_int_equal(rows_saved, 0);
 }
@@ -372,21 +372,21 @@ static void changes_meet_handoffs_and_crashes(void **state)
     use_map(true, false);
     for (int64_t round = 1; round <= 12; round++) {
         assert_int_equal(call_many(LEAVES), LEAVES);
-        read_back_ns = roll(&dice, 300) * TROOP_MS;
+        read_back_ns = roll(&dice, 300) * TESTCLUSTER_MS;
         if (is_down(&t, 1))
-            troop_start(&t, 1);
+            testcluster_start(&t, 1);
         else if (round % 4 == 1)
-            troop_crash(&t, 1);
+            testcluster_crash(&t, 1);
         else
-            troop_stop(&t, 1);
+            testcluster_stop(&t, 1);
         for (int i = 0; i < 200; i++) {
             uint32_t leaf = roll(&dice, LEAVES);
             set(id_of(leaf), prices[leaf] = round * 1000 + i);
-            troop_run(&t, roll(&dice, 8));
+            testcluster_run(&t, roll(&dice, 8));
         }
-        assert_true(troop_until(&t, is_balanced, round % 2 == 1 ? 1 : 2, 60000));
+        assert_true(testcluster_until(&t, is_balanced, round % 2 == 1 ? 1 : 2, 60000));
         read_back_ns = 0;
-        troop_run(&t, 1000);
+        testcluster_run(&t, 1000);
         for (uint32_t leaf = 0; leaf < LEAVES; leaf++) {
             assert_int_equal(price(0, id_of(leaf)), prices[leaf]);
             assert_refused(id_of(leaf), "set", TROUPE_FAILED_PRECONDITION, "its tables");

@@ -56,7 +56,7 @@ static const struct troupe_kind leaf_kind = {.name = "leaf",
 static void use_map(bool reads, bool writes)
 {
     store_memory_map(t.store, "leaf", reads, writes);
-    troop_run(&t, 1100);
+    testcluster_run(&t, 1100);
 }
 
 static const char *id_of(uint32_t i)
@@ -66,15 +66,15 @@ static const char *id_of(uint32_t i)
     return id;
 }
 
-static struct troop_answer ask(const char *id, const char *method)
+static struct testcluster_answer ask(const char *id, const char *method)
 {
-    return troop_call(&t, 0, "leaf", id, method, troupe_bytes(NULL, 0), 0, 30000);
+    return testcluster_call(&t, 0, "leaf", id, method, troupe_bytes(NULL, 0), 0, 30000);
 }
 
 /* Returns the price afterwards. */
 static int64_t call(const char *id, const char *method)
 {
-    struct troop_answer a = ask(id, method);
+    struct testcluster_answer a = ask(id, method);
     int64_t value;
     if (a.status != TROUPE_OK)
         fail_msg("%s of leaf/%s: %s", method, id, a.message);
@@ -91,7 +91,7 @@ static void assert_row(const char *id, int price)
     assert_int_equal(strtol(at + strcspn(at, "0123456789"), NULL, 10), price);
 }
 
-static struct troop_answer import(const char *id, int price, unsigned how)
+static struct testcluster_answer import(const char *id, int price, unsigned how)
 {
     Troupe__Rpc__ImportRequest r = TROUPE__RPC__IMPORT_REQUEST__INIT;
     char json[64];
@@ -102,7 +102,7 @@ static struct troop_answer import(const char *id, int price, unsigned how)
     r.dry_run = (how & DRY) != 0;
     r.judge_only = (how & JUDGE) != 0;
     size_t len = troupe__rpc__import_request__pack(&r, packed);
-    return troop_call(&t, 0, "leaf", id, "$import", troupe_bytes(packed, len), 0, 30000);
+    return testcluster_call(&t, 0, "leaf", id, "$import", troupe_bytes(packed, len), 0, 30000);
 }
 
 /* ---- rows ---- */
@@ -133,7 +133,7 @@ static void rows_that_a_failover_has_lost_are_written_again(void **state)
     call("x", "raise");
     store_memory_fail_over(t.store);
     assert_row("x", 1);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     assert_row("x", 2);
 }
 
@@ -145,19 +145,19 @@ static void after_a_failover_the_next_save_brings_old_rows(void **state)
     call("x", "raise");
     assert_true(store_memory_keep(t.store));
     call("x", "raise");
-    troop_run(&t, 61000); /* too long ago to be written again */
+    testcluster_run(&t, 61000); /* too long ago to be written again */
     store_memory_fail_over(t.store);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     assert_int_equal(call("x", "touch"), 2);
     assert_row("x", 2);
 }
 
-static void delay_saves(struct troop *troop, uint32_t n, const struct store_request *request,
-                        struct troop_fate *fate)
+static void delay_saves(struct testcluster *tc, uint32_t n, const struct store_request *request,
+                        struct testcluster_fate *fate)
 {
-    (void)troop, (void)n;
+    (void)tc, (void)n;
     if (request->op == STORE_SAVE)
-        fate->to_ns = 1500 * TROOP_MS;
+        fate->to_ns = 1500 * TESTCLUSTER_MS;
 }
 
 static void a_save_that_a_new_map_overtakes_is_repeated(void **state)
@@ -165,10 +165,10 @@ static void a_save_that_a_new_map_overtakes_is_repeated(void **state)
     (void)state;
     start_calm(1);
     t.on_store = delay_saves;
-    troop_send(&t, 0, "leaf", "x", "raise", 0, 10000);
-    troop_run(&t, 50);
+    testcluster_send(&t, 0, "leaf", "x", "raise", 0, 10000);
+    testcluster_run(&t, 50);
     use_map(false, true);
-    troop_run(&t, 4000);
+    testcluster_run(&t, 4000);
     assert_row("x", 1);
 }
 
@@ -192,13 +192,13 @@ static void an_entity_that_comes_back_knows_nothing_of_its_rows(void **state)
     use_map(false, true);
     for (uint32_t i = 0; i < LEAVES; i++)
         call(id_of(i), "raise");
-    troop_start(&t, 1);
-    assert_true(troop_until(&t, is_balanced, 2, 60000));
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, is_balanced, 2, 60000));
     for (uint32_t i = 0; i < LEAVES; i++)
         call(id_of(i), "raise");
     assert_true(stats_of(1).tables_given > 0);
-    troop_stop(&t, 1);
-    assert_true(troop_until(&t, has_all, 0, 60000));
+    testcluster_stop(&t, 1);
+    assert_true(testcluster_until(&t, has_all, 0, 60000));
     for (uint32_t i = 0; i < LEAVES; i++) {
         call(id_of(i), "lower");
         assert_row(id_of(i), 1);
@@ -216,7 +216,7 @@ static void refused_rows_follow_without_another_save(void **state)
     call("x", "touch");
     assert_row("x", 1);
     store_memory_refuse(t.store, NULL);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     assert_row("x", 2);
 }
 
@@ -229,7 +229,7 @@ static void an_import_reaches_the_owner_and_outlives_it(void **state)
     start_calm(2);
     use_map(false, true);
     for (uint32_t i = 0; i < LEAVES; i++) {
-        struct troop_answer a = import(id_of(i), 5, 0);
+        struct testcluster_answer a = import(id_of(i), 5, 0);
         assert_true(a.status == TROUPE_OK && a.ack == TROUPE_ACK_DURABLE);
         forwarded += strcmp(a.owner, t.nodes[1].name) == 0;
         assert_int_equal(import(id_of(i), 5, 0).status, TROUPE_OK);
@@ -240,8 +240,8 @@ static void an_import_reaches_the_owner_and_outlives_it(void **state)
         assert_row(id_of(i), 7);
     }
     assert_in_range(forwarded, 1, LEAVES - 1);
-    troop_crash(&t, 1);
-    assert_true(troop_until(&t, has_all, 0, 60000));
+    testcluster_crash(&t, 1);
+    assert_true(testcluster_until(&t, has_all, 0, 60000));
     for (uint32_t i = 0; i < LEAVES; i++)
         assert_int_equal(call(id_of(i), "price"), 7);
 }
@@ -255,9 +255,9 @@ static void the_same_state_is_saved_if_only_memory_has_it(void **state)
     assert_int_equal(import("x", 2, 0).status, TROUPE_OK);
     assert_int_equal(call("y", "creep"), 1);
     assert_int_equal(import("y", 1, 0).status, TROUPE_OK);
-    troop_crash(&t, 0);
-    troop_start(&t, 0);
-    assert_true(troop_until(&t, has_all, 0, 700000)); /* alone, it had a long lease */
+    testcluster_crash(&t, 0);
+    testcluster_start(&t, 0);
+    assert_true(testcluster_until(&t, has_all, 0, 700000)); /* alone, it had a long lease */
     assert_int_equal(call("x", "price"), 2);
     assert_int_equal(call("y", "price"), 1);
 }
@@ -290,10 +290,10 @@ static void states_are_judged_while_tables_keep_the_entity(void **state)
 
 static uint32_t keys_read;
 
-static void count_keys(struct troop *troop, uint32_t n, const struct store_request *request,
-                       struct troop_fate *fate)
+static void count_keys(struct testcluster *tc, uint32_t n, const struct store_request *request,
+                       struct testcluster_fate *fate)
 {
-    (void)troop, (void)fate;
+    (void)tc, (void)fate;
     if (n == 0 && request->op == STORE_TABLES_READ)
         keys_read += (uint32_t)request->u.tables_read.keys_n;
 }
@@ -310,9 +310,9 @@ static void an_entity_of_tables_that_moves_is_read_anew(void **state)
         assert_int_equal(call(id_of(i), "price"), 1);
     uint64_t moving = stats_of(1).entities_resident;
     t.on_store = count_keys;
-    troop_stop(&t, 1);
-    assert_true(troop_until(&t, has_all, 0, 60000));
-    troop_run(&t, 200);
+    testcluster_stop(&t, 1);
+    assert_true(testcluster_until(&t, has_all, 0, 60000));
+    testcluster_run(&t, 200);
     assert_true(moving > 0 && keys_read == moving);
 }
 
@@ -322,9 +322,10 @@ static void pass_on_to_all(void)
 {
     for (uint32_t i = 0; i < LEAVES; i++) {
         struct troupe_bytes to = troupe_bytes_of(id_of(i));
-        assert_int_equal(troop_call(&t, 0, "leaf", "x", "pass_on", to, 0, 5000).status, TROUPE_OK);
+        assert_int_equal(testcluster_call(&t, 0, "leaf", "x", "pass_on", to, 0, 5000).status,
+                         TROUPE_OK);
     }
-    troop_run(&t, 200);
+    testcluster_run(&t, 200);
 }
 
 static void a_purged_name_stays_away_on_every_node(void **state)
@@ -342,8 +343,8 @@ static void a_purged_name_stays_away_on_every_node(void **state)
     pass_on_to_all(); /* now they are in memory */
     for (uint32_t i = 0; i < LEAVES; i++)
         assert_int_equal(call(id_of(i), "price"), 0);
-    troop_stop(&t, 1); /* hands the entities over */
-    assert_true(troop_until(&t, has_all, 0, 60000));
+    testcluster_stop(&t, 1); /* hands the entities over */
+    assert_true(testcluster_until(&t, has_all, 0, 60000));
     pass_on_to_all();
     for (uint32_t i = 0; i < LEAVES; i++)
         assert_int_equal(ask(id_of(i), "$get").status, TROUPE_NOT_FOUND);

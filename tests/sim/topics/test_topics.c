@@ -62,7 +62,7 @@ static void who_comes_back_soon_after_a_long_poll_has_missed_nothing(void **stat
     watch_begin(&there, 0, 30000);
     watch_end(&here);
     watch_end(&there);
-    troop_run(&t, 11000);
+    testcluster_run(&t, 11000);
     put(0, id, "a");
     assert_sees(&here, 1, "!a");
     assert_sees(&there, 0, "!a");
@@ -88,7 +88,7 @@ static void who_was_away_for_long_gets_the_view(void **state)
     for (int i = 0; i < 70; i++)
         put(0, id, "x");
     put(0, id, "y");
-    troop_run(&t, 10);
+    testcluster_run(&t, 10);
     snprintf(expected, sizeof expected, "!![%.*sy]", 70,
              "xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx");
     assert_sees(&here, 0, expected);
@@ -110,13 +110,13 @@ static void a_topic_need_not_be_an_entitys(void **state)
         struct watcher w = watcher_of("news");
         assert_sees(&w, n, "!");
         assert_int_equal(tell_board((n + 1) % 3, "b1", "call_out", "a").status, TROUPE_OK);
-        troop_run(&t, 10);
+        testcluster_run(&t, 10);
         Troupe__Rpc__PublishRequest request = TROUPE__RPC__PUBLISH_REQUEST__INIT;
         uint8_t packed[32], text = 'b';
         request.payload = (ProtobufCBinaryData){1, &text};
         size_t len = troupe__rpc__publish_request__pack(&request, packed);
-        struct troop_answer a =
-            troop_call(&t, n, "$topic", "news", "publish", troupe_bytes(packed, len), 0, 1000);
+        struct testcluster_answer a = testcluster_call(&t, n, "$topic", "news", "publish",
+                                                       troupe_bytes(packed, len), 0, 1000);
         assert_int_equal(a.status, TROUPE_OK);
         assert_string_equal(a.owner, ""); /* it would be taken for an entity's */
         Troupe__Rpc__PublishReply *reply =
@@ -139,7 +139,7 @@ static void a_poll_without_news_ends_in_time(void **state)
     uint64_t begun_ns = t.now.mono_ns;
     watch_begin(&w, 0, 2000);
     watch_end(&w);
-    uint64_t took_ms = (t.now.mono_ns - begun_ns) / TROOP_MS;
+    uint64_t took_ms = (t.now.mono_ns - begun_ns) / TESTCLUSTER_MS;
     assert_int_equal(w.status, TROUPE_OK);
     assert_in_range(took_ms, 1850, 1999);
     assert_string_equal(w.seen, "!");
@@ -161,16 +161,16 @@ static void an_event_waits_for_the_commit(void **state)
                             .id = troupe_bytes_of(id),
                             .method = troupe_bytes_of("put_safe"),
                             .payload = troupe_bytes_of("a")};
-    struct troop_peer *durable = troop_begin(&t, 1, &call, 1, 30000);
+    struct testcluster_peer *durable = testcluster_begin(&t, 1, &call, 1, 30000);
     assert_false(watch_until(&here, 1, "!a", 300));
     assert_false(watch_until(&there, 0, "!a", 300));
-    assert_null(troop_answered(durable));
+    assert_null(testcluster_answered(durable));
     t.nodes[1].saves_cut = false;
     assert_sees(&here, 1, "!a");
     assert_sees(&there, 0, "!a");
-    while (troop_answered(durable) == NULL)
-        troop_run(&t, 1);
-    troop_end(durable);
+    while (testcluster_answered(durable) == NULL)
+        testcluster_run(&t, 1);
+    testcluster_end(durable);
 
     /* One that is lost with its entity was never there. */
     assert_int_equal(tell_board(0, id, "fall", "b").status, TROUPE_INTERNAL);
@@ -183,18 +183,18 @@ static void an_event_waits_for_the_commit(void **state)
 
 /* ---- entities that listen ---- */
 
-static bool has_heard(struct troop *troop, uint32_t n)
+static bool has_heard(struct testcluster *tc, uint32_t n)
 {
-    (void)troop;
+    (void)tc;
     return tell_board(n, "ear", "heard", "").payload.len > 0;
 }
 
 static void assert_heard(uint32_t n, const char *expected)
 {
-    struct troop_answer a;
-    uint64_t end_ns = t.now.mono_ns + 5000 * TROOP_MS;
+    struct testcluster_answer a;
+    uint64_t end_ns = t.now.mono_ns + 5000 * TESTCLUSTER_MS;
     do {
-        troop_run(&t, 5);
+        testcluster_run(&t, 5);
         a = tell_board(n, "ear", "heard", "");
         if (a.status == TROUPE_OK && troupe_bytes_equal(a.payload, troupe_bytes_of(expected)))
             return;
@@ -217,9 +217,9 @@ static void entities_subscribe(void **state)
     assert_int_equal(tell_board(0, "ear", "follow", topic).status, TROUPE_OK);
     assert_int_equal(tell_board(0, "ear", "follow", topic).status, TROUPE_OK);
     assert_int_equal(tell_board(0, "ear", "follow", "news").status, TROUPE_OK);
-    troop_run(&t, 200);
+    testcluster_run(&t, 200);
     put(0, id, "a");
-    assert_true(troop_until(&t, has_heard, 1, 1000));
+    assert_true(testcluster_until(&t, has_heard, 1, 1000));
     put(1, id, "b");
     snprintf(expected, sizeof expected, "%s=a;%s=b;", topic, topic);
     assert_heard(0, expected);
@@ -227,7 +227,7 @@ static void entities_subscribe(void **state)
     snprintf(expected, sizeof expected, "%s=a;%s=b;news=c;", topic, topic);
     assert_heard(0, expected);
     assert_int_equal(tell_board(0, "ear", "leave", topic).status, TROUPE_OK);
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     put(0, id, "d");
     assert_int_equal(tell_board(1, "x", "call_out", "e").status, TROUPE_OK);
     snprintf(expected, sizeof expected, "%s=a;%s=b;news=c;news=e;", topic, topic);
@@ -235,7 +235,7 @@ static void entities_subscribe(void **state)
     watch_end(&here);
     /* It is not stopped for being idle, though nobody calls it. */
     assert_int_equal(tell_board(0, "y", "heard", "").status, TROUPE_OK);
-    troop_run(&t, 60000);
+    testcluster_run(&t, 60000);
     assert_int_equal(stats_of(0).entities_resident + stats_of(1).entities_resident, 2);
 }
 

@@ -16,7 +16,7 @@ static int open_loud(void **state)
     (void)state;
     loud = board_kind;
     loud.events = &troupe__rpc__poll_request__descriptor;
-    troop_open(&t, kinds, 1);
+    testcluster_open(&t, kinds, 1);
     return 0;
 }
 
@@ -42,10 +42,10 @@ static size_t poll_loud(char tokens[LOUD_N][64])
                             .id = troupe_bytes_of("self"),
                             .method = troupe_bytes_of("poll"),
                             .payload = troupe_bytes(packed, len)};
-    struct troop_peer *poll = troop_begin(&t, 0, &call, 1, 1000);
-    while (troop_answered(poll) == NULL)
-        troop_run(&t, 1);
-    const struct rpc_reply *reply = troop_answered(poll);
+    struct testcluster_peer *poll = testcluster_begin(&t, 0, &call, 1, 1000);
+    while (testcluster_answered(poll) == NULL)
+        testcluster_run(&t, 1);
+    const struct rpc_reply *reply = testcluster_answered(poll);
     assert_int_equal(reply->results[0].status, TROUPE_OK);
     assert_in_range(reply->results[0].payload.len, 0, RPC_FRAME_BYTES_MAX / 2);
     Troupe__Rpc__PollReply *news = troupe__rpc__poll_reply__unpack(
@@ -56,7 +56,7 @@ static size_t poll_loud(char tokens[LOUD_N][64])
         snprintf(tokens[strtoul(news->news[i]->topic + 6, NULL, 10)], 64, "%s",
                  news->news[i]->token);
     troupe__rpc__poll_reply__free_unpacked(news, NULL);
-    troop_end(poll);
+    testcluster_end(poll);
     return n;
 }
 
@@ -76,8 +76,8 @@ static void large_news_come_in_parts(void **state)
     for (int i = 0; i < LOUD_N; i++) {
         char topic[24];
         snprintf(topic, sizeof topic, "board:%02d", i);
-        struct troop_answer a =
-            troop_call(&t, 0, "$topic", topic, "publish", troupe_bytes(packed, len), 0, 1000);
+        struct testcluster_answer a =
+            testcluster_call(&t, 0, "$topic", topic, "publish", troupe_bytes(packed, len), 0, 1000);
         assert_int_equal(a.status, TROUPE_OK);
     }
     size_t told = 0, n;
@@ -108,13 +108,14 @@ static void what_makes_no_sense_is_refused_with_a_reason(void **state)
     struct watcher w = watcher_of("x");
     memcpy(w.topic, longest, sizeof longest);
     assert_refused(w, TROUPE_INVALID_ARGUMENT, "1 to 255 bytes");
-    struct troop_answer a =
-        troop_call(&t, 0, "$topic", longest, "publish", troupe_bytes(NULL, 0), 0, 1000);
+    struct testcluster_answer a =
+        testcluster_call(&t, 0, "$topic", longest, "publish", troupe_bytes(NULL, 0), 0, 1000);
     assert_int_equal(a.status, TROUPE_INVALID_ARGUMENT);
     assert_non_null(strstr(a.message, "1 to 255 bytes"));
     assert_refused(watcher_of("\xff"), TROUPE_INVALID_ARGUMENT, "UTF-8");
     struct troupe_bytes zero = troupe_bytes("\x0a\5\x0a\3a\0b", 7);
-    struct troop_answer cut = troop_call(&t, 0, "$topic", "self", "poll", zero, 0, 1000);
+    struct testcluster_answer cut =
+        testcluster_call(&t, 0, "$topic", "self", "poll", zero, 0, 1000);
     assert_int_equal(cut.status, TROUPE_INVALID_ARGUMENT);
     assert_non_null(strstr(cut.message, "zero byte"));
     static const char *const garbage[] = {
@@ -127,18 +128,18 @@ static void what_makes_no_sense_is_refused_with_a_reason(void **state)
     w = watcher_of("x");
     w.lag = 7;
     assert_refused(w, TROUPE_INVALID_ARGUMENT, "lag");
-    a = troop_call(&t, 0, "$topic", "x", "sing", troupe_bytes(NULL, 0), 0, 1000);
+    a = testcluster_call(&t, 0, "$topic", "x", "sing", troupe_bytes(NULL, 0), 0, 1000);
     assert_int_equal(a.status, TROUPE_UNIMPLEMENTED);
     static uint8_t large[TROUPE_EVENT_BYTES_MAX + 1], packed[TROUPE_EVENT_BYTES_MAX + 16];
     Troupe__Rpc__PublishRequest request = TROUPE__RPC__PUBLISH_REQUEST__INIT;
     request.payload = (ProtobufCBinaryData){sizeof large, large};
     size_t len = troupe__rpc__publish_request__pack(&request, packed);
-    a = troop_call(&t, 0, "$topic", "x", "publish", troupe_bytes(packed, len), 0, 1000);
+    a = testcluster_call(&t, 0, "$topic", "x", "publish", troupe_bytes(packed, len), 0, 1000);
     assert_int_equal(a.status, TROUPE_INVALID_ARGUMENT);
     assert_non_null(strstr(a.message, "65537 bytes, and may have 65536"));
-    a = troop_call(&t, 0, "$topic", "x", "poll", troupe_bytes_of("\xff"), 0, 1000);
+    a = testcluster_call(&t, 0, "$topic", "x", "poll", troupe_bytes_of("\xff"), 0, 1000);
     assert_int_equal(a.status, TROUPE_INVALID_ARGUMENT);
-    a = troop_call(&t, 0, "$topic", "x", "poll", troupe_bytes(NULL, 0), 0, 1000);
+    a = testcluster_call(&t, 0, "$topic", "x", "poll", troupe_bytes(NULL, 0), 0, 1000);
     assert_int_equal(a.status, TROUPE_INVALID_ARGUMENT);
 }
 

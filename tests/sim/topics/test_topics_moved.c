@@ -43,7 +43,7 @@ static uint32_t gaps(const struct watcher *w)
 /* They poll for that long. Whose node goes down, or says that it stops, goes to the next one. */
 static void watch_all(struct watcher *watchers, uint32_t ms)
 {
-    uint64_t end_ns = t.now.mono_ns + ms * TROOP_MS;
+    uint64_t end_ns = t.now.mono_ns + ms * TESTCLUSTER_MS;
     while (t.now.mono_ns < end_ns) {
         for (struct watcher *w = watchers; w < watchers + WATCHERS; w++) {
             watch_read(w);
@@ -54,7 +54,7 @@ static void watch_all(struct watcher *watchers, uint32_t ms)
             if (w->poll == NULL)
                 watch_begin(w, w->node, 1000);
         }
-        troop_run(&t, 1);
+        testcluster_run(&t, 1);
     }
 }
 
@@ -89,7 +89,7 @@ static void put_next(uint32_t n, const char *id, int *last)
 
 static uint32_t owner_of(uint32_t asked, const char *id)
 {
-    struct troop_answer a = tell_board(asked, id, "heard", "");
+    struct testcluster_answer a = tell_board(asked, id, "heard", "");
     return a.owner[0] == '\0' ? asked : (uint32_t)(a.owner[1] - '0');
 }
 
@@ -102,21 +102,21 @@ static void nothing_is_missed_when_partitions_move(void **state)
     int last = 0;
     start_calm(2);
     begin_watching(watchers, 2);
-    troop_start(&t, 2);
+    testcluster_start(&t, 2);
     for (int i = 0; i < 20; i++) {
         put_next(0, "b1", &last);
         watch_all(watchers, 50);
     }
-    assert_true(troop_until(&t, is_balanced, 3, 20000));
+    assert_true(testcluster_until(&t, is_balanced, 3, 20000));
     assert_all_saw(watchers, last, 0);
 
     uint32_t goes = owner_of(0, "b1"), other = (goes + 1) % 3;
-    troop_stop(&t, goes);
+    testcluster_stop(&t, goes);
     while (t.nodes[goes].rt != NULL && last < 50) {
         put_next(other, "b1", &last);
         watch_all(watchers, 20);
     }
-    assert_true(troop_until(&t, is_down, goes, 20000));
+    assert_true(testcluster_until(&t, is_down, goes, 20000));
     put_next(other, "b1", &last);
     assert_all_saw(watchers, last, 0);
 }
@@ -138,7 +138,7 @@ static void a_gap_shows_when_the_owner_dies(void **state)
     t.nodes[dies].cut = true;
     assert_int_equal(tell_board(dies, "b1", "put_safe", (char[]){letters[last++], '\0'}).status,
                      TROUPE_OK);
-    troop_crash(&t, dies);
+    testcluster_crash(&t, dies);
     t.nodes[dies].cut = false;
     watch_all(watchers, 8000);
     put_next(other, "b1", &last);
@@ -197,11 +197,11 @@ static uint32_t partition_of(const char *topic)
                           t.nodes[0].rt->self.partition_bits);
 }
 
-static void slow_maps_of_0(struct troop *troop, uint32_t n, const struct store_request *request,
-                           struct troop_fate *fate)
+static void slow_maps_of_0(struct testcluster *tc, uint32_t n, const struct store_request *request,
+                           struct testcluster_fate *fate)
 {
     if (n == 0 && request->op == STORE_OWNERS)
-        fate->to_ns = 3000 * TROOP_MS;
+        fate->to_ns = 3000 * TESTCLUSTER_MS;
 }
 
 /* A failover loses the claims by which node 0 got partitions of node 2, which comes back and has
@@ -212,12 +212,12 @@ static void who_loses_a_partition_knows_its_owner(void **state)
     bool of_2[PARTITIONS];
     char topic[32];
     start_calm(3);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     for (uint32_t pid = 0; pid < PARTITIONS; pid++)
         of_2[pid] = ownership_is_held(&t.nodes[2].rt->ownership, pid);
     assert_true(store_memory_keep(t.store));
-    troop_crash(&t, 2);
-    assert_true(troop_until(&t, is_balanced, 2, 30000));
+    testcluster_crash(&t, 2);
+    assert_true(testcluster_until(&t, is_balanced, 2, 30000));
     int i = 0;
     do
         snprintf(topic, sizeof topic, "news%d", i++);
@@ -226,11 +226,11 @@ static void who_loses_a_partition_knows_its_owner(void **state)
 
     t.on_store = slow_maps_of_0;
     store_memory_fail_over(t.store);
-    assert_true(troop_until(&t, is_suspended, 0, 2000));
+    assert_true(testcluster_until(&t, is_suspended, 0, 2000));
     t.nodes[2].believes = STORE_FATE_BURIED;
     t.nodes[2].believes_own = true;
     start_node(2);
-    assert_true(troop_until(&t, serves, 0, 20000));
+    assert_true(testcluster_until(&t, serves, 0, 20000));
     struct watcher w = watcher_of(topic);
     assert_true(watch_until(&w, 0, "!", 500));
 }
@@ -247,7 +247,7 @@ static void a_wrong_owner_is_mended_for_watchers(void **state)
         open_boards(NULL);
         start_calm(4);
         board_on(0, "n1", id);
-        troop_run(&t, 30000);
+        testcluster_run(&t, 30000);
         snprintf(topic, sizeof topic, "board:%s", id);
         struct runtime *rt = t.nodes[0].rt;
         uint32_t pid = partition_of(topic);
@@ -263,9 +263,9 @@ static void a_wrong_owner_is_mended_for_watchers(void **state)
 
 static void assert_entity_heard(uint32_t n, const char *id, const char *expected)
 {
-    struct troop_answer a;
+    struct testcluster_answer a;
     for (int i = 0; i < 100; i++) {
-        troop_run(&t, 20);
+        testcluster_run(&t, 20);
         a = tell_board(n, id, "heard", "");
         if (a.status == TROUPE_OK && troupe_bytes_equal(a.payload, troupe_bytes_of(expected)))
             return;
@@ -289,15 +289,15 @@ static void an_entity_that_subscribes_anew_may_have_missed_something(void **stat
     assert_int_equal(tell_board(0, "b1", "call_out", "a").status, TROUPE_OK);
     assert_int_equal(tell_board(0, "b1", "call_out", "b").status, TROUPE_OK);
     assert_entity_heard(0, radio, "news=a;news=b;");
-    troop_stop(&t, 1);
-    assert_true(troop_until(&t, is_down, 1, 20000));
-    troop_run(&t, 500);
+    testcluster_stop(&t, 1);
+    assert_true(testcluster_until(&t, is_down, 1, 20000));
+    testcluster_run(&t, 500);
     assert_int_equal(tell_board(0, "b1", "call_out", "c").status, TROUPE_OK);
     assert_int_equal(tell_board(0, "b1", "call_out", "d").status, TROUPE_OK);
     assert_entity_heard(0, radio, "news=c+?;news=d;");
     assert_int_equal(tell_board(0, radio, "fall", "").status, TROUPE_INTERNAL);
     assert_int_equal(tell_board(0, radio, "heard", "").payload.len, 0);
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     assert_int_equal(tell_board(0, "b1", "call_out", "e").status, TROUPE_OK);
     assert_entity_heard(0, radio, "news=e+?;");
 }
@@ -313,14 +313,14 @@ static void an_entity_hears_that_events_may_be_missing(void **state)
     board_on(0, "n1", id);
     snprintf(topic, sizeof topic, "board:%s", id);
     assert_int_equal(tell_board(0, ear, "follow", topic).status, TROUPE_OK);
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     assert_int_equal(tell_board(0, id, "put_safe", "a").status, TROUPE_OK);
     snprintf(expected, sizeof expected, "%s=a;", topic);
     assert_entity_heard(0, ear, expected);
-    troop_crash(&t, 1);
-    struct troop_answer a = tell_board(0, id, "put", "b");
+    testcluster_crash(&t, 1);
+    struct testcluster_answer a = tell_board(0, id, "put", "b");
     for (int i = 0; i < 100 && a.status != TROUPE_OK; i++) {
-        troop_run(&t, 200);
+        testcluster_run(&t, 200);
         a = tell_board(0, id, "put", "b");
     }
     assert_int_equal(a.status, TROUPE_OK);

@@ -3,18 +3,18 @@
 #include "node/runtime/runtime_impl.h"
 #include "tests/sim/fixtures/watching.h"
 
-static struct troop_answer read_view(uint32_t n, const char *id, uint32_t max_age_ms)
+static struct testcluster_answer read_view(uint32_t n, const char *id, uint32_t max_age_ms)
 {
     Troupe__Rpc__ViewRequest request = TROUPE__RPC__VIEW_REQUEST__INIT;
     uint8_t packed[16];
     request.max_age_ms = max_age_ms;
     size_t len = troupe__rpc__view_request__pack(&request, packed);
-    return troop_call(&t, n, "board", id, "$view", troupe_bytes(packed, len), 0, 3000);
+    return testcluster_call(&t, n, "board", id, "$view", troupe_bytes(packed, len), 0, 3000);
 }
 
 static void assert_view(uint32_t n, const char *id, uint32_t max_age_ms, const char *expected)
 {
-    struct troop_answer a = read_view(n, id, max_age_ms);
+    struct testcluster_answer a = read_view(n, id, max_age_ms);
     if (a.status != TROUPE_OK || !troupe_bytes_equal(a.payload, troupe_bytes_of(expected)))
         fail_msg("%d %s: %.*s; expected: %s", a.status, a.message, (int)a.payload.len,
                  (const char *)a.payload.data, expected);
@@ -26,17 +26,17 @@ static void a_view_is_what_its_entity_shows(void **state)
     char id[16];
     start_calm(2);
     board_on(0, "n1", id);
-    struct troop_answer a = read_view(0, id, 0);
+    struct testcluster_answer a = read_view(0, id, 0);
     assert_int_equal(a.status, TROUPE_NOT_FOUND);
     assert_non_null(strstr(a.message, "shows no view. A kind shows one by its method `view`"));
     put(0, id, "a");
     assert_view(0, id, 0, "a");
     assert_view(1, id, 0, "a");
     /* It is started for that, if it has to be. */
-    troop_stop(&t, 1);
-    assert_true(troop_until(&t, is_down, 1, 20000));
-    troop_stop(&t, 0);
-    assert_true(troop_until(&t, is_down, 0, 20000));
+    testcluster_stop(&t, 1);
+    assert_true(testcluster_until(&t, is_down, 1, 20000));
+    testcluster_stop(&t, 0);
+    assert_true(testcluster_until(&t, is_down, 0, 20000));
     start_node(0);
     assert_view(0, id, 0, "a");
 }
@@ -53,18 +53,18 @@ static void a_view_waits_for_the_commit(void **state)
                                 .id = troupe_bytes_of("b1"),
                                 .method = troupe_bytes_of("put_safe"),
                                 .payload = troupe_bytes_of("b")};
-        struct troop_peer *durable = troop_begin(&t, 0, &call, 1, 2000);
-        troop_run(&t, 2);
+        struct testcluster_peer *durable = testcluster_begin(&t, 0, &call, 1, 2000);
+        testcluster_run(&t, 2);
         assert_view(0, "b1", 0, "a");
         if (i == 99) {
             t.nodes[0].saves_cut = false;
-            while (troop_answered(durable) == NULL)
-                troop_run(&t, 1);
-            assert_int_equal(troop_answered(durable)->results[0].status, TROUPE_OK);
-            troop_end(durable);
+            while (testcluster_answered(durable) == NULL)
+                testcluster_run(&t, 1);
+            assert_int_equal(testcluster_answered(durable)->results[0].status, TROUPE_OK);
+            testcluster_end(durable);
         }
     }
-    struct troop_answer a = read_view(0, "b1", 0);
+    struct testcluster_answer a = read_view(0, "b1", 0);
     assert_int_equal(a.payload.len, 101);
     assert_int_equal(tell_board(0, "b1", "fall", "c").status, TROUPE_INTERNAL);
     assert_int_equal(read_view(0, "b1", 0).payload.len, 101);
@@ -79,20 +79,20 @@ static void other_nodes_keep_copies_of_what_is_read(void **state)
     board_on(0, "n1", id);
     put(0, id, "a");
     assert_view(0, id, 1000, "a");
-    troop_run(&t, 600);
+    testcluster_run(&t, 600);
     for (int i = 0; i < 50; i++) {
-        struct troop_answer a = read_view(0, id, 1000);
+        struct testcluster_answer a = read_view(0, id, 1000);
         assert_int_equal(a.status, TROUPE_OK);
-        assert_true(a.took_ns < TROOP_MS);
-        troop_run(&t, 37);
+        assert_true(a.took_ns < TESTCLUSTER_MS);
+        testcluster_run(&t, 37);
     }
     put(1, id, "b");
-    troop_run(&t, 10);
-    struct troop_answer a = read_view(0, id, 1000);
+    testcluster_run(&t, 10);
+    struct testcluster_answer a = read_view(0, id, 1000);
     assert_int_equal(a.payload.len, 2);
-    assert_true(a.took_ns < TROOP_MS);
+    assert_true(a.took_ns < TESTCLUSTER_MS);
     /* Nobody reads it any more: the owner is asked again. */
-    troop_run(&t, 60000);
+    testcluster_run(&t, 60000);
     put(1, id, "c");
     assert_view(0, id, 1000, "abc");
 }
@@ -110,7 +110,7 @@ struct story {
 
 static void put_one(struct story *h, uint32_t n, const char *id)
 {
-    struct troop_answer a = tell_board(n, id, "put_safe", "x");
+    struct testcluster_answer a = tell_board(n, id, "put_safe", "x");
     if (a.status == TROUPE_OK)
         h->done_ns[h->n++] = t.now.mono_ns;
     else
@@ -121,13 +121,13 @@ static void read_one(struct story *h, uint32_t n, const char *id, uint32_t max_a
 {
     uint64_t begun_ns = t.now.mono_ns;
     size_t due = 0;
-    while (due < h->n && h->done_ns[due] + max_age_ms * TROOP_MS < begun_ns)
+    while (due < h->n && h->done_ns[due] + max_age_ms * TESTCLUSTER_MS < begun_ns)
         due++;
-    struct troop_answer a = read_view(n, id, max_age_ms);
+    struct testcluster_answer a = read_view(n, id, max_age_ms);
     if (a.status != TROUPE_OK)
         return;
     h->reads++;
-    h->copies += a.took_ns < TROOP_MS;
+    h->copies += a.took_ns < TESTCLUSTER_MS;
     if (a.payload.len < due || a.payload.len < h->served[n])
         fail_msg("node %u tells %zu; %zu is due, and it has told %zu before", n, a.payload.len, due,
                  h->served[n]);
@@ -138,13 +138,13 @@ static void read_one(struct story *h, uint32_t n, const char *id, uint32_t max_a
 static void read_on(struct story *h, const char *id, uint32_t writer, uint32_t ms)
 {
     static const uint32_t ages[] = {1000, 700, 0, 2000, 300, 1000, 600};
-    uint64_t end_ns = t.now.mono_ns + ms * TROOP_MS;
+    uint64_t end_ns = t.now.mono_ns + ms * TESTCLUSTER_MS;
     for (uint32_t i = 0; t.now.mono_ns < end_ns; i++) {
         if (i % 7 == 0)
             put_one(h, writer, id);
         if (t.nodes[i % 3].rt != NULL && !t.nodes[i % 3].paused)
             read_one(h, i % 3, id, ages[i % 11 % 7]);
-        troop_run(&t, 1 + i % 5);
+        testcluster_run(&t, 1 + i % 5);
     }
 }
 
@@ -156,18 +156,18 @@ static void no_view_is_older_than_promised(void **state)
     start_calm(2);
     put_one(&h, 0, "b1");
     read_on(&h, "b1", 0, 2000);
-    troop_start(&t, 2);
+    testcluster_start(&t, 2);
     read_on(&h, "b1", 0, 5000);
-    assert_true(troop_until(&t, is_balanced, 3, 20000));
+    assert_true(testcluster_until(&t, is_balanced, 3, 20000));
     /* The owner cannot be reached, and then it is gone. */
-    struct troop_answer a = tell_board(0, "b1", "heard", "");
+    struct testcluster_answer a = tell_board(0, "b1", "heard", "");
     uint32_t owner = a.owner[0] == '\0' ? 0 : (uint32_t)(a.owner[1] - '0');
     t.nodes[owner].cut = true;
     read_on(&h, "b1", owner, 1500);
     t.nodes[owner].cut = false;
     read_on(&h, "b1", owner, 1500);
-    troop_crash(&t, owner);
-    assert_true(troop_until(&t, is_balanced, 2, 30000));
+    testcluster_crash(&t, owner);
+    assert_true(testcluster_until(&t, is_balanced, 2, 30000));
     read_on(&h, "b1", (owner + 1) % 3, 2000);
     print_message("%u reads, %u of them from copies; %zu changes\n", h.reads, h.copies, h.n);
     assert_true(h.copies > h.reads / 3);
@@ -177,8 +177,8 @@ static void no_view_is_older_than_promised(void **state)
 static void keep_copy(uint32_t n, const char *id)
 {
     assert_view(n, id, 1000, "a");
-    troop_run(&t, 1100);
-    assert_true(read_view(n, id, 1000).took_ns < TROOP_MS);
+    testcluster_run(&t, 1100);
+    assert_true(read_view(n, id, 1000).took_ns < TESTCLUSTER_MS);
 }
 
 /* The monotonic clock stands still with the machine, so only the wall clock knows how old the copy
@@ -192,14 +192,14 @@ static void a_copy_ages_while_its_machine_stands_still(void **state)
     put(1, id, "a");
     keep_copy(0, id);
     t.nodes[0].paused = true;
-    troop_run(&t, 600);
+    testcluster_run(&t, 600);
     put(1, id, "b");
-    troop_run(&t, 2400);
-    t.nodes[0].behind_ns += 2400 * TROOP_MS;
+    testcluster_run(&t, 2400);
+    t.nodes[0].behind_ns += 2400 * TESTCLUSTER_MS;
     t.nodes[0].paused = false;
     assert_view(0, id, 2000, "ab");
-    troop_run(&t, 1100);
-    assert_true(read_view(0, id, 1000).took_ns < TROOP_MS);
+    testcluster_run(&t, 1100);
+    assert_true(read_view(0, id, 1000).took_ns < TESTCLUSTER_MS);
 }
 
 /* Node 0 has shown what the owner shows. Then it takes node 2 for the owner, whose copy is young
@@ -212,9 +212,9 @@ static void a_forwarded_read_is_not_answered_from_a_copy(void **state)
     board_on(0, "n1", id);
     put(1, id, "a");
     keep_copy(2, id);
-    t.answer_ns = 400 * TROOP_MS; /* of the listen that node 2 has out */
+    t.answer_ns = 400 * TESTCLUSTER_MS; /* of the listen that node 2 has out */
     put(1, id, "b");
-    troop_run(&t, 2);
+    testcluster_run(&t, 2);
     t.answer_ns = 0;
     assert_view(0, id, 0, "ab");
 
@@ -234,8 +234,8 @@ static void publish_on(uint32_t n, const char *topic, const char *text)
     uint8_t packed[32];
     request.payload = (ProtobufCBinaryData){strlen(text), (uint8_t *)(uintptr_t)text};
     size_t len = troupe__rpc__publish_request__pack(&request, packed);
-    struct troop_answer a =
-        troop_call(&t, n, "$topic", topic, "publish", troupe_bytes(packed, len), 0, 1000);
+    struct testcluster_answer a =
+        testcluster_call(&t, n, "$topic", topic, "publish", troupe_bytes(packed, len), 0, 1000);
     assert_int_equal(a.status, TROUPE_OK);
 }
 
@@ -257,7 +257,7 @@ static void one_that_cannot_run_holds_up_nobody(void **state)
     assert_int_equal(tell_board(0, ill, "put_safe", "a").status, TROUPE_OK);
     assert_sees(&there, 0, "![a]");
     assert_view(0, well, 1000, "a");
-    struct troop_answer a = tell_board(0, ill, "fall", "x");
+    struct testcluster_answer a = tell_board(0, ill, "fall", "x");
     while (a.status == TROUPE_INTERNAL)
         a = tell_board(0, ill, "fall", "x");
     assert_int_equal(a.status, TROUPE_UNAVAILABLE);
@@ -268,8 +268,8 @@ static void one_that_cannot_run_holds_up_nobody(void **state)
     for (i = 0; i < 20; i++) {
         a = read_view(0, well, 1000);
         assert_int_equal(a.status, TROUPE_OK);
-        assert_true(a.took_ns < TROOP_MS);
-        troop_run(&t, 37);
+        assert_true(a.took_ns < TESTCLUSTER_MS);
+        testcluster_run(&t, 37);
     }
 }
 

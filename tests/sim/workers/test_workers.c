@@ -7,7 +7,7 @@
 static void calls_change_the_state(void **state)
 {
     (void)state;
-    struct troop_answer a = call("a", "put", "{\"n\": 7}");
+    struct testcluster_answer a = call("a", "put", "{\"n\": 7}");
     expect(a, TROUPE_OK, "1");
     assert_int_equal(a.ack, TROUPE_ACK_DURABLE);
     expect(call("a", "soon", "{\"n\": 8}"), TROUPE_OK, "2");
@@ -22,7 +22,7 @@ static void what_is_durable_outlives_the_node(void **state)
     (void)state;
     expect(call("a", "put", "{\"n\": 7}"), TROUPE_OK, "1");
     expect(call("a", "soon", "{\"n\": 8}"), TROUPE_OK, "2");
-    troop_crash(&t, N1);
+    testcluster_crash(&t, N1);
     start(1);
     expect_in("a", "[7]");
 }
@@ -31,7 +31,7 @@ static void a_call_that_is_not_done_changes_nothing(void **state)
 {
     (void)state;
     expect(call("a", "put", "{\"n\": 7}"), TROUPE_OK, "1");
-    struct troop_answer a = call("a", "refuse", "{}");
+    struct testcluster_answer a = call("a", "refuse", "{}");
     expect(a, TROUPE_NOT_FOUND, NULL);
     assert_string_equal(a.message, "there is no \"such\" thing");
     a = call("a", "fail", "{}");
@@ -40,7 +40,7 @@ static void a_call_that_is_not_done_changes_nothing(void **state)
     a = call("a", "two", "{}"); /* has a second effect that cannot be */
     expect(a, TROUPE_INTERNAL, NULL);
     assert_non_null(strstr(a.message, "nobody"));
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     expect_in("a", "[7]");
 }
 
@@ -60,11 +60,11 @@ static void reminders_and_timers_run(void **state)
     (void)state;
     expect(call("a", "tick", "{\"ms\": 10, \"n\": 1}"), TROUPE_OK, "null");
     expect(call("a", "remind", "{\"ms\": 1000, \"n\": 2}"), TROUPE_OK, "null");
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     expect_in("a", "[1]");
-    troop_crash(&t, N1);
+    testcluster_crash(&t, N1);
     start(1);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     expect_in("a", "[2]"); /* the timer's was in memory only */
 }
 
@@ -72,7 +72,7 @@ static void sends_arrive_once(void **state)
 {
     (void)state;
     expect(call("a", "pass", "{\"to\": \"b\", \"n\": 5}"), TROUPE_OK, "null");
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     expect_in("b", "[5]");
 }
 
@@ -80,9 +80,9 @@ static void events_are_heard(void **state)
 {
     (void)state;
     expect(call("a", "hear", "{\"topic\": \"jar:b\"}"), TROUPE_OK, "null");
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     expect(call("b", "tell", "{\"n\": 4}"), TROUPE_OK, "1");
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     expect_in("a", "[4]");
     expect(call("b", "$view", ""), TROUPE_OK, NULL);
 }
@@ -94,15 +94,15 @@ static void an_answer_can_come_later(void **state)
                              .id = troupe_bytes_of("a"),
                              .method = troupe_bytes_of("later"),
                              .payload = troupe_bytes_of("{\"n\": 3}")};
-    struct troop_peer *p = troop_begin(&t, N1, &later, 1, 5000);
-    troop_run(&t, 100);
-    assert_null(troop_answered(p));
+    struct testcluster_peer *p = testcluster_begin(&t, N1, &later, 1, 5000);
+    testcluster_run(&t, 100);
+    assert_null(testcluster_answered(p));
     expect(call("a", "answer", ""), TROUPE_OK, "null");
-    troop_run(&t, 100);
-    assert_non_null(troop_answered(p));
-    assert_true(
-        troupe_bytes_equal(troop_answered(p)->results[0].payload, troupe_bytes_of("\"at last\"")));
-    troop_end(p);
+    testcluster_run(&t, 100);
+    assert_non_null(testcluster_answered(p));
+    assert_true(troupe_bytes_equal(testcluster_answered(p)->results[0].payload,
+                                   troupe_bytes_of("\"at last\"")));
+    testcluster_end(p);
 }
 
 static void handlers_ask_each_other(void **state)
@@ -112,7 +112,7 @@ static void handlers_ask_each_other(void **state)
     expect(call("a", "ask", "{\"to\": \"b\", \"n\": 5}"), TROUPE_OK, "1");
     expect_in("b", "[1,5]");
     expect_in("a", "[1002]"); /* there were 2 then */
-    struct troop_answer a = call("a", "ask", "{\"to\": \"\", \"n\": 5}");
+    struct testcluster_answer a = call("a", "ask", "{\"to\": \"\", \"n\": 5}");
     expect(a, TROUPE_INVALID_ARGUMENT, NULL);
 }
 
@@ -125,18 +125,18 @@ static void a_question_of_a_dead_worker_is_done_once(void **state)
                            .id = troupe_bytes_of("a"),
                            .method = troupe_bytes_of("ask"),
                            .payload = troupe_bytes_of("{\"to\": \"b\", \"n\": 5}")};
-    struct troop_peer *p = troop_begin(&t, N1, &ask, 1, 5000);
+    struct testcluster_peer *p = testcluster_begin(&t, N1, &ask, 1, 5000);
     for (int ms = 0; ms < 50 && hands.all[N1][0].waits == NULL; ms++)
-        troop_run(&t, 1);
-    hands.answer_ns = 500 * TROOP_MS; /* b has the number before a's worker dies */
-    troop_run(&t, 2);
+        testcluster_run(&t, 1);
+    hands.answer_ns = 500 * TESTCLUSTER_MS; /* b has the number before a's worker dies */
+    testcluster_run(&t, 2);
     hands_kill(&hands, &t, N1, 0);
     hands.answer_ns = 100000;
     hands_start(&hands, &t, N1, 0);
-    troop_run(&t, 3000);
-    assert_non_null(troop_answered(p));
-    assert_int_equal(troop_answered(p)->results[0].status, TROUPE_OK);
-    troop_end(p);
+    testcluster_run(&t, 3000);
+    assert_non_null(testcluster_answered(p));
+    assert_int_equal(testcluster_answered(p)->results[0].status, TROUPE_OK);
+    testcluster_end(p);
     expect_in("b", "[5]");
     expect_in("a", "[1001]");
 }
@@ -144,12 +144,12 @@ static void a_question_of_a_dead_worker_is_done_once(void **state)
 static void who_waits_for_itself_is_told(void **state)
 {
     (void)state;
-    struct troop_answer a = call("a", "ask", "{\"to\": \"a\", \"n\": 5}");
+    struct testcluster_answer a = call("a", "ask", "{\"to\": \"a\", \"n\": 5}");
     expect(a, TROUPE_FAILED_PRECONDITION, NULL);
-    assert_true(a.took_ns < 100 * TROOP_MS);
+    assert_true(a.took_ns < 100 * TESTCLUSTER_MS);
     a = call("a", "ask", "{\"to\":\"b\",\"then\":{\"to\":\"c\",\"then\":{\"to\":\"a\",\"n\":5}}}");
     expect(a, TROUPE_FAILED_PRECONDITION, NULL);
-    assert_true(a.took_ns < 100 * TROOP_MS);
+    assert_true(a.took_ns < 100 * TESTCLUSTER_MS);
     expect_in("a", "[]");
     expect_in("b", "[]");
 }
@@ -174,13 +174,14 @@ static void many_calls_of_a_request_are_one_errand(void **state)
                                      .payload = troupe_bytes_of(i == 20 ? "" : "{\"n\": 1}")};
     expect_in("a", "[]");
     uint64_t frames = hands.all[N1][0].frames_n;
-    struct troop_peer *p = troop_begin(&t, N1, calls, 40, 5000);
-    troop_run(&t, 100);
-    assert_non_null(troop_answered(p));
+    struct testcluster_peer *p = testcluster_begin(&t, N1, calls, 40, 5000);
+    testcluster_run(&t, 100);
+    assert_non_null(testcluster_answered(p));
     for (size_t i = 0; i < 40; i++)
-        assert_int_equal(troop_answered(p)->results[i].status, TROUPE_OK);
-    assert_true(troupe_bytes_equal(troop_answered(p)->results[39].payload, troupe_bytes_of("39")));
-    troop_end(p);
+        assert_int_equal(testcluster_answered(p)->results[i].status, TROUPE_OK);
+    assert_true(
+        troupe_bytes_equal(testcluster_answered(p)->results[39].payload, troupe_bytes_of("39")));
+    testcluster_end(p);
     assert_int_equal(hands.all[N1][0].frames_n - frames, 2); /* before $get, and behind it */
 }
 
@@ -189,8 +190,8 @@ static void idle_entities_stop(void **state)
     (void)state;
     struct runtime_stats s;
     expect(call("a", "put", "{\"n\": 7}"), TROUPE_OK, "1");
-    troop_run(&t, 40 * 60000);
-    troop_stats(&t, N1, &s);
+    testcluster_run(&t, 40 * 60000);
+    testcluster_stats(&t, N1, &s);
     assert_int_equal(s.entities_resident, 0);
     expect_in("a", "[7]");
 }
@@ -223,27 +224,27 @@ static void a_deadly_call_is_found_out(void **state)
         calls[i].kind = troupe_bytes_of("jar");
         calls[i].payload = troupe_bytes_of("{\"n\": 1}");
     }
-    struct troop_peer *p = troop_begin(&t, N1, calls, 4, 5000);
-    troop_run(&t, 700);
-    const struct rpc_reply *reply = troop_answered(p);
+    struct testcluster_peer *p = testcluster_begin(&t, N1, calls, 4, 5000);
+    testcluster_run(&t, 700);
+    const struct rpc_reply *reply = testcluster_answered(p);
     assert_non_null(reply);
     assert_int_equal(reply->results[0].status, TROUPE_OK);
     assert_int_equal(reply->results[1].status, TROUPE_OK);
     assert_int_equal(reply->results[2].status, TROUPE_INTERNAL);
     assert_int_equal(reply->results[3].status, TROUPE_OK);
-    troop_end(p);
+    testcluster_end(p);
     assert_int_equal(hands.deaths_n, 3);
     expect(call("bad", "list", ""), TROUPE_UNAVAILABLE, NULL); /* quarantined */
     expect_in("good", "[1]");
-    troop_run(&t, 2000);
+    testcluster_run(&t, 2000);
     expect_in("bad", "[1]");
 }
 
 static void a_worker_that_hangs_is_ended(void **state)
 {
     (void)state;
-    struct troop_answer a =
-        troop_call(&t, N1, "jar", "bad", "hang", troupe_bytes_of("{}"), ++sequence, 30000);
+    struct testcluster_answer a =
+        testcluster_call(&t, N1, "jar", "bad", "hang", troupe_bytes_of("{}"), ++sequence, 30000);
     expect(a, TROUPE_INTERNAL, NULL);
     assert_true(hands.ended_n >= 1);
     expect(call("good", "put", "{\"n\": 1}"), TROUPE_OK, "1");
@@ -254,9 +255,9 @@ static void answers_twice_late_or_senseless_do_no_harm(void **state)
     (void)state;
     hands.twice_percent = hands.late_percent = hands.nonsense_percent = 20;
     for (int i = 0; i < 50; i++)
-        expect(
-            troop_call(&t, N1, "jar", "a", "put", troupe_bytes_of("{\"n\": 1}"), ++sequence, 60000),
-            TROUPE_OK, NULL);
+        expect(testcluster_call(&t, N1, "jar", "a", "put", troupe_bytes_of("{\"n\": 1}"),
+                                ++sequence, 60000),
+               TROUPE_OK, NULL);
     hands.twice_percent = hands.late_percent = hands.nonsense_percent = 0;
     expect(call("a", "put", "{\"n\": 1}"), TROUPE_OK, "51");
 }
@@ -266,9 +267,9 @@ static void without_a_worker_calls_wait(void **state)
     (void)state;
     expect_in("a", "[]");
     hands_kill(&hands, &t, N1, 0);
-    troop_run(&t, 10);
-    struct troop_answer a =
-        troop_call(&t, N1, "jar", "a", "put", troupe_bytes_of("{}"), ++sequence, 1000);
+    testcluster_run(&t, 10);
+    struct testcluster_answer a =
+        testcluster_call(&t, N1, "jar", "a", "put", troupe_bytes_of("{}"), ++sequence, 1000);
     assert_true(a.status == TROUPE_UNAVAILABLE || a.status == TROUPE_DEADLINE_EXCEEDED);
     if (strstr(a.message, "no worker") == NULL)
         fail_msg("%s", a.message);
@@ -281,7 +282,7 @@ static void a_worker_of_other_code_is_refused(void **state)
     (void)state;
     hands.starts = true;
     hands_start(&hands, &t, N1, 1);
-    troop_run(&t, 500);
+    testcluster_run(&t, 500);
     assert_non_null(strstr(hands.refused, "kind jar differs"));
     hands.starts = false;
     expect(call("a", "put", "{\"n\": 1}"), TROUPE_OK, "1");

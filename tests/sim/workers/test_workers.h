@@ -16,29 +16,29 @@
 
 enum { N1 = 1, STATE_BYTES_MAX = 600000, CALLS_MAX = 70 };
 
-static struct troop t;
+static struct testcluster t;
 static struct hands hands;
 static uint64_t sequence;
 
-static inline void tune(struct troop *troop, uint32_t n, struct runtime_config *config)
+static inline void tune(struct testcluster *tc, uint32_t n, struct runtime_config *config)
 {
-    (void)troop, (void)n;
+    (void)tc, (void)n;
     hands_tune(&hands, config);
     config->state_bytes_max = STATE_BYTES_MAX;
     config->outage_grace_ms = 12000;
     config->gossip_address = config->peer_address = NULL;
 }
 
-static inline bool serves(struct troop *troop, uint32_t n)
+static inline bool serves(struct testcluster *tc, uint32_t n)
 {
-    return troop->nodes[n].phase == RUNTIME_SERVING;
+    return tc->nodes[n].phase == RUNTIME_SERVING;
 }
 
 static inline void start(uint32_t workers_n)
 {
-    troop_start(&t, N1);
+    testcluster_start(&t, N1);
     hands_begin(&hands, &t, N1, workers_n);
-    assert_true(troop_until(&t, serves, N1, 20000));
+    assert_true(testcluster_until(&t, serves, N1, 20000));
 }
 
 /* Begins with these knobs, which count from the first hello on. */
@@ -46,9 +46,9 @@ static inline void open_story(struct hands with, uint32_t workers_n)
 {
     hands = with;
     hands.dice = dice_new(1);
-    hands.restart_ns = 100 * TROOP_MS;
+    hands.restart_ns = 100 * TESTCLUSTER_MS;
     sequence = 0;
-    troop_open(&t, hands.kinds, 1);
+    testcluster_open(&t, hands.kinds, 1);
     hands_init(&hands, &t);
     t.trace = getenv("TROUPE_SIM_LOG") != NULL;
     t.tune = tune;
@@ -67,7 +67,7 @@ static inline int set_up(void **state)
 static inline int tear_down(void **state)
 {
     (void)state;
-    troop_close(&t);
+    testcluster_close(&t);
     hands_close(&hands);
     return 0;
 }
@@ -83,12 +83,13 @@ static inline void begin_anew(struct hands with, uint32_t workers_n)
 
 /* ---- calls ---- */
 
-static inline struct troop_answer call(const char *id, const char *method, const char *request)
+static inline struct testcluster_answer call(const char *id, const char *method,
+                                             const char *request)
 {
-    return troop_call(&t, N1, "jar", id, method, troupe_bytes_of(request), ++sequence, 5000);
+    return testcluster_call(&t, N1, "jar", id, method, troupe_bytes_of(request), ++sequence, 5000);
 }
 
-static inline void expect(struct troop_answer a, enum troupe_status status, const char *reply)
+static inline void expect(struct testcluster_answer a, enum troupe_status status, const char *reply)
 {
     if (a.status != status)
         fail_msg("%s instead of %s: %s", troupe_status_name(a.status), troupe_status_name(status),
@@ -107,7 +108,7 @@ static inline void expect_in(const char *id, const char *all)
 /* Calls as {id, method, request}, up to one without an id. */
 typedef const char *const told[3];
 
-static inline struct troop_peer *begin(told *all, uint32_t timeout_ms)
+static inline struct testcluster_peer *begin(told *all, uint32_t timeout_ms)
 {
     struct rpc_call calls[CALLS_MAX];
     size_t n = 0;
@@ -117,21 +118,21 @@ static inline struct troop_peer *begin(told *all, uint32_t timeout_ms)
                                      .method = troupe_bytes_of(all[n][1]),
                                      .payload = troupe_bytes_of(all[n][2]),
                                      .sequence = ++sequence};
-    return troop_begin(&t, N1, calls, n, timeout_ms);
+    return testcluster_begin(&t, N1, calls, n, timeout_ms);
 }
 
-static inline bool is_answered(struct troop *troop, uint32_t n)
+static inline bool is_answered(struct testcluster *tc, uint32_t n)
 {
     (void)n;
-    return troop_answered(troop->data) != NULL;
+    return testcluster_answered(tc->data) != NULL;
 }
 
 /* Waits until all of them have the statuses that are given, one for each. */
-static inline void end(struct troop_peer *p, const enum troupe_status *statuses)
+static inline void end(struct testcluster_peer *p, const enum troupe_status *statuses)
 {
     t.data = p;
-    assert_true(troop_until(&t, is_answered, N1, 60000));
-    const struct rpc_reply *reply = troop_answered(p);
+    assert_true(testcluster_until(&t, is_answered, N1, 60000));
+    const struct rpc_reply *reply = testcluster_answered(p);
     for (size_t i = 0; i < reply->results_n; i++) {
         const struct rpc_result *r = &reply->results[i];
         if (r->status != statuses[i])
@@ -139,7 +140,7 @@ static inline void end(struct troop_peer *p, const enum troupe_status *statuses)
                      troupe_status_name(statuses[i]), (int)r->message.len,
                      (const char *)r->message.data);
     }
-    troop_end(p);
+    testcluster_end(p);
 }
 
 #endif

@@ -13,58 +13,58 @@
 
 enum { JARS = 40, CALL_MS = 5000 };
 
-static struct troop t;
+static struct testcluster t;
 static struct hands hands;
 static uint64_t sequence;
-static bool is_ready[TROOP_NODES_MAX];
+static bool is_ready[TESTCLUSTER_NODES_MAX];
 
-static void tune(struct troop *troop, uint32_t n, struct runtime_config *config)
+static void tune(struct testcluster *tc, uint32_t n, struct runtime_config *config)
 {
-    (void)troop, (void)n;
+    (void)tc, (void)n;
     hands_tune(&hands, config);
 }
 
-static void collected(struct troop *troop, uint32_t n)
+static void collected(struct testcluster *tc, uint32_t n)
 {
-    is_ready[n] = troop->fx.serves;
+    is_ready[n] = tc->fx.serves;
 }
 
 static uint32_t owned(uint32_t n)
 {
     struct runtime_stats s;
-    troop_stats(&t, n, &s);
+    testcluster_stats(&t, n, &s);
     return s.partitions_owned;
 }
 
-static bool has_none(struct troop *troop, uint32_t n)
+static bool has_none(struct testcluster *tc, uint32_t n)
 {
-    (void)troop;
+    (void)tc;
     return owned(n) == 0;
 }
 
-static bool has_share(struct troop *troop, uint32_t n)
+static bool has_share(struct testcluster *tc, uint32_t n)
 {
-    (void)troop;
+    (void)tc;
     return owned(n) >= 80;
 }
 
-static bool ready(struct troop *troop, uint32_t n)
+static bool ready(struct testcluster *tc, uint32_t n)
 {
-    (void)troop;
+    (void)tc;
     return is_ready[n];
 }
 
-static bool unready(struct troop *troop, uint32_t n)
+static bool unready(struct testcluster *tc, uint32_t n)
 {
-    (void)troop;
+    (void)tc;
     return !is_ready[n];
 }
 
 static void start(uint32_t n)
 {
-    troop_start(&t, n);
+    testcluster_start(&t, n);
     hands_begin(&hands, &t, n, 1);
-    assert_true(troop_until(&t, ready, n, 20000));
+    assert_true(testcluster_until(&t, ready, n, 20000));
 }
 
 static int set_up(void **state)
@@ -72,31 +72,33 @@ static int set_up(void **state)
     (void)state;
     hands = (struct hands){.dice = {.state = 1}};
     sequence = 0;
-    troop_open(&t, hands.kinds, 1);
+    testcluster_open(&t, hands.kinds, 1);
     hands_init(&hands, &t);
     t.trace = getenv("TROUPE_SIM_LOG") != NULL;
     t.tune = tune;
     t.collected = collected;
     start(0);
     start(1);
-    assert_true(troop_until(&t, has_share, 0, 20000) && troop_until(&t, has_share, 1, 20000));
+    assert_true(testcluster_until(&t, has_share, 0, 20000) &&
+                testcluster_until(&t, has_share, 1, 20000));
     return 0;
 }
 
 static int tear_down(void **state)
 {
     (void)state;
-    troop_close(&t);
+    testcluster_close(&t);
     hands_close(&hands);
     return 0;
 }
 
-static struct troop_answer call(uint32_t n, uint32_t jar, const char *method)
+static struct testcluster_answer call(uint32_t n, uint32_t jar, const char *method)
 {
     char id[16], request[32];
     snprintf(id, sizeof id, "%u", jar);
     snprintf(request, sizeof request, "{\"n\": %u}", jar);
-    return troop_call(&t, n, "jar", id, method, troupe_bytes_of(request), ++sequence, CALL_MS);
+    return testcluster_call(&t, n, "jar", id, method, troupe_bytes_of(request), ++sequence,
+                            CALL_MS);
 }
 
 static void put_into_all(uint32_t n)
@@ -113,7 +115,7 @@ static void expect_in_all(uint32_t times)
         for (uint32_t i = 0; i < times; i++)
             snprintf(all + strlen(all), sizeof all - strlen(all), "%s%u", i == 0 ? "" : ",", jar);
         strcat(all, "]");
-        struct troop_answer a = call(jar % 2, jar, "list");
+        struct testcluster_answer a = call(jar % 2, jar, "list");
         if (a.status != TROUPE_OK || !troupe_bytes_equal(a.payload, troupe_bytes_of(all)))
             fail_msg("jar %u: %s, %.*s", jar, a.message, (int)a.payload.len,
                      (const char *)a.payload.data);
@@ -125,16 +127,16 @@ static void its_partitions_go_to_who_has_workers(void **state)
     (void)state;
     put_into_all(0);
     hands_kill(&hands, &t, 0, 0);
-    troop_run(&t, 8000);
+    testcluster_run(&t, 8000);
     assert_true(is_ready[0]); /* a worker that comes back soon changes nothing */
     assert_true(owned(0) > 0);
-    assert_true(troop_until(&t, unready, 0, 4000));
-    assert_true(troop_until(&t, has_none, 0, 20000));
+    assert_true(testcluster_until(&t, unready, 0, 4000));
+    assert_true(testcluster_until(&t, has_none, 0, 20000));
     put_into_all(0);
     expect_in_all(2);
     hands_start(&hands, &t, 0, 0);
-    assert_true(troop_until(&t, ready, 0, 1000));
-    assert_true(troop_until(&t, has_share, 0, 20000));
+    assert_true(testcluster_until(&t, ready, 0, 1000));
+    assert_true(testcluster_until(&t, has_share, 0, 20000));
     put_into_all(0);
     expect_in_all(3);
 }
@@ -146,18 +148,18 @@ static void without_any_worker_nothing_moves(void **state)
     put_into_all(0);
     for (uint32_t n = 0; n < 2; n++)
         hands_kill(&hands, &t, n, 0);
-    troop_run(&t, 15000);
+    testcluster_run(&t, 15000);
     assert_false(is_ready[0] || is_ready[1]);
     assert_int_equal(owned(0) + owned(1), 256);
-    struct troop_answer a = call(0, 7, "put");
+    struct testcluster_answer a = call(0, 7, "put");
     assert_int_equal(a.status, TROUPE_UNAVAILABLE);
     assert_non_null(strstr(a.message, "workers have died"));
-    assert_true(a.took_ns < 1000 * TROOP_MS);
+    assert_true(a.took_ns < 1000 * TESTCLUSTER_MS);
     hands_start(&hands, &t, 1, 0);
-    assert_true(troop_until(&t, has_none, 0, 20000));
+    assert_true(testcluster_until(&t, has_none, 0, 20000));
     expect_in_all(1);
     hands_start(&hands, &t, 0, 0);
-    assert_true(troop_until(&t, has_share, 0, 20000));
+    assert_true(testcluster_until(&t, has_share, 0, 20000));
     put_into_all(1);
     expect_in_all(2);
 }

@@ -13,18 +13,18 @@ static void start_comes_before_all_else(void **state)
     (void)state;
     begin_anew((struct hands){.starts = true}, 1);
     expect_in("a", "[]"); /* has subscribed by then */
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     expect(call("b", "tell", "{\"topic\":\"news\",\"n\":4}"), TROUPE_OK, "1");
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     expect_in("a", "[4]");
     assert_int_equal(hands.missed, 0);
     expect(call("a", "put", "{\"n\":5}"), TROUPE_OK, "2");
-    troop_crash(&t, N1);
+    testcluster_crash(&t, N1);
     start(1);
     expect_in("a", "[4,5]");
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     expect(call("b", "tell", "{\"topic\":\"news\",\"n\":6}"), TROUPE_OK, NULL);
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     expect_in("a", "[4,5,6]");
     assert_int_equal(hands.missed, -1); /* nobody knows what came in between */
 }
@@ -36,15 +36,15 @@ static void who_cannot_start_is_left_alone(void **state)
     hands.fails_n = 1;
     expect_in("a", "[]"); /* once may be chance */
     expect(call("a", "put", "{\"n\":1}"), TROUPE_OK, "1");
-    troop_crash(&t, N1);
+    testcluster_crash(&t, N1);
     start(1);
     hands.fails_n = 1000;
-    struct troop_answer a = call("a", "list", "");
+    struct testcluster_answer a = call("a", "list", "");
     expect(a, TROUPE_DATA_LOSS, NULL);
     assert_non_null(strstr(a.message, "start fails: ZeroDivisionError"));
     assert_int_equal(hands.fails_n, 1000 - 4);
     hands.fails_n = 0;
-    troop_run(&t, 2000);
+    testcluster_run(&t, 2000);
     expect_in("a", "[1]");
 }
 
@@ -55,14 +55,14 @@ static void a_deadly_start_is_found_out(void **state)
     begin_anew((struct hands){.starts = true}, 1);
     expect_in("good", "[]");
     hands.deadly_n = 1000;
-    struct troop_answer a = call("bad", "list", "");
+    struct testcluster_answer a = call("bad", "list", "");
     assert_int_not_equal(a.status, TROUPE_OK);
-    troop_run(&t, 500);
+    testcluster_run(&t, 500);
     assert_int_equal(hands.deaths_n, 3);
     expect(call("bad", "list", ""), TROUPE_UNAVAILABLE, NULL);
     expect_in("good", "[]");
     hands.deadly_n = 0;
-    troop_run(&t, 2000);
+    testcluster_run(&t, 2000);
     expect_in("bad", "[]");
 }
 
@@ -72,25 +72,25 @@ static void a_start_that_did_not_count_comes_again(void **state)
     (void)state;
     begin_anew((struct hands){.starts = true}, 1);
     expect_in("b", "[]");
-    hands.answer_ns = 14000 * TROOP_MS;
-    troop_send(&t, N1, "jar", "a", "list", 0, 1000);
-    troop_run(&t, 100);
+    hands.answer_ns = 14000 * TESTCLUSTER_MS;
+    testcluster_send(&t, N1, "jar", "a", "list", 0, 1000);
+    testcluster_run(&t, 100);
     t.store_down = true;
-    troop_run(&t, 13000);
+    testcluster_run(&t, 13000);
     assert_false(serves(&t, N1));
-    troop_run(&t, 2000);
+    testcluster_run(&t, 2000);
     t.store_down = false;
     hands.answer_ns = 1000;
-    assert_true(troop_until(&t, serves, N1, 10000));
-    troop_run(&t, 1000);
+    assert_true(testcluster_until(&t, serves, N1, 10000));
+    testcluster_run(&t, 1000);
     expect(call("b", "tell", "{\"topic\":\"news\",\"n\":4}"), TROUPE_OK, NULL);
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     expect_in("a", "[4]");
 }
 
 static void begin_version_1(void)
 {
-    troop_crash(&t, N1);
+    testcluster_crash(&t, N1);
     hands_close(&hands);
     hands.upgrades = true;
     hands.starts = true;
@@ -108,11 +108,11 @@ static void old_states_are_upgraded(void **state)
     expect(call("b", "put", "{\"n\":1}"), TROUPE_OK, "1");
     expect(call("b", "$get", ""), TROUPE_OK, "{\"n\":[1]}");
     uint64_t ran_n = hands.ran_n;
-    troop_crash(&t, N1); /* the upgrade was not saved, and comes again */
+    testcluster_crash(&t, N1); /* the upgrade was not saved, and comes again */
     start(1);
     expect(call("a", "put", "{\"n\":2}"), TROUPE_OK, "2");
     assert_int_equal(hands.ran_n - ran_n, 3); /* upgrade, start, put */
-    troop_crash(&t, N1);
+    testcluster_crash(&t, N1);
     start(1);
     ran_n = hands.ran_n;
     expect_in("a", "[1,2]");
@@ -125,11 +125,11 @@ static void who_cannot_be_upgraded_is_not_overwritten(void **state)
     expect(call("a", "put", "{\"n\":1}"), TROUPE_OK, "1");
     begin_version_1();
     hands.fails_n = 1000;
-    struct troop_answer a = call("a", "put", "{\"n\":2}");
+    struct testcluster_answer a = call("a", "put", "{\"n\":2}");
     expect(a, TROUPE_DATA_LOSS, NULL);
     assert_non_null(strstr(a.message, "upgrade fails"));
     hands.fails_n = 0;
-    troop_run(&t, 2000);
+    testcluster_run(&t, 2000);
     expect(call("a", "$get", ""), TROUPE_OK, "{\"n\":[1],\"upgraded\":true}");
 }
 
@@ -140,15 +140,15 @@ static void a_reminder_that_fails_is_tried_again(void **state)
     (void)state;
     expect(call("a", "remind", "{\"ms\":10,\"n\":1}"), TROUPE_OK, NULL);
     hands.fails_n = 2;
-    troop_run(&t, 900);
+    testcluster_run(&t, 900);
     assert_int_equal(hands.fails_n, 1);
     expect_in("a", "[]");
-    troop_run(&t, 1000); /* after 1 s, and 2 s */
+    testcluster_run(&t, 1000); /* after 1 s, and 2 s */
     assert_int_equal(hands.fails_n, 0);
     expect_in("a", "[]");
-    troop_run(&t, 1500);
+    testcluster_run(&t, 1500);
     expect_in("a", "[1]");
-    troop_run(&t, 20000);
+    testcluster_run(&t, 20000);
     expect_in("a", "[1]");
 }
 
@@ -158,7 +158,7 @@ static void a_timer_without_a_result_comes_again(void **state)
     (void)state;
     expect(call("a", "tick", "{\"ms\":10,\"n\":1}"), TROUPE_OK, NULL);
     hands.empty_n = 1;
-    troop_run(&t, 500);
+    testcluster_run(&t, 500);
     assert_int_equal(hands.empty_n, 0);
     assert_int_equal(hands.again_n, 1);
     expect_in("a", "[1]");
@@ -172,19 +172,19 @@ static void a_reminder_that_cannot_take_effect_is_tried_again(void **state)
     expect(call("a", "remind", "{\"ms\":10,\"n\":1,\"bad\":true}"), TROUPE_OK, NULL);
     expect(call("b", "remind", "{\"ms\":10,\"period\":60000,\"n\":1,\"bad\":true}"), TROUPE_OK,
            NULL);
-    troop_run(&t, 500);
+    testcluster_run(&t, 500);
     assert_int_equal(hands.ran_n - ran_n, 4);
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     assert_int_equal(hands.ran_n - ran_n, 6);
-    troop_run(&t, 2000);
+    testcluster_run(&t, 2000);
     assert_int_equal(hands.ran_n - ran_n, 8);
-    troop_crash(&t, N1); /* the reminders are still planned */
+    testcluster_crash(&t, N1); /* the reminders are still planned */
     start(1);
-    troop_run(&t, 6000);
+    testcluster_run(&t, 6000);
     assert_int_equal(hands.ran_n - ran_n, 10);
     expect_in("a", "[]");
     expect_in("b", "[]");
-    troop_run(&t, 3600000);
+    testcluster_run(&t, 3600000);
     assert_int_equal(hands.ran_n - ran_n, 2 + 2 * 16 + 2); /* then they are parked */
 }
 
@@ -192,15 +192,15 @@ static void a_send_that_is_refused_is_told(void **state)
 {
     (void)state;
     expect(call("a", "pass", "{\"to\":\"b\",\"method\":\"refuse\"}"), TROUPE_OK, NULL);
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     expect_in("a", "[-1]");
     hands.fails_n = 1; /* whoever cannot hear it is told no more */
     expect(call("a", "pass", "{\"to\":\"b\",\"method\":\"refuse\"}"), TROUPE_OK, NULL);
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     expect_in("a", "[-1]");
-    troop_crash(&t, N1);
+    testcluster_crash(&t, N1);
     start(1);
-    troop_run(&t, 5000);
+    testcluster_run(&t, 5000);
     expect_in("a", "[-1]");
 }
 
@@ -208,7 +208,7 @@ static void a_send_that_is_refused_is_told(void **state)
 static void settled_sends_are_no_calls(void **state)
 {
     (void)state;
-    hands.answer_ns = 3 * TROOP_MS;
+    hands.answer_ns = 3 * TESTCLUSTER_MS;
     for (int i = 0; i < 30; i++) {
         expect(call("a", "pass", "{\"to\":\"b\",\"n\":1}"), TROUPE_OK, NULL);
         end(begin((told[]){{"b", "soon", "{\"n\":1}"},
@@ -234,17 +234,17 @@ static void an_answer_can_come_at_once(void **state)
 static void a_retry_waits_for_the_same_answer(void **state)
 {
     (void)state;
-    struct troop_peer *first = begin((told[]){{"a", "later", "{\"n\":3}"}, {NULL}}, 1000);
-    troop_run(&t, 100);
+    struct testcluster_peer *first = begin((told[]){{"a", "later", "{\"n\":3}"}, {NULL}}, 1000);
+    testcluster_run(&t, 100);
     sequence = 0;
-    struct troop_peer *again = begin((told[]){{"a", "later", "{\"n\":3}"}, {NULL}}, 5000);
+    struct testcluster_peer *again = begin((told[]){{"a", "later", "{\"n\":3}"}, {NULL}}, 5000);
     end(first, (enum troupe_status[]){TROUPE_DEADLINE_EXCEEDED});
     expect(call("a", "answer", ""), TROUPE_OK, "null");
     t.data = again;
-    assert_true(troop_until(&t, is_answered, N1, 1000));
-    assert_true(troupe_bytes_equal(troop_answered(again)->results[0].payload,
+    assert_true(testcluster_until(&t, is_answered, N1, 1000));
+    assert_true(troupe_bytes_equal(testcluster_answered(again)->results[0].payload,
                                    troupe_bytes_of("\"at last\"")));
-    troop_end(again);
+    testcluster_end(again);
     sequence = 0;
     expect(call("a", "later", "{\"n\":3}"), TROUPE_OK, "\"at last\"");
     expect_in("a", "[3]");
@@ -257,13 +257,13 @@ static void a_purged_entity_begins_anew(void **state)
     (void)state;
     expect(call("a", "put", "{\"n\":1}"), TROUPE_OK, "1");
     expect(call("a", "tick", "{\"ms\":500,\"n\":66}"), TROUPE_OK, NULL);
-    hands.answer_ns = 100 * TROOP_MS;
-    struct troop_peer *p = begin((told[]){{"a", "put", "{\"n\":2}"}, {NULL}}, 5000);
-    troop_run(&t, 50);
+    hands.answer_ns = 100 * TESTCLUSTER_MS;
+    struct testcluster_peer *p = begin((told[]){{"a", "put", "{\"n\":2}"}, {NULL}}, 5000);
+    testcluster_run(&t, 50);
     expect(call("a", "$purge", ""), TROUPE_OK, NULL);
     end(p, ALL_OK);
     expect_in("a", "[2]");
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     expect_in("a", "[2]");
 }
 
@@ -274,8 +274,8 @@ static bool release(const char *id)
     request.kind = (char *)(uintptr_t) "jar";
     request.id = (ProtobufCBinaryData){.len = strlen(id), .data = (uint8_t *)(uintptr_t)id};
     size_t len = troupe__rpc__release_request__pack(&request, packed);
-    struct troop_answer a =
-        troop_call(&t, N1, "$node", "self", "release", troupe_bytes(packed, len), 0, 1000);
+    struct testcluster_answer a =
+        testcluster_call(&t, N1, "$node", "self", "release", troupe_bytes(packed, len), 0, 1000);
     expect(a, TROUPE_OK, NULL);
     Troupe__Rpc__Release *out = troupe__rpc__release__unpack(NULL, a.payload.len, a.payload.data);
     assert_non_null(out);
@@ -307,13 +307,13 @@ static void who_waits_behind_a_deadly_call_is_told(void **state)
                        {NULL}},
               5000),
         (enum troupe_status[]){TROUPE_OK, TROUPE_INTERNAL, TROUPE_UNAVAILABLE, TROUPE_OK});
-    troop_run(&t, 2000);
+    testcluster_run(&t, 2000);
     expect_in("a", "[1,2]");
 }
 
-static bool is_down(struct troop *troop, uint32_t n)
+static bool is_down(struct testcluster *tc, uint32_t n)
 {
-    return troop->nodes[n].rt == NULL;
+    return tc->nodes[n].rt == NULL;
 }
 
 /* Messages of entities are still run, unless that takes too long. */
@@ -323,10 +323,10 @@ static void a_node_that_stops_waits_for_workers(void **state)
     (void)state;
     for (size_t i = 0; i < 2; i++) {
         expect_in("b", i == 0 ? "[]" : "[2,3]");
-        hands.answer_ns = answer_ms[i] * TROOP_MS;
+        hands.answer_ns = answer_ms[i] * TESTCLUSTER_MS;
         end(begin((told[]){{"a", "toss", "{\"to\":\"b\",\"n\":1}"}, {NULL}}, 5000), ALL_OK);
-        troop_stop(&t, N1);
-        assert_true(troop_until(&t, is_down, N1, 4000));
+        testcluster_stop(&t, N1);
+        assert_true(testcluster_until(&t, is_down, N1, 4000));
         hands.answer_ns = 1000;
         start(1);
     }
@@ -339,15 +339,15 @@ static void a_node_that_cannot_stop_is_at_rest(void **state)
 {
     (void)state;
     expect(call("a", "soon", "{\"n\":1}"), TROUPE_OK, NULL);
-    hands.answer_ns = 30000 * TROOP_MS;
-    troop_send(&t, N1, "jar", "a", "list", 0, 1000);
-    troop_run(&t, 10);
+    hands.answer_ns = 30000 * TESTCLUSTER_MS;
+    testcluster_send(&t, N1, "jar", "a", "list", 0, 1000);
+    testcluster_run(&t, 10);
     t.store_down = true;
-    troop_stop(&t, N1);
-    troop_run(&t, 10000); /* a node that wakes without end ends the test */
+    testcluster_stop(&t, N1);
+    testcluster_run(&t, 10000); /* a node that wakes without end ends the test */
     assert_false(is_down(&t, N1));
     t.store_down = false;
-    assert_true(troop_until(&t, is_down, N1, 10000));
+    assert_true(testcluster_until(&t, is_down, N1, 10000));
     hands.answer_ns = 1000;
     start(1);
     expect_in("a", "[1]");
@@ -358,11 +358,11 @@ static void a_node_that_cannot_stop_is_at_rest(void **state)
 static void two_workers_share_the_errands(void **state)
 {
     (void)state;
-    begin_anew((struct hands){.answer_ns = 20 * TROOP_MS}, 2);
+    begin_anew((struct hands){.answer_ns = 20 * TESTCLUSTER_MS}, 2);
     for (int i = 0; i < 10; i++) {
-        struct troop_peer *a = begin((told[]){{"a", "soon", "{\"n\":1}"}, {NULL}}, 5000);
-        troop_run(&t, 2);
-        struct troop_peer *b = begin((told[]){{"b", "soon", "{\"n\":1}"}, {NULL}}, 5000);
+        struct testcluster_peer *a = begin((told[]){{"a", "soon", "{\"n\":1}"}, {NULL}}, 5000);
+        testcluster_run(&t, 2);
+        struct testcluster_peer *b = begin((told[]){{"b", "soon", "{\"n\":1}"}, {NULL}}, 5000);
         end(a, ALL_OK);
         end(b, ALL_OK);
     }
@@ -376,19 +376,19 @@ static void two_workers_share_the_errands(void **state)
 static void who_leaves_gets_no_more_errands(void **state)
 {
     (void)state;
-    begin_anew((struct hands){.answer_ns = 20 * TROOP_MS}, 2);
+    begin_anew((struct hands){.answer_ns = 20 * TESTCLUSTER_MS}, 2);
     expect_in("a", "[]");
     expect_in("b", "[]");
-    struct troop_peer *p = begin((told[]){{"a", "put", "{\"n\":1}"}, {NULL}}, 5000);
-    troop_run(&t, 2);
+    struct testcluster_peer *p = begin((told[]){{"a", "put", "{\"n\":1}"}, {NULL}}, 5000);
+    testcluster_run(&t, 2);
     hands.dies_n = 1;
-    struct troop_peer *q = begin((told[]){{"b", "put", "{\"n\":1}"}, {NULL}}, 5000);
-    troop_run(&t, 2);
+    struct testcluster_peer *q = begin((told[]){{"b", "put", "{\"n\":1}"}, {NULL}}, 5000);
+    testcluster_run(&t, 2);
     assert_int_equal(hands.deaths_n, 1);
     hands_leave(&hands, &t, N1, 0);
     end(p, ALL_OK);
-    troop_run(&t, 50);
-    assert_null(troop_answered(q)); /* there is nobody to do it */
+    testcluster_run(&t, 50);
+    assert_null(testcluster_answered(q)); /* there is nobody to do it */
     end(q, ALL_OK);
     assert_int_equal(hands.unwanted_n, 0);
     expect_in("a", "[1]");

@@ -14,39 +14,39 @@
 
 enum { JARS = 60, CALL_MS = 20000 };
 
-static struct troop t;
+static struct testcluster t;
 static struct hands hands;
 static uint64_t sequence;
-static struct troop_peer *calls[JARS];
+static struct testcluster_peer *calls[JARS];
 
-static void tune(struct troop *troop, uint32_t n, struct runtime_config *config)
+static void tune(struct testcluster *tc, uint32_t n, struct runtime_config *config)
 {
-    (void)troop, (void)n;
+    (void)tc, (void)n;
     hands_tune(&hands, config);
 }
 
 static uint32_t owned(uint32_t n)
 {
     struct runtime_stats s;
-    troop_stats(&t, n, &s);
+    testcluster_stats(&t, n, &s);
     return s.partitions_owned;
 }
 
-static bool has_all(struct troop *troop, uint32_t n)
+static bool has_all(struct testcluster *tc, uint32_t n)
 {
-    (void)troop;
+    (void)tc;
     return owned(n) == 256;
 }
 
-static bool has_half(struct troop *troop, uint32_t n)
+static bool has_half(struct testcluster *tc, uint32_t n)
 {
-    (void)troop;
+    (void)tc;
     return owned(n) >= 100;
 }
 
 static void start(uint32_t n)
 {
-    troop_start(&t, n);
+    testcluster_start(&t, n);
     hands_begin(&hands, &t, n, 1);
 }
 
@@ -55,19 +55,19 @@ static int set_up(void **state)
     (void)state;
     hands = (struct hands){.dice = dice_new(1), .looks_at_random = true, .starts = true};
     sequence = 0;
-    troop_open(&t, hands.kinds, 1);
+    testcluster_open(&t, hands.kinds, 1);
     hands_init(&hands, &t);
     t.trace = getenv("TROUPE_SIM_LOG") != NULL;
     t.tune = tune;
     start(0);
-    assert_true(troop_until(&t, has_all, 0, 20000));
+    assert_true(testcluster_until(&t, has_all, 0, 20000));
     return 0;
 }
 
 static int tear_down(void **state)
 {
     (void)state;
-    troop_close(&t);
+    testcluster_close(&t);
     hands_close(&hands);
     return 0;
 }
@@ -91,27 +91,27 @@ static void begin_all(const char *method, uint32_t k, const char *more)
                                 .method = troupe_bytes_of(method),
                                 .payload = troupe_bytes_of(request),
                                 .sequence = ++sequence};
-        calls[jar] = troop_begin(&t, 0, &call, 1, CALL_MS);
+        calls[jar] = testcluster_begin(&t, 0, &call, 1, CALL_MS);
     }
 }
 
-static bool are_answered(struct troop *troop, uint32_t n)
+static bool are_answered(struct testcluster *tc, uint32_t n)
 {
-    (void)troop, (void)n;
+    (void)tc, (void)n;
     uint32_t jar = 0;
-    while (jar < JARS && troop_answered(calls[jar]) != NULL)
+    while (jar < JARS && testcluster_answered(calls[jar]) != NULL)
         jar++;
     return jar == JARS;
 }
 
 static void end_all(void)
 {
-    assert_true(troop_until(&t, are_answered, 0, CALL_MS));
+    assert_true(testcluster_until(&t, are_answered, 0, CALL_MS));
     for (uint32_t jar = 0; jar < JARS; jar++) {
-        const struct rpc_result *r = &troop_answered(calls[jar])->results[0];
+        const struct rpc_result *r = &testcluster_answered(calls[jar])->results[0];
         if (r->status != TROUPE_OK)
             fail_msg("jar %u: %.*s", jar, (int)r->message.len, (const char *)r->message.data);
-        troop_end(calls[jar]);
+        testcluster_end(calls[jar]);
     }
 }
 
@@ -131,8 +131,8 @@ static void expect_in_all(uint32_t k)
             snprintf(all + strlen(all), sizeof all - strlen(all), "%s%u", i == 0 ? "" : ",",
                      number(jar, i));
         strcat(all, "]");
-        struct troop_answer a =
-            troop_call(&t, jar % 2, "jar", id, "list", troupe_bytes_of(""), 0, 5000);
+        struct testcluster_answer a =
+            testcluster_call(&t, jar % 2, "jar", id, "list", troupe_bytes_of(""), 0, 5000);
         if (a.status != TROUPE_OK || !troupe_bytes_equal(a.payload, troupe_bytes_of(all)))
             fail_msg("jar %u: %s, %.*s instead of %s", jar, a.message, (int)a.payload.len,
                      (const char *)a.payload.data, all);
@@ -147,7 +147,7 @@ static void calls_follow_their_entities(void **state)
 {
     (void)state;
     do_all("soon", 0, "");
-    hands.answer_ns = 1000 * TROOP_MS; /* longer than a move waits */
+    hands.answer_ns = 1000 * TESTCLUSTER_MS; /* longer than a move waits */
     start(1);
     for (uint32_t k = 1; k < 6; k++)
         do_all("put", k, "");
@@ -162,11 +162,11 @@ static void timers_and_reminders_move(void **state)
     (void)state;
     do_all("tick", 0, ",\"ms\":3000");
     do_all("remind", 1, ",\"ms\":4000");
-    hands.answer_ns = 2500 * TROOP_MS;
+    hands.answer_ns = 2500 * TESTCLUSTER_MS;
     start(1);
-    assert_true(troop_until(&t, has_half, 1, 20000));
+    assert_true(testcluster_until(&t, has_half, 1, 20000));
     hands.answer_ns = 1000;
-    troop_run(&t, 10000);
+    testcluster_run(&t, 10000);
     expect_in_all(2);
 }
 
@@ -176,13 +176,13 @@ static void a_move_that_is_given_up_changes_nothing(void **state)
     (void)state;
     do_all("tick", 0, ",\"ms\":3000");
     do_all("remind", 1, ",\"ms\":4000");
-    hands.answer_ns = 2500 * TROOP_MS;
+    hands.answer_ns = 2500 * TESTCLUSTER_MS;
     start(1);
     t.nodes[1].refuses = TROUPE_UNAVAILABLE;
-    troop_run(&t, 10000);
+    testcluster_run(&t, 10000);
     assert_int_equal(owned(1), 0);
     hands.answer_ns = 1000;
-    troop_run(&t, 10000);
+    testcluster_run(&t, 10000);
     assert_int_equal(owned(1), 0);
     t.nodes[1].refuses = TROUPE_OK;
     expect_in_all(2);
@@ -195,21 +195,22 @@ static void whoever_is_told_of_a_send_waits_for_its_turn(void **state)
     for (uint32_t k = 0; k < 8; k++) {
         hands.answer_ns = 1000;
         do_all("pass", 100 + k, ",\"to\":\"x\",\"method\":\"refuse\"");
-        hands.answer_ns = (20 + 20 * k) * TROOP_MS;
+        hands.answer_ns = (20 + 20 * k) * TESTCLUSTER_MS;
         begin_all("put", k, "");
         if (k % 2 == 0)
             start(1);
         else
-            troop_stop(&t, 1);
+            testcluster_stop(&t, 1);
         end_all();
-        troop_run(&t, 6000);
+        testcluster_run(&t, 6000);
     }
     hands.answer_ns = 1000;
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     for (uint32_t jar = 0; jar < JARS; jar++) {
         char id[16];
         snprintf(id, sizeof id, "%u", jar);
-        struct troop_answer a = troop_call(&t, 0, "jar", id, "list", troupe_bytes_of(""), 0, 5000);
+        struct testcluster_answer a =
+            testcluster_call(&t, 0, "jar", id, "list", troupe_bytes_of(""), 0, 5000);
         assert_int_equal(a.status, TROUPE_OK);
         json_t *all = json_loadb((const char *)a.payload.data, a.payload.len, 0, NULL);
         uint32_t told_n = 0, next = 0;
@@ -231,8 +232,8 @@ static void events_are_missed_while_a_partition_is_frozen(void **state)
 {
     (void)state;
     do_all("put", 0, ""); /* `start` subscribes to "news" */
-    troop_run(&t, 100);
-    hands.answer_ns = 200 * TROOP_MS;
+    testcluster_run(&t, 100);
+    hands.answer_ns = 200 * TESTCLUSTER_MS;
     start(1);
     for (uint32_t k = 0; k < 200; k++) {
         char id[16];
@@ -242,8 +243,8 @@ static void events_are_missed_while_a_partition_is_frozen(void **state)
                                 .method = troupe_bytes_of("tell"),
                                 .payload = troupe_bytes_of("{\"topic\":\"news\",\"n\":4}"),
                                 .sequence = ++sequence};
-        troop_begin(&t, 0, &call, 1, CALL_MS);
-        troop_run(&t, 30);
+        testcluster_begin(&t, 0, &call, 1, CALL_MS);
+        testcluster_run(&t, 30);
     }
     assert_true(has_half(&t, 1)); /* the events have not held up the moves */
 }

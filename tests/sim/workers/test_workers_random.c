@@ -25,11 +25,11 @@ enum {
     PAUSE_MS_MAX = 300000, /* of a durable send that has failed often */
 };
 
-static struct troop t;
+static struct testcluster t;
 static struct hands hands;
 
 static struct caller {
-    struct troop_peer *peer;
+    struct testcluster_peer *peer;
     uint32_t node, run;
     uint64_t number; /* the next one, or the one under way; also the call's request id */
     uint64_t until_ns, rest_ns;
@@ -47,16 +47,16 @@ static uint64_t last_number;
 static uint32_t told_n[JARS]; /* refused sends of which each jar is to be told */
 static char lost[80];         /* the last one that was missing */
 
-static void tune(struct troop *troop, uint32_t n, struct runtime_config *config)
+static void tune(struct testcluster *tc, uint32_t n, struct runtime_config *config)
 {
-    (void)troop, (void)n;
+    (void)tc, (void)n;
     hands_tune(&hands, config);
 }
 
 static void start(uint32_t n)
 {
     t.nodes[n].believes = STORE_FATE_GONE;
-    troop_start(&t, n);
+    testcluster_start(&t, n);
     hands_begin(&hands, &t, n, 1 + (uint32_t)dice_below(&hands.dice, 2));
 }
 
@@ -88,8 +88,8 @@ static void send(struct caller *c)
                             .payload = troupe_bytes_of(c->request),
                             .sequence = c->number};
     c->run = t.nodes[c->node].run;
-    c->until_ns = t.now.mono_ns + 3000 * TROOP_MS;
-    c->peer = troop_begin(&t, c->node, &call, 1, 2000);
+    c->until_ns = t.now.mono_ns + 3000 * TESTCLUSTER_MS;
+    c->peer = testcluster_begin(&t, c->node, &call, 1, 2000);
 }
 
 static uint64_t draw_number(uint8_t jar)
@@ -161,19 +161,19 @@ static void settle(struct caller *c, const struct rpc_result *r)
                  (const char *)r->message.data);
     }
     snprintf(c->said, sizeof c->said, "%.*s", (int)r->message.len, (const char *)r->message.data);
-    c->rest_ns = t.now.mono_ns + dice_below(&hands.dice, 50 * TROOP_MS);
+    c->rest_ns = t.now.mono_ns + dice_below(&hands.dice, 50 * TESTCLUSTER_MS);
 }
 
 static void go_on(struct caller *c, bool more)
 {
-    const struct rpc_reply *reply = c->peer == NULL ? NULL : troop_answered(c->peer);
+    const struct rpc_reply *reply = c->peer == NULL ? NULL : testcluster_answered(c->peer);
     if (reply != NULL) {
         if (reply->results_n == 1)
             settle(c, &reply->results[0]);
-        troop_end(c->peer);
+        testcluster_end(c->peer);
         c->peer = NULL;
     } else if (c->peer != NULL && t.now.mono_ns > c->until_ns) {
-        c->peer = NULL; /* the node has gone; the troop frees the call */
+        c->peer = NULL; /* the node has gone; the test cluster frees the call */
     }
     if (c->peer != NULL || t.now.mono_ns < c->rest_ns)
         return;
@@ -191,11 +191,11 @@ static void trouble(void)
     switch (dice_below(&hands.dice, 5)) {
     case 0:
         if (is_up(n))
-            troop_crash(&t, n);
+            testcluster_crash(&t, n);
         break;
     case 1:
         if (is_up(n))
-            troop_stop(&t, n);
+            testcluster_stop(&t, n);
         break;
     case 2:
         for (n = 0; n < NODES; n++) {
@@ -211,7 +211,7 @@ static void trouble(void)
         }
         break;
     default:
-        hands.answer_ns = 1 + dice_below(&hands.dice, 30 * TROOP_MS);
+        hands.answer_ns = 1 + dice_below(&hands.dice, 30 * TESTCLUSTER_MS);
         break;
     }
 }
@@ -236,9 +236,10 @@ static uint32_t judge(uint8_t jar)
     uint32_t missing = 0, told = 0;
     snprintf(id, sizeof id, "%u", jar);
     memset(seen, 0, sizeof seen);
-    struct troop_answer a = {0};
+    struct testcluster_answer a = {0};
     for (int i = 0; i < 20 && (i == 0 || a.status != TROUPE_OK); i++)
-        a = troop_call(&t, (uint32_t)i % NODES, "jar", id, "list", troupe_bytes_of(""), 0, 5000);
+        a = testcluster_call(&t, (uint32_t)i % NODES, "jar", id, "list", troupe_bytes_of(""), 0,
+                             5000);
     if (a.status != TROUPE_OK)
         fail_msg("jar %u: %s", jar, a.message);
     json_t *all = json_loadb((const char *)a.payload.data, a.payload.len, 0, NULL);
@@ -276,7 +277,7 @@ static void judge_all(void)
         for (uint8_t jar = 0; jar < JARS; jar++)
             missing += judge(jar);
         if (missing > 0)
-            troop_run(&t, 10000);
+            testcluster_run(&t, 10000);
     }
     if (missing > 0)
         fail_msg("%s", lost);
@@ -288,12 +289,12 @@ static void judge_all(void)
 static void tell(uint64_t seed)
 {
     hands = (struct hands){
-        .dice = {.state = seed}, .restart_ns = 20 * TROOP_MS, .looks_at_random = true};
+        .dice = {.state = seed}, .restart_ns = 20 * TESTCLUSTER_MS, .looks_at_random = true};
     memset(callers, 0, sizeof callers);
     memset(numbers, 0, sizeof numbers);
     memset(told_n, 0, sizeof told_n);
     last_number = 0;
-    troop_open(&t, hands.kinds, 1);
+    testcluster_open(&t, hands.kinds, 1);
     hands_init(&hands, &t);
     t.trace = getenv("TROUPE_SIM_LOG") != NULL;
     t.tune = tune;
@@ -308,7 +309,7 @@ static void tell(uint64_t seed)
             heal();
         else if (dice_below(&hands.dice, 100) == 0)
             trouble();
-        troop_run(&t, 5);
+        testcluster_run(&t, 5);
         for (size_t i = 0; i < CALLERS; i++)
             go_on(&callers[i], ms < TROUBLE_MS);
     }
@@ -320,7 +321,7 @@ static void tell(uint64_t seed)
     }
     judge_all();
     printf("%llu numbers\n", (unsigned long long)last_number);
-    troop_close(&t);
+    testcluster_close(&t);
     hands_close(&hands);
 }
 

@@ -56,11 +56,11 @@ static void who_gives_up_changes_nothing(void **state)
 {
     (void)state;
     expect_in("a", "[]");
-    hands.answer_ns = 300 * TROOP_MS;
-    struct troop_peer *before = begin((told[]){{"a", "put", "{\"n\":0}"}, {NULL}}, 5000);
-    struct troop_peer *first = begin((told[]){{"a", "put", "{\"n\":1}"}, {NULL}}, 5000);
-    struct troop_peer *short_one = begin((told[]){{"a", "put", "{\"n\":2}"}, {NULL}}, 400);
-    struct troop_peer *last = begin((told[]){{"a", "put", "{\"n\":3}"}, {NULL}}, 5000);
+    hands.answer_ns = 300 * TESTCLUSTER_MS;
+    struct testcluster_peer *before = begin((told[]){{"a", "put", "{\"n\":0}"}, {NULL}}, 5000);
+    struct testcluster_peer *first = begin((told[]){{"a", "put", "{\"n\":1}"}, {NULL}}, 5000);
+    struct testcluster_peer *short_one = begin((told[]){{"a", "put", "{\"n\":2}"}, {NULL}}, 400);
+    struct testcluster_peer *last = begin((told[]){{"a", "put", "{\"n\":3}"}, {NULL}}, 5000);
     end(before, ALL_OK);
     end(short_one, (enum troupe_status[]){TROUPE_DEADLINE_EXCEEDED});
     end(first, ALL_OK);
@@ -137,7 +137,7 @@ static void an_effect_says_which_limit_it_exceeds(void **state)
         filling[all[i].bytes] = '\0';
         snprintf(effect, sizeof effect, all[i].effect, filling);
         snprintf(text, sizeof text, "{\"times\":%d,\"effect\":%s}", all[i].times, effect);
-        struct troop_answer a = call("a", "do", text);
+        struct testcluster_answer a = call("a", "do", text);
         if (strstr(a.message, all[i].why) == NULL)
             fail_msg("%s: '%s' instead of '%s'", all[i].effect, a.message, all[i].why);
     }
@@ -153,15 +153,15 @@ static void what_has_no_result_is_asked_again(void **state)
     expect(call("a", "put", "{\"n\":1}"), TROUPE_OK, "1");
     expect(call("a", "tick", "{\"ms\":10,\"n\":2}"), TROUPE_OK, NULL);
     hands.empty_n = 1;
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     expect(call("a", "remind", "{\"ms\":10,\"n\":3}"), TROUPE_OK, NULL);
     hands.empty_n = 1;
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     expect(call("a", "hear", "{\"topic\":\"x\"}"), TROUPE_OK, NULL);
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     hands.empty_n = 2; /* of the call, and of the event */
     expect(call("b", "tell", "{\"topic\":\"x\",\"n\":4}"), TROUPE_OK, NULL);
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     assert_int_equal(hands.empty_n, 0);
     expect_in("a", "[1,2,3,4]");
 }
@@ -173,10 +173,10 @@ static void a_second_result_is_for_nobody(void **state)
     expect(call("a", "tick", "{\"name\":\"x\",\"ms\":50,\"n\":1}"), TROUPE_OK, NULL);
     expect(call("a", "tick", "{\"name\":\"y\",\"ms\":30,\"n\":2}"), TROUPE_OK, NULL);
     hands_kill(&hands, &t, N1, 0);
-    troop_run(&t, 100); /* both are due */
+    testcluster_run(&t, 100); /* both are due */
     hands.extra_n = 2;
     hands_start(&hands, &t, N1, 0);
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     expect_in("a", "[2,1]");
 }
 
@@ -185,7 +185,7 @@ static void what_is_no_result_ends_its_call(void **state)
     (void)state;
     expect(call("a", "put", "{\"n\":1}"), TROUPE_OK, "1");
     hands.odd_n = 1000;
-    struct troop_answer a = call("a", "put", "{\"n\":2}");
+    struct testcluster_answer a = call("a", "put", "{\"n\":2}");
     expect(a, TROUPE_INTERNAL, NULL);
     assert_non_null(strstr(a.message, "not executed"));
     hands.odd_n = 0;
@@ -204,12 +204,12 @@ static void plans_keep_their_turns_while_there_is_no_worker(void **state)
     expect(call("a", "remind", "{\"ms\":1500,\"period\":1000,\"n\":2}"), TROUPE_OK, NULL);
     expect(call("b", "remind", "{\"ms\":1000,\"period\":1000,\"n\":3}"), TROUPE_OK, NULL);
     hands_kill(&hands, &t, N1, 0);
-    troop_run(&t, 5200);
+    testcluster_run(&t, 5200);
     hands_start(&hands, &t, N1, 0);
-    troop_run(&t, 150);
+    testcluster_run(&t, 150);
     expect_in("a", "[1,2]");
     expect_in("b", "[3,3]");
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     expect_in("a", "[1,2,2]");
     expect_in("b", "[3,3,3]");
 }
@@ -220,17 +220,17 @@ static void nothing_is_forgotten_while_the_store_is_away(void **state)
     (void)state;
     expect(call("a", "tick", "{\"ms\":20000,\"n\":1}"), TROUPE_OK, NULL);
     expect(call("b", "remind", "{\"ms\":20000,\"n\":2}"), TROUPE_OK, NULL);
-    troop_run(&t, 10000);
+    testcluster_run(&t, 10000);
     t.store_down = true;
-    troop_run(&t, 9000);
-    hands.answer_ns = 6000 * TROOP_MS;
-    troop_run(&t, 5000); /* both are with the worker */
+    testcluster_run(&t, 9000);
+    hands.answer_ns = 6000 * TESTCLUSTER_MS;
+    testcluster_run(&t, 5000); /* both are with the worker */
     assert_false(serves(&t, N1));
-    troop_run(&t, 4000);
+    testcluster_run(&t, 4000);
     t.store_down = false;
     hands.answer_ns = 1000;
-    assert_true(troop_until(&t, serves, N1, 10000));
-    troop_run(&t, 1000);
+    assert_true(testcluster_until(&t, serves, N1, 10000));
+    testcluster_run(&t, 1000);
     expect_in("a", "[1]");
     expect_in("b", "[2]");
 }
@@ -242,9 +242,9 @@ static void a_request_that_is_no_json_is_refused(void **state)
     static const char *const strange[] = {"no json", "\"\xff\"", "{\"n\":1} {}", "\xff"};
     (void)state;
     for (size_t i = 0; i < sizeof strange / sizeof strange[0]; i++) {
-        struct troop_answer a = call("a", "put", strange[i]);
+        struct testcluster_answer a = call("a", "put", strange[i]);
         expect(a, TROUPE_INVALID_ARGUMENT, NULL);
-        assert_true(a.took_ns < 100 * TROOP_MS);
+        assert_true(a.took_ns < 100 * TESTCLUSTER_MS);
     }
     t.traceparent = "00-\xff\xff\xff";
     expect(call("a", "put", "{\"n\":1}"), TROUPE_OK, "1");
@@ -263,12 +263,12 @@ static void long_texts_are_cut_between_characters(void **state)
         for (; at < 1100; at += 3)
             memcpy(request + at, "\xe2\x82\xac", 3);
         strcpy(request + at, "\"}");
-        struct troop_answer a = call("b", "refuse", request);
+        struct testcluster_answer a = call("b", "refuse", request);
         expect(a, TROUPE_NOT_FOUND, NULL);
         assert_true(strlen(a.message) > 400);
         assert_true(utf8_is_valid(troupe_bytes_of(a.message)));
         expect(call("a", "pass", request), TROUPE_OK, NULL);
-        troop_run(&t, 1000);
+        testcluster_run(&t, 1000);
     }
     expect_in("a", "[-1,-1,-1]"); /* the sender is told each time */
 }
@@ -297,13 +297,13 @@ static void no_two_calls_have_the_same_number(void **state)
                  "{\"name\":\"%d\",\"keep\":\"volatile\",\"ms\":200,\"to\":\"b\",\"n\":%d}", n, n);
         expect(call("a", methods[n % 8], request), TROUPE_OK, NULL);
     }
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     expect(call("a", "hear", "{\"topic\":\"x\"}"), TROUPE_OK, NULL);
     for (int n = 100; n < 110; n++) {
         snprintf(request, sizeof request, "{\"topic\":\"x\",\"n\":%d}", n);
         expect(call("c", "tell", request), TROUPE_OK, NULL);
     }
-    troop_run(&t, 1000);
+    testcluster_run(&t, 1000);
     assert_int_equal(hands.shared_n, 0);
     assert_int_equal(hands.changed_n, 0);
 }
@@ -317,14 +317,14 @@ static void a_call_that_comes_again_has_its_number(void **state)
     expect(call("a", "remind", "{\"ms\":100,\"n\":2}"), TROUPE_OK, NULL);
     expect(call("a", "pass", "{\"to\":\"b\",\"n\":3}"), TROUPE_OK, NULL);
     hands.fails_n = 2; /* a timer does not come again, a reminder does */
-    troop_run(&t, 200);
+    testcluster_run(&t, 200);
     expect(call("a", "soon", "{\"n\":4}"), TROUPE_OK, NULL); /* is lost */
-    hands.answer_ns = 1000 * TROOP_MS;
-    troop_run(&t, 1000);
-    troop_crash(&t, N1); /* the reminder is with the worker */
+    hands.answer_ns = 1000 * TESTCLUSTER_MS;
+    testcluster_run(&t, 1000);
+    testcluster_crash(&t, N1); /* the reminder is with the worker */
     hands.answer_ns = 1000;
     start(1);
-    troop_run(&t, 5000);
+    testcluster_run(&t, 5000);
     expect_in("a", "[2]");
     expect_in("b", "[3]");
     assert_int_equal(hands.changed_n, 0);

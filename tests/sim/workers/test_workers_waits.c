@@ -6,10 +6,10 @@ static const enum troupe_status ALL_OK[CALLS_MAX];
 
 enum { SOON_MS = 500 /* questions time out after 2000 */ };
 
-static void end_soon(struct troop_peer *p)
+static void end_soon(struct testcluster_peer *p)
 {
-    troop_run(&t, SOON_MS);
-    assert_non_null(troop_answered(p));
+    testcluster_run(&t, SOON_MS);
+    assert_non_null(testcluster_answered(p));
     end(p, ALL_OK);
 }
 
@@ -20,12 +20,12 @@ static void one_asks_the_next_one(void **state)
 {
     (void)state;
     expect_in("a", "[]");
-    hands.answer_ns = 50 * TROOP_MS;
-    struct troop_peer *p = begin((told[]){{"a", "ask", "{\"to\":\"b\",\"own\":1,\"n\":2}"},
-                                          {"b", "put", "{\"n\":3}"},
-                                          {NULL}},
-                                 5000);
-    troop_run(&t, 20);
+    hands.answer_ns = 50 * TESTCLUSTER_MS;
+    struct testcluster_peer *p = begin((told[]){{"a", "ask", "{\"to\":\"b\",\"own\":1,\"n\":2}"},
+                                                {"b", "put", "{\"n\":3}"},
+                                                {NULL}},
+                                       5000);
+    testcluster_run(&t, 20);
     hands_kill(&hands, &t, N1, 0);
     hands_start(&hands, &t, N1, 0);
     end_soon(p);
@@ -48,16 +48,17 @@ static void one_asks_somebody_new(void **state)
 static void the_only_worker_left_waits_for_one(void **state)
 {
     (void)state;
-    begin_anew((struct hands){.answer_ns = 50 * TROOP_MS, .restart_ns = 5000 * TROOP_MS}, 2);
+    begin_anew(
+        (struct hands){.answer_ns = 50 * TESTCLUSTER_MS, .restart_ns = 5000 * TESTCLUSTER_MS}, 2);
     expect_in("a", "[]");
     expect_in("b", "[]");
     uint64_t frames_n[] = {hands.all[N1][0].frames_n, hands.all[N1][1].frames_n};
-    struct troop_peer *b = begin((told[]){{"b", "put", "{\"n\":3}"}, {NULL}}, 5000);
-    troop_run(&t, 2);
+    struct testcluster_peer *b = begin((told[]){{"b", "put", "{\"n\":3}"}, {NULL}}, 5000);
+    testcluster_run(&t, 2);
     uint32_t has_b = hands.all[N1][0].frames_n > frames_n[0] ? 0 : 1;
-    struct troop_peer *a =
+    struct testcluster_peer *a =
         begin((told[]){{"a", "ask", "{\"to\":\"b\",\"own\":1,\"n\":2}"}, {NULL}}, 5000);
-    troop_run(&t, 20);
+    testcluster_run(&t, 20);
     assert_int_equal(hands.all[N1][1 - has_b].frames_n, frames_n[1 - has_b] + 1);
     hands_kill(&hands, &t, N1, has_b);
     end_soon(b);
@@ -69,18 +70,18 @@ static void the_only_worker_left_waits_for_one(void **state)
 static void long_ones_do_not_wait_for_each_other(void **state)
 {
     enum { N = 20 };
-    struct troop_peer *all[N];
+    struct testcluster_peer *all[N];
     char ids[N][24];
     (void)state;
-    hands.answer_ns = 1000 * TROOP_MS;
+    hands.answer_ns = 1000 * TESTCLUSTER_MS;
     for (int i = 0; i < N; i++) {
         snprintf(ids[i], sizeof ids[i], "%d", i);
         all[i] = begin((told[]){{ids[i], "put", "{\"n\":1}"}, {NULL}}, 5000);
     }
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     hands_kill(&hands, &t, N1, 0);
     hands_start(&hands, &t, N1, 0);
-    troop_run(&t, 2500);
+    testcluster_run(&t, 2500);
     for (int i = 0; i < N; i++)
         end(all[i], ALL_OK);
     assert_int_equal(hands.deaths_n, 1);
@@ -92,14 +93,14 @@ static void long_ones_do_not_wait_for_each_other(void **state)
 static void two_questions_are_no_circle(void **state)
 {
     (void)state;
-    hands.answer_ns = 50 * TROOP_MS;
+    hands.answer_ns = 50 * TESTCLUSTER_MS;
     expect(call("a", "ask", "{\"to\":\"b\",\"n\":1,\"own\":9,\"also\":2}"), TROUPE_OK, NULL);
-    troop_run(&t, SOON_MS);
+    testcluster_run(&t, SOON_MS);
     expect_in("b", "[1,2]");
     expect(call("a", "ask",
                 "{\"to\":\"b\",\"then\":{\"to\":\"c\",\"n\":3,\"own\":4},\"own\":9,\"also\":5}"),
            TROUPE_OK, NULL);
-    troop_run(&t, SOON_MS);
+    testcluster_run(&t, SOON_MS);
     expect_in("b", "[1,2,4,5]");
     expect_in("c", "[3]");
 }
@@ -110,24 +111,24 @@ static void a_circle_is_found_after_a_death(void **state)
 {
     (void)state;
     expect_in("a", "[]");
-    hands.answer_ns = 50 * TROOP_MS;
-    struct troop_peer *b = begin((told[]){{"b", "put", "{\"n\":1}"}, {NULL}}, 5000);
-    troop_run(&t, 2);
-    struct troop_peer *a = begin(
+    hands.answer_ns = 50 * TESTCLUSTER_MS;
+    struct testcluster_peer *b = begin((told[]){{"b", "put", "{\"n\":1}"}, {NULL}}, 5000);
+    testcluster_run(&t, 2);
+    struct testcluster_peer *a = begin(
         (told[]){{"a", "ask", "{\"to\":\"b\",\"then\":{\"to\":\"a\",\"n\":5}}"}, {NULL}}, 5000);
-    troop_run(&t, 18);
+    testcluster_run(&t, 18);
     hands_kill(&hands, &t, N1, 0);
     hands_start(&hands, &t, N1, 0);
     end_soon(b);
-    assert_non_null(troop_answered(a));
+    assert_non_null(testcluster_answered(a));
     end(a, (enum troupe_status[]){TROUPE_FAILED_PRECONDITION});
 }
 
-static void delay(struct troop *troop, uint32_t n, const struct store_request *request,
-                  struct troop_fate *fate)
+static void delay(struct testcluster *tc, uint32_t n, const struct store_request *request,
+                  struct testcluster_fate *fate)
 {
-    (void)troop, (void)n, (void)request;
-    fate->to_ns = 200 * TROOP_MS;
+    (void)tc, (void)n, (void)request;
+    fate->to_ns = 200 * TESTCLUSTER_MS;
 }
 
 /* Else a crash could take back what the other entity has heard of. */
@@ -138,11 +139,11 @@ static void a_question_leaves_when_all_before_it_is_saved(void **state)
     expect_in("b", "[]");
     uint64_t ran_n = hands.ran_n;
     t.on_store = delay;
-    struct troop_peer *put = begin((told[]){{"a", "put", "{\"n\":1}"}, {NULL}}, 5000);
-    troop_run(&t, 10);
-    struct troop_peer *ask =
+    struct testcluster_peer *put = begin((told[]){{"a", "put", "{\"n\":1}"}, {NULL}}, 5000);
+    testcluster_run(&t, 10);
+    struct testcluster_peer *ask =
         begin((told[]){{"a", "ask", "{\"to\":\"b\",\"own\":2,\"n\":3}"}, {NULL}}, 5000);
-    troop_run(&t, 100);
+    testcluster_run(&t, 100);
     assert_int_equal(hands.ran_n - ran_n, 1); /* only `put` */
     end(put, ALL_OK);
     end(ask, ALL_OK);
@@ -157,10 +158,10 @@ static void who_hangs_holds_up_nobody(void **state)
     (void)state;
     begin_anew((struct hands){.answer_ns = 1000}, 1);
     expect_in("a", "[]");
-    struct troop_peer *hangs = begin((told[]){{"bad", "hang", "{}"}, {NULL}}, 30000);
-    struct troop_peer *behind = begin((told[]){{"a", "put", "{\"n\":1}"}, {NULL}}, 5000);
-    troop_run(&t, 450);
-    struct troop_peer *later = begin((told[]){{"b", "put", "{\"n\":1}"}, {NULL}}, 5000);
+    struct testcluster_peer *hangs = begin((told[]){{"bad", "hang", "{}"}, {NULL}}, 30000);
+    struct testcluster_peer *behind = begin((told[]){{"a", "put", "{\"n\":1}"}, {NULL}}, 5000);
+    testcluster_run(&t, 450);
+    struct testcluster_peer *later = begin((told[]){{"b", "put", "{\"n\":1}"}, {NULL}}, 5000);
     end_soon(later);
     end_soon(behind);
     assert_int_equal(hands.ended_n, 0); /* the handler may yet return */
@@ -175,12 +176,12 @@ static void who_leaves_holds_up_nobody(void **state)
 {
     (void)state;
     expect_in("a", "[]");
-    hands.answer_ns = 150 * TROOP_MS;
-    struct troop_peer *a = begin((told[]){{"a", "put", "{\"n\":1}"}, {NULL}}, 5000);
-    troop_run(&t, 2);
+    hands.answer_ns = 150 * TESTCLUSTER_MS;
+    struct testcluster_peer *a = begin((told[]){{"a", "put", "{\"n\":1}"}, {NULL}}, 5000);
+    testcluster_run(&t, 2);
     hands_leave(&hands, &t, N1, 0);
-    troop_run(&t, 2);
-    struct troop_peer *b = begin((told[]){{"b", "put", "{\"n\":2}"}, {NULL}}, 5000);
+    testcluster_run(&t, 2);
+    struct testcluster_peer *b = begin((told[]){{"b", "put", "{\"n\":2}"}, {NULL}}, 5000);
     end_soon(b);
     end(a, ALL_OK);
     assert_int_equal(hands.helped_n, 1);

@@ -4,7 +4,7 @@ foreach(name test_client test_client_faults test_client_ids test_client_people)
     LIBS troupe_client troupe_proto nng::nng Threads::Threads)
 endforeach()
 foreach(name test_client_ring test_client_routes)
-  troupe_test(${name} LABELS unit SOURCES ${name}.c fake_node.c fake_troop.c
+  troupe_test(${name} LABELS unit SOURCES ${name}.c fake_node.c fake_cluster.c
     LIBS troupe_client troupe_proto nng::nng Threads::Threads)
 endforeach()
 troupe_test(test_client_call LABELS unit SOURCES test_client_call.c fake_node.c

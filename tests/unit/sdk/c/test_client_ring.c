@@ -12,7 +12,7 @@
 #include <time.h>
 
 #include "count_allocations.h"
-#include "fake_troop.h"
+#include "fake_cluster.h"
 #include "sdk/c/ring_table.h"
 #include "troupe/client.h"
 #include "troupe/error.h"
@@ -89,7 +89,7 @@ static void a_spot_is_where_nodes_look(void **state)
 /* ---- with nodes ---- */
 
 struct fixture {
-    struct fake_troop troop;
+    struct fake_cluster cluster;
     struct troupe_client *client;
     struct troupe_batch *batch;
     char ids[IDS][16];
@@ -98,9 +98,9 @@ struct fixture {
 static int set_up(void **state)
 {
     struct fixture *f = calloc(1, sizeof *f);
-    fake_troop_start(&f->troop, 3);
+    fake_cluster_start(&f->cluster, 3);
     struct troupe_client_options options = {.addresses =
-                                                fake_node_address(f->troop.members[0].node)};
+                                                fake_node_address(f->cluster.members[0].node)};
     char errmsg[256];
     assert_int_equal(troupe_client_open(&f->client, &options, errmsg, sizeof errmsg), 0);
     f->batch = troupe_batch_new(f->client);
@@ -115,7 +115,7 @@ static int tear_down(void **state)
     struct fixture *f = *state;
     troupe_batch_free(f->batch);
     troupe_client_close(f->client);
-    fake_troop_stop(&f->troop);
+    fake_cluster_stop(&f->cluster);
     free(f);
     return 0;
 }
@@ -155,9 +155,9 @@ static void call_all(struct fixture *f, bool together)
 static void warm_up(struct fixture *f)
 {
     for (uint64_t until = now_ms() + WAIT_MS; now_ms() < until;) {
-        unsigned before = fake_troop_forwards(&f->troop);
+        unsigned before = fake_cluster_forwards(&f->cluster);
         call_all(f, true);
-        if (fake_troop_forwards(&f->troop) == before)
+        if (fake_cluster_forwards(&f->cluster) == before)
             return;
     }
     fail_msg("calls are forwarded still");
@@ -167,17 +167,17 @@ static void it_learns_and_goes_straight(void **state)
 {
     struct fixture *f = *state;
     call_all(f, false);
-    assert_true(fake_troop_forwards(&f->troop) > 0);
+    assert_true(fake_cluster_forwards(&f->cluster) > 0);
     warm_up(f);
-    unsigned forwards = fake_troop_forwards(&f->troop), straight[3];
+    unsigned forwards = fake_cluster_forwards(&f->cluster), straight[3];
     for (int i = 0; i < 3; i++)
-        straight[i] = f->troop.members[i].straight;
+        straight[i] = f->cluster.members[i].straight;
     call_all(f, false);
-    assert_int_equal(fake_troop_forwards(&f->troop), forwards);
+    assert_int_equal(fake_cluster_forwards(&f->cluster), forwards);
     for (int i = 0; i < 3; i++)
-        assert_true(f->troop.members[i].straight > straight[i]);
+        assert_true(f->cluster.members[i].straight > straight[i]);
     for (int i = 0; i < 3; i++)
-        assert_int_equal(fake_node_connections(f->troop.members[i].node), 1);
+        assert_int_equal(fake_node_connections(f->cluster.members[i].node), 1);
 }
 
 /* Three messages, one for each node; the results are in the order of the calls. */
@@ -185,9 +185,9 @@ static void a_batch_is_split_by_owner(void **state)
 {
     struct fixture *f = *state;
     warm_up(f);
-    unsigned requests[3], forwards = fake_troop_forwards(&f->troop);
+    unsigned requests[3], forwards = fake_cluster_forwards(&f->cluster);
     for (int i = 0; i < 3; i++)
-        requests[i] = f->troop.members[i].requests;
+        requests[i] = f->cluster.members[i].requests;
     troupe_batch_reset(f->batch);
     for (int i = 0; i < IDS; i++)
         add(f->batch, f->ids[i], i % 7 == 3 ? "fail" : "book", i % 2 == 0 ? 0 : TROUPE_CALL_NO_ID);
@@ -200,24 +200,24 @@ static void a_batch_is_split_by_owner(void **state)
         assert_int_equal(r->owner_node.len, 0);
     }
     for (int i = 0; i < 3; i++)
-        assert_int_equal(f->troop.members[i].requests, requests[i] + 1);
-    assert_int_equal(fake_troop_forwards(&f->troop), forwards);
+        assert_int_equal(f->cluster.members[i].requests, requests[i] + 1);
+    assert_int_equal(fake_cluster_forwards(&f->cluster), forwards);
 }
 
 static void a_batch_of_one_owner_is_one_message(void **state)
 {
     struct fixture *f = *state;
     warm_up(f);
-    unsigned requests = f->troop.members[1].requests, calls = 0;
+    unsigned requests = f->cluster.members[1].requests, calls = 0;
     troupe_batch_reset(f->batch);
     for (int i = 0; i < IDS; i++)
-        if (fake_troop_owner(&f->troop, f->ids[i]) == 1) {
+        if (fake_cluster_owner(&f->cluster, f->ids[i]) == 1) {
             add(f->batch, f->ids[i], "book", 0);
             calls++;
         }
     assert_true(calls > 1);
     assert_int_equal(troupe_batch_send_wait(f->batch, WAIT_MS), 0);
-    assert_int_equal(f->troop.members[1].requests, requests + 1);
+    assert_int_equal(f->cluster.members[1].requests, requests + 1);
 }
 
 /* Only what is refused is sent again, and the callback waits for it. */
@@ -225,15 +225,15 @@ static void a_part_that_is_refused_is_tried_again(void **state)
 {
     struct fixture *f = *state;
     warm_up(f);
-    unsigned executed = f->troop.executed, requests[3];
+    unsigned executed = f->cluster.executed, requests[3];
     for (int i = 0; i < 3; i++)
-        requests[i] = f->troop.members[i].requests;
-    f->troop.members[1].unavailables = 2;
+        requests[i] = f->cluster.members[i].requests;
+    f->cluster.members[1].unavailables = 2;
     call_all(f, true);
-    assert_int_equal(f->troop.members[0].requests, requests[0] + 1);
-    assert_int_equal(f->troop.members[1].requests, requests[1] + 3);
-    assert_int_equal(f->troop.members[2].requests, requests[2] + 1);
-    assert_int_equal(f->troop.executed, executed + IDS);
+    assert_int_equal(f->cluster.members[0].requests, requests[0] + 1);
+    assert_int_equal(f->cluster.members[1].requests, requests[1] + 3);
+    assert_int_equal(f->cluster.members[2].requests, requests[2] + 1);
+    assert_int_equal(f->cluster.executed, executed + IDS);
 }
 
 /* The deadline is the batch's: the parts that were answered keep their results. */
@@ -241,7 +241,7 @@ static void a_part_that_is_silent_ends_at_the_deadline(void **state)
 {
     struct fixture *f = *state;
     warm_up(f);
-    f->troop.members[2].silent = true;
+    f->cluster.members[2].silent = true;
     troupe_batch_reset(f->batch);
     for (int i = 0; i < IDS; i++)
         add(f->batch, f->ids[i], "book", 0);
@@ -250,11 +250,11 @@ static void a_part_that_is_silent_ends_at_the_deadline(void **state)
     assert_true(now_ms() - start >= 300);
     for (int i = 0; i < IDS; i++) {
         const struct troupe_call_result *r = troupe_batch_result(f->batch, (size_t)i);
-        bool silent = fake_troop_owner(&f->troop, f->ids[i]) == 2;
+        bool silent = fake_cluster_owner(&f->cluster, f->ids[i]) == 2;
         assert_int_equal(r->status, silent ? TROUPE_DEADLINE_EXCEEDED : TROUPE_OK);
         assert_int_equal(r->answered, !silent);
     }
-    f->troop.members[2].silent = false;
+    f->cluster.members[2].silent = false;
     call_all(f, true);
 }
 
@@ -262,9 +262,9 @@ static void an_owner_that_moves_is_followed(void **state)
 {
     struct fixture *f = *state;
     warm_up(f);
-    unsigned forwards = fake_troop_forwards(&f->troop), pid = fake_troop_pid("7");
-    unsigned from = fake_troop_owner(&f->troop, "7"), to = (from + 1) % 3;
-    fake_troop_move(&f->troop, pid, to);
+    unsigned forwards = fake_cluster_forwards(&f->cluster), pid = fake_cluster_pid("7");
+    unsigned from = fake_cluster_owner(&f->cluster, "7"), to = (from + 1) % 3;
+    fake_cluster_move(&f->cluster, pid, to);
     for (int round = 0; round < 5; round++) {
         troupe_batch_reset(f->batch);
         add(f->batch, "7", "book", 0);
@@ -273,7 +273,7 @@ static void an_owner_that_moves_is_followed(void **state)
         assert_int_equal(r->status, TROUPE_OK);
         assert_int_equal(r->owner_node.len > 0, round == 0); /* one hop, and no more */
     }
-    assert_int_equal(fake_troop_forwards(&f->troop), forwards + 1);
+    assert_int_equal(fake_cluster_forwards(&f->cluster), forwards + 1);
 }
 
 /* What is asked of the node itself goes to the one that was given. */
@@ -283,7 +283,7 @@ static void questions_to_the_node_stay_with_the_seed(void **state)
     warm_up(f);
     unsigned before[3];
     for (int i = 0; i < 3; i++)
-        before[i] = f->troop.members[i].node_calls;
+        before[i] = f->cluster.members[i].node_calls;
     for (int i = 0; i < 8; i++) {
         troupe_batch_reset(f->batch);
         assert_int_equal(troupe_batch_add(f->batch, troupe_bytes_of("$node"),
@@ -295,9 +295,9 @@ static void questions_to_the_node_stay_with_the_seed(void **state)
         assert_int_equal(troupe_batch_send_wait(f->batch, WAIT_MS), 0);
         assert_int_equal(troupe_batch_result(f->batch, 0)->status, TROUPE_OK);
     }
-    assert_int_equal(f->troop.members[0].node_calls, before[0] + 8);
-    assert_int_equal(f->troop.members[1].node_calls, before[1]);
-    assert_int_equal(f->troop.members[2].node_calls, before[2]);
+    assert_int_equal(f->cluster.members[0].node_calls, before[0] + 8);
+    assert_int_equal(f->cluster.members[1].node_calls, before[1]);
+    assert_int_equal(f->cluster.members[2].node_calls, before[2]);
 }
 
 static void a_steady_load_allocates_nothing(void **state)
@@ -317,9 +317,9 @@ static void without_the_ring_all_goes_by_the_seed(void **state)
 {
     (void)state;
     struct fixture f = {0};
-    fake_troop_start(&f.troop, 3);
-    struct troupe_client_options options = {.addresses = fake_node_address(f.troop.members[0].node),
-                                            .no_ring = true};
+    fake_cluster_start(&f.cluster, 3);
+    struct troupe_client_options options = {
+        .addresses = fake_node_address(f.cluster.members[0].node), .no_ring = true};
     char errmsg[256];
     assert_int_equal(troupe_client_open(&f.client, &options, errmsg, sizeof errmsg), 0);
     f.batch = troupe_batch_new(f.client);
@@ -327,29 +327,29 @@ static void without_the_ring_all_goes_by_the_seed(void **state)
         snprintf(f.ids[i], sizeof f.ids[i], "%d", i);
     for (int round = 0; round < 5; round++)
         call_all(&f, round % 2 == 0);
-    assert_int_equal(f.troop.members[0].straight + f.troop.members[0].forwards, 5 * IDS);
-    assert_int_equal(fake_node_connections(f.troop.members[1].node), 0);
-    assert_int_equal(fake_node_connections(f.troop.members[2].node), 0);
+    assert_int_equal(f.cluster.members[0].straight + f.cluster.members[0].forwards, 5 * IDS);
+    assert_int_equal(fake_node_connections(f.cluster.members[1].node), 0);
+    assert_int_equal(fake_node_connections(f.cluster.members[2].node), 0);
     troupe_batch_free(f.batch);
     troupe_client_close(f.client);
-    fake_troop_stop(&f.troop);
+    fake_cluster_stop(&f.cluster);
 }
 
 int main(void)
 {
-#define WITH_TROOP(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
+#define WITH_CLUSTER(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(newer_words_count),
         cmocka_unit_test(another_number_of_partitions_is_another_ring),
         cmocka_unit_test(a_spot_is_where_nodes_look),
-        WITH_TROOP(it_learns_and_goes_straight),
-        WITH_TROOP(a_batch_is_split_by_owner),
-        WITH_TROOP(a_batch_of_one_owner_is_one_message),
-        WITH_TROOP(a_part_that_is_refused_is_tried_again),
-        WITH_TROOP(a_part_that_is_silent_ends_at_the_deadline),
-        WITH_TROOP(an_owner_that_moves_is_followed),
-        WITH_TROOP(questions_to_the_node_stay_with_the_seed),
-        WITH_TROOP(a_steady_load_allocates_nothing),
+        WITH_CLUSTER(it_learns_and_goes_straight),
+        WITH_CLUSTER(a_batch_is_split_by_owner),
+        WITH_CLUSTER(a_batch_of_one_owner_is_one_message),
+        WITH_CLUSTER(a_part_that_is_refused_is_tried_again),
+        WITH_CLUSTER(a_part_that_is_silent_ends_at_the_deadline),
+        WITH_CLUSTER(an_owner_that_moves_is_followed),
+        WITH_CLUSTER(questions_to_the_node_stay_with_the_seed),
+        WITH_CLUSTER(a_steady_load_allocates_nothing),
         cmocka_unit_test(without_the_ring_all_goes_by_the_seed),
     };
     return cmocka_run_group_tests_name("client ring", tests, NULL, NULL);

@@ -12,14 +12,14 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "fake_troop.h"
+#include "fake_cluster.h"
 #include "tests/support/ports.h"
 #include "troupe/client.h"
 
 enum { WAIT_MS = 20000, IDS = 64 };
 
 struct fixture {
-    struct fake_troop troop;
+    struct fake_cluster cluster;
     struct troupe_client *client;
     struct troupe_batch *batch;
 };
@@ -34,7 +34,7 @@ static uint64_t now_ms(void)
 static void open_client(struct fixture *f, uint32_t links_max)
 {
     struct troupe_client_options options = {
-        .addresses = fake_node_address(f->troop.members[0].node), .links_max = links_max};
+        .addresses = fake_node_address(f->cluster.members[0].node), .links_max = links_max};
     char errmsg[256];
     assert_int_equal(troupe_client_open(&f->client, &options, errmsg, sizeof errmsg), 0);
     f->batch = troupe_batch_new(f->client);
@@ -43,7 +43,7 @@ static void open_client(struct fixture *f, uint32_t links_max)
 static int set_up(void **state)
 {
     struct fixture *f = calloc(1, sizeof *f);
-    fake_troop_start(&f->troop, 3);
+    fake_cluster_start(&f->cluster, 3);
     open_client(f, 0);
     *state = f;
     return 0;
@@ -54,7 +54,7 @@ static int tear_down(void **state)
     struct fixture *f = *state;
     troupe_batch_free(f->batch);
     troupe_client_close(f->client);
-    fake_troop_stop(&f->troop);
+    fake_cluster_stop(&f->cluster);
     free(f);
     return 0;
 }
@@ -97,9 +97,9 @@ static void call_all(struct fixture *f)
 static void warm_up(struct fixture *f)
 {
     for (uint64_t until = now_ms() + WAIT_MS; now_ms() < until;) {
-        unsigned before = fake_troop_forwards(&f->troop);
+        unsigned before = fake_cluster_forwards(&f->cluster);
         call_all(f);
-        if (fake_troop_forwards(&f->troop) == before)
+        if (fake_cluster_forwards(&f->cluster) == before)
             return;
     }
     fail_msg("calls are forwarded still");
@@ -111,7 +111,7 @@ static unsigned owned_by(struct fixture *f, unsigned node)
     char id[16];
     for (unsigned i = 0; i < IDS; i++) {
         snprintf(id, sizeof id, "%u", i);
-        if (fake_troop_owner(&f->troop, id) == node)
+        if (fake_cluster_owner(&f->cluster, id) == node)
             return i;
     }
     fail_msg("node %u owns none of the ids", node);
@@ -138,38 +138,38 @@ static void a_call_that_is_lost_with_its_owner_is_sent_again(void **state)
     struct fixture *f = *state;
     atomic_uint callbacks = 0;
     warm_up(f);
-    unsigned executed = f->troop.executed;
-    f->troop.members[1].hang_ups = 1; /* having executed it */
+    unsigned executed = f->cluster.executed;
+    f->cluster.members[1].hang_ups = 1; /* having executed it */
     troupe_batch_reset(f->batch);
     add_to(f->batch, owned_by(f, 1), 0);
     assert_int_equal(troupe_batch_send(f->batch, WAIT_MS, count, &callbacks), 0);
     wait_for(&callbacks, 1);
     assert_true(is_answer(troupe_batch_result(f->batch, 0), owned_by(f, 1)));
-    assert_int_equal(f->troop.executed, executed + 1);
+    assert_int_equal(f->cluster.executed, executed + 1);
     warm_up(f); /* its node is back */
     assert_int_equal(callbacks, 1);
-    assert_int_equal(fake_node_connections(f->troop.members[1].node), 2);
+    assert_int_equal(fake_node_connections(f->cluster.members[1].node), 2);
 }
 
 static void without_an_id_it_is_not(void **state)
 {
     struct fixture *f = *state;
     warm_up(f);
-    unsigned executed = f->troop.executed;
-    f->troop.members[1].hang_ups = 1;
+    unsigned executed = f->cluster.executed;
+    f->cluster.members[1].hang_ups = 1;
     const struct troupe_call_result *r = call_one(f, owned_by(f, 1), TROUPE_CALL_NO_ID);
     assert_int_equal(r->status, TROUPE_UNAVAILABLE);
     assert_false(r->answered);
     assert_non_null(memmem(r->message.data, r->message.len, "may have been executed", 22));
-    assert_non_null(memmem(r->message.data, r->message.len, f->troop.members[1].address,
-                           strlen(f->troop.members[1].address)));
-    assert_int_equal(f->troop.executed, executed + 1);
+    assert_non_null(memmem(r->message.data, r->message.len, f->cluster.members[1].address,
+                           strlen(f->cluster.members[1].address)));
+    assert_int_equal(f->cluster.executed, executed + 1);
 }
 
 static void stop_node(struct fixture *f, unsigned i)
 {
-    fake_node_stop(f->troop.members[i].node);
-    f->troop.members[i].node = NULL;
+    fake_node_stop(f->cluster.members[i].node);
+    f->cluster.members[i].node = NULL;
 }
 
 /* Its entities are asked for by way of the seed. */
@@ -180,8 +180,8 @@ static void an_owner_that_is_gone_is_not_waited_for(void **state)
     stop_node(f, 2);
     for (unsigned round = 0; round < 20; round++)
         call_all(f);
-    for (unsigned pid = 2; pid < TROOP_PARTITIONS; pid += 3) /* the others take over */
-        fake_troop_move(&f->troop, pid, pid % 2);
+    for (unsigned pid = 2; pid < CLUSTER_PARTITIONS; pid += 3) /* the others take over */
+        fake_cluster_move(&f->cluster, pid, pid % 2);
     warm_up(f);
 }
 
@@ -194,8 +194,8 @@ static void a_seed_that_is_gone_is_not_waited_for(void **state)
     for (unsigned round = 0; round < 20; round++)
         call_all(f);
     assert_true(is_answer(call_one(f, owned_by(f, 0), 0), owned_by(f, 0)));
-    for (unsigned pid = 0; pid < TROOP_PARTITIONS; pid += 3)
-        fake_troop_move(&f->troop, pid, 1 + pid % 2);
+    for (unsigned pid = 0; pid < CLUSTER_PARTITIONS; pid += 3)
+        fake_cluster_move(&f->cluster, pid, 1 + pid % 2);
     warm_up(f);
 }
 
@@ -208,8 +208,8 @@ static void a_node_that_falls_silent_is_given_up(void **state)
     struct fixture *f = *state;
     atomic_uint callbacks = 0;
     warm_up(f);
-    unsigned executed = f->troop.executed, number = owned_by(f, 2);
-    f->troop.members[2].silent = f->troop.members[2].shy = true;
+    unsigned executed = f->cluster.executed, number = owned_by(f, 2);
+    f->cluster.members[2].silent = f->cluster.members[2].shy = true;
     struct troupe_batch *hasty = troupe_batch_new(f->client);
     add_to(hasty, number, 0);
     assert_int_equal(troupe_batch_send_wait(hasty, 100), 0);
@@ -219,8 +219,8 @@ static void a_node_that_falls_silent_is_given_up(void **state)
     assert_int_equal(troupe_batch_send(f->batch, WAIT_MS, count, &callbacks), 0);
     wait_for(&callbacks, 1);
     assert_true(is_answer(troupe_batch_result(f->batch, 0), number));
-    assert_int_equal(f->troop.executed, executed + 1);
-    assert_true(f->troop.members[2].node_calls >= 2);
+    assert_int_equal(f->cluster.executed, executed + 1);
+    assert_true(f->cluster.members[2].node_calls >= 2);
     assert_true(is_answer(call_one(f, number, 0), number)); /* it is not waited for again */
     troupe_batch_free(hasty);
 }
@@ -230,17 +230,17 @@ static void a_silent_first_node_is_left_for_the_next_address(void **state)
 {
     struct fixture *f = *state;
     char addresses[128], errmsg[256];
-    snprintf(addresses, sizeof addresses, "%s,%s", fake_node_address(f->troop.members[0].node),
-             fake_node_address(f->troop.members[1].node));
+    snprintf(addresses, sizeof addresses, "%s,%s", fake_node_address(f->cluster.members[0].node),
+             fake_node_address(f->cluster.members[1].node));
     troupe_batch_free(f->batch);
     troupe_client_close(f->client);
-    f->troop.members[0].silent = f->troop.members[0].shy = true;
+    f->cluster.members[0].silent = f->cluster.members[0].shy = true;
     struct troupe_client_options options = {.addresses = addresses};
     assert_int_equal(troupe_client_open(&f->client, &options, errmsg, sizeof errmsg), 0);
     f->batch = troupe_batch_new(f->client);
     unsigned number = owned_by(f, 1);
     assert_true(is_answer(call_one(f, number, 0), number));
-    assert_int_equal(f->troop.executed, 1);
+    assert_int_equal(f->cluster.executed, 1);
 }
 
 /* It answers that it is there, so it is waited for. */
@@ -248,14 +248,14 @@ static void a_node_that_takes_its_time_is_not(void **state)
 {
     struct fixture *f = *state;
     warm_up(f);
-    f->troop.members[2].silent = true;
-    unsigned node_calls = f->troop.members[2].node_calls;
+    f->cluster.members[2].silent = true;
+    unsigned node_calls = f->cluster.members[2].node_calls;
     troupe_batch_reset(f->batch);
     add_to(f->batch, owned_by(f, 2), 0);
     assert_int_equal(troupe_batch_send_wait(f->batch, 4500), 0);
     assert_int_equal(troupe_batch_result(f->batch, 0)->status, TROUPE_DEADLINE_EXCEEDED);
-    assert_true(f->troop.members[2].node_calls > node_calls);
-    assert_int_equal(fake_node_connections(f->troop.members[2].node), 1);
+    assert_true(f->cluster.members[2].node_calls > node_calls);
+    assert_int_equal(fake_node_connections(f->cluster.members[2].node), 1);
 }
 
 /* It answers that it is there, and waits for its store: others get its calls, those that it has
@@ -264,16 +264,16 @@ static void a_node_without_its_store_is_avoided(void **state)
 {
     struct fixture *f = *state;
     for (unsigned node = 0; node < 3; node += 2) { /* the seed, and one that was learned */
-        struct fake_member *m = &f->troop.members[node];
+        struct fake_member *m = &f->cluster.members[node];
         warm_up(f);
-        unsigned executed = f->troop.executed, number = owned_by(f, node);
+        unsigned executed = f->cluster.executed, number = owned_by(f, node);
         m->silent = m->suspended = true;
         assert_true(is_answer(call_one(f, number, 0), number));
         unsigned requests = m->requests;
         for (unsigned round = 0; round < 20; round++)
             assert_true(is_answer(call_one(f, number, 0), number));
         assert_int_equal(m->requests, requests);
-        assert_int_equal(f->troop.executed, executed + 21);
+        assert_int_equal(f->cluster.executed, executed + 21);
         m->silent = m->suspended = false;
         for (uint64_t until = now_ms() + WAIT_MS; m->requests == requests && now_ms() < until;)
             call_all(f);
@@ -288,8 +288,8 @@ static void one_call_that_waits_there_is_enough(void **state)
     atomic_uint callbacks = 0;
     warm_up(f);
     unsigned number = owned_by(f, 2);
-    f->troop.members[2].suspended = true;
-    f->troop.members[2].forgotten = 1;
+    f->cluster.members[2].suspended = true;
+    f->cluster.members[2].forgotten = 1;
     struct troupe_batch *late = troupe_batch_new(f->client);
     add_to(late, number, 0);
     assert_int_equal(troupe_batch_send(late, WAIT_MS, count, &callbacks), 0);
@@ -305,9 +305,9 @@ static void a_call_that_nobody_answers_says_why(void **state)
 {
     struct fixture *f = *state;
     warm_up(f);
-    f->troop.members[2].suspended = true;
+    f->cluster.members[2].suspended = true;
     for (unsigned node = 0; node < 3; node++)
-        f->troop.members[node].silent = true;
+        f->cluster.members[node].silent = true;
     troupe_batch_reset(f->batch);
     add_to(f->batch, owned_by(f, 2), 0);
     assert_int_equal(troupe_batch_send_wait(f->batch, 2500), 0);
@@ -321,34 +321,34 @@ static void a_call_without_an_id_stays_there(void **state)
 {
     struct fixture *f = *state;
     warm_up(f);
-    unsigned executed = f->troop.executed;
-    f->troop.members[2].silent = f->troop.members[2].suspended = true;
+    unsigned executed = f->cluster.executed;
+    f->cluster.members[2].silent = f->cluster.members[2].suspended = true;
     troupe_batch_reset(f->batch);
     add_to(f->batch, owned_by(f, 2), TROUPE_CALL_NO_ID);
     assert_int_equal(troupe_batch_send_wait(f->batch, 2500), 0);
     assert_int_equal(troupe_batch_result(f->batch, 0)->status, TROUPE_DEADLINE_EXCEEDED);
-    assert_int_equal(f->troop.executed, executed);
+    assert_int_equal(f->cluster.executed, executed);
 }
 
 /* ---- addresses that lead nowhere, or elsewhere ---- */
 
-static void advertise_port(struct fake_troop *troop, unsigned i, int port)
+static void advertise_port(struct fake_cluster *cluster, unsigned i, int port)
 {
     char address[32];
     snprintf(address, sizeof address, "127.0.0.1:%d", port);
-    fake_troop_advertise(troop, i, address);
+    fake_cluster_advertise(cluster, i, address);
 }
 
 static void an_address_where_nobody_listens_does_no_harm(void **state)
 {
     struct fixture *f = *state;
-    advertise_port(&f->troop, 1, ports_reserve(1));
-    unsigned forwards = fake_troop_forwards(&f->troop);
+    advertise_port(&f->cluster, 1, ports_reserve(1));
+    unsigned forwards = fake_cluster_forwards(&f->cluster);
     for (unsigned round = 0; round < 50; round++)
         call_all(f);
-    assert_true(fake_troop_forwards(&f->troop) > forwards);
-    assert_int_equal(fake_node_connections(f->troop.members[0].node), 1);
-    assert_int_equal(fake_node_connections(f->troop.members[1].node), 0);
+    assert_true(fake_cluster_forwards(&f->cluster) > forwards);
+    assert_int_equal(fake_node_connections(f->cluster.members[0].node), 1);
+    assert_int_equal(fake_node_connections(f->cluster.members[1].node), 0);
 }
 
 static void an_address_that_is_none_does_no_harm(void **state)
@@ -357,11 +357,11 @@ static void an_address_that_is_none_does_no_harm(void **state)
     static const char *const addresses[] = {"",        "nonsense address", "tls://h:1", "h:99999",
                                             "a:1,b:2", "ipc://",           "[::1"};
     for (size_t i = 0; i < sizeof addresses / sizeof addresses[0]; i++) {
-        fake_troop_advertise(&f->troop, 1, addresses[i]);
+        fake_cluster_advertise(&f->cluster, 1, addresses[i]);
         call_all(f);
         call_all(f);
     }
-    assert_int_equal(fake_node_connections(f->troop.members[1].node), 0);
+    assert_int_equal(fake_node_connections(f->cluster.members[1].node), 0);
 }
 
 /* It accepts, and says nothing. */
@@ -369,10 +369,10 @@ static void dialling_holds_nothing_up(void **state)
 {
     struct fixture *f = *state;
     int port, hole = fake_listen(0, &port);
-    advertise_port(&f->troop, 1, port);
+    advertise_port(&f->cluster, 1, port);
     for (unsigned round = 0; round < 50; round++)
         call_all(f);
-    assert_int_equal(fake_node_connections(f->troop.members[1].node), 0);
+    assert_int_equal(fake_node_connections(f->cluster.members[1].node), 0);
     close(hole);
 }
 
@@ -382,22 +382,22 @@ static void closing_does_not_wait_for_a_dial(void **state)
     for (int i = 0; i < 10; i++) {
         struct fixture f = {0};
         int port, hole = fake_listen(0, &port);
-        fake_troop_start(&f.troop, 3);
-        advertise_port(&f.troop, 1, port);
-        f.troop.members[2].shy = true;
+        fake_cluster_start(&f.cluster, 3);
+        advertise_port(&f.cluster, 1, port);
+        f.cluster.members[2].shy = true;
         open_client(&f, 0);
         atomic_uint callbacks = 0;
         call_all(&f);
         troupe_batch_reset(f.batch);
         add_to(f.batch, owned_by(&f, 1), 0);
-        f.troop.members[0].silent = i % 2 == 0;
+        f.cluster.members[0].silent = i % 2 == 0;
         assert_int_equal(troupe_batch_send(f.batch, WAIT_MS, count, &callbacks), 0);
         uint64_t start = now_ms();
         troupe_client_close(f.client);
         assert_true(now_ms() - start < WAIT_MS / 2);
         assert_int_equal(callbacks, 1);
         troupe_batch_free(f.batch);
-        fake_troop_stop(&f.troop);
+        fake_cluster_stop(&f.cluster);
         close(hole);
     }
 }
@@ -408,25 +408,25 @@ static void strangers_get_no_call(void **state)
     (void)state;
     for (int i = 0; i < 3; i++) {
         struct fixture f = {0};
-        fake_troop_start(&f.troop, 3);
-        struct fake_member *m = &f.troop.members[1];
+        fake_cluster_start(&f.cluster, 3);
+        struct fake_member *m = &f.cluster.members[1];
         if (i == 0)
             m->uid[0] = 'f';
         else if (i == 1) /* node 0's word is node 1's name; where it leads, is node 2 */
-            fake_troop_advertise(&f.troop, 1, fake_node_address(f.troop.members[2].node));
+            fake_cluster_advertise(&f.cluster, 1, fake_node_address(f.cluster.members[2].node));
         else
             m->shy = true;
         open_client(&f, 0);
         call_all(&f);
-        wait_for(i == 1 ? &f.troop.members[2].node_calls : &m->node_calls, 1);
+        wait_for(i == 1 ? &f.cluster.members[2].node_calls : &m->node_calls, 1);
         for (unsigned round = 0; round < 30; round++)
             call_all(&f);
         assert_int_equal(m->requests, 0);
         if (i == 1) /* what is node 2's own goes there */
-            assert_int_equal(f.troop.members[2].forwards, 0);
+            assert_int_equal(f.cluster.members[2].forwards, 0);
         troupe_batch_free(f.batch);
         troupe_client_close(f.client);
-        fake_troop_stop(&f.troop);
+        fake_cluster_stop(&f.cluster);
     }
 }
 
@@ -436,13 +436,13 @@ static void there_are_only_so_many_links(void **state)
 {
     (void)state;
     struct fixture f = {0};
-    fake_troop_start(&f.troop, 5);
+    fake_cluster_start(&f.cluster, 5);
     open_client(&f, 2);
     for (uint64_t until = now_ms() + WAIT_MS; now_ms() < until;) {
         unsigned straight = 0;
         call_all(&f);
         for (unsigned i = 1; i < 5; i++)
-            straight += f.troop.members[i].straight > 0;
+            straight += f.cluster.members[i].straight > 0;
         if (straight == 2)
             break;
     }
@@ -450,11 +450,11 @@ static void there_are_only_so_many_links(void **state)
         call_all(&f);
     unsigned connections = 0;
     for (unsigned i = 1; i < 5; i++)
-        connections += fake_node_connections(f.troop.members[i].node);
+        connections += fake_node_connections(f.cluster.members[i].node);
     assert_int_equal(connections, 2);
     troupe_batch_free(f.batch);
     troupe_client_close(f.client);
-    fake_troop_stop(&f.troop);
+    fake_cluster_stop(&f.cluster);
 }
 
 /* A link whose node is gone, and owns nothing any more, has room for another one. */
@@ -462,19 +462,19 @@ static void the_place_of_a_node_that_is_gone_is_taken(void **state)
 {
     (void)state;
     struct fixture f = {0};
-    fake_troop_start(&f.troop, 3);
-    for (unsigned pid = 0; pid < TROOP_PARTITIONS; pid++)
-        fake_troop_move(&f.troop, pid, pid % 2);
+    fake_cluster_start(&f.cluster, 3);
+    for (unsigned pid = 0; pid < CLUSTER_PARTITIONS; pid++)
+        fake_cluster_move(&f.cluster, pid, pid % 2);
     open_client(&f, 1);
     warm_up(&f);
     stop_node(&f, 1);
-    for (unsigned pid = 0; pid < TROOP_PARTITIONS; pid++)
-        fake_troop_move(&f.troop, pid, pid % 2 == 0 ? 0 : 2);
+    for (unsigned pid = 0; pid < CLUSTER_PARTITIONS; pid++)
+        fake_cluster_move(&f.cluster, pid, pid % 2 == 0 ? 0 : 2);
     warm_up(&f);
-    assert_int_equal(fake_node_connections(f.troop.members[2].node), 1);
+    assert_int_equal(fake_node_connections(f.cluster.members[2].node), 1);
     troupe_batch_free(f.batch);
     troupe_client_close(f.client);
-    fake_troop_stop(&f.troop);
+    fake_cluster_stop(&f.cluster);
 }
 
 /* ---- everything at once ---- */
@@ -524,41 +524,41 @@ static void a_storm_loses_no_call(void **state)
     }
     for (unsigned cut = 1; cut <= 9; cut++) {
         wait_for(&storm.callbacks, cut * 120);
-        fake_node_hang_up(f->troop.members[cut % 3].node);
-        for (unsigned pid = cut; pid < TROOP_PARTITIONS; pid += 5)
-            fake_troop_move(&f->troop, pid, (pid + cut) % 3);
+        fake_node_hang_up(f->cluster.members[cut % 3].node);
+        for (unsigned pid = cut; pid < CLUSTER_PARTITIONS; pid += 5)
+            fake_cluster_move(&f->cluster, pid, (pid + cut) % 3);
     }
     wait_for(&storm.callbacks, storm.total);
     assert_int_equal(storm.callbacks, storm.total);
     assert_int_equal(storm.failed, 0);
-    assert_int_equal(f->troop.executed, STORM_CALLS * storm.total);
+    assert_int_equal(f->cluster.executed, STORM_CALLS * storm.total);
     for (unsigned i = 0; i < STORM_BATCHES; i++)
         troupe_batch_free(batches[i]);
 }
 
 int main(void)
 {
-#define WITH_TROOP(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
+#define WITH_CLUSTER(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        WITH_TROOP(a_call_that_is_lost_with_its_owner_is_sent_again),
-        WITH_TROOP(without_an_id_it_is_not),
-        WITH_TROOP(an_owner_that_is_gone_is_not_waited_for),
-        WITH_TROOP(a_seed_that_is_gone_is_not_waited_for),
-        WITH_TROOP(a_node_that_falls_silent_is_given_up),
-        WITH_TROOP(a_silent_first_node_is_left_for_the_next_address),
-        WITH_TROOP(a_node_that_takes_its_time_is_not),
-        WITH_TROOP(a_node_without_its_store_is_avoided),
-        WITH_TROOP(one_call_that_waits_there_is_enough),
-        WITH_TROOP(a_call_that_nobody_answers_says_why),
-        WITH_TROOP(a_call_without_an_id_stays_there),
-        WITH_TROOP(an_address_where_nobody_listens_does_no_harm),
-        WITH_TROOP(an_address_that_is_none_does_no_harm),
-        WITH_TROOP(dialling_holds_nothing_up),
+        WITH_CLUSTER(a_call_that_is_lost_with_its_owner_is_sent_again),
+        WITH_CLUSTER(without_an_id_it_is_not),
+        WITH_CLUSTER(an_owner_that_is_gone_is_not_waited_for),
+        WITH_CLUSTER(a_seed_that_is_gone_is_not_waited_for),
+        WITH_CLUSTER(a_node_that_falls_silent_is_given_up),
+        WITH_CLUSTER(a_silent_first_node_is_left_for_the_next_address),
+        WITH_CLUSTER(a_node_that_takes_its_time_is_not),
+        WITH_CLUSTER(a_node_without_its_store_is_avoided),
+        WITH_CLUSTER(one_call_that_waits_there_is_enough),
+        WITH_CLUSTER(a_call_that_nobody_answers_says_why),
+        WITH_CLUSTER(a_call_without_an_id_stays_there),
+        WITH_CLUSTER(an_address_where_nobody_listens_does_no_harm),
+        WITH_CLUSTER(an_address_that_is_none_does_no_harm),
+        WITH_CLUSTER(dialling_holds_nothing_up),
         cmocka_unit_test(closing_does_not_wait_for_a_dial),
         cmocka_unit_test(strangers_get_no_call),
         cmocka_unit_test(there_are_only_so_many_links),
         cmocka_unit_test(the_place_of_a_node_that_is_gone_is_taken),
-        WITH_TROOP(a_storm_loses_no_call),
+        WITH_CLUSTER(a_storm_loses_no_call),
     };
     return cmocka_run_group_tests_name("client routes", tests, NULL, NULL);
 }

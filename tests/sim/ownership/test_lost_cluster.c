@@ -5,15 +5,15 @@
 
 static uint32_t renewals_of_1;
 
-static void count_renewals(struct troop *troop, uint32_t n, const struct store_request *request,
-                           struct troop_fate *fate)
+static void count_renewals(struct testcluster *tc, uint32_t n, const struct store_request *request,
+                           struct testcluster_fate *fate)
 {
     renewals_of_1 += n == 1 && request->op == STORE_RENEW;
 }
 
-static bool has_renewed(struct troop *troop, uint32_t n)
+static bool has_renewed(struct testcluster *tc, uint32_t n)
 {
-    (void)troop;
+    (void)tc;
     (void)n;
     return renewals_of_1 > 0;
 }
@@ -25,24 +25,24 @@ static void a_renewal_from_before_a_standstill_confirms_nothing(void **state)
 {
     (void)state;
     start_node(1);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     uint64_t generation = stats_of(1).generation;
 
     renewals_of_1 = 0;
     t.on_store = count_renewals;
-    assert_true(troop_until(&t, has_renewed, 1, 2000));
+    assert_true(testcluster_until(&t, has_renewed, 1, 2000));
     t.nodes[1].paused = true;
-    troop_run(&t, 12000);
+    testcluster_run(&t, 12000);
     assert_true(store_memory_evict(t.store, "n1")); /* nobody has claimed anything yet */
-    t.nodes[1].behind_ns += 12000 * TROOP_MS;
+    t.nodes[1].behind_ns += 12000 * TESTCLUSTER_MS;
     t.nodes[1].paused = false;
-    assert_true(troop_until(&t, serves_not, 1, 10));
-    assert_true(troop_until(&t, serves, 1, 5000));
+    assert_true(testcluster_until(&t, serves_not, 1, 10));
+    assert_true(testcluster_until(&t, serves, 1, 5000));
     assert_true(stats_of(1).generation > generation);
 }
 
-static void evict_before_the_map(struct troop *troop, uint32_t n,
-                                 const struct store_request *request, struct troop_fate *fate)
+static void evict_before_the_map(struct testcluster *tc, uint32_t n,
+                                 const struct store_request *request, struct testcluster_fate *fate)
 {
     if (request->op != STORE_OWNERS)
         return;
@@ -57,12 +57,12 @@ static void an_evicted_run_is_not_confirmed(void **state)
 {
     (void)state;
     start_node(1);
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     uint64_t generation = stats_of(1).generation;
-    t.nodes[1].behind_ns += 900 * TROOP_MS; /* a jump */
+    t.nodes[1].behind_ns += 900 * TESTCLUSTER_MS; /* a jump */
     t.on_store = evict_before_the_map;
-    assert_true(troop_until(&t, serves_not, 1, 2000));
-    assert_true(troop_until(&t, serves, 1, 5000));
+    assert_true(testcluster_until(&t, serves_not, 1, 2000));
+    assert_true(testcluster_until(&t, serves, 1, 5000));
     assert_true(stats_of(1).generation > generation);
 }
 
@@ -76,29 +76,29 @@ static void a_forwarded_call_of_unknown_outcome_is_not_repeated(void **state)
     uint64_t token = 5;
     start_node(0);
     start_node(1);
-    assert_true(troop_until(&t, has_half, 1, 20000));
+    assert_true(testcluster_until(&t, has_half, 1, 20000));
     char id[16];
     snprintf(id, sizeof id, "%u", bag_of(0, "n1"));
-    troop_run(&t, 3000);
+    testcluster_run(&t, 3000);
     struct rpc_call put = {.kind = troupe_bytes_of("bag"),
                            .id = troupe_bytes_of(id),
                            .method = troupe_bytes_of("put"),
                            .payload = troupe_bytes(&token, sizeof token)};
-    struct troop_peer *without = troop_begin(&t, 0, &put, 1, 60000);
+    struct testcluster_peer *without = testcluster_begin(&t, 0, &put, 1, 60000);
     put.sequence = 1;
-    struct troop_peer *with = troop_begin(&t, 0, &put, 1, 60000);
+    struct testcluster_peer *with = testcluster_begin(&t, 0, &put, 1, 60000);
     while (t.nodes[1].wake_ns != 0 && stats_of(1).calls_gated < 2) /* executed, to be committed */
-        troop_run(&t, 1);
-    troop_crash(&t, 1);
-    troop_run(&t, 1000);
-    assert_non_null(troop_answered(without));
-    assert_int_equal(troop_answered(without)->results[0].status, TROUPE_UNKNOWN);
-    assert_null(troop_answered(with));
-    troop_run(&t, 20000);
-    assert_non_null(troop_answered(with));
-    assert_int_equal(troop_answered(with)->results[0].status, TROUPE_OK);
-    troop_end(without);
-    troop_end(with);
+        testcluster_run(&t, 1);
+    testcluster_crash(&t, 1);
+    testcluster_run(&t, 1000);
+    assert_non_null(testcluster_answered(without));
+    assert_int_equal(testcluster_answered(without)->results[0].status, TROUPE_UNKNOWN);
+    assert_null(testcluster_answered(with));
+    testcluster_run(&t, 20000);
+    assert_non_null(testcluster_answered(with));
+    assert_int_equal(testcluster_answered(with)->results[0].status, TROUPE_OK);
+    testcluster_end(without);
+    testcluster_end(with);
 }
 
 int main(void)
@@ -108,5 +108,5 @@ int main(void)
         STORY(an_evicted_run_is_not_confirmed),
         STORY(a_forwarded_call_of_unknown_outcome_is_not_repeated),
     };
-    return cmocka_run_group_tests_name("lost_troop", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("lost_cluster", tests, NULL, NULL);
 }

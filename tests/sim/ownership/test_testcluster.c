@@ -17,10 +17,10 @@ static void a_call_finds_its_entity(void **state)
     uint32_t elsewhere = 0;
     for (uint32_t bag = 0; bag < 60; bag++) {
         assert_int_equal(give(bag % 3, bag, "add", 1).status, TROUPE_OK);
-        struct troop_answer answer = list((bag + 1) % 3, bag);
+        struct testcluster_answer answer = list((bag + 1) % 3, bag);
         assert_int_equal(answer.payload.len, 8);
         elsewhere += answer.owner[0] != '\0';
-        assert_true(answer.took_ns < 20 * TROOP_MS);
+        assert_true(answer.took_ns < 20 * TESTCLUSTER_MS);
     }
     assert_true(elsewhere > 20 && elsewhere < 60);
 }
@@ -31,8 +31,8 @@ static void entities_move_alive(void **state)
     (void)state;
     start_calm(1);
     give_all(0, 500, "add", 1);
-    troop_start(&t, 1);
-    assert_true(troop_until(&t, is_balanced, 2, 20000));
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, is_balanced, 2, 20000));
     struct runtime_stats s[] = {stats_of(0), stats_of(1)};
     assert_int_equal(s[0].entities_resident + s[1].entities_resident, 500);
     assert_true(s[1].entities_resident > 150);
@@ -55,15 +55,15 @@ static void timers_move_along(void **state)
         uint64_t words[2] = {bag, 8000}; /* a token, and when it is put in */
         char id[16];
         snprintf(id, sizeof id, "%u", bag);
-        struct troop_answer a =
-            troop_call(&t, 0, "bag", id, "tick", troupe_bytes(words, sizeof words), 0, 5000);
+        struct testcluster_answer a =
+            testcluster_call(&t, 0, "bag", id, "tick", troupe_bytes(words, sizeof words), 0, 5000);
         assert_int_equal(a.status, TROUPE_OK);
     }
-    troop_start(&t, 1);
-    assert_true(troop_until(&t, is_balanced, 2, 20000));
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, is_balanced, 2, 20000));
     assert_true(owned(1) > 80);
     assert_int_equal(tokens(0, 0), 0);
-    troop_run(&t, 8000);
+    testcluster_run(&t, 8000);
     assert_tokens(0, 60, 1);
 }
 
@@ -74,9 +74,9 @@ static uint64_t ms_to_balance(uint64_t bytes_per_s)
     start_calm(1);
     give_all(0, BAGS, "add", 1);
     uint64_t begun_ns = t.now.mono_ns;
-    troop_start(&t, 1);
-    assert_true(troop_until(&t, is_balanced, 2, 60000));
-    uint64_t took_ms = (t.now.mono_ns - begun_ns) / TROOP_MS;
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, is_balanced, 2, 60000));
+    uint64_t took_ms = (t.now.mono_ns - begun_ns) / TESTCLUSTER_MS;
     assert_true(stats_of(1).entities_resident > BAGS / 3);
     assert_int_equal(stats_of(1).rows_loaded, 0);
     assert_tokens(1, 20, 1);
@@ -101,15 +101,15 @@ static void a_restart_takes_its_place(void **state)
 {
     (void)state;
     start_calm(3);
-    troop_stop(&t, 2);
-    assert_true(troop_until(&t, is_down, 2, 20000));
-    troop_start(&t, 2);
-    assert_true(troop_until(&t, is_balanced, 3, 20000));
+    testcluster_stop(&t, 2);
+    assert_true(testcluster_until(&t, is_down, 2, 20000));
+    testcluster_start(&t, 2);
+    assert_true(testcluster_until(&t, is_balanced, 3, 20000));
 }
 
 static void hashes_of(uint32_t n, uint64_t hashes[3])
 {
-    struct troop_answer a = ask_node(n, "members");
+    struct testcluster_answer a = ask_node(n, "members");
     Troupe__Rpc__Members *m = troupe__rpc__members__unpack(NULL, a.payload.len, a.payload.data);
     assert_non_null(m);
     hashes[0] = m->members_hash;
@@ -118,10 +118,10 @@ static void hashes_of(uint32_t n, uint64_t hashes[3])
     troupe__rpc__members__free_unpacked(m, NULL);
 }
 
-static bool all_agree(struct troop *troop, uint32_t n)
+static bool all_agree(struct testcluster *tc, uint32_t n)
 {
     uint64_t first[3], other[3];
-    (void)troop;
+    (void)tc;
     hashes_of(0, first);
     for (uint32_t i = 1; i < n; i++) {
         hashes_of(i, other);
@@ -136,7 +136,7 @@ static void all_nodes_know_the_same(void **state)
 {
     (void)state;
     start_calm(4);
-    assert_true(troop_until(&t, all_agree, 4, 3000));
+    assert_true(testcluster_until(&t, all_agree, 4, 3000));
 }
 
 int main(void)
@@ -150,5 +150,5 @@ int main(void)
         STORY(a_restart_takes_its_place),
         STORY(all_nodes_know_the_same),
     };
-    return cmocka_run_group_tests_name("troop", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("testcluster", tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* See fake_troop.h. */
-#include "fake_troop.h"
+/* See fake_cluster.h. */
+#include "fake_cluster.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -31,25 +31,25 @@ static enum fake_action tell_status(struct fake_member *m, struct rpc_reply *rep
     return m->shy ? FAKE_SILENCE : FAKE_REPLY;
 }
 
-static void execute(struct fake_troop *t, const struct rpc_call *call)
+static void execute(struct fake_cluster *t, const struct rpc_call *call)
 {
     for (unsigned i = 0; i < t->seen_n; i++)
         if (call->sequence != 0 && t->seen[i] == call->sequence)
             return;
-    if (t->seen_n < TROOP_SEEN_MAX)
+    if (t->seen_n < CLUSTER_SEEN_MAX)
         t->seen[t->seen_n++] = call->sequence;
     t->executed++;
 }
 
 static void name_owner(struct fake_member *m, unsigned pid, struct rpc_result *result)
 {
-    const struct fake_member *owner = &m->troop->members[m->troop->owners[pid]];
+    const struct fake_member *owner = &m->cluster->members[m->cluster->owners[pid]];
     memcpy(m->told[pid], owner->address, sizeof owner->address);
     m->owner[pid] = (struct rpc_owner){
         .node = troupe_bytes_of(owner->name),
         .address = troupe_bytes_of(m->told[pid]),
-        .epoch = m->troop->epochs[pid],
-        .partitions = TROOP_PARTITIONS,
+        .epoch = m->cluster->epochs[pid],
+        .partitions = CLUSTER_PARTITIONS,
         .cluster_uid = troupe_bytes_of(UID),
     };
     result->owner = &m->owner[pid];
@@ -59,7 +59,7 @@ static void answer(struct fake_member *m, const struct rpc_call *call, bool refu
                    struct rpc_result *result)
 {
     unsigned pid = pid_of(call);
-    bool own = m->troop->owners[pid] == m->index;
+    bool own = m->cluster->owners[pid] == m->index;
     m->straight += own;
     m->forwards += !own;
     result->payload = call->payload;
@@ -71,7 +71,7 @@ static void answer(struct fake_member *m, const struct rpc_call *call, bool refu
         result->message = troupe_bytes_of("the slot is taken");
         result->version = 1;
     } else {
-        execute(m->troop, call);
+        execute(m->cluster, call);
         result->version = 1;
     }
     if (!own)
@@ -96,26 +96,26 @@ static enum fake_action handle(void *data, const struct rpc_request *request,
     if (m->silent || take_one(&m->forgotten))
         return FAKE_SILENCE;
     bool hang_up = take_one(&m->hang_ups), refuse = !hang_up && take_one(&m->unavailables);
-    pthread_mutex_lock(&m->troop->mu);
+    pthread_mutex_lock(&m->cluster->mu);
     for (size_t i = 0; i < request->calls_n; i++)
         answer(m, &request->calls[i], refuse, &reply->results[i]);
-    pthread_mutex_unlock(&m->troop->mu);
+    pthread_mutex_unlock(&m->cluster->mu);
     return hang_up ? FAKE_HANG_UP : FAKE_REPLY;
 }
 
-void fake_troop_start(struct fake_troop *t, unsigned n)
+void fake_cluster_start(struct fake_cluster *t, unsigned n)
 {
-    assert_true(n <= TROOP_NODES_MAX);
+    assert_true(n <= CLUSTER_NODES_MAX);
     memset(t, 0, sizeof *t);
     pthread_mutex_init(&t->mu, NULL);
     t->n = n;
-    for (unsigned pid = 0; pid < TROOP_PARTITIONS; pid++) {
+    for (unsigned pid = 0; pid < CLUSTER_PARTITIONS; pid++) {
         t->owners[pid] = (uint8_t)(pid % n);
         t->epochs[pid] = 1;
     }
     for (unsigned i = 0; i < n; i++) {
         struct fake_member *m = &t->members[i];
-        m->troop = t;
+        m->cluster = t;
         m->index = i;
         snprintf(m->name, sizeof m->name, "n%u", i);
         snprintf(m->uid, sizeof m->uid, "%s", UID);
@@ -124,7 +124,7 @@ void fake_troop_start(struct fake_troop *t, unsigned n)
     }
 }
 
-void fake_troop_stop(struct fake_troop *t)
+void fake_cluster_stop(struct fake_cluster *t)
 {
     for (unsigned i = 0; i < t->n; i++)
         if (t->members[i].node != NULL)
@@ -132,7 +132,7 @@ void fake_troop_stop(struct fake_troop *t)
     pthread_mutex_destroy(&t->mu);
 }
 
-void fake_troop_move(struct fake_troop *t, unsigned pid, unsigned to)
+void fake_cluster_move(struct fake_cluster *t, unsigned pid, unsigned to)
 {
     pthread_mutex_lock(&t->mu);
     t->owners[pid] = (uint8_t)to;
@@ -140,27 +140,27 @@ void fake_troop_move(struct fake_troop *t, unsigned pid, unsigned to)
     pthread_mutex_unlock(&t->mu);
 }
 
-void fake_troop_advertise(struct fake_troop *t, unsigned i, const char *address)
+void fake_cluster_advertise(struct fake_cluster *t, unsigned i, const char *address)
 {
     pthread_mutex_lock(&t->mu);
     snprintf(t->members[i].address, sizeof t->members[i].address, "%s", address);
     pthread_mutex_unlock(&t->mu);
 }
 
-unsigned fake_troop_pid(const char *id)
+unsigned fake_cluster_pid(const char *id)
 {
     return name_partition(name_hash(troupe_bytes_of("venue"), troupe_bytes_of(id)), 8);
 }
 
-unsigned fake_troop_owner(struct fake_troop *t, const char *id)
+unsigned fake_cluster_owner(struct fake_cluster *t, const char *id)
 {
     pthread_mutex_lock(&t->mu);
-    unsigned owner = t->owners[fake_troop_pid(id)];
+    unsigned owner = t->owners[fake_cluster_pid(id)];
     pthread_mutex_unlock(&t->mu);
     return owner;
 }
 
-unsigned fake_troop_forwards(struct fake_troop *t)
+unsigned fake_cluster_forwards(struct fake_cluster *t)
 {
     unsigned n = 0;
     for (unsigned i = 0; i < t->n; i++)
