@@ -5,7 +5,7 @@
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/errands/errand.h"
 
-enum { LOCK_PATIENCE_MS = 10000 }; /* as long as a burial waits for a locked row */
+enum { LOCK_PATIENCE_MS = 10000 }; /* as long as a crash recovery waits for a locked row */
 
 /* Entities that were set aside while the partition was in doubt go on. */
 void partition_resume(struct entities *es, uint32_t pid)

@@ -1,5 +1,6 @@
-/* The estate of a dead run: what a burial does with its trail (common/base/trail.h), as requests to
- * the store. The guardian's side and the simulator drive it as they would a rescue (rescue.h).
+/* The estate of a dead run: what a crash recovery does with its trail (common/base/trail.h), as
+ * requests to the store. The guardian's side and the simulator drive it as they would a rescue
+ * (rescue.h).
  *
  *   1. OWNERS tells whether the store has the trail's cluster, and which partitions have a backup.
  *   2. The records are written, but for that of the entity which is blamed for the death: its state

@@ -41,7 +41,7 @@ static void judge_run(struct store_node *row, bool same_name)
 static void judge_holder(const struct node *n, struct store_register *reg)
 {
     /* A trail in the locked run folder proves the end of a run that no guardian has seen. */
-    uint64_t written = n->ties.burial == NULL ? 0 : atomic_load(&n->ties.burial->buried);
+    uint64_t written = n->ties.recovery == NULL ? 0 : atomic_load(&n->ties.recovery->buried);
     uint64_t generation = reg->holder.generation;
     if (generation != 0 && (generation == n->ties.buried || generation == written))
         reg->holder.fate = STORE_FATE_BURIED;
@@ -60,7 +60,7 @@ static void judge_others(const struct store_renew *renew)
 
 static bool waits_for_trail(const struct node *n)
 {
-    return n->ties.burial != NULL && atomic_load(&n->ties.burial->pending);
+    return n->ties.recovery != NULL && atomic_load(&n->ties.recovery->pending);
 }
 
 static void on_hold(uv_timer_t *timer)
@@ -80,7 +80,7 @@ static void on_hold(uv_timer_t *timer)
     request->server = request->timeline = 0;
     request->refused = false;
     request->error = TROUPE_EUNAVAILABLE;
-    const char *trouble = n->ties.burial->trouble;
+    const char *trouble = n->ties.recovery->trouble;
     snprintf(request->errmsg, sizeof request->errmsg,
              "the trail of the run before is not in the store yet%s%s",
              trouble[0] == '\0' ? "" : ": ", trouble);

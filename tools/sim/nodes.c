@@ -195,8 +195,8 @@ void node_start(struct node *n)
 {
     if (n->is_twin && n->w->quiet)
         return;
-    n->waits_for_burial = n->buried != NULL;
-    if (!n->waits_for_burial)
+    n->waits_for_recovery = n->buried != NULL;
+    if (!n->waits_for_recovery)
         start(n);
 }
 

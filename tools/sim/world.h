@@ -171,8 +171,8 @@ struct node {
     uint32_t outage_grace_ms;
     bool outage_fence;
     char zone[8];
-    struct run *buried;                            /* the run that is being buried; NULL: none */
-    bool waits_for_burial;                         /* the next run starts after the burial */
+    struct run *buried;      /* the run that is being buried; NULL: none */
+    bool waits_for_recovery; /* the next run starts after the crash recovery */
     uint64_t copies_late_ns, copies_late_until_ns; /* Copies take so much longer, until then */
     uint64_t rescues_fail_until_ns;                /* the store takes none of its rescues before */
 };
@@ -274,7 +274,8 @@ enum loss {
     /* From memory: */
     LOSS_MACHINE,   /* the owner's machine has died, or it had no trail */
     LOSS_EVICTED,   /* the owner has lost its lease while it lived */
-    LOSS_OVERTAKEN, /* others have evicted the dead run, and claimed, before its burial was over */
+    LOSS_OVERTAKEN, /* others have evicted the dead run, and claimed, before its crash recovery was
+                       over */
     LOSS_BLAMED,    /* the entity has ended the process */
     /* At any level; counts what a failover finds unsaved, of which most is saved later. */
     LOSS_FAILOVER,
@@ -297,10 +298,10 @@ struct world_stats {
     uint64_t sprung, withheld;        /* traps, and calls to them that were refused */
     uint64_t written, shelved;        /* writes of shelves that were acknowledged: SQL, calls */
     uint64_t taken, given_back;
-    uint64_t overwritten;           /* writes by SQL, since a failover had lost the take */
-    uint64_t burials, buried, torn; /* trails written, their records; deaths inside a record */
-    uint64_t replicated, no_room;   /* replies at level replica; Copies that found no room */
-    uint64_t rescued, awaited;      /* rows written in another's name; claims that have waited */
+    uint64_t overwritten;              /* writes by SQL, since a failover had lost the take */
+    uint64_t recoveries, buried, torn; /* trails written, their records; deaths inside a record */
+    uint64_t replicated, no_room;      /* replies at level replica; Copies that found no room */
+    uint64_t rescued, awaited;         /* rows written in another's name; claims that have waited */
     uint64_t purged;
     uint64_t lost[LOSSES]; /* entities */
 };
@@ -418,7 +419,7 @@ void nodes_close(struct world *w);
 void node_start(struct node *n);
 /* Kills the process. */
 void node_kill(struct node *n);
-/* Kills the machine, with the run or the burial on it, if there is one. */
+/* Kills the machine, with the run or the crash recovery on it, if there is one. */
 void node_lose(struct node *n);
 /* Ends a run from inside its own code: nothing of it leaves any more, and it is killed at once. */
 void run_doom(struct run *run);
@@ -460,7 +461,7 @@ void ports_close(struct world *w);
 void disk_open(struct world *w);
 void disk_close(struct world *w);
 void disk_submit(struct run *run, struct store_request *requests);
-/* Sends a request of the run's burial, whose answer goes to graves_answer. */
+/* Sends a request of the run's crash recovery, whose answer goes to graves_answer. */
 void disk_submit_for_dead(struct run *run, struct store_request *request);
 void disk_forget(struct run *run);
 /* The database dies with what is under way, and is back after a while. */

@@ -26,7 +26,7 @@ enum {
 };
 
 /* The guardian's signals stay blocked: an interrupt from the terminal does not end the writing. */
-static void start(struct burial *b)
+static void start(struct crash_recovery *b)
 {
     pid_t guardian = getpid(), pid = fork();
     if (pid == 0) {
@@ -35,13 +35,13 @@ static void start(struct burial *b)
         if (getppid() != guardian)
             _exit(1);
         log_sink_forget();
-        burial__write_trail(b);
+        crash_recovery__write_trail(b);
     }
     b->pid = pid < 0 ? 0 : pid;
     b->start_ns = clock_now().mono_ns + AGAIN_MS * NS_PER_MS;
 }
 
-static void begin(struct burial *b)
+static void begin(struct crash_recovery *b)
 {
     b->faults = 0;
     b->board->trouble[0] = '\0';
@@ -51,10 +51,10 @@ static void begin(struct burial *b)
     start(b);
 }
 
-bool burial_open(struct burial *b, const struct config *config, const sigset_t *signals,
-                 const struct untold_death *death)
+bool crash_recovery_open(struct crash_recovery *b, const struct config *config,
+                         const sigset_t *signals, const struct untold_death *death)
 {
-    *b = (struct burial){.config = config, .signals = signals, .death = *death};
+    *b = (struct crash_recovery){.config = config, .signals = signals, .death = *death};
     b->board =
         mmap(NULL, sizeof *b->board, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (b->board == MAP_FAILED)
@@ -65,28 +65,28 @@ bool burial_open(struct burial *b, const struct config *config, const sigset_t *
     return true;
 }
 
-void burial_before_run(struct burial *b)
+void crash_recovery_before_run(struct crash_recovery *b)
 {
     trail_files_begin(&b->files);
     b->inherited = b->files.dead.fd >= 0;
-    if (b->inherited && !burial_is_pending(b)) /* the store has refused it last time */
+    if (b->inherited && !crash_recovery_is_pending(b)) /* the store has refused it last time */
         begin(b);
 }
 
-void burial_after_run(struct burial *b, const struct untold_death *death)
+void crash_recovery_after_run(struct crash_recovery *b, const struct untold_death *death)
 {
     if (b->inherited && death->generation != 0 && b->files.dead.fd >= 0)
         trail_files_keep(&b->files, "the store has refused it, and a later run has registered");
     b->inherited = false;
     /* A run that was kept from registering has written nothing, and its file serves the next. */
-    if (burial_is_pending(b) || !trail_files_retire(&b->files))
+    if (crash_recovery_is_pending(b) || !trail_files_retire(&b->files))
         return;
     b->death = *death;
     begin(b);
 }
 
 /* Returns whether the trail is given up. */
-static bool ended_early(struct burial *b, int status)
+static bool ended_early(struct crash_recovery *b, int status)
 {
     b->start_ns = clock_now().mono_ns + (uint64_t)b->faults * AGAIN_MS * NS_PER_MS;
     if (++b->faults == FAULTS_MAX) {
@@ -98,12 +98,12 @@ static bool ended_early(struct burial *b, int status)
     return false;
 }
 
-void burial_reaped(struct burial *b, pid_t pid, int status)
+void crash_recovery_reaped(struct crash_recovery *b, pid_t pid, int status)
 {
     if (pid != b->pid)
         return;
     b->pid = 0;
-    switch (WIFEXITED(status) ? WEXITSTATUS(status) - BURIAL_EXIT_FIRST : ESTATE_PENDING) {
+    switch (WIFEXITED(status) ? WEXITSTATUS(status) - CRASH_RECOVERY_EXIT_FIRST : ESTATE_PENDING) {
     case ESTATE_EMPTY:
     case ESTATE_SETTLED:
         trail_files_remove(&b->files);
@@ -124,9 +124,9 @@ void burial_reaped(struct burial *b, pid_t pid, int status)
     log_flush(true);
 }
 
-void burial_tick(struct burial *b, uint64_t now_ns)
+void crash_recovery_tick(struct crash_recovery *b, uint64_t now_ns)
 {
-    if (burial_is_pending(b) && b->pid == 0 && now_ns >= b->start_ns)
+    if (crash_recovery_is_pending(b) && b->pid == 0 && now_ns >= b->start_ns)
         start(b);
 }
 
@@ -136,7 +136,7 @@ static void wait_for(pid_t pid, int *status)
         continue;
 }
 
-bool burial_give_up(struct burial *b)
+bool crash_recovery_give_up(struct crash_recovery *b)
 {
     int status = 0;
     char left[24] = "unknown";
@@ -164,13 +164,14 @@ bool burial_give_up(struct burial *b)
     return unwritten;
 }
 
-bool burial_mark_dead(const struct burial *b, uint64_t generation, const struct store_death *death)
+bool crash_recovery_mark_dead(const struct crash_recovery *b, uint64_t generation,
+                              const struct store_death *death)
 {
     int status = 0;
     pid_t pid = fork();
     if (pid == 0) {
         sigprocmask(SIG_SETMASK, b->signals, NULL);
-        burial__mark_dead(b->config, generation, death);
+        crash_recovery__mark_dead(b->config, generation, death);
     }
     if (pid > 0)
         wait_for(pid, &status);

@@ -1,4 +1,4 @@
-/* The burial of a run that has ended: the guardian has the run's trail written to the store
+/* The crash recovery of a run that has ended: the guardian has the run's trail written to the store
  * (node/rescue/redo.h), and tells the store how the run has died. Both happen in a process of
  * their own, as the guardian never opens the store, and allocates nothing.
  *
@@ -16,10 +16,10 @@
 #include "node/shell/guardian/trail_file.h"
 #include "storage/store.h"
 
-enum { BURIAL_TROUBLE_BYTES = 192 };
+enum { CRASH_RECOVERY_TROUBLE_BYTES = 192 };
 
 /* Memory that the guardian shares with all its children. */
-struct burial_board {
+struct crash_recovery_board {
     atomic_bool pending; /* a trail is to be written: no run may register */
     /* By the process that writes it. */
     _Atomic uint64_t records_n, written_n;
@@ -27,14 +27,14 @@ struct burial_board {
     _Atomic uint64_t buried;      /* the generation of a run whose trail was written; 0: none */
     /* Why the writing waits, or "". Without a lock: a reader may get two texts mixed, but the
      * last byte is always 0. */
-    char trouble[BURIAL_TROUBLE_BYTES];
+    char trouble[CRASH_RECOVERY_TROUBLE_BYTES];
 };
 
-struct burial {
+struct crash_recovery {
     const struct config *config;
     const sigset_t *signals; /* the mask of a process that is no guardian */
     struct trail_files files;
-    struct burial_board *board;
+    struct crash_recovery_board *board;
     struct untold_death death; /* of the dead trail's run, if known */
     pid_t pid;                 /* of the process that writes the trail; 0: there is none */
     uint64_t start_ns;         /* of the next such process */
@@ -44,27 +44,28 @@ struct burial {
 
 /* Prepares, and begins with the trail that an earlier guardian has left; death: what is known of
  * its run. Returns false, with errno, without memory. */
-bool burial_open(struct burial *b, const struct config *config, const sigset_t *signals,
-                 const struct untold_death *death);
+bool crash_recovery_open(struct crash_recovery *b, const struct config *config,
+                         const sigset_t *signals, const struct untold_death *death);
 /* Makes the trail of the run that is about to start. */
-void burial_before_run(struct burial *b);
+void crash_recovery_before_run(struct crash_recovery *b);
 /* Begins to write the trail of the run that has ended, if it has left any. death->generation
  * is 0 if the run has not registered. */
-void burial_after_run(struct burial *b, const struct untold_death *death);
+void crash_recovery_after_run(struct crash_recovery *b, const struct untold_death *death);
 /* Takes the end of a child, which may be any. */
-void burial_reaped(struct burial *b, pid_t pid, int status);
+void crash_recovery_reaped(struct crash_recovery *b, pid_t pid, int status);
 /* Starts the process again that has ended too early, if that is due. */
-void burial_tick(struct burial *b, uint64_t now_ns);
+void crash_recovery_tick(struct crash_recovery *b, uint64_t now_ns);
 /* Stops writing, as the guardian ends. Returns whether changes are left unwritten by that. */
-bool burial_give_up(struct burial *b);
+bool crash_recovery_give_up(struct crash_recovery *b);
 
-static inline bool burial_is_pending(const struct burial *b)
+static inline bool crash_recovery_is_pending(const struct crash_recovery *b)
 {
     return atomic_load(&b->board->pending);
 }
 
 /* Marks the run's lease as dead, and waits for that a few seconds at most. Returns whether it was
  * done. death: how the run ended, or NULL. */
-bool burial_mark_dead(const struct burial *b, uint64_t generation, const struct store_death *death);
+bool crash_recovery_mark_dead(const struct crash_recovery *b, uint64_t generation,
+                              const struct store_death *death);
 
 #endif

@@ -30,7 +30,7 @@ struct process {
     struct store *store;
     int code; /* to exit with */
 
-    const struct burial *burial;
+    const struct crash_recovery *recovery;
     struct estate *estate;
     uint64_t began_ns, tell_ns;
 };
@@ -80,7 +80,7 @@ static void open_store(struct process *p, const struct config *config, uint32_t 
     p->timer.data = p;
     int rc = store_open(&p->store, &options, errmsg);
     if (rc == TROUPE_EINVAL)
-        p->code = BURIAL_EXIT_FIRST + ESTATE_REFUSED;
+        p->code = CRASH_RECOVERY_EXIT_FIRST + ESTATE_REFUSED;
     if (rc != 0)
         leave(p);
 }
@@ -92,8 +92,8 @@ static void on_marked(struct store_request *request)
     finish(request->data, request->error != 0);
 }
 
-void burial__mark_dead(const struct config *config, uint64_t generation,
-                       const struct store_death *death)
+void crash_recovery__mark_dead(const struct config *config, uint64_t generation,
+                               const struct store_death *death)
 {
     static struct process p = {.code = 1};
     struct store_request request = {.data = &p, .op = STORE_LEAVE, .done = on_marked};
@@ -186,7 +186,7 @@ static void tell_lost(const struct estate_report *r, count_fn *count, const char
 static void tell_settled(const struct process *p, const struct estate_report *r)
 {
     struct tally t = tally(r, count_written);
-    const struct burial *b = p->burial;
+    const struct crash_recovery *b = p->recovery;
     char a[NUMBER_BYTES], c[NUMBER_BYTES], ms[NUMBER_BYTES], callback[BLACK_BOX_TEXT_BYTES];
     char text[LIST_BYTES];
     log_line(LOG_LEVEL_INFO, "the trail is written", "name", b->config->name, "generation",
@@ -225,7 +225,7 @@ static void tell_outcome(const struct process *p, const struct estate_report *r)
 
 static void note_progress(struct process *p, const struct estate_report *r, uint64_t now_ns)
 {
-    struct burial_board *board = p->burial->board;
+    struct crash_recovery_board *board = p->recovery->board;
     char left[NUMBER_BYTES];
     atomic_store(&board->records_n, r->records_n - r->left_out);
     if (atomic_exchange(&board->written_n, r->written_n) < r->written_n)
@@ -255,10 +255,10 @@ static void go_on(struct process *p)
     note_progress(p, &report, now_ns);
     uint64_t at_ns = estate_deadline(p->estate);
     if (estate_is_done(p->estate)) {
-        if (report.outcome == ESTATE_SETTLED && !p->burial->files.dead.torn)
-            atomic_store(&p->burial->board->buried, report.generation);
+        if (report.outcome == ESTATE_SETTLED && !p->recovery->files.dead.torn)
+            atomic_store(&p->recovery->board->buried, report.generation);
         tell_outcome(p, &report);
-        finish(p, BURIAL_EXIT_FIRST + (int)report.outcome);
+        finish(p, CRASH_RECOVERY_EXIT_FIRST + (int)report.outcome);
     } else if (at_ns == UINT64_MAX) {
         uv_timer_stop(&p->timer);
     } else {
@@ -281,7 +281,7 @@ static void on_due(uv_timer_t *timer)
 
 /* Returns the entity whose record is left out, if any. The kernel strikes at any moment when memory
  * is short, and damages no state: such a death is held against an entity, but costs it nothing. */
-static struct store_key blamed_of(const struct burial *b, struct troupe_bytes trail)
+static struct store_key blamed_of(const struct crash_recovery *b, struct troupe_bytes trail)
 {
     struct trail_reader reader;
     trail_read(&reader, trail.data, trail.len);
@@ -292,10 +292,10 @@ static struct store_key blamed_of(const struct burial *b, struct troupe_bytes tr
         .blamed;
 }
 
-void burial__write_trail(const struct burial *b)
+void crash_recovery__write_trail(const struct crash_recovery *b)
 {
-    static struct process p = {.code = BURIAL_EXIT_FIRST + ESTATE_NO_MEMORY};
-    p.burial = b;
+    static struct process p = {.code = CRASH_RECOVERY_EXIT_FIRST + ESTATE_NO_MEMORY};
+    p.recovery = b;
     p.began_ns = clock_now().mono_ns;
     p.tell_ns = p.began_ns + WAIT_TOLD_FIRST_MS * NS_PER_MS;
     struct troupe_bytes trail = trail_file_read(&b->files.dead);

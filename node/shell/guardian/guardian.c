@@ -27,8 +27,8 @@ enum {
     ABORT_MS = 2000,      /* for a child to die of SIGABRT, or to begin to write its memory */
     STOP_EXTRA_MS = 5000, /* after stop-timeout, when it should end by itself */
     STARVED_LOOK_MS = 5000,
-    BURIAL_LOOK_MS = 50,
-    BURIAL_LAST_MS = 2000, /* at the end: for a trail to begin to be written, or to go on */
+    CRASH_RECOVERY_LOOK_MS = 50,
+    CRASH_RECOVERY_LAST_MS = 2000, /* at the end: for a trail to begin to be written, or to go on */
 };
 
 struct guardian {
@@ -57,8 +57,8 @@ struct guardian {
     /* ---- the runs before ---- */
     uint64_t generation; /* of the last run that told; 0 = none */
     struct untold_death untold;
-    struct burial burial;
-    bool to_bury;      /* the lease is to be marked as dead when the trail is written */
+    struct crash_recovery recovery;
+    bool to_recover;   /* the lease is to be marked as dead when the trail is written */
     unsigned deaths;   /* of short runs, one after the other */
     uint64_t start_ns; /* when the next one begins, while there is none */
 
@@ -97,14 +97,14 @@ static struct store_death untold_for_store(const struct guardian *g)
 static int be_child(struct guardian *g, pid_t guardian)
 {
     struct store_death former = untold_for_store(g);
-    struct trail_files *trails = &g->burial.files;
+    struct trail_files *trails = &g->recovery.files;
     struct node_ties ties = {.report_fd = g->report[1],
                              .buried = g->generation,
                              .box = g->box,
                              .former = former.generation != 0 ? &former : NULL,
                              .history = g->history,
                              .trail = trails->live.fd >= 0 ? &trails->live : NULL,
-                             .burial = g->burial.board};
+                             .recovery = g->recovery.board};
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != guardian) /* it died before that took effect */
         return NODE_EXIT_FAULT;
@@ -122,13 +122,13 @@ static int be_child(struct guardian *g, pid_t guardian)
 static int start(struct guardian *g)
 {
     pid_t guardian = getpid();
-    burial_before_run(&g->burial);
+    crash_recovery_before_run(&g->recovery);
     if (pipe2(g->report, O_CLOEXEC | O_NONBLOCK) != 0)
         return -1;
     leave_notes(g, false); /* first: the notes take the wiped box's place */
     memset(g->box, 0, sizeof *g->box);
     watchdog_init(&g->watchdog, g->config->handler_timeout_ms);
-    g->registered = g->late = g->mourned = g->to_bury = false;
+    g->registered = g->late = g->mourned = g->to_recover = false;
     g->stuck_ms = g->kill_ns = 0;
     g->started_ns = g->starved_ns = now_ns();
     g->starved = g->starved_last = procfs_starved(); /* not held against this run */
@@ -166,17 +166,18 @@ static void write_trail(struct guardian *g, struct death_signs signs)
     struct untold_death untold = {.generation = g->registered ? g->generation : 0};
     signs.hurried = true;
     death_read(&untold.death, &signs, g->box);
-    burial_after_run(&g->burial, &untold);
+    crash_recovery_after_run(&g->recovery, &untold);
 }
 
 /* Tells the store that the last run is dead, and how it died, as soon as its trail is written. */
-static void bury(struct guardian *g)
+static void recover(struct guardian *g)
 {
-    g->to_bury = burial_is_pending(&g->burial);
-    if (g->to_bury || g->generation == 0 || strncmp(g->config->store, "memory:", 7) == 0)
+    g->to_recover = crash_recovery_is_pending(&g->recovery);
+    if (g->to_recover || g->generation == 0 || strncmp(g->config->store, "memory:", 7) == 0)
         return;
     struct store_death death = untold_for_store(g);
-    bool done = burial_mark_dead(&g->burial, g->generation, death.generation != 0 ? &death : NULL);
+    bool done = crash_recovery_mark_dead(&g->recovery, g->generation,
+                                         death.generation != 0 ? &death : NULL);
     if (done)
         g->untold.generation = 0;
     log_line(done ? LOG_LEVEL_INFO : LOG_LEVEL_WARN,
@@ -234,7 +235,7 @@ static void plan_next(struct guardian *g)
         snprintf(text, sizeof text, "%" PRIu64, ms);
         log_line(LOG_LEVEL_ERROR, "the node dies again and again: it starts again after a pause",
                  "name", g->config->name, "pause_ms", text, NULL);
-        bury(g);
+        recover(g);
         log_flush(true);
     }
     g->start_ns = now_ns() + ms * NS_PER_MS;
@@ -271,7 +272,7 @@ static bool ended_by_itself(struct guardian *g, int code)
         return false;
     }
     if (code != NODE_EXIT_OK)
-        bury(g); /* it may not have left; if it has, nothing changes */
+        recover(g); /* it may not have left; if it has, nothing changes */
     return true;
 }
 
@@ -310,7 +311,7 @@ static bool ended(struct guardian *g, int status, int *code)
     if (!g->mourned)
         mourn(g, &d);
     if (g->stop_ns != 0) {
-        bury(g);
+        recover(g);
         return true;
     }
     if (cannot_load(g)) {
@@ -350,7 +351,7 @@ static bool reap(struct guardian *g, int *code)
     int status;
     bool over = false;
     while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
-        burial_reaped(&g->burial, pid, status);
+        crash_recovery_reaped(&g->recovery, pid, status);
         if (pid == g->child && ended(g, status, code))
             over = true;
     }
@@ -379,7 +380,7 @@ static void look_at_dying(struct guardian *g, uint64_t now)
         write_trail(g, signs);
         death_read(&d, &signs, g->box);
         mourn(g, &d);
-        bury(g);
+        recover(g);
     } else if (g->kill_ns != 0 && now >= g->kill_ns) {
         kill(g->child, SIGKILL);
     }
@@ -411,8 +412,9 @@ static void wait_until(struct guardian *g, uint64_t now, siginfo_t *info)
     uint64_t ns = watchdog_look_ms(&g->watchdog) * NS_PER_MS;
     if (g->child == 0)
         ns = g->start_ns > now ? g->start_ns - now : 0;
-    if (burial_is_pending(&g->burial) && (g->over_ns != 0 || ns > BURIAL_LOOK_MS * NS_PER_MS))
-        ns = BURIAL_LOOK_MS * NS_PER_MS;
+    if (crash_recovery_is_pending(&g->recovery) &&
+        (g->over_ns != 0 || ns > CRASH_RECOVERY_LOOK_MS * NS_PER_MS))
+        ns = CRASH_RECOVERY_LOOK_MS * NS_PER_MS;
     struct timespec time = {.tv_sec = (time_t)(ns / 1000000000),
                             .tv_nsec = (long)(ns % 1000000000)};
     info->si_signo = 0;
@@ -423,10 +425,10 @@ static void wait_until(struct guardian *g, uint64_t now, siginfo_t *info)
  * have waited for the store. A trail that gets on is not interrupted. */
 static uint64_t trail_until_ns(const struct guardian *g)
 {
-    const struct burial_board *board = g->burial.board;
+    const struct crash_recovery_board *board = g->recovery.board;
     uint64_t progress_ns = atomic_load(&board->progress_ns);
     uint64_t last_ns =
-        (progress_ns > g->over_ns ? progress_ns : g->over_ns) + BURIAL_LAST_MS * NS_PER_MS;
+        (progress_ns > g->over_ns ? progress_ns : g->over_ns) + CRASH_RECOVERY_LAST_MS * NS_PER_MS;
     uint64_t until_ns = g->over_ns + g->config->stop_timeout_ms * NS_PER_MS;
     if (g->stop_ns != 0)
         until_ns = g->stop_ns - (g->config->stop_linger_ms + STOP_EXTRA_MS) * NS_PER_MS;
@@ -436,12 +438,12 @@ static uint64_t trail_until_ns(const struct guardian *g)
 /* Returns whether the guardian may end, after the last run. */
 static bool may_end(struct guardian *g, uint64_t now)
 {
-    if (burial_is_pending(&g->burial) && now < trail_until_ns(g))
+    if (crash_recovery_is_pending(&g->recovery) && now < trail_until_ns(g))
         return false;
-    if (burial_give_up(&g->burial)) {
+    if (crash_recovery_give_up(&g->recovery)) {
         g->code = g->code == NODE_EXIT_OK ? NODE_EXIT_FAULT : g->code;
-    } else if (g->to_bury) {
-        bury(g);
+    } else if (g->to_recover) {
+        recover(g);
     }
     log_flush(true);
     return true;
@@ -456,15 +458,15 @@ static int watch(struct guardian *g)
         bool over = info.si_signo == SIGCHLD ? reap(g, &code)
                     : info.si_signo != 0     ? pass_on(g, &info)
                                              : false;
-        if (g->to_bury)
-            bury(g);
+        if (g->to_recover)
+            recover(g);
         leave_notes(g, g->child != 0 && !g->mourned);
         uint64_t now = now_ns();
         if (over && g->over_ns == 0) {
             g->over_ns = now;
             g->code = code;
         }
-        burial_tick(&g->burial, now);
+        crash_recovery_tick(&g->recovery, now);
         if (g->over_ns != 0 && may_end(g, now))
             return g->code;
         if (g->child != 0)
@@ -486,7 +488,7 @@ static bool take_over(struct guardian *g)
     guardian_notes_read(g->notes, g->box, now_ns(), procfs_starved(), &g->untold);
     if (g->untold.generation != 0)
         log_death(g, &g->untold.death);
-    return burial_open(&g->burial, g->config, &g->before, &g->untold);
+    return crash_recovery_open(&g->recovery, g->config, &g->before, &g->untold);
 }
 
 int guardian_run(const struct config *config, node_run_cb run)

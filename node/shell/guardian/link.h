@@ -7,7 +7,7 @@
 #include "node/shell/config/config.h"
 #include "storage/store.h"
 
-struct burial_board;
+struct crash_recovery_board;
 struct history_kept;
 struct trail_file;
 
@@ -32,7 +32,7 @@ struct node_ties {
                                          yet; or NULL */
     struct history_kept *history;     /* where the history outlives the process; NULL: nowhere */
     struct trail_file *trail;         /* where unsaved changes outlive it; NULL: nowhere */
-    struct burial_board *burial;      /* whether it may register yet; NULL: at any time */
+    struct crash_recovery_board *recovery; /* whether it may register yet; NULL: at any time */
 };
 
 /* Runs a node until a signal or a failure ends it. */

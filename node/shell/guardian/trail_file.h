@@ -1,6 +1,6 @@
 /* Where trails (common/base/trail.h) lie: regions that grow. Each run gets a new file, `trail` in
  * the run folder (regions.h), or one without a name in memory. When the run has ended, the file is
- * `trail.dead` until a burial has written it, so the next run can start meanwhile.
+ * `trail.dead` until a crash recovery has written it, so the next run can start meanwhile.
  *
  * A file begins with a label, which the node does not map: format, boot, cluster and name.
  * The trail follows, as far as the node has reserved it. A page is reserved before it is touched,

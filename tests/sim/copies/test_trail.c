@@ -451,7 +451,8 @@ static void kill_while_it_claims_again(uint64_t claim_ms)
     testcluster_crash(&t, 0);
 }
 
-/* The claim takes effect before the burial, between any two of its requests, and after it. */
+/* The claim takes effect before the crash recovery, between any two of its requests, and after it.
+ */
 static void a_run_may_be_killed_before_it_hears_that_it_has_claimed_again(void **state)
 {
     for (uint64_t claim_ms = 0; claim_ms < 60; claim_ms += 5) {
@@ -501,7 +502,7 @@ static void records_do_not_follow_the_claim_of_another_run(void **state)
     static uint64_t old[TRAIL_BYTES / 8];
     memcpy(old, memories[0], sizeof old);
     testcluster_crash(&t, 0);
-    restart(0); /* without a burial */
+    restart(0); /* without a crash recovery */
     give_all(0, 20, "put", 2);
     give_all(0, 20, "put", 3);
     testcluster_crash(&t, 0);

@@ -36,7 +36,7 @@ struct flight {
     uint64_t due_ns;        /* takes effect then, at the earliest */
     bool executes, answers; /* still to come */
     bool strays;            /* to a server that is deposed */
-    bool buries;            /* of the burial of its run */
+    bool buries;            /* of the crash recovery of its run */
     bool early;             /* answered as done before it is: a mutant */
 };
 
@@ -472,7 +472,7 @@ static void take_off(struct run *run, struct store_request *request, bool buries
     uint64_t execute_ns = w->now_ns + dice_below(&w->dice, way);
     uint64_t answer_ns = execute_ns + 1 + dice_below(&w->dice, way);
     bool rescues = !buries && request->op == STORE_SAVE && request->u.save.rescue;
-    f->strays = !buries && deposed_gets(run, request->op); /* a burial connects anew */
+    f->strays = !buries && deposed_gets(run, request->op); /* a crash recovery connects anew */
     if ((w->now_ns < w->outage_until_ns && !f->strays) || n->cut_to_store ||
         (rescues && w->now_ns < n->rescues_fail_until_ns)) {
         f->executes = false;

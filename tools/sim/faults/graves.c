@@ -15,7 +15,7 @@ enum {
     SMALL_TRAIL_BYTES_MIN = 12 << 10, /* from always full to full now and then */
     SMALL_TRAIL_BYTES_MAX = 40 << 10,
     NOTICE_MS_MAX = 30, /* until the guardian has a process that writes */
-    ROWS_MAX = 8,       /* of one save, so that a burial takes several */
+    ROWS_MAX = 8,       /* of one save, so that a crash recovery takes several */
 };
 
 struct grave {
@@ -57,7 +57,7 @@ void graves_freeze(struct run *run)
     arena_init(&g->arena, 0, 0);
 }
 
-/* ---- the burial ---- */
+/* ---- the crash recovery ---- */
 
 static void start_next(struct world *w, void *data)
 {
@@ -69,9 +69,9 @@ static void start_next(struct world *w, void *data)
 
 static void let_start(struct node *n)
 {
-    if (n->waits_for_burial)
+    if (n->waits_for_recovery)
         world_at(n->w, n->w->now_ns, start_next, n);
-    n->waits_for_burial = false;
+    n->waits_for_recovery = false;
     n->buried = NULL;
 }
 
@@ -97,7 +97,7 @@ static void finish(struct run *run)
     if (report.outcome == ESTATE_SETTLED) {
         world_trace(w, "run %" PRIu64 " is buried: %" PRIu64 " of %" PRIu64 " records, %u damaged",
                     run->number, report.written_n, report.records_n, report.damaged_n);
-        w->stats.burials++;
+        w->stats.recoveries++;
         w->stats.buried += report.written_n;
     }
     estate_close(g->estate);

@@ -1,7 +1,7 @@
 /* The trails of runs. A process that has ended is buried by its guardian: the product's
  * estate (node/rescue/redo.h) writes the trail over the same bad way to the store that the run
  * had, and the node's next run starts only after that. A machine that dies takes its trail along,
- * also in the middle of a burial. */
+ * also in the middle of a crash recovery. */
 #ifndef TROUPE_TOOLS_SIM_FAULTS_GRAVES_H
 #define TROUPE_TOOLS_SIM_FAULTS_GRAVES_H
 
@@ -11,11 +11,11 @@
 void graves_give_trail(struct run *run, struct runtime_config *config);
 /* Takes the trail as it is now: whatever the run does to it later, it does after its death. */
 void graves_freeze(struct run *run);
-/* Begins the burial of a run whose process has just ended. */
+/* Begins the crash recovery of a run whose process has just ended. */
 void graves_dig(struct run *run);
-/* Ends the burial that is under way on a machine which dies. */
+/* Ends the crash recovery that is under way on a machine which dies. */
 void graves_abandon(struct node *n);
-/* Takes the store's answer to a request of the burial. */
+/* Takes the store's answer to a request of the crash recovery. */
 void graves_answer(struct run *run, struct store_request *request);
 bool graves_is_pending(const struct run *run);
 /* Returns why the partition, which is claimed from that run, may lack what the run has

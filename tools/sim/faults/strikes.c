@@ -115,7 +115,7 @@ void strikes_aim(struct world *w, uint32_t pid)
     }
     is_killed(w, owner);
     if (how == 2)
-        within(w, BACK_MS_MAX, dies, owner); /* perhaps during the burial */
+        within(w, BACK_MS_MAX, dies, owner); /* perhaps during the crash recovery */
     else if (how == 3)
         within(w, BACK_MS_MAX, is_back, owner);
 }
