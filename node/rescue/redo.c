@@ -28,8 +28,8 @@ struct single {
     uint64_t due_ns;
 };
 
-struct estate {
-    struct estate_options options;
+struct redo {
+    struct redo_options options;
     struct trail_reader reader; /* at its end */
     uint64_t records_n;
     bool left_out;
@@ -37,10 +37,10 @@ struct estate {
 
     /* There is one rescue for each generation in whose name records are written, the last first. */
     struct rescue *rescue;
-    uint64_t generation;          /* of this rescue */
-    uint64_t next_generation;     /* 0: this rescue is the last */
-    struct store_owner *holdings; /* by pid; generation 0: of another name */
-    size_t holdings_n;
+    uint64_t generation;       /* of this rescue */
+    uint64_t next_generation;  /* 0: this rescue is the last */
+    struct store_owner *owned; /* by pid; generation 0: of another name */
+    size_t owned_n;
     /* By pid: the epoch from which the last generation has claimed the partition, as far as records
      * may bear it; 0: none. Those from `traced` on may be TO_TRACE. */
     uint64_t *epochs_before;
@@ -49,7 +49,7 @@ struct estate {
     size_t partitions_n;
     char why[STORE_ERRMSG_BYTES];
 
-    enum estate_outcome outcome;
+    enum redo_outcome outcome;
     enum step step;
     struct single ask; /* OWNERS, HISTORY, then BACKUP */
     struct single renew;
@@ -63,19 +63,19 @@ struct estate {
     char trouble[STORE_ERRMSG_BYTES];
 };
 
-static bool is_blamed(const struct estate *e, const struct record *record)
+static bool is_blamed(const struct redo *e, const struct record *record)
 {
     return troupe_bytes_equal(record->kind, e->options.blamed.kind) &&
            troupe_bytes_equal(record->id, e->options.blamed.id);
 }
 
 /* Begins from the first step. */
-static enum estate_outcome begin(struct estate *e)
+static enum redo_outcome begin(struct redo *e)
 {
     struct record record;
     trail_read(&e->reader, e->options.trail, e->options.trail_bytes);
     if (e->reader.state != TRAIL_KNOWN)
-        return e->reader.state == TRAIL_EMPTY ? ESTATE_EMPTY : ESTATE_UNREADABLE;
+        return e->reader.state == TRAIL_EMPTY ? REDO_EMPTY : REDO_UNREADABLE;
     rescue_close(e->rescue);
     e->rescue = NULL;
     e->step = STEP_LOOK;
@@ -90,12 +90,12 @@ static enum estate_outcome begin(struct estate *e)
         e->records_n += record.pid < STORE_PIDS_MAX;
         e->reader.damaged_n += record.pid >= STORE_PIDS_MAX;
     }
-    return ESTATE_PENDING;
+    return REDO_PENDING;
 }
 
-struct estate *estate_open(const struct estate_options *options)
+struct redo *redo_open(const struct redo_options *options)
 {
-    struct estate *e = calloc(1, sizeof *e);
+    struct redo *e = calloc(1, sizeof *e);
     if (e == NULL)
         return NULL;
     e->options = *options;
@@ -109,14 +109,14 @@ struct estate *estate_open(const struct estate_options *options)
     return e;
 }
 
-void estate_close(struct estate *e)
+void redo_close(struct redo *e)
 {
     if (e == NULL)
         return;
     rescue_close(e->rescue);
     arena_close(&e->ask.arena);
     arena_close(&e->renew.arena);
-    free(e->holdings);
+    free(e->owned);
     free(e->epochs_before);
     free(e->partitions);
     free(e->backed);
@@ -126,24 +126,24 @@ void estate_close(struct estate *e)
 /* ---- in whose name ---- */
 
 /* Notes which of the name's generations have which partitions. Returns false without memory. */
-static bool note_holdings(struct estate *e, const struct store_owners *map)
+static bool note_owned(struct redo *e, const struct store_owners *map)
 {
-    free(e->holdings);
-    e->holdings = calloc(map->owners_n + 1, sizeof *e->holdings);
-    e->holdings_n = e->holdings == NULL ? 0 : map->owners_n;
-    for (size_t pid = 0; pid < e->holdings_n; pid++) {
+    free(e->owned);
+    e->owned = calloc(map->owners_n + 1, sizeof *e->owned);
+    e->owned_n = e->owned == NULL ? 0 : map->owners_n;
+    for (size_t pid = 0; pid < e->owned_n; pid++) {
         const struct store_owner *o = &map->owners[pid];
         if (o->node < map->nodes_n && strcmp(map->nodes[o->node].name, e->options.name) == 0)
-            e->holdings[pid] = *o;
+            e->owned[pid] = *o;
     }
-    return e->holdings != NULL;
+    return e->owned != NULL;
 }
 
 /* A run that was evicted has registered anew, and its trail says so. A partition that nobody has
  * claimed since is still the earlier generation's, at the epoch of its records. */
-static uint64_t generation_of(const struct estate *e, const struct record *record)
+static uint64_t generation_of(const struct redo *e, const struct record *record)
 {
-    const struct store_owner *o = record->pid < e->holdings_n ? &e->holdings[record->pid] : NULL;
+    const struct store_owner *o = record->pid < e->owned_n ? &e->owned[record->pid] : NULL;
     bool earlier = o != NULL && o->generation != 0 && o->generation < e->reader.generation &&
                    o->epoch == record->epoch;
     return earlier ? o->generation : e->reader.generation;
@@ -152,16 +152,16 @@ static uint64_t generation_of(const struct estate *e, const struct record *recor
 /* Notes the epochs before those that the last generation has, where records are of earlier ones.
  * Epochs count up by 1, but jump after a failover: then the history has to tell. Returns false
  * without memory. */
-static bool note_epochs_before(struct estate *e)
+static bool note_epochs_before(struct redo *e)
 {
     struct trail_reader reader;
     struct record record;
     free(e->epochs_before);
-    e->epochs_before = calloc(e->holdings_n + 1, sizeof *e->epochs_before);
+    e->epochs_before = calloc(e->owned_n + 1, sizeof *e->epochs_before);
     e->traced = 0;
     trail_read(&reader, e->options.trail, e->options.trail_bytes);
     while (e->epochs_before != NULL && !e->options.torn && trail_next(&reader, &record, NULL)) {
-        const struct store_owner *o = record.pid < e->holdings_n ? &e->holdings[record.pid] : NULL;
+        const struct store_owner *o = record.pid < e->owned_n ? &e->owned[record.pid] : NULL;
         if (o == NULL || o->generation != e->reader.generation || o->epoch <= record.epoch)
             continue;
         bool jumped = (o->epoch - 1) % (UINT64_C(1) << OWNERSHIP_EPOCH_BITS) == 0;
@@ -173,14 +173,14 @@ static bool note_epochs_before(struct estate *e)
 /* Returns the epoch under which the record is written. If the run has the one that follows the
  * record's, it has claimed the partition again, and nobody has had it in between. The record is no
  * older than its row then (partition_set_aside), unless the trail is torn. */
-static uint64_t epoch_of(const struct estate *e, const struct record *record)
+static uint64_t epoch_of(const struct redo *e, const struct record *record)
 {
-    uint64_t before = record->pid < e->holdings_n ? e->epochs_before[record->pid] : 0;
-    return before != 0 && before == record->epoch ? e->holdings[record->pid].epoch : record->epoch;
+    uint64_t before = record->pid < e->owned_n ? e->epochs_before[record->pid] : 0;
+    return before != 0 && before == record->epoch ? e->owned[record->pid].epoch : record->epoch;
 }
 
 /* Opens the rescue of one generation's records, and finds the generation before. */
-static enum estate_outcome begin_rescue(struct estate *e, uint64_t generation)
+static enum redo_outcome begin_rescue(struct redo *e, uint64_t generation)
 {
     struct trail_reader reader;
     struct record record;
@@ -195,7 +195,7 @@ static enum estate_outcome begin_rescue(struct estate *e, uint64_t generation)
                                  .rows_max = e->options.rows_max,
                                  .patience_ms = e->options.patience_ms});
     if (e->rescue == NULL)
-        return ESTATE_NO_MEMORY;
+        return REDO_NO_MEMORY;
     trail_read(&reader, e->options.trail, e->options.trail_bytes);
     while (trail_next(&reader, &record, &bytes)) {
         uint64_t its = generation_of(e, &record);
@@ -203,19 +203,19 @@ static enum estate_outcome begin_rescue(struct estate *e, uint64_t generation)
             e->next_generation = its;
         if (its == generation && !is_blamed(e, &record) &&
             rescue_add_under(e->rescue, bytes, epoch_of(e, &record)) == TROUPE_ENOMEM)
-            return ESTATE_NO_MEMORY;
+            return REDO_NO_MEMORY;
     }
     e->step = STEP_WRITE;
-    return ESTATE_PENDING;
+    return REDO_PENDING;
 }
 
 /* Goes on to the next partition whose history is needed, or else to the writing. */
-static enum estate_outcome trace_on(struct estate *e)
+static enum redo_outcome trace_on(struct redo *e)
 {
-    while (e->traced < e->holdings_n && e->epochs_before[e->traced] != TO_TRACE)
+    while (e->traced < e->owned_n && e->epochs_before[e->traced] != TO_TRACE)
         e->traced++;
     e->step = STEP_TRACE;
-    return e->traced < e->holdings_n ? ESTATE_PENDING : begin_rescue(e, e->reader.generation);
+    return e->traced < e->owned_n ? REDO_PENDING : begin_rescue(e, e->reader.generation);
 }
 
 static int compare_pids(const void *left, const void *right)
@@ -225,7 +225,7 @@ static int compare_pids(const void *left, const void *right)
 }
 
 /* Keeps what the rescue has come to, and closes it. Returns false without memory. */
-static bool end_rescue(struct estate *e)
+static bool end_rescue(struct redo *e)
 {
     size_t n;
     const struct rescue_partition *p = rescue_partitions(e->rescue, &n);
@@ -247,18 +247,18 @@ static bool end_rescue(struct estate *e)
 /* ---- which backups have nothing to add ---- */
 
 /* Chooses the run's partitions that have a backup, and of which the store has everything now. */
-static enum estate_outcome begin_clearing(struct estate *e)
+static enum redo_outcome begin_clearing(struct redo *e)
 {
     const struct rescue_partition *p = e->partitions;
     size_t n = e->partitions_n, at = 0;
     bool whole = trail_is_whole(&e->reader) && !e->options.torn;
     free(e->backed);
     e->backed_n = 0;
-    e->backed = malloc((e->holdings_n + 1) * sizeof *e->backed);
+    e->backed = malloc((e->owned_n + 1) * sizeof *e->backed);
     if (e->backed == NULL)
-        return ESTATE_NO_MEMORY;
-    for (store_pid pid = 0; whole && pid < e->holdings_n; pid++) {
-        const struct store_owner *o = &e->holdings[pid];
+        return REDO_NO_MEMORY;
+    for (store_pid pid = 0; whole && pid < e->owned_n; pid++) {
+        const struct store_owner *o = &e->owned[pid];
         bool lacks = e->left_out && pid == e->blamed_pid;
         for (; at < n && p[at].pid == pid; at++)
             lacks |= p[at].outcome != RESCUE_WRITTEN || p[at].dropped_n > 0;
@@ -266,12 +266,12 @@ static enum estate_outcome begin_clearing(struct estate *e)
             e->backed[e->backed_n++] = (struct store_backed){pid, o->epoch};
     }
     e->step = STEP_CLEAR;
-    return ESTATE_PENDING;
+    return REDO_PENDING;
 }
 
 /* Returns whether an earlier generation has lost a partition since OWNERS has answered: a claim of
  * the dead run may have been on its way. */
-static bool is_overtaken(const struct estate *e)
+static bool is_overtaken(const struct redo *e)
 {
     size_t n;
     const struct rescue_partition *p = rescue_partitions(e->rescue, &n);
@@ -283,13 +283,13 @@ static bool is_overtaken(const struct estate *e)
 }
 
 /* Goes on from a rescue that is done. */
-static enum estate_outcome after_rescue(struct estate *e)
+static enum redo_outcome after_rescue(struct redo *e)
 {
     e->outdated = is_overtaken(e);
     if (e->outdated)
-        return ESTATE_PENDING;
+        return REDO_PENDING;
     if (!end_rescue(e))
-        return ESTATE_NO_MEMORY;
+        return REDO_NO_MEMORY;
     return e->next_generation != 0 ? begin_rescue(e, e->next_generation) : begin_clearing(e);
 }
 
@@ -309,7 +309,7 @@ static struct store_request *prepare(struct single *s, enum store_op op)
     return &s->request;
 }
 
-static struct store_request *ask_renewal(struct estate *e, uint64_t now_ns)
+static struct store_request *ask_renewal(struct redo *e, uint64_t now_ns)
 {
     struct store_request *request = prepare(&e->renew, STORE_RENEW);
     request->u.renew = (struct store_renew){.name = e->options.name,
@@ -321,14 +321,14 @@ static struct store_request *ask_renewal(struct estate *e, uint64_t now_ns)
     return request;
 }
 
-static struct store_request *ask_history(struct estate *e)
+static struct store_request *ask_history(struct redo *e)
 {
     struct store_request *request = prepare(&e->ask, STORE_HISTORY);
     request->u.history.pid = e->traced;
     return request;
 }
 
-static struct store_request *ask_clearing(struct estate *e)
+static struct store_request *ask_clearing(struct redo *e)
 {
     struct store_request *request = prepare(&e->ask, STORE_BACKUP);
     request->u.backup = (struct store_backup){.name = e->options.name,
@@ -340,23 +340,23 @@ static struct store_request *ask_clearing(struct estate *e)
     return request;
 }
 
-static bool is_quiet(const struct estate *e)
+static bool is_quiet(const struct redo *e)
 {
     return !e->ask.out && !e->renew.out && (e->rescue == NULL || rescue_flights(e->rescue) == 0);
 }
 
-struct store_request *estate_next(struct estate *e, uint64_t now_ns)
+struct store_request *redo_next(struct redo *e, uint64_t now_ns)
 {
-    while (!e->outdated && e->outcome == ESTATE_PENDING && e->step == STEP_WRITE &&
+    while (!e->outdated && e->outcome == REDO_PENDING && e->step == STEP_WRITE &&
            rescue_is_done(e->rescue))
         e->outcome = after_rescue(e);
-    if (e->outdated && e->outcome == ESTATE_PENDING && is_quiet(e))
+    if (e->outdated && e->outcome == REDO_PENDING && is_quiet(e))
         e->outcome = begin(e);
-    if (e->outdated || e->outcome != ESTATE_PENDING)
+    if (e->outdated || e->outcome != REDO_PENDING)
         return NULL;
     if (e->step == STEP_CLEAR && e->backed_n == 0) {
         if (is_quiet(e)) /* a renewal may yet tell of a failover */
-            e->outcome = ESTATE_SETTLED;
+            e->outcome = REDO_SETTLED;
         return NULL;
     }
     if (e->renews && is_due(&e->renew, now_ns))
@@ -370,9 +370,9 @@ struct store_request *estate_next(struct estate *e, uint64_t now_ns)
     return e->step == STEP_LOOK ? prepare(&e->ask, STORE_OWNERS) : ask_clearing(e);
 }
 
-uint64_t estate_deadline(const struct estate *e)
+uint64_t redo_deadline(const struct redo *e)
 {
-    if (e->outdated || e->outcome != ESTATE_PENDING || (e->step == STEP_CLEAR && e->backed_n == 0))
+    if (e->outdated || e->outcome != REDO_PENDING || (e->step == STEP_CLEAR && e->backed_n == 0))
         return UINT64_MAX;
     uint64_t renew_ns = e->renews && !e->renew.out ? e->renew.due_ns : UINT64_MAX;
     uint64_t step_ns = e->step == STEP_WRITE ? rescue_deadline(e->rescue)
@@ -383,26 +383,26 @@ uint64_t estate_deadline(const struct estate *e)
 
 /* ---- answers ---- */
 
-static void looked(struct estate *e, const struct store_request *request, uint64_t now_ns)
+static void looked(struct redo *e, const struct store_request *request, uint64_t now_ns)
 {
     const struct store_owners *map = &request->u.owners;
     if (request->error == TROUPE_EVERSION || request->error == TROUPE_EINVAL) {
-        e->outcome = ESTATE_REFUSED;
+        e->outcome = REDO_REFUSED;
     } else if (request->error != 0) {
         e->ask.due_ns = now_ns + RETRY_MS * MS;
     } else if (map->cluster_uid[0] == '\0') {
         snprintf(e->trouble, sizeof e->trouble, "it has no cluster of this name");
-        e->outcome = ESTATE_REFUSED;
+        e->outcome = REDO_REFUSED;
     } else if (strcmp(map->cluster_uid, e->reader.uid) != 0) {
-        e->outcome = ESTATE_OTHER_CLUSTER;
-    } else if (!note_holdings(e, map) || !note_epochs_before(e)) {
-        e->outcome = ESTATE_NO_MEMORY;
+        e->outcome = REDO_OTHER_CLUSTER;
+    } else if (!note_owned(e, map) || !note_epochs_before(e)) {
+        e->outcome = REDO_NO_MEMORY;
     } else {
         e->outcome = trace_on(e);
     }
 }
 
-static void traced(struct estate *e, const struct store_request *request, uint64_t now_ns)
+static void traced(struct redo *e, const struct store_request *request, uint64_t now_ns)
 {
     const struct store_history *h = &request->u.history;
     bool away = request->error == TROUPE_EUNAVAILABLE || request->error == TROUPE_EOUTCOME;
@@ -411,14 +411,14 @@ static void traced(struct estate *e, const struct store_request *request, uint64
         return;
     }
     bool tells = request->error == 0 && h->changes_n >= 2 &&
-                 h->changes[0].epoch == e->holdings[e->traced].epoch &&
+                 h->changes[0].epoch == e->owned[e->traced].epoch &&
                  strcmp(h->changes[0].previous, e->options.name) == 0;
     e->epochs_before[e->traced] = tells ? h->changes[1].epoch : 0;
     e->outcome = trace_on(e);
 }
 
 /* A backup that stays named only makes a claim wait for it: no reason to keep the node down. */
-static void cleared(struct estate *e, const struct store_request *request, uint64_t now_ns)
+static void cleared(struct redo *e, const struct store_request *request, uint64_t now_ns)
 {
     e->cleared_n = 0;
     for (size_t i = 0; request->error == 0 && i < e->backed_n; i++)
@@ -432,7 +432,7 @@ static void cleared(struct estate *e, const struct store_request *request, uint6
 }
 
 /* A run that is evicted still owns what nobody has claimed, so the writing goes on. */
-static void renewed(struct estate *e, const struct store_request *request)
+static void renewed(struct redo *e, const struct store_request *request)
 {
     if (request->error == 0)
         e->joins = request->u.renew.joins;
@@ -440,10 +440,10 @@ static void renewed(struct estate *e, const struct store_request *request)
         e->renews = false;
 }
 
-void estate_answer(struct estate *e, struct store_request *request, uint64_t now_ns)
+void redo_answer(struct redo *e, struct store_request *request, uint64_t now_ns)
 {
     bool failed = request->error != 0 && request->error != TROUPE_EFENCED;
-    if (e->outcome == ESTATE_PENDING)
+    if (e->outcome == REDO_PENDING)
         snprintf(e->trouble, sizeof e->trouble, "%s", failed ? request->errmsg : "");
     if (request->server != 0 && request->server != e->server) {
         e->outdated |= e->step != STEP_LOOK || request->server < e->server;
@@ -452,7 +452,7 @@ void estate_answer(struct estate *e, struct store_request *request, uint64_t now
     if (request->op == STORE_SAVE) {
         rescue_answer(e->rescue, request, now_ns);
         if (request->error == TROUPE_EVERSION)
-            e->outcome = ESTATE_REFUSED;
+            e->outcome = REDO_REFUSED;
         return;
     }
     struct single *s = request == &e->ask.request ? &e->ask : &e->renew;
@@ -470,9 +470,9 @@ void estate_answer(struct estate *e, struct store_request *request, uint64_t now
         renewed(e, request);
 }
 
-bool estate_is_done(const struct estate *e)
+bool redo_is_done(const struct redo *e)
 {
-    return e->outcome != ESTATE_PENDING && is_quiet(e);
+    return e->outcome != REDO_PENDING && is_quiet(e);
 }
 
 static uint64_t count_written(const struct rescue_partition *p, size_t n)
@@ -483,21 +483,21 @@ static uint64_t count_written(const struct rescue_partition *p, size_t n)
     return written_n;
 }
 
-void estate_report(const struct estate *e, struct estate_report *report)
+void redo_report(const struct redo *e, struct redo_report *report)
 {
-    *report = (struct estate_report){.outcome = e->outcome,
-                                     .generation = e->reader.generation,
-                                     .uid = e->reader.uid,
-                                     .records_n = e->records_n,
-                                     .damaged_n = e->reader.damaged_n,
-                                     .missing = e->reader.missing,
-                                     .left_out = e->left_out,
-                                     .blamed_pid = e->blamed_pid,
-                                     .cleared_n = e->cleared_n,
-                                     .trouble = e->trouble,
-                                     .why = e->why,
-                                     .partitions = e->partitions,
-                                     .partitions_n = e->partitions_n};
+    *report = (struct redo_report){.outcome = e->outcome,
+                                   .generation = e->reader.generation,
+                                   .uid = e->reader.uid,
+                                   .records_n = e->records_n,
+                                   .damaged_n = e->reader.damaged_n,
+                                   .missing = e->reader.missing,
+                                   .left_out = e->left_out,
+                                   .blamed_pid = e->blamed_pid,
+                                   .cleared_n = e->cleared_n,
+                                   .trouble = e->trouble,
+                                   .why = e->why,
+                                   .partitions = e->partitions,
+                                   .partitions_n = e->partitions_n};
     if (e->trouble[0] == '\0' && e->rescue != NULL)
         report->trouble = rescue_obstacle(e->rescue);
     size_t n = 0;

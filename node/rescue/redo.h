@@ -1,4 +1,4 @@
-/* The estate of a dead run: what a crash recovery does with its trail (common/base/trail.h), as
+/* The redo of a dead run: what a crash recovery does with its trail (common/base/trail.h), as
  * requests to the store. The guardian's side and the simulator drive it as they would a rescue
  * (rescue.h).
  *
@@ -10,16 +10,16 @@
  *   3. Partitions of which nothing is missing now lose their backup, so that no claim waits for it.
  *
  * Meanwhile the run's lease is renewed, so that nobody evicts it. Each step is repeated for as long
- * as the store is away, and all of them after a failover. Only when the estate is settled may the
- * next run register, or the lease be marked as dead. To settle the same estate again does no harm.
+ * as the store is away, and all of them after a failover. Only when the redo is settled may the
+ * next run register, or the lease be marked as dead. To settle the same redo again does no harm.
  */
 #ifndef TROUPE_NODE_RESCUE_REDO_H
 #define TROUPE_NODE_RESCUE_REDO_H
 
 #include "node/rescue/rescue.h"
 
-struct estate_options {
-    const char *name; /* of the dead run; this and all else must outlive the estate */
+struct redo_options {
+    const char *name; /* of the dead run; this and all else must outlive the redo */
     const void *trail;
     size_t trail_bytes;
     struct store_key blamed; /* kind.len 0: nobody; pid is not read */
@@ -32,19 +32,19 @@ struct estate_options {
     uint32_t patience_ms;  /* as in struct rescue_options */
 };
 
-enum estate_outcome {
-    ESTATE_PENDING,
-    ESTATE_EMPTY,   /* no run has written to the trail */
-    ESTATE_SETTLED, /* the report tells what is written, and what is lost */
+enum redo_outcome {
+    REDO_PENDING,
+    REDO_EMPTY,   /* no run has written to the trail */
+    REDO_SETTLED, /* the report tells what is written, and what is lost */
     /* The trail is not written, and is worth keeping: */
-    ESTATE_UNREADABLE,    /* the format is unknown, or the head is damaged */
-    ESTATE_OTHER_CLUSTER, /* the store has another cluster of this name */
-    ESTATE_REFUSED,       /* the store has no such cluster, or does not fit this program */
-    ESTATE_NO_MEMORY,
+    REDO_UNREADABLE,    /* the format is unknown, or the head is damaged */
+    REDO_OTHER_CLUSTER, /* the store has another cluster of this name */
+    REDO_REFUSED,       /* the store has no such cluster, or does not fit this program */
+    REDO_NO_MEMORY,
 };
 
-struct estate_report {
-    enum estate_outcome outcome;
+struct redo_report {
+    enum redo_outcome outcome;
     uint64_t generation;
     const char *uid;
     uint64_t records_n;   /* sound ones, the blamed entity's included */
@@ -61,22 +61,22 @@ struct estate_report {
     const char *why;     /* why rows have failed */
 };
 
-struct estate;
+struct redo;
 
 /* Reads the trail. Returns NULL without memory. */
-struct estate *estate_open(const struct estate_options *options);
-/* Frees the estate, whose requests the store must not touch any more. NULL is fine. */
-void estate_close(struct estate *e);
+struct redo *redo_open(const struct redo_options *options);
+/* Frees the redo, whose requests the store must not touch any more. NULL is fine. */
+void redo_close(struct redo *e);
 
-/* An estate is driven as a rescue is: see rescue_next, rescue_answer and rescue_deadline. */
-struct store_request *estate_next(struct estate *e, uint64_t now_ns);
-void estate_answer(struct estate *e, struct store_request *request, uint64_t now_ns);
-uint64_t estate_deadline(const struct estate *e);
+/* An redo is driven as a rescue is: see rescue_next, rescue_answer and rescue_deadline. */
+struct store_request *redo_next(struct redo *e, uint64_t now_ns);
+void redo_answer(struct redo *e, struct store_request *request, uint64_t now_ns);
+uint64_t redo_deadline(const struct redo *e);
 
-/* Returns whether the outcome is known, and no request is under way. Ask after estate_next has
+/* Returns whether the outcome is known, and no request is under way. Ask after redo_next has
  * returned NULL. */
-bool estate_is_done(const struct estate *e);
+bool redo_is_done(const struct redo *e);
 /* Tells how far it is. The report's pointers hold until the next call of another function. */
-void estate_report(const struct estate *e, struct estate_report *report);
+void redo_report(const struct redo *e, struct redo_report *report);
 
 #endif

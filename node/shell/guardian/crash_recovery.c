@@ -103,18 +103,18 @@ void crash_recovery_reaped(struct crash_recovery *b, pid_t pid, int status)
     if (pid != b->pid)
         return;
     b->pid = 0;
-    switch (WIFEXITED(status) ? WEXITSTATUS(status) - CRASH_RECOVERY_EXIT_FIRST : ESTATE_PENDING) {
-    case ESTATE_EMPTY:
-    case ESTATE_SETTLED:
+    switch (WIFEXITED(status) ? WEXITSTATUS(status) - CRASH_RECOVERY_EXIT_FIRST : REDO_PENDING) {
+    case REDO_EMPTY:
+    case REDO_SETTLED:
         trail_files_remove(&b->files);
         break;
-    case ESTATE_UNREADABLE:
+    case REDO_UNREADABLE:
         trail_files_keep(&b->files, "its format is unknown, or its head is damaged");
         break;
-    case ESTATE_OTHER_CLUSTER:
+    case REDO_OTHER_CLUSTER:
         trail_files_keep(&b->files, "the store has another cluster of this name");
         break;
-    case ESTATE_REFUSED: /* the run is refused likewise, or makes the cluster anew */
+    case REDO_REFUSED: /* the run is refused likewise, or makes the cluster anew */
         break;
     default:
         if (!ended_early(b, status))

@@ -31,7 +31,7 @@ struct process {
     int code; /* to exit with */
 
     const struct crash_recovery *recovery;
-    struct estate *estate;
+    struct redo *redo;
     uint64_t began_ns, tell_ns;
 };
 
@@ -80,7 +80,7 @@ static void open_store(struct process *p, const struct config *config, uint32_t 
     p->timer.data = p;
     int rc = store_open(&p->store, &options, errmsg);
     if (rc == TROUPE_EINVAL)
-        p->code = CRASH_RECOVERY_EXIT_FIRST + ESTATE_REFUSED;
+        p->code = CRASH_RECOVERY_EXIT_FIRST + REDO_REFUSED;
     if (rc != 0)
         leave(p);
 }
@@ -136,7 +136,7 @@ struct tally {
     char entities[NUMBER_BYTES], partitions[NUMBER_BYTES];
 };
 
-static struct tally tally(const struct estate_report *r, count_fn *count)
+static struct tally tally(const struct redo_report *r, count_fn *count)
 {
     struct tally t = {0};
     for (size_t i = 0; i < r->partitions_n; i++) {
@@ -150,7 +150,7 @@ static struct tally tally(const struct estate_report *r, count_fn *count)
 
 /* Writes "17:3 88:1": up to `most` partitions from *next on, each with its number of entities.
  * Returns the length. */
-static size_t list(char text[LIST_BYTES], const struct estate_report *r, count_fn *count,
+static size_t list(char text[LIST_BYTES], const struct redo_report *r, count_fn *count,
                    size_t *next, size_t most)
 {
     size_t len = 0;
@@ -167,7 +167,7 @@ static size_t list(char text[LIST_BYTES], const struct estate_report *r, count_f
 
 /* The error is short, as it may be sent to people. No other place knows the partitions, so lines
  * of a lower level have the rest. */
-static void tell_lost(const struct estate_report *r, count_fn *count, const char *why)
+static void tell_lost(const struct redo_report *r, count_fn *count, const char *why)
 {
     char text[LIST_BYTES];
     struct tally t = tally(r, count);
@@ -183,7 +183,7 @@ static void tell_lost(const struct estate_report *r, count_fn *count, const char
         log_line(LOG_LEVEL_INFO, "also lost of the trail", "by_partition", text, NULL);
 }
 
-static void tell_settled(const struct process *p, const struct estate_report *r)
+static void tell_settled(const struct process *p, const struct redo_report *r)
 {
     struct tally t = tally(r, count_written);
     const struct crash_recovery *b = p->recovery;
@@ -213,17 +213,17 @@ static void tell_settled(const struct process *p, const struct estate_report *r)
                  NULL);
 }
 
-static void tell_outcome(const struct process *p, const struct estate_report *r)
+static void tell_outcome(const struct process *p, const struct redo_report *r)
 {
-    if (r->outcome == ESTATE_SETTLED)
+    if (r->outcome == REDO_SETTLED)
         tell_settled(p, r);
-    else if (r->outcome == ESTATE_REFUSED)
+    else if (r->outcome == REDO_REFUSED)
         log_line(LOG_LEVEL_WARN, "the store does not take the trail", "why", r->trouble, NULL);
 }
 
 /* ---- the trail: writing it ---- */
 
-static void note_progress(struct process *p, const struct estate_report *r, uint64_t now_ns)
+static void note_progress(struct process *p, const struct redo_report *r, uint64_t now_ns)
 {
     struct crash_recovery_board *board = p->recovery->board;
     char left[NUMBER_BYTES];
@@ -231,7 +231,7 @@ static void note_progress(struct process *p, const struct estate_report *r, uint
     if (atomic_exchange(&board->written_n, r->written_n) < r->written_n)
         atomic_store(&board->progress_ns, now_ns);
     strncpy(board->trouble, r->trouble, sizeof board->trouble - 1);
-    if (r->trouble[0] == '\0' || now_ns < p->tell_ns || r->outcome != ESTATE_PENDING)
+    if (r->trouble[0] == '\0' || now_ns < p->tell_ns || r->outcome != REDO_PENDING)
         return;
     p->tell_ns = now_ns + WAIT_TOLD_MS * NS_PER_MS;
     log_line(LOG_LEVEL_WARN, "the trail waits for the store", "entities",
@@ -244,18 +244,18 @@ static void on_due(uv_timer_t *timer);
 
 static void go_on(struct process *p)
 {
-    struct estate_report report;
+    struct redo_report report;
     uint64_t now_ns = clock_now().mono_ns;
-    for (struct store_request *r; (r = estate_next(p->estate, now_ns)) != NULL;) {
+    for (struct store_request *r; (r = redo_next(p->redo, now_ns)) != NULL;) {
         r->data = p;
         r->done = on_answer;
         store_submit(p->store, r);
     }
-    estate_report(p->estate, &report);
+    redo_report(p->redo, &report);
     note_progress(p, &report, now_ns);
-    uint64_t at_ns = estate_deadline(p->estate);
-    if (estate_is_done(p->estate)) {
-        if (report.outcome == ESTATE_SETTLED && !p->recovery->files.dead.torn)
+    uint64_t at_ns = redo_deadline(p->redo);
+    if (redo_is_done(p->redo)) {
+        if (report.outcome == REDO_SETTLED && !p->recovery->files.dead.torn)
             atomic_store(&p->recovery->board->buried, report.generation);
         tell_outcome(p, &report);
         finish(p, CRASH_RECOVERY_EXIT_FIRST + (int)report.outcome);
@@ -270,7 +270,7 @@ static void go_on(struct process *p)
 static void on_answer(struct store_request *request)
 {
     struct process *p = request->data;
-    estate_answer(p->estate, request, clock_now().mono_ns);
+    redo_answer(p->redo, request, clock_now().mono_ns);
     go_on(p);
 }
 
@@ -294,7 +294,7 @@ static struct store_key blamed_of(const struct crash_recovery *b, struct troupe_
 
 void crash_recovery__write_trail(const struct crash_recovery *b)
 {
-    static struct process p = {.code = CRASH_RECOVERY_EXIT_FIRST + ESTATE_NO_MEMORY};
+    static struct process p = {.code = CRASH_RECOVERY_EXIT_FIRST + REDO_NO_MEMORY};
     p.recovery = b;
     p.began_ns = clock_now().mono_ns;
     p.tell_ns = p.began_ns + WAIT_TOLD_FIRST_MS * NS_PER_MS;
@@ -302,14 +302,13 @@ void crash_recovery__write_trail(const struct crash_recovery *b)
     if (trail.data == NULL)
         leave(&p);
     open_store(&p, b->config, (uint32_t)b->config->store_connections);
-    p.estate =
-        estate_open(&(struct estate_options){.name = b->config->name,
-                                             .trail = trail.data,
-                                             .trail_bytes = trail.len,
-                                             .blamed = blamed_of(b, trail),
-                                             .torn = b->files.dead.torn,
-                                             .lease_ttl_ms = (uint32_t)b->config->lease_ttl_ms});
-    if (p.estate == NULL)
+    p.redo = redo_open(&(struct redo_options){.name = b->config->name,
+                                              .trail = trail.data,
+                                              .trail_bytes = trail.len,
+                                              .blamed = blamed_of(b, trail),
+                                              .torn = b->files.dead.torn,
+                                              .lease_ttl_ms = (uint32_t)b->config->lease_ttl_ms});
+    if (p.redo == NULL)
         leave(&p);
     go_on(&p);
     uv_run(&p.loop, UV_RUN_DEFAULT);

@@ -5,7 +5,7 @@
 
 #include "node/shell/guardian/crash_recovery.h"
 
-/* Exit codes of crash_recovery__write_trail are this, plus the enum estate_outcome. */
+/* Exit codes of crash_recovery__write_trail are this, plus the enum redo_outcome. */
 enum { CRASH_RECOVERY_EXIT_FIRST = 100 };
 
 /* Writes the dead trail, for as long as that takes, and logs what is written and what is lost. */

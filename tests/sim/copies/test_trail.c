@@ -102,19 +102,19 @@ static void done(struct store_request *request)
  * so long. */
 static void bury(uint32_t n, uint64_t request_ms)
 {
-    struct estate_report report;
-    struct estate *e = estate_open(&(struct estate_options){
+    struct redo_report report;
+    struct redo *e = redo_open(&(struct redo_options){
         .name = t.nodes[n].name, .trail = memories[n], .trail_bytes = trail_bytes});
-    for (struct store_request *r; (r = estate_next(e, t.now.mono_ns)) != NULL;) {
+    for (struct store_request *r; (r = redo_next(e, t.now.mono_ns)) != NULL;) {
         testcluster_run(&t, request_ms);
         r->done = done;
         store_submit(t.store, r);
         assert_int_equal(store_memory_poll(t.store, SIZE_MAX), 1);
-        estate_answer(e, r, t.now.mono_ns);
+        redo_answer(e, r, t.now.mono_ns);
     }
-    estate_report(e, &report);
-    assert_true(report.outcome == ESTATE_SETTLED && report.damaged_n == 0);
-    estate_close(e);
+    redo_report(e, &report);
+    assert_true(report.outcome == REDO_SETTLED && report.damaged_n == 0);
+    redo_close(e);
 }
 
 static void restart(uint32_t n)

@@ -21,7 +21,7 @@ enum {
 struct grave {
     void *trail;
     uint64_t epochs[PARTITIONS]; /* under which the run had its entities */
-    struct estate *estate;
+    struct redo *redo;
     uint64_t wake_ns;
     bool pending, abandoned;
     uint64_t generation; /* in the trail's head */
@@ -89,20 +89,20 @@ static void finish(struct run *run)
 {
     struct world *w = run->node->w;
     struct grave *g = run->grave;
-    struct estate_report report;
-    estate_report(g->estate, &report);
-    if (report.outcome != ESTATE_SETTLED && report.outcome != ESTATE_EMPTY)
+    struct redo_report report;
+    redo_report(g->redo, &report);
+    if (report.outcome != REDO_SETTLED && report.outcome != REDO_EMPTY)
         world_fail(w, "the trail of run %" PRIu64 " is not written: outcome %d", run->number,
                    (int)report.outcome);
-    if (report.outcome == ESTATE_SETTLED) {
+    if (report.outcome == REDO_SETTLED) {
         world_trace(w, "run %" PRIu64 " is buried: %" PRIu64 " of %" PRIu64 " records, %u damaged",
                     run->number, report.written_n, report.records_n, report.damaged_n);
         w->stats.recoveries++;
         w->stats.buried += report.written_n;
     }
-    estate_close(g->estate);
+    redo_close(g->redo);
     free(g->trail);
-    g->estate = NULL;
+    g->redo = NULL;
     g->trail = NULL;
     g->pending = false;
     bool blames = run->blamed.kind.len > 0; /* traps.c tells the store of that death */
@@ -118,13 +118,13 @@ static void drive(struct run *run)
 {
     struct world *w = run->node->w;
     struct grave *g = run->grave;
-    for (struct store_request *r; (r = estate_next(g->estate, w->now_ns)) != NULL;)
+    for (struct store_request *r; (r = redo_next(g->redo, w->now_ns)) != NULL;)
         disk_submit_for_dead(run, r);
-    if (estate_is_done(g->estate)) {
+    if (redo_is_done(g->redo)) {
         finish(run);
         return;
     }
-    uint64_t at_ns = estate_deadline(g->estate);
+    uint64_t at_ns = redo_deadline(g->redo);
     if (at_ns == UINT64_MAX || at_ns == g->wake_ns)
         return;
     g->wake_ns = at_ns > w->now_ns ? at_ns : w->now_ns;
@@ -144,25 +144,25 @@ void graves_answer(struct run *run, struct store_request *request)
 {
     if (request == &run->grave->leave)
         return;
-    estate_answer(run->grave->estate, request, run->node->w->now_ns);
+    redo_answer(run->grave->redo, request, run->node->w->now_ns);
     drive(run);
 }
 
 void graves_dig(struct run *run)
 {
     struct world *w = run->node->w;
-    struct estate_report report;
+    struct redo_report report;
     if (run->trail == NULL)
         return;
     graves_freeze(run);
     struct grave *g = run->grave;
-    g->estate = estate_open(&(struct estate_options){.name = run->node->name,
-                                                     .trail = g->trail,
-                                                     .trail_bytes = run->trail_bytes,
-                                                     .blamed = run->blamed,
-                                                     .rows_max = ROWS_MAX});
-    INVARIANT(g->estate != NULL);
-    estate_report(g->estate, &report);
+    g->redo = redo_open(&(struct redo_options){.name = run->node->name,
+                                               .trail = g->trail,
+                                               .trail_bytes = run->trail_bytes,
+                                               .blamed = run->blamed,
+                                               .rows_max = ROWS_MAX});
+    INVARIANT(g->redo != NULL);
+    redo_report(g->redo, &report);
     g->generation = report.generation;
     g->pending = true;
     g->abandoned = false;
@@ -214,7 +214,7 @@ void graves_free(struct run *run)
     free(run->trail);
     if (g == NULL)
         return;
-    estate_close(g->estate);
+    redo_close(g->redo);
     arena_close(&g->arena);
     free(g->trail);
     free(g);

@@ -1,4 +1,4 @@
-/* A rescue, and the estate of a dead run, against the store in memory. The run "a" owns the
+/* A rescue, and the redo of a dead run, against the store in memory. The run "a" owns the
  * partitions 0 to 3; entity N is "k/N" in partition N % 4. */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -26,8 +26,8 @@ static unsigned asked[STORE_OPS];
 static struct store_memory_fault (*fault)(const struct store_request *request);
 
 static struct rescue *rescue;
-static struct estate *estate;
-static struct estate_report report;
+static struct redo *redo;
+static struct redo_report report;
 static struct trail trail;
 static void *memory;
 
@@ -140,12 +140,12 @@ static int tear_down(void **state)
 {
     (void)state;
     rescue_close(rescue);
-    estate_close(estate);
+    redo_close(redo);
     if (memory != NULL)
         trail_close(&trail);
     free(memory);
     rescue = NULL;
-    estate = NULL;
+    redo = NULL;
     memory = NULL;
     store_close(store, on_closed, NULL);
     store_memory_poll(store, 1);
@@ -157,8 +157,8 @@ static int tear_down(void **state)
 
 static void on_answer(struct store_request *request)
 {
-    if (estate != NULL)
-        estate_answer(estate, request, now_ns);
+    if (redo != NULL)
+        redo_answer(redo, request, now_ns);
     else
         rescue_answer(rescue, request, now_ns);
 }
@@ -167,14 +167,14 @@ static void on_answer(struct store_request *request)
 static bool step(void)
 {
     struct store_request *r;
-    while ((r = estate != NULL ? estate_next(estate, now_ns) : rescue_next(rescue, now_ns))) {
+    while ((r = redo != NULL ? redo_next(redo, now_ns) : rescue_next(rescue, now_ns))) {
         r->done = on_answer;
         store_submit(store, r);
     }
-    if (estate != NULL ? estate_is_done(estate) : rescue_is_done(rescue))
+    if (redo != NULL ? redo_is_done(redo) : rescue_is_done(rescue))
         return false;
     if (store_memory_poll(store, 1) == 0) {
-        uint64_t at_ns = estate != NULL ? estate_deadline(estate) : rescue_deadline(rescue);
+        uint64_t at_ns = redo != NULL ? redo_deadline(redo) : rescue_deadline(rescue);
         assert_true(at_ns > now_ns && at_ns != UINT64_MAX);
         now_ns = at_ns;
     }
@@ -185,8 +185,8 @@ static void run(void)
 {
     for (unsigned steps = 0; step(); steps++)
         assert_true(steps < 100000);
-    if (estate != NULL)
-        estate_report(estate, &report);
+    if (redo != NULL)
+        redo_report(redo, &report);
 }
 
 /* ---- a rescue ---- */
@@ -330,7 +330,7 @@ static void a_failover_has_all_written_again(void **state)
     assert_true(count_saved() == ENTITIES && partition(0)->written_n == 25);
 }
 
-/* ---- an estate: all partitions have the backup "b" ---- */
+/* ---- a redo: all partitions have the backup "b" ---- */
 
 static void leave_trail(const char *of_uid)
 {
@@ -355,19 +355,19 @@ static void leave_trail(const char *of_uid)
     memset(asked, 0, sizeof asked);
 }
 
-static void open_estate(struct estate_options options)
+static void open_redo(struct redo_options options)
 {
     options.name = "a";
     options.trail = memory;
     options.trail_bytes = TRAIL_BYTES;
     options.rows_max = 16;
-    estate_close(estate);
-    estate = estate_open(&options);
+    redo_close(redo);
+    redo = redo_open(&options);
 }
 
-static void settle(struct estate_options options)
+static void settle(struct redo_options options)
 {
-    open_estate(options);
+    open_redo(options);
     run();
 }
 
@@ -388,8 +388,8 @@ static void a_whole_trail_clears_the_backups(void **state)
     (void)state;
     leave_trail(uid);
     for (int times = 0; times < 2; times++) {
-        settle((struct estate_options){0});
-        assert_true(report.outcome == ESTATE_SETTLED && report.written_n == ENTITIES);
+        settle((struct redo_options){0});
+        assert_true(report.outcome == REDO_SETTLED && report.written_n == ENTITIES);
         assert_true(count_saved() == ENTITIES && backed_up() == 0);
     }
 }
@@ -399,7 +399,7 @@ static void the_blamed_and_the_refused_keep_their_backups(void **state)
     (void)state;
     leave_trail(uid);
     fault = rejects_42;
-    settle((struct estate_options){.blamed = key_of(5)});
+    settle((struct redo_options){.blamed = key_of(5)});
     assert_true(report.left_out && report.blamed_pid == 1 && report.cleared_n == 2);
     assert_true(count_saved() == ENTITIES - 2 && saved(5) == 0 && report.why[0] != '\0');
     assert_int_equal(backed_up(), 1 << 1 | 1 << 2);
@@ -409,7 +409,7 @@ static void the_same_id_of_another_kind_is_not_blamed(void **state)
 {
     (void)state;
     leave_trail(uid);
-    settle((struct estate_options){.blamed = {1, troupe_bytes_of("other"), key_of(5).id}});
+    settle((struct redo_options){.blamed = {1, troupe_bytes_of("other"), key_of(5).id}});
     assert_true(!report.left_out && count_saved() == ENTITIES);
 }
 
@@ -423,8 +423,8 @@ static void backups_that_cannot_be_cleared_do_not_keep_the_node_down(void **stat
     (void)state;
     leave_trail(uid);
     fault = never_clears;
-    settle((struct estate_options){.patience_ms = 1000});
-    assert_true(report.outcome == ESTATE_SETTLED && report.cleared_n == 0);
+    settle((struct redo_options){.patience_ms = 1000});
+    assert_true(report.outcome == REDO_SETTLED && report.cleared_n == 0);
     assert_in_range(now_ns / MS, 1000, 1200);
     assert_true(count_saved() == ENTITIES && backed_up() == 15);
 }
@@ -433,14 +433,14 @@ static void a_trail_that_is_not_whole_clears_none(void **state)
 {
     (void)state;
     leave_trail(uid);
-    settle((struct estate_options){.torn = true});
+    settle((struct redo_options){.torn = true});
     assert_true(count_saved() == ENTITIES && backed_up() == 15 && asked[STORE_RENEW] == 0);
     trail_set_missing(&trail, true);
-    settle((struct estate_options){0});
+    settle((struct redo_options){0});
     assert_true(report.missing && backed_up() == 15);
     trail_set_missing(&trail, false);
     *(char *)memmem(memory, TRAIL_BYTES, "plans", 5) = 'x';
-    settle((struct estate_options){0});
+    settle((struct redo_options){0});
     assert_true(report.damaged_n == 1 && report.written_n == ENTITIES - 1 && backed_up() == 15);
 }
 
@@ -449,7 +449,7 @@ static void the_lease_is_renewed_meanwhile(void **state)
     (void)state;
     leave_trail(uid);
     store_memory_lock(store, "42");
-    settle((struct estate_options){0});
+    settle((struct redo_options){0});
     assert_in_range(asked[STORE_RENEW], 40, 45); /* in 10 s */
 }
 
@@ -459,7 +459,7 @@ static void an_evicted_run_is_written_when_the_store_is_back(void **state)
     leave_trail(uid);
     assert_true(store_memory_evict(store, "a"));
     fault = away_for_an_hour;
-    settle((struct estate_options){0});
+    settle((struct redo_options){0});
     assert_true(count_saved() == ENTITIES && backed_up() == 0);
 }
 
@@ -478,7 +478,7 @@ static void a_run_that_has_not_claimed_again_loses_nothing(void **state)
     leave_trail(uid);
     come_back();
     come_back();
-    settle((struct estate_options){.blamed = key_of(5)});
+    settle((struct redo_options){.blamed = key_of(5)});
     assert_true(report.written_n == ENTITIES - 1 && report.partitions_n == PIDS);
     assert_true(count_saved() == ENTITIES - 1 && saved(5) == 0);
 }
@@ -490,7 +490,7 @@ static void what_another_has_claimed_meanwhile_is_told_as_lost(void **state)
     come_back();
     assert_true(store_memory_evict(store, "b"));
     claim("c", join("c"), 1);
-    settle((struct estate_options){0});
+    settle((struct redo_options){0});
     assert_int_equal(report.partitions_n, PIDS);
     for (store_pid pid = 0; pid < PIDS; pid++) {
         assert_int_equal(report.partitions[pid].pid, pid);
@@ -505,9 +505,9 @@ static void records_follow_a_claim_unless_the_trail_is_torn(void **state)
     leave_trail(uid);
     assert_true(store_memory_evict(store, "b"));
     claim("a", come_back(), PIDS);
-    settle((struct estate_options){.torn = true});
+    settle((struct redo_options){.torn = true});
     assert_int_equal(count_saved(), 0);
-    settle((struct estate_options){0});
+    settle((struct redo_options){0});
     assert_true(count_saved() == ENTITIES && asked[STORE_HISTORY] == 0);
 }
 
@@ -522,7 +522,7 @@ static void records_follow_no_claim_from_another_owner(void **state)
     assert_true(store_memory_evict(store, "c") && store_memory_keep(store));
     store_memory_fail_over(store);
     claim("a", anew, PIDS);
-    settle((struct estate_options){0});
+    settle((struct redo_options){0});
     assert_int_equal(asked[STORE_HISTORY], PIDS);
     for (store_pid pid = 0; pid < PIDS; pid++)
         assert_int_equal(report.partitions[pid].outcome, pid == 0 ? RESCUE_FENCED : RESCUE_WRITTEN);
@@ -539,7 +539,7 @@ static void only_records_of_the_epoch_before_follow_a_claim(void **state)
     claim("a", come_back(), PIDS);
     struct record record = record_of(ENTITIES, between, 5);
     assert_true(trail_put(&trail, &slot, &record));
-    settle((struct estate_options){0});
+    settle((struct redo_options){0});
     assert_true(saved(ENTITIES) == 5 && count_saved() == 0);
 }
 
@@ -558,7 +558,7 @@ static void the_history_is_asked_for_until_it_comes(void **state)
     store_memory_fail_over(store);
     claim("a", anew, PIDS);
     fault = first_history_fails;
-    settle((struct estate_options){0});
+    settle((struct redo_options){0});
     assert_true(asked[STORE_HISTORY] == PIDS + 1 && count_saved() == ENTITIES);
 }
 
@@ -569,7 +569,7 @@ static void a_record_of_an_earlier_epoch_keeps_the_backup(void **state)
     leave_trail(uid);
     struct record record = record_of(ENTITIES + 2 - ENTITIES % PIDS, epoch - 1, 5);
     assert_true(trail_put(&trail, &slot, &record));
-    settle((struct estate_options){0});
+    settle((struct redo_options){0});
     assert_true(report.partitions[2].dropped_n == 1 && backed_up() == 1 << 2);
 }
 
@@ -577,7 +577,7 @@ static void a_failover_before_the_clearing_loses_nothing(void **state)
 {
     (void)state;
     leave_trail(uid);
-    open_estate((struct estate_options){0});
+    open_redo((struct redo_options){0});
     fail_over_after(STORE_SAVE, 7);
     run();
     assert_true(count_saved() == ENTITIES && backed_up() == 0);
@@ -587,14 +587,14 @@ static void other_trails_are_not_written(void **state)
 {
     (void)state;
     leave_trail("00000000-0000-4000-8000-000000000000");
-    settle((struct estate_options){0});
-    assert_int_equal(report.outcome, ESTATE_OTHER_CLUSTER);
+    settle((struct redo_options){0});
+    assert_int_equal(report.outcome, REDO_OTHER_CLUSTER);
     memset(memory, 'x', 256);
-    settle((struct estate_options){0});
-    assert_int_equal(report.outcome, ESTATE_UNREADABLE);
+    settle((struct redo_options){0});
+    assert_int_equal(report.outcome, REDO_UNREADABLE);
     memset(memory, 0, TRAIL_BYTES);
-    settle((struct estate_options){0});
-    assert_int_equal(report.outcome, ESTATE_EMPTY);
+    settle((struct redo_options){0});
+    assert_int_equal(report.outcome, REDO_EMPTY);
     assert_true(asked[STORE_SAVE] == 0 && backed_up() == 15);
 }
 
