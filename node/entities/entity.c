@@ -159,7 +159,7 @@ void entity__free(struct entities *es, struct entity *e)
     INVARIANT(list_is_empty(&e->mailbox) && list_is_empty(&e->gate));
     entity__forget_state(es, e, TROUPE_STOP_SHUTDOWN);
     entity__forget_blame(e);
-    tables_in__forget_buried(e);
+    tables_in__forget_tombstone(e);
     turns__forget(es, e);
     planning__free(e);
     es->woken_n -= e->woken;

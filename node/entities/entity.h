@@ -88,11 +88,11 @@ struct entity_extra {
     uint64_t
         purged_version;  /* the highest that its name had before a purge: see persist/versions.c */
     struct blame *blame; /* quarantined for that, not for its crashes */
-    struct planning *planning; /* see planning.h */
-    char *rows_error;          /* quarantined for that: see tables_in.h; on the heap */
-    struct buried *buried;     /* see tables_in.h; NULL: the store has nothing of it */
-    struct fresh_rows *fresh;  /* see keeper.h; NULL: no message is about to take it */
-    uint8_t move_attempts;     /* to change its keeper, which have failed in a row */
+    struct planning *planning;   /* see planning.h */
+    char *rows_error;            /* quarantined for that: see tables_in.h; on the heap */
+    struct tombstone *tombstone; /* see tables_in.h; NULL: the store has nothing of it */
+    struct fresh_rows *fresh;    /* see keeper.h; NULL: no message is about to take it */
+    uint8_t move_attempts;       /* to change its keeper, which have failed in a row */
     char crash_text[160];
 };
 
@@ -147,7 +147,7 @@ struct entity {
     bool tabled : 1;             /* kept by tables: see tables_in.h */
     bool reading : 1;            /* in a read of the tables that is under way */
     bool ours : 1;               /* not kept by tables, as the last read has said */
-    bool looked : 1;             /* was loaded on this node, so `buried` tells the truth */
+    bool looked : 1;             /* was loaded on this node, so `tombstone` tells the truth */
     bool moving : 1;             /* stands still to change its keeper: see keeper.h */
     bool skips : 1;              /* skips lost versions when it changes: see persist/versions.c */
     struct copy *copy;           /* see copies.h */

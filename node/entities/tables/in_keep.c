@@ -27,20 +27,20 @@ static struct troupe_bytes receipts_of(struct troupe_bytes plans, struct arena *
     return plans.data == NULL ? troupe_bytes(NULL, 0) : plans;
 }
 
-bool tables_in__note_buried(struct entity *e, const struct store_row *row,
-                            const struct store_mark *mark)
+bool tables_in__note_tombstone(struct entity *e, const struct store_row *row,
+                               const struct store_mark *mark)
 {
     struct troupe_bytes window = {NULL, 0}, receipts = {NULL, 0};
     uint32_t state_version;
     struct arena arena;
-    tables_in__forget_buried(e);
+    tables_in__forget_tombstone(e);
     if (row == NULL && mark == NULL)
         return true;
     arena_init(&arena, 0, 0);
     if (row != NULL && state_version__unseal(row->dedup, &state_version, &window) == 0)
         receipts = receipts_of(row->plans, &arena);
     struct entity_extra *x = entity__extra(e);
-    struct buried *b = x == NULL ? NULL : malloc(sizeof *b + window.len + receipts.len);
+    struct tombstone *b = x == NULL ? NULL : malloc(sizeof *b + window.len + receipts.len);
     if (b != NULL) {
         b->stored = row != NULL;
         b->marked = mark != NULL;
@@ -49,7 +49,7 @@ bool tables_in__note_buried(struct entity *e, const struct store_row *row,
             b->version = mark->version;
         b->window = put(b->data, window);
         b->receipts = put(b->data + window.len, receipts);
-        x->buried = b;
+        x->tombstone = b;
     }
     arena_close(&arena);
     return b != NULL;

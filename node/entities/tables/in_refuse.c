@@ -48,7 +48,7 @@ static bool is_new_change(const struct entities *es, const struct entity *e,
 /* Returns whether the tombstone of an entity without a state knows the message. */
 static bool was_executed(const struct entities *es, const struct entity *e, const struct message *m)
 {
-    const struct buried *b = e->extra->buried;
+    const struct tombstone *b = e->extra->tombstone;
     struct dedup_time time = dedup_time(es, e);
     struct dedup *window = NULL;
     struct plans *receipts = NULL;

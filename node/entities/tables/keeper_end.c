@@ -93,7 +93,7 @@ static void taken(struct entities *es, struct entity *e, const struct keeper_mov
     bool stands = tables_in__stands(es, row->key.pid) &&
                   partition__stood(es, row->key.pid, row->epoch, mv->made_ns);
     es->keepers->taken_n++;
-    tables_in__forget_buried(e);
+    tables_in__forget_tombstone(e);
     if (!stands || !is_wanted(e, mv)) {
         if (row->wake.due_ms != 0 && stands) /* the next look at the store may be a minute away */
             UPCALL(es->fx->upcalls, must_wake, &row->key, row->wake.due_ms);

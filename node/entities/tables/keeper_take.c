@@ -39,9 +39,9 @@ static bool make_row(struct troupe_ctx *ctx, const struct offer *o, bool asked,
 {
     struct entities *es = ctx->es;
     struct entity *e = ctx->e;
-    const struct buried *buried = e->extra->buried;
+    const struct tombstone *tombstone = e->extra->tombstone;
     bool writes = es->tables_in->kinds[e->kind].writes;
-    e->version = buried == NULL ? 0 : buried->version;
+    e->version = tombstone == NULL ? 0 : tombstone->version;
     numbers__skip(es, e);
     e->saved = ++e->version;
     e->absent = o->gone;
@@ -52,7 +52,7 @@ static bool make_row(struct troupe_ctx *ctx, const struct offer *o, bool asked,
         keeper__loosen(es, e);
     if (save__capture(es, e, &es->scratch, row, ctx->crash, sizeof ctx->crash) != 0)
         return false;
-    row->stored = buried != NULL && buried->stored;
+    row->stored = tombstone != NULL && tombstone->stored;
     if (writes && !o->gone && !form_is_same(ctx->kind, row->state, o->given))
         tables_out__say(es, ctx->kind, e, &es->scratch, row);
     return true;

@@ -69,7 +69,7 @@ bool tables_in__takes(struct entities *es, struct entity *e, const struct store_
         run_purges(es, e);
     if (ours || e->loading)
         return e->loading;
-    e->looked = tables_in__note_buried(e, row, mark);
+    e->looked = tables_in__note_tombstone(e, row, mark);
     if (!e->looked)
         tables_in__fail(es, e, true, "the node is out of memory");
     else if (blame == NULL || !blame__holds(es, e, blame))
@@ -124,9 +124,9 @@ static void judged(struct entities *es, struct entity *e, enum troupe_status sta
 static void start(struct entities *es, struct entity *e, const struct troupe_bytes *saved,
                   struct arena *arena)
 {
-    static const struct buried nothing;
-    const struct buried *b =
-        e->extra == NULL || e->extra->buried == NULL ? &nothing : e->extra->buried;
+    static const struct tombstone nothing;
+    const struct tombstone *b =
+        e->extra == NULL || e->extra->tombstone == NULL ? &nothing : e->extra->tombstone;
     struct store_row row = {
         .deleted = saved == NULL,
         .dedup = state_version__seal(arena, es->kinds->all[e->kind].def->state_version, b->window),

@@ -46,7 +46,7 @@ struct tables_kind {
 };
 
 /* The tombstone, or the mark, of an entity that its tables keep. On the heap. */
-struct buried {
+struct tombstone {
     uint64_t version;
     bool stored, marked;                  /* there is a tombstone; there is a mark */
     struct troupe_bytes window, receipts; /* in data: see dedup.h and plans.h */
@@ -142,18 +142,18 @@ bool tables_in__may_tell(const struct entities *es, uint64_t *told_ns);
 /* ---- in_keep.c; false: out of memory ---- */
 
 /* Notes what a load has brought; row and mark may be NULL. */
-bool tables_in__note_buried(struct entity *e, const struct store_row *row,
-                            const struct store_mark *mark);
+bool tables_in__note_tombstone(struct entity *e, const struct store_row *row,
+                               const struct store_mark *mark);
 /* Notes the rows for a message that will take the entity: see struct fresh_rows. */
 bool tables_in__note_fresh(struct entity *e, uint32_t revision, struct troupe_bytes json,
                            struct troupe_bytes saved);
 
-static inline void tables_in__forget_buried(struct entity *e)
+static inline void tables_in__forget_tombstone(struct entity *e)
 {
     if (e->extra == NULL)
         return;
-    free(e->extra->buried);
-    e->extra->buried = NULL;
+    free(e->extra->tombstone);
+    e->extra->tombstone = NULL;
 }
 
 static inline void tables_in__forget_fresh(struct entity *e)
