@@ -1,4 +1,4 @@
-/* When a backup acts: it watches its wards, its own node, and the age of its records. See held.h.
+/* When a backup acts: it watches its sources, its own node, and the age of its records. See held.h.
  *
  * The owner's word that a version is saved can get lost, and a late Copy can bring a freed record
  * back. So a record that has stayed for long is written, too: the store's answer frees it. */
@@ -13,7 +13,7 @@ enum {
     SWEEP_SLICES = 32, /* so many sweeps get through all partitions */
 };
 
-static void free_ward(struct held *h, struct ward *w)
+static void free_source(struct held *h, struct backup_source *w)
 {
     for (struct list *l; (l = list_pop(&w->holdings)) != NULL;)
         held__free_holding(h, LIST_ENTRY(l, struct holding, link));
@@ -28,8 +28,8 @@ void held_close(struct held *h)
     if (s == NULL)
         return;
     held__close_rounds(h);
-    for (struct list *l; (l = list_pop(&s->wards)) != NULL;)
-        free_ward(h, LIST_ENTRY(l, struct ward, link));
+    for (struct list *l; (l = list_pop(&s->sources)) != NULL;)
+        free_source(h, LIST_ENTRY(l, struct backup_source, link));
     arena_close(&s->map.arena);
     arena_close(&s->release.arena);
     free(s->partitions);
@@ -41,7 +41,7 @@ void held_close(struct held *h)
 
 /* An owner that is suspected, but lives, has its copies written as they come: a line sums them up.
  */
-static void tell_written(struct held *h, struct ward *w)
+static void tell_written(struct held *h, struct backup_source *w)
 {
     char generation[LOG_NUMBER_BYTES], rows[LOG_NUMBER_BYTES];
     bool is_last = w->gone || h->state->stopping;
@@ -54,7 +54,7 @@ static void tell_written(struct held *h, struct ward *w)
     w->tell_ns = h->fx->now.mono_ns + TELL_MS * NS_PER_MS;
 }
 
-static void watch_ward(struct held *h, struct ward *w)
+static void watch_source(struct held *h, struct backup_source *w)
 {
     const struct node_info *n = members_node(h->members, w->node);
     bool gone = n == NULL || !n->row_active || n->row_generation != w->generation ||
@@ -68,7 +68,7 @@ static void watch_ward(struct held *h, struct ward *w)
     w->gone = gone;
     tell_written(h, w);
     if (gone && w->records == 0 && w->rounds_n == 0)
-        free_ward(h, w);
+        free_source(h, w);
 }
 
 /* Has everything written now, also what the store has refused before. */
@@ -151,9 +151,9 @@ void held_tick(struct held *h)
     if (s->map.done == NULL)
         held__init_slots(h);
     watch_node(h);
-    for (struct list *l = s->wards.next, *next; l != &s->wards; l = next) {
+    for (struct list *l = s->sources.next, *next; l != &s->sources; l = next) {
         next = l->next;
-        watch_ward(h, LIST_ENTRY(l, struct ward, link));
+        watch_source(h, LIST_ENTRY(l, struct backup_source, link));
     }
     if (s->bytes > 0 && h->fx->now.mono_ns >= s->sweep_ns)
         sweep(h);
@@ -223,8 +223,8 @@ void held_of(const struct held *h, uint32_t node, uint64_t *records, uint64_t *b
     *records = *bytes = 0;
     if (h->state == NULL || n == NULL)
         return;
-    for (struct list *l = h->state->wards.next; l != &h->state->wards; l = l->next) {
-        const struct ward *w = LIST_ENTRY(l, struct ward, link);
+    for (struct list *l = h->state->sources.next; l != &h->state->sources; l = l->next) {
+        const struct backup_source *w = LIST_ENTRY(l, struct backup_source, link);
         if (strcmp(w->name, n->name) == 0) {
             *records += w->records;
             *bytes += w->bytes;

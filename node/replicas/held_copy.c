@@ -24,7 +24,7 @@ struct arrival {
 struct taking {
     struct held *h;
     const Troupe__Peer__Copy *copy;
-    struct ward *ward; /* NULL: the sender's run is over */
+    struct backup_source *source; /* NULL: the sender's run is over */
     struct arena *arena;
     Troupe__Peer__Copied answer;
     bool no_memory;
@@ -39,7 +39,7 @@ static void take_forget(struct taking *t)
 {
     for (size_t i = 0; i < t->copy->n_forget; i++) {
         const Troupe__Peer__Partition *p = t->copy->forget[i];
-        struct holding *g = held__holding(t->h, t->ward, p->pid, p->epoch);
+        struct holding *g = held__holding(t->h, t->source, p->pid, p->epoch);
         if (g != NULL)
             held__free_if(t->h, g, came_before, t->copy->number);
     }
@@ -64,7 +64,7 @@ static bool is_readable(struct troupe_bytes rest)
 static void take_saved(struct taking *t, struct troupe_bytes rest)
 {
     for (struct held_saved saved; held_saved_read(&rest, &saved);) {
-        struct holding *g = held__holding(t->h, t->ward, saved.pid, saved.epoch);
+        struct holding *g = held__holding(t->h, t->source, saved.pid, saved.epoch);
         if (g != NULL)
             held__free_saved(t->h, g, &saved);
     }
@@ -136,10 +136,10 @@ static void prefetch(const struct held *h, const struct arrival *group, size_t n
 static void take_record(struct taking *t, const struct arrival *a)
 {
     const struct record *r = &a->record;
-    if (t->ward == NULL || held__is_sealed(t->h, r->pid, r->epoch) ||
+    if (t->source == NULL || held__is_sealed(t->h, r->pid, r->epoch) ||
         held__is_overtaken(t->h, r->pid, r->epoch))
         tell_sealed(t, r->pid, r->epoch);
-    else if (!held__keep(t->h, t->ward, r, a->bytes, a->hash, t->copy->number))
+    else if (!held__keep(t->h, t->source, r, a->bytes, a->hash, t->copy->number))
         t->answer.full = true;
 }
 
@@ -160,7 +160,7 @@ static bool take_records(struct taking *t)
     return sound;
 }
 
-static void note_no_room(struct held *h, const struct ward *w)
+static void note_no_room(struct held *h, const struct backup_source *w)
 {
     char bytes[LOG_NUMBER_BYTES];
     struct held_state *s = h->state;
@@ -183,12 +183,12 @@ static struct peer_answer take(struct taking *t, struct troupe_bytes *reply)
     take_forget(t);
     take_saved(t, saved);
     bool readable = take_records(t);
-    if (t->ward != NULL && t->ward->doubted)
+    if (t->source != NULL && t->source->doubted)
         held__look_in(t->h, DOUBTED_MS);
     if (!readable)
         return (struct peer_answer){TROUPE_INVALID_ARGUMENT, "a record is damaged"};
-    if (t->ward != NULL && t->answer.full)
-        note_no_room(t->h, t->ward);
+    if (t->source != NULL && t->answer.full)
+        note_no_room(t->h, t->source);
     if (t->answer.full || t->answer.n_sealed > 0) {
         *reply = pack_message(t->arena, &t->answer.base);
         t->no_memory |= reply->data == NULL;
@@ -225,10 +225,10 @@ struct peer_answer held_copy(struct held *h, const Troupe__Peer__Copy *copy, str
     if (!held__open(h))
         return (struct peer_answer){TROUPE_RESOURCE_EXHAUSTED, "no memory for copies"};
     if (listed && !stops) {
-        t.ward = held__ward(h, from, copy->from_generation);
-        if (t.ward == NULL)
-            t.ward = held__add_ward(h, node, copy->from_generation);
-        if (t.ward == NULL)
+        t.source = held__source(h, from, copy->from_generation);
+        if (t.source == NULL)
+            t.source = held__add_source(h, node, copy->from_generation);
+        if (t.source == NULL)
             return (struct peer_answer){TROUPE_RESOURCE_EXHAUSTED, "no memory for copies"};
     }
     struct peer_answer answer = take(&t, reply);

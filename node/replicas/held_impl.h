@@ -1,6 +1,6 @@
-/* The state that the files held*.c share. A *ward* is a run of an owner for which this node is a
- * backup. A *holding* is what one ward has sent of one partition at one epoch. A *round* is one
- * rescue, which writes some holdings of one ward. */
+/* The state that the files held*.c share. A *source* is a run of an owner for which this node is a
+ * backup. A *holding* is what one source has sent of one partition at one epoch. A *round* is one
+ * rescue, which writes some holdings of one source. */
 #ifndef TROUPE_NODE_HELD_IMPL_H
 #define TROUPE_NODE_HELD_IMPL_H
 
@@ -21,7 +21,7 @@ struct held_record {
     uint8_t bytes[];
 };
 
-struct ward {
+struct backup_source {
     struct list link;
     char name[STORE_NAME_BYTES_MAX + 1];
     uint64_t generation;
@@ -38,8 +38,8 @@ struct ward {
 
 struct holding {
     struct holding *next; /* of the same partition */
-    struct list link;     /* in its ward */
-    struct ward *ward;
+    struct list link;     /* in its source */
+    struct backup_source *source;
     uint32_t pid;
     uint64_t epoch;
     struct held_record **buckets;
@@ -47,7 +47,7 @@ struct holding {
     struct round *round;  /* NULL: it is not being written */
     uint64_t round_bytes; /* of its records in the round */
     uint64_t retry_ns;    /* the store has refused rows: no round before */
-    bool due;             /* to be written, whatever its ward does */
+    bool due;             /* to be written, whatever its source does */
     bool failed;          /* the store has refused rows of the last round */
 };
 
@@ -60,7 +60,7 @@ struct held_partition {
 
 struct held_state {
     struct held_partition *partitions;
-    struct list wards, rounds;
+    struct list sources, rounds;
     uint64_t records, bytes; /* bytes: all that is allocated for records and holdings */
     uint64_t no_room, rescued;
     uint64_t no_room_told_ns, failed_told_ns;
@@ -91,19 +91,20 @@ bool held__is_overtaken(const struct held *h, uint32_t pid, uint64_t epoch);
 /* Returns whether a record of this version is not needed any more, as the store has `saved`. */
 bool held__is_saved(uint64_t version, uint64_t saved);
 
-/* ---- held_table.c: wards, holdings and records in memory ---- */
+/* ---- held_table.c: sources, holdings and records in memory ---- */
 
 /* Makes h->state, if there is none. False: out of memory. */
 bool held__open(struct held *h);
 /* Return what there is; NULL: there is none. */
-struct ward *held__ward(const struct held *h, struct troupe_bytes name, uint64_t generation);
-struct holding *held__holding(const struct held *h, const struct ward *w, uint32_t pid,
+struct backup_source *held__source(const struct held *h, struct troupe_bytes name,
+                                   uint64_t generation);
+struct holding *held__holding(const struct held *h, const struct backup_source *w, uint32_t pid,
                               uint64_t epoch);
-/* Returns a new ward; NULL: out of memory. */
-struct ward *held__add_ward(struct held *h, uint32_t node, uint64_t generation);
+/* Returns a new source; NULL: out of memory. */
+struct backup_source *held__add_source(struct held *h, uint32_t node, uint64_t generation);
 /* Keeps the record, whose bytes these are, unless a newer one is kept. False: there is no room. */
-bool held__keep(struct held *h, struct ward *w, const struct record *r, struct troupe_bytes bytes,
-                uint64_t hash, uint64_t number);
+bool held__keep(struct held *h, struct backup_source *w, const struct record *r,
+                struct troupe_bytes bytes, uint64_t hash, uint64_t number);
 /* Frees the entity's record if the store has that version. */
 void held__free_saved(struct held *h, struct holding *g, const struct held_saved *saved);
 /* Frees the records of which `goes` says so; all of them if it is NULL. */

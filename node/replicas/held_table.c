@@ -1,4 +1,4 @@
-/* The records that a backup holds, by ward, partition and epoch. Each holding has a hash table of
+/* The records that a backup holds, by source, partition and epoch. Each holding has a hash table of
  * its own, so that none grows large, and a partition can be written or freed by itself. A newer
  * record takes the memory of the one before, if it fits. */
 #include <stdlib.h>
@@ -19,7 +19,7 @@ bool held__open(struct held *h)
         return false;
     }
     s->partitions = partitions;
-    list_init(&s->wards);
+    list_init(&s->sources);
     list_init(&s->rounds);
     s->look_ns = UINT64_MAX;
     s->timeline_ns = h->self->timeline_ns;
@@ -33,39 +33,40 @@ void held__look_in(struct held *h, uint64_t ms)
     h->state->look_ns = at_ns < h->state->look_ns ? at_ns : h->state->look_ns;
 }
 
-/* ---- wards and holdings ---- */
+/* ---- sources and holdings ---- */
 
-struct ward *held__ward(const struct held *h, struct troupe_bytes name, uint64_t generation)
+struct backup_source *held__source(const struct held *h, struct troupe_bytes name,
+                                   uint64_t generation)
 {
-    const struct list *wards = &h->state->wards;
-    for (struct list *l = wards->next; l != wards; l = l->next) {
-        struct ward *w = LIST_ENTRY(l, struct ward, link);
+    const struct list *sources = &h->state->sources;
+    for (struct list *l = sources->next; l != sources; l = l->next) {
+        struct backup_source *w = LIST_ENTRY(l, struct backup_source, link);
         if (w->generation == generation && troupe_bytes_equal(troupe_bytes_of(w->name), name))
             return w;
     }
     return NULL;
 }
 
-struct ward *held__add_ward(struct held *h, uint32_t node, uint64_t generation)
+struct backup_source *held__add_source(struct held *h, uint32_t node, uint64_t generation)
 {
-    struct ward *w = calloc(1, sizeof *w);
+    struct backup_source *w = calloc(1, sizeof *w);
     if (w == NULL)
         return NULL;
     memcpy(w->name, members_node(h->members, node)->name, sizeof w->name);
     w->generation = generation;
     w->node = node;
     list_init(&w->holdings);
-    list_push(&h->state->wards, &w->link);
+    list_push(&h->state->sources, &w->link);
     return w;
 }
 
-struct holding *held__holding(const struct held *h, const struct ward *w, uint32_t pid,
+struct holding *held__holding(const struct held *h, const struct backup_source *w, uint32_t pid,
                               uint64_t epoch)
 {
     if (pid >= h->self->config.partitions)
         return NULL;
     struct holding *g = h->state->partitions[pid].holdings;
-    while (g != NULL && (g->ward != w || g->epoch != epoch))
+    while (g != NULL && (g->source != w || g->epoch != epoch))
         g = g->next;
     return g;
 }
@@ -75,7 +76,7 @@ static bool has_room(const struct held *h, size_t bytes)
     return h->state->bytes + bytes <= h->self->config.copies_bytes_max;
 }
 
-static void count(struct held *h, struct ward *w, size_t freed, size_t taken)
+static void count(struct held *h, struct backup_source *w, size_t freed, size_t taken)
 {
     INVARIANT(w->bytes >= freed && h->state->bytes >= w->bytes);
     w->bytes = w->bytes - freed + taken;
@@ -87,7 +88,8 @@ static size_t buckets_bytes(uint32_t n)
     return n * sizeof(struct held_record *);
 }
 
-static struct holding *add_holding(struct held *h, struct ward *w, uint32_t pid, uint64_t epoch)
+static struct holding *add_holding(struct held *h, struct backup_source *w, uint32_t pid,
+                                   uint64_t epoch)
 {
     size_t bytes = sizeof(struct holding) + buckets_bytes(BUCKETS_MIN);
     if (!has_room(h, bytes))
@@ -101,7 +103,7 @@ static struct holding *add_holding(struct held *h, struct ward *w, uint32_t pid,
     }
     struct held_partition *p = &h->state->partitions[pid];
     *g = (struct holding){.next = p->holdings,
-                          .ward = w,
+                          .source = w,
                           .pid = pid,
                           .epoch = epoch,
                           .buckets = buckets,
@@ -121,7 +123,7 @@ void held__free_holding(struct held *h, struct holding *g)
         at = &(*at)->next;
     *at = g->next;
     list_remove(&g->link);
-    count(h, g->ward, sizeof *g + buckets_bytes(g->mask + 1), 0);
+    count(h, g->source, sizeof *g + buckets_bytes(g->mask + 1), 0);
     free(g->buckets);
     free(g);
 }
@@ -161,7 +163,7 @@ static void grow(struct held *h, struct holding *g)
     }
     free(g->buckets);
     g->buckets = buckets;
-    count(h, g->ward, 0, buckets_bytes(n));
+    count(h, g->source, 0, buckets_bytes(n));
 }
 
 /* Makes *at a record with room for len bytes. NULL: there is no room, and *at is as it was. */
@@ -182,16 +184,16 @@ static struct held_record *make_room(struct held *h, struct holding *g, struct h
     if (had == 0) {
         *r = (struct held_record){0};
         g->count++;
-        g->ward->records++;
+        g->source->records++;
         h->state->records++;
     }
     r->room = (uint32_t)room;
-    count(h, g->ward, had, size);
+    count(h, g->source, had, size);
     *at = r;
     return r;
 }
 
-bool held__keep(struct held *h, struct ward *w, const struct record *record,
+bool held__keep(struct held *h, struct backup_source *w, const struct record *record,
                 struct troupe_bytes bytes, uint64_t hash, uint64_t number)
 {
     struct holding *g = held__holding(h, w, record->pid, record->epoch);
@@ -225,9 +227,9 @@ static void free_record(struct held *h, struct holding *g, struct held_record **
     struct held_record *r = *at;
     *at = r->next;
     g->count--;
-    g->ward->records--;
+    g->source->records--;
     h->state->records--;
-    count(h, g->ward, sizeof *r + r->room, 0);
+    count(h, g->source, sizeof *r + r->room, 0);
     free(r);
     if (g->count == 0 && h->state->partitions[g->pid].release != 0)
         held__look_in(h, 0);

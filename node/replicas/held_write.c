@@ -20,7 +20,7 @@ enum {
 struct round {
     struct list link;
     struct held *h;
-    struct ward *ward;
+    struct backup_source *source;
     struct rescue *rescue;
     struct store_callback callback;
     uint64_t bytes;
@@ -35,7 +35,7 @@ static void leave_round(struct held *h, struct holding *g)
 
 static void close_round(struct held *h, struct round *round)
 {
-    struct list *holdings = &round->ward->holdings;
+    struct list *holdings = &round->source->holdings;
     for (struct list *l = holdings->next; l != holdings; l = l->next) {
         struct holding *g = LIST_ENTRY(l, struct holding, link);
         if (g->round == round) {
@@ -43,7 +43,7 @@ static void close_round(struct held *h, struct round *round)
             g->due = true;
         }
     }
-    round->ward->rounds_n--;
+    round->source->rounds_n--;
     h->state->rounds_n--;
     list_remove(&round->link);
     rescue_close(round->rescue);
@@ -72,7 +72,7 @@ static void note_failure(struct held *h, const struct round *round, struct holdi
         return;
     *told_ns = now;
     log_add(h->fx, RUNTIME_WARN, "the store does not take some copies of another node's changes",
-            "owner", round->ward->name, "partition", log_number(pid, g->pid), "error",
+            "owner", round->source->name, "partition", log_number(pid, g->pid), "error",
             rescue_errmsg(round->rescue), NULL);
 }
 
@@ -81,13 +81,13 @@ static void conclude(struct held *h, struct round *round)
     size_t n = 0;
     const struct rescue_partition *all = rescue_partitions(round->rescue, &n);
     for (const struct rescue_partition *p = all; p < all + n; p++) {
-        struct holding *g = held__holding(h, round->ward, p->pid, p->epoch);
+        struct holding *g = held__holding(h, round->source, p->pid, p->epoch);
         if (p->outcome == RESCUE_PENDING || g == NULL || g->round != round)
             continue;
         leave_round(h, g);
         uint32_t written_n = p->outcome == RESCUE_FENCED ? 0 : p->written_n;
         h->state->rescued += written_n;
-        round->ward->untold_rows += written_n;
+        round->source->untold_rows += written_n;
         g->failed = p->outcome == RESCUE_FAILED;
         if (g->failed)
             note_failure(h, round, g);
@@ -134,7 +134,7 @@ uint64_t held__rounds_next_ns(const struct held *h)
 
 /* ---- beginning ---- */
 
-static const char *why_written(const struct held *h, const struct ward *w)
+static const char *why_written(const struct held *h, const struct backup_source *w)
 {
     return h->state->leaseless  ? "this node has lost its lease"
            : w->gone            ? "the owner has ended"
@@ -143,7 +143,7 @@ static const char *why_written(const struct held *h, const struct ward *w)
                                 : "the store may lack them";
 }
 
-static struct round *open_round(struct held *h, struct ward *w)
+static struct round *open_round(struct held *h, struct backup_source *w)
 {
     struct round *round = malloc(sizeof *round);
     struct rescue *rescue = rescue_open(&(struct rescue_options){
@@ -158,7 +158,7 @@ static struct round *open_round(struct held *h, struct ward *w)
         rescue_close(rescue);
         return NULL;
     }
-    *round = (struct round){.h = h, .ward = w, .rescue = rescue, .callback = {answered, round}};
+    *round = (struct round){.h = h, .source = w, .rescue = rescue, .callback = {answered, round}};
     list_push(&h->state->rounds, &round->link);
     w->rounds_n++;
     w->untold_why = why_written(h, w);
@@ -191,7 +191,7 @@ static bool is_to_write(const struct held *h, const struct holding *g)
         return false;
     if (s->stopping)
         return !g->failed;
-    return g->due || g->ward->doubted || g->epoch <= s->partitions[g->pid].sealed;
+    return g->due || g->source->doubted || g->epoch <= s->partitions[g->pid].sealed;
 }
 
 /* A rescue takes one epoch of a partition. */
@@ -204,7 +204,7 @@ static bool has_partition(const struct held *h, const struct round *round, uint3
 }
 
 /* A holding that finds no round now is looked at again when one has an outcome. */
-static void begin_rounds_of(struct held *h, struct ward *w)
+static void begin_rounds_of(struct held *h, struct backup_source *w)
 {
     struct held_state *s = h->state;
     struct round *round = NULL;
@@ -232,7 +232,7 @@ static void begin_rounds_of(struct held *h, struct ward *w)
 
 void held__begin_rounds(struct held *h)
 {
-    struct list *wards = &h->state->wards;
-    for (struct list *l = wards->next; l != wards; l = l->next)
-        begin_rounds_of(h, LIST_ENTRY(l, struct ward, link));
+    struct list *sources = &h->state->sources;
+    for (struct list *l = sources->next; l != sources; l = l->next)
+        begin_rounds_of(h, LIST_ENTRY(l, struct backup_source, link));
 }
