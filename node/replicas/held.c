@@ -15,8 +15,8 @@ enum {
 
 static void free_source(struct held *h, struct backup_source *w)
 {
-    for (struct list *l; (l = list_pop(&w->holdings)) != NULL;)
-        held__free_holding(h, LIST_ENTRY(l, struct holding, link));
+    for (struct list *l; (l = list_pop(&w->partitions)) != NULL;)
+        held__free_partition(h, LIST_ENTRY(l, struct backup_partition, link));
     INVARIANT(w->records == 0 && w->bytes == 0 && w->rounds_n == 0);
     list_remove(&w->link);
     free(w);
@@ -75,7 +75,8 @@ static void watch_source(struct held *h, struct backup_source *w)
 static void make_all_due(struct held *h)
 {
     for (uint32_t pid = 0; pid < h->self->config.partitions; pid++) {
-        for (struct holding *g = h->state->partitions[pid].holdings; g != NULL; g = g->next) {
+        for (struct backup_partition *g = h->state->partitions[pid].epochs; g != NULL;
+             g = g->next) {
             g->due = true;
             g->failed = false;
             g->retry_ns = 0;
@@ -104,7 +105,7 @@ static void watch_node(struct held *h)
     s->timeline_ns = h->self->timeline_ns;
 }
 
-static bool has_old(const struct held *h, const struct holding *g)
+static bool has_old(const struct held *h, const struct backup_partition *g)
 {
     for (uint32_t i = 0; i <= g->mask; i++) {
         for (const struct held_record *r = g->buckets[i]; r != NULL; r = r->next) {
@@ -122,10 +123,11 @@ static void sweep(struct held *h)
     s->sweep_ns = h->fx->now.mono_ns + SWEEP_MS * NS_PER_MS;
     for (uint32_t i = 0; i < partitions / SWEEP_SLICES; i++) {
         s->sweep_pid = (s->sweep_pid + 1) % partitions;
-        for (struct holding *g = s->partitions[s->sweep_pid].holdings, *next; g != NULL; g = next) {
+        for (struct backup_partition *g = s->partitions[s->sweep_pid].epochs, *next; g != NULL;
+             g = next) {
             next = g->next;
             if (g->round == NULL && g->count == 0) {
-                held__free_holding(h, g);
+                held__free_partition(h, g);
             } else if (g->round == NULL && has_old(h, g)) {
                 g->due = true;
                 held__look_in(h, 0);
@@ -188,7 +190,8 @@ uint64_t held_next_ns(const struct held *h)
 static bool has_unwritten(const struct held *h)
 {
     for (uint32_t pid = 0; h->state->records > 0 && pid < h->self->config.partitions; pid++) {
-        for (const struct holding *g = h->state->partitions[pid].holdings; g != NULL; g = g->next) {
+        for (const struct backup_partition *g = h->state->partitions[pid].epochs; g != NULL;
+             g = g->next) {
             if (g->count > 0 && !g->failed)
                 return true;
         }

@@ -39,7 +39,7 @@ static void take_forget(struct taking *t)
 {
     for (size_t i = 0; i < t->copy->n_forget; i++) {
         const Troupe__Peer__Partition *p = t->copy->forget[i];
-        struct holding *g = held__holding(t->h, t->source, p->pid, p->epoch);
+        struct backup_partition *g = held__partition(t->h, t->source, p->pid, p->epoch);
         if (g != NULL)
             held__free_if(t->h, g, came_before, t->copy->number);
     }
@@ -64,7 +64,7 @@ static bool is_readable(struct troupe_bytes rest)
 static void take_saved(struct taking *t, struct troupe_bytes rest)
 {
     for (struct held_saved saved; held_saved_read(&rest, &saved);) {
-        struct holding *g = held__holding(t->h, t->source, saved.pid, saved.epoch);
+        struct backup_partition *g = held__partition(t->h, t->source, saved.pid, saved.epoch);
         if (g != NULL)
             held__free_saved(t->h, g, &saved);
     }
@@ -107,18 +107,18 @@ static bool read_record(const struct held *h, struct troupe_bytes *rest, struct 
 }
 
 /* Has the processor fetch the way to each record's place, one level for the whole group at a time:
- * see table_prefetch_slot. A partition's first holding is nearly always its only one. */
+ * see table_prefetch_slot. A partition's first backup partition is nearly always its only one. */
 static void prefetch(const struct held *h, const struct arrival *group, size_t n)
 {
-    const struct holding *holdings[GROUP];
+    const struct backup_partition *partitions[GROUP];
     for (size_t i = 0; i < n; i++) {
         prefetch_line(&h->ownership->entries[group[i].record.pid].sure);
-        holdings[i] = h->state->partitions[group[i].record.pid].holdings;
-        prefetch_bytes(holdings[i], sizeof *holdings[i]);
+        partitions[i] = h->state->partitions[group[i].record.pid].epochs;
+        prefetch_bytes(partitions[i], sizeof *partitions[i]);
     }
     struct held_record *const *buckets[GROUP];
     for (size_t i = 0; i < n; i++) {
-        const struct holding *g = holdings[i];
+        const struct backup_partition *g = partitions[i];
         buckets[i] = g == NULL ? NULL : &g->buckets[(uint32_t)group[i].hash & g->mask];
         prefetch_line(buckets[i]);
     }

@@ -1,6 +1,6 @@
 /* The state that the files held*.c share. A *source* is a run of an owner for which this node is a
- * backup. A *holding* is what one source has sent of one partition at one epoch. A *round* is one
- * rescue, which writes some holdings of one source. */
+ * backup. A *backup partition* is what one source has sent of one partition at one epoch. A *round*
+ * is one rescue, which writes some backup partitions of one source. */
 #ifndef TROUPE_NODE_HELD_IMPL_H
 #define TROUPE_NODE_HELD_IMPL_H
 
@@ -17,7 +17,7 @@ struct held_record {
     uint32_t len, room;
     uint32_t name_at; /* where in the bytes the kind is, and behind it the id */
     uint8_t kind_len, id_len;
-    bool in_round; /* the holding's round has this version */
+    bool in_round; /* the backup partition's round has this version */
     uint8_t bytes[];
 };
 
@@ -26,7 +26,7 @@ struct backup_source {
     char name[STORE_NAME_BYTES_MAX + 1];
     uint64_t generation;
     uint32_t node; /* index into the table of nodes, which may be another name's by now */
-    struct list holdings;
+    struct list partitions;
     uint64_t records, bytes;
     uint32_t rounds_n;
     uint64_t untold_rows;   /* written, and in no line of the log yet */
@@ -36,9 +36,9 @@ struct backup_source {
     bool gone;    /* the store's rows have not had the run as active, and the map was asked for */
 };
 
-struct holding {
-    struct holding *next; /* of the same partition */
-    struct list link;     /* in its source */
+struct backup_partition {
+    struct backup_partition *next; /* of the same partition */
+    struct list link;              /* in its source */
     struct backup_source *source;
     uint32_t pid;
     uint64_t epoch;
@@ -52,7 +52,7 @@ struct holding {
 };
 
 struct held_partition {
-    struct holding *holdings;
+    struct backup_partition *epochs;
     uint64_t sealed;  /* nothing of this epoch, or an earlier one, is confirmed */
     uint64_t release; /* the row names this run at this epoch, and is to be released; 0: no */
     uint32_t told;    /* scratch of held_copy */
@@ -61,7 +61,7 @@ struct held_partition {
 struct held_state {
     struct held_partition *partitions;
     struct list sources, rounds;
-    uint64_t records, bytes; /* bytes: all that is allocated for records and holdings */
+    uint64_t records, bytes; /* bytes: all that is allocated for records and backup partitions */
     uint64_t no_room, rescued;
     uint64_t no_room_told_ns, failed_told_ns;
 
@@ -91,33 +91,33 @@ bool held__is_overtaken(const struct held *h, uint32_t pid, uint64_t epoch);
 /* Returns whether a record of this version is not needed any more, as the store has `saved`. */
 bool held__is_saved(uint64_t version, uint64_t saved);
 
-/* ---- held_table.c: sources, holdings and records in memory ---- */
+/* ---- held_table.c: sources, backup partitions and records in memory ---- */
 
 /* Makes h->state, if there is none. False: out of memory. */
 bool held__open(struct held *h);
 /* Return what there is; NULL: there is none. */
 struct backup_source *held__source(const struct held *h, struct troupe_bytes name,
                                    uint64_t generation);
-struct holding *held__holding(const struct held *h, const struct backup_source *w, uint32_t pid,
-                              uint64_t epoch);
+struct backup_partition *held__partition(const struct held *h, const struct backup_source *w,
+                                         uint32_t pid, uint64_t epoch);
 /* Returns a new source; NULL: out of memory. */
 struct backup_source *held__add_source(struct held *h, uint32_t node, uint64_t generation);
 /* Keeps the record, whose bytes these are, unless a newer one is kept. False: there is no room. */
 bool held__keep(struct held *h, struct backup_source *w, const struct record *r,
                 struct troupe_bytes bytes, uint64_t hash, uint64_t number);
 /* Frees the entity's record if the store has that version. */
-void held__free_saved(struct held *h, struct holding *g, const struct held_saved *saved);
+void held__free_saved(struct held *h, struct backup_partition *g, const struct held_saved *saved);
 /* Frees the records of which `goes` says so; all of them if it is NULL. */
-void held__free_if(struct held *h, struct holding *g,
+void held__free_if(struct held *h, struct backup_partition *g,
                    bool (*goes)(const struct held_record *r, uint64_t arg), uint64_t arg);
-/* Frees a holding that is in no round, with its records. */
-void held__free_holding(struct held *h, struct holding *g);
+/* Frees a backup partition that is in no round, with its records. */
+void held__free_partition(struct held *h, struct backup_partition *g);
 /* Has look_ns come in so many ms at the latest. */
 void held__look_in(struct held *h, uint64_t ms);
 
 /* ---- held_write.c: rounds ---- */
 
-/* Begins rounds for the holdings that are to be written. */
+/* Begins rounds for the backup partitions that are to be written. */
 void held__begin_rounds(struct held *h);
 /* Submits what the rounds have due; held__rounds_next_ns says when that is. */
 void held__drive_rounds(struct held *h);

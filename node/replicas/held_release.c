@@ -57,7 +57,7 @@ static void apply_row(struct held *h, const struct store_owners *map, uint32_t p
     set_release(s, p, releases && h->lease->held ? row->epoch : 0);
 
     bool cleared = over && row->backup_generation == 0;
-    for (struct holding *g = p->holdings; g != NULL; g = g->next) {
+    for (struct backup_partition *g = p->epochs; g != NULL; g = g->next) {
         if (g->epoch < row->epoch || (g->epoch == row->epoch && cleared))
             held__free_if(h, g, NULL, 0);
     }
@@ -115,10 +115,10 @@ static void release_done(void *owner, struct store_slot *slot)
     }
 }
 
-/* Returns a holding that keeps the partition from being released; NULL: there is none. */
-static const struct holding *unwritten(const struct held_partition *p)
+/* Returns a backup partition that keeps the partition from being released; NULL: there is none. */
+static const struct backup_partition *unwritten(const struct held_partition *p)
 {
-    const struct holding *g = p->holdings;
+    const struct backup_partition *g = p->epochs;
     while (g != NULL && (g->epoch != p->release || g->count == 0))
         g = g->next;
     return g;
@@ -138,7 +138,7 @@ void held__release(struct held *h)
     size_t n = 0;
     for (uint32_t pid = 0; pid < h->self->config.partitions; pid++) {
         struct held_partition *p = &s->partitions[pid];
-        const struct holding *g = p->release == 0 ? NULL : unwritten(p);
+        const struct backup_partition *g = p->release == 0 ? NULL : unwritten(p);
         if (p->release != 0 && g == NULL)
             ready[n++] = (struct store_backed){.pid = pid, .epoch = p->release};
         else if (g != NULL && g->failed && g->round == NULL && s->stopping)

@@ -16,7 +16,8 @@ bool held__is_sealed(const struct held *h, uint32_t pid, uint64_t epoch)
 
 bool held__is_overtaken(const struct held *h, uint32_t pid, uint64_t epoch)
 {
-    for (const struct holding *g = h->state->partitions[pid].holdings; g != NULL; g = g->next) {
+    for (const struct backup_partition *g = h->state->partitions[pid].epochs; g != NULL;
+         g = g->next) {
         if (g->epoch > epoch && g->count > 0)
             return true;
     }

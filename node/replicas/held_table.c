@@ -1,6 +1,6 @@
-/* The records that a backup holds, by source, partition and epoch. Each holding has a hash table of
- * its own, so that none grows large, and a partition can be written or freed by itself. A newer
- * record takes the memory of the one before, if it fits. */
+/* The records that a backup holds, by source, partition and epoch. Each backup partition has a hash
+ * table of its own, so that none grows large, and a partition can be written or freed by itself. A
+ * newer record takes the memory of the one before, if it fits. */
 #include <stdlib.h>
 
 #include "node/replicas/held_impl.h"
@@ -33,7 +33,7 @@ void held__look_in(struct held *h, uint64_t ms)
     h->state->look_ns = at_ns < h->state->look_ns ? at_ns : h->state->look_ns;
 }
 
-/* ---- sources and holdings ---- */
+/* ---- sources and backup partitions ---- */
 
 struct backup_source *held__source(const struct held *h, struct troupe_bytes name,
                                    uint64_t generation)
@@ -55,17 +55,17 @@ struct backup_source *held__add_source(struct held *h, uint32_t node, uint64_t g
     memcpy(w->name, members_node(h->members, node)->name, sizeof w->name);
     w->generation = generation;
     w->node = node;
-    list_init(&w->holdings);
+    list_init(&w->partitions);
     list_push(&h->state->sources, &w->link);
     return w;
 }
 
-struct holding *held__holding(const struct held *h, const struct backup_source *w, uint32_t pid,
-                              uint64_t epoch)
+struct backup_partition *held__partition(const struct held *h, const struct backup_source *w,
+                                         uint32_t pid, uint64_t epoch)
 {
     if (pid >= h->self->config.partitions)
         return NULL;
-    struct holding *g = h->state->partitions[pid].holdings;
+    struct backup_partition *g = h->state->partitions[pid].epochs;
     while (g != NULL && (g->source != w || g->epoch != epoch))
         g = g->next;
     return g;
@@ -88,13 +88,13 @@ static size_t buckets_bytes(uint32_t n)
     return n * sizeof(struct held_record *);
 }
 
-static struct holding *add_holding(struct held *h, struct backup_source *w, uint32_t pid,
-                                   uint64_t epoch)
+static struct backup_partition *add_partition(struct held *h, struct backup_source *w, uint32_t pid,
+                                              uint64_t epoch)
 {
-    size_t bytes = sizeof(struct holding) + buckets_bytes(BUCKETS_MIN);
+    size_t bytes = sizeof(struct backup_partition) + buckets_bytes(BUCKETS_MIN);
     if (!has_room(h, bytes))
         return NULL;
-    struct holding *g = malloc(sizeof *g);
+    struct backup_partition *g = malloc(sizeof *g);
     struct held_record **buckets = calloc(BUCKETS_MIN, sizeof(struct held_record *));
     if (g == NULL || buckets == NULL) {
         free(g);
@@ -102,23 +102,23 @@ static struct holding *add_holding(struct held *h, struct backup_source *w, uint
         return NULL;
     }
     struct held_partition *p = &h->state->partitions[pid];
-    *g = (struct holding){.next = p->holdings,
-                          .source = w,
-                          .pid = pid,
-                          .epoch = epoch,
-                          .buckets = buckets,
-                          .mask = BUCKETS_MIN - 1};
-    p->holdings = g;
-    list_push(&w->holdings, &g->link);
+    *g = (struct backup_partition){.next = p->epochs,
+                                   .source = w,
+                                   .pid = pid,
+                                   .epoch = epoch,
+                                   .buckets = buckets,
+                                   .mask = BUCKETS_MIN - 1};
+    p->epochs = g;
+    list_push(&w->partitions, &g->link);
     count(h, w, 0, bytes);
     return g;
 }
 
-void held__free_holding(struct held *h, struct holding *g)
+void held__free_partition(struct held *h, struct backup_partition *g)
 {
     INVARIANT(g->round == NULL);
     held__free_if(h, g, NULL, 0);
-    struct holding **at = &h->state->partitions[g->pid].holdings;
+    struct backup_partition **at = &h->state->partitions[g->pid].epochs;
     while (*at != g)
         at = &(*at)->next;
     *at = g->next;
@@ -131,8 +131,8 @@ void held__free_holding(struct held *h, struct holding *g)
 /* ---- records ---- */
 
 /* Returns the link that points to the entity's record, or the end of its bucket. */
-static struct held_record **find(const struct holding *g, uint64_t hash, struct troupe_bytes kind,
-                                 struct troupe_bytes id)
+static struct held_record **find(const struct backup_partition *g, uint64_t hash,
+                                 struct troupe_bytes kind, struct troupe_bytes id)
 {
     struct held_record **at = &g->buckets[(uint32_t)hash & g->mask];
     for (; *at != NULL; at = &(*at)->next) {
@@ -146,7 +146,7 @@ static struct held_record **find(const struct holding *g, uint64_t hash, struct 
 }
 
 /* Doubles the buckets. Without room they only get longer. */
-static void grow(struct held *h, struct holding *g)
+static void grow(struct held *h, struct backup_partition *g)
 {
     uint32_t n = g->mask + 1;
     struct held_record **buckets =
@@ -167,8 +167,8 @@ static void grow(struct held *h, struct holding *g)
 }
 
 /* Makes *at a record with room for len bytes. NULL: there is no room, and *at is as it was. */
-static struct held_record *make_room(struct held *h, struct holding *g, struct held_record **at,
-                                     size_t len)
+static struct held_record *make_room(struct held *h, struct backup_partition *g,
+                                     struct held_record **at, size_t len)
 {
     struct held_record *r = *at;
     size_t room = (len + ROOM_STEP - 1) / ROOM_STEP * ROOM_STEP;
@@ -196,9 +196,9 @@ static struct held_record *make_room(struct held *h, struct holding *g, struct h
 bool held__keep(struct held *h, struct backup_source *w, const struct record *record,
                 struct troupe_bytes bytes, uint64_t hash, uint64_t number)
 {
-    struct holding *g = held__holding(h, w, record->pid, record->epoch);
+    struct backup_partition *g = held__partition(h, w, record->pid, record->epoch);
     if (g == NULL)
-        g = add_holding(h, w, record->pid, record->epoch);
+        g = add_partition(h, w, record->pid, record->epoch);
     if (g == NULL)
         return false;
     if (g->count > g->mask)
@@ -222,7 +222,7 @@ bool held__keep(struct held *h, struct backup_source *w, const struct record *re
     return true;
 }
 
-static void free_record(struct held *h, struct holding *g, struct held_record **at)
+static void free_record(struct held *h, struct backup_partition *g, struct held_record **at)
 {
     struct held_record *r = *at;
     *at = r->next;
@@ -235,14 +235,14 @@ static void free_record(struct held *h, struct holding *g, struct held_record **
         held__look_in(h, 0);
 }
 
-void held__free_saved(struct held *h, struct holding *g, const struct held_saved *saved)
+void held__free_saved(struct held *h, struct backup_partition *g, const struct held_saved *saved)
 {
     struct held_record **at = find(g, name_hash(saved->kind, saved->id), saved->kind, saved->id);
     if (*at != NULL && held__is_saved((*at)->version, saved->version))
         free_record(h, g, at);
 }
 
-void held__free_if(struct held *h, struct holding *g,
+void held__free_if(struct held *h, struct backup_partition *g,
                    bool (*goes)(const struct held_record *r, uint64_t arg), uint64_t arg)
 {
     for (uint32_t i = 0; i <= g->mask; i++) {

@@ -10,7 +10,7 @@
 
 enum {
     ROUNDS_MAX = 64,
-    ROUND_BYTES_MAX = 8 << 20, /* reached by the holding that exceeds it */
+    ROUND_BYTES_MAX = 8 << 20, /* reached by the backup partition that exceeds it */
     ROUNDS_BYTES_MAX = 2 * ROUND_BYTES_MAX,
     REFUSED_MS = 1000, /* before rows that the store has refused are written again */
     NO_MEMORY_MS = 100,
@@ -26,7 +26,7 @@ struct round {
     uint64_t bytes;
 };
 
-static void leave_round(struct held *h, struct holding *g)
+static void leave_round(struct held *h, struct backup_partition *g)
 {
     h->state->rounds_bytes -= g->round_bytes;
     g->round_bytes = 0;
@@ -35,9 +35,9 @@ static void leave_round(struct held *h, struct holding *g)
 
 static void close_round(struct held *h, struct round *round)
 {
-    struct list *holdings = &round->source->holdings;
-    for (struct list *l = holdings->next; l != holdings; l = l->next) {
-        struct holding *g = LIST_ENTRY(l, struct holding, link);
+    struct list *partitions = &round->source->partitions;
+    for (struct list *l = partitions->next; l != partitions; l = l->next) {
+        struct backup_partition *g = LIST_ENTRY(l, struct backup_partition, link);
         if (g->round == round) {
             leave_round(h, g);
             g->due = true;
@@ -63,7 +63,7 @@ static bool is_in_round(const struct held_record *r, uint64_t unused)
     return r->in_round;
 }
 
-static void note_failure(struct held *h, const struct round *round, struct holding *g)
+static void note_failure(struct held *h, const struct round *round, struct backup_partition *g)
 {
     char pid[LOG_NUMBER_BYTES];
     uint64_t now = h->fx->now.mono_ns, *told_ns = &h->state->failed_told_ns;
@@ -81,7 +81,7 @@ static void conclude(struct held *h, struct round *round)
     size_t n = 0;
     const struct rescue_partition *all = rescue_partitions(round->rescue, &n);
     for (const struct rescue_partition *p = all; p < all + n; p++) {
-        struct holding *g = held__holding(h, round->source, p->pid, p->epoch);
+        struct backup_partition *g = held__partition(h, round->source, p->pid, p->epoch);
         if (p->outcome == RESCUE_PENDING || g == NULL || g->round != round)
             continue;
         leave_round(h, g);
@@ -167,7 +167,7 @@ static struct round *open_round(struct held *h, struct backup_source *w)
 }
 
 /* Returns false without memory. */
-static bool add(struct held *h, struct round *round, struct holding *g)
+static bool add(struct held *h, struct round *round, struct backup_partition *g)
 {
     g->round = round;
     g->due = false;
@@ -184,7 +184,7 @@ static bool add(struct held *h, struct round *round, struct holding *g)
     return true;
 }
 
-static bool is_to_write(const struct held *h, const struct holding *g)
+static bool is_to_write(const struct held *h, const struct backup_partition *g)
 {
     const struct held_state *s = h->state;
     if (g->count == 0 || g->round != NULL)
@@ -197,19 +197,19 @@ static bool is_to_write(const struct held *h, const struct holding *g)
 /* A rescue takes one epoch of a partition. */
 static bool has_partition(const struct held *h, const struct round *round, uint32_t pid)
 {
-    const struct holding *g = h->state->partitions[pid].holdings;
+    const struct backup_partition *g = h->state->partitions[pid].epochs;
     while (g != NULL && g->round != round)
         g = g->next;
     return g != NULL;
 }
 
-/* A holding that finds no round now is looked at again when one has an outcome. */
+/* A backup partition that finds no round now is looked at again when one has an outcome. */
 static void begin_rounds_of(struct held *h, struct backup_source *w)
 {
     struct held_state *s = h->state;
     struct round *round = NULL;
-    for (struct list *l = w->holdings.next; l != &w->holdings; l = l->next) {
-        struct holding *g = LIST_ENTRY(l, struct holding, link);
+    for (struct list *l = w->partitions.next; l != &w->partitions; l = l->next) {
+        struct backup_partition *g = LIST_ENTRY(l, struct backup_partition, link);
         if (!is_to_write(h, g) || (round != NULL && has_partition(h, round, g->pid)))
             continue;
         if (h->fx->now.mono_ns < g->retry_ns) {

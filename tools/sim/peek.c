@@ -110,7 +110,7 @@ uint64_t peek_generation(const struct runtime *rt)
 uint64_t peek_held(const struct runtime *rt, const struct store_key *key, uint64_t epoch)
 {
     const struct held_state *s = rt->held.state;
-    const struct holding *g = s == NULL ? NULL : s->partitions[key->pid].holdings;
+    const struct backup_partition *g = s == NULL ? NULL : s->partitions[key->pid].epochs;
     uint64_t hash = name_hash(key->kind, key->id);
     for (; g != NULL; g = g->next) {
         for (uint32_t i = 0; g->epoch == epoch && i <= g->mask; i++) {
@@ -132,7 +132,7 @@ uint64_t peek_held_epoch(const struct runtime *rt, uint32_t pid)
 {
     const struct held_state *s = rt->held.state;
     uint64_t epoch = 0;
-    for (const struct holding *g = s == NULL ? NULL : s->partitions[pid].holdings; g != NULL;
+    for (const struct backup_partition *g = s == NULL ? NULL : s->partitions[pid].epochs; g != NULL;
          g = g->next)
         epoch = g->count > 0 && g->epoch > epoch ? g->epoch : epoch;
     return epoch;
