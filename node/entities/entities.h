@@ -294,10 +294,11 @@ struct entities {
 
     /* See errand.h. */
     struct workers *workers;
-    struct list away_wanting; /* entities that look for what is next */
-    struct away *away;        /* of the entity that runs; NULL: none does, or it has ended */
+    struct list worker_queue; /* entities that look for what is next */
+    struct worker_entity
+        *worker_entity;       /* of the entity that runs; NULL: none does, or it has ended */
     struct list questions;    /* see errands/ask.c */
-    uint64_t away_asked;      /* errands that were written, so far */
+    uint64_t errands_written; /* errands that were written, so far */
     uint32_t saved_version;   /* of the state that is being started from */
 
     struct load_batch *loads; /* loads_in_flight_max of them */

@@ -331,7 +331,7 @@ static bool is_same(struct troupe_bytes a, struct troupe_bytes b)
 }
 
 /* Tells what the worker says of a call, and does not do, as checks.c does it of callbacks here. */
-static void check_result(struct troupe_ctx *ctx, const struct away *a,
+static void check_result(struct troupe_ctx *ctx, const struct worker_entity *a,
                          const struct errand_result *r, const char *what, bool reads)
 {
     const struct witness *by = ctx->es->watch->data;
@@ -350,7 +350,7 @@ static void check_result(struct troupe_ctx *ctx, const struct away *a,
 static enum troupe_outcome call(struct troupe_ctx *ctx, void *state, size_t method,
                                 struct troupe_bytes payload)
 {
-    const struct away *a = state;
+    const struct worker_entity *a = state;
     const struct troupe_method *m = &ctx->kind->def->methods[method];
     if (a->result != NULL)
         check_result(ctx, a, a->result, m->name, (m->flags & TROUPE_METHOD_READ) != 0);
@@ -367,7 +367,7 @@ static enum troupe_outcome info(struct troupe_ctx *ctx, void *state, const struc
                [TROUPE_INFO_SENT] = {WORKER_SENT, "a durable send was given up"},
                [TROUPE_INFO_EVENT] = {WORKER_EVENT, "an event has come"}};
     const struct witness *by = ctx->es->watch->data;
-    const struct away *a = state;
+    const struct worker_entity *a = state;
     if (i->type != TROUPE_INFO_REPLY &&
         (ctx->kind->worker->handles & (1U << all[i->type].type)) == 0)
         world__mistake(by->w, "%s: %s, and the kind does not handle \"%s\": nobody hears of it",

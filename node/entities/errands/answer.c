@@ -4,13 +4,13 @@
 
 #include "node/entities/errands/errand.h"
 
-static struct away *away_with(struct errand *r)
+static struct worker_entity *worker_entity_of(struct errand *r)
 {
-    return LIST_ENTRY(r, struct away, errand);
+    return LIST_ENTRY(r, struct worker_entity, errand);
 }
 
 /* Runs `upgrade` or `start`, whichever is next, by its result. */
-static void run_todo(struct entities *es, struct away *a)
+static void run_todo(struct entities *es, struct worker_entity *a)
 {
     struct troupe_info none = {.type = TROUPE_INFO_REPLY, .name = "", .kind = "", .method = ""};
     bool upgrades = (a->todo & (1U << WORKER_UPGRADE)) != 0;
@@ -21,7 +21,7 @@ static void run_todo(struct entities *es, struct away *a)
     snprintf(why, sizeof why, "its %s fails: %.*s", upgrades ? "upgrade" : "start",
              (int)errands__cut(text, 120), (const char *)text.data);
     handler__info(es, a->e, &none, troupe_bytes(NULL, 0));
-    if (es->away != a)
+    if (es->worker_entity != a)
         return;
     if (a->undone) {
         struct entity_extra *x = entity__extra(a->e);
@@ -36,7 +36,8 @@ static void run_todo(struct entities *es, struct away *a)
 
 /* Runs the callback that the result is for. False: the results that follow mean nothing, since this
  * callback is not next any more, or has come to something else than the worker thinks. */
-static bool run_next(struct entities *es, struct away *a, const struct errand_result *result)
+static bool run_next(struct entities *es, struct worker_entity *a,
+                     const struct errand_result *result)
 {
     struct entity *e = a->e;
     if (errands__is_offering(a))
@@ -61,12 +62,12 @@ static bool run_next(struct entities *es, struct away *a, const struct errand_re
         a->random = m->random;
         turns__run(es, e, mailbox__pop(es, e));
     }
-    return es->away == a && a->result == NULL && !a->undone && e->phase == ENTITY_ACTIVE;
+    return es->worker_entity == a && a->result == NULL && !a->undone && e->phase == ENTITY_ACTIVE;
 }
 
 /* Applies the results in their order. What is no result ends its call: the worker would answer the
  * same if it were asked again. */
-static bool take_results(struct entities *es, struct away *a, struct troupe_bytes results)
+static bool take_results(struct entities *es, struct worker_entity *a, struct troupe_bytes results)
 {
     const struct errand_result none = {
         .what = ERRAND_FAILED,
@@ -93,22 +94,22 @@ static bool may_run(const struct entities *es, const struct entity *e)
 }
 
 /* Looks for what is next, unless the entity is gone. */
-static void end_errand(struct entities *es, struct away *a)
+static void end_errand(struct entities *es, struct worker_entity *a)
 {
-    if (es->away == a) {
+    if (es->worker_entity == a) {
         a->errand.again |= a->info != NULL && (a->result != NULL || a->taken_n == 0);
         a->result = NULL;
         if (a->e->phase == ENTITY_ACTIVE)
             errands__want(es, a->e);
     }
-    es->away = NULL;
+    es->worker_entity = NULL;
 }
 
 bool errands__answered(void *entities, struct errand *r, struct troupe_bytes results)
 {
     struct entities *es = entities;
-    struct away *a = away_with(r);
-    es->away = a;
+    struct worker_entity *a = worker_entity_of(r);
+    es->worker_entity = a;
     bool good = !may_run(es, a->e) || take_results(es, a, results);
     end_errand(es, a);
     return good;
@@ -118,7 +119,7 @@ bool errands__answered(void *entities, struct errand *r, struct troupe_bytes res
 void errands__failed(void *entities, struct errand *r, enum errand_failure why)
 {
     struct entities *es = entities;
-    struct away *a = away_with(r);
+    struct worker_entity *a = worker_entity_of(r);
     bool deadly = why == ERRAND_DEADLY;
     const struct errand_result result = {
         .what = ERRAND_REFUSED,
@@ -126,7 +127,7 @@ void errands__failed(void *entities, struct errand *r, enum errand_failure why)
         .text = troupe_bytes_of(deadly ? "not executed: the handler ends its worker, or never "
                                          "returns; the node's log has what the worker said last"
                                        : "not executed: the handler takes too long")};
-    es->away = a;
+    es->worker_entity = a;
     if (errands__is_offering(a)) { /* the state that was offered is to blame, not the entity */
         errands__note_offer(a, &result);
         end_errand(es, a);
@@ -134,7 +135,7 @@ void errands__failed(void *entities, struct errand *r, enum errand_failure why)
     }
     if (may_run(es, a->e) && (!deadly || a->todo == 0))
         run_next(es, a, &result);
-    if (es->away == a && deadly && a->e->phase == ENTITY_ACTIVE)
+    if (es->worker_entity == a && deadly && a->e->phase == ENTITY_ACTIVE)
         entity__quarantine(es, a->e, "a call has ended its worker twice");
     end_errand(es, a);
 }
@@ -144,6 +145,6 @@ void errands__says(void *entities, struct errand *r, enum runtime_log_level leve
 {
     struct entities *es = entities;
     const char *text = (const char *)arena_copy(&es->scratch, line).data;
-    log_add(es->fx, level, "entity says", "entity", entity__name(es, away_with(r)->e), "text",
-            text == NULL ? "" : text, NULL);
+    log_add(es->fx, level, "entity says", "entity", entity__name(es, worker_entity_of(r)->e),
+            "text", text == NULL ? "" : text, NULL);
 }

@@ -90,7 +90,7 @@ static enum troupe_outcome refuse(struct troupe_ctx *ctx, enum troupe_status sta
 }
 
 /* Does all effects, or none. Not 0: why says what is wrong. */
-static int run_effects(struct troupe_ctx *ctx, struct away *a, struct troupe_bytes effects,
+static int run_effects(struct troupe_ctx *ctx, struct worker_entity *a, struct troupe_bytes effects,
                        char why[WORKER_WHY_BYTES])
 {
     struct arena arena;
@@ -113,7 +113,7 @@ static int run_effects(struct troupe_ctx *ctx, struct away *a, struct troupe_byt
 
 /* Does what the result says, or nothing. Returns TROUPE_OK, or the status of the refusal, and why
  * says what is wrong. */
-static enum troupe_status take(struct troupe_ctx *ctx, struct away *a,
+static enum troupe_status take(struct troupe_ctx *ctx, struct worker_entity *a,
                                const struct errand_result *r, char why[WORKER_WHY_BYTES])
 {
     uint32_t max = ctx->es->self->config.state_bytes_max;
@@ -146,7 +146,7 @@ static enum troupe_status take(struct troupe_ctx *ctx, struct away *a,
 }
 
 /* A call with effects counts as a change, and is remembered: a retry would have them again. */
-enum troupe_outcome errands__apply(struct troupe_ctx *ctx, struct away *a,
+enum troupe_outcome errands__apply(struct troupe_ctx *ctx, struct worker_entity *a,
                                    const struct errand_result *r)
 {
     static const char begin[] = "not executed: ";

@@ -13,10 +13,10 @@
 struct question {
     struct runtime_request request; /* first: the runtime gives it back */
     struct list link;               /* among es->questions: first those that are still to be sent */
-    struct away *away;              /* of the entity that asks; NULL: it has ended */
-    uint64_t errand, number;        /* by which the worker knows both */
-    uint64_t version;               /* of the asking entity, which is to be saved before */
-    uint64_t copied;                /* version that is to be at its backup before, or saved */
+    struct worker_entity *worker_entity; /* of the entity that asks; NULL: it has ended */
+    uint64_t errand, number;             /* by which the worker knows both */
+    uint64_t version;                    /* of the asking entity, which is to be saved before */
+    uint64_t copied;                     /* version that is to be at its backup before, or saved */
     bool sent;
     struct rpc_request rpc;
     struct rpc_call call;
@@ -25,15 +25,16 @@ struct question {
 
 static bool may_leave(const struct question *q)
 {
-    return q->version <= q->away->e->saved && copies__is_safe(q->away->e, q->copied);
+    return q->version <= q->worker_entity->e->saved &&
+           copies__is_safe(q->worker_entity->e, q->copied);
 }
 
 static void free_question(struct entities *es, struct question *q)
 {
     if (q->sent)
         message_unlink(es->calls, &q->request.calls[0]);
-    if (q->away != NULL)
-        q->away->questions_n--;
+    if (q->worker_entity != NULL)
+        q->worker_entity->questions_n--;
     list_remove(&q->link);
     arena_close(&q->arena);
     free(q);
@@ -43,7 +44,7 @@ static void free_question(struct entities *es, struct question *q)
 static void answer(struct entities *es, const struct question *q, enum troupe_status status,
                    struct troupe_bytes bytes)
 {
-    workers_answer(es->workers, &q->away->errand, q->number, status, bytes);
+    workers_answer(es->workers, &q->worker_entity->errand, q->number, status, bytes);
 }
 
 /* ---- asking ---- */
@@ -104,7 +105,7 @@ static bool take_behalf(struct entities *es, struct question *q, struct json_sca
     if (!json_scan_next(&ahead, ']') || !json_scan_uint(&ahead, &place))
         return true;
     *s = ahead;
-    if (!errands__behalf_of(q->away, place, room, &behalf)) {
+    if (!errands__behalf_of(q->worker_entity, place, room, &behalf)) {
         answer(es, q, TROUPE_CANCELLED,
                troupe_bytes_of("not executed: nobody waits any more for the call that asks this"));
         return false;
@@ -118,7 +119,7 @@ static bool take_behalf(struct entities *es, struct question *q, struct json_sca
 /* Returns whether its errand is over: nobody waits for the answer any more. */
 static bool is_over(const struct question *q)
 {
-    return q->away == NULL || q->away->errand.number != q->errand;
+    return q->worker_entity == NULL || q->worker_entity->errand.number != q->errand;
 }
 
 static void send(struct entities *es, struct question *q)
@@ -142,14 +143,14 @@ static void send(struct entities *es, struct question *q)
 bool errands__asks(void *entities, struct errand *r, uint64_t number, struct json_scan *s)
 {
     struct entities *es = entities;
-    struct away *a = LIST_ENTRY(r, struct away, errand);
+    struct worker_entity *a = LIST_ENTRY(r, struct worker_entity, errand);
     struct question *q = calloc(1, sizeof *q);
     if (q == NULL)
         return true; /* the handler's own time limit ends its waiting */
     arena_init(&q->arena, 0, 64 << 20);
     list_init(&q->link);
     list_push(es->questions.next, &q->link);
-    q->away = a;
+    q->worker_entity = a;
     a->questions_n++;
     q->errand = r->number;
     q->number = number;
@@ -205,18 +206,18 @@ void errands__send_questions(struct entities *es)
 
 /* ---- being answered ---- */
 
-void errands__forget_questions(struct entities *es, struct away *a)
+void errands__forget_questions(struct entities *es, struct worker_entity *a)
 {
     for (struct list *l = es->questions.next, *next; a->questions_n > 0; l = next) {
         struct question *q = question_at(l);
         next = l->next;
-        if (q->away != a)
+        if (q->worker_entity != a)
             continue;
         if (!q->sent) {
             free_question(es, q);
             continue;
         }
-        q->away = NULL; /* the answer comes yet */
+        q->worker_entity = NULL; /* the answer comes yet */
         a->questions_n--;
     }
 }
@@ -281,10 +282,10 @@ bool errands__is_circle(const struct entities *es, const struct entity *e, const
     uint64_t chain = m->type == MESSAGE_REQUEST ? m->request->rpc->chain : 0;
     if (chain == 0 || es->kinds->all[e->kind].worker == NULL || e->phase != ENTITY_ACTIVE)
         return false;
-    const struct away *a = e->state;
+    const struct worker_entity *a = e->state;
     for (struct list *l = es->questions.next; a->questions_n > 0 && l != &es->questions;
          l = l->next) {
-        if (question_at(l)->away == a && question_at(l)->rpc.chain == chain)
+        if (question_at(l)->worker_entity == a && question_at(l)->rpc.chain == chain)
             return true;
     }
     return false;

@@ -45,7 +45,7 @@ bool errands__same_caller(const struct message *a, const struct message *b)
 /* ---- questions ---- */
 
 /* Returns the message that is call i of the errand; NULL: its caller has given up. */
-static const struct message *message_at(const struct away *a, uint32_t i)
+static const struct message *message_at(const struct worker_entity *a, uint32_t i)
 {
     const struct list *mailbox = &a->e->mailbox;
     struct list *l = mailbox->next;
@@ -57,7 +57,7 @@ static const struct message *message_at(const struct away *a, uint32_t i)
     return NULL;
 }
 
-bool errands__behalf_of(const struct away *a, uint64_t i, uint8_t room[BEHALF_BYTES_MAX],
+bool errands__behalf_of(const struct worker_entity *a, uint64_t i, uint8_t room[BEHALF_BYTES_MAX],
                         struct troupe_bytes *behalf)
 {
     *behalf = troupe_bytes(NULL, 0);

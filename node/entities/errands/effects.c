@@ -9,7 +9,7 @@
 
 struct reader {
     struct troupe_ctx *ctx;
-    struct away *a;
+    struct worker_entity *a;
     struct json_scan s;
     char *why; /* WORKER_WHY_BYTES */
 };
@@ -303,8 +303,8 @@ static int run_one(struct reader *r, const char *name)
     return TROUPE_EINVAL;
 }
 
-int errands__run_effects(struct troupe_ctx *ctx, struct away *a, struct troupe_bytes effects,
-                         char why[WORKER_WHY_BYTES])
+int errands__run_effects(struct troupe_ctx *ctx, struct worker_entity *a,
+                         struct troupe_bytes effects, char why[WORKER_WHY_BYTES])
 {
     struct reader r = {.ctx = ctx, .a = a, .s = json_scan(effects), .why = why};
     why[0] = '\0';

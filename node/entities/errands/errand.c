@@ -27,7 +27,7 @@ static int start(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is_new,
     int rc = check_saved(ctx, saved);
     if (rc != 0)
         return rc;
-    struct away *a = calloc(1, sizeof *a);
+    struct worker_entity *a = calloc(1, sizeof *a);
     uint8_t *copy = malloc(saved.len + 1);
     if (a == NULL || copy == NULL) {
         free(a);
@@ -54,7 +54,7 @@ static int start(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is_new,
 
 static int save(struct troupe_ctx *ctx, const void *state, struct troupe_buffer *out)
 {
-    const struct away *a = state;
+    const struct worker_entity *a = state;
     (void)ctx;
     uint8_t *to = troupe_buffer_add(out, a->state.len);
     if (to == NULL)
@@ -66,12 +66,12 @@ static int save(struct troupe_ctx *ctx, const void *state, struct troupe_buffer 
 
 static void stop(struct troupe_ctx *ctx, void *state, enum troupe_stop_reason reason)
 {
-    struct away *a = state;
+    struct worker_entity *a = state;
     (void)reason;
     if (errand_is_asked(&a->errand) || a->errand.worker != NULL)
         errand_recall(ctx->es->workers, &a->errand);
-    if (ctx->es->away == a)
-        ctx->es->away = NULL;
+    if (ctx->es->worker_entity == a)
+        ctx->es->worker_entity = NULL;
     errands__forget_questions(ctx->es, a);
     list_remove(&a->wants);
     free((void *)(uintptr_t)a->state.data);
@@ -83,12 +83,12 @@ static void stop(struct troupe_ctx *ctx, void *state, enum troupe_stop_reason re
 
 static size_t memory(const void *state)
 {
-    const struct away *a = state;
+    const struct worker_entity *a = state;
     return sizeof *a + a->state.len;
 }
 
 /* Runs a callback by the result that is there for it. */
-static enum troupe_outcome run(struct troupe_ctx *ctx, struct away *a)
+static enum troupe_outcome run(struct troupe_ctx *ctx, struct worker_entity *a)
 {
     const struct errand_result *result = a->result;
     a->result = NULL;
@@ -99,7 +99,7 @@ static enum troupe_outcome run(struct troupe_ctx *ctx, struct away *a)
 static enum troupe_outcome call(struct troupe_ctx *ctx, void *state, size_t method,
                                 struct troupe_bytes payload)
 {
-    struct away *a = state;
+    struct worker_entity *a = state;
     (void)method;
     if (a->result != NULL)
         return run(ctx, a);
@@ -116,7 +116,7 @@ static enum troupe_outcome call(struct troupe_ctx *ctx, void *state, size_t meth
 /* Does nothing without a result: then the kind does not handle it, or it is for no worker. */
 static enum troupe_outcome info(struct troupe_ctx *ctx, void *state, const struct troupe_info *i)
 {
-    struct away *a = state;
+    struct worker_entity *a = state;
     (void)i;
     ctx->resumes = a->todo != 0 && a->resumes;
     return a->result == NULL ? TROUPE_UNCHANGED : run(ctx, a);
@@ -127,7 +127,7 @@ const struct troupe_kind errand_callbacks = {
 
 int errands__init(struct entities *es)
 {
-    list_init(&es->away_wanting);
+    list_init(&es->worker_queue);
     list_init(&es->questions);
     es->workers->owner = (struct errand_owner){
         .owner = es,

@@ -22,7 +22,7 @@ struct errand_result {
 };
 
 /* The state of such an entity. */
-struct away {
+struct worker_entity {
     struct errand errand;
     struct list wants; /* among those that look, at the end of the turn, for what is next */
     struct entities *es;
@@ -57,7 +57,7 @@ struct away {
 /* In place of a mark: no worker can be asked this. */
 #define ERRAND_STRANGE UINT64_MAX
 /* Returns what a message has in `errand` that is call i of the errand written last. */
-static inline uint64_t errands__mark(const struct away *a, uint32_t i)
+static inline uint64_t errands__mark(const struct worker_entity *a, uint32_t i)
 {
     return a->asked * ERRAND_CALLS_MAX + i;
 }
@@ -69,7 +69,8 @@ static inline bool errands__is_timed(const struct troupe_info *i)
 }
 
 /* Returns the state of an entity whose kind runs in a worker; NULL: of any other. */
-static inline struct away *errands__away(const struct entities *es, const struct entity *e)
+static inline struct worker_entity *errands__worker_entity(const struct entities *es,
+                                                           const struct entity *e)
 {
     return es->kinds->all[e->kind].worker == NULL ? NULL : e->state;
 }
@@ -86,7 +87,7 @@ void errands__flush(struct entities *es);
 
 /* ---- keep.c; entities_impl.h has the rest ---- */
 
-void errands__forget_info(struct away *a);
+void errands__forget_info(struct worker_entity *a);
 /* Takes the errand back, as the entity's partition moves and cannot wait: the next owner asks. */
 void errands__give_up(struct entities *es, struct entity *e);
 
@@ -112,19 +113,19 @@ struct errand_offer {
 };
 
 /* Returns whether the entity's errand is about an offer. */
-bool errands__is_offering(const struct away *a);
-void errands__tell_offer(const struct away *a, struct errand_offer *out);
+bool errands__is_offering(const struct worker_entity *a);
+void errands__tell_offer(const struct worker_entity *a, struct errand_offer *out);
 /* Notes the next result of that errand. Returns whether another one is wanted. */
-bool errands__note_offer(struct away *a, const struct errand_result *r);
+bool errands__note_offer(struct worker_entity *a, const struct errand_result *r);
 /* Notes that no offer is asked about any more; what is known of them stays. */
-void errands__end_offering(struct away *a);
-void errands__forget_offers(struct away *a);
+void errands__end_offering(struct worker_entity *a);
+void errands__forget_offers(struct worker_entity *a);
 
 /* ---- write.c ---- */
 
 bool errands__write(void *entities, struct errand *r, struct json_text *t, uint64_t *time_ms);
 /* Returns the number of the callback that is next, if that is for no message. */
-uint64_t errands__number(const struct away *a);
+uint64_t errands__number(const struct worker_entity *a);
 /* Returns a number that follows from these three, and fits into a double. */
 static inline uint64_t errands__mix(uint64_t a, uint64_t b, uint64_t c)
 {
@@ -141,7 +142,7 @@ void errands__put_caller(struct json_text *t, struct troupe_bytes behalf, bool o
 bool errands__same_caller(const struct message *a, const struct message *b);
 /* Finds on whose behalf call i of the errand that is out runs; the bytes may be in `room`. False:
  * the errand has no such call, or not any more. */
-bool errands__behalf_of(const struct away *a, uint64_t i, uint8_t room[BEHALF_BYTES_MAX],
+bool errands__behalf_of(const struct worker_entity *a, uint64_t i, uint8_t room[BEHALF_BYTES_MAX],
                         struct troupe_bytes *behalf);
 
 /* ---- apply.c ---- */
@@ -153,7 +154,7 @@ bool errands__read_result(struct json_scan *s, struct arena *arena, struct erran
 /* Does what the result says, within a callback, or nothing of it: then a->undone, unless a worker
  * that was called has refused, and goes on from the state before. Returns the callback's outcome.
  */
-enum troupe_outcome errands__apply(struct troupe_ctx *ctx, struct away *a,
+enum troupe_outcome errands__apply(struct troupe_ctx *ctx, struct worker_entity *a,
                                    const struct errand_result *r);
 
 /* ---- ask.c ---- */
@@ -164,7 +165,7 @@ bool errands__asks(void *entities, struct errand *r, uint64_t number, struct jso
 bool errands__have_questions(const struct entities *es);
 void errands__send_questions(struct entities *es);
 /* Nobody waits for the answers any more. */
-void errands__forget_questions(struct entities *es, struct away *a);
+void errands__forget_questions(struct entities *es, struct worker_entity *a);
 void errands__close_questions(struct entities *es);
 /* Returns whether the entity waits for an answer that the message is made for. */
 bool errands__is_circle(const struct entities *es, const struct entity *e, const struct message *m);
@@ -177,8 +178,8 @@ int errands__convert(const struct entities *es, struct arena *arena, struct trou
                      char why[WORKER_WHY_BYTES]);
 /* Does the effects of a result. TROUPE_EINVAL and the like: one cannot be done, and why says which
  * one; what those before it did is still to be undone. */
-int errands__run_effects(struct troupe_ctx *ctx, struct away *a, struct troupe_bytes effects,
-                         char why[WORKER_WHY_BYTES]);
+int errands__run_effects(struct troupe_ctx *ctx, struct worker_entity *a,
+                         struct troupe_bytes effects, char why[WORKER_WHY_BYTES]);
 
 /* ---- limits.c: why the function has refused that does the effect ---- */
 

@@ -5,12 +5,12 @@
 
 void errands__want(struct entities *es, struct entity *e)
 {
-    struct away *a = errands__away(es, e);
+    struct worker_entity *a = errands__worker_entity(es, e);
     if (list_is_empty(&a->wants) && !errand_is_asked(&a->errand))
-        list_push(&es->away_wanting, &a->wants);
+        list_push(&es->worker_queue, &a->wants);
 }
 
-void errands__forget_info(struct away *a)
+void errands__forget_info(struct worker_entity *a)
 {
     free(a->info);
     a->info = NULL;
@@ -18,7 +18,7 @@ void errands__forget_info(struct away *a)
 
 void errands__keep(struct entities *es, struct entity *e, struct message *m)
 {
-    struct away *a = errands__away(es, e);
+    struct worker_entity *a = errands__worker_entity(es, e);
     a->found = mailbox__put_back(es, e, m);
     if (!a->found) /* too much waits on this node, and the message was refused */
         errands__forget_info(a);
@@ -85,7 +85,7 @@ static enum worker_type type_of(enum troupe_info_type type)
 bool errands__has_to_ask(struct entities *es, struct entity *e, const struct troupe_info *i,
                          struct troupe_bytes behalf)
 {
-    struct away *a = errands__away(es, e);
+    struct worker_entity *a = errands__worker_entity(es, e);
     if ((es->kinds->all[e->kind].worker->handles & (1U << type_of(i->type))) == 0)
         return false;
     if (a->result != NULL && a->info != NULL && is_same(a->info, i) &&
@@ -106,7 +106,7 @@ bool errands__has_to_ask(struct entities *es, struct entity *e, const struct tro
 
 void errands__give_up(struct entities *es, struct entity *e)
 {
-    struct away *a = errands__away(es, e);
+    struct worker_entity *a = errands__worker_entity(es, e);
     if (a == NULL || !errand_is_asked(&a->errand))
         return;
     errand_recall(es->workers, &a->errand);
@@ -117,29 +117,29 @@ void errands__give_up(struct entities *es, struct entity *e)
 
 uint64_t errands__now_ms(const struct entities *es, const struct entity *e)
 {
-    const struct away *a = es->away;
+    const struct worker_entity *a = es->worker_entity;
     return a != NULL && a->e == e && a->result != NULL ? a->found_ms : es->fx->now.wall_ms;
 }
 
 bool errands__has_undone(const struct entities *es)
 {
-    return es->away != NULL && es->away->undone;
+    return es->worker_entity != NULL && es->worker_entity->undone;
 }
 
 bool errands__is_busy(const struct entities *es, const struct entity *e)
 {
-    const struct away *a = errands__away(es, e);
+    const struct worker_entity *a = errands__worker_entity(es, e);
     return a != NULL && (errand_is_asked(&a->errand) || !list_is_empty(&a->wants));
 }
 
 uint64_t errands__later_number(const struct troupe_ctx *ctx)
 {
-    const struct away *a = errands__away(ctx->es, ctx->e);
+    const struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
     return a == NULL ? 0 : a->random;
 }
 
 uint32_t errands__state_version(const struct entities *es, const struct entity *e)
 {
-    const struct away *a = errands__away(es, e);
+    const struct worker_entity *a = errands__worker_entity(es, e);
     return a == NULL ? es->kinds->all[e->kind].write_version : a->version;
 }

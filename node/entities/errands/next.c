@@ -11,7 +11,7 @@ static bool has_import_next(const struct entity *e)
 
 /* Does the next thing, or finds that it is for the worker. The entity may be gone then. False:
  * there is nothing to do. */
-static bool go_one_step(struct entities *es, struct away *a)
+static bool go_one_step(struct entities *es, struct worker_entity *a)
 {
     struct entity *e = a->e;
     uint32_t pid = entity__pid(es, e);
@@ -43,26 +43,26 @@ static bool go_one_step(struct entities *es, struct away *a)
 }
 
 /* Does what needs no worker, up to the first thing that needs one, and asks it; or to the end. */
-static void go_on(struct entities *es, struct away *a)
+static void go_on(struct entities *es, struct worker_entity *a)
 {
-    es->away = a;
+    es->worker_entity = a;
     a->found = a->undone = false;
     errands__forget_info(a);
-    while (es->away == a && a->e->phase == ENTITY_ACTIVE && !a->found && list_is_empty(&a->wants) &&
-           go_one_step(es, a))
+    while (es->worker_entity == a && a->e->phase == ENTITY_ACTIVE && !a->found &&
+           list_is_empty(&a->wants) && go_one_step(es, a))
         continue;
-    if (es->away == a && !(a->found && errands__is_offering(a)))
+    if (es->worker_entity == a && !(a->found && errands__is_offering(a)))
         errands__forget_offers(a);
-    if (es->away == a && a->e->phase == ENTITY_ACTIVE && a->found)
+    if (es->worker_entity == a && a->e->phase == ENTITY_ACTIVE && a->found)
         errand_ask(es->workers, &a->errand);
-    es->away = NULL;
+    es->worker_entity = NULL;
 }
 
 void errands__flush(struct entities *es)
 {
     struct list now, *node;
     list_init(&now);
-    list_splice(&now, &es->away_wanting);
+    list_splice(&now, &es->worker_queue);
     while ((node = list_pop(&now)) != NULL)
-        go_on(es, LIST_ENTRY(node, struct away, wants));
+        go_on(es, LIST_ENTRY(node, struct worker_entity, wants));
 }

@@ -30,7 +30,7 @@ struct offers {
     uint64_t now_ms, random; /* the same for all, so that their results can be compared */
 };
 
-void errands__forget_offers(struct away *a)
+void errands__forget_offers(struct worker_entity *a)
 {
     if (a->offers != NULL)
         arena_close(&a->offers->arena);
@@ -38,12 +38,12 @@ void errands__forget_offers(struct away *a)
     a->offers = NULL;
 }
 
-bool errands__is_offering(const struct away *a)
+bool errands__is_offering(const struct worker_entity *a)
 {
     return a->offers != NULL && a->offers->asked != NULL;
 }
 
-void errands__end_offering(struct away *a)
+void errands__end_offering(struct worker_entity *a)
 {
     if (a->offers != NULL)
         a->offers->asked = NULL;
@@ -98,7 +98,7 @@ static void plan_steps(struct known *k, const struct worker_kind *kind)
 }
 
 /* NULL: out of memory. */
-static struct known *add(struct away *a, const struct offer *o)
+static struct known *add(struct worker_entity *a, const struct offer *o)
 {
     if (a->offers != NULL && a->offers->n == OFFERS_MAX) /* of a caller who has given up */
         errands__forget_offers(a);
@@ -119,7 +119,7 @@ static struct known *add(struct away *a, const struct offer *o)
 
 bool errands__know_offer(struct entities *es, struct entity *e, const struct offer *o)
 {
-    struct away *a = errands__away(es, e);
+    struct worker_entity *a = errands__worker_entity(es, e);
     struct known *k = find(a->offers, o);
     if (k == NULL)
         k = add(a, o);
@@ -129,12 +129,12 @@ bool errands__know_offer(struct entities *es, struct entity *e, const struct off
     return false;
 }
 
-static uint64_t number_of(const struct away *a, enum worker_type type)
+static uint64_t number_of(const struct worker_entity *a, enum worker_type type)
 {
     return errands__mix(a->offers->random, type, a->e->hash);
 }
 
-void errands__tell_offer(const struct away *a, struct errand_offer *out)
+void errands__tell_offer(const struct worker_entity *a, struct errand_offer *out)
 {
     const struct known *k = a->offers->asked;
     uint32_t present = a->es->kinds->all[a->e->kind].def->state_version;
@@ -152,7 +152,7 @@ void errands__tell_offer(const struct away *a, struct errand_offer *out)
 
 /* ---- the answer ---- */
 
-bool errands__note_offer(struct away *a, const struct errand_result *r)
+bool errands__note_offer(struct worker_entity *a, const struct errand_result *r)
 {
     struct offers *os = a->offers;
     struct known *k = os->asked;
@@ -172,7 +172,7 @@ bool errands__note_offer(struct away *a, const struct errand_result *r)
 
 /* ---- doing what it says ---- */
 
-static bool run_steps(struct troupe_ctx *ctx, struct away *a, const struct known *k)
+static bool run_steps(struct troupe_ctx *ctx, struct worker_entity *a, const struct known *k)
 {
     char why[WORKER_WHY_BYTES];
     for (uint32_t i = 0; i < k->steps_n; i++) {
@@ -196,7 +196,7 @@ static bool run_steps(struct troupe_ctx *ctx, struct away *a, const struct known
 bool errands__run_offer(struct troupe_ctx *ctx, struct offer *o)
 {
     enum { TEXT_BYTES_MAX = 450 };
-    struct away *a = errands__away(ctx->es, ctx->e);
+    struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
     const struct known *k = find(a->offers, o);
     uint32_t max = ctx->es->self->config.state_bytes_max;
     if (k != NULL && k->status != TROUPE_OK) {
@@ -221,7 +221,7 @@ bool errands__run_offer(struct troupe_ctx *ctx, struct offer *o)
 
 bool errands__keep_offer(struct troupe_ctx *ctx, const struct offer *o)
 {
-    struct away *a = errands__away(ctx->es, ctx->e);
+    struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
     uint8_t *state = malloc(o->told.len + 1);
     if (state == NULL)
         return false;

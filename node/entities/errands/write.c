@@ -36,13 +36,13 @@ static uint64_t random_of(struct entities *es, const struct message *m)
     return drawn ? m->random : errands__mix(effects_random(es->fx), 0, 0);
 }
 
-static uint64_t number_of_todo(const struct away *a, enum worker_type type)
+static uint64_t number_of_todo(const struct worker_entity *a, enum worker_type type)
 {
     return errands__mix(a->begun, type, a->e->hash);
 }
 
 /* Timers and reminders bear a number that follows from the call that has set them. */
-uint64_t errands__number(const struct away *a)
+uint64_t errands__number(const struct worker_entity *a)
 {
     const struct troupe_info *i = a->info;
     if (a->todo != 0)
@@ -169,7 +169,7 @@ static void put_info(struct entities *es, struct json_text *t, const struct trou
 
 struct writer {
     struct entities *es;
-    struct away *a;
+    struct worker_entity *a;
     const struct kind *k;
     struct json_text *t;
     uint64_t time_ms;
@@ -275,7 +275,7 @@ static void put_found(struct writer *w)
 }
 
 /* Returns whether a worker may have run what is asked. */
-static bool is_again(const struct away *a)
+static bool is_again(const struct worker_entity *a)
 {
     const struct list *mailbox = &a->e->mailbox;
     if (a->errand.again || a->info != NULL || a->todo != 0 || list_is_empty(mailbox) ||
@@ -326,13 +326,13 @@ static void put_own(struct writer *w)
 bool errands__write(void *entities, struct errand *r, struct json_text *t, uint64_t *time_ms)
 {
     struct entities *es = entities;
-    struct away *a = LIST_ENTRY(r, struct away, errand);
+    struct worker_entity *a = LIST_ENTRY(r, struct worker_entity, errand);
     struct writer w = {.es = es,
                        .a = a,
                        .k = &es->kinds->all[a->e->kind],
                        .t = t,
                        .max = r->single_n > 0 ? 1 : ERRAND_CALLS_MAX};
-    a->asked = ++es->away_asked;
+    a->asked = ++es->errands_written;
     a->chain = 0;
     a->taken_n = 0;
     if (errands__is_offering(a))

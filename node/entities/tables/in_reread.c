@@ -7,7 +7,7 @@
 
 static void free_pending(struct entities *es, struct entity *e)
 {
-    struct away *a = errands__away(es, e);
+    struct worker_entity *a = errands__worker_entity(es, e);
     if (a == NULL)
         return;
     free(a->reread);
@@ -45,7 +45,7 @@ static bool run(struct entities *es, struct entity *e, struct troupe_bytes saved
 
 bool replace__go_on(struct entities *es, struct entity *e)
 {
-    const struct reread *r = errands__away(es, e)->reread;
+    const struct reread *r = errands__worker_entity(es, e)->reread;
     return run(es, e, troupe_bytes(r->saved, r->len), r->gone, r->first, r->done);
 }
 
@@ -54,7 +54,7 @@ void replace__reread(struct entities *es, struct entity *e, const struct troupe_
 {
     INVARIANT(e->phase == ENTITY_ACTIVE && entity__may_run(es, entity__pid(es, e)));
     struct troupe_bytes bytes = saved == NULL ? troupe_bytes(NULL, 0) : *saved;
-    struct away *a = errands__away(es, e);
+    struct worker_entity *a = errands__worker_entity(es, e);
     if (a == NULL) {
         run(es, e, bytes, saved == NULL, false, done);
         return;
@@ -77,7 +77,7 @@ void replace__judge_first(struct entities *es, struct entity *e, struct troupe_b
                           reread_cb done)
 {
     replace__reread(es, e, &saved, done);
-    struct away *a = e->phase == ENTITY_ACTIVE ? errands__away(es, e) : NULL;
+    struct worker_entity *a = e->phase == ENTITY_ACTIVE ? errands__worker_entity(es, e) : NULL;
     if (a != NULL && a->reread != NULL)
         a->reread->first = true;
 }

@@ -111,7 +111,7 @@ static void say_upgraded(struct entities *es, struct entity *e, struct arena *ar
                          struct store_row *row)
 {
     struct store_row now = *row;
-    now.state = errands__away(es, e)->state;
+    now.state = errands__worker_entity(es, e)->state;
     now.dedup = state_version__seal(arena, errands__state_version(es, e), troupe_bytes(NULL, 0));
     if (now.dedup.data != NULL &&
         tables_out__say(es, &es->kinds->all[e->kind], e, arena, &now) == 0)

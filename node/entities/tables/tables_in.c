@@ -166,7 +166,7 @@ bool tables_in__start_judge(struct entities *es, struct entity *e, struct messag
 
 static bool awaits_worker(const struct entities *es, const struct entity *e)
 {
-    const struct away *a = errands__away(es, e);
+    const struct worker_entity *a = errands__worker_entity(es, e);
     return a != NULL && a->reread != NULL;
 }
 
@@ -350,7 +350,7 @@ void tables_in__fail(struct entities *es, struct entity *e, bool unread, const c
 
 bool tables_in__takes_crash(struct entities *es, struct entity *e, const char *why)
 {
-    const struct away *a = errands__away(es, e);
+    const struct worker_entity *a = errands__worker_entity(es, e);
     if (e->phase != ENTITY_LOADING && (a == NULL || a->todo == 0))
         return false;
     tables_in__fail(es, e, false, why);

@@ -171,5 +171,5 @@ int main(void)
         TEST(its_partitions_go_to_who_has_workers),
         TEST(without_any_worker_nothing_moves),
     };
-    return cmocka_run_group_tests_name("workers_away", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("workers_unavailable", tests, NULL, NULL);
 }
