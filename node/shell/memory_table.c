@@ -107,7 +107,7 @@ void memory_table_make(struct memory_table *t, const struct config *c, uint64_t 
     if (!config_is_alone(c))
         add(t, "requests that wait for one other node", "", mib_of(PEERS_QUEUE_BYTES_MAX));
     if (c->jwt_keys[0] != '\0')
-        add(t, "tokens that have been checked", "", mib_of(GUARD_PASSES_BYTES_MAX));
+        add(t, "tokens that have been checked", "", mib_of(TOKEN_CACHE_BYTES_MAX));
     if (c->guardian)
         add(t, "black box and history", "", mib_of(regions_bytes()));
     add(t, "the program", "", PROGRAM_MIB);

@@ -133,7 +133,7 @@ void guard_close(struct guard *g)
         return;
     guard__unref(g, g->rules);
     guard__close_keys(g);
-    guard__close_passes(g);
+    auth__close_token_cache(g);
     guard_text_forget(&g->text);
     pthread_mutex_destroy(&g->lock);
     free(g);

@@ -11,8 +11,8 @@
 #include "troupe/caller.h"
 
 enum {
-    GUARD_PASS_SETS = 2048,
-    GUARD_PASS_WAYS = 4,
+    TOKEN_CACHE_SETS = 2048,
+    TOKEN_CACHE_WAYS = 4,
     GUARD_POLLERS = 4,
 };
 
@@ -30,7 +30,7 @@ struct guard_caller {
 };
 
 /* A token that has been accepted, and whose it is. Never changes, but for refs. */
-struct guard_pass {
+struct cached_token {
     atomic_uint refs;
     unsigned version; /* the guard's, by which it was checked */
     int64_t ends_ms;  /* since 1970; 0: never */
@@ -44,8 +44,8 @@ struct guard_pass {
 
 /* The passes that were shown last, so that a signature is checked once and not with each request.
  * Who has dropped out is checked again. */
-struct guard_passes {
-    struct guard_pass *sets[GUARD_PASS_SETS][GUARD_PASS_WAYS]; /* the latest first */
+struct token_cache {
+    struct cached_token *sets[TOKEN_CACHE_SETS][TOKEN_CACHE_WAYS]; /* the latest first */
     size_t bytes;
     size_t hand; /* the place that is emptied next, when they have too many bytes */
 };
@@ -60,22 +60,22 @@ struct guard {
     atomic_ullong refused_n, checked_n;
     pthread_mutex_t lock; /* for what follows; version may be read without it */
     struct guard_rules *rules;
-    struct guard_passes passes;
+    struct token_cache token_cache;
     atomic_uint version;
 };
 
 /* A token with which polls may still wait on a connection. */
 struct guard_poller {
-    struct guard_pass *pass;
+    struct cached_token *cached;
     int64_t until_ms;
 };
 
 struct guard_session {
     struct guard_rules *rules; /* by which all of this was found */
     unsigned version;
-    struct guard_caller own;   /* of the connection */
-    struct guard_caller other; /* of the last forwarded request, or who was impersonated last */
-    struct guard_pass *pass;   /* the last one that was accepted, perhaps by earlier rules */
+    struct guard_caller own;     /* of the connection */
+    struct guard_caller other;   /* of the last forwarded request, or who was impersonated last */
+    struct cached_token *cached; /* the last one that was accepted, perhaps by earlier rules */
     const struct guard_caller *caller; /* of the request being looked at; NULL: not proved */
     struct guard_poller pollers[GUARD_POLLERS];
     int64_t crowded_until_ms; /* polls may wait with more tokens than pollers has */
@@ -100,9 +100,9 @@ bool guard__show(struct guard *g, struct guard_session *s, struct troupe_bytes t
 /* Notes that a poll waits with the session's pass, and has it wait no longer than that lasts. */
 void guard__note_poll(struct guard_session *s, struct rpc_request *rpc);
 /* Returns whether the session's passes hold by its rules, or have ended by themselves. */
-bool guard__passes_hold(struct guard *g, const struct guard_session *s);
-void guard__drop_passes(struct guard_session *s);
-void guard__close_passes(struct guard *g);
+bool auth__cached_tokens_hold(struct guard *g, const struct guard_session *s);
+void auth__drop_cached_tokens(struct guard_session *s);
+void auth__close_token_cache(struct guard *g);
 
 /* ---- keys.c ---- */
 

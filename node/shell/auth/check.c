@@ -38,7 +38,7 @@ bool guard_knows(struct guard *g, const struct guard_session *session)
         return true;
     struct guard_session now = *session;
     guard__ref(g, &now);
-    bool known = guard__passes_hold(g, &now);
+    bool known = auth__cached_tokens_hold(g, &now);
     guard__unref(g, now.rules);
     return known;
 }
@@ -66,7 +66,7 @@ void guard_session_close(struct guard *g, struct guard_session *session)
 {
     if (session == NULL)
         return;
-    guard__drop_passes(session);
+    auth__drop_cached_tokens(session);
     guard__unref(g, session->rules);
     free(session);
 }
@@ -84,7 +84,7 @@ static const struct guard_caller *by_word(struct guard_session *s, struct troupe
 
 int64_t guard_token_ends_ms(const struct guard_session *s)
 {
-    return s == NULL || s->pass == NULL ? 0 : s->pass->ends_ms;
+    return s == NULL || s->cached == NULL ? 0 : s->cached->ends_ms;
 }
 
 /* ---- whether he may ---- */
@@ -165,7 +165,7 @@ static bool tell_name(struct arena *arena, const struct guard_caller *c, struct 
 }
 
 /* Leaves name, claims and roles in rpc. Returns false if there is no memory. */
-static bool tell_pass(struct arena *arena, const struct guard_pass *p, struct rpc_request *rpc)
+static bool tell_cached(struct arena *arena, const struct cached_token *p, struct rpc_request *rpc)
 {
     uint8_t *told = arena_alloc(arena, p->told_len);
     if (told == NULL)
@@ -216,8 +216,8 @@ static const struct guard_caller *by_proof(struct guard *g, struct guard_session
         refuse_all(r, TROUPE_UNAUTHENTICATED, arena_printf(r->arena, "not executed: %s", refusal));
         return NULL;
     }
-    const struct guard_caller *c = has_token ? &s->pass->caller : &s->own;
-    if (!(has_token ? tell_pass(r->arena, s->pass, rpc) : tell_name(r->arena, c, rpc))) {
+    const struct guard_caller *c = has_token ? &s->cached->caller : &s->own;
+    if (!(has_token ? tell_cached(r->arena, s->cached, rpc) : tell_name(r->arena, c, rpc))) {
         refuse_all(r, TROUPE_RESOURCE_EXHAUSTED, NULL);
         return NULL;
     }

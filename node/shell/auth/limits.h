@@ -2,6 +2,6 @@
 #ifndef TROUPE_NODE_SHELL_AUTH_LIMITS_H
 #define TROUPE_NODE_SHELL_AUTH_LIMITS_H
 
-enum { GUARD_PASSES_BYTES_MAX = 8 << 20 }; /* of the tokens that are remembered as checked */
+enum { TOKEN_CACHE_BYTES_MAX = 8 << 20 }; /* of the tokens that are remembered as checked */
 
 #endif

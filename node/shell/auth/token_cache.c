@@ -32,19 +32,19 @@ static int64_t coarse_now_ms(void)
 
 /* ---- a pass ---- */
 
-static struct guard_pass *hold(struct guard_pass *p)
+static struct cached_token *hold(struct cached_token *p)
 {
     atomic_fetch_add_explicit(&p->refs, 1, memory_order_relaxed);
     return p;
 }
 
-static void drop(struct guard_pass *p)
+static void drop(struct cached_token *p)
 {
     if (p != NULL && atomic_fetch_sub(&p->refs, 1) == 1)
         free(p);
 }
 
-static size_t size_of(const struct guard_pass *p)
+static size_t size_of(const struct cached_token *p)
 {
     return sizeof *p + p->told_len + p->token.len;
 }
@@ -65,7 +65,7 @@ static inline bool is_same_secret(const uint8_t *a, const uint8_t *b, size_t len
 }
 
 /* Compares the rest the fast way: who has the end of the signature has seen the token. */
-static inline bool is_for(const struct guard_pass *p, struct troupe_bytes token)
+static inline bool is_for(const struct cached_token *p, struct troupe_bytes token)
 {
     if (p->token.len != token.len)
         return false;
@@ -76,12 +76,12 @@ static inline bool is_for(const struct guard_pass *p, struct troupe_bytes token)
            memcmp(p->token.data, token.data, open) == 0;
 }
 
-static inline bool has_ended(const struct guard_pass *p)
+static inline bool has_ended(const struct cached_token *p)
 {
     return p->ends_ms != 0 && coarse_now_ms() >= p->ends_ms;
 }
 
-static inline bool admits(const struct guard_pass *p, unsigned version, struct troupe_bytes token)
+static inline bool admits(const struct cached_token *p, unsigned version, struct troupe_bytes token)
 {
     return p != NULL && p->version == version && is_for(p, token) && !has_ended(p);
 }
@@ -104,11 +104,11 @@ static struct troupe_bytes put(uint8_t **at, struct troupe_bytes text)
     return troupe_bytes(*at - text.len - 1, text.len);
 }
 
-static struct guard_pass *new_pass(const struct guard_session *s, struct troupe_bytes token,
-                                   const struct finding *f, char refusal[JWT_ERRMSG_BYTES])
+static struct cached_token *new_cached(const struct guard_session *s, struct troupe_bytes token,
+                                       const struct finding *f, char refusal[JWT_ERRMSG_BYTES])
 {
     size_t told_len = strlen(f->name) + f->claims.len + f->roles.len + 3;
-    struct guard_pass *p = calloc(1, sizeof *p + told_len + token.len + 1);
+    struct cached_token *p = calloc(1, sizeof *p + told_len + token.len + 1);
     if (p == NULL) {
         snprintf(refusal, JWT_ERRMSG_BYTES, "the node has no memory to look who you are");
         return NULL;
@@ -143,8 +143,8 @@ static bool keep_roles(const struct acl *acl, const char *roles, char kept[RPC_R
     return len <= RPC_ROLES_BYTES_MAX;
 }
 
-static struct guard_pass *check_signed(struct guard *g, const struct guard_session *s,
-                                       struct troupe_bytes token, char refusal[JWT_ERRMSG_BYTES])
+static struct cached_token *check_signed(struct guard *g, const struct guard_session *s,
+                                         struct troupe_bytes token, char refusal[JWT_ERRMSG_BYTES])
 {
     struct jwt_identity who;
     char roles[RPC_ROLES_BYTES_MAX + 1];
@@ -165,11 +165,11 @@ static struct guard_pass *check_signed(struct guard *g, const struct guard_sessi
     }
     const struct finding f = {who.name, who.expires_ms, troupe_bytes_of(who.claims),
                               troupe_bytes_of(roles)};
-    return new_pass(s, token, &f, refusal);
+    return new_cached(s, token, &f, refusal);
 }
 
-static struct guard_pass *check(struct guard *g, const struct guard_session *s,
-                                struct troupe_bytes token, char refusal[JWT_ERRMSG_BYTES])
+static struct cached_token *check(struct guard *g, const struct guard_session *s,
+                                  struct troupe_bytes token, char refusal[JWT_ERRMSG_BYTES])
 {
     uint8_t hash[ACL_TOKEN_HASH_BYTES];
     if (token.len > RPC_TOKEN_BYTES_MAX) {
@@ -182,7 +182,7 @@ static struct guard_pass *check(struct guard *g, const struct guard_session *s,
     SHA256(token.data, token.len, hash);
     const struct finding f = {.name = acl_token_owner(s->rules->acl, hash)};
     if (f.name != NULL)
-        return new_pass(s, token, &f, refusal);
+        return new_cached(s, token, &f, refusal);
     bool is_signed = jwt_looks_like(token);
     if (is_signed && g->keys != NULL)
         return check_signed(g, s, token, refusal);
@@ -200,25 +200,25 @@ static struct guard_pass *check(struct guard *g, const struct guard_session *s,
 
 /* ---- the passes of all connections; under guard.lock ---- */
 
-static struct guard_pass **set_of(struct guard_passes *all, struct troupe_bytes token)
+static struct cached_token **set_of(struct token_cache *all, struct troupe_bytes token)
 {
     size_t len = token.len < SECRET_BYTES ? token.len : SECRET_BYTES;
     uint64_t hash = name_text_hash(troupe_bytes(token.data + token.len - len, len));
-    return all->sets[hash % GUARD_PASS_SETS];
+    return all->sets[hash % TOKEN_CACHE_SETS];
 }
 
-static void put_first(struct guard_pass **set, size_t way, struct guard_pass *p)
+static void put_first(struct cached_token **set, size_t way, struct cached_token *p)
 {
     for (; way > 0; way--)
         set[way] = set[way - 1];
     set[0] = p;
 }
 
-static struct guard_pass *find(struct guard_passes *all, unsigned version,
-                               struct troupe_bytes token)
+static struct cached_token *find(struct token_cache *all, unsigned version,
+                                 struct troupe_bytes token)
 {
-    struct guard_pass **set = set_of(all, token);
-    for (size_t way = 0; way < GUARD_PASS_WAYS; way++) {
+    struct cached_token **set = set_of(all, token);
+    for (size_t way = 0; way < TOKEN_CACHE_WAYS; way++) {
         if (admits(set[way], version, token)) {
             put_first(set, way, set[way]);
             return hold(set[0]);
@@ -227,7 +227,7 @@ static struct guard_pass *find(struct guard_passes *all, unsigned version,
     return NULL;
 }
 
-static void empty(struct guard_passes *all, struct guard_pass **place)
+static void empty(struct token_cache *all, struct cached_token **place)
 {
     all->bytes -= *place == NULL ? 0 : size_of(*place);
     drop(*place);
@@ -235,41 +235,41 @@ static void empty(struct guard_passes *all, struct guard_pass **place)
 }
 
 /* Empties the next place: the last ways of all sets come first. */
-static void empty_next(struct guard_passes *all)
+static void empty_next(struct token_cache *all)
 {
-    size_t at = all->hand++, way = GUARD_PASS_WAYS - 1 - at / GUARD_PASS_SETS % GUARD_PASS_WAYS;
-    empty(all, &all->sets[at % GUARD_PASS_SETS][way]);
+    size_t at = all->hand++, way = TOKEN_CACHE_WAYS - 1 - at / TOKEN_CACHE_SETS % TOKEN_CACHE_WAYS;
+    empty(all, &all->sets[at % TOKEN_CACHE_SETS][way]);
 }
 
-static void keep(struct guard_passes *all, struct guard_pass *p)
+static void keep(struct token_cache *all, struct cached_token *p)
 {
-    struct guard_pass **set = set_of(all, p->token);
-    while (all->bytes + size_of(p) > GUARD_PASSES_BYTES_MAX)
+    struct cached_token **set = set_of(all, p->token);
+    while (all->bytes + size_of(p) > TOKEN_CACHE_BYTES_MAX)
         empty_next(all);
-    empty(all, &set[GUARD_PASS_WAYS - 1]);
-    put_first(set, GUARD_PASS_WAYS - 1, hold(p));
+    empty(all, &set[TOKEN_CACHE_WAYS - 1]);
+    put_first(set, TOKEN_CACHE_WAYS - 1, hold(p));
     all->bytes += size_of(p);
 }
 
-void guard__close_passes(struct guard *g)
+void auth__close_token_cache(struct guard *g)
 {
-    while (g->passes.bytes > 0)
-        empty_next(&g->passes);
+    while (g->token_cache.bytes > 0)
+        empty_next(&g->token_cache);
 }
 
 /* ---- sessions ---- */
 
 /* Returns a pass that the caller drops, or NULL. */
-static struct guard_pass *get(struct guard *g, const struct guard_session *s,
-                              struct troupe_bytes token, char refusal[JWT_ERRMSG_BYTES])
+static struct cached_token *get(struct guard *g, const struct guard_session *s,
+                                struct troupe_bytes token, char refusal[JWT_ERRMSG_BYTES])
 {
     pthread_mutex_lock(&g->lock);
-    struct guard_pass *p = find(&g->passes, s->version, token);
+    struct cached_token *p = find(&g->token_cache, s->version, token);
     pthread_mutex_unlock(&g->lock);
     if (p != NULL || (p = check(g, s, token, refusal)) == NULL)
         return p;
     pthread_mutex_lock(&g->lock);
-    keep(&g->passes, p);
+    keep(&g->token_cache, p);
     pthread_mutex_unlock(&g->lock);
     return p;
 }
@@ -277,59 +277,59 @@ static struct guard_pass *get(struct guard *g, const struct guard_session *s,
 bool guard__show(struct guard *g, struct guard_session *s, struct troupe_bytes token,
                  char refusal[JWT_ERRMSG_BYTES])
 {
-    if (admits(s->pass, s->version, token))
+    if (admits(s->cached, s->version, token))
         return true;
-    struct guard_pass *p = get(g, s, token, refusal);
+    struct cached_token *p = get(g, s, token, refusal);
     if (p == NULL) {
         atomic_fetch_add(&g->refused_n, 1);
         return false;
     }
-    drop(s->pass);
-    s->pass = p;
+    drop(s->cached);
+    s->cached = p;
     return true;
 }
 
 void guard__note_poll(struct guard_session *s, struct rpc_request *rpc)
 {
-    int64_t now_ms = coarse_now_ms(), left_ms = s->pass->ends_ms - now_ms;
-    if (s->pass->ends_ms != 0 && left_ms < rpc->timeout_ms)
+    int64_t now_ms = coarse_now_ms(), left_ms = s->cached->ends_ms - now_ms;
+    if (s->cached->ends_ms != 0 && left_ms < rpc->timeout_ms)
         rpc->timeout_ms = left_ms < POLL_MS_MIN ? POLL_MS_MIN : (uint32_t)left_ms;
     struct guard_poller *place = NULL;
     for (struct guard_poller *p = s->pollers; p < s->pollers + GUARD_POLLERS; p++)
-        if (p->pass == s->pass || (place == NULL && p->until_ms <= now_ms))
+        if (p->cached == s->cached || (place == NULL && p->until_ms <= now_ms))
             place = p;
-    if (place != NULL && place->pass != s->pass) {
-        drop(place->pass);
-        place->pass = hold(s->pass);
+    if (place != NULL && place->cached != s->cached) {
+        drop(place->cached);
+        place->cached = hold(s->cached);
     }
     int64_t *until_ms = place == NULL ? &s->crowded_until_ms : &place->until_ms;
     if (*until_ms < now_ms + rpc->timeout_ms)
         *until_ms = now_ms + rpc->timeout_ms;
 }
 
-static bool holds(struct guard *g, const struct guard_session *s, const struct guard_pass *p)
+static bool holds(struct guard *g, const struct guard_session *s, const struct cached_token *p)
 {
     char refusal[JWT_ERRMSG_BYTES];
     if (p == NULL || p->version == s->version || has_ended(p))
         return true;
-    struct guard_pass *again = get(g, s, p->token, refusal);
+    struct cached_token *again = get(g, s, p->token, refusal);
     bool is_known = again != NULL;
     drop(again);
     return is_known;
 }
 
-bool guard__passes_hold(struct guard *g, const struct guard_session *s)
+bool auth__cached_tokens_hold(struct guard *g, const struct guard_session *s)
 {
     int64_t now_ms = coarse_now_ms();
-    bool all = s->crowded_until_ms <= now_ms && holds(g, s, s->pass);
+    bool all = s->crowded_until_ms <= now_ms && holds(g, s, s->cached);
     for (size_t i = 0; all && i < GUARD_POLLERS; i++)
-        all = s->pollers[i].until_ms <= now_ms || holds(g, s, s->pollers[i].pass);
+        all = s->pollers[i].until_ms <= now_ms || holds(g, s, s->pollers[i].cached);
     return all;
 }
 
-void guard__drop_passes(struct guard_session *s)
+void auth__drop_cached_tokens(struct guard_session *s)
 {
-    drop(s->pass);
+    drop(s->cached);
     for (size_t i = 0; i < GUARD_POLLERS; i++)
-        drop(s->pollers[i].pass);
+        drop(s->pollers[i].cached);
 }

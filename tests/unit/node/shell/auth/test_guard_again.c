@@ -131,7 +131,7 @@ static enum troupe_status look(const char *name, struct rpc_request sent, const 
 /* Has the connection's pass end, as if its time had come. */
 static void end_pass(void)
 {
-    session->pass->ends_ms = 1;
+    session->cached->ends_ms = 1;
 }
 
 /* ---- tests ---- */
