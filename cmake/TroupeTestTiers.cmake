@@ -45,7 +45,7 @@ set_tests_properties(static_analysis PROPERTIES COST 2000) # at the lowest prior
 set_tests_properties(all_places migrating patroni test_cluster_sim test_store_postgres test_web_bundles
   test_web_client test_web_dashboard test_web_dashboard_signed test_web_dev test_web_extremes test_web_gigbook
   test_web_harness test_web_seats PROPERTIES PROCESSORS 2 COST 500)
-set_tests_properties(chaos_command npm_package old_schemas operations_doc ports_fuzz_soak sim_kinds_command test_again test_cli_ops
+set_tests_properties(chaos_command npm_package old_schemas operations_doc ports_fuzz_soak sim_kinds_command test_reauth test_cli_ops
   test_cli_store test_client_routes test_cluster_kill test_cluster_pooler test_cluster_saga test_cluster_strangers
   test_cluster_tls test_cluster_watch test_kill test_membership_sim test_node test_ports_fuzz test_recover
   test_replaced test_runtime_sim test_store_sqlite test_store_sqlite_faults test_typescript_browser worker_faults

@@ -37,9 +37,9 @@ bool node__is_told_to_stop(void)
 /* A node without others has no port for them. */
 static void look_at_connections(struct node *n)
 {
-    rpc_look_again(n->rpc);
+    rpc_reauthorize(n->rpc);
     if (n->peer_rpc != NULL)
-        rpc_look_again(n->peer_rpc);
+        rpc_reauthorize(n->peer_rpc);
     web_look_again(n->web);
     cluster_look_again(&n->cluster);
 }
@@ -60,9 +60,9 @@ void node__look_at_tokens(struct node *n)
 {
     enum { KEYS_TICKS = 5 };
     uint64_t refused, checked;
-    if (n->security.guard == NULL)
+    if (n->security.auth == NULL)
         return;
-    guard_count(n->security.guard, &refused, &checked);
+    auth_count(n->security.auth, &refused, &checked);
     atomic_store(&n->figures.tokens_refused, refused);
     atomic_store(&n->figures.tokens_checked, checked);
     if (n->ticks % KEYS_TICKS == 0 && security_has_news(&n->security))

@@ -7,7 +7,7 @@
 #include "node/shell/auth/auth_impl.h"
 #include "troupe/error.h"
 
-void guard__unref(struct guard *g, struct guard_rules *rules)
+void auth__unref(struct auth *g, struct auth_rules *rules)
 {
     pthread_mutex_lock(&g->lock);
     bool last = rules != NULL && --rules->refs == 0;
@@ -18,7 +18,7 @@ void guard__unref(struct guard *g, struct guard_rules *rules)
     free(rules);
 }
 
-void guard__ref(struct guard *g, struct guard_session *s)
+void auth__ref(struct auth *g, struct auth_session *s)
 {
     pthread_mutex_lock(&g->lock);
     s->rules = g->rules;
@@ -27,28 +27,28 @@ void guard__ref(struct guard *g, struct guard_session *s)
     pthread_mutex_unlock(&g->lock);
 }
 
-static void put_in_force(struct guard *g, struct guard_rules *rules)
+static void put_in_force(struct auth *g, struct auth_rules *rules)
 {
     rules->refs = 1;
     pthread_mutex_lock(&g->lock);
-    struct guard_rules *old = g->rules;
+    struct auth_rules *old = g->rules;
     g->rules = rules;
     atomic_fetch_add(&g->version, 1);
     pthread_mutex_unlock(&g->lock);
-    guard__unref(g, old);
+    auth__unref(g, old);
 }
 
 /* A file is empty for a moment while some programs write it, and for good when the disk is full. */
-static bool would_lock_out(const struct guard *g, const struct acl *acl)
+static bool would_lock_out(const struct auth *g, const struct acl *acl)
 {
-    const struct guard_rules *old = g->rules;
+    const struct auth_rules *old = g->rules;
     return old != NULL && !acl_is_empty(old->acl) && acl_is_empty(acl);
 }
 
-static int take_file(struct guard *g, char errmsg[GUARD_ERRMSG_BYTES])
+static int take_file(struct auth *g, char errmsg[AUTH_ERRMSG_BYTES])
 {
-    char why[ACL_ERRMSG_BYTES], doubts[GUARD_ERRMSG_BYTES];
-    struct guard_rules *rules = calloc(1, sizeof *rules);
+    char why[ACL_ERRMSG_BYTES], doubts[AUTH_ERRMSG_BYTES];
+    struct auth_rules *rules = calloc(1, sizeof *rules);
     int rc = rules == NULL ? TROUPE_ENOMEM : acl_open(&rules->acl, g->text.bytes, why);
     if (rc == 0 && would_lock_out(g, rules->acl)) {
         snprintf(why, sizeof why,
@@ -59,9 +59,9 @@ static int take_file(struct guard *g, char errmsg[GUARD_ERRMSG_BYTES])
     if (rc == 0 && g->policy.roles_claim != NULL && g->policy.roles_claim[0] != '\0')
         acl_expect_claims(rules->acl);
     if (rc == 0)
-        rc = guard_compile(rules->acl, g->kinds, doubts);
+        rc = auth_compile(rules->acl, g->kinds, doubts);
     if (rc != 0) {
-        snprintf(errmsg, GUARD_ERRMSG_BYTES, "%.200s: %s", g->path,
+        snprintf(errmsg, AUTH_ERRMSG_BYTES, "%.200s: %s", g->path,
                  rc == TROUPE_ENOMEM ? "out of memory" : why);
         if (rules != NULL)
             acl_close(rules->acl);
@@ -73,43 +73,43 @@ static int take_file(struct guard *g, char errmsg[GUARD_ERRMSG_BYTES])
     return 0;
 }
 
-const char *guard_doubts(const struct guard *g)
+const char *auth_lint(const struct auth *g)
 {
     return g->doubts;
 }
 
-unsigned guard_version(const struct guard *g)
+unsigned auth_version(const struct auth *g)
 {
     return atomic_load(&g->version);
 }
 
-void guard_count(const struct guard *g, uint64_t *refused, uint64_t *checked)
+void auth_count(const struct auth *g, uint64_t *refused, uint64_t *checked)
 {
     *refused = atomic_load(&g->refused_n);
     *checked = atomic_load(&g->checked_n);
 }
 
-int guard_reload(struct guard *g, bool *changed, char errmsg[GUARD_ERRMSG_BYTES])
+int auth_reload(struct auth *g, bool *changed, char errmsg[AUTH_ERRMSG_BYTES])
 {
     bool other;
     *changed = false;
-    int rc = guard_text_read(&g->text, g->path, ACL_FILE_BYTES_MAX, &other, errmsg);
+    int rc = auth_text_read(&g->text, g->path, ACL_FILE_BYTES_MAX, &other, errmsg);
     if (rc != 0 || !other)
         return rc;
     rc = take_file(g, errmsg);
     *changed = rc == 0;
     if (rc != 0)
-        guard_text_forget(&g->text); /* so that it is complained of as long as it is bad */
+        auth_text_forget(&g->text); /* so that it is complained of as long as it is bad */
     return rc;
 }
 
-int guard_open(struct guard **guard, const char *path, const struct guard_signed *tokens,
-               const struct kinds *kinds, char errmsg[GUARD_ERRMSG_BYTES])
+int auth_open(struct auth **auth, const char *path, const struct auth_signed *tokens,
+              const struct kinds *kinds, char errmsg[AUTH_ERRMSG_BYTES])
 {
     bool changed;
-    struct guard *g = calloc(1, sizeof *g);
+    struct auth *g = calloc(1, sizeof *g);
     if (g == NULL) {
-        snprintf(errmsg, GUARD_ERRMSG_BYTES, "out of memory");
+        snprintf(errmsg, AUTH_ERRMSG_BYTES, "out of memory");
         return TROUPE_ENOMEM;
     }
     g->path = path;
@@ -117,24 +117,24 @@ int guard_open(struct guard **guard, const char *path, const struct guard_signed
     pthread_mutex_init(&g->lock, NULL);
     if (tokens != NULL)
         g->policy = tokens->policy;
-    int rc = guard_reload(g, &changed, errmsg);
+    int rc = auth_reload(g, &changed, errmsg);
     if (rc == 0 && tokens != NULL)
-        rc = guard__open_keys(g, tokens->keys, errmsg);
+        rc = auth__open_keys(g, tokens->keys, errmsg);
     if (rc == 0)
-        *guard = g;
+        *auth = g;
     else
-        guard_close(g);
+        auth_close(g);
     return rc;
 }
 
-void guard_close(struct guard *g)
+void auth_close(struct auth *g)
 {
     if (g == NULL)
         return;
-    guard__unref(g, g->rules);
-    guard__close_keys(g);
+    auth__unref(g, g->rules);
+    auth__close_keys(g);
     auth__close_token_cache(g);
-    guard_text_forget(&g->text);
+    auth_text_forget(&g->text);
     pthread_mutex_destroy(&g->lock);
     free(g);
 }

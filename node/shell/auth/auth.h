@@ -17,69 +17,69 @@
 #include "node/calls/calls.h"
 #include "node/shell/core/kinds.h"
 
-enum { GUARD_ERRMSG_BYTES = 512 };
+enum { AUTH_ERRMSG_BYTES = 512 };
 
-struct guard;
+struct auth;
 
 /* What a connection has shown so far. Belongs to the connection's receiver. */
-struct guard_session;
+struct auth_session;
 
 /* How signed tokens are checked. The texts live longer than the guard. */
-struct guard_signed {
+struct auth_signed {
     const char *keys; /* the path of a JWKS */
     struct jwt_policy policy;
 };
 
 /* Reads the ACL, and the keys unless tokens is NULL. Returns TROUPE_EINVAL or TROUPE_ENOMEM, and
  * errmsg says what is wrong with a file. kinds lives longer. */
-int guard_open(struct guard **guard, const char *path, const struct guard_signed *tokens,
-               const struct kinds *kinds, char errmsg[GUARD_ERRMSG_BYTES]);
+int auth_open(struct auth **auth, const char *path, const struct auth_signed *tokens,
+              const struct kinds *kinds, char errmsg[AUTH_ERRMSG_BYTES]);
 /* Frees the guard, when all sessions are closed. NULL is fine. */
-void guard_close(struct guard *guard);
-/* Reads the file again. *changed: another one is in force. After an error, as of guard_open, the
+void auth_close(struct auth *auth);
+/* Reads the file again. *changed: another one is in force. After an error, as of auth_open, the
  * old one stays. One thread at a time. */
-int guard_reload(struct guard *guard, bool *changed, char errmsg[GUARD_ERRMSG_BYTES]);
+int auth_reload(struct auth *auth, bool *changed, char errmsg[AUTH_ERRMSG_BYTES]);
 
 /* Returns which lines are probably not what was meant, though they are in force; "": none. For the
  * thread that reloads. */
-const char *guard_doubts(const struct guard *guard);
+const char *auth_lint(const struct auth *auth);
 
-struct guard_keys_news {
-    bool changed;  /* other keys are in force than at the last guard_reload_keys */
-    size_t keys_n; /* in force */
+struct auth_keys_news {
+    bool changed;                    /* other keys are in force than at the last auth_reload_keys */
+    size_t keys_n;                   /* in force */
     char left_out[JWT_ERRMSG_BYTES]; /* of the first key that is not used; "": none */
-    char bad[GUARD_ERRMSG_BYTES];    /* the file's mistake; "": the file is in force */
+    char bad[AUTH_ERRMSG_BYTES];     /* the file's mistake; "": the file is in force */
 };
 
 /* Reads the keys of a guard that has some again. Any thread. */
-void guard_reload_keys(struct guard *guard, struct guard_keys_news *news);
+void auth_reload_keys(struct auth *auth, struct auth_keys_news *news);
 
 /* Returns another number after each change of the rules or the keys. Any thread. */
-unsigned guard_version(const struct guard *guard);
+unsigned auth_version(const struct auth *auth);
 /* Tells how many tokens have been refused, and how many signed ones checked. Any thread. */
-void guard_count(const struct guard *guard, uint64_t *refused, uint64_t *checked);
+void auth_count(const struct auth *auth, uint64_t *refused, uint64_t *checked);
 
 /* Wipes what a client has sent about who calls, and checks what a node has; for each request that
  * was decoded, also without an ACL. Returns NULL, or why the request cannot be taken. */
-const char *guard_take_word(struct rpc_request *rpc, bool from_peer);
+const char *auth_take_claimed_caller(struct rpc_request *rpc, bool from_peer);
 /* Refuses the calls that the caller may not make. name: who the connection is, as in acl.h. Leaves
  * in rpc who calls: caller, proof, claims, through and roles, which are empty if his token is
  * refused. rpc->user stays only if he may not call in that name. *session is NULL at first. */
-void guard_look(struct guard *guard, struct guard_session **session, const char *name,
+void auth_check(struct auth *auth, struct auth_session **session, const char *name,
                 struct runtime_request *request, struct rpc_request *rpc);
-/* Stands in for guard_look on a node without an ACL: refuses calls in a user's name, and leaves in
+/* Stands in for auth_check on a node without an ACL: refuses calls in a user's name, and leaves in
  * rpc who has shown a certificate or runs as a user of this machine. */
-void guard_look_without_rules(const char *name, struct runtime_request *request,
+void auth_check_without_rules(const char *name, struct runtime_request *request,
                               struct rpc_request *rpc);
 /* Returns when the token ends that the last look has accepted, in ms since 1970; 0: never. */
-int64_t guard_token_ends_ms(const struct guard_session *session);
+int64_t auth_token_ends_ms(const struct auth_session *session);
 /* Checks the topics of a watch. Call it after JSON was turned into messages, as topics stand in the
  * payload. */
-void guard_look_at_topics(const struct guard_session *session, struct runtime_request *request,
-                          const struct rpc_request *rpc);
+void auth_check_topics(const struct auth_session *session, struct runtime_request *request,
+                       const struct rpc_request *rpc);
 /* Returns whether the connection's last token, and those that its polls may wait with, are still
  * somebody's. A token that has ended by itself is not held against it. */
-bool guard_knows(struct guard *guard, const struct guard_session *session);
-void guard_session_close(struct guard *guard, struct guard_session *session);
+bool auth_knows(struct auth *auth, const struct auth_session *session);
+void auth_session_close(struct auth *auth, struct auth_session *session);
 
 #endif

@@ -13,16 +13,16 @@
 enum {
     TOKEN_CACHE_SETS = 2048,
     TOKEN_CACHE_WAYS = 4,
-    GUARD_POLLERS = 4,
+    AUTH_POLLERS = 4,
 };
 
-struct guard_rules {
+struct auth_rules {
     struct acl *acl;
     unsigned refs; /* under guard.lock */
 };
 
 /* Somebody whom the rules know: his name, and what follows from it. */
-struct guard_caller {
+struct auth_caller {
     char name[ACL_CALLER_BYTES];
     uint8_t name_len;
     uint8_t proof; /* enum troupe_proof */
@@ -34,7 +34,7 @@ struct cached_token {
     atomic_uint refs;
     unsigned version; /* the guard's, by which it was checked */
     int64_t ends_ms;  /* since 1970; 0: never */
-    struct guard_caller caller;
+    struct auth_caller caller;
     struct troupe_bytes token; /* in texts */
     /* At the beginning of texts, for one copy into a request: name, claims and roles, each with a
      * zero behind it. */
@@ -50,66 +50,66 @@ struct token_cache {
     size_t hand; /* the place that is emptied next, when they have too many bytes */
 };
 
-struct guard {
+struct auth {
     const char *path;
     const struct kinds *kinds;
-    struct guard_text text; /* the file as it was last read, good or bad */
-    char doubts[GUARD_ERRMSG_BYTES];
+    struct auth_text text; /* the file as it was last read, good or bad */
+    char doubts[AUTH_ERRMSG_BYTES];
     struct jwt_policy policy;
-    struct guard_keys *keys; /* NULL: no signed tokens */
+    struct auth_keys *keys; /* NULL: no signed tokens */
     atomic_ullong refused_n, checked_n;
     pthread_mutex_t lock; /* for what follows; version may be read without it */
-    struct guard_rules *rules;
+    struct auth_rules *rules;
     struct token_cache token_cache;
     atomic_uint version;
 };
 
 /* A token with which polls may still wait on a connection. */
-struct guard_poller {
+struct auth_poller {
     struct cached_token *cached;
     int64_t until_ms;
 };
 
-struct guard_session {
-    struct guard_rules *rules; /* by which all of this was found */
+struct auth_session {
+    struct auth_rules *rules; /* by which all of this was found */
     unsigned version;
-    struct guard_caller own;     /* of the connection */
-    struct guard_caller other;   /* of the last forwarded request, or who was impersonated last */
+    struct auth_caller own;      /* of the connection */
+    struct auth_caller other;    /* of the last forwarded request, or who was impersonated last */
     struct cached_token *cached; /* the last one that was accepted, perhaps by earlier rules */
-    const struct guard_caller *caller; /* of the request being looked at; NULL: not proved */
-    struct guard_poller pollers[GUARD_POLLERS];
+    const struct auth_caller *caller; /* of the request being looked at; NULL: not proved */
+    struct auth_poller pollers[AUTH_POLLERS];
     int64_t crowded_until_ms; /* polls may wait with more tokens than pollers has */
 };
 
 /* ---- auth.c ---- */
 
 /* Gives the session the rules in force, which it has to unref, and their version. */
-void guard__ref(struct guard *g, struct guard_session *s);
-void guard__unref(struct guard *g, struct guard_rules *rules);
+void auth__ref(struct auth *g, struct auth_session *s);
+void auth__unref(struct auth *g, struct auth_rules *rules);
 
 /* ---- claimed_caller.c ---- */
 
 /* Returns how a connection of that name has proved it. */
-enum troupe_proof guard__proof_of(const char *name);
+enum troupe_proof auth__proof_of(const char *name);
 
 /* ---- token_cache.c ---- */
 
 /* Makes the token's pass the session's. Returns false if it is nobody's, and refusal says why. */
-bool guard__show(struct guard *g, struct guard_session *s, struct troupe_bytes token,
-                 char refusal[JWT_ERRMSG_BYTES]);
+bool auth__show(struct auth *g, struct auth_session *s, struct troupe_bytes token,
+                char refusal[JWT_ERRMSG_BYTES]);
 /* Notes that a poll waits with the session's pass, and has it wait no longer than that lasts. */
-void guard__note_poll(struct guard_session *s, struct rpc_request *rpc);
+void auth__note_poll(struct auth_session *s, struct rpc_request *rpc);
 /* Returns whether the session's passes hold by its rules, or have ended by themselves. */
-bool auth__cached_tokens_hold(struct guard *g, const struct guard_session *s);
-void auth__drop_cached_tokens(struct guard_session *s);
-void auth__close_token_cache(struct guard *g);
+bool auth__cached_tokens_hold(struct auth *g, const struct auth_session *s);
+void auth__drop_cached_tokens(struct auth_session *s);
+void auth__close_token_cache(struct auth *g);
 
 /* ---- keys.c ---- */
 
-int guard__open_keys(struct guard *g, const char *path, char errmsg[GUARD_ERRMSG_BYTES]);
-void guard__close_keys(struct guard *g);
+int auth__open_keys(struct auth *g, const char *path, char errmsg[AUTH_ERRMSG_BYTES]);
+void auth__close_keys(struct auth *g);
 /* Checks a signed token by the keys in force. Returns as jwt_check. */
-int guard__check(struct guard *g, struct troupe_bytes token, struct jwt_identity *who,
-                 char refusal[JWT_ERRMSG_BYTES]);
+int auth__check(struct auth *g, struct troupe_bytes token, struct jwt_identity *who,
+                char refusal[JWT_ERRMSG_BYTES]);
 
 #endif

@@ -11,7 +11,7 @@ enum { ID_SHOWN_BYTES = 100, ROLES_SHOWN_BYTES = 100 };
 
 /* ---- who ---- */
 
-static void know(struct guard_caller *c, const struct acl *acl, struct troupe_bytes name,
+static void know(struct auth_caller *c, const struct acl *acl, struct troupe_bytes name,
                  enum troupe_proof proof, struct troupe_bytes roles)
 {
     INVARIANT(name.len < sizeof c->name);
@@ -27,54 +27,54 @@ static void know(struct guard_caller *c, const struct acl *acl, struct troupe_by
                           roles);
 }
 
-static struct troupe_bytes name_of(const struct guard_caller *c)
+static struct troupe_bytes name_of(const struct auth_caller *c)
 {
     return troupe_bytes(c->name, c->name_len);
 }
 
-bool guard_knows(struct guard *g, const struct guard_session *session)
+bool auth_knows(struct auth *g, const struct auth_session *session)
 {
     if (session == NULL)
         return true;
-    struct guard_session now = *session;
-    guard__ref(g, &now);
+    struct auth_session now = *session;
+    auth__ref(g, &now);
     bool known = auth__cached_tokens_hold(g, &now);
-    guard__unref(g, now.rules);
+    auth__unref(g, now.rules);
     return known;
 }
 
 /* NULL: no memory. */
-static struct guard_session *sit_down(struct guard *g, struct guard_session **session,
-                                      const char *name)
+static struct auth_session *sit_down(struct auth *g, struct auth_session **session,
+                                     const char *name)
 {
-    struct guard_session *s = *session;
+    struct auth_session *s = *session;
     if (s != NULL && s->version == atomic_load_explicit(&g->version, memory_order_acquire))
         return s;
     if (s == NULL)
         s = *session = calloc(1, sizeof *s);
     if (s == NULL)
         return NULL;
-    guard__unref(g, s->rules);
-    guard__ref(g, s);
-    s->other = (struct guard_caller){0};
-    know(&s->own, s->rules->acl, troupe_bytes_of(name), guard__proof_of(name),
+    auth__unref(g, s->rules);
+    auth__ref(g, s);
+    s->other = (struct auth_caller){0};
+    know(&s->own, s->rules->acl, troupe_bytes_of(name), auth__proof_of(name),
          troupe_bytes(NULL, 0));
     return s;
 }
 
-void guard_session_close(struct guard *g, struct guard_session *session)
+void auth_session_close(struct auth *g, struct auth_session *session)
 {
     if (session == NULL)
         return;
     auth__drop_cached_tokens(session);
-    guard__unref(g, session->rules);
+    auth__unref(g, session->rules);
     free(session);
 }
 
 /* Takes the word of a node, or of who impersonates. Under one name signed tokens can have
  * different roles, so theirs are found anew each time. */
-static const struct guard_caller *by_word(struct guard_session *s, struct troupe_bytes name,
-                                          enum troupe_proof proof, struct troupe_bytes roles)
+static const struct auth_caller *by_word(struct auth_session *s, struct troupe_bytes name,
+                                         enum troupe_proof proof, struct troupe_bytes roles)
 {
     if (proof == TROUPE_PROOF_JWT || proof != s->other.proof ||
         !troupe_bytes_equal(name, name_of(&s->other)))
@@ -82,7 +82,7 @@ static const struct guard_caller *by_word(struct guard_session *s, struct troupe
     return &s->other;
 }
 
-int64_t guard_token_ends_ms(const struct guard_session *s)
+int64_t auth_token_ends_ms(const struct auth_session *s)
 {
     return s == NULL || s->cached == NULL ? 0 : s->cached->ends_ms;
 }
@@ -100,13 +100,13 @@ static void refuse_all(struct runtime_request *r, enum troupe_status status, con
 
 /* A token or a certificate could help. Who knows the cluster's secret has said something, but no
  * name: he is asked only if that is no role's. */
-static bool is_unknown(const struct guard_caller *c)
+static bool is_unknown(const struct auth_caller *c)
 {
     return strcmp(c->name, ACL_ANYBODY) == 0 ||
            (strcmp(c->name, ACL_SECRET) == 0 && c->has.roles == 0);
 }
 
-static void refuse(const struct guard_session *s, struct runtime_request *r, size_t i,
+static void refuse(const struct auth_session *s, struct runtime_request *r, size_t i,
                    const struct acl_call *call)
 {
     char id[ID_SHOWN_BYTES], roles[ROLES_SHOWN_BYTES];
@@ -135,9 +135,9 @@ static void refuse(const struct guard_session *s, struct runtime_request *r, siz
 
 /* Leaves to the owner what depends on a kind that this node does not have. But an owner of an
  * earlier version would withhold no roles. */
-static bool may(const struct guard_session *s, const struct acl_call *call)
+static bool may(const struct auth_session *s, const struct acl_call *call)
 {
-    const struct guard_caller *c = s->caller;
+    const struct auth_caller *c = s->caller;
     enum acl_verdict verdict = acl_decide(s->rules->acl, c->name, c->has.roles, call);
     if (c->has.withheld == 0)
         return verdict != ACL_DENIED;
@@ -158,7 +158,7 @@ static bool is_answer(const struct runtime_request *r, const struct rpc_call *ca
 }
 
 /* Leaves the name in rpc. Returns false if there is no memory. */
-static bool tell_name(struct arena *arena, const struct guard_caller *c, struct rpc_request *rpc)
+static bool tell_name(struct arena *arena, const struct auth_caller *c, struct rpc_request *rpc)
 {
     rpc->caller = arena_copy(arena, name_of(c));
     return rpc->caller.data != NULL;
@@ -178,9 +178,9 @@ static bool tell_cached(struct arena *arena, const struct cached_token *p, struc
 }
 
 /* Returns the user in whose name the caller calls, or NULL: the calls are refused. */
-static const struct guard_caller *impersonate(struct guard_session *s, struct runtime_request *r,
-                                              struct rpc_request *rpc,
-                                              const struct guard_caller *server)
+static const struct auth_caller *impersonate(struct auth_session *s, struct runtime_request *r,
+                                             struct rpc_request *rpc,
+                                             const struct auth_caller *server)
 {
     if (!acl_may_impersonate(s->rules->acl, server->has.roles)) {
         refuse_all(r, is_unknown(server) ? TROUPE_UNAUTHENTICATED : TROUPE_PERMISSION_DENIED,
@@ -195,7 +195,7 @@ static const struct guard_caller *impersonate(struct guard_session *s, struct ru
                    "not executed: only users can be impersonated: " ACL_USER_RULE);
         return NULL;
     }
-    const struct guard_caller *user =
+    const struct auth_caller *user =
         by_word(s, rpc->user, TROUPE_PROOF_IMPERSONATED, troupe_bytes(NULL, 0));
     rpc->through = rpc->caller;
     rpc->user = rpc->claims = rpc->roles = troupe_bytes(NULL, 0);
@@ -207,16 +207,16 @@ static const struct guard_caller *impersonate(struct guard_session *s, struct ru
 }
 
 /* Finds who the client is, and leaves that in rpc. NULL: the calls are refused. */
-static const struct guard_caller *by_proof(struct guard *g, struct guard_session *s,
-                                           struct runtime_request *r, struct rpc_request *rpc)
+static const struct auth_caller *by_proof(struct auth *g, struct auth_session *s,
+                                          struct runtime_request *r, struct rpc_request *rpc)
 {
     char refusal[JWT_ERRMSG_BYTES];
     bool has_token = rpc->token.len > 0;
-    if (has_token && !guard__show(g, s, rpc->token, refusal)) {
+    if (has_token && !auth__show(g, s, rpc->token, refusal)) {
         refuse_all(r, TROUPE_UNAUTHENTICATED, arena_printf(r->arena, "not executed: %s", refusal));
         return NULL;
     }
-    const struct guard_caller *c = has_token ? &s->cached->caller : &s->own;
+    const struct auth_caller *c = has_token ? &s->cached->caller : &s->own;
     if (!(has_token ? tell_cached(r->arena, s->cached, rpc) : tell_name(r->arena, c, rpc))) {
         refuse_all(r, TROUPE_RESOURCE_EXHAUSTED, NULL);
         return NULL;
@@ -225,12 +225,12 @@ static const struct guard_caller *by_proof(struct guard *g, struct guard_session
     return rpc->user.len == 0 ? c : impersonate(s, r, rpc, c);
 }
 
-void guard_look(struct guard *g, struct guard_session **session, const char *name,
+void auth_check(struct auth *g, struct auth_session **session, const char *name,
                 struct runtime_request *r, struct rpc_request *rpc)
 {
     /* A request without calls has no refusal that would slow down who sends bad signatures. */
     bool is_free = rpc->calls_n == 0 || (r->from_peer && rpc->caller.len == 0);
-    struct guard_session *s = is_free ? NULL : sit_down(g, session, name);
+    struct auth_session *s = is_free ? NULL : sit_down(g, session, name);
     if (s == NULL && !is_free)
         refuse_all(r, TROUPE_RESOURCE_EXHAUSTED, NULL);
     if (s == NULL)
@@ -249,13 +249,13 @@ void guard_look(struct guard *g, struct guard_session **session, const char *nam
             refuse(s, r, i, &call);
     }
     if (polls && !r->from_peer && rpc->token.len > 0)
-        guard__note_poll(s, rpc);
+        auth__note_poll(s, rpc);
 }
 
 /* ---- topics ---- */
 
 /* The topic of an entity tells what the entity shows of itself, too. */
-static bool may_watch(const struct guard_session *s, struct troupe_bytes topic,
+static bool may_watch(const struct auth_session *s, struct troupe_bytes topic,
                       struct acl_call *call)
 {
     struct troupe_bytes kind, id;
@@ -268,7 +268,7 @@ static bool may_watch(const struct guard_session *s, struct troupe_bytes topic,
     return may(s, call);
 }
 
-static void look_at_poll(const struct guard_session *s, struct runtime_request *r, size_t i,
+static void look_at_poll(const struct auth_session *s, struct runtime_request *r, size_t i,
                          struct troupe_bytes payload)
 {
     ProtobufCMessage *message;
@@ -286,8 +286,8 @@ static void look_at_poll(const struct guard_session *s, struct runtime_request *
     }
 }
 
-void guard_look_at_topics(const struct guard_session *s, struct runtime_request *r,
-                          const struct rpc_request *rpc)
+void auth_check_topics(const struct auth_session *s, struct runtime_request *r,
+                       const struct rpc_request *rpc)
 {
     for (size_t i = 0; i < rpc->calls_n && s != NULL && s->caller != NULL; i++)
         if (is_poll(&rpc->calls[i]) && !r->calls[i].finished)

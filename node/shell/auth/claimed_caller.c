@@ -4,7 +4,7 @@
 #include "common/base/utf8.h"
 #include "node/shell/auth/auth_impl.h"
 
-enum troupe_proof guard__proof_of(const char *name)
+enum troupe_proof auth__proof_of(const char *name)
 {
     if (name[0] == '@')
         return strcmp(name, ACL_SECRET) == 0 ? TROUPE_PROOF_SECRET : TROUPE_PROOF_NONE;
@@ -29,7 +29,7 @@ static bool can_be_claims(struct troupe_bytes text)
            utf8_is_valid(text);
 }
 
-const char *guard_take_word(struct rpc_request *rpc, bool from_peer)
+const char *auth_take_claimed_caller(struct rpc_request *rpc, bool from_peer)
 {
     if (!from_peer || rpc->caller.len == 0) {
         wipe(rpc);
@@ -52,7 +52,7 @@ const char *guard_take_word(struct rpc_request *rpc, bool from_peer)
 }
 
 /* A token would count before the connection's name, and nobody here can tell whose it is. */
-void guard_look_without_rules(const char *name, struct runtime_request *r, struct rpc_request *rpc)
+void auth_check_without_rules(const char *name, struct runtime_request *r, struct rpc_request *rpc)
 {
     if (r->from_peer)
         return;
@@ -67,5 +67,5 @@ void guard_look_without_rules(const char *name, struct runtime_request *r, struc
     if (rpc->caller.data == NULL)
         wipe(rpc);
     else
-        rpc->proof = (uint8_t)guard__proof_of(name);
+        rpc->proof = (uint8_t)auth__proof_of(name);
 }

@@ -9,14 +9,14 @@
 #include "node/ops/names.h"
 #include "troupe/error.h"
 
-void guard_text_forget(struct guard_text *text)
+void auth_text_forget(struct auth_text *text)
 {
     free((void *)(uintptr_t)text->bytes.data);
-    *text = (struct guard_text){0};
+    *text = (struct auth_text){0};
 }
 
-int guard_text_read(struct guard_text *text, const char *path, size_t bytes_max, bool *changed,
-                    char errmsg[GUARD_ERRMSG_BYTES])
+int auth_text_read(struct auth_text *text, const char *path, size_t bytes_max, bool *changed,
+                   char errmsg[AUTH_ERRMSG_BYTES])
 {
     char *data;
     *changed = false;
@@ -27,8 +27,8 @@ int guard_text_read(struct guard_text *text, const char *path, size_t bytes_max,
         free(data);
         return 0;
     }
-    guard_text_forget(text);
-    *text = (struct guard_text){troupe_bytes_of(data), true};
+    auth_text_forget(text);
+    *text = (struct auth_text){troupe_bytes_of(data), true};
     *changed = true;
     return 0;
 }
@@ -36,17 +36,17 @@ int guard_text_read(struct guard_text *text, const char *path, size_t bytes_max,
 /* ---- methods ---- */
 
 static void collect_doubts(const struct acl *acl, const struct acl_method *methods, size_t n,
-                           char doubts[GUARD_ERRMSG_BYTES])
+                           char doubts[AUTH_ERRMSG_BYTES])
 {
     char text[ACL_ERRMSG_BYTES];
     size_t next = 0, len = 0;
     doubts[0] = '\0';
-    while (len < GUARD_ERRMSG_BYTES && acl_doubt(acl, methods, n, &next, text))
-        len += (size_t)snprintf(doubts + len, GUARD_ERRMSG_BYTES - len, "%s%s",
-                                len == 0 ? "" : "; ", text);
+    while (len < AUTH_ERRMSG_BYTES && acl_doubt(acl, methods, n, &next, text))
+        len += (size_t)snprintf(doubts + len, AUTH_ERRMSG_BYTES - len, "%s%s", len == 0 ? "" : "; ",
+                                text);
 }
 
-int guard_compile(struct acl *acl, const struct kinds *kinds, char doubts[GUARD_ERRMSG_BYTES])
+int auth_compile(struct acl *acl, const struct kinds *kinds, char doubts[AUTH_ERRMSG_BYTES])
 {
     size_t n = 0, at = 0;
     while (ops_method_name(n) != NULL)

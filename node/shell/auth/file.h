@@ -4,18 +4,18 @@
 
 #include "node/shell/auth/auth.h"
 
-struct guard_text {
+struct auth_text {
     struct troupe_bytes bytes;
     bool read;
 };
 
 /* Reads the file. changed: it has another text than the last time. Returns TROUPE_EINVAL, and
  * errmsg says why it cannot be read, or TROUPE_ENOMEM. */
-int guard_text_read(struct guard_text *text, const char *path, size_t bytes_max, bool *changed,
-                    char errmsg[GUARD_ERRMSG_BYTES]);
-void guard_text_forget(struct guard_text *text);
+int auth_text_read(struct auth_text *text, const char *path, size_t bytes_max, bool *changed,
+                   char errmsg[AUTH_ERRMSG_BYTES]);
+void auth_text_forget(struct auth_text *text);
 /* Compiles the rules for all methods that this node has, its own included, and writes which lines
  * are probably not what was meant; "": none. Returns 0 or TROUPE_ENOMEM. */
-int guard_compile(struct acl *acl, const struct kinds *kinds, char doubts[GUARD_ERRMSG_BYTES]);
+int auth_compile(struct acl *acl, const struct kinds *kinds, char doubts[AUTH_ERRMSG_BYTES]);
 
 #endif

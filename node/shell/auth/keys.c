@@ -18,16 +18,16 @@ struct key_set {
     unsigned refs; /* under guard.lock */
 };
 
-struct guard_keys {
+struct auth_keys {
     const char *path;
     struct key_set *set;     /* under guard.lock */
     pthread_mutex_t reading; /* for what follows */
-    struct guard_text text;
+    struct auth_text text;
     uint64_t asked_ns; /* when a token last had the file read */
-    struct guard_keys_news news;
+    struct auth_keys_news news;
 };
 
-static struct key_set *ref(struct guard *g)
+static struct key_set *ref(struct auth *g)
 {
     pthread_mutex_lock(&g->lock);
     struct key_set *set = g->keys->set;
@@ -36,7 +36,7 @@ static struct key_set *ref(struct guard *g)
     return set;
 }
 
-static void unref(struct guard *g, struct key_set *set)
+static void unref(struct auth *g, struct key_set *set)
 {
     pthread_mutex_lock(&g->lock);
     bool last = set != NULL && --set->refs == 0;
@@ -49,17 +49,17 @@ static void unref(struct guard *g, struct key_set *set)
 
 /* ---- the file ---- */
 
-static int take_text(struct guard *g, char errmsg[GUARD_ERRMSG_BYTES])
+static int take_text(struct auth *g, char errmsg[AUTH_ERRMSG_BYTES])
 {
-    struct guard_keys *k = g->keys;
+    struct auth_keys *k = g->keys;
     char why[JWT_ERRMSG_BYTES];
     struct key_set *set = calloc(1, sizeof *set);
     int rc = set == NULL ? TROUPE_ENOMEM : jwt_keys_open(&set->keys, k->text.bytes, why);
     if (rc != 0) {
-        snprintf(errmsg, GUARD_ERRMSG_BYTES, "%.180s: %s", k->path,
+        snprintf(errmsg, AUTH_ERRMSG_BYTES, "%.180s: %s", k->path,
                  rc == TROUPE_ENOMEM ? "out of memory" : why);
         free(set);
-        guard_text_forget(&k->text); /* so that it is complained of as long as it is bad */
+        auth_text_forget(&k->text); /* so that it is complained of as long as it is bad */
         return rc;
     }
     const char *doubt = jwt_keys_doubt(set->keys, 0);
@@ -77,44 +77,44 @@ static int take_text(struct guard *g, char errmsg[GUARD_ERRMSG_BYTES])
 }
 
 /* Under `reading`. */
-static int read_file(struct guard *g)
+static int read_file(struct auth *g)
 {
-    struct guard_keys *k = g->keys;
+    struct auth_keys *k = g->keys;
     bool other;
     k->news.bad[0] = '\0';
-    int rc = guard_text_read(&k->text, k->path, JWT_KEYS_FILE_BYTES_MAX, &other, k->news.bad);
+    int rc = auth_text_read(&k->text, k->path, JWT_KEYS_FILE_BYTES_MAX, &other, k->news.bad);
     return rc != 0 || !other ? rc : take_text(g, k->news.bad);
 }
 
-int guard__open_keys(struct guard *g, const char *path, char errmsg[GUARD_ERRMSG_BYTES])
+int auth__open_keys(struct auth *g, const char *path, char errmsg[AUTH_ERRMSG_BYTES])
 {
-    struct guard_keys *k = g->keys = calloc(1, sizeof *k);
+    struct auth_keys *k = g->keys = calloc(1, sizeof *k);
     if (k == NULL) {
-        snprintf(errmsg, GUARD_ERRMSG_BYTES, "out of memory");
+        snprintf(errmsg, AUTH_ERRMSG_BYTES, "out of memory");
         return TROUPE_ENOMEM;
     }
     k->path = path;
     pthread_mutex_init(&k->reading, NULL);
     int rc = read_file(g);
     if (rc != 0)
-        snprintf(errmsg, GUARD_ERRMSG_BYTES, "jwt-keys: %.500s", k->news.bad);
+        snprintf(errmsg, AUTH_ERRMSG_BYTES, "jwt-keys: %.500s", k->news.bad);
     k->news.changed = false;
     return rc;
 }
 
-void guard__close_keys(struct guard *g)
+void auth__close_keys(struct auth *g)
 {
     if (g->keys == NULL)
         return;
     unref(g, g->keys->set);
-    guard_text_forget(&g->keys->text);
+    auth_text_forget(&g->keys->text);
     pthread_mutex_destroy(&g->keys->reading);
     free(g->keys);
 }
 
-void guard_reload_keys(struct guard *g, struct guard_keys_news *news)
+void auth_reload_keys(struct auth *g, struct auth_keys_news *news)
 {
-    struct guard_keys *k = g->keys;
+    struct auth_keys *k = g->keys;
     pthread_mutex_lock(&k->reading);
     (void)read_file(g);
     *news = k->news;
@@ -124,9 +124,9 @@ void guard_reload_keys(struct guard *g, struct guard_keys_news *news)
 
 /* ---- tokens ---- */
 
-static void read_for_unknown_key(struct guard *g)
+static void read_for_unknown_key(struct auth *g)
 {
-    struct guard_keys *k = g->keys;
+    struct auth_keys *k = g->keys;
     pthread_mutex_lock(&k->reading);
     uint64_t now_ns = clock_now().mono_ns;
     if (k->asked_ns == 0 || now_ns - k->asked_ns >= UNKNOWN_KEY_PAUSE_NS) {
@@ -136,7 +136,7 @@ static void read_for_unknown_key(struct guard *g)
     pthread_mutex_unlock(&k->reading);
 }
 
-static int check(struct guard *g, struct troupe_bytes token, struct jwt_identity *who,
+static int check(struct auth *g, struct troupe_bytes token, struct jwt_identity *who,
                  char refusal[JWT_ERRMSG_BYTES])
 {
     struct key_set *set = ref(g);
@@ -146,8 +146,8 @@ static int check(struct guard *g, struct troupe_bytes token, struct jwt_identity
     return rc;
 }
 
-int guard__check(struct guard *g, struct troupe_bytes token, struct jwt_identity *who,
-                 char refusal[JWT_ERRMSG_BYTES])
+int auth__check(struct auth *g, struct troupe_bytes token, struct jwt_identity *who,
+                char refusal[JWT_ERRMSG_BYTES])
 {
     unsigned version = atomic_load(&g->version);
     int rc = check(g, token, who, refusal);

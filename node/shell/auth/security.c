@@ -34,16 +34,16 @@ static enum audit_level level_of(const struct config *c)
                                               : AUDIT_WRITE;
 }
 
-static int open_guard(struct security *s, const struct kinds *kinds, char errmsg[TLS_ERRMSG_BYTES])
+static int open_auth(struct security *s, const struct kinds *kinds, char errmsg[TLS_ERRMSG_BYTES])
 {
     const struct config *c = s->config;
-    const struct guard_signed tokens = {.keys = c->jwt_keys,
-                                        .policy = {.issuers = c->jwt_issuer,
-                                                   .audiences = c->jwt_audience,
-                                                   .name_claim = c->jwt_name_claim,
-                                                   .roles_claim = c->jwt_roles_claim,
-                                                   .claims = c->jwt_claims}};
-    return guard_open(&s->guard, c->acl, c->jwt_keys[0] != '\0' ? &tokens : NULL, kinds, errmsg);
+    const struct auth_signed tokens = {.keys = c->jwt_keys,
+                                       .policy = {.issuers = c->jwt_issuer,
+                                                  .audiences = c->jwt_audience,
+                                                  .name_claim = c->jwt_name_claim,
+                                                  .roles_claim = c->jwt_roles_claim,
+                                                  .claims = c->jwt_claims}};
+    return auth_open(&s->auth, c->acl, c->jwt_keys[0] != '\0' ? &tokens : NULL, kinds, errmsg);
 }
 
 static uint64_t now_ms(void)
@@ -89,7 +89,7 @@ int security_open(struct security *s, const struct config *c, const struct kinds
     *s = (struct security){.config = c, .days_told = INT64_MAX};
     int rc = options.policy == TLS_OFF ? 0 : tls_context_open(&s->tls, &options, errmsg);
     if (rc == 0 && c->acl[0] != '\0')
-        rc = open_guard(s, kinds, errmsg);
+        rc = open_auth(s, kinds, errmsg);
     if (rc == 0 && c->audit_file[0] != '\0')
         rc = audit_open(&s->audit, c->audit_file, level_of(c), kinds, errmsg);
     return rc == 0 ? open_shares(s, beyond_share, errmsg) : rc;
@@ -98,9 +98,9 @@ int security_open(struct security *s, const struct config *c, const struct kinds
 void security_close(struct security *s)
 {
     tls_context_close(s->tls);
-    guard_close(s->guard);
+    auth_close(s->auth);
     s->tls = NULL;
-    s->guard = NULL;
+    s->auth = NULL;
     audit_close(s->audit);
     s->audit = NULL;
     shares_close(s->shares);
@@ -162,8 +162,8 @@ static void look_at_files(struct security *s, bool asked, char notice[RUNTIME_SE
 /* They are in force all the same. */
 static void look_at_doubts(struct security *s, char notice[RUNTIME_SECURITY_BYTES])
 {
-    char text[GUARD_ERRMSG_BYTES + 16];
-    const char *doubts = guard_doubts(s->guard);
+    char text[AUTH_ERRMSG_BYTES + 16];
+    const char *doubts = auth_lint(s->auth);
     if (doubts[0] != '\0' && strcmp(doubts, s->doubts) != 0)
         log_line(LOG_LEVEL_WARN, "the ACL has lines that are probably not what was meant", "why",
                  doubts, NULL);
@@ -176,9 +176,8 @@ static void look_at_doubts(struct security *s, char notice[RUNTIME_SECURITY_BYTE
 static void look_at_rules(struct security *s, bool asked, char notice[RUNTIME_SECURITY_BYTES])
 {
     bool changed;
-    char errmsg[GUARD_ERRMSG_BYTES] = "";
-    if (guard_reload(s->guard, &changed, errmsg) != 0 &&
-        (asked || strcmp(errmsg, s->bad_rules) != 0))
+    char errmsg[AUTH_ERRMSG_BYTES] = "";
+    if (auth_reload(s->auth, &changed, errmsg) != 0 && (asked || strcmp(errmsg, s->bad_rules) != 0))
         log_line(LOG_LEVEL_ERROR, "the ACL is bad: the old one stays in force", "why", errmsg,
                  NULL);
     s->changed |= changed;
@@ -192,15 +191,15 @@ static void look_at_rules(struct security *s, bool asked, char notice[RUNTIME_SE
 
 static bool has_keys(const struct security *s)
 {
-    return s->guard != NULL && s->config->jwt_keys[0] != '\0';
+    return s->auth != NULL && s->config->jwt_keys[0] != '\0';
 }
 
 bool security_has_news(struct security *s)
 {
-    struct guard_keys_news news;
+    struct auth_keys_news news;
     if (!has_keys(s))
         return false;
-    guard_reload_keys(s->guard, &news);
+    auth_reload_keys(s->auth, &news);
     s->keys_changed |= news.changed;
     return s->keys_changed || strcmp(news.bad, s->bad_keys) != 0;
 }
@@ -209,9 +208,9 @@ bool security_has_news(struct security *s)
  * told beside the others. */
 static void look_at_keys(struct security *s, bool asked, char notice[RUNTIME_SECURITY_BYTES])
 {
-    struct guard_keys_news news;
+    struct auth_keys_news news;
     char number[24], text[sizeof news.left_out + 80];
-    guard_reload_keys(s->guard, &news);
+    auth_reload_keys(s->auth, &news);
     if (news.bad[0] != '\0' && (asked || strcmp(news.bad, s->bad_keys) != 0))
         log_line(LOG_LEVEL_ERROR, "the keys of signed tokens are bad: the old ones stay in force",
                  "why", news.bad, NULL);
@@ -272,7 +271,7 @@ const char *security_look(struct security *s, bool asked)
     if (s->audit != NULL && asked && audit_reopen(s->audit, errmsg) != 0)
         log_line(LOG_LEVEL_ERROR, "the audit file cannot be opened anew: the old one stays", "why",
                  errmsg, NULL);
-    if (s->guard != NULL)
+    if (s->auth != NULL)
         look_at_rules(s, asked, notice);
     if (has_keys(s))
         look_at_keys(s, asked, notice);

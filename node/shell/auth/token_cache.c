@@ -104,7 +104,7 @@ static struct troupe_bytes put(uint8_t **at, struct troupe_bytes text)
     return troupe_bytes(*at - text.len - 1, text.len);
 }
 
-static struct cached_token *new_cached(const struct guard_session *s, struct troupe_bytes token,
+static struct cached_token *new_cached(const struct auth_session *s, struct troupe_bytes token,
                                        const struct finding *f, char refusal[JWT_ERRMSG_BYTES])
 {
     size_t told_len = strlen(f->name) + f->claims.len + f->roles.len + 3;
@@ -143,12 +143,12 @@ static bool keep_roles(const struct acl *acl, const char *roles, char kept[RPC_R
     return len <= RPC_ROLES_BYTES_MAX;
 }
 
-static struct cached_token *check_signed(struct guard *g, const struct guard_session *s,
+static struct cached_token *check_signed(struct auth *g, const struct auth_session *s,
                                          struct troupe_bytes token, char refusal[JWT_ERRMSG_BYTES])
 {
     struct jwt_identity who;
     char roles[RPC_ROLES_BYTES_MAX + 1];
-    if (guard__check(g, token, &who, refusal) != 0)
+    if (auth__check(g, token, &who, refusal) != 0)
         return NULL;
     if (!acl_user_is_valid(troupe_bytes_of(who.name))) {
         snprintf(refusal, JWT_ERRMSG_BYTES,
@@ -168,7 +168,7 @@ static struct cached_token *check_signed(struct guard *g, const struct guard_ses
     return new_cached(s, token, &f, refusal);
 }
 
-static struct cached_token *check(struct guard *g, const struct guard_session *s,
+static struct cached_token *check(struct auth *g, const struct auth_session *s,
                                   struct troupe_bytes token, char refusal[JWT_ERRMSG_BYTES])
 {
     uint8_t hash[ACL_TOKEN_HASH_BYTES];
@@ -251,7 +251,7 @@ static void keep(struct token_cache *all, struct cached_token *p)
     all->bytes += size_of(p);
 }
 
-void auth__close_token_cache(struct guard *g)
+void auth__close_token_cache(struct auth *g)
 {
     while (g->token_cache.bytes > 0)
         empty_next(&g->token_cache);
@@ -260,7 +260,7 @@ void auth__close_token_cache(struct guard *g)
 /* ---- sessions ---- */
 
 /* Returns a pass that the caller drops, or NULL. */
-static struct cached_token *get(struct guard *g, const struct guard_session *s,
+static struct cached_token *get(struct auth *g, const struct auth_session *s,
                                 struct troupe_bytes token, char refusal[JWT_ERRMSG_BYTES])
 {
     pthread_mutex_lock(&g->lock);
@@ -274,8 +274,8 @@ static struct cached_token *get(struct guard *g, const struct guard_session *s,
     return p;
 }
 
-bool guard__show(struct guard *g, struct guard_session *s, struct troupe_bytes token,
-                 char refusal[JWT_ERRMSG_BYTES])
+bool auth__show(struct auth *g, struct auth_session *s, struct troupe_bytes token,
+                char refusal[JWT_ERRMSG_BYTES])
 {
     if (admits(s->cached, s->version, token))
         return true;
@@ -289,13 +289,13 @@ bool guard__show(struct guard *g, struct guard_session *s, struct troupe_bytes t
     return true;
 }
 
-void guard__note_poll(struct guard_session *s, struct rpc_request *rpc)
+void auth__note_poll(struct auth_session *s, struct rpc_request *rpc)
 {
     int64_t now_ms = coarse_now_ms(), left_ms = s->cached->ends_ms - now_ms;
     if (s->cached->ends_ms != 0 && left_ms < rpc->timeout_ms)
         rpc->timeout_ms = left_ms < POLL_MS_MIN ? POLL_MS_MIN : (uint32_t)left_ms;
-    struct guard_poller *place = NULL;
-    for (struct guard_poller *p = s->pollers; p < s->pollers + GUARD_POLLERS; p++)
+    struct auth_poller *place = NULL;
+    for (struct auth_poller *p = s->pollers; p < s->pollers + AUTH_POLLERS; p++)
         if (p->cached == s->cached || (place == NULL && p->until_ms <= now_ms))
             place = p;
     if (place != NULL && place->cached != s->cached) {
@@ -307,7 +307,7 @@ void guard__note_poll(struct guard_session *s, struct rpc_request *rpc)
         *until_ms = now_ms + rpc->timeout_ms;
 }
 
-static bool holds(struct guard *g, const struct guard_session *s, const struct cached_token *p)
+static bool holds(struct auth *g, const struct auth_session *s, const struct cached_token *p)
 {
     char refusal[JWT_ERRMSG_BYTES];
     if (p == NULL || p->version == s->version || has_ended(p))
@@ -318,18 +318,18 @@ static bool holds(struct guard *g, const struct guard_session *s, const struct c
     return is_known;
 }
 
-bool auth__cached_tokens_hold(struct guard *g, const struct guard_session *s)
+bool auth__cached_tokens_hold(struct auth *g, const struct auth_session *s)
 {
     int64_t now_ms = coarse_now_ms();
     bool all = s->crowded_until_ms <= now_ms && holds(g, s, s->cached);
-    for (size_t i = 0; all && i < GUARD_POLLERS; i++)
+    for (size_t i = 0; all && i < AUTH_POLLERS; i++)
         all = s->pollers[i].until_ms <= now_ms || holds(g, s, s->pollers[i].cached);
     return all;
 }
 
-void auth__drop_cached_tokens(struct guard_session *s)
+void auth__drop_cached_tokens(struct auth_session *s)
 {
     drop(s->cached);
-    for (size_t i = 0; i < GUARD_POLLERS; i++)
+    for (size_t i = 0; i < AUTH_POLLERS; i++)
         drop(s->pollers[i].cached);
 }

@@ -303,17 +303,17 @@ static void count_for_user(struct rpc_exchange *e)
 static void look_and_translate(struct rpc_exchange *e)
 {
     struct rpc_conn *c = e->conn;
-    struct guard *guard = c->server->options.guard;
+    struct auth *auth = c->server->options.auth;
     const char *name = rpc__conn_name(c);
-    if (guard != NULL)
-        guard_look(guard, &c->session, name, &e->request, &e->rpc);
+    if (auth != NULL)
+        auth_check(auth, &c->session, name, &e->request, &e->rpc);
     else
-        guard_look_without_rules(name, &e->request, &e->rpc);
+        auth_check_without_rules(name, &e->request, &e->rpc);
     count_for_user(e);
     json_calls_in(c->server->core->rt, &e->request, &e->rpc);
-    if (guard != NULL)
-        guard_look_at_topics(c->session, &e->request, &e->rpc);
-    if (guard != NULL && !e->request.from_peer) {
+    if (auth != NULL)
+        auth_check_topics(c->session, &e->request, &e->rpc);
+    if (auth != NULL && !e->request.from_peer) {
         bind_keys(&e->rpc);
         rpc__refused(e);
     }
@@ -341,7 +341,7 @@ static void start(struct rpc_exchange *e, struct troupe_bytes frame)
     e->request.caller_left = &e->conn->ended;
     if (!e->request.from_peer) /* clients have no say in it */
         e->rpc.hops = 0;
-    if ((why = guard_take_word(&e->rpc, e->request.from_peer)) != NULL) {
+    if ((why = auth_take_claimed_caller(&e->rpc, e->request.from_peer)) != NULL) {
         refuse(e, TROUPE_INVALID_ARGUMENT, why);
         return;
     }

@@ -154,7 +154,7 @@ static bool recv_start(struct rpc_conn *c, nng_duration timeout_ms)
     bool open = !atomic_load(&c->closed);
     if (open)
         tls_stream_recv(&c->stream, c->recv_aio, c->in.data + c->in.end, room);
-    if (open && greeted && atomic_load(&c->doubted)) /* rpc_look_again was a moment too early */
+    if (open && greeted && atomic_load(&c->doubted)) /* rpc_reauthorize was a moment too early */
         nng_aio_abort(c->recv_aio, NNG_ECANCELED);
     pthread_mutex_unlock(&c->gate);
     return open;
@@ -236,7 +236,7 @@ void rpc__recv_done(void *conn)
     int rc = !c->rests       ? tls_stream_received(&c->stream, c->recv_aio, &n)
              : has_rested(c) ? 0
                              : NNG_ECLOSED;
-    if (rc == NNG_ECANCELED) /* by rpc_look_again */
+    if (rc == NNG_ECANCELED) /* by rpc_reauthorize */
         rc = 0;
     if (c->leaves || !rpc__is_welcome(c)) {
         leave(c);

@@ -23,7 +23,7 @@ void rpc__conn_free(struct rpc_conn *c)
         rpc__large_give(c->server, c->in.capacity);
     free(c->in.data);
     shares_disconnect(&c->seat);
-    guard_session_close(c->server->options.guard, c->session);
+    auth_session_close(c->server->options.auth, c->session);
     pthread_mutex_destroy(&c->gate);
     pthread_mutex_destroy(&c->mu);
     free(c);

@@ -33,7 +33,7 @@ static void doubt(struct rpc_conn *c)
     rpc__conn_unref(c);
 }
 
-void rpc_look_again(struct rpc_server *s)
+void rpc_reauthorize(struct rpc_server *s)
 {
     struct rpc_conn *some[AT_ONCE];
     size_t n;
@@ -53,7 +53,7 @@ bool rpc__is_welcome(struct rpc_conn *c)
     if (!c->greeted || !atomic_exchange(&c->doubted, false))
         return true;
     const char *why = tls_stream_unwelcome(&c->stream, o->tls);
-    if (why == NULL && o->guard != NULL && !guard_knows(o->guard, c->session))
+    if (why == NULL && o->auth != NULL && !auth_knows(o->auth, c->session))
         why = "its token has been taken back";
     if (why != NULL)
         log_line(LOG_LEVEL_WARN, "a connection ends, for it would not be let in any more", "caller",

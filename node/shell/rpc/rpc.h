@@ -46,7 +46,7 @@ enum {
 };
 
 struct audit;
-struct guard;
+struct auth;
 struct rpc_server;
 struct shares;
 struct tls_context;
@@ -61,7 +61,7 @@ struct rpc_options {
     uint32_t idle_ms; /* a connection on which nothing happens for so long is closed; 0 = never */
     uint32_t hello_ms, stalled_ms; /* 0 = the above */
     struct tls_context *tls;       /* NULL: without TLS; lives longer than the server */
-    struct guard *guard;   /* NULL: everybody may do everything; lives longer than the server */
+    struct auth *auth;     /* NULL: everybody may do everything; lives longer than the server */
     struct audit *audit;   /* NULL: nothing is recorded; lives longer than the server */
     struct shares *shares; /* NULL: no user is limited; lives longer than the server */
     struct port_counts *counts; /* NULL: nothing is counted; lives longer than the server */
@@ -76,7 +76,7 @@ int rpc_listen(struct rpc_server **server, const struct rpc_options *options,
 void rpc_start(struct rpc_server *server, struct core *core);
 /* Ends connections whose owner would not be let in any more. To be called when certificates,
  * secrets or the ACL have changed. Any thread. */
-void rpc_look_again(struct rpc_server *server);
+void rpc_reauthorize(struct rpc_server *server);
 /* Notes that a node of this cluster is at that address (places.h): it may take the places that are
  * kept. */
 void rpc_met(struct rpc_server *server, const uint8_t *host);

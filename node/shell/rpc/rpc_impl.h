@@ -67,9 +67,9 @@ struct rpc_conn {
     atomic_bool doubted; /* see reauth.c */
     nng_time opened_ms;
 
-    char name[ACL_CALLER_BYTES];   /* see rpc__conn_name */
-    struct guard_session *session; /* NULL: the guard has not seen it yet */
-    struct share *seat;            /* for whom it is counted; NULL: nobody */
+    char name[ACL_CALLER_BYTES];  /* see rpc__conn_name */
+    struct auth_session *session; /* NULL: the guard has not seen it yet */
+    struct share *seat;           /* for whom it is counted; NULL: nobody */
 
     struct place place; /* under server.lock */
 
@@ -124,7 +124,7 @@ struct rpc_server {
     pthread_cond_t dies;               /* there is one, or the reaper is to end */
     pthread_t reaper;
     bool reaping, reaper_ends;
-    uint32_t doubts;                             /* how often rpc_look_again was called */
+    uint32_t doubts;                             /* how often rpc_reauthorize was called */
     uint32_t conns_n;                            /* that are not freed */
     struct places places;                        /* of those that are not closed */
     uint8_t met[RPC_MET_MAX][PLACES_HOST_BYTES]; /* where nodes of ours are; the last ones told */

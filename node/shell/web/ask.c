@@ -12,10 +12,10 @@ enum { ROUNDS_MAX = 16 };
 /* ---- in ---- */
 
 /* One session serves all, for one thread looks at one request at a time. */
-static struct guard_session **session_for(struct web *w, const char *caller)
+static struct auth_session **session_for(struct web *w, const char *caller)
 {
     if (strcmp(w->session_name, caller) != 0) {
-        guard_session_close(w->security->guard, w->session);
+        auth_session_close(w->security->auth, w->session);
         w->session = NULL;
         memcpy(w->session_name, caller, sizeof w->session_name);
     }
@@ -70,16 +70,16 @@ static uint32_t wait_for(struct web *w, struct runtime_request *r, const uint8_t
 static void look(struct web *w, const char *name, struct runtime_request *r,
                  struct rpc_request *rpc)
 {
-    if (w->security->guard != NULL)
-        guard_look(w->security->guard, session_for(w, name), name, r, rpc);
+    if (w->security->auth != NULL)
+        auth_check(w->security->auth, session_for(w, name), name, r, rpc);
     else
-        guard_look_without_rules(name, r, rpc);
+        auth_check_without_rules(name, r, rpc);
 }
 
 void web__ask(struct web_job *e, struct arena *arena, const atomic_bool *left)
 {
     struct web *w = e->web;
-    struct guard *guard = e->trusted ? NULL : w->security->guard;
+    struct auth *auth = e->trusted ? NULL : w->security->auth;
     atomic_fetch_add(&w->jobs_n, 1);
     if (runtime_request_init(&e->request, arena, e->rpc) != 0) {
         e->request.rpc = e->rpc;
@@ -97,10 +97,10 @@ void web__ask(struct web_job *e, struct arena *arena, const atomic_bool *left)
     if (!e->trusted && !e->of_streams)
         shares_take_calls(w->security->shares, NULL, &e->request, &e->counted);
     json_calls_in(w->core->rt, &e->request, e->rpc);
-    if (guard != NULL)
-        guard_look_at_topics(w->session, &e->request, e->rpc);
-    e->wait_ms = guard == NULL ? 0 : wait_for(w, &e->request, e->host);
-    if (guard != NULL)
+    if (auth != NULL)
+        auth_check_topics(w->session, &e->request, e->rpc);
+    e->wait_ms = auth == NULL ? 0 : wait_for(w, &e->request, e->host);
+    if (auth != NULL)
         gateway_bind(e->rpc);
     core_push_request(w->core, &e->request);
     w->pushed = true;
@@ -119,7 +119,7 @@ void web__look(struct web_call *c)
     r->from_web = true;
     look(w, c->caller, r, &c->plan.rpc);
     if (c->plan.rpc.token.len > 0)
-        c->plan.token_ends_ms = guard_token_ends_ms(w->session);
+        c->plan.token_ends_ms = auth_token_ends_ms(w->session);
     if (c->plan.rpc.user.len > 0) /* he may not call in that name */
         record(w, r, c->caller, c->http->host);
     if (r->reply.results[0].status == TROUPE_UNAUTHENTICATED) /* others may ask what they may do */
@@ -138,7 +138,7 @@ bool web__may_watch(struct web_call *c)
         return true; /* its polls are looked at, too */
     r->from_web = true;
     look(w, c->caller, r, rpc);
-    guard_look_at_topics(w->session, r, rpc);
+    auth_check_topics(w->session, r, rpc);
     record(w, r, c->caller, c->http->host);
     if (r->reply.results[0].status == TROUPE_OK)
         return true;
@@ -161,16 +161,16 @@ void web__look_at_socket(struct web_call *c)
     rpc->calls[0].method = troupe_bytes_of("poll"); /* of no topic, which everybody may */
     r->from_web = true;
     look(w, c->caller, r, rpc);
-    c->plan.token_ends_ms = guard_token_ends_ms(w->session);
+    c->plan.token_ends_ms = auth_token_ends_ms(w->session);
     http_hold(c->http, wait_for(w, r, c->http->host));
 }
 
 bool web__has_lost_token(struct web *w, struct web_origin *o)
 {
-    if (w->security->guard == NULL || o->token.len == 0)
+    if (w->security->auth == NULL || o->token.len == 0)
         return false;
     bool has_ended = o->token_ends_ms != 0 && (int64_t)clock_now().wall_ms >= o->token_ends_ms;
-    unsigned rules = guard_version(w->security->guard);
+    unsigned rules = auth_version(w->security->auth);
     if (has_ended || o->rules == rules)
         return has_ended;
     struct runtime_request r;

@@ -227,7 +227,7 @@ static void keep_alive(struct web *w, uint64_t now_ms)
 /* With other rules, what is watched may be forbidden. */
 static void look_at_rules(struct web *w)
 {
-    unsigned rules = w->security->guard == NULL ? 0 : guard_version(w->security->guard);
+    unsigned rules = w->security->auth == NULL ? 0 : auth_version(w->security->auth);
     if (rules != w->rules)
         web__renew(w);
     w->rules = rules;

@@ -142,7 +142,7 @@ static int init(struct web *w, const struct web_options *o, char errmsg[HTTP_ERR
         .kinds = o->kinds->all,
         .kinds_n = o->kinds->n,
         .cors = o->config->http_origins,
-        .trusts_machine = o->security->guard == NULL && config_is_local(o->config->http_listen),
+        .trusts_machine = o->security->auth == NULL && config_is_local(o->config->http_listen),
         .version = o->version,
         .method = find_method,
         .method_data = w,
@@ -180,7 +180,7 @@ static void free_web(struct web *w)
 {
     web__free_pool(w);
     web__end_gzip(w);
-    guard_session_close(w->security->guard, w->session);
+    auth_session_close(w->security->auth, w->session);
     arena_close(&w->scratch);
     pthread_mutex_destroy(&w->lock);
     pthread_cond_destroy(&w->ended);

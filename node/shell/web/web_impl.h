@@ -129,7 +129,7 @@ struct web {
     unsigned pool_n;
     unsigned waiting_n; /* calls whose replies wait for the store, or for backups */
     bool pushed;        /* something, since the core was run */
-    struct guard_session *session;
+    struct auth_session *session;
     char session_name[ACL_CALLER_BYTES];
     struct throttle refused; /* calls and watches */
 

@@ -1,6 +1,6 @@
-foreach(name test_guard test_guard_again test_guard_signed test_shares)
+foreach(name test_auth test_auth_reload test_auth_signed test_shares)
   troupe_test(${name} LABELS unit SOURCES ${name}.c LIBS shell_libraries PkgConfig::OPENSSL)
 endforeach()
-foreach(name test_throttle test_again)
+foreach(name test_throttle test_reauth)
   troupe_test(${name} LABELS unit SOURCES ${name}.c LIBS shell_fixture test_tls_pipe)
 endforeach()

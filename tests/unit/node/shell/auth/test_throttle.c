@@ -99,14 +99,14 @@ static void one_bad_client_harms_no_other(void **state)
     (void)state;
     static const struct kinds none = {.n = 0};
     static uint8_t replies[64 << 10];
-    struct guard *guard;
-    char path[] = "/tmp/troupe-patience-XXXXXX", errmsg[GUARD_ERRMSG_BYTES], text[256] = "";
+    struct auth *auth;
+    char path[] = "/tmp/troupe-patience-XXXXXX", errmsg[AUTH_ERRMSG_BYTES], text[256] = "";
     static const char rules[] = "allow some blob echo\nbind some @anybody\n";
     int file = mkstemp(path), bad, good;
     assert_int_equal(write(file, rules, sizeof rules - 1), sizeof rules - 1);
     close(file);
-    assert_int_equal(guard_open(&guard, path, NULL, &none, errmsg), 0);
-    shell_start(&node, (struct rpc_options){.guard = guard});
+    assert_int_equal(auth_open(&auth, path, NULL, &none, errmsg), 0);
+    shell_start(&node, (struct rpc_options){.auth = auth});
     bad = shell_dial(&node);
     good = shell_dial(&node);
     uint32_t n = 0;
@@ -122,7 +122,7 @@ static void one_bad_client_harms_no_other(void **state)
     close(bad);
     close(good);
     shell_stop(&node);
-    guard_close(guard);
+    auth_close(auth);
     unlink(path);
 }
 

@@ -19,8 +19,8 @@ static const struct kinds kinds = {.all = {&venue}, .n = 1};
 
 static char rules_path[32], keys_path[32];
 static struct jwt_pair pairs[2];
-static struct guard *guard;
-static struct guard_session *session;
+static struct auth *auth;
+static struct auth_session *session;
 static struct arena arena;
 static struct rpc_request rpc; /* as the last look has left it */
 static const char *message;
@@ -39,18 +39,18 @@ static void write_keys(const char *first, const char *second)
                                        second[0] == '\0' ? "" : ",", second));
 }
 
-static struct guard_keys_news reload_keys(void)
+static struct auth_keys_news reload_keys(void)
 {
-    struct guard_keys_news news;
-    guard_reload_keys(guard, &news);
+    struct auth_keys_news news;
+    auth_reload_keys(auth, &news);
     return news;
 }
 
 static int set_up(void **state)
 {
     (void)state;
-    char errmsg[GUARD_ERRMSG_BYTES] = "";
-    const struct guard_signed tokens = {
+    char errmsg[AUTH_ERRMSG_BYTES] = "";
+    const struct auth_signed tokens = {
         keys_path, {.issuers = "i", .audiences = "a", .roles_claim = "roles", .claims = "plan"}};
     arena_init(&arena, 0, 0);
     strcpy(rules_path, "/tmp/troupe-guard-XXXXXX");
@@ -63,7 +63,7 @@ static int set_up(void **state)
     write_file(rules_path, "allow user venue ${sub} *\nallow seller venue *\nbind user *\n"
                            "bind impersonate shop\nbind operate olga\nbind seller role:team-*\n"
                            "allow held $node log\ndeny held venue *\nbind held hal\n");
-    if (guard_open(&guard, rules_path, &tokens, &kinds, errmsg) != 0)
+    if (auth_open(&auth, rules_path, &tokens, &kinds, errmsg) != 0)
         fail_msg("%s", errmsg);
     session = NULL;
     return 0;
@@ -72,8 +72,8 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
     (void)state;
-    guard_session_close(guard, session);
-    guard_close(guard);
+    auth_session_close(auth, session);
+    auth_close(auth);
     arena_close(&arena);
     return unlink(rules_path) | unlink(keys_path);
 }
@@ -104,9 +104,9 @@ static enum troupe_status look(const char *name, struct rpc_request sent, const 
     rpc.timeout_ms = RPC_TIMEOUT_MS_MAX;
     assert_int_equal(runtime_request_init(&r, &arena, &rpc), 0);
     r.from_peer = strcmp(name, "node:n2") == 0;
-    if (guard_take_word(&rpc, r.from_peer) != NULL)
+    if (auth_take_claimed_caller(&rpc, r.from_peer) != NULL)
         return TROUPE_INVALID_ARGUMENT;
-    guard_look(guard, &session, name, &r, &rpc);
+    auth_check(auth, &session, name, &r, &rpc);
     rpc.calls = NULL;
     message = (const char *)arena_copy(&arena, r.reply.results[0].message).data;
     return r.reply.results[0].status;
@@ -130,7 +130,7 @@ static void expect_text(struct troupe_bytes is, const char *wanted)
 static uint64_t checks(void)
 {
     uint64_t refused, checked;
-    guard_count(guard, &refused, &checked);
+    auth_count(auth, &refused, &checked);
     return checked;
 }
 
@@ -192,13 +192,13 @@ static void keys_come_and_go(void **state)
     write_keys(pairs[0].public_key, pairs[1].public_key);
     assert_int_equal(book(fresh, "ann"), TROUPE_OK); /* the token has the file read */
     assert_true(reload_keys().changed);
-    assert_true(guard_knows(guard, session));
+    assert_true(auth_knows(auth, session));
     write_file(keys_path, "{\"keys\":[{\"kty");
     assert_string_not_equal(reload_keys().bad, "");
     assert_int_equal(book(fresh, "ann"), TROUPE_OK);
     write_keys(pairs[1].public_key, "");
     assert_string_equal(reload_keys().bad, "");
-    assert_false(guard_knows(guard, session)); /* the poll with the old token still waits */
+    assert_false(auth_knows(auth, session)); /* the poll with the old token still waits */
     assert_int_equal(book(old, "ann"), TROUPE_UNAUTHENTICATED);
     assert_int_equal(book(fresh, "ann"), TROUPE_OK);
     write_keys("", "");
@@ -214,7 +214,7 @@ static void many_users_take_bounded_memory(void **state)
         const char *name = arena_printf(&arena, "user%d", i);
         assert_int_equal(book(sign(0, name, 600, padding), name), TROUPE_OK);
     }
-    assert_in_range(auth->token_cache.bytes, TOKEN_CACHE_BYTES_MAX / 2, TOKEN_CACHE_BYTES_MAX);
+    assert_in_range(auth->passes.bytes, TOKEN_CACHE_BYTES_MAX / 2, TOKEN_CACHE_BYTES_MAX);
 }
 
 static enum troupe_status as_user(const char *user, const char *kind, const char *method)

@@ -73,24 +73,24 @@ static void a_token_is_taken_back(void **state)
 {
     (void)state;
     static const struct kinds none = {.n = 0};
-    char path[] = "/tmp/troupe-again-XXXXXX", errmsg[GUARD_ERRMSG_BYTES];
+    char path[] = "/tmp/troupe-again-XXXXXX", errmsg[AUTH_ERRMSG_BYTES];
     int alices[CROWD], bobs[2];
-    struct guard *guard;
+    struct auth *auth;
     bool changed;
     close(mkstemp(path));
     write_rules(path, true);
-    assert_int_equal(guard_open(&guard, path, NULL, &none, errmsg), 0);
-    shell_start(&node, (struct rpc_options){.guard = guard, .connections_max = 2 * CROWD});
+    assert_int_equal(auth_open(&auth, path, NULL, &none, errmsg), 0);
+    shell_start(&node, (struct rpc_options){.auth = auth, .connections_max = 2 * CROWD});
     for (int i = 0; i < CROWD; i++)
         expect_ok(alices[i] = shell_dial(&node), "token-of-alice");
     for (int i = 0; i < 2; i++)
         expect_ok(bobs[i] = shell_dial(&node), "token-of-bob");
-    rpc_look_again(node.rpc); /* nothing has changed */
+    rpc_reauthorize(node.rpc); /* nothing has changed */
     expect_ok(bobs[0], "token-of-bob");
     write_rules(path, false);
-    assert_int_equal(guard_reload(guard, &changed, errmsg), 0);
+    assert_int_equal(auth_reload(auth, &changed, errmsg), 0);
     assert_true(changed);
-    rpc_look_again(node.rpc);
+    rpc_reauthorize(node.rpc);
     for (int i = 0; i < 2; i++) {
         assert_true(shell_hangs_up(bobs[i]));
         close(bobs[i]);
@@ -100,7 +100,7 @@ static void a_token_is_taken_back(void **state)
         close(alices[i]);
     }
     shell_stop(&node);
-    guard_close(guard);
+    auth_close(auth);
     unlink(path);
 }
 
@@ -140,7 +140,7 @@ static void a_certificate_is_revoked(void **state)
     call_with(bob, "", "hold"); /* which is never answered: it must not keep the connection */
     assert_int_equal(tls_mint_revoke(&ca, tls_file("bob.pem"), list, errmsg), 0);
     assert_int_equal(tls_context_reload(tls, true, &changed, errmsg), 0);
-    rpc_look_again(node.rpc);
+    rpc_reauthorize(node.rpc);
     expect_ok(alice, "");
     assert_true(shell_hangs_up(bob));
     close(alice);

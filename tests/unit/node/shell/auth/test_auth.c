@@ -24,8 +24,8 @@ static const struct kinds kinds = {.all = {&venue}, .n = 1};
 
 static char path[32];
 static char long_token[LONG + 1];
-static struct guard *guard;
-static struct guard_session *session;
+static struct auth *auth;
+static struct auth_session *session;
 
 /* A line for the token. */
 static size_t put_token(char *text, const char *token, const char *owner)
@@ -60,12 +60,12 @@ static void write_rules(const char *rules)
 static int set_up(void **state)
 {
     (void)state;
-    char errmsg[GUARD_ERRMSG_BYTES] = "";
+    char errmsg[AUTH_ERRMSG_BYTES] = "";
     strcpy(path, "/tmp/troupe-guard-XXXXXX");
     close(mkstemp(path));
     memset(long_token, 'x', LONG);
     write_rules("bind write alice\nbind read bob\nbind view @anybody\n");
-    if (guard_open(&guard, path, NULL, &kinds, errmsg) != 0)
+    if (auth_open(&auth, path, NULL, &kinds, errmsg) != 0)
         fail_msg("%s", errmsg);
     session = NULL;
     return 0;
@@ -74,8 +74,8 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
     (void)state;
-    guard_session_close(guard, session);
-    guard_close(guard);
+    auth_session_close(auth, session);
+    auth_close(auth);
     return unlink(path);
 }
 
@@ -100,8 +100,8 @@ static enum troupe_status look(const struct ask *ask)
     arena_init(&arena, 0, 0);
     assert_int_equal(runtime_request_init(&request, &arena, &rpc), 0);
     request.from_peer = ask->from_peer;
-    guard_look(guard, &session, ask->name, &request, &rpc);
-    guard_look_at_topics(session, &request, &rpc);
+    auth_check(auth, &session, ask->name, &request, &rpc);
+    auth_check_topics(session, &request, &rpc);
     enum troupe_status status = request.reply.results[0].status;
     arena_close(&arena);
     return status;
@@ -149,7 +149,7 @@ static void who_has_not_said_who_he_is(void **state)
     assert_int_equal(with_token(NULL, "book"), TROUPE_UNAUTHENTICATED);
     static const char *const names[] = {"eve", ACL_SECRET}; /* who have */
     for (int i = 0; i < 2; i++) {
-        guard_session_close(guard, session); /* another connection */
+        auth_session_close(auth, session); /* another connection */
         session = NULL;
         const struct ask ask = {.name = names[i], .call = call_of("venue", "book")};
         assert_int_equal(look(&ask), TROUPE_PERMISSION_DENIED);
@@ -171,17 +171,17 @@ static void new_rules_are_for_open_connections(void **state)
 {
     (void)state;
     bool changed;
-    char errmsg[GUARD_ERRMSG_BYTES];
+    char errmsg[AUTH_ERRMSG_BYTES];
     assert_int_equal(with_token(TOKEN "1", "book"), TROUPE_OK);
     write_rules("bind read alice\n");
-    assert_int_equal(guard_reload(guard, &changed, errmsg), 0);
+    assert_int_equal(auth_reload(auth, &changed, errmsg), 0);
     assert_true(changed);
     assert_int_equal(with_token(TOKEN "1", "book"), TROUPE_PERMISSION_DENIED);
-    assert_int_equal(guard_reload(guard, &changed, errmsg), 0);
+    assert_int_equal(auth_reload(auth, &changed, errmsg), 0);
     assert_false(changed);
     write_rules("bynd write alice\n");
     for (int i = 0; i < 2; i++) { /* it is told of as long as it is so */
-        assert_true(guard_reload(guard, &changed, errmsg) != 0);
+        assert_true(auth_reload(auth, &changed, errmsg) != 0);
         assert_non_null(strstr(errmsg, "'bynd' is none of"));
         assert_int_equal(with_token(TOKEN "1", "seats"), TROUPE_OK);
     }
@@ -192,16 +192,16 @@ static void an_empty_file_locks_nobody_out(void **state)
 {
     (void)state;
     bool changed;
-    char errmsg[GUARD_ERRMSG_BYTES];
+    char errmsg[AUTH_ERRMSG_BYTES];
     static const char *const texts[] = {"", "\xEF\xBB\xBF# later\r\n"};
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
         write_text(texts[i]);
-        assert_int_equal(guard_reload(guard, &changed, errmsg), TROUPE_EINVAL);
+        assert_int_equal(auth_reload(auth, &changed, errmsg), TROUPE_EINVAL);
         assert_non_null(strstr(errmsg, "there is no rule in it; if nobody is to do anything"));
         assert_int_equal(with_token(TOKEN "1", "book"), TROUPE_OK);
     }
     write_text("deny * * *\n"); /* as the message says */
-    assert_int_equal(guard_reload(guard, &changed, errmsg), 0);
+    assert_int_equal(auth_reload(auth, &changed, errmsg), 0);
     assert_true(with_token(TOKEN "1", "book") != TROUPE_OK);
 }
 
@@ -209,15 +209,15 @@ static void doubts_are_told(void **state)
 {
     (void)state;
     bool changed;
-    char errmsg[GUARD_ERRMSG_BYTES];
-    assert_string_equal(guard_doubts(guard), "");
+    char errmsg[AUTH_ERRMSG_BYTES];
+    assert_string_equal(auth_lint(auth), "");
     write_rules("bind write alice bob\rdeny * venus *\rdeny * venue vip\r");
-    assert_int_equal(guard_reload(guard, &changed, errmsg), 0);
-    assert_non_null(strstr(guard_doubts(guard), "no kind 'venus'; did you mean 'venue'?; line "));
-    assert_non_null(strstr(guard_doubts(guard), "deny * venue vip *"));
+    assert_int_equal(auth_reload(auth, &changed, errmsg), 0);
+    assert_non_null(strstr(auth_lint(auth), "no kind 'venus'; did you mean 'venue'?; line "));
+    assert_non_null(strstr(auth_lint(auth), "deny * venue vip *"));
     write_rules("bind operate alice bob\ndeny * $node evict\ndeny * $node drian\n");
-    assert_int_equal(guard_reload(guard, &changed, errmsg), 0);
-    assert_string_equal(guard_doubts(guard),
+    assert_int_equal(auth_reload(auth, &changed, errmsg), 0);
+    assert_string_equal(auth_lint(auth),
                         "line 6: there is no method 'drian'; did you mean 'drain'?");
 }
 
@@ -226,19 +226,19 @@ static void a_token_that_has_gone_is_remembered(void **state)
 {
     (void)state;
     bool changed;
-    char errmsg[GUARD_ERRMSG_BYTES];
-    assert_true(guard_knows(guard, session)); /* nobody yet */
+    char errmsg[AUTH_ERRMSG_BYTES];
+    assert_true(auth_knows(auth, session)); /* nobody yet */
     assert_int_equal(with_token(TOKEN "1", "book"), TROUPE_OK);
-    assert_true(guard_knows(guard, session));
+    assert_true(auth_knows(auth, session));
     FILE *f = fopen(path, "w");
     assert_non_null(f);
     assert_true(fputs("bind view @anybody\n", f) >= 0);
     assert_int_equal(fclose(f), 0);
-    assert_int_equal(guard_reload(guard, &changed, errmsg), 0);
-    assert_false(guard_knows(guard, session));
+    assert_int_equal(auth_reload(auth, &changed, errmsg), 0);
+    assert_false(auth_knows(auth, session));
     assert_int_equal(with_token(TOKEN "1", "book"), TROUPE_UNAUTHENTICATED);
     assert_int_equal(with_token(NULL, "$view"), TROUPE_OK);
-    assert_false(guard_knows(guard, session));
+    assert_false(auth_knows(auth, session));
 }
 
 int main(void)

@@ -25,8 +25,8 @@ static const struct kinds kinds = {.all = {&venue}, .n = 1};
 
 static char rules_path[32], keys_path[32];
 static struct jwt_pair pair;
-static struct guard *guard;
-static struct guard_session *session;
+static struct auth *auth;
+static struct auth_session *session;
 static struct arena arena;
 static struct rpc_request rpc; /* as the last look has left it */
 
@@ -41,25 +41,25 @@ static void write_file(const char *path, const char *text)
 static void change_rules(const char *text)
 {
     bool changed;
-    char errmsg[GUARD_ERRMSG_BYTES];
+    char errmsg[AUTH_ERRMSG_BYTES];
     write_file(rules_path, text);
-    assert_int_equal(guard_reload(guard, &changed, errmsg), 0);
+    assert_int_equal(auth_reload(auth, &changed, errmsg), 0);
     assert_true(changed);
 }
 
 static void withdraw_key(void)
 {
-    struct guard_keys_news news;
+    struct auth_keys_news news;
     write_file(keys_path, "{\"keys\":[]}");
-    guard_reload_keys(guard, &news);
+    auth_reload_keys(auth, &news);
     assert_true(news.changed);
 }
 
 static int set_up(void **state)
 {
     (void)state;
-    char errmsg[GUARD_ERRMSG_BYTES] = "";
-    const struct guard_signed tokens = {
+    char errmsg[AUTH_ERRMSG_BYTES] = "";
+    const struct auth_signed tokens = {
         keys_path, {.issuers = "i", .audiences = "a", .roles_claim = "roles", .claims = "plan"}};
     arena_init(&arena, 0, 0);
     strcpy(rules_path, "/tmp/troupe-guard-XXXXXX");
@@ -70,14 +70,14 @@ static int set_up(void **state)
     write_file(keys_path, pair.public_key);
     write_file(rules_path, RULES);
     session = NULL;
-    return guard_open(&guard, rules_path, &tokens, &kinds, errmsg);
+    return auth_open(&auth, rules_path, &tokens, &kinds, errmsg);
 }
 
 static int tear_down(void **state)
 {
     (void)state;
-    guard_session_close(guard, session);
-    guard_close(guard);
+    auth_session_close(auth, session);
+    auth_close(auth);
     arena_close(&arena);
     return unlink(rules_path) | unlink(keys_path);
 }
@@ -118,9 +118,9 @@ static enum troupe_status look(const char *name, struct rpc_request sent, const 
     rpc.timeout_ms = RPC_TIMEOUT_MS_MAX;
     assert_int_equal(runtime_request_init(&r, &arena, &rpc), 0);
     r.from_peer = strcmp(name, PEER) == 0;
-    if (guard_take_word(&rpc, r.from_peer) != NULL)
+    if (auth_take_claimed_caller(&rpc, r.from_peer) != NULL)
         return TROUPE_INVALID_ARGUMENT;
-    guard_look(guard, &session, name, &r, &rpc);
+    auth_check(auth, &session, name, &r, &rpc);
     rpc.calls = NULL;
     return r.reply.results[0].status;
 }
@@ -144,7 +144,7 @@ static void a_pass_that_has_ended_admits_nobody(void **state)
     ALLOWED(ACL_ANYBODY, ann, "venue", "book");
     end_pass();
     ALLOWED(ACL_ANYBODY, ann, "venue", "book");
-    guard_count(guard, &refused, &checked);
+    auth_count(auth, &refused, &checked);
     assert_int_equal(checked, 2);
 }
 
@@ -153,20 +153,20 @@ static void a_token_that_has_ended_costs_no_connection(void **state)
     (void)state;
     ALLOWED(ACL_ANYBODY, signed_as("ann"), "venue", "book");
     withdraw_key();
-    assert_false(guard_knows(guard, session));
+    assert_false(auth_knows(auth, session));
     end_pass();
-    assert_true(guard_knows(guard, session));
+    assert_true(auth_knows(auth, session));
 }
 
 static void a_poll_too_many_is_not_forgotten(void **state)
 {
     (void)state;
-    for (int i = 0; i < GUARD_POLLERS; i++)
+    for (int i = 0; i < AUTH_POLLERS; i++)
         ALLOWED(ACL_ANYBODY, signed_as(arena_printf(&arena, "user%d", i)), "$topic", "poll");
     change_rules(RULES "bind view bob\n");
-    assert_true(guard_knows(guard, session));
+    assert_true(auth_knows(auth, session));
     ALLOWED(ACL_ANYBODY, signed_as("ann"), "$topic", "poll");
-    assert_false(guard_knows(guard, session));
+    assert_false(auth_knows(auth, session));
 }
 
 static void an_owner_tells_namesakes_apart(void **state)
