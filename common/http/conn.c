@@ -45,7 +45,7 @@ void http__close(struct http_conn *c)
         return;
     c->closing = true;
     atomic_store(&c->left, true);
-    places_leave(&c->server->places, &c->place);
+    slots_leave(&c->server->slots, &c->slot);
     uv_close((uv_handle_t *)&c->tcp, on_closed);
 }
 
@@ -71,7 +71,7 @@ void http__end(struct http_conn *c)
     if (c->phase != HTTP_ENDS) {
         c->phase = HTTP_ENDS;
         c->since_ms = http__now_ms(c->server);
-        places_spoke(&c->server->places, &c->place);
+        slots_spoke(&c->server->slots, &c->slot);
         http__resume(c);
     }
     uv_shutdown_t *request = c->shut ? NULL : malloc(sizeof *request);
@@ -213,26 +213,26 @@ void http__rest(struct http_conn *c)
 {
     c->phase = HTTP_READS;
     c->since_ms = http__now_ms(c->server);
-    places_rest(&c->server->places, &c->place, c->since_ms);
+    slots_rest(&c->server->slots, &c->slot, c->since_ms);
 }
 
-static void peer_host(const uv_tcp_t *tcp, uint8_t host[PLACES_HOST_BYTES])
+static void peer_host(const uv_tcp_t *tcp, uint8_t host[SLOTS_HOST_BYTES])
 {
     struct sockaddr_storage from = {0};
     int len = sizeof from;
     bool told = uv_tcp_getpeername(tcp, (struct sockaddr *)&from, &len) == 0;
     bool v6 = from.ss_family == AF_INET6;
     if (told)
-        places_host(host, v6,
-                    v6 ? (void *)&((struct sockaddr_in6 *)&from)->sin6_addr
-                       : &((struct sockaddr_in *)&from)->sin_addr);
+        slots_host(host, v6,
+                   v6 ? (void *)&((struct sockaddr_in6 *)&from)->sin6_addr
+                      : &((struct sockaddr_in *)&from)->sin_addr);
 }
 
 static bool begin(struct http_conn *c)
 {
     struct http_server *s = c->server;
-    peer_host(&c->tcp, c->place.host);
-    if (!http__place_take(s, c)) {
+    peer_host(&c->tcp, c->slot.host);
+    if (!http__slot_take(s, c)) {
         http__say(c, "there are too many connections: none of them is idle");
         return false;
     }
@@ -260,7 +260,7 @@ void http__accept(uv_stream_t *listener, int status)
     s->handles++;
     s->figures.accepted++;
     list_push(&s->conns, &c->link);
-    list_init(&c->place.by_host);
+    list_init(&c->slot.by_host);
     if (uv_accept(listener, (uv_stream_t *)&c->tcp) != 0 || !begin(c))
         http__close(c);
 }

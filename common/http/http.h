@@ -15,7 +15,7 @@
  * - Bad or oversized heads and bodies: an answer with a status of 4xx, then the connection closes.
  * - A head or a body that comes too slowly, or a client that does not read: it closes.
  * - Too many connections: the one that was idle for longest closes, or the newcomer if none is
- *   idle. One address gets a part of the places only; this machine is excepted.
+ *   idle. One address gets a part of the slots only; this machine is excepted.
  *
  * Everything here happens on the thread of the loop that the server was opened on. */
 #ifndef TROUPE_COMMON_HTTP_HTTP_H
@@ -118,7 +118,7 @@ struct http_answer {
 void http_answer(struct http_request *request, const struct http_answer *answer);
 
 /* Returns whether an answer or a reply of that size could wait for its reader, within memory_max.
- * An answer without room ends its connection, so the user sends a refusal in its place. */
+ * An answer without room ends its connection, so the user sends a refusal in its slot. */
 bool http_has_room(const struct http_server *server, size_t bytes);
 
 /* Before the answer: makes the client wait so long, or a second more, until its next request is

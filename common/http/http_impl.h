@@ -17,7 +17,7 @@
 #include "common/tls/session.h"
 #include "common/tls/slots.h"
 
-_Static_assert((int)HTTP_HOST_BYTES == (int)PLACES_HOST_BYTES, "one kind of address");
+_Static_assert((int)HTTP_HOST_BYTES == (int)SLOTS_HOST_BYTES, "one kind of address");
 
 enum {
     HTTP_IN_BYTES = 2048,            /* of a connection's buffer at first */
@@ -60,7 +60,7 @@ struct http_conn {
     uv_tcp_t tcp; /* first, so that it can be found */
     struct http_server *server;
     struct list link; /* server.conns */
-    struct place place;
+    struct slot slot;
     struct tls_session *tls;
     enum http_phase phase;
     atomic_bool left;
@@ -95,7 +95,7 @@ struct http_server {
     uv_timer_t tick;
     struct http_options options;
     struct list conns;
-    struct places places; /* strangers: those without a request */
+    struct slots slots; /* strangers: those without a request */
     struct http_exchange *pool;
     uint32_t pool_n;
     struct arena_budget memory; /* of bodies */
@@ -137,10 +137,10 @@ void http__say(const struct http_conn *c, const char *why);
 
 /* ---- slots.c ---- */
 
-void http__places_init(struct http_server *s);
-/* Takes a place for a connection from place.host, at an idle one's expense if need be. Returns
+void http__slots_init(struct http_server *s);
+/* Takes a slot for a connection from slot.host, at an idle one's expense if need be. Returns
  * false if there is none. */
-bool http__place_take(struct http_server *s, struct http_conn *c);
+bool http__slot_take(struct http_server *s, struct http_conn *c);
 
 /* ---- conn.c ---- */
 

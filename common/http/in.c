@@ -20,8 +20,8 @@ void http__free_buffer(struct http_server *s, struct http_buffer *b)
 static bool drop_oldest(struct http_server *s, const struct http_conn *own)
 {
     struct http_conn *oldest = NULL;
-    for (struct list *l = s->places.strangers.next; l != &s->places.strangers; l = l->next) {
-        struct http_conn *c = LIST_ENTRY(l, struct http_conn, place.link);
+    for (struct list *l = s->slots.strangers.next; l != &s->slots.strangers; l = l->next) {
+        struct http_conn *c = LIST_ENTRY(l, struct http_conn, slot.link);
         if (c != own && !c->looping && c->in.capacity > HTTP_SMALL_BYTES &&
             (oldest == NULL || c->since_ms < oldest->since_ms))
             oldest = c;
@@ -119,13 +119,13 @@ static void dispatch(struct http_conn *c, struct http_exchange *e)
         .fields = e->head.fields,
         .fields_n = e->head.fields_n,
         .peer = c->tls != NULL ? tls_session_peer(c->tls) : &nobody,
-        .host = c->place.host,
+        .host = c->slot.host,
         .left = &c->left,
         .tls = c->tls != NULL,
     };
     c->exchange = e;
     c->phase = HTTP_ANSWERS;
-    places_spoke(&s->places, &c->place);
+    slots_spoke(&s->slots, &c->slot);
     s->figures.requests++;
     s->options.on_request(s->options.data, &e->request);
 }

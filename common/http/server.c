@@ -65,7 +65,7 @@ static struct http_server *new_server(uv_loop_t *loop, const struct http_options
         return NULL;
     set_options(s, options);
     list_init(&s->conns);
-    http__places_init(s);
+    http__slots_init(s);
     uv_tcp_init(loop, &s->listener);
     uv_timer_init(loop, &s->tick);
     s->listener.data = s->tick.data = s;
@@ -149,8 +149,8 @@ void http_stop(struct http_server *s)
         return;
     s->stops = true;
     uv_close((uv_handle_t *)&s->listener, on_handle_closed);
-    while (!list_is_empty(&s->places.strangers))
-        http__end(LIST_ENTRY(s->places.strangers.next, struct http_conn, place.link));
+    while (!list_is_empty(&s->slots.strangers))
+        http__end(LIST_ENTRY(s->slots.strangers.next, struct http_conn, slot.link));
 }
 
 void http_close(struct http_server *s, void (*on_closed)(void *data), void *data)
@@ -168,7 +168,7 @@ void http_close(struct http_server *s, void (*on_closed)(void *data), void *data
 void http_look(const struct http_server *s, struct http_figures *figures)
 {
     *figures = s->figures;
-    figures->connections = s->places.n;
+    figures->connections = s->slots.n;
 }
 
 void http__say(const struct http_conn *c, const char *why)
@@ -176,5 +176,5 @@ void http__say(const struct http_conn *c, const char *why)
     struct http_server *s = c->server;
     s->figures.refused++;
     if (s->options.on_refused != NULL)
-        s->options.on_refused(s->options.data, why, c->place.host, c->phase == HTTP_SHAKES);
+        s->options.on_refused(s->options.data, why, c->slot.host, c->phase == HTTP_SHAKES);
 }

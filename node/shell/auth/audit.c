@@ -117,7 +117,7 @@ static void write_line(struct audit *a, const char *what, struct fields f)
 static uint32_t bucket_of(const uint8_t *host)
 {
     uint32_t sum = 0;
-    for (size_t i = 0; i < PLACES_HOST_BYTES; i++)
+    for (size_t i = 0; i < SLOTS_HOST_BYTES; i++)
         sum = sum * 31 + host[i];
     return sum % BUCKETS;
 }
@@ -147,9 +147,9 @@ static bool may_tell(struct audit *a, const uint8_t *host, struct fields *f,
 
 void audit_no_proof(struct audit *a, const struct audit_who *who, const char *why)
 {
-    char number[NUMBER_BYTES], address[PLACES_TEXT_BYTES];
+    char number[NUMBER_BYTES], address[SLOTS_TEXT_BYTES];
     struct fields f = {.n = 0};
-    places_host_text(who->host, address);
+    slots_host_text(who->host, address);
     add(&f, "address", address);
     add(&f, "why", why);
     pthread_mutex_lock(&a->lock);
@@ -224,7 +224,7 @@ static void tell(struct audit *a, const struct audit_who *who, const struct rpc_
                  const struct rpc_call *call, uint8_t status)
 {
     char user[ACL_CALLER_BYTES];
-    char address[PLACES_TEXT_BYTES], entity[NAME_BYTES], method[NAME_KIND_BYTES_MAX + 1],
+    char address[SLOTS_TEXT_BYTES], entity[NAME_BYTES], method[NAME_KIND_BYTES_MAX + 1],
         number[NUMBER_BYTES];
     struct fields f = {.n = 0};
     int len =
@@ -239,7 +239,7 @@ static void tell(struct audit *a, const struct audit_who *who, const struct rpc_
     name_escape(rpc->user, user, sizeof user);
     if (rpc->user.len > 0) /* whom he was not allowed to impersonate */
         add(&f, "user", rpc->user.len < sizeof user ? user : "(too long)");
-    places_host_text(who->host, address);
+    slots_host_text(who->host, address);
     add(&f, "address", address);
     add(&f, "entity", entity);
     add(&f, "method", method);
@@ -248,7 +248,7 @@ static void tell(struct audit *a, const struct audit_who *who, const struct rpc_
         write_line(a, is_refusal(status) ? "refused" : "call", f);
 }
 
-/* Returns the server's place, or else the one that was told of longest ago. */
+/* Returns the server's slot, or else the one that was told of longest ago. */
 static struct server *find_server(struct audit *a, const char *name)
 {
     struct server *oldest = a->servers;
@@ -265,14 +265,14 @@ static struct server *find_server(struct audit *a, const char *name)
 static void tell_of_server(struct audit *a, const struct audit_who *who,
                            const struct rpc_request *rpc)
 {
-    char address[PLACES_TEXT_BYTES], number[NUMBER_BYTES];
+    char address[SLOTS_TEXT_BYTES], number[NUMBER_BYTES];
     struct fields f = {.n = 0};
     struct server *s = find_server(a, (const char *)rpc->through.data);
     uint64_t now_s = clock_now().mono_ns / UINT64_C(1000000000) + 1;
     s->calls_n += rpc->calls_n;
     if (s->told_s != 0 && now_s - s->told_s < AUDIT_SERVER_S)
         return;
-    places_host_text(who->host, address);
+    slots_host_text(who->host, address);
     snprintf(number, sizeof number, "%llu", (unsigned long long)s->calls_n);
     add(&f, "caller", who->caller);
     add(&f, "through", s->name);

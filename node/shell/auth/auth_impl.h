@@ -47,7 +47,7 @@ struct cached_token {
 struct token_cache {
     struct cached_token *sets[TOKEN_CACHE_SETS][TOKEN_CACHE_WAYS]; /* the latest first */
     size_t bytes;
-    size_t hand; /* the place that is emptied next, when they have too many bytes */
+    size_t hand; /* the slot that is emptied next, when they have too many bytes */
 };
 
 struct auth {

@@ -13,9 +13,9 @@ enum {
     DEBT_MS_MAX = BURST_MS + THROTTLE_WAIT_MS_MAX,
 };
 
-static size_t set_of(const uint8_t host[PLACES_HOST_BYTES])
+static size_t set_of(const uint8_t host[SLOTS_HOST_BYTES])
 {
-    return places_hash(host) % (THROTTLE_ADDRESSES / WAYS) * WAYS;
+    return slots_hash(host) % (THROTTLE_ADDRESSES / WAYS) * WAYS;
 }
 
 static uint32_t wait_of(const struct throttle_entry *e, uint64_t now_ms)
@@ -23,14 +23,14 @@ static uint32_t wait_of(const struct throttle_entry *e, uint64_t now_ms)
     return e->full_ms > now_ms + BURST_MS ? (uint32_t)(e->full_ms - now_ms - BURST_MS) : 0;
 }
 
-uint32_t throttle_spend(struct throttle *p, const uint8_t host[PLACES_HOST_BYTES],
-                        uint32_t refusals, uint64_t now_ms)
+uint32_t throttle_spend(struct throttle *p, const uint8_t host[SLOTS_HOST_BYTES], uint32_t refusals,
+                        uint64_t now_ms)
 {
     struct throttle_entry *set = &p->entries[set_of(host)], *e = set;
-    for (size_t i = 0; i < WAYS && !places_is_same(e->host, host); i++)
-        if (places_is_same(set[i].host, host) || set[i].full_ms < e->full_ms)
+    for (size_t i = 0; i < WAYS && !slots_is_same(e->host, host); i++)
+        if (slots_is_same(set[i].host, host) || set[i].full_ms < e->full_ms)
             e = &set[i];
-    if (!places_is_same(e->host, host))
+    if (!slots_is_same(e->host, host))
         *e = (struct throttle_entry){0};
     memcpy(e->host, host, sizeof e->host);
     uint64_t from_ms = e->full_ms > now_ms ? e->full_ms : now_ms;
@@ -39,12 +39,12 @@ uint32_t throttle_spend(struct throttle *p, const uint8_t host[PLACES_HOST_BYTES
     return wait_of(e, now_ms);
 }
 
-uint32_t throttle_wait(const struct throttle *p, const uint8_t host[PLACES_HOST_BYTES],
+uint32_t throttle_wait(const struct throttle *p, const uint8_t host[SLOTS_HOST_BYTES],
                        uint64_t now_ms)
 {
     const struct throttle_entry *set = &p->entries[set_of(host)];
     for (size_t i = 0; i < WAYS; i++)
-        if (places_is_same(set[i].host, host))
+        if (slots_is_same(set[i].host, host))
             return wait_of(&set[i], now_ms);
     return 0;
 }

@@ -20,7 +20,7 @@ enum {
 };
 
 struct throttle_entry {
-    uint8_t host[PLACES_HOST_BYTES];
+    uint8_t host[SLOTS_HOST_BYTES];
     uint64_t full_ms; /* when its bucket is full again */
 };
 
@@ -30,10 +30,10 @@ struct throttle {
 };
 
 /* Counts refusals against the address. Returns for how many ms the caller has to wait. */
-uint32_t throttle_spend(struct throttle *p, const uint8_t host[PLACES_HOST_BYTES],
-                        uint32_t refusals, uint64_t now_ms);
+uint32_t throttle_spend(struct throttle *p, const uint8_t host[SLOTS_HOST_BYTES], uint32_t refusals,
+                        uint64_t now_ms);
 /* Returns for how many ms somebody from there has to wait now. */
-uint32_t throttle_wait(const struct throttle *p, const uint8_t host[PLACES_HOST_BYTES],
+uint32_t throttle_wait(const struct throttle *p, const uint8_t host[SLOTS_HOST_BYTES],
                        uint64_t now_ms);
 
 #endif

@@ -227,14 +227,14 @@ static struct cached_token *find(struct token_cache *all, unsigned version,
     return NULL;
 }
 
-static void empty(struct token_cache *all, struct cached_token **place)
+static void empty(struct token_cache *all, struct cached_token **slot)
 {
-    all->bytes -= *place == NULL ? 0 : size_of(*place);
-    drop(*place);
-    *place = NULL;
+    all->bytes -= *slot == NULL ? 0 : size_of(*slot);
+    drop(*slot);
+    *slot = NULL;
 }
 
-/* Empties the next place: the last ways of all sets come first. */
+/* Empties the next slot: the last ways of all sets come first. */
 static void empty_next(struct token_cache *all)
 {
     size_t at = all->hand++, way = TOKEN_CACHE_WAYS - 1 - at / TOKEN_CACHE_SETS % TOKEN_CACHE_WAYS;
@@ -294,15 +294,15 @@ void auth__note_poll(struct auth_session *s, struct rpc_request *rpc)
     int64_t now_ms = coarse_now_ms(), left_ms = s->cached->ends_ms - now_ms;
     if (s->cached->ends_ms != 0 && left_ms < rpc->timeout_ms)
         rpc->timeout_ms = left_ms < POLL_MS_MIN ? POLL_MS_MIN : (uint32_t)left_ms;
-    struct auth_poller *place = NULL;
+    struct auth_poller *slot = NULL;
     for (struct auth_poller *p = s->pollers; p < s->pollers + AUTH_POLLERS; p++)
-        if (p->cached == s->cached || (place == NULL && p->until_ms <= now_ms))
-            place = p;
-    if (place != NULL && place->cached != s->cached) {
-        drop(place->cached);
-        place->cached = hold(s->cached);
+        if (p->cached == s->cached || (slot == NULL && p->until_ms <= now_ms))
+            slot = p;
+    if (slot != NULL && slot->cached != s->cached) {
+        drop(slot->cached);
+        slot->cached = hold(s->cached);
     }
-    int64_t *until_ms = place == NULL ? &s->crowded_until_ms : &place->until_ms;
+    int64_t *until_ms = slot == NULL ? &s->crowded_until_ms : &slot->until_ms;
     if (*until_ms < now_ms + rpc->timeout_ms)
         *until_ms = now_ms + rpc->timeout_ms;
 }

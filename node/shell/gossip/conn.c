@@ -38,7 +38,7 @@ void gossip__conn_close(struct gossip_conn *c)
     c->closing = true;
     list_remove(&c->link);
     list_push(&g->dying, &c->link);
-    places_leave(&g->places, &c->place);
+    slots_leave(&g->slots, &c->slot);
     if (c->incoming)
         g->stats.connections_in--;
     else
@@ -180,7 +180,7 @@ struct gossip_conn *gossip__conn_new(struct gossip *g, bool incoming)
     }
     c->recv.here = recv_here;
     list_init(&c->link);
-    list_init(&c->place.by_host);
+    list_init(&c->slot.by_host);
     list_push(incoming ? &g->in : &g->out, &c->link);
     g->conns_n++;
     if (incoming)
@@ -190,28 +190,28 @@ struct gossip_conn *gossip__conn_new(struct gossip *g, bool incoming)
     return c;
 }
 
-/* ---- places for those who dial us ---- */
+/* ---- slots for those who dial us ---- */
 
 /* places.h has the rules. A node brings a frame at once, as it dials only when it has something to
  * say. Known are this machine, and where a node of ours is: we have a connection to it. */
-void gossip__places_init(struct gossip *g)
+void gossip__slots_init(struct gossip *g)
 {
     const struct gossip_options *o = &g->options;
-    struct places_limits limits = {.max = o->incoming_max,
-                                   .strangers_max = o->strangers_max,
-                                   .host_max = o->host_max,
-                                   .known_host_max = o->known_host_max,
-                                   .spared_ms = PLACES_SPARED_MS};
-    places_init(&g->places, &limits, NULL);
+    struct slots_limits limits = {.max = o->incoming_max,
+                                  .strangers_max = o->strangers_max,
+                                  .host_max = o->host_max,
+                                  .known_host_max = o->known_host_max,
+                                  .spared_ms = SLOTS_SPARED_MS};
+    slots_init(&g->slots, &limits, NULL);
 }
 
-bool gossip__host_is_known(struct gossip *g, const uint8_t host[PLACES_HOST_BYTES])
+bool gossip__host_is_known(struct gossip *g, const uint8_t host[SLOTS_HOST_BYTES])
 {
-    if (places_is_loopback(host))
+    if (slots_is_loopback(host))
         return true;
     for (struct list *node = g->out.next; node != &g->out; node = node->next) {
         const struct gossip_conn *c = LIST_ENTRY(node, struct gossip_conn, link);
-        if (c->up && places_is_same(c->place.host, host))
+        if (c->up && slots_is_same(c->slot.host, host))
             return true;
     }
     return false;
@@ -220,25 +220,25 @@ bool gossip__host_is_known(struct gossip *g, const uint8_t host[PLACES_HOST_BYTE
 void gossip__host_met(struct gossip_conn *c)
 {
     struct gossip *g = c->g;
-    places_met(&g->places, c->place.host);
+    slots_met(&g->slots, c->slot.host);
     if (g->options.on_met != NULL)
-        g->options.on_met(g->options.data, c->place.host);
+        g->options.on_met(g->options.data, c->slot.host);
 }
 
-bool gossip__place_take(struct gossip_conn *c)
+bool gossip__slot_take(struct gossip_conn *c)
 {
     struct gossip *g = c->g;
-    struct place *victim;
+    struct slot *victim;
     uint64_t now_ms = gossip__now_ms(g);
-    places_stream_host(c->stream.nng, c->place.host);
-    c->place.known = gossip__host_is_known(g, c->place.host);
-    enum places_room room = places_ask(&g->places, c->place.host, c->place.known, now_ms, &victim);
-    if (room == PLACES_FULL)
+    slots_stream_host(c->stream.nng, c->slot.host);
+    c->slot.known = gossip__host_is_known(g, c->slot.host);
+    enum slots_room room = slots_ask(&g->slots, c->slot.host, c->slot.known, now_ms, &victim);
+    if (room == SLOTS_FULL)
         return false;
-    if (room == PLACES_ROOM_IF) {
+    if (room == SLOTS_ROOM_IF) {
         g->stats.crowded_out++;
-        gossip__conn_close(LIST_ENTRY(victim, struct gossip_conn, place));
+        gossip__conn_close(LIST_ENTRY(victim, struct gossip_conn, slot));
     }
-    places_take(&g->places, &c->place, now_ms);
+    slots_take(&g->slots, &c->slot, now_ms);
     return true;
 }

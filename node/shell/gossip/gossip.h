@@ -19,14 +19,14 @@
  *   doubles. on_evidence reports what happened; the caller draws the conclusions.
  * - Bytes that are no gossip: counted, logged once a minute, and the connection is closed.
  * - Too many peers: those that were unused for longest are forgotten. Too many connections:
- *   conn.c decides whose place is kept.
+ *   conn.c decides whose slot is kept.
  *
  * Threads: all of this belongs to the loop's thread. nng's threads only report which operation is
  * done. A connection has at most one operation of each kind under way, and reads on only when the
  * last frames were taken. So a flood stays in the sender's socket.
  *
  * Files: gossip.c opens, wakes up and closes; conn.c is one connection's operations, and who
- * has a place; in.c accepted connections; out.c dialled connections; peer.c
+ * has a slot; in.c accepted connections; out.c dialled connections; peer.c
  * peers and their queues. */
 #ifndef TROUPE_NODE_SHELL_GOSSIP_GOSSIP_H
 #define TROUPE_NODE_SHELL_GOSSIP_GOSSIP_H
@@ -101,7 +101,7 @@ struct gossip_stats {
     uint64_t malformed; /* no SP handshake, no whole frame: each cost its connection */
     uint64_t bad_addresses;
     uint64_t dials, dial_failures; /* a handshake that fails is one */
-    uint64_t turned_away;          /* there was no place, and nobody who could go */
+    uint64_t turned_away;          /* there was no slot, and nobody who could go */
     uint64_t crowded_out;          /* connections that were closed for another */
     uint32_t peers, connections_out, connections_in;
 };

@@ -59,7 +59,7 @@ struct gossip_conn {
     uint32_t send_timeout_ms;
     uint64_t since_ms;               /* incoming: last heard; outgoing: dialled, then up */
     uint64_t accepted_ms, frame_ms;  /* incoming: when the frame in the buffer began */
-    struct place place;              /* incoming; of an outgoing one only the host counts */
+    struct slot slot;                /* incoming; of an outgoing one only the host counts */
     uint8_t hello[WIRE_HELLO_BYTES]; /* incoming: ours; outgoing: for what never comes */
     bool hello_sent;                 /* incoming: it is on its way */
     uint32_t frames;                 /* in the buffer: being sent */
@@ -107,8 +107,8 @@ struct gossip {
     uint64_t accept_ms; /* when it is tried again; 0 = it is under way */
 
     struct list in, out, dying;
-    struct places places; /* of g->in */
-    uint32_t conns_n;     /* on all three */
+    struct slots slots; /* of g->in */
+    uint32_t conns_n;   /* on all three */
     struct list peers, hash[GOSSIP_HASH_BUCKETS];
 
     struct list arrived;  /* done, to be handled */
@@ -148,11 +148,11 @@ void gossip__conn_recv(struct gossip_conn *c, void *bytes, size_t room, uint32_t
                        gossip_conn_cb then);
 size_t gossip__conn_received(const struct gossip_conn *c);
 
-void gossip__places_init(struct gossip *g);
-/* Takes a place for an incoming connection, at another's expense if need be. Returns false if it
+void gossip__slots_init(struct gossip *g);
+/* Takes a slot for an incoming connection, at another's expense if need be. Returns false if it
  * has to go. */
-bool gossip__place_take(struct gossip_conn *c);
-bool gossip__host_is_known(struct gossip *g, const uint8_t host[PLACES_HOST_BYTES]);
+bool gossip__slot_take(struct gossip_conn *c);
+bool gossip__host_is_known(struct gossip *g, const uint8_t host[SLOTS_HOST_BYTES]);
 /* Notes that a node of ours is at the other end of a connection that we have dialled. */
 void gossip__host_met(struct gossip_conn *c);
 

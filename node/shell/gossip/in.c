@@ -25,7 +25,7 @@ static uint32_t time_left(const struct gossip_conn *c, uint64_t since_ms, uint32
 }
 
 /* One limit for a whole handshake, for all up to the first frame, and for each frame from its first
- * byte on: a byte now and then does not hold a place. */
+ * byte on: a byte now and then does not hold a slot. */
 static uint32_t recv_timeout(const struct gossip_conn *c)
 {
     const struct gossip_options *o = &c->g->options;
@@ -33,7 +33,7 @@ static uint32_t recv_timeout(const struct gossip_conn *c)
         return time_left(c, c->accepted_ms, o->stalled_ms);
     if (c->end > 0)
         return time_left(c, c->frame_ms, o->stalled_ms);
-    if (!c->place.spoke)
+    if (!c->slot.spoke)
         return time_left(c, c->accepted_ms, o->first_frame_ms);
     return o->idle_ms * GOSSIP_IN_IDLE_FACTOR;
 }
@@ -62,7 +62,7 @@ static bool take_frames(struct gossip_conn *c)
         if (c->end - c->begin < GOSSIP_HEAD_BYTES + len)
             break;
         c->begin += GOSSIP_HEAD_BYTES + len;
-        places_spoke(&g->places, &c->place);
+        slots_spoke(&g->slots, &c->slot);
         g->stats.frames_in++;
         g->stats.bytes_in += len;
         g->options.on_frame(g->options.data, troupe_bytes(p + GOSSIP_HEAD_BYTES, len),
@@ -131,7 +131,7 @@ static void on_received(struct gossip_conn *c, int rc)
     if (c->end == 0)
         c->frame_ms = c->since_ms;
     c->end += gossip__conn_received(c);
-    atomic_store_explicit(&c->place.since_ms, c->since_ms, memory_order_relaxed);
+    atomic_store_explicit(&c->slot.since_ms, c->since_ms, memory_order_relaxed);
     greet_back(c);
     if (!c->up && !greet(c))
         return;
@@ -155,7 +155,7 @@ static void take_in(struct gossip *g, nng_stream *stream)
         return;
     }
     c->since_ms = c->accepted_ms = gossip__now_ms(g);
-    if (!gossip__place_take(c)) {
+    if (!gossip__slot_take(c)) {
         g->stats.turned_away++;
         gossip__complain(g, NULL, "a connection was turned away: too many are in use");
         gossip__conn_close(c);

@@ -164,7 +164,7 @@ static void on_dialled(struct gossip_conn *c, int rc)
     } else {
         c->up = true;
         c->since_ms = gossip__now_ms(c->g);
-        if (places_stream_host(c->stream.nng, c->place.host))
+        if (slots_stream_host(c->stream.nng, c->slot.host))
             gossip__host_met(c);
         gossip__conn_recv(c, c->hello, sizeof c->hello, 0, on_end);
         pump(c);

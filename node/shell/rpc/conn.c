@@ -22,7 +22,7 @@ static struct rpc_conn *conn_new(struct rpc_server *s, nng_stream *stream)
     atomic_init(&c->refs, 1);
     list_init(&c->link);
     list_init(&c->pause_link);
-    list_init(&c->place.by_host); /* it has no place yet */
+    list_init(&c->slot.by_host); /* it has no slot yet */
     if (nng_aio_alloc(&c->recv_aio, rpc__recv_done, c) != 0 ||
         nng_aio_alloc(&c->send_aio, rpc__send_done, c) != 0 ||
         !tls_stream_open(&c->stream, stream, s->options.tls,
@@ -59,7 +59,7 @@ void rpc__conn_open(struct rpc_server *s, nng_stream *stream)
         nng_stream_free(stream);
         return;
     }
-    if (!rpc__place_take(c)) {
+    if (!rpc__slot_take(c)) {
         rpc__conn_free(c);
         return;
     }
@@ -115,7 +115,7 @@ void rpc__conn_close(struct rpc_conn *c, const char *why)
         log_line(LOG_LEVEL_WARN, "closed a client's connection", "peer", peer, "why", why, NULL);
     pthread_mutex_lock(&s->lock);
     c->ended = true;
-    places_leave(&s->places, &c->place);
+    slots_leave(&s->slots, &c->slot);
     bool paused = c->paused; /* nobody receives who could see that it is closed */
     c->paused = false;
     if (paused)
@@ -138,7 +138,7 @@ void rpc__conn_close_nng(struct rpc_conn *c, const char *doing, int rc, const ch
     bool news = rc == NNG_ETIMEDOUT || rc == NNG_ENOMEM || tls != NULL;
     snprintf(why, sizeof why, "%s: %s", doing, tls != NULL ? tls : nng_strerror(rc));
     if (audit != NULL && tls != NULL && !c->greeted)
-        audit_no_proof(audit, &(struct audit_who){.host = c->place.host}, tls);
+        audit_no_proof(audit, &(struct audit_who){.host = c->slot.host}, tls);
     bool again_and_again = !c->greeted && rpc__failed(c);
     rpc__conn_close(c, news && !again_and_again ? why : NULL);
 }

@@ -62,8 +62,8 @@ static enum rpc_taken get(struct rpc_conn *c, struct rpc_exchange **exchange)
     struct rpc_exchange *e = *exchange = find_free(c, &elsewhere);
     if (e != NULL) {
         taken = RPC_TAKEN;
-        if (!c->place.spoke)
-            places_spoke(&s->places, &c->place);
+        if (!c->slot.spoke)
+            slots_spoke(&s->slots, &c->slot);
         c->in_flight++;
         e->conn = c;
         rpc__conn_ref(c);
@@ -194,7 +194,7 @@ static void record(const struct rpc_exchange *e)
     const struct rpc_conn *c = e->conn;
     const struct audit_who who = {
         .caller = e->rpc.caller.len > 0 ? (const char *)e->rpc.caller.data : c->name,
-        .host = c->place.host,
+        .host = c->slot.host,
     };
     if (audit_wants(c->server->options.audit, &e->request))
         audit_request(c->server->options.audit, &who, &e->request);
@@ -295,7 +295,7 @@ static void count_for_user(struct rpc_exchange *e)
     for (size_t i = 0; why != NULL && i < r->reply.results_n; i++)
         runtime_request_refuse(r, i, TROUPE_RESOURCE_EXHAUSTED, why);
     if (why != NULL) /* not closed: clients would tell of a node that is gone, not of the cause */
-        rpc__place_yield(c);
+        rpc__slot_yield(c);
     shares_take_calls(shares, c->seat, r, &e->counted);
 }
 

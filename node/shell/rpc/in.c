@@ -256,7 +256,7 @@ void rpc__recv_done(void *conn)
     rpc__conn_ref(c); /* as long as this thread needs the server */
     c->in.end += n;
     INVARIANT(c->in.end <= c->in.capacity);
-    atomic_store_explicit(&c->place.since_ms,
+    atomic_store_explicit(&c->slot.since_ms,
                           atomic_load_explicit(&c->server->now_ms, memory_order_relaxed),
                           memory_order_relaxed);
     rpc__conn_answer(c);

@@ -65,7 +65,7 @@ static void on_accept(void *server)
 void rpc_start(struct rpc_server *s, struct core *core)
 {
     s->core = core;
-    rpc__places_start(s);
+    rpc__slots_start(s);
     accept_next(s);
 }
 
@@ -95,7 +95,7 @@ static int start_listening(struct rpc_server *s, const char *url)
     if (rc == 0)
         rc = nng_aio_alloc(&s->accept_aio, on_accept, s);
     if (rc == 0)
-        rc = nng_aio_alloc(&s->tick_aio, rpc__places_tick, s);
+        rc = nng_aio_alloc(&s->tick_aio, rpc__slots_tick, s);
     if (rc == 0 && !s->ipc)
         rc = nng_stream_listener_set_bool(s->listener, NNG_OPT_TCP_NODELAY, true);
     if (rc == 0 && !s->ipc)
@@ -121,7 +121,7 @@ static void server_free(struct rpc_server *s)
         nng_aio_free(s->accept_aio);
     if (s->tick_aio != NULL)
         nng_aio_free(s->tick_aio);
-    rpc__places_close(s);
+    rpc__slots_close(s);
     if (s->listener != NULL)
         nng_stream_listener_free(s->listener);
     rpc__reaper_stop(s);
@@ -144,7 +144,7 @@ static struct rpc_server *server_new(const struct rpc_options *options)
         s->options.hello_ms = RPC_HELLO_MS;
     if (s->options.stalled_ms == 0)
         s->options.stalled_ms = RPC_STALLED_MS;
-    rpc__places_init(s);
+    rpc__slots_init(s);
     s->memory.max = options->memory_max;
     s->memory.refusals = options->counts == NULL ? NULL : &options->counts->no_memory;
     list_init(&s->conns);

@@ -23,7 +23,7 @@
  * that take longer than RPC_STALLED_MS and are slower than RPC_RATE_MIN: the connection is closed.
  * - A client that has closed its sending side gets its replies.
  *
- * places.h decides who has a place when there are too many connections. Idle connections are
+ * places.h decides who has a slot when there are too many connections. Idle connections are
  * closed. When the process is out of descriptors, a silent connection is closed, and a spare
  * descriptor serves clients on this machine.
  *
@@ -77,7 +77,7 @@ void rpc_start(struct rpc_server *server, struct core *core);
 /* Ends connections whose owner would not be let in any more. To be called when certificates,
  * secrets or the ACL have changed. Any thread. */
 void rpc_reauthorize(struct rpc_server *server);
-/* Notes that a node of this cluster is at that address (places.h): it may take the places that are
+/* Notes that a node of this cluster is at that address (places.h): it may take the slots that are
  * kept. */
 void rpc_met(struct rpc_server *server, const uint8_t *host);
 /* Takes finished requests, linked by next, from the core. Any thread. */

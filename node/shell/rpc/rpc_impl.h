@@ -71,7 +71,7 @@ struct rpc_conn {
     struct auth_session *session; /* NULL: the guard has not seen it yet */
     struct share *seat;           /* for whom it is counted; NULL: nobody */
 
-    struct place place; /* under server.lock */
+    struct slot slot; /* under server.lock */
 
     /* Under server.lock. */
     struct list link;       /* server.conns */
@@ -124,10 +124,10 @@ struct rpc_server {
     pthread_cond_t dies;               /* there is one, or the reaper is to end */
     pthread_t reaper;
     bool reaping, reaper_ends;
-    uint32_t doubts;                             /* how often rpc_reauthorize was called */
-    uint32_t conns_n;                            /* that are not freed */
-    struct places places;                        /* of those that are not closed */
-    uint8_t met[RPC_MET_MAX][PLACES_HOST_BYTES]; /* where nodes of ours are; the last ones told */
+    uint32_t doubts;                            /* how often rpc_reauthorize was called */
+    uint32_t conns_n;                           /* that are not freed */
+    struct slots slots;                         /* of those that are not closed */
+    uint8_t met[RPC_MET_MAX][SLOTS_HOST_BYTES]; /* where nodes of ours are; the last ones told */
     uint32_t met_n;
     /* When such a line was last written. */
     uint64_t full_told_ms, files_told_ms, refused_told_ms, strangers_told_ms;
@@ -169,16 +169,16 @@ const char *rpc__conn_name(struct rpc_conn *c);
 
 /* ---- slots.c ---- */
 
-void rpc__places_init(struct rpc_server *server);
+void rpc__slots_init(struct rpc_server *server);
 /* Looks around from now on; tick is the timer's callback. */
-void rpc__places_start(struct rpc_server *server);
-void rpc__places_tick(void *server);
-void rpc__places_close(struct rpc_server *server);
-/* Takes a place for the new connection, at another's expense if need be, and puts it on the
+void rpc__slots_start(struct rpc_server *server);
+void rpc__slots_tick(void *server);
+void rpc__slots_close(struct rpc_server *server);
+/* Takes a slot for the new connection, at another's expense if need be, and puts it on the
  * server's list. Returns false if it has to go. */
-bool rpc__place_take(struct rpc_conn *c);
-/* Has the connection give way first when places are short, until its next frame. */
-void rpc__place_yield(struct rpc_conn *c);
+bool rpc__slot_take(struct rpc_conn *c);
+/* Has the connection give way first when slots are short, until its next frame. */
+void rpc__slot_yield(struct rpc_conn *c);
 /* Makes up for a descriptor that accepting lacked. Returns when to try again; 0: at once. */
 nng_duration rpc__no_descriptor(struct rpc_server *server);
 /* Returns whether a new connection may keep its descriptor. */

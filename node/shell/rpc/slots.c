@@ -1,4 +1,4 @@
-/* For whom the listener has a place (places.h), and whose place ends: idle connections, and, when
+/* For whom the listener has a slot (places.h), and whose slot ends: idle connections, and, when
  * no descriptor is left, the one that is needed least. A timer looks around twice a second; it also
  * keeps the coarse clock by which each receive is noted, so that this costs a store.
  *
@@ -24,17 +24,17 @@ enum {
     KEPT_PART = 16,
 };
 
-/* ---- who has a place ---- */
+/* ---- who has a slot ---- */
 
-static struct rpc_conn *conn_of(struct place *p)
+static struct rpc_conn *conn_of(struct slot *p)
 {
-    return LIST_ENTRY(p, struct rpc_conn, place);
+    return LIST_ENTRY(p, struct rpc_conn, slot);
 }
 
 /* Under the lock. */
-static bool is_busy(const struct place *p)
+static bool is_busy(const struct slot *p)
 {
-    const struct rpc_conn *c = (const void *)((const char *)p - offsetof(struct rpc_conn, place));
+    const struct rpc_conn *c = (const void *)((const char *)p - offsetof(struct rpc_conn, slot));
     return c->in_flight > 0 || c->paused || atomic_load(&c->out_bytes) > 0;
 }
 
@@ -53,30 +53,30 @@ static int open_spare(void)
     return open("/dev/null", O_RDONLY | O_CLOEXEC);
 }
 
-void rpc__places_init(struct rpc_server *s)
+void rpc__slots_init(struct rpc_server *s)
 {
     const struct rpc_options *o = &s->options;
     uint32_t max = at_least_one(o->connections_max);
     uint32_t host_max = o->host_max > 0 ? o->host_max : at_least_one(max / 4);
-    struct places_limits limits = {
+    struct slots_limits limits = {
         .max = max,
         .kept = at_most(max / KEPT_PART, KEPT_MAX),
         .strangers_max = at_least_one(max / 2),
         .host_max = at_most(host_max, max),
         .known_host_max = o->from_peer ? at_least_one(max / 2) : max,
-        .spared_ms = PLACES_SPARED_MS,
+        .spared_ms = SLOTS_SPARED_MS,
     };
-    places_init(&s->places, &limits, is_busy);
+    slots_init(&s->slots, &limits, is_busy);
     atomic_init(&s->now_ms, nng_clock());
     s->spare_fd = open_spare();
 }
 
-/* Takes the place away. The connection, with a reference for who closes it, or NULL: it is about to
+/* Takes the slot away. The connection, with a reference for who closes it, or NULL: it is about to
  * be freed anyway. Under the lock. */
-static struct rpc_conn *evict(struct rpc_server *s, struct place *victim)
+static struct rpc_conn *evict(struct rpc_server *s, struct slot *victim)
 {
     struct rpc_conn *c = conn_of(victim);
-    places_leave(&s->places, victim);
+    slots_leave(&s->slots, victim);
     return rpc__conn_try_ref(c) ? c : NULL;
 }
 
@@ -88,10 +88,10 @@ static void close_victim(struct rpc_conn *victim)
     rpc__conn_unref(victim);
 }
 
-static bool is_met(const struct rpc_server *s, const uint8_t host[PLACES_HOST_BYTES])
+static bool is_met(const struct rpc_server *s, const uint8_t host[SLOTS_HOST_BYTES])
 {
     for (uint32_t i = 0; i < at_most(s->met_n, RPC_MET_MAX); i++) {
-        if (places_is_same(s->met[i], host))
+        if (slots_is_same(s->met[i], host))
             return true;
     }
     return false;
@@ -101,28 +101,27 @@ void rpc_met(struct rpc_server *s, const uint8_t *host)
 {
     pthread_mutex_lock(&s->lock);
     if (!is_met(s, host))
-        memcpy(s->met[s->met_n++ % RPC_MET_MAX], host, PLACES_HOST_BYTES);
-    places_met(&s->places, host);
+        memcpy(s->met[s->met_n++ % RPC_MET_MAX], host, SLOTS_HOST_BYTES);
+    slots_met(&s->slots, host);
     pthread_mutex_unlock(&s->lock);
 }
 
-bool rpc__place_take(struct rpc_conn *c)
+bool rpc__slot_take(struct rpc_conn *c)
 {
     struct rpc_server *s = c->server;
     struct rpc_conn *evicted = NULL;
-    struct place *victim;
-    places_stream_host(c->stream.nng, c->place.host);
+    struct slot *victim;
+    slots_stream_host(c->stream.nng, c->slot.host);
     pthread_mutex_lock(&s->lock);
-    c->place.known = s->ipc || places_is_loopback(c->place.host) || is_met(s, c->place.host);
-    enum places_room room =
-        places_ask(&s->places, c->place.host, c->place.known, c->opened_ms, &victim);
+    c->slot.known = s->ipc || slots_is_loopback(c->slot.host) || is_met(s, c->slot.host);
+    enum slots_room room = slots_ask(&s->slots, c->slot.host, c->slot.known, c->opened_ms, &victim);
     /* Who has gone and is not freed yet has a descriptor all the same. */
-    bool taken = room != PLACES_FULL && !atomic_load(&s->closing) &&
+    bool taken = room != SLOTS_FULL && !atomic_load(&s->closing) &&
                  s->conns_n <= 2 * (uint64_t)s->options.connections_max;
-    if (taken && room == PLACES_ROOM_IF)
+    if (taken && room == SLOTS_ROOM_IF)
         evicted = evict(s, victim);
     if (taken) {
-        places_take(&s->places, &c->place, c->opened_ms);
+        slots_take(&s->slots, &c->slot, c->opened_ms);
         list_push(&s->conns, &c->link);
         s->conns_n++;
     }
@@ -142,10 +141,10 @@ bool rpc__place_take(struct rpc_conn *c)
     return taken;
 }
 
-void rpc__place_yield(struct rpc_conn *c)
+void rpc__slot_yield(struct rpc_conn *c)
 {
     pthread_mutex_lock(&c->server->lock);
-    places_rest(&c->server->places, &c->place, nng_clock());
+    slots_rest(&c->server->slots, &c->slot, nng_clock());
     pthread_mutex_unlock(&c->server->lock);
 }
 
@@ -158,9 +157,9 @@ static size_t find_idle(struct rpc_server *s, uint64_t now_ms, struct rpc_conn *
     for (struct list *node = s->conns.next; n < VICTIMS_MAX && node != &s->conns;
          node = node->next) {
         struct rpc_conn *c = LIST_ENTRY(node, struct rpc_conn, link);
-        uint64_t since_ms = atomic_load_explicit(&c->place.since_ms, memory_order_relaxed);
-        if (is_busy(&c->place))
-            atomic_store_explicit(&c->place.since_ms, now_ms, memory_order_relaxed);
+        uint64_t since_ms = atomic_load_explicit(&c->slot.since_ms, memory_order_relaxed);
+        if (is_busy(&c->slot))
+            atomic_store_explicit(&c->slot.since_ms, now_ms, memory_order_relaxed);
         else if (since_ms + s->options.idle_ms < now_ms && !atomic_load(&c->closed) &&
                  rpc__conn_try_ref(c))
             idle[n++] = c;
@@ -187,7 +186,7 @@ static uint32_t tick_ms(const struct rpc_server *s)
     return idle_ms == 0 || idle_ms / SWEEPS > TICK_MS ? TICK_MS : at_least_one(idle_ms / SWEEPS);
 }
 
-void rpc__places_tick(void *server)
+void rpc__slots_tick(void *server)
 {
     struct rpc_server *s = server;
     if (nng_aio_result(s->tick_aio) != 0 || atomic_load(&s->closing))
@@ -201,14 +200,14 @@ void rpc__places_tick(void *server)
     nng_sleep_aio((nng_duration)tick_ms(s), s->tick_aio);
 }
 
-void rpc__places_start(struct rpc_server *s)
+void rpc__slots_start(struct rpc_server *s)
 {
     nng_sleep_aio((nng_duration)tick_ms(s), s->tick_aio);
 }
 
 /* ---- out of descriptors ---- */
 
-void rpc__places_close(struct rpc_server *s)
+void rpc__slots_close(struct rpc_server *s)
 {
     if (s->spare_fd >= 0)
         close(s->spare_fd);
@@ -235,18 +234,18 @@ nng_duration rpc__no_descriptor(struct rpc_server *s)
 
 bool rpc__may_have_spare(struct rpc_server *s, nng_stream *stream)
 {
-    uint8_t host[PLACES_HOST_BYTES];
+    uint8_t host[SLOTS_HOST_BYTES];
     if (s->spare_fd < 0)
         s->spare_fd = open_spare();
     if (s->spare_fd >= 0)
         return true;
     struct rpc_conn *victim = NULL;
     pthread_mutex_lock(&s->lock);
-    struct place *p = places_victim(&s->places, nng_clock());
+    struct slot *p = slots_victim(&s->slots, nng_clock());
     if (p != NULL)
         victim = evict(s, p);
     pthread_mutex_unlock(&s->lock);
     close_victim(victim);
-    places_stream_host(stream, host);
-    return p != NULL || s->ipc || places_is_loopback(host);
+    slots_stream_host(stream, host);
+    return p != NULL || s->ipc || slots_is_loopback(host);
 }

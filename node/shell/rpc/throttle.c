@@ -29,12 +29,12 @@ static uint32_t spend(struct rpc_conn *c, struct throttle *table, uint32_t refus
                       const char *what)
 {
     struct rpc_server *s = c->server;
-    char address[PLACES_TEXT_BYTES];
+    char address[SLOTS_TEXT_BYTES];
     pthread_mutex_lock(&s->lock);
-    uint32_t wait_ms = throttle_spend(table, c->place.host, refusals, nng_clock());
+    uint32_t wait_ms = throttle_spend(table, c->slot.host, refusals, nng_clock());
     bool tell = wait_ms > 0 && rpc__tell_again(&s->refused_told_ms);
     pthread_mutex_unlock(&s->lock);
-    places_host_text(c->place.host, address);
+    slots_host_text(c->slot.host, address);
     if (tell)
         log_line(LOG_LEVEL_WARN, "an address is refused again and again: it has to wait", "address",
                  address, "what", what, NULL);
@@ -78,6 +78,6 @@ void rpc__come(struct rpc_conn *c)
     if (c->stream.side == NULL)
         return;
     pthread_mutex_lock(&s->lock);
-    c->rest_ms = throttle_wait(&s->failed, c->place.host, c->opened_ms);
+    c->rest_ms = throttle_wait(&s->failed, c->slot.host, c->opened_ms);
     pthread_mutex_unlock(&s->lock);
 }

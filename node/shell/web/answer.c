@@ -31,7 +31,7 @@ struct web_call *web__new_call(struct web *w)
     return c;
 }
 
-bool web__take_place(struct web_call *c, const struct rpc_request *rpc)
+bool web__take_slot(struct web_call *c, const struct rpc_request *rpc)
 {
     struct web *w = c->job.web;
     uint64_t max = w->config->rpc_inflight_max;

@@ -82,7 +82,7 @@ static struct web_call *begin(struct web *w, struct http_request *http,
 
 static void call(struct web_call *c)
 {
-    if (!web__take_place(c, &c->plan.rpc)) {
+    if (!web__take_slot(c, &c->plan.rpc)) {
         web__refuse(c, TROUPE_RESOURCE_EXHAUSTED, WEB_TOO_BUSY);
         return;
     }

@@ -112,7 +112,7 @@ static void call(struct web_stream *s, struct web_call *c)
 static void take_call(struct web_stream *s, struct web_call *c)
 {
     bool is_full = s->origin->calls_n >= WEB_SOCKET_CALLS_MAX;
-    if (!is_full && web__take_place(c, &c->said.call.rpc)) {
+    if (!is_full && web__take_slot(c, &c->said.call.rpc)) {
         call(s, c);
         return;
     }

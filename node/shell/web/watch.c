@@ -1,6 +1,6 @@
-/* What streams watch. Streams that stand at the same place share one poll of `$topic`: so an event
+/* What streams watch. Streams that stand at the same slot share one poll of `$topic`: so an event
  * that ten thousand browsers wait for is read and written as JSON once, and a browser that waits
- * costs no more than its connection. As the place is a text, they find each other by that text. */
+ * costs no more than its connection. As the slot is a text, they find each other by that text. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -115,7 +115,7 @@ static void ask(struct web_group *g)
 }
 
 /* Somebody has read all that he was told. Else more would only pile up, as when a client catches up
- * on much that it has missed: by itself, as a rule, for hardly anybody stands at the same place. */
+ * on much that it has missed: by itself, as a rule, for hardly anybody stands at the same slot. */
 static bool is_awaited(const struct web_group *g)
 {
     for (struct list *l = g->streams.next; l != &g->streams; l = l->next)

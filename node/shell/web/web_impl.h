@@ -36,7 +36,7 @@ struct web_job {
     const char *caller;  /* the connection's, as in common/acl/acl.h */
     bool trusted;        /* the guard need not look */
     const uint8_t *host; /* for auditors; NULL: it concerns none */
-    bool of_streams;     /* a poll, whose streams are counted in its place */
+    bool of_streams;     /* a poll, whose streams are counted in its slot */
     struct share_calls counted;
     void (*on_done)(struct web_job *job);
     uint32_t wait_ms; /* its client has been refused too often, see throttle.h */
@@ -159,9 +159,9 @@ struct web {
 uint32_t web__random(struct web *web);
 struct web_call *web__new_call(struct web *web);
 void web__free_call(struct web_call *call);
-/* Takes a place among the calls under way; returns false if there is none. Calls that wait for the
- * store have half of the places: when it is out, the others go on. */
-bool web__take_place(struct web_call *call, const struct rpc_request *rpc);
+/* Takes a slot among the calls under way; returns false if there is none. Calls that wait for the
+ * store have half of the slots: when it is out, the others go on. */
+bool web__take_slot(struct web_call *call, const struct rpc_request *rpc);
 void web__free_pool(struct web *web);
 /* Returns whether an answer of that size can be sent. */
 bool web__has_room(const struct web *web, size_t bytes);

@@ -62,8 +62,8 @@ static void look(struct worker_pool *p)
     uint64_t now_ms = pool__now(p);
     p->changed = false;
     uint64_t conns_ms = pool__look_at_conns(p, now_ms);
-    uint64_t places_ms = pool__look_at_places(p, now_ms);
-    uint64_t next_ms = conns_ms < places_ms ? conns_ms : places_ms;
+    uint64_t children_ms = pool__look_at_children(p, now_ms);
+    uint64_t next_ms = conns_ms < children_ms ? conns_ms : children_ms;
     if (p->closing && p->close_ms < next_ms)
         next_ms = p->close_ms;
     if (next_ms == UINT64_MAX)
@@ -155,7 +155,7 @@ static void end_if_empty(struct worker_pool *p)
     if (!p->closing || uv_is_closing((uv_handle_t *)&p->async) ||
         (!list_is_empty(&p->processes) && pool__now(p) < p->close_ms))
         return;
-    pool__end_places(p);
+    pool__end_children(p);
     close_handles(p);
 }
 
@@ -175,7 +175,7 @@ static void leave(struct worker_pool *p)
         free(frame);
         pool__end_conn(c);
     }
-    pool__leave_places(p);
+    pool__leave_children(p);
 }
 
 static void on_wish(uv_async_t *async)
@@ -231,15 +231,15 @@ static int open_sockets(struct worker_pool *p, char errmsg[WORKER_POOL_ERRMSG_BY
     return rc == 0 ? 0 : fail(errmsg, rc, why);
 }
 
-static int make_places(struct worker_pool *p)
+static int make_children(struct worker_pool *p)
 {
-    p->places_n = (size_t)p->commands_n * p->options->copies;
-    if (p->places_n > POOL_PLACES_MAX)
+    p->children_n = (size_t)p->commands_n * p->options->copies;
+    if (p->children_n > POOL_CHILDREN_MAX)
         return TROUPE_ELIMIT;
-    p->places = arena_calloc(&p->arena, p->places_n + 1, sizeof *p->places);
-    for (size_t i = 0; p->places != NULL && i < p->places_n; i++)
-        p->places[i].command = (uint32_t)(i / p->options->copies);
-    return p->places == NULL ? TROUPE_ENOMEM : 0;
+    p->children = arena_calloc(&p->arena, p->children_n + 1, sizeof *p->children);
+    for (size_t i = 0; p->children != NULL && i < p->children_n; i++)
+        p->children[i].command = (uint32_t)(i / p->options->copies);
+    return p->children == NULL ? TROUPE_ENOMEM : 0;
 }
 
 static int init(struct worker_pool *p, char errmsg[WORKER_POOL_ERRMSG_BYTES])
@@ -248,7 +248,7 @@ static int init(struct worker_pool *p, char errmsg[WORKER_POOL_ERRMSG_BYTES])
     p->buffer = arena_alloc(&p->arena, POOL_READ_BYTES);
     int rc = pool__init_programs(p);
     if (rc == 0)
-        rc = make_places(p);
+        rc = make_children(p);
     if (rc == TROUPE_ELIMIT)
         return fail(errmsg, rc, "a node can have 32 commands, and 256 copies of them in all");
     if (rc == 0)

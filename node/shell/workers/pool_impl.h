@@ -15,8 +15,8 @@
 
 enum {
     POOL_COMMANDS_MAX = 32,
-    POOL_PROGRAMS_MAX = 64, /* commands, and those that others start */
-    POOL_PLACES_MAX = 256,  /* so many orders fit into the spawner's socket while it is busy */
+    POOL_PROGRAMS_MAX = 64,  /* commands, and those that others start */
+    POOL_CHILDREN_MAX = 256, /* so many orders fit into the spawner's socket while it is busy */
     POOL_CONNS_MAX = 1024,
     POOL_READ_BYTES = 256 << 10,
     POOL_ABORT_MS = 1000, /* from SIGABRT to SIGKILL */
@@ -50,7 +50,7 @@ struct pool_conn {
 struct pool_process {
     struct list link;
     struct worker_pool *pool;
-    struct pool_place *place; /* NULL: another one has its place */
+    struct pool_child *child; /* NULL: another one has its place */
     uint32_t number, command;
     pid_t pid; /* 0: not known yet */
     struct worker_output output;
@@ -64,7 +64,7 @@ struct pool_process {
 };
 
 /* A place for one copy of a command. */
-struct pool_place {
+struct pool_child {
     uint32_t command;
     struct pool_process *now;    /* NULL: it has none, and gets one at start_ms */
     struct pool_process *next;   /* takes over when it is welcome; or NULL */
@@ -100,8 +100,8 @@ struct worker_pool {
     uint32_t commands_n, conns_n, last_process;
     bool leaving, closing;
     bool changed; /* something may be due earlier */
-    struct pool_place *places;
-    size_t places_n;
+    struct pool_child *children;
+    size_t children_n;
     uint64_t accept_ms; /* there are too few descriptors: when to accept again; 0: there are not */
     uint64_t close_ms;  /* when the thread ends in any case */
     struct worker_frame *in, **in_tail; /* for the core */
@@ -170,12 +170,12 @@ void pool__abort(struct pool_process *process);
 /* Has each place get a new process. */
 void pool__renew(struct worker_pool *p);
 /* Does what is due, and returns when the next thing is. */
-uint64_t pool__look_at_places(struct worker_pool *p, uint64_t now_ms);
+uint64_t pool__look_at_children(struct worker_pool *p, uint64_t now_ms);
 
 /* Ends processes that cannot be told to leave; nobody gets their places. */
-void pool__leave_places(struct worker_pool *p);
+void pool__leave_children(struct worker_pool *p);
 /* Forgets processes that are left: they end with the spawner. */
-void pool__end_places(struct worker_pool *p);
+void pool__end_children(struct worker_pool *p);
 
 /* ---- programs.c ---- */
 

@@ -55,7 +55,7 @@ static void on_output(uv_poll_t *poll, int status, int events)
 
 /* ---- beginning ---- */
 
-static struct pool_process *new_process(struct worker_pool *p, struct pool_place *place, int out)
+static struct pool_process *new_process(struct worker_pool *p, struct pool_child *child, int out)
 {
     struct pool_process *process = calloc(1, sizeof *process);
     if (process == NULL || uv_poll_init(&p->loop, &process->out_poll, out) != 0) {
@@ -63,41 +63,41 @@ static struct pool_process *new_process(struct worker_pool *p, struct pool_place
         return NULL;
     }
     process->pool = p;
-    process->place = place;
-    process->command = place->command;
+    process->child = child;
+    process->command = child->command;
     process->number = ++p->last_process;
     process->out = out;
     process->out_poll.data = process;
     process->abort_ms = pool__now(p) + p->options->wait_ms;
-    worker_output_init(&process->output, p->commands[place->command]);
+    worker_output_init(&process->output, p->commands[child->command]);
     list_push(&p->processes, &process->link);
     uv_poll_start(&process->out_poll, UV_READABLE, on_output);
     return process;
 }
 
-static void plan_start(struct worker_pool *p, struct pool_place *place)
+static void plan_start(struct worker_pool *p, struct pool_child *child)
 {
-    place->start_ms = pool__now(p) + place->pause_ms;
+    child->start_ms = pool__now(p) + child->pause_ms;
     p->changed = true;
 }
 
 /* Starts a process for the place. Returns NULL if there is too little of something. */
-static struct pool_process *start(struct worker_pool *p, struct pool_place *place)
+static struct pool_process *start(struct worker_pool *p, struct pool_child *child)
 {
     int ends[2];
     struct pool_process *process = NULL;
     if (pipe2(ends, O_CLOEXEC) == 0) {
         fcntl(ends[0], F_SETFL, O_NONBLOCK); /* ours alone: programs expect to wait */
-        process = new_process(p, place, ends[0]);
+        process = new_process(p, child, ends[0]);
         if (process == NULL)
             close(ends[0]);
         else /* if there is no spawner, its end is noticed elsewhere */
-            spawner_start(&p->spawner, process->number, place->command, ends[1]);
+            spawner_start(&p->spawner, process->number, child->command, ends[1]);
         close(ends[1]);
     }
     if (process == NULL)
         log_line(LOG_LEVEL_ERROR, "a worker cannot be started: trying again", "why",
-                 strerror(errno), "command", p->commands[place->command], NULL);
+                 strerror(errno), "command", p->commands[child->command], NULL);
     return process;
 }
 
@@ -153,43 +153,43 @@ static void on_output_closed(uv_handle_t *handle)
 }
 
 /* Has a process that does not last start again later and later. */
-static void note_end(struct pool_place *place, const struct pool_process *process, uint64_t now_ms)
+static void note_end(struct pool_child *child, const struct pool_process *process, uint64_t now_ms)
 {
     bool steady = process->welcome_ms != 0 && now_ms - process->welcome_ms >= STEADY_MS;
-    uint64_t ms = steady || place->pause_ms == 0 ? PAUSE_MS_MIN : 2 * place->pause_ms;
+    uint64_t ms = steady || child->pause_ms == 0 ? PAUSE_MS_MIN : 2 * child->pause_ms;
     bool faultless = process->welcome_ms != 0 || process->killed;
     uint64_t max = faultless ? PAUSE_SERVED_MS_MAX : PAUSE_MS_MAX;
-    place->pause_ms = ms < max ? ms : max;
+    child->pause_ms = ms < max ? ms : max;
 }
 
-static void free_place(struct worker_pool *p, struct pool_process *process)
+static void free_child(struct worker_pool *p, struct pool_process *process)
 {
-    struct pool_place *place = process->place;
-    if (place == NULL)
+    struct pool_child *child = process->child;
+    if (child == NULL)
         return;
-    process->place = NULL;
-    if (place->helper == process) {
-        place->helper = NULL;
-        place->help_ms =
+    process->child = NULL;
+    if (child->helper == process) {
+        child->helper = NULL;
+        child->help_ms =
             pool__now(p) + (process->welcome_ms != 0 ? PAUSE_SERVED_MS_MAX : PAUSE_MS_MAX);
         return;
     }
-    if (place->next == process) {
-        place->next = NULL;
+    if (child->next == process) {
+        child->next = NULL;
         log_line(LOG_LEVEL_ERROR,
                  "a new worker has not come as far as to take over: the old one goes on", "command",
                  process->output.command, NULL);
         return;
     }
-    note_end(place, process, pool__now(p));
-    place->now = place->next;
-    place->next = NULL;
-    if (place->now == NULL) {
-        place->now = place->helper;
-        place->helper = NULL;
+    note_end(child, process, pool__now(p));
+    child->now = child->next;
+    child->next = NULL;
+    if (child->now == NULL) {
+        child->now = child->helper;
+        child->helper = NULL;
     }
-    if (place->now == NULL && !p->leaving)
-        plan_start(p, place);
+    if (child->now == NULL && !p->leaving)
+        plan_start(p, child);
 }
 
 static void end_process(struct pool_process *process, int status)
@@ -202,7 +202,7 @@ static void end_process(struct pool_process *process, int status)
     process->killed = process->kill_ms == 0 && WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL;
     say_end(process, status);
     note_last_words(process);
-    free_place(p, process);
+    free_child(p, process);
     list_remove(&process->link);
     uv_poll_stop(&process->out_poll);
     close(process->out);
@@ -232,7 +232,7 @@ static void replace_spawner(struct worker_pool *p)
     log_line(LOG_LEVEL_ERROR, "the process that starts workers has died, and they with it", NULL);
     pool__forget_spawner(p);
     spawner_close(&p->spawner);
-    pool__end_places(p);
+    pool__end_children(p);
 }
 
 void pool__read_news(struct worker_pool *p)
@@ -264,7 +264,7 @@ static void retire(struct pool_process *old)
     if (old == NULL)
         return;
     struct worker_pool *p = old->pool;
-    old->place = NULL;
+    old->child = NULL;
     old->leaves = true;
     struct worker_frame *frame =
         old->conn == NULL ? NULL
@@ -275,10 +275,10 @@ static void retire(struct pool_process *old)
         spawner_signal(&p->spawner, old->number, SIGKILL);
 }
 
-static void retire_helper(struct pool_place *place)
+static void retire_helper(struct pool_child *child)
 {
-    retire(place->helper);
-    place->helper = NULL;
+    retire(child->helper);
+    child->helper = NULL;
 }
 
 static bool is_coming(const struct pool_process *process)
@@ -290,16 +290,16 @@ void pool__help(const struct pool_process *process)
 {
     struct worker_pool *p = process->pool;
     uint64_t now_ms = pool__now(p);
-    struct pool_place *to = NULL;
-    for (size_t i = 0; i < p->places_n; i++) {
-        struct pool_place *place = &p->places[i];
-        if (place->command != process->command)
+    struct pool_child *to = NULL;
+    for (size_t i = 0; i < p->children_n; i++) {
+        struct pool_child *child = &p->children[i];
+        if (child->command != process->command)
             continue;
-        if (place->now == NULL || is_coming(place->now) || is_coming(place->next) ||
-            is_coming(place->helper))
+        if (child->now == NULL || is_coming(child->now) || is_coming(child->next) ||
+            is_coming(child->helper))
             return;
-        if (place->helper == NULL && now_ms >= place->help_ms)
-            to = place;
+        if (child->helper == NULL && now_ms >= child->help_ms)
+            to = child;
     }
     if (to == NULL || p->leaving)
         return;
@@ -316,41 +316,41 @@ void pool__help(const struct pool_process *process)
 void pool__welcome(struct pool_process *process)
 {
     struct worker_pool *p = process->pool;
-    struct pool_place *place = process->place;
+    struct pool_child *child = process->child;
     process->welcome_ms = pool__now(p);
-    if (place == NULL || place->next != process)
+    if (child == NULL || child->next != process)
         return;
     log_always("a new worker takes over",
                (const struct log_field[]){{"pid", process->output.pid},
                                           {"command", process->output.command}},
                2);
-    retire(place->now);
-    retire_helper(place); /* which has the old code, too */
-    place->now = process;
-    place->next = NULL;
+    retire(child->now);
+    retire_helper(child); /* which has the old code, too */
+    child->now = process;
+    child->next = NULL;
 }
 
 void pool__renew(struct worker_pool *p)
 {
-    for (size_t i = 0; i < p->places_n; i++) {
-        struct pool_place *place = &p->places[i];
-        if (place->now == NULL) { /* the next one has the new code anyway */
-            place->start_ms = pool__now(p);
+    for (size_t i = 0; i < p->children_n; i++) {
+        struct pool_child *child = &p->children[i];
+        if (child->now == NULL) { /* the next one has the new code anyway */
+            child->start_ms = pool__now(p);
             continue;
         }
-        if (place->next != NULL) { /* a process that may have read the code before it was changed */
-            place->next->place = NULL;
-            place->next->leaves = true;
-            spawner_signal(&p->spawner, place->next->number, SIGKILL);
+        if (child->next != NULL) { /* a process that may have read the code before it was changed */
+            child->next->child = NULL;
+            child->next->leaves = true;
+            spawner_signal(&p->spawner, child->next->number, SIGKILL);
         }
-        place->next = start(p, place);
+        child->next = start(p, child);
     }
     p->changed = true;
 }
 
 /* ---- the end of all ---- */
 
-void pool__leave_places(struct worker_pool *p)
+void pool__leave_children(struct worker_pool *p)
 {
     for (struct list *l = p->processes.next; l != &p->processes; l = l->next) {
         struct pool_process *process = LIST_ENTRY(l, struct pool_process, link);
@@ -361,7 +361,7 @@ void pool__leave_places(struct worker_pool *p)
     }
 }
 
-void pool__end_places(struct worker_pool *p)
+void pool__end_children(struct worker_pool *p)
 {
     while (!list_is_empty(&p->processes))
         end_process(LIST_ENTRY(p->processes.next, struct pool_process, link), SIGKILL);
@@ -392,21 +392,21 @@ static bool has_spawner(struct worker_pool *p)
     return spawner_open(&p->spawner, &p->spawns) == 0 && pool__watch_spawner(p);
 }
 
-uint64_t pool__look_at_places(struct worker_pool *p, uint64_t now_ms)
+uint64_t pool__look_at_children(struct worker_pool *p, uint64_t now_ms)
 {
     uint64_t next_ms = UINT64_MAX;
-    for (size_t i = 0; i < p->places_n && !p->leaving; i++) {
-        struct pool_place *place = &p->places[i];
-        if (place->now == NULL && now_ms >= place->start_ms) {
-            place->now = has_spawner(p) ? start(p, place) : NULL;
-            place->start_ms = now_ms + PAUSE_MS_MAX; /* if there is none */
+    for (size_t i = 0; i < p->children_n && !p->leaving; i++) {
+        struct pool_child *child = &p->children[i];
+        if (child->now == NULL && now_ms >= child->start_ms) {
+            child->now = has_spawner(p) ? start(p, child) : NULL;
+            child->start_ms = now_ms + PAUSE_MS_MAX; /* if there is none */
         }
-        if (place->now == NULL)
-            next_ms = earlier(next_ms, place->start_ms);
-        if (place->helper != NULL && now_ms >= place->helped_ms)
-            retire_helper(place);
-        if (place->helper != NULL)
-            next_ms = earlier(next_ms, place->helped_ms);
+        if (child->now == NULL)
+            next_ms = earlier(next_ms, child->start_ms);
+        if (child->helper != NULL && now_ms >= child->helped_ms)
+            retire_helper(child);
+        if (child->helper != NULL)
+            next_ms = earlier(next_ms, child->helped_ms);
     }
     for (struct list *l = p->processes.next; l != &p->processes; l = l->next)
         next_ms =

@@ -355,7 +355,7 @@ static void who_is_held_waits_and_goes_on(void **state)
 }
 
 /* The idle give way to newcomers; those who are served do not. */
-static void places_go_to_who_asks(void **state)
+static void slots_go_to_who_asks(void **state)
 {
     int idle[3 * CONNECTIONS_MAX], streams[CONNECTIONS_MAX];
     (void)state;
@@ -425,7 +425,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_nobody_reads_is_forgotten, set_up, tear_down),
         cmocka_unit_test_setup_teardown(slow_bodies_give_way, set_up, tear_down),
         cmocka_unit_test_setup_teardown(who_is_held_waits_and_goes_on, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(places_go_to_who_asks, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(slots_go_to_who_asks, set_up, tear_down),
         cmocka_unit_test_setup_teardown(who_is_answered_gives_way, set_up, tear_down),
         cmocka_unit_test_setup_teardown(who_leaves_needs_no_answer, set_up, tear_down),
     };

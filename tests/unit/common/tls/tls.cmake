@@ -1,6 +1,6 @@
 add_library(test_tls_fixture STATIC ${CMAKE_CURRENT_LIST_DIR}/tls_fixture.c)
 target_include_directories(test_tls_fixture PUBLIC ${CMAKE_CURRENT_LIST_DIR})
 target_link_libraries(test_tls_fixture PUBLIC troupe_tls PkgConfig::CMOCKA)
-foreach(name test_tls_session test_tls_context test_tls_stream test_places)
+foreach(name test_tls_session test_tls_context test_tls_stream test_slots)
   troupe_test(${name} LABELS unit SOURCES ${name}.c LIBS test_tls_fixture Threads::Threads)
 endforeach()

@@ -29,9 +29,9 @@ _Static_assert(FAILURES *ROUNDS > THROTTLE_BURST + THROTTLE_WAIT_MS_MAX * THROTT
 static struct throttle table;
 static struct shell_fixture node;
 
-static void host_of(uint32_t n, uint8_t host[PLACES_HOST_BYTES])
+static void host_of(uint32_t n, uint8_t host[SLOTS_HOST_BYTES])
 {
-    memset(host, 0, PLACES_HOST_BYTES);
+    memset(host, 0, SLOTS_HOST_BYTES);
     host[10] = host[11] = 0xFF;
     host[12] = 10;
     memcpy(host + 13, &n, 3);
@@ -40,7 +40,7 @@ static void host_of(uint32_t n, uint8_t host[PLACES_HOST_BYTES])
 static void who_is_refused_again_and_again_waits(void **state)
 {
     (void)state;
-    uint8_t bad[PLACES_HOST_BYTES], good[PLACES_HOST_BYTES];
+    uint8_t bad[SLOTS_HOST_BYTES], good[SLOTS_HOST_BYTES];
     memset(&table, 0, sizeof table);
     host_of(1, bad);
     host_of(2, good);
@@ -59,7 +59,7 @@ static void who_is_refused_again_and_again_waits(void **state)
 static void crowds_do_not_hide_the_worst(void **state)
 {
     (void)state;
-    uint8_t bad[PLACES_HOST_BYTES], other[PLACES_HOST_BYTES];
+    uint8_t bad[SLOTS_HOST_BYTES], other[SLOTS_HOST_BYTES];
     memset(&table, 0, sizeof table);
     host_of(0, bad);
     throttle_spend(&table, bad, MANY, NOW_MS);

@@ -1,5 +1,5 @@
 troupe_fixture(gossip_link_fixture SOURCES gossip_link_fixture.c LIBS shell_libraries)
-foreach(name test_gossip_link test_gossip_link_faults test_gossip_places)
+foreach(name test_gossip_link test_gossip_link_faults test_gossip_slots)
   troupe_test(${name} LABELS unit SOURCES ${name}.c LIBS gossip_link_fixture)
 endforeach()
 troupe_test(test_gossip_names LABELS unit SOURCES test_gossip_names.c LIBS gossip_link_fixture test_tls_fixture)

@@ -1,4 +1,4 @@
-/* For whom there is room on the gossip port: a crowd of others costs no node its place. On real
+/* For whom there is room on the gossip port: a crowd of others costs no node its slot. On real
  * sockets of this machine. */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -59,7 +59,7 @@ static uint64_t taken_in(void)
 }
 
 /* They say hello, and then nothing. */
-static void test_a_silent_crowd_takes_nobodys_place(void **state)
+static void test_a_silent_crowd_takes_nobodys_slot(void **state)
 {
     (void)state;
     allow_descriptors();
@@ -88,7 +88,7 @@ static void test_a_silent_crowd_takes_nobodys_place(void **state)
 }
 
 /* They bring whole frames, but all from one address. */
-static void test_one_address_has_a_part_of_the_places(void **state)
+static void test_one_address_has_a_part_of_the_slots(void **state)
 {
     (void)state;
     link_open(&a, (struct gossip_options){.known_host_max = 4});
@@ -144,7 +144,7 @@ static void drip(const char *first, size_t first_len, uint8_t byte)
     close(fd);
 }
 
-static void test_bytes_now_and_then_hold_no_place(void **state)
+static void test_bytes_now_and_then_hold_no_slot(void **state)
 {
     (void)state;
     static const char head[] = "\0SP\0\0\x50\0\0\0\0\0\0\0\0\x40\0"; /* 16 KiB are to come */
@@ -178,40 +178,40 @@ static void test_whose_address_is_known(void **state)
     (void)state;
     static struct gossip g;
     static struct gossip_conn out, in, other;
-    static const uint8_t peer[PLACES_HOST_BYTES] = {[10] = 0xFF, [11] = 0xFF, 10, 0, 0, 7};
-    static const uint8_t stranger[PLACES_HOST_BYTES] = {[10] = 0xFF, [11] = 0xFF, 10, 0, 0, 8};
-    static const uint8_t here[PLACES_HOST_BYTES] = {[10] = 0xFF, [11] = 0xFF, 127, 3, 2, 1};
-    static const uint8_t here6[PLACES_HOST_BYTES] = {[15] = 1};
+    static const uint8_t peer[SLOTS_HOST_BYTES] = {[10] = 0xFF, [11] = 0xFF, 10, 0, 0, 7};
+    static const uint8_t stranger[SLOTS_HOST_BYTES] = {[10] = 0xFF, [11] = 0xFF, 10, 0, 0, 8};
+    static const uint8_t here[SLOTS_HOST_BYTES] = {[10] = 0xFF, [11] = 0xFF, 127, 3, 2, 1};
+    static const uint8_t here6[SLOTS_HOST_BYTES] = {[15] = 1};
     g.options = (struct gossip_options){
         .incoming_max = 8, .strangers_max = 4, .host_max = 4, .known_host_max = 4};
-    gossip__places_init(&g);
+    gossip__slots_init(&g);
     list_init(&g.out);
     list_init(&out.link);
     out.g = other.g = &g;
-    memcpy(out.place.host, peer, sizeof peer);
-    memcpy(in.place.host, peer, sizeof peer);
-    memcpy(other.place.host, stranger, sizeof stranger);
+    memcpy(out.slot.host, peer, sizeof peer);
+    memcpy(in.slot.host, peer, sizeof peer);
+    memcpy(other.slot.host, stranger, sizeof stranger);
     list_push(&g.out, &out.link);
-    places_take(&g.places, &in.place, 0);
+    slots_take(&g.slots, &in.slot, 0);
     assert_false(gossip__host_is_known(&g, peer)); /* it has been dialled, no more */
     out.up = true;
     assert_true(gossip__host_is_known(&g, peer));
     assert_true(gossip__host_is_known(&g, here) && gossip__host_is_known(&g, here6));
     assert_false(gossip__host_is_known(&g, stranger));
     gossip__host_met(&other);
-    assert_false(in.place.known);
+    assert_false(in.slot.known);
     gossip__host_met(&out);
-    assert_true(in.place.known);
+    assert_true(in.slot.known);
 }
 
 int main(void)
 {
 #define ON_LINKS(test) cmocka_unit_test_setup_teardown(test, link_setup, link_teardown)
     const struct CMUnitTest tests[] = {
-        ON_LINKS(test_a_silent_crowd_takes_nobodys_place),
-        ON_LINKS(test_one_address_has_a_part_of_the_places),
+        ON_LINKS(test_a_silent_crowd_takes_nobodys_slot),
+        ON_LINKS(test_one_address_has_a_part_of_the_slots),
         ON_LINKS(test_who_brings_no_frame_goes),
-        ON_LINKS(test_bytes_now_and_then_hold_no_place),
+        ON_LINKS(test_bytes_now_and_then_hold_no_slot),
         ON_LINKS(test_a_frame_in_pieces_after_a_silence),
         cmocka_unit_test(test_whose_address_is_known),
     };

@@ -1,4 +1,4 @@
-/* For whom the listener has a place: a crowd keeps nobody out, idle connections end, and a node
+/* For whom the listener has a slot: a crowd keeps nobody out, idle connections end, and a node
  * that is out of descriptors can still be asked why. */
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -25,7 +25,7 @@
 /* last: cmocka wants the ones above */
 #include <cmocka.h>
 
-enum { PLACES = 64, CROWD = 300, IDLE_MS = 200, ROUNDS = 3 };
+enum { SLOTS = 64, CROWD = 300, IDLE_MS = 200, ROUNDS = 3 };
 
 static struct shell_fixture node;
 static int crowd[CROWD];
@@ -47,17 +47,17 @@ static void close_crowd(size_t n)
         close(crowd[i]);
 }
 
-static uint32_t places_taken(void)
+static uint32_t slots_taken(void)
 {
     pthread_mutex_lock(&node.rpc->lock);
-    uint32_t n = node.rpc->places.n;
+    uint32_t n = node.rpc->slots.n;
     pthread_mutex_unlock(&node.rpc->lock);
     return n;
 }
 
-static void wait_for_places(uint32_t n)
+static void wait_for_slots(uint32_t n)
 {
-    for (int ms = 0; places_taken() != n; ms++) {
+    for (int ms = 0; slots_taken() != n; ms++) {
         assert_true(ms < SHELL_WAIT_MS);
         poll(NULL, 0, 1);
     }
@@ -68,15 +68,15 @@ static void wait_for_places(uint32_t n)
 static void a_silent_crowd_keeps_nobody_out(void **state)
 {
     (void)state;
-    shell_start(&node, (struct rpc_options){.connections_max = PLACES});
+    shell_start(&node, (struct rpc_options){.connections_max = SLOTS});
     int before = shell_dial(&node);
     assert_true(answers(before, 1));
     for (size_t i = 0; i < CROWD; i++) /* half of them shake hands, and say no more */
         crowd[i] = i % 2 == 0 ? shell_connect(&node) : shell_dial(&node);
     int after = shell_dial(&node);
     assert_true(answers(after, 2));
-    assert_true(answers(before, 3)); /* who has spoken has a place for good */
-    assert_true(places_taken() <= PLACES);
+    assert_true(answers(before, 3)); /* who has spoken has a slot for good */
+    assert_true(slots_taken() <= SLOTS);
     close(before);
     close(after);
     close_crowd(CROWD);
@@ -146,7 +146,7 @@ static void libtroupe_connects_again_without_a_word(void **state)
         assert_int_equal(troupe_batch_send_wait(batch, SHELL_WAIT_MS), 0);
         assert_int_equal(troupe_batch_result(batch, 0)->status, TROUPE_OK);
         troupe_batch_free(batch);
-        wait_for_places(0);
+        wait_for_slots(0);
     }
     troupe_client_close(client);
     shell_stop(&node);
