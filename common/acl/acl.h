@@ -47,8 +47,8 @@ int acl_compile(struct acl *acl, const struct acl_method *methods, size_t n);
 bool acl_is_empty(const struct acl *acl);
 /* Finds the next line that is probably not what was meant, and says why. methods: all that there
  * are; n = 0: nothing is known of them. *next is 0 at first. False: there is no more. */
-bool acl_doubt(const struct acl *acl, const struct acl_method *methods, size_t n, size_t *next,
-               char text[ACL_ERRMSG_BYTES]);
+bool acl_lint(const struct acl *acl, const struct acl_method *methods, size_t n, size_t *next,
+              char text[ACL_ERRMSG_BYTES]);
 /* Frees the rules. NULL is fine. */
 void acl_close(struct acl *acl);
 
@@ -88,7 +88,7 @@ uint64_t acl_claimed(const struct acl *acl, struct troupe_bytes role);
 struct acl_standing acl_standing(const struct acl *acl, const char *caller, enum acl_way way,
                                  struct troupe_bytes claimed);
 bool acl_may_impersonate(const struct acl *acl, uint64_t roles);
-/* Tells acl_doubt that signed tokens bring roles, so that a role needs no bind. */
+/* Tells acl_lint that signed tokens bring roles, so that a role needs no bind. */
 void acl_expect_claims(struct acl *acl);
 
 /* ---- decisions ---- */

@@ -11,7 +11,7 @@
 
 enum { NEAR = 2, WORD_SHOWN = 40 };
 
-struct doubt {
+struct lint {
     const struct acl *acl;
     const struct acl_method *methods;
     size_t methods_n;
@@ -32,7 +32,7 @@ static void look_at(struct nearest *n, const char *asked, const char *name)
 }
 
 /* Writes the line, what is wrong, and what may be meant. */
-static bool tell(const struct doubt *d, uint32_t line, const char *what, const char *word,
+static bool tell(const struct lint *d, uint32_t line, const char *what, const char *word,
                  struct nearest meant)
 {
     int len = snprintf(d->text, ACL_ERRMSG_BYTES, "line %u: %s '%.*s'", (unsigned)line, what,
@@ -63,7 +63,7 @@ static struct nearest nearest_role(const struct acl *acl, const char *asked, uin
 }
 
 /* Returns whether the rule is for a role that nobody has. */
-static bool is_for_nobody(const struct doubt *d, const struct acl_rule *r)
+static bool is_for_nobody(const struct lint *d, const struct acl_rule *r)
 {
     if ((r->roles & d->acl->bound) != 0 || r->roles == UINT64_MAX ||
         (d->acl->expects_claims && (r->roles & d->acl->unclaimable) == 0) ||
@@ -77,7 +77,7 @@ static bool is_for_nobody(const struct doubt *d, const struct acl_rule *r)
 }
 
 /* Returns whether somebody has the role, and no rule gives it anything. */
-static bool is_role_for_nothing(const struct doubt *d, size_t role)
+static bool is_role_for_nothing(const struct lint *d, size_t role)
 {
     uint64_t known = 0, bit = UINT64_C(1) << role;
     size_t bind = 0;
@@ -104,7 +104,7 @@ static bool is_own(const char *kind)
 }
 
 /* Returns whether there is no such kind. Of the others' kinds nothing is known without a node. */
-static bool is_for_no_kind(const struct doubt *d, const struct acl_rule *r)
+static bool is_for_no_kind(const struct lint *d, const struct acl_rule *r)
 {
     struct nearest meant = {NULL, 0};
     bool any = false;
@@ -134,7 +134,7 @@ static bool is_for_all_kinds(const char *method)
 }
 
 /* Returns whether the kind has no such method: perhaps it is an id, and the method was left out. */
-static bool is_for_no_method(const struct doubt *d, const struct acl_rule *r)
+static bool is_for_no_method(const struct lint *d, const struct acl_rule *r)
 {
     struct nearest meant = {NULL, 0};
     bool any = false;
@@ -162,7 +162,7 @@ static bool is_for_no_method(const struct doubt *d, const struct acl_rule *r)
 
 /* Returns whether the id is written as in venue/42, where only 42 is the id, or, where that denies
  * nothing, as the topic venue:42. */
-static bool is_id_with_kind(const struct doubt *d, const struct acl_rule *r)
+static bool is_id_with_kind(const struct lint *d, const struct acl_rule *r)
 {
     size_t len = strlen(r->kind);
     return r->names_ids && strncmp(r->id, r->kind, len) == 0 &&
@@ -173,7 +173,7 @@ static bool is_id_with_kind(const struct doubt *d, const struct acl_rule *r)
 
 /* Returns whether a denied id looks like a list, or a pattern of a shell, of SQL or of regular
  * expressions, or has a sign in it that a word processor puts in the place of a hyphen. */
-static bool is_id_of_other_language(const struct doubt *d, const struct acl_rule *r)
+static bool is_id_of_other_language(const struct lint *d, const struct acl_rule *r)
 {
     static const char *const signs[] = {"$sub", "-.*", "_.*", ".+", "\u00AD", "\u2011", "\u2013"};
     const char *id = r->id;
@@ -192,7 +192,7 @@ static bool is_id_of_other_language(const struct doubt *d, const struct acl_rule
 
 /* ---- callers ---- */
 
-static bool is_caller_nobody(const struct doubt *d, const struct acl_bind *b)
+static bool is_caller_nobody(const struct lint *d, const struct acl_bind *b)
 {
     static const char uid[] = "uid:";
     if (strncmp(b->caller, uid, sizeof uid - 1) != 0)
@@ -203,7 +203,7 @@ static bool is_caller_nobody(const struct doubt *d, const struct acl_bind *b)
                 (struct nearest){NULL, 0});
 }
 
-static bool is_impersonation_doubtful(const struct doubt *d, const struct acl_bind *b)
+static bool is_impersonation_doubtful(const struct lint *d, const struct acl_bind *b)
 {
     const struct nearest none = {NULL, 0};
     if (b->role == d->acl->impersonate)
@@ -216,12 +216,12 @@ static bool is_impersonation_doubtful(const struct doubt *d, const struct acl_bi
                 ACL_IMPERSONATE, none);
 }
 
-static bool is_bind_doubtful(const struct doubt *d, const struct acl_bind *b)
+static bool is_bind_doubtful(const struct lint *d, const struct acl_bind *b)
 {
     return is_caller_nobody(d, b) || is_impersonation_doubtful(d, b);
 }
 
-static bool is_token_for_nothing(const struct doubt *d, const struct acl_token *t)
+static bool is_token_for_nothing(const struct lint *d, const struct acl_token *t)
 {
     const char *owner = acl_token_owner(d->acl, t->hash);
     if (strcmp(owner, t->caller) != 0)
@@ -233,7 +233,7 @@ static bool is_token_for_nothing(const struct doubt *d, const struct acl_token *
 }
 
 /* Kind and method are the same for a whole group, and are looked at for its first line. */
-static bool is_rule_doubtful(const struct doubt *d, const struct acl_rule *r)
+static bool is_rule_doubtful(const struct lint *d, const struct acl_rule *r)
 {
     bool first = d->acl->groups[r->group].line == r->line;
     return r->line > 0 &&
@@ -241,10 +241,10 @@ static bool is_rule_doubtful(const struct doubt *d, const struct acl_rule *r)
             is_id_with_kind(d, r) || is_id_of_other_language(d, r));
 }
 
-bool acl_doubt(const struct acl *acl, const struct acl_method *methods, size_t n, size_t *next,
-               char text[ACL_ERRMSG_BYTES])
+bool acl_lint(const struct acl *acl, const struct acl_method *methods, size_t n, size_t *next,
+              char text[ACL_ERRMSG_BYTES])
 {
-    const struct doubt d = {.acl = acl, .methods = methods, .methods_n = n, .text = text};
+    const struct lint d = {.acl = acl, .methods = methods, .methods_n = n, .text = text};
     size_t rules = acl->rules_n, roles = rules + acl->roles_n, binds = roles + acl->binds_n;
     size_t all = binds + acl->tokens_n;
     bool has_roles = acl->binds_n > 0 || acl->expects_claims;

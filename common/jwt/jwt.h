@@ -37,7 +37,7 @@ int jwt_keys_open(struct jwt_keys **keys, struct troupe_bytes file, char errmsg[
 /* Returns how many keys check signatures. */
 size_t jwt_keys_count(const struct jwt_keys *keys);
 /* Returns the i-th sentence on a key that is left out, which the set owns; NULL: there is none. */
-const char *jwt_keys_doubt(const struct jwt_keys *keys, size_t i);
+const char *jwt_keys_lint(const struct jwt_keys *keys, size_t i);
 /* Frees the set. NULL is fine. */
 void jwt_keys_close(struct jwt_keys *keys);
 

@@ -27,7 +27,7 @@ struct jwt_key {
 struct jwt_keys {
     struct jwt_key *keys;
     size_t keys_n;
-    struct jwt_doubt {
+    struct jwt_lint {
         char id[JWT_KEY_ID_BYTES_MAX + 1];
         char text[JWT_ERRMSG_BYTES];
     } * doubts;

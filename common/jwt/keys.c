@@ -191,7 +191,7 @@ static int add(struct jwt_keys *keys, json_t *json, size_t index, char errmsg[JW
         keys->keys_n++;
         return 0;
     }
-    struct jwt_doubt *doubt = &keys->doubts[keys->doubts_n++];
+    struct jwt_lint *doubt = &keys->doubts[keys->doubts_n++];
     memcpy(doubt->id, key->id, sizeof doubt->id);
     snprintf(doubt->text, sizeof doubt->text, "%s is not used: %s", name, why);
     return 0;
@@ -248,7 +248,7 @@ size_t jwt_keys_count(const struct jwt_keys *keys)
     return keys->keys_n;
 }
 
-const char *jwt_keys_doubt(const struct jwt_keys *keys, size_t i)
+const char *jwt_keys_lint(const struct jwt_keys *keys, size_t i)
 {
     return i < keys->doubts_n ? keys->doubts[i].text : NULL;
 }

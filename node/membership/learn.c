@@ -87,7 +87,7 @@ static void member_changed(struct members *m, swim_id id, const struct swim_info
         node__read_meta(m, n, info->meta);
     if (said || restarted)
         trust__state_changed(m, n, was);
-    store_doubt_hear(m->view, n->timeline);
+    stale_primary_hear(m->view, n->timeline);
     if (!info->self)
         log_change(m, n, was);
     if (!info->self && (was != n->state || restarted) && node_is_in_ring(n))

@@ -112,7 +112,7 @@ static void doubt(struct members *m, struct troupe_bytes name, uint64_t generati
 {
     uint64_t later = generation >> STORE_GENERATION_BITS;
     if (later > 0)
-        store_doubt_hear(m->view, later + 1);
+        stale_primary_hear(m->view, later + 1);
     if (name.len > STORE_NAME_BYTES_MAX || is_doubted(m, name, generation, left))
         return;
     if (m->doubts_n == MEMBERS_DOUBTS_MAX) {

@@ -60,7 +60,7 @@ void ops_stats(const struct ops *ops, struct runtime_time now, struct runtime_st
         .store_ok = health_is_well(ops->view),
         .waits_for_name = waits_has_holder(ops->ownership_part),
         .drain_asked = ops->self->drain_asked,
-        .store_redials = store_doubt_redials(ops->view),
+        .store_redials = stale_primary_redials(ops->view),
         .forwarded = forward_count(ops->router),
         .strangers = ops->router->strangers_n,
     };

@@ -32,7 +32,7 @@ static uint64_t epoch_limit(const struct ownership_part *st)
 static bool believes(void *data, struct troupe_bytes owner, uint64_t epoch)
 {
     struct ownership_part *st = data;
-    store_doubt_hear_epoch(st->view, epoch);
+    stale_primary_hear_epoch(st->view, epoch);
     if (epoch >> OWNERSHIP_EPOCH_BITS > st->self->timeline)
         return false;
     bool named = owner.len == 0 || nodes_find(&st->members->nodes, owner) != NODE_NONE;

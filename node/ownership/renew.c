@@ -43,7 +43,7 @@ void renew__done(void *owner, struct store_slot *slot)
         st->joins_seen = request->u.renew.joins;
         st->rows_fresh = true;
         bool serves = st->self->phase == RUNTIME_SERVING || st->self->phase == RUNTIME_STOPPING;
-        if (!serves && store_doubt_allows(st->view, members_know_later_timeline(st->members)) &&
+        if (!serves && stale_primary_allows(st->view, members_know_later_timeline(st->members)) &&
             st->self->phase == RUNTIME_SUSPENDED && !st->recheck) {
             st->recheck = true;
             st->confirmed_ns = st->fx->now.mono_ns;

@@ -68,7 +68,7 @@ void ownership_part_judge_answer(struct ownership_part *st, struct store_request
     st->self->timeline_known = true;
     st->self->restored = request->restores > st->self->restores;
     st->self->restores = request->restores;
-    store_doubt_settled(st->view);
+    stale_primary_settled(st->view);
     if (other)
         failed_over(st, request);
 }

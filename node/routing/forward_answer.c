@@ -20,7 +20,7 @@ static void learn_owner(struct router *router, uint32_t pid, const struct rpc_ow
 {
     if (owner->epoch > OWNER_MAP_EPOCH_MAX)
         return;
-    store_doubt_hear_epoch(router->view, owner->epoch);
+    stale_primary_hear_epoch(router->view, owner->epoch);
     uint32_t node = nodes_find(&router->members->nodes, owner->node);
     if (node == router->members->me) {
         if (!ownership_is_held(router->ownership, pid))

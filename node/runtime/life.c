@@ -114,7 +114,7 @@ void life__rechecked(struct runtime *rt)
 static bool may_serve(const struct runtime *rt)
 {
     return rt->self.phase == RUNTIME_STARTING && rt->lease.held &&
-           !ownership_part_is_rechecking(&rt->ownership_part) && !store_doubt_holds(&rt->view) &&
+           !ownership_part_is_rechecking(&rt->ownership_part) && !stale_primary_holds(&rt->view) &&
            claims_are_settled(&rt->ownership_part) && kinds_are_settled(&rt->kinds) &&
            rt->fx.now.mono_ns < lease_end_ns(&rt->lease);
 }

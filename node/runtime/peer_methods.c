@@ -61,7 +61,7 @@ static struct peer_answer take_part(struct runtime *rt, struct asked *asked,
                                     const ProtobufCMessage *message)
 {
     const Troupe__Peer__Take *take = (const Troupe__Peer__Take *)(const void *)message;
-    store_doubt_hear(&rt->view, take->timeline);
+    stale_primary_hear(&rt->view, take->timeline);
     return incoming_take(&rt->handoffs, take);
 }
 
@@ -70,7 +70,7 @@ static struct peer_answer take_given(struct runtime *rt, struct asked *asked,
 {
     const Troupe__Peer__Given *given = (const Troupe__Peer__Given *)(const void *)message;
     for (size_t i = 0; i < given->n_partitions; i++)
-        store_doubt_hear_epoch(&rt->view, given->partitions[i]->epoch);
+        stale_primary_hear_epoch(&rt->view, given->partitions[i]->epoch);
     return incoming_given(&rt->handoffs, given);
 }
 

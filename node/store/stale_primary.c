@@ -28,18 +28,18 @@ enum {
 
 static bool is_in_doubt(const struct store_view *view)
 {
-    const struct store_doubt *d = &view->doubt;
+    const struct stale_primary *d = &view->doubt;
     return d->timeline > view->self->timeline &&
            view->fx->now.mono_ns - d->heard_ns <= FRESH_MS * NS_PER_MS;
 }
 
-void store_doubt_hear(struct store_view *view, uint64_t timeline)
+void stale_primary_hear(struct store_view *view, uint64_t timeline)
 {
-    struct store_doubt *d = &view->doubt;
+    struct stale_primary *d = &view->doubt;
     if (timeline <= view->self->timeline || !view->self->timeline_known || view->self->server == 0)
         return;
     if (d->heard_ns == 0 || view->fx->now.mono_ns - d->heard_ns > CALM_MS * NS_PER_MS)
-        *d = (struct store_doubt){.wait_ms = REDIAL_MS_MIN, .redials_n = d->redials_n};
+        *d = (struct stale_primary){.wait_ms = REDIAL_MS_MIN, .redials_n = d->redials_n};
     if (timeline > d->timeline) { /* another failover: looked into as the first one */
         d->timeline = timeline;
         d->wait_ms = REDIAL_MS_MIN;
@@ -48,24 +48,24 @@ void store_doubt_hear(struct store_view *view, uint64_t timeline)
     d->heard_ns = view->fx->now.mono_ns;
 }
 
-void store_doubt_hear_epoch(struct store_view *view, uint64_t epoch)
+void stale_primary_hear_epoch(struct store_view *view, uint64_t epoch)
 {
-    store_doubt_hear(view, epoch >> OWNERSHIP_EPOCH_BITS);
+    stale_primary_hear(view, epoch >> OWNERSHIP_EPOCH_BITS);
 }
 
-void store_doubt_settled(struct store_view *view)
+void stale_primary_settled(struct store_view *view)
 {
-    view->doubt = (struct store_doubt){.redials_n = view->doubt.redials_n};
+    view->doubt = (struct stale_primary){.redials_n = view->doubt.redials_n};
 }
 
-bool store_doubt_is_due(const struct store_view *view)
+bool stale_primary_is_due(const struct store_view *view)
 {
     return is_in_doubt(view) && view->fx->now.mono_ns >= view->doubt.next_ns;
 }
 
-void store_doubt_look(struct store_view *view, bool said)
+void stale_primary_look(struct store_view *view, bool said)
 {
-    struct store_doubt *d = &view->doubt;
+    struct stale_primary *d = &view->doubt;
     if (said)
         d->heard_ns = view->fx->now.mono_ns;
     d->redial = true;
@@ -84,9 +84,9 @@ void store_doubt_look(struct store_view *view, bool said)
             "store", view->self->config.store_url, "theirs", theirs, "ours", ours, NULL);
 }
 
-bool store_doubt_allows(struct store_view *view, bool said)
+bool stale_primary_allows(struct store_view *view, bool said)
 {
-    struct store_doubt *d = &view->doubt;
+    struct stale_primary *d = &view->doubt;
     bool doubt = is_in_doubt(view) && said;
     if (!doubt || !d->holds)
         d->held_ns = view->fx->now.mono_ns;
@@ -97,24 +97,24 @@ bool store_doubt_allows(struct store_view *view, bool said)
     return !d->holds;
 }
 
-uint64_t store_doubt_next_ns(const struct store_view *view)
+uint64_t stale_primary_next_ns(const struct store_view *view)
 {
     return is_in_doubt(view) ? view->doubt.next_ns : UINT64_MAX;
 }
 
-bool store_doubt_take_redial(struct store_view *view)
+bool stale_primary_take_redial(struct store_view *view)
 {
     bool redial = view->doubt.redial;
     view->doubt.redial = false;
     return redial;
 }
 
-bool store_doubt_holds(const struct store_view *view)
+bool stale_primary_holds(const struct store_view *view)
 {
     return view->doubt.holds;
 }
 
-uint64_t store_doubt_redials(const struct store_view *view)
+uint64_t stale_primary_redials(const struct store_view *view)
 {
     return view->doubt.redials_n;
 }

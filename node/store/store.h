@@ -80,30 +80,30 @@ size_t health_troubles(const struct store_view *view, struct store_trouble out[S
 
 /* Notes another node's word that the store has come to this timeline, or has given out this epoch.
  * It counts only if it is of a later server than the one that answers this node. */
-void store_doubt_hear(struct store_view *view, uint64_t timeline);
-void store_doubt_hear_epoch(struct store_view *view, uint64_t epoch);
+void stale_primary_hear(struct store_view *view, uint64_t timeline);
+void stale_primary_hear_epoch(struct store_view *view, uint64_t epoch);
 /* Ends the doubt: a later server has answered this node. */
-void store_doubt_settled(struct store_view *view);
+void stale_primary_settled(struct store_view *view);
 
 /* ---- doubt: what follows ---- */
 
 /* Returns whether it is time to look where new connections lead. */
-bool store_doubt_is_due(const struct store_view *view);
+bool stale_primary_is_due(const struct store_view *view);
 /* Returns when to look where new connections lead; UINT64_MAX: there is no doubt. */
-uint64_t store_doubt_next_ns(const struct store_view *view);
+uint64_t stale_primary_next_ns(const struct store_view *view);
 /* Has the driver look, with the next effects. said, here and below: a member that lives still says
  * that there is a later server. */
-void store_doubt_look(struct store_view *view, bool said);
+void stale_primary_look(struct store_view *view, bool said);
 /* For the driver: returns whether it is to look; see runtime_effects.redial. Once true, then false.
  */
-bool store_doubt_take_redial(struct store_view *view);
+bool stale_primary_take_redial(struct store_view *view);
 /* Returns whether a node that does not serve may begin to, when a server has confirmed its lease.
  * Not while a living member says that there is a later server, for a minute at most. */
-bool store_doubt_allows(struct store_view *view, bool said);
-/* Returns whether store_doubt_allows has said no the last time. */
-bool store_doubt_holds(const struct store_view *view);
+bool stale_primary_allows(struct store_view *view, bool said);
+/* Returns whether stale_primary_allows has said no the last time. */
+bool stale_primary_holds(const struct store_view *view);
 /* Returns how often the driver was told to look. */
-uint64_t store_doubt_redials(const struct store_view *view);
+uint64_t stale_primary_redials(const struct store_view *view);
 
 /* ---- the part: all of it is its own ---- */
 
@@ -134,7 +134,7 @@ struct store_health {
     } lock;
 };
 
-struct store_doubt {
+struct stale_primary {
     uint64_t timeline, heard_ns; /* the latest one that others told of; 0: none */
     uint64_t next_ns;            /* no look before that time */
     uint32_t wait_ms;            /* between the next look and the one after it */
@@ -149,7 +149,7 @@ struct store_view {
     const struct self *self;
     struct effects *fx;
     struct store_health health;
-    struct store_doubt doubt;
+    struct stale_primary doubt;
     bool ok;                        /* nothing that the node needs fails */
     char error[STORE_ERRMSG_BYTES]; /* if not: what failed last */
 };

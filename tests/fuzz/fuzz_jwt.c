@@ -37,8 +37,8 @@ static void try_keys(struct troupe_bytes file)
         check_message(message);
         return;
     }
-    for (size_t i = 0; jwt_keys_doubt(set, i) != NULL; i++)
-        check_message(jwt_keys_doubt(set, i));
+    for (size_t i = 0; jwt_keys_lint(set, i) != NULL; i++)
+        check_message(jwt_keys_lint(set, i));
     INVARIANT(jwt_sign(troupe_bytes_of(pair.private_key), "{}", token, message) == 0);
     refuse(set, troupe_bytes_of(token));
     jwt_keys_close(set);

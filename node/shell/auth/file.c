@@ -41,7 +41,7 @@ static void collect_doubts(const struct acl *acl, const struct acl_method *metho
     char text[ACL_ERRMSG_BYTES];
     size_t next = 0, len = 0;
     doubts[0] = '\0';
-    while (len < AUTH_ERRMSG_BYTES && acl_doubt(acl, methods, n, &next, text))
+    while (len < AUTH_ERRMSG_BYTES && acl_lint(acl, methods, n, &next, text))
         len += (size_t)snprintf(doubts + len, AUTH_ERRMSG_BYTES - len, "%s%s", len == 0 ? "" : "; ",
                                 text);
 }

@@ -62,7 +62,7 @@ static int take_text(struct auth *g, char errmsg[AUTH_ERRMSG_BYTES])
         auth_text_forget(&k->text); /* so that it is complained of as long as it is bad */
         return rc;
     }
-    const char *doubt = jwt_keys_doubt(set->keys, 0);
+    const char *doubt = jwt_keys_lint(set->keys, 0);
     snprintf(k->news.left_out, sizeof k->news.left_out, "%s", doubt == NULL ? "" : doubt);
     k->news.keys_n = jwt_keys_count(set->keys);
     k->news.changed = true;

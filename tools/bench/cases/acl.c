@@ -73,8 +73,8 @@ static int open_rules(struct bench *b, struct acl **acl, struct troupe_bytes fil
         return bench_fail(b, "%s", errmsg);
     if (acl_compile(*acl, methods, KINDS * METHODS) != 0)
         return bench_fail(b, "out of memory");
-    return acl_doubt(*acl, methods, KINDS * METHODS, &next, errmsg) ? bench_fail(b, "%s", errmsg)
-                                                                    : 0;
+    return acl_lint(*acl, methods, KINDS * METHODS, &next, errmsg) ? bench_fail(b, "%s", errmsg)
+                                                                   : 0;
 }
 
 static int bench_decisions(struct bench *b)

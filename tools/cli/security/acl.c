@@ -101,7 +101,7 @@ static void list_doubts(const struct acl *acl, const char *path)
 {
     char text[ACL_ERRMSG_BYTES];
     size_t next = 0, n = 0;
-    for (; acl_doubt(acl, NULL, 0, &next, text); n++)
+    for (; acl_lint(acl, NULL, 0, &next, text); n++)
         printf("%s: %s\n", path, text);
     printf(n == 0 ? "%s: no mistakes\n" : "%s: can be used, but look at these lines\n", path);
 }

@@ -69,8 +69,8 @@ static int read_keys(struct jwt_keys **keys, const char *path)
     free(text);
     if (rc != 0)
         return token_fail("%s: %s", path, why);
-    for (size_t i = 0; jwt_keys_doubt(*keys, i) != NULL; i++)
-        fprintf(stderr, "%s: %s\n", path, jwt_keys_doubt(*keys, i));
+    for (size_t i = 0; jwt_keys_lint(*keys, i) != NULL; i++)
+        fprintf(stderr, "%s: %s\n", path, jwt_keys_lint(*keys, i));
     return 0;
 }
 

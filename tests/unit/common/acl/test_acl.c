@@ -359,11 +359,11 @@ static void doubts_have_a_line(void **state)
         struct acl *acl = open_acl(cases[i][0]);
         char text[ACL_ERRMSG_BYTES] = "";
         size_t next = 0, n = sizeof methods / sizeof methods[0];
-        bool doubtful = acl_doubt(acl, methods, n, &next, text);
+        bool doubtful = acl_lint(acl, methods, n, &next, text);
         if (doubtful != (cases[i][1] != NULL) ||
             (doubtful && strncmp(text, cases[i][1], strlen(cases[i][1])) != 0))
             fail_msg("%s: '%s'", cases[i][0], text);
-        if (doubtful && acl_doubt(acl, methods, n, &next, text))
+        if (doubtful && acl_lint(acl, methods, n, &next, text))
             fail_msg("%s: also '%s'", cases[i][0], text);
         acl_close(acl);
     }
@@ -371,7 +371,7 @@ static void doubts_have_a_line(void **state)
     struct acl *acl = open_acl("bind write bob\ndeny * venus *\ndeny * venue vip\n");
     char text[ACL_ERRMSG_BYTES];
     size_t next = 0;
-    assert_false(acl_doubt(acl, NULL, 0, &next, text));
+    assert_false(acl_lint(acl, NULL, 0, &next, text));
     acl_close(acl);
 }
 

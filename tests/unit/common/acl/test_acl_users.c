@@ -90,7 +90,7 @@ static void expect_doubt(const struct acl *acl, const char *words)
 {
     char text[ACL_ERRMSG_BYTES] = "";
     size_t next = 0;
-    assert_int_equal(acl_doubt(acl, NULL, 0, &next, text), words != NULL);
+    assert_int_equal(acl_lint(acl, NULL, 0, &next, text), words != NULL);
     assert_true(words == NULL || strstr(text, words) != NULL);
 }
 

@@ -307,8 +307,8 @@ static void assert_doubted(const char *jwk, const char *words)
 {
     assert_int_equal(open_keys(JSON("{'keys':[%s,%s]}", JWK(ec384, "'kid':'384',"), jwk)), 0);
     assert_int_equal(jwt_keys_count(keys), 1);
-    assert_null(jwt_keys_doubt(keys, 1));
-    snprintf(said, sizeof said, "%s", jwt_keys_doubt(keys, 0));
+    assert_null(jwt_keys_lint(keys, 1));
+    snprintf(said, sizeof said, "%s", jwt_keys_lint(keys, 0));
     assert_said("key 2 ('ec') is not used");
     assert_said(words);
     assert_refused(SIGNED(GOOD), TROUPE_EINVAL, words);

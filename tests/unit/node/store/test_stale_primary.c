@@ -27,12 +27,12 @@ static void only_a_later_timeline_is_news(void **state)
     (void)state;
     struct alone a;
     open_alone(&a);
-    store_doubt_hear(&a.p.view, 2);
-    store_doubt_hear_epoch(&a.p.view, (UINT64_C(3) << OWNERSHIP_EPOCH_BITS) + 77);
-    assert_false(store_doubt_is_due(&a.p.view));
-    assert_int_equal(store_doubt_next_ns(&a.p.view), UINT64_MAX);
-    store_doubt_hear_epoch(&a.p.view, (UINT64_C(4) << OWNERSHIP_EPOCH_BITS) + 1);
-    assert_true(store_doubt_is_due(&a.p.view));
+    stale_primary_hear(&a.p.view, 2);
+    stale_primary_hear_epoch(&a.p.view, (UINT64_C(3) << OWNERSHIP_EPOCH_BITS) + 77);
+    assert_false(stale_primary_is_due(&a.p.view));
+    assert_int_equal(stale_primary_next_ns(&a.p.view), UINT64_MAX);
+    stale_primary_hear_epoch(&a.p.view, (UINT64_C(4) << OWNERSHIP_EPOCH_BITS) + 1);
+    assert_true(stale_primary_is_due(&a.p.view));
     node_parts_close(&a.p);
 }
 
@@ -42,12 +42,12 @@ static void a_store_of_one_server_is_never_in_doubt(void **state)
     struct alone a;
     open_alone(&a);
     a.p.self.server = 0;
-    store_doubt_hear(&a.p.view, 9);
-    assert_false(store_doubt_is_due(&a.p.view));
+    stale_primary_hear(&a.p.view, 9);
+    assert_false(stale_primary_is_due(&a.p.view));
     a.p.self.server = 1;
     a.p.self.timeline_known = false; /* nothing to compare with */
-    store_doubt_hear(&a.p.view, 9);
-    assert_false(store_doubt_is_due(&a.p.view));
+    stale_primary_hear(&a.p.view, 9);
+    assert_false(stale_primary_is_due(&a.p.view));
     node_parts_close(&a.p);
 }
 
@@ -56,23 +56,24 @@ static void the_driver_looks_once_and_later_each_time(void **state)
     (void)state;
     struct alone a;
     open_alone(&a);
-    store_doubt_hear(&a.p.view, 4);
-    assert_false(store_doubt_take_redial(&a.p.view));
+    stale_primary_hear(&a.p.view, 4);
+    assert_false(stale_primary_take_redial(&a.p.view));
     for (uint64_t wait_ms = 1000; wait_ms <= 4000; wait_ms *= 2) {
-        assert_true(store_doubt_is_due(&a.p.view));
-        store_doubt_look(&a.p.view, true);
-        assert_true(store_doubt_take_redial(&a.p.view));
-        assert_false(store_doubt_take_redial(&a.p.view));
-        assert_int_equal(store_doubt_next_ns(&a.p.view), a.p.fx.now.mono_ns + wait_ms * NS_PER_MS);
+        assert_true(stale_primary_is_due(&a.p.view));
+        stale_primary_look(&a.p.view, true);
+        assert_true(stale_primary_take_redial(&a.p.view));
+        assert_false(stale_primary_take_redial(&a.p.view));
+        assert_int_equal(stale_primary_next_ns(&a.p.view),
+                         a.p.fx.now.mono_ns + wait_ms * NS_PER_MS);
         node_parts_pass(&a.p, wait_ms - 1);
-        assert_false(store_doubt_is_due(&a.p.view));
+        assert_false(stale_primary_is_due(&a.p.view));
         node_parts_pass(&a.p, 1);
     }
-    assert_int_equal(store_doubt_redials(&a.p.view), 3);
+    assert_int_equal(stale_primary_redials(&a.p.view), 3);
     assert_int_equal(node_parts_take_logged(&a.p, "another node knows a later timeline"), 1);
-    store_doubt_settled(&a.p.view);
-    assert_false(store_doubt_is_due(&a.p.view));
-    assert_int_equal(store_doubt_redials(&a.p.view), 3);
+    stale_primary_settled(&a.p.view);
+    assert_false(stale_primary_is_due(&a.p.view));
+    assert_int_equal(stale_primary_redials(&a.p.view), 3);
     node_parts_close(&a.p);
 }
 
@@ -81,11 +82,11 @@ static void what_nobody_repeats_is_forgotten(void **state)
     (void)state;
     struct alone a;
     open_alone(&a);
-    store_doubt_hear(&a.p.view, 4);
+    stale_primary_hear(&a.p.view, 4);
     node_parts_pass(&a.p, 61000);
-    assert_false(store_doubt_is_due(&a.p.view));
-    store_doubt_hear(&a.p.view, 4);
-    assert_true(store_doubt_is_due(&a.p.view));
+    assert_false(stale_primary_is_due(&a.p.view));
+    stale_primary_hear(&a.p.view, 4);
+    assert_true(stale_primary_is_due(&a.p.view));
     node_parts_close(&a.p);
 }
 
@@ -94,17 +95,18 @@ static void a_node_in_doubt_waits_a_minute_to_serve(void **state)
     (void)state;
     struct alone a;
     open_alone(&a);
-    assert_true(store_doubt_allows(&a.p.view, true)); /* nothing is known against it */
-    store_doubt_hear(&a.p.view, 4);
-    assert_true(store_doubt_allows(&a.p.view, false)); /* whoever said it does not live any more */
-    assert_false(store_doubt_allows(&a.p.view, true));
-    assert_true(store_doubt_holds(&a.p.view));
+    assert_true(stale_primary_allows(&a.p.view, true)); /* nothing is known against it */
+    stale_primary_hear(&a.p.view, 4);
+    assert_true(
+        stale_primary_allows(&a.p.view, false)); /* whoever said it does not live any more */
+    assert_false(stale_primary_allows(&a.p.view, true));
+    assert_true(stale_primary_holds(&a.p.view));
     node_parts_pass(&a.p, 59000);
-    store_doubt_hear(&a.p.view, 4);
-    assert_false(store_doubt_allows(&a.p.view, true));
+    stale_primary_hear(&a.p.view, 4);
+    assert_false(stale_primary_allows(&a.p.view, true));
     node_parts_pass(&a.p, 2000);
-    assert_true(store_doubt_allows(&a.p.view, true));
-    assert_false(store_doubt_holds(&a.p.view));
+    assert_true(stale_primary_allows(&a.p.view, true));
+    assert_false(stale_primary_holds(&a.p.view));
     node_parts_close(&a.p);
 }
 
