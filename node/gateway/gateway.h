@@ -183,27 +183,27 @@ struct troupe_bytes gateway_heartbeat(void);
 
 /* ---- what comes over a WebSocket ---- */
 
-enum gateway_what_said {
-    GATEWAY_SAID_CALL,   /* make the call `call.rpc`, then gateway_socket_reply */
-    GATEWAY_SAID_TOPICS, /* other topics: poll by the new `state`; the reply to a poll that is under
-                            way is dropped */
-    GATEWAY_SAID_PROBLEM, /* send `text` */
+enum gateway_message_type {
+    GATEWAY_MESSAGE_CALL,    /* make the call `call.rpc`, then gateway_socket_reply */
+    GATEWAY_MESSAGE_TOPICS,  /* other topics: poll by the new `state`; the reply to a poll that is
+                             under  way is dropped */
+    GATEWAY_MESSAGE_PROBLEM, /* send `text` */
 };
 
-struct gateway_said {
-    enum gateway_what_said what;
+struct gateway_socket_message {
+    enum gateway_message_type what;
     struct gateway_plan call;   /* to be kept until its reply has come … */
     struct troupe_bytes number; /* … with "n" as it came */
     struct troupe_bytes state, text;
 };
 
 /* request: the one that the socket began with, but with the time of now. */
-void gateway_socket_said(const struct gateway_config *config, struct arena *arena,
+void gateway_socket_read(const struct gateway_config *config, struct arena *arena,
                          const struct gateway_request *request, struct troupe_bytes state,
-                         struct troupe_bytes message, struct gateway_said *said);
+                         struct troupe_bytes message, struct gateway_socket_message *said);
 /* Writes the message that answers the call. Empty: there is no memory for it. */
 struct troupe_bytes gateway_socket_reply(const struct gateway_config *config, struct arena *arena,
-                                         const struct gateway_said *said,
+                                         const struct gateway_socket_message *said,
                                          const struct rpc_reply *reply);
 
 #endif

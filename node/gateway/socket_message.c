@@ -13,7 +13,7 @@ static const char no_memory[] = "{\"problem\":{\"title\":\"UNAVAILABLE\"}}";
 struct saying {
     const struct gateway_config *config;
     struct arena *arena;
-    struct gateway_said *said;
+    struct gateway_socket_message *said;
 };
 
 /* {"n":1,"problem":{…}}; problem is JSON. */
@@ -29,7 +29,7 @@ static void answer_problem(struct saying *s, struct troupe_bytes problem)
     json_text_put_literal(&t, "\"problem\":");
     json_text_put(&t, (const char *)problem.data, problem.len);
     json_text_put_literal(&t, "}");
-    s->said->what = GATEWAY_SAID_PROBLEM;
+    s->said->what = GATEWAY_MESSAGE_PROBLEM;
     s->said->text = t.is_full ? troupe_bytes_of(no_memory) : troupe_bytes(t.data, t.len);
 }
 
@@ -237,16 +237,16 @@ static void say_call(struct saying *s, const struct gateway_request *request, co
     add_param(&w, "timeout_ms", dump(s->arena, json_object_get(call, "timeout_ms")));
     *plan = (struct gateway_plan){.request = own};
     gateway__plan_call(&w);
-    s->said->what = GATEWAY_SAID_CALL;
+    s->said->what = GATEWAY_MESSAGE_CALL;
     if (plan->what != GATEWAY_CALL)
         answer_problem(s, plan->response.body);
 }
 
 struct troupe_bytes gateway_socket_reply(const struct gateway_config *config, struct arena *arena,
-                                         const struct gateway_said *said,
+                                         const struct gateway_socket_message *said,
                                          const struct rpc_reply *reply)
 {
-    struct gateway_said answered = {.number = said->number};
+    struct gateway_socket_message answered = {.number = said->number};
     struct saying s = {config, arena, &answered};
     struct gateway_response r;
     gateway_answer(config, arena, &said->call, reply, &r);
@@ -322,7 +322,7 @@ static void say_topics(struct saying *s, struct troupe_bytes state, const json_t
     if (!say_watch(s, &stream, watch))
         return;
     stream__resume(s->arena, &stream, member_text(s->arena, message, "id"));
-    s->said->what = GATEWAY_SAID_TOPICS;
+    s->said->what = GATEWAY_MESSAGE_TOPICS;
     s->said->state = stream__write(s->arena, &stream);
     if (s->said->state.len == 0)
         refuse(s, "there is no memory left: try again later");
@@ -350,15 +350,15 @@ static json_t *load(struct saying *s, struct troupe_bytes message)
 
 _Static_assert(GATEWAY_SOCKET_BYTES_MAX == 256 << 10, "the text names it");
 
-void gateway_socket_said(const struct gateway_config *config, struct arena *arena,
+void gateway_socket_read(const struct gateway_config *config, struct arena *arena,
                          const struct gateway_request *request, struct troupe_bytes state,
-                         struct troupe_bytes message, struct gateway_said *said)
+                         struct troupe_bytes message, struct gateway_socket_message *said)
 {
     static const char forms[] =
         "the message is neither {\"watch\":[\"venue:42\"]}, {\"unwatch\":[\"venue:42\"]} nor "
         "{\"call\":{\"kind\":\"venue\",\"id\":\"42\",\"method\":\"book\",\"request\":{}},\"n\":1}";
     struct saying s = {config, arena, said};
-    *said = (struct gateway_said){.state = state};
+    *said = (struct gateway_socket_message){.state = state};
     json_t *json = load(&s, message);
     if (json == NULL)
         return;

@@ -101,7 +101,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                           .version = "1"};
     struct gateway_request request = {.now_ms = 1};
     struct gateway_plan plan;
-    struct gateway_said said;
+    struct gateway_socket_message said;
     struct arena arena;
     arena_init(&arena, 0, 64 << 20);
     read_request(troupe_bytes(data, size), &request);
@@ -112,7 +112,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (plan.what == GATEWAY_WATCH || plan.what == GATEWAY_SOCKET)
         check_stream(&arena, plan.state, request.body);
     if (plan.what == GATEWAY_SOCKET)
-        gateway_socket_said(&config, &arena, &request, plan.state, request.body, &said);
+        gateway_socket_read(&config, &arena, &request, plan.state, request.body, &said);
     if (plan.what == GATEWAY_CALL) {
         struct rpc_result result = {.status = (uint8_t)(size % 18), .message = request.body};
         struct rpc_reply reply = {.results = &result, .results_n = 1};

@@ -143,16 +143,16 @@ void web__take_message(struct web_stream *s, struct troupe_bytes text)
         return;
     }
     s->origin->asked.now_ms = clock_now().wall_ms;
-    gateway_socket_said(&w->gateway, &c->arena, &s->origin->asked,
+    gateway_socket_read(&w->gateway, &c->arena, &s->origin->asked,
                         s->group != NULL ? s->group->state : s->origin->state, copy, &c->said);
     switch (c->said.what) {
-    case GATEWAY_SAID_CALL:
+    case GATEWAY_MESSAGE_CALL:
         take_call(s, c);
         break;
-    case GATEWAY_SAID_TOPICS:
+    case GATEWAY_MESSAGE_TOPICS:
         take_topics(s, c);
         break;
-    case GATEWAY_SAID_PROBLEM:
+    case GATEWAY_MESSAGE_PROBLEM:
         http_socket_reply(s->http, c->said.text);
         web__free_call(c);
         break;

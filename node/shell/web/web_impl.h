@@ -54,7 +54,7 @@ struct web_call {
     bool waits; /* it is among web.waiting_n */
     /* Of a WebSocket. */
     uint8_t host[HTTP_HOST_BYTES]; /* it may close before the reply comes */
-    struct gateway_said said;
+    struct gateway_socket_message said;
     struct web_stream *stream; /* NULL: it has closed */
     struct list link;          /* its calls */
 };

@@ -86,11 +86,11 @@ static void calls_of_a_socket_have_its_cookie(void **state)
     static const char call[] =
         "{\"call\":{\"kind\":\"shop\",\"id\":\"1\",\"method\":\"buy\"},\"n\":1}";
     struct gateway_request request = door_request("GET", "/v1/socket");
-    struct gateway_said said;
+    struct gateway_socket_message said;
     request.cookie = troupe_bytes_of("troupe-token=abc");
-    gateway_socket_said(&door, &door_arena, &request, door_plan(&request, GATEWAY_SOCKET)->state,
+    gateway_socket_read(&door, &door_arena, &request, door_plan(&request, GATEWAY_SOCKET)->state,
                         troupe_bytes_of(call), &said);
-    assert_int_equal(said.what, GATEWAY_SAID_CALL);
+    assert_int_equal(said.what, GATEWAY_MESSAGE_CALL);
     assert_string_equal(door_text(said.call.rpc.token), "abc");
 }
 

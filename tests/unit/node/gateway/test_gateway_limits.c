@@ -122,13 +122,13 @@ static void a_number_may_be_so_long(void **state)
     struct gateway_request request = door_request("GET", "/v1/socket");
     struct troupe_bytes at = door_plan(&request, GATEWAY_SOCKET)->state;
     for (size_t more = 0; more < 2; more++) {
-        struct gateway_said said;
+        struct gateway_socket_message said;
         const char *message = arena_printf(
             &door_arena,
             "{\"call\":{\"kind\":\"shop\",\"id\":\"1\",\"method\":\"buy\"},\"n\":\"%s\"}",
             times(NUMBER_BYTES_MAX + more, "x"));
-        gateway_socket_said(&door, &door_arena, &request, at, troupe_bytes_of(message), &said);
-        assert_int_equal(said.what, more == 0 ? GATEWAY_SAID_CALL : GATEWAY_SAID_PROBLEM);
+        gateway_socket_read(&door, &door_arena, &request, at, troupe_bytes_of(message), &said);
+        assert_int_equal(said.what, more == 0 ? GATEWAY_MESSAGE_CALL : GATEWAY_MESSAGE_PROBLEM);
     }
 }
 
@@ -139,11 +139,11 @@ static void a_message_may_be_so_long(void **state)
     struct gateway_request request = door_request("GET", "/v1/socket");
     struct troupe_bytes at = door_plan(&request, GATEWAY_SOCKET)->state;
     for (size_t more = 0; more < 2; more++) {
-        struct gateway_said said;
+        struct gateway_socket_message said;
         const char *blanks = times(GATEWAY_SOCKET_BYTES_MAX - strlen(watch) + more, " ");
         const char *message = arena_printf(&door_arena, "%s%s", watch, blanks);
-        gateway_socket_said(&door, &door_arena, &request, at, troupe_bytes_of(message), &said);
-        assert_int_equal(said.what, more == 0 ? GATEWAY_SAID_TOPICS : GATEWAY_SAID_PROBLEM);
+        gateway_socket_read(&door, &door_arena, &request, at, troupe_bytes_of(message), &said);
+        assert_int_equal(said.what, more == 0 ? GATEWAY_MESSAGE_TOPICS : GATEWAY_MESSAGE_PROBLEM);
     }
 }
 
