@@ -101,8 +101,8 @@ static void refuse(struct work *w, unsigned http, enum troupe_status status, con
 {
     char text[1024];
     vsnprintf(text, sizeof text, format, args);
-    w->plan->what = GATEWAY_ANSWER;
-    answer_problem(w->arena, http, status, troupe_bytes_of(text), &w->plan->response);
+    w->route->what = GATEWAY_ANSWER;
+    answer_problem(w->arena, http, status, troupe_bytes_of(text), &w->route->response);
 }
 
 bool gateway__refuse_as(struct work *w, unsigned http, enum troupe_status status,
@@ -183,7 +183,7 @@ static void add_entity(struct arena *arena, const struct rpc_result *result,
 }
 
 void gateway_answer(const struct gateway_config *config, struct arena *arena,
-                    const struct gateway_plan *plan, const struct rpc_reply *reply,
+                    const struct gateway_route *route, const struct rpc_reply *reply,
                     struct gateway_response *response)
 {
     const struct rpc_result *result = reply->results_n == 0 ? NULL : &reply->results[0];
@@ -196,11 +196,11 @@ void gateway_answer(const struct gateway_config *config, struct arena *arena,
     } else {
         *response = (struct gateway_response){.status = 200, .body = result->payload};
         add_text(response, "Content-Type",
-                 content_type(config, &plan->rpc.calls[0], &response->body));
+                 content_type(config, &route->rpc.calls[0], &response->body));
         add_text(response, "Cache-Control", "no-store");
-        if (plan->rpc.calls[0].kind.data[0] != '$')
+        if (route->rpc.calls[0].kind.data[0] != '$')
             add_entity(arena, result, response);
     }
-    response->head = plan->response.head;
-    gateway__add_cors(config, &plan->request, response);
+    response->head = route->response.head;
+    gateway__add_cors(config, &route->request, response);
 }

@@ -119,7 +119,7 @@ static bool take_ack(struct work *w, struct rpc_call *call)
 struct rpc_call *gateway__begin_call(struct work *w, struct troupe_bytes kind,
                                      struct troupe_bytes id, struct troupe_bytes method)
 {
-    struct rpc_request *rpc = &w->plan->rpc;
+    struct rpc_request *rpc = &w->route->rpc;
     rpc->timeout_ms = RPC_TIMEOUT_MS_DEFAULT;
     if (!check_name(w, kind, id, method) || !gateway__take_token(w) ||
         !gateway__number_param(w, "timeout_ms", RPC_TIMEOUT_MS_MAX, &rpc->timeout_ms))
@@ -136,7 +136,7 @@ struct rpc_call *gateway__begin_call(struct work *w, struct troupe_bytes kind,
     *call = (struct rpc_call){.kind = kind, .id = id, .method = method, .format = RPC_JSON};
     rpc->calls = call;
     rpc->calls_n = 1;
-    w->plan->what = GATEWAY_CALL;
+    w->route->what = GATEWAY_CALL;
     return call;
 }
 
@@ -155,14 +155,14 @@ bool gateway__take_payload(struct work *w, struct rpc_call *call)
     return gateway__params_to_json(w, request, &call->payload);
 }
 
-void gateway__plan_call(struct work *w)
+void gateway__route_call(struct work *w)
 {
     struct rpc_call *call = gateway__begin_call(w, w->parts[2], w->parts[3], w->parts[4]);
     if (call != NULL && take_ack(w, call) && gateway__take_payload(w, call))
         gateway__take_key(w);
 }
 
-void gateway__plan_state(struct work *w)
+void gateway__route_state(struct work *w)
 {
     struct rpc_call *call =
         gateway__begin_call(w, w->parts[2], w->parts[3], troupe_bytes_of("$get"));
@@ -173,7 +173,7 @@ void gateway__plan_state(struct work *w)
     gateway__end_params(w, "is timeout_ms");
 }
 
-void gateway__plan_view(struct work *w)
+void gateway__route_view(struct work *w)
 {
     uint32_t max_age_ms = 0;
     struct rpc_call *call =

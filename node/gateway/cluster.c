@@ -38,44 +38,44 @@ bool gateway__cluster_reads(const struct work *w)
     return gateway_node_reads(w->parts[w->parts_n - 1]);
 }
 
-static void plan_node(struct work *w, struct troupe_bytes node, struct troupe_bytes method)
+static void route_node(struct work *w, struct troupe_bytes node, struct troupe_bytes method)
 {
     struct rpc_call *call = gateway__begin_call(w, troupe_bytes_of("$node"), node, method);
     if (call != NULL)
         gateway__take_payload(w, call);
 }
 
-void gateway__plan_cluster(struct work *w)
+void gateway__route_cluster(struct work *w)
 {
-    plan_node(w, troupe_bytes_of("self"), w->parts[2]);
+    route_node(w, troupe_bytes_of("self"), w->parts[2]);
 }
 
-void gateway__plan_node(struct work *w)
+void gateway__route_node(struct work *w)
 {
-    plan_node(w, w->parts[2], w->parts[3]);
+    route_node(w, w->parts[2], w->parts[3]);
 }
 
 /* ---- who asks ---- */
 
 /* A call that only operators may make, and that nobody makes. */
-void gateway__plan_whoami(struct work *w)
+void gateway__route_whoami(struct work *w)
 {
     struct rpc_call *call = gateway__begin_call(w, troupe_bytes_of("$node"),
                                                 troupe_bytes_of("self"), troupe_bytes_of("drain"));
     if (call != NULL && gateway__end_params(w, "are none"))
-        w->plan->what = GATEWAY_LOOK;
+        w->route->what = GATEWAY_LOOK;
 }
 
-static void put_caller(struct json_text *t, const struct gateway_plan *plan, bool operates)
+static void put_caller(struct json_text *t, const struct gateway_route *route, bool operates)
 {
     static const char *const proofs[] = {
 #define X(name, number, word) [number] = (word),
         TROUPE_PROOF_MAP(X)
 #undef X
     };
-    const struct rpc_request *rpc = &plan->rpc;
+    const struct rpc_request *rpc = &route->rpc;
     struct troupe_bytes claims = rpc->claims.len > 0 ? rpc->claims : troupe_bytes_of("{}");
-    uint64_t ends_ms = (uint64_t)plan->token_ends_ms, now_ms = plan->request.now_ms;
+    uint64_t ends_ms = (uint64_t)route->token_ends_ms, now_ms = route->request.now_ms;
     json_text_put_literal(t, "{\"caller\":");
     json_text_put_string(t, rpc->caller);
     json_text_put_literal(t, operates ? ",\"operate\":true" : ",\"operate\":false");
@@ -93,26 +93,26 @@ static void put_caller(struct json_text *t, const struct gateway_plan *plan, boo
 }
 
 void gateway_answer_look(const struct gateway_config *config, struct arena *arena,
-                         const struct gateway_plan *plan, const struct rpc_reply *reply,
+                         const struct gateway_route *route, const struct rpc_reply *reply,
                          struct gateway_response *response)
 {
     struct json_text t = {.arena = arena};
-    bool is_nobody = plan->rpc.caller.len == 0 || plan->rpc.user.len > 0;
+    bool is_nobody = route->rpc.caller.len == 0 || route->rpc.user.len > 0;
     bool refused = reply->results_n == 0 || reply->results[0].status != TROUPE_OK;
-    bool is_ready = plan->response.body.len > 0;
+    bool is_ready = route->response.body.len > 0;
     if (refused && (is_ready || is_nobody)) { /* his token is none, for instance */
-        gateway_answer(config, arena, plan, reply, response);
+        gateway_answer(config, arena, route, reply, response);
         return;
     }
     if (is_ready) {
-        *response = plan->response;
+        *response = route->response;
         return;
     }
-    put_caller(&t, plan, !refused);
+    put_caller(&t, route, !refused);
     struct rpc_result told = {.payload = troupe_bytes(t.data, t.len)};
     if (t.is_full)
         told.status = TROUPE_UNAVAILABLE;
-    gateway_answer(config, arena, plan, &(struct rpc_reply){.results = &told, .results_n = 1},
+    gateway_answer(config, arena, route, &(struct rpc_reply){.results = &told, .results_n = 1},
                    response);
 }
 
@@ -127,7 +127,7 @@ static bool has_events(const struct work *w, struct troupe_bytes topic)
 }
 
 /* A PublishRequest as JSON: of a typed topic the event is JSON, of others it is what was sent. */
-void gateway__plan_publish(struct work *w)
+void gateway__route_publish(struct work *w)
 {
     struct rpc_call *call =
         gateway__begin_call(w, troupe_bytes_of("$topic"), w->parts[2], troupe_bytes_of("publish"));

@@ -20,15 +20,15 @@ static bool is_file(struct troupe_bytes path)
     return true;
 }
 
-void gateway__plan_file(struct work *w)
+void gateway__route_file(struct work *w)
 {
     static const char app[] = "/app";
     struct troupe_bytes path = w->request->path, decoded;
-    struct gateway_plan *plan = w->plan;
+    struct gateway_route *route = w->route;
     if (troupe_bytes_equal(path, troupe_bytes_of(app))) { /* or its links would lead elsewhere */
-        plan->what = GATEWAY_ANSWER;
-        plan->response.status = 308;
-        gateway__add_field(&plan->response, "Location", troupe_bytes_of("/app/"));
+        route->what = GATEWAY_ANSWER;
+        route->response.status = 308;
+        gateway__add_field(&route->response, "Location", troupe_bytes_of("/app/"));
         return;
     }
     bool of_app = path.len > 4 && memcmp(path.data, app, 4) == 0 && path.data[4] == '/';
@@ -39,9 +39,9 @@ void gateway__plan_file(struct work *w)
                         "no such page: the dashboard is at /, an application below /app/");
         return;
     }
-    plan->what = GATEWAY_FILE;
-    plan->folder = of_app ? GATEWAY_APP : GATEWAY_DASHBOARD;
-    plan->file = (const char *)decoded.data;
+    route->what = GATEWAY_FILE;
+    route->folder = of_app ? GATEWAY_APP : GATEWAY_DASHBOARD;
+    route->file = (const char *)decoded.data;
 }
 
 const char *gateway_content_type(const char *file)

@@ -1,7 +1,7 @@
 /* The gateway: what an HTTP request means to a cluster, and what the cluster's answer looks like in
  * HTTP. docs/http.md tells the same to callers.
  *
- *     gateway_plan      a request  -> what to do about it: here is the answer; or make this call;
+ *     gateway_route      a request  -> what to do about it: here is the answer; or make this call;
  *                                     or begin this stream, send this file, tell the metrics
  *     gateway_answer    the result of that call -> the answer
  *
@@ -90,7 +90,7 @@ enum gateway_folder {
 
 enum gateway_probe { GATEWAY_LIVEZ, GATEWAY_READYZ, GATEWAY_STARTUPZ };
 
-struct gateway_plan {
+struct gateway_route {
     enum gateway_what what;
     struct gateway_response response;
 
@@ -115,20 +115,20 @@ struct gateway_plan {
     uint8_t form;
 };
 
-/* Makes a plan for the request. There is one for whatever comes. */
-void gateway_plan(const struct gateway_config *config, struct arena *arena,
-                  const struct gateway_request *request, struct gateway_plan *plan);
+/* Makes a route for the request. There is one for whatever comes. */
+void gateway_route(const struct gateway_config *config, struct arena *arena,
+                   const struct gateway_request *request, struct gateway_route *route);
 /* Mixes rpc->caller into the request id, as a key is its caller's own. To be called once for each
  * request, between the guard and the runtime; not without an ACL, where all callers share keys. */
 void gateway_bind(struct rpc_request *rpc);
-/* Writes what the cluster has answered to plan->rpc. */
+/* Writes what the cluster has answered to route->rpc. */
 void gateway_answer(const struct gateway_config *config, struct arena *arena,
-                    const struct gateway_plan *plan, const struct rpc_reply *reply,
+                    const struct gateway_route *route, const struct rpc_reply *reply,
                     struct gateway_response *response);
 /* Writes what the gateway tells by itself to those who may make that call; its result is OK as long
  * as the guard has not refused it. Or who asks, and whether he may operate the node. */
 void gateway_answer_look(const struct gateway_config *config, struct arena *arena,
-                         const struct gateway_plan *plan, const struct rpc_reply *reply,
+                         const struct gateway_route *route, const struct rpc_reply *reply,
                          struct gateway_response *response);
 /* Writes an answer of the driver's own: too many streams, no such file. application/problem+json.
  * request may be NULL; it tells whether the page that asks may read the answer. */
@@ -192,7 +192,7 @@ enum gateway_message_type {
 
 struct gateway_socket_message {
     enum gateway_message_type what;
-    struct gateway_plan call;   /* to be kept until its reply has come … */
+    struct gateway_route call;  /* to be kept until its reply has come … */
     struct troupe_bytes number; /* … with "n" as it came */
     struct troupe_bytes state, text;
 };

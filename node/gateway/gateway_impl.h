@@ -35,7 +35,7 @@ struct work {
     const struct gateway_config *config;
     struct arena *arena;
     const struct gateway_request *request;
-    struct gateway_plan *plan;
+    struct gateway_route *route;
     struct troupe_bytes parts[PARTS_MAX]; /* of the path, decoded; "v1" is the first */
     size_t parts_n;
     struct param *params;
@@ -52,7 +52,7 @@ enum form {
 };
 
 void gateway__add_field(struct gateway_response *r, const char *name, struct troupe_bytes value);
-/* Refuses with a problem that has an HTTP status of its own. Makes the plan an answer and returns
+/* Refuses with a problem that has an HTTP status of its own. Makes the route an answer and returns
  * false, as gateway__refuse does, so that a check can end with it. */
 bool gateway__refuse_as(struct work *w, unsigned http, enum troupe_status status,
                         const char *format, ...) __attribute__((format(printf, 4, 5)));
@@ -101,9 +101,9 @@ struct rpc_call *gateway__begin_call(struct work *w, struct troupe_bytes kind,
 bool gateway__take_payload(struct work *w, struct rpc_call *call);
 /* Takes the body, as JSON or as a message. False: refused. */
 bool gateway__take_body(struct work *w, struct rpc_call *call);
-void gateway__plan_call(struct work *w);
-void gateway__plan_state(struct work *w);
-void gateway__plan_view(struct work *w);
+void gateway__route_call(struct work *w);
+void gateway__route_state(struct work *w);
+void gateway__route_view(struct work *w);
 /* Returns whether GET may make the call: it changes nothing, as far as this node knows the kind. */
 bool gateway__call_reads(const struct work *w);
 /* Takes the request id of an Idempotency-Key, if there is one. False: refused. */
@@ -122,16 +122,16 @@ struct node_method {
 /* Returns a method of $node; NULL: there are no more. */
 const struct node_method *gateway__node_method(size_t i);
 bool gateway__cluster_reads(const struct work *w);
-void gateway__plan_cluster(struct work *w);
-void gateway__plan_node(struct work *w);
-void gateway__plan_whoami(struct work *w);
-void gateway__plan_publish(struct work *w);
+void gateway__route_cluster(struct work *w);
+void gateway__route_node(struct work *w);
+void gateway__route_whoami(struct work *w);
+void gateway__route_publish(struct work *w);
 
 /* ---- others ---- */
 
-void gateway__plan_watch(struct work *w);   /* watch.c */
-void gateway__plan_socket(struct work *w);  /* socket.c */
-void gateway__plan_openapi(struct work *w); /* openapi.c */
-void gateway__plan_file(struct work *w);    /* files.c */
+void gateway__route_watch(struct work *w);   /* watch.c */
+void gateway__route_socket(struct work *w);  /* socket.c */
+void gateway__route_openapi(struct work *w); /* openapi.c */
+void gateway__route_file(struct work *w);    /* files.c */
 
 #endif

@@ -46,7 +46,7 @@ static bool read_uuid_time(struct troupe_bytes key, uint64_t *ms)
 bool gateway__take_key(struct work *w)
 {
     struct troupe_bytes key = unquote(w->request->idempotency_key);
-    struct rpc_call *call = &w->plan->rpc.calls[0];
+    struct rpc_call *call = &w->route->rpc.calls[0];
     if (w->request->idempotency_key.data == NULL)
         return true; /* an empty one is a client's mistake, who takes the call for protected */
     if (key.len == 0 || key.len > GATEWAY_KEY_BYTES_MAX)
@@ -54,11 +54,11 @@ bool gateway__take_key(struct work *w)
                                "Idempotency-Key: 1 to %d characters are wanted, such as a UUID",
                                GATEWAY_KEY_BYTES_MAX);
     uint64_t hash = name_hash(call->method, key), made_ms;
-    w->plan->rpc.client = rpc_key_client(hash);
+    w->route->rpc.client = rpc_key_client(hash);
     call->sequence = rpc_key_sequence(w->request->now_ms);
     if (read_uuid_time(key, &made_ms)) { /* any counter but that of a key */
         call->sequence = made_ms << RPC_SEQUENCE_COUNTER_BITS | (hash >> 48);
-        w->plan->rpc.acked = call->sequence; /* this client makes no other call */
+        w->route->rpc.acked = call->sequence; /* this client makes no other call */
     }
     return true;
 }

@@ -220,7 +220,7 @@ static void put_cluster(struct doc *d)
     }
 }
 
-void gateway__plan_openapi(struct work *w)
+void gateway__route_openapi(struct work *w)
 {
     struct doc d = {.t = {.arena = w->arena},
                     .schemas = {.arena = w->arena, .place = "#/components/schemas/"},
@@ -243,11 +243,11 @@ void gateway__plan_openapi(struct work *w)
     put(&d, d.schemas.n > 0 ? "," : "");
     json_schemas_put_all(&d.schemas, &d.t);
     put(&d, "}}}");
-    w->plan->what = GATEWAY_LOOK;
+    w->route->what = GATEWAY_LOOK;
     if (d.t.is_full || d.schemas.is_full) {
         gateway__refuse(w, TROUPE_UNAVAILABLE, "there is no memory left: try again later");
         return;
     }
-    w->plan->response.body = troupe_bytes(d.t.data, d.t.len);
-    gateway__add_field(&w->plan->response, "Content-Type", troupe_bytes_of("application/json"));
+    w->route->response.body = troupe_bytes(d.t.data, d.t.len);
+    gateway__add_field(&w->route->response, "Content-Type", troupe_bytes_of("application/json"));
 }

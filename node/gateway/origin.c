@@ -133,9 +133,9 @@ static struct troupe_bytes cookie_token(struct troupe_bytes cookies)
 /* An empty name is a server's mistake, whose call must not be made with its own rights. */
 static bool take_user(struct work *w)
 {
-    w->plan->rpc.user = trim(w->request->user);
+    w->route->rpc.user = trim(w->request->user);
     if (w->request->user.data == NULL ||
-        (w->plan->rpc.user.len > 0 && w->plan->rpc.user.len <= RPC_CALLER_BYTES_MAX))
+        (w->route->rpc.user.len > 0 && w->route->rpc.user.len <= RPC_CALLER_BYTES_MAX))
         return true;
     return gateway__refuse(w, TROUPE_INVALID_ARGUMENT,
                            "not executed: Troupe-User has to be a user's name of 1 to %d bytes",
@@ -145,7 +145,7 @@ static bool take_user(struct work *w)
 bool gateway__take_token(struct work *w)
 {
     struct troupe_bytes rest = trim(w->request->authorization);
-    struct troupe_bytes *token = &w->plan->rpc.token;
+    struct troupe_bytes *token = &w->route->rpc.token;
     bool by_cookie = rest.len == 0;
     struct troupe_bytes scheme = by_cookie ? rest : gateway__take(&rest, ' ');
     *token = by_cookie ? cookie_token(w->request->cookie) : trim(rest);

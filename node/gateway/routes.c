@@ -6,27 +6,28 @@
 enum { GET = 1, POST = 2 };
 
 /* Below /v1. Where the methods depend on what is asked, `reads` tells whether GET will do. */
-static const struct route {
+static const struct endpoint {
     const char *name;
     size_t parts; /* with "v1" and the name */
     unsigned methods;
-    void (*plan)(struct work *w);
+    void (*route)(struct work *w);
     bool (*reads)(const struct work *w);
     const char *form;
-} routes[] = {
-    {"call", 5, GET | POST, gateway__plan_call, gateway__call_reads, "/v1/call/KIND/ID/METHOD"},
-    {"state", 4, GET, gateway__plan_state, NULL, "/v1/state/KIND/ID"},
-    {"view", 4, GET, gateway__plan_view, NULL, "/v1/view/KIND/ID"},
-    {"topic", 3, POST, gateway__plan_publish, NULL, "/v1/topic/TOPIC"},
-    {"watch", 2, GET, gateway__plan_watch, NULL, "/v1/watch?topic=TOPIC"},
-    {"socket", 2, GET, gateway__plan_socket, NULL, "/v1/socket"},
-    {"cluster", 3, GET | POST, gateway__plan_cluster, gateway__cluster_reads, "/v1/cluster/METHOD"},
-    {"nodes", 4, GET | POST, gateway__plan_node, gateway__cluster_reads, "/v1/nodes/NAME/METHOD"},
-    {"whoami", 2, GET, gateway__plan_whoami, NULL, "/v1/whoami"},
-    {"openapi.json", 2, GET, gateway__plan_openapi, NULL, "/v1/openapi.json"},
+} endpoints[] = {
+    {"call", 5, GET | POST, gateway__route_call, gateway__call_reads, "/v1/call/KIND/ID/METHOD"},
+    {"state", 4, GET, gateway__route_state, NULL, "/v1/state/KIND/ID"},
+    {"view", 4, GET, gateway__route_view, NULL, "/v1/view/KIND/ID"},
+    {"topic", 3, POST, gateway__route_publish, NULL, "/v1/topic/TOPIC"},
+    {"watch", 2, GET, gateway__route_watch, NULL, "/v1/watch?topic=TOPIC"},
+    {"socket", 2, GET, gateway__route_socket, NULL, "/v1/socket"},
+    {"cluster", 3, GET | POST, gateway__route_cluster, gateway__cluster_reads,
+     "/v1/cluster/METHOD"},
+    {"nodes", 4, GET | POST, gateway__route_node, gateway__cluster_reads, "/v1/nodes/NAME/METHOD"},
+    {"whoami", 2, GET, gateway__route_whoami, NULL, "/v1/whoami"},
+    {"openapi.json", 2, GET, gateway__route_openapi, NULL, "/v1/openapi.json"},
 };
 
-enum { ROUTES_N = sizeof routes / sizeof routes[0] };
+enum { ENDPOINTS_N = sizeof endpoints / sizeof endpoints[0] };
 
 static bool method_is(const struct work *w, const char *method)
 {
@@ -45,8 +46,8 @@ static const char *allow(unsigned methods)
 /* OPTIONS: what may be done here; of a page elsewhere, also whether it may (CORS preflight). */
 static void answer_options(struct work *w, unsigned methods)
 {
-    struct gateway_response *r = &w->plan->response;
-    w->plan->what = GATEWAY_ANSWER;
+    struct gateway_response *r = &w->route->response;
+    w->route->what = GATEWAY_ANSWER;
     r->status = 204;
     gateway__add_field(r, "Allow", troupe_bytes_of(allow(methods)));
     if (w->request->access_control_request_method.len == 0 || w->config->cors == NULL)
@@ -74,7 +75,7 @@ static bool check_method(struct work *w, unsigned methods)
     gateway__refuse_as(w, 405, TROUPE_UNIMPLEMENTED,
                        "%s does not go with this address: it takes %s%s",
                        gateway__show(w->arena, w->request->method), allow(methods), why);
-    gateway__add_field(&w->plan->response, "Allow", troupe_bytes_of(allow(methods)));
+    gateway__add_field(&w->route->response, "Allow", troupe_bytes_of(allow(methods)));
     return false;
 }
 
@@ -98,23 +99,23 @@ static bool split_path(struct work *w, struct troupe_bytes path)
 static void refuse_address(struct work *w)
 {
     char known[512] = "";
-    for (size_t i = 0, used = 0; i < ROUTES_N; i++)
+    for (size_t i = 0, used = 0; i < ENDPOINTS_N; i++)
         used += (size_t)snprintf(known + used, sizeof known - used, "%s%s", i == 0 ? "" : ", ",
-                                 routes[i].form);
+                                 endpoints[i].form);
     gateway__refuse(w, TROUPE_NOT_FOUND, "there is no such address; there are %s", known);
 }
 
-static const struct route *find_route(struct work *w)
+static const struct endpoint *find_endpoint(struct work *w)
 {
-    for (size_t i = 0; w->parts_n > 1 && i < ROUTES_N; i++) {
-        const struct route *route = &routes[i];
-        if (strcmp((const char *)w->parts[1].data, route->name) != 0)
+    for (size_t i = 0; w->parts_n > 1 && i < ENDPOINTS_N; i++) {
+        const struct endpoint *endpoint = &endpoints[i];
+        if (strcmp((const char *)w->parts[1].data, endpoint->name) != 0)
             continue;
-        if (route->parts == w->parts_n)
-            return route;
+        if (endpoint->parts == w->parts_n)
+            return endpoint;
         gateway__refuse(w, TROUPE_NOT_FOUND,
                         "the address has to be %s; a slash within a name is written %%2F",
-                        route->form);
+                        endpoint->form);
         return NULL;
     }
     refuse_address(w);
@@ -131,18 +132,18 @@ static bool check_body(struct work *w)
                            "query, as in ?name=value, or POST it");
 }
 
-static void plan_api(struct work *w)
+static void route_api(struct work *w)
 {
     struct troupe_bytes path = w->request->path;
     (void)gateway__take(&path, '/');
-    const struct route *route = split_path(w, path) ? find_route(w) : NULL;
-    if (route == NULL)
+    const struct endpoint *endpoint = split_path(w, path) ? find_endpoint(w) : NULL;
+    if (endpoint == NULL)
         return;
-    unsigned methods = route->methods;
-    if (route->reads != NULL && !route->reads(w))
+    unsigned methods = endpoint->methods;
+    if (endpoint->reads != NULL && !endpoint->reads(w))
         methods = POST;
     if (check_method(w, methods) && check_body(w) && gateway__read_params(w))
-        route->plan(w);
+        endpoint->route(w);
 }
 
 /* ---- all requests ---- */
@@ -165,7 +166,7 @@ static bool is_welcome(struct work *w)
 }
 
 /* Plans what the node tells of itself and of how it does, without asking who wants to know. */
-static bool plan_probe(struct work *w, struct troupe_bytes path)
+static bool route_probe(struct work *w, struct troupe_bytes path)
 {
     static const char *const probes[] = {"/livez", "/readyz", "/startupz"};
     if (troupe_bytes_equal(path, troupe_bytes_of("/metrics"))) {
@@ -173,47 +174,47 @@ static bool plan_probe(struct work *w, struct troupe_bytes path)
         struct troupe_bytes accept = w->request->accept;
         if (!is_welcome(w) || !check_method(w, GET) || !gateway__take_token(w))
             return true;
-        w->plan->what = GATEWAY_METRICS;
-        w->plan->openmetrics = accept.len > 0 && memmem(accept.data, accept.len, openmetrics,
-                                                        sizeof openmetrics - 1) != NULL;
+        w->route->what = GATEWAY_METRICS;
+        w->route->openmetrics = accept.len > 0 && memmem(accept.data, accept.len, openmetrics,
+                                                         sizeof openmetrics - 1) != NULL;
         return true;
     }
     for (unsigned i = 0; i < sizeof probes / sizeof probes[0]; i++) {
         if (!troupe_bytes_equal(path, troupe_bytes_of(probes[i])))
             continue;
         if (check_method(w, GET)) {
-            w->plan->what = GATEWAY_PROBE;
-            w->plan->probe = (enum gateway_probe)i;
+            w->route->what = GATEWAY_PROBE;
+            w->route->probe = (enum gateway_probe)i;
         }
         return true;
     }
     return false;
 }
 
-void gateway_plan(const struct gateway_config *config, struct arena *arena,
-                  const struct gateway_request *request, struct gateway_plan *plan)
+void gateway_route(const struct gateway_config *config, struct arena *arena,
+                   const struct gateway_request *request, struct gateway_route *route)
 {
-    struct work w = {.config = config, .arena = arena, .request = request, .plan = plan};
+    struct work w = {.config = config, .arena = arena, .request = request, .route = route};
     struct troupe_bytes path = request->path;
-    *plan = (struct gateway_plan){.request = *request, .response = {.status = 200}};
+    *route = (struct gateway_route){.request = *request, .response = {.status = 200}};
     if (path.len == 0 || path.data[0] != '/')
         gateway__refuse(&w, TROUPE_INVALID_ARGUMENT, "an address begins with a slash");
     else if (request->body.len > GATEWAY_BODY_BYTES_MAX)
         gateway__refuse_as(&w, 413, TROUPE_RESOURCE_EXHAUSTED,
                            "the body has %zu bytes, and at most %d are taken", request->body.len,
                            GATEWAY_BODY_BYTES_MAX);
-    else if (!plan_probe(&w, path) && is_welcome(&w)) {
+    else if (!route_probe(&w, path) && is_welcome(&w)) {
         if (path.len >= 3 && memcmp(path.data, "/v1", 3) == 0 &&
             (path.len == 3 || path.data[3] == '/'))
-            plan_api(&w);
+            route_api(&w);
         else if (check_method(&w, GET))
-            gateway__plan_file(&w);
+            gateway__route_file(&w);
     }
-    plan->response.head = method_is(&w, "HEAD");
-    if (plan->response.head && plan->what == GATEWAY_WATCH) { /* there is nothing to wait for */
-        plan->what = GATEWAY_ANSWER;
-        plan->response.body = troupe_bytes(NULL, 0);
+    route->response.head = method_is(&w, "HEAD");
+    if (route->response.head && route->what == GATEWAY_WATCH) { /* there is nothing to wait for */
+        route->what = GATEWAY_ANSWER;
+        route->response.body = troupe_bytes(NULL, 0);
     }
-    if (plan->what != GATEWAY_CALL)
-        gateway__add_cors(config, request, &plan->response);
+    if (route->what != GATEWAY_CALL)
+        gateway__add_cors(config, request, &route->response);
 }

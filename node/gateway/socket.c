@@ -8,7 +8,7 @@
 
 /* ---- the beginning ---- */
 
-void gateway__plan_socket(struct work *w)
+void gateway__route_socket(struct work *w)
 {
     struct stream s = {0};
     if (!gateway__is_welcome(w->config, w->request)) {
@@ -20,11 +20,11 @@ void gateway__plan_socket(struct work *w)
     }
     if (!gateway__take_token(w) || !gateway__end_params(w, "are none"))
         return;
-    s.caller = w->plan->rpc.token;
-    s.user = w->plan->rpc.user;
-    w->plan->state = stream__write(w->arena, &s);
-    w->plan->what = GATEWAY_SOCKET;
-    if (w->plan->state.len == 0)
+    s.caller = w->route->rpc.token;
+    s.user = w->route->rpc.user;
+    w->route->state = stream__write(w->arena, &s);
+    w->route->what = GATEWAY_SOCKET;
+    if (w->route->state.len == 0)
         gateway__refuse(w, TROUPE_UNAVAILABLE, "there is no memory left: try again later");
 }
 

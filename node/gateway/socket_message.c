@@ -207,7 +207,7 @@ static struct troupe_bytes copy_user(struct arena *arena, struct troupe_bytes us
 
 static void say_call(struct saying *s, const struct gateway_request *request, const json_t *call)
 {
-    struct gateway_plan *plan = &s->said->call;
+    struct gateway_route *route = &s->said->call;
     struct param params[2];
     struct gateway_request own = {
         .method = troupe_bytes_of("POST"),
@@ -226,7 +226,7 @@ static void say_call(struct saying *s, const struct gateway_request *request, co
         .config = s->config,
         .arena = s->arena,
         .request = &own,
-        .plan = plan,
+        .route = route,
         .params = params,
         .parts = {troupe_bytes_of("v1"), troupe_bytes_of("call"),
                   member_text(s->arena, call, "kind"), member_text(s->arena, call, "id"),
@@ -235,11 +235,11 @@ static void say_call(struct saying *s, const struct gateway_request *request, co
     };
     add_param(&w, "ack", member_text(s->arena, call, "ack"));
     add_param(&w, "timeout_ms", dump(s->arena, json_object_get(call, "timeout_ms")));
-    *plan = (struct gateway_plan){.request = own};
-    gateway__plan_call(&w);
+    *route = (struct gateway_route){.request = own};
+    gateway__route_call(&w);
     s->said->what = GATEWAY_MESSAGE_CALL;
-    if (plan->what != GATEWAY_CALL)
-        answer_problem(s, plan->response.body);
+    if (route->what != GATEWAY_CALL)
+        answer_problem(s, route->response.body);
 }
 
 struct troupe_bytes gateway_socket_reply(const struct gateway_config *config, struct arena *arena,

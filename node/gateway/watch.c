@@ -64,9 +64,9 @@ static void add_stream_fields(struct gateway_response *r)
                        troupe_bytes_of("no")); /* nginx would hold it back */
 }
 
-void gateway__plan_watch(struct work *w)
+void gateway__route_watch(struct work *w)
 {
-    struct gateway_response *r = &w->plan->response;
+    struct gateway_response *r = &w->route->response;
     struct stream s = {.topics = arena_calloc(w->arena, GATEWAY_TOPICS_MAX, sizeof *s.topics)};
     if (!gateway__take_token(w) || (s.topics != NULL && !take_topics(w, &s)) || !take_lag(w, &s) ||
         !take_ids(w, &s))
@@ -74,17 +74,17 @@ void gateway__plan_watch(struct work *w)
     take_id(w, &s);
     if (!gateway__end_params(w, "are topic, lag, ids and last_event_id"))
         return;
-    s.caller = w->plan->rpc.token;
-    s.user = w->plan->rpc.user;
-    w->plan->state = s.topics == NULL ? troupe_bytes(NULL, 0) : stream__write(w->arena, &s);
+    s.caller = w->route->rpc.token;
+    s.user = w->route->rpc.user;
+    w->route->state = s.topics == NULL ? troupe_bytes(NULL, 0) : stream__write(w->arena, &s);
     /* Clients that lose their node at the same time do not come back at the same time. */
     const char *first = arena_printf(w->arena, "retry: %llu\n\n",
                                      RETRY_MS + (unsigned long long)w->request->now_ms % 2000);
-    if (w->plan->state.len == 0 || first == NULL) {
+    if (w->route->state.len == 0 || first == NULL) {
         gateway__refuse(w, TROUPE_UNAVAILABLE, "there is no memory left: try again later");
         return;
     }
-    w->plan->what = GATEWAY_WATCH;
+    w->route->what = GATEWAY_WATCH;
     r->body = troupe_bytes_of(first);
     add_stream_fields(r);
 }

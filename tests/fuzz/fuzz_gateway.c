@@ -1,6 +1,6 @@
 /* An HTTP request: lines of method, address, and headers as "name: value"; an empty line, the body.
- * Whatever comes, there is a plan; what it points to can be read, fields have no line breaks, and a
- * file's path stays in its folder. Streams and sockets go on with what the body says. */
+ * Whatever comes, there is a route; what it points to can be read, fields have no line breaks, and
+ * a file's path stays in its folder. Streams and sockets go on with what the body says. */
 #include "common/base/invariant.h"
 #include "common/base/utf8.h"
 #include "node/gateway/gateway.h"
@@ -100,25 +100,25 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                           .trusts_machine = size % 2 == 0,
                                           .version = "1"};
     struct gateway_request request = {.now_ms = 1};
-    struct gateway_plan plan;
+    struct gateway_route route;
     struct gateway_socket_message said;
     struct arena arena;
     arena_init(&arena, 0, 64 << 20);
     read_request(troupe_bytes(data, size), &request);
-    gateway_plan(&config, &arena, &request, &plan);
-    check_response(&plan.response);
-    if (plan.what == GATEWAY_FILE)
-        check_file(plan.file);
-    if (plan.what == GATEWAY_WATCH || plan.what == GATEWAY_SOCKET)
-        check_stream(&arena, plan.state, request.body);
-    if (plan.what == GATEWAY_SOCKET)
-        gateway_socket_read(&config, &arena, &request, plan.state, request.body, &said);
-    if (plan.what == GATEWAY_CALL) {
+    gateway_route(&config, &arena, &request, &route);
+    check_response(&route.response);
+    if (route.what == GATEWAY_FILE)
+        check_file(route.file);
+    if (route.what == GATEWAY_WATCH || route.what == GATEWAY_SOCKET)
+        check_stream(&arena, route.state, request.body);
+    if (route.what == GATEWAY_SOCKET)
+        gateway_socket_read(&config, &arena, &request, route.state, request.body, &said);
+    if (route.what == GATEWAY_CALL) {
         struct rpc_result result = {.status = (uint8_t)(size % 18), .message = request.body};
         struct rpc_reply reply = {.results = &result, .results_n = 1};
         struct gateway_response r;
-        gateway_bind(&plan.rpc);
-        gateway_answer(&config, &arena, &plan, &reply, &r);
+        gateway_bind(&route.rpc);
+        gateway_answer(&config, &arena, &route, &reply, &r);
         check_response(&r);
     }
     arena_close(&arena);

@@ -112,19 +112,19 @@ void web__look(struct web_call *c)
     struct web *w = c->job.web;
     struct runtime_request *r = &c->job.request;
     struct gateway_response response;
-    if (runtime_request_init(r, &c->arena, &c->plan.rpc) != 0) {
+    if (runtime_request_init(r, &c->arena, &c->route.rpc) != 0) {
         web__refuse(c, TROUPE_UNAVAILABLE, "there is no memory left: try again later");
         return;
     }
     r->from_web = true;
-    look(w, c->caller, r, &c->plan.rpc);
-    if (c->plan.rpc.token.len > 0)
-        c->plan.token_ends_ms = auth_token_ends_ms(w->session);
-    if (c->plan.rpc.user.len > 0) /* he may not call in that name */
+    look(w, c->caller, r, &c->route.rpc);
+    if (c->route.rpc.token.len > 0)
+        c->route.token_ends_ms = auth_token_ends_ms(w->session);
+    if (c->route.rpc.user.len > 0) /* he may not call in that name */
         record(w, r, c->caller, c->http->host);
     if (r->reply.results[0].status == TROUPE_UNAUTHENTICATED) /* others may ask what they may do */
         c->job.wait_ms = wait_for(w, r, c->http->host);
-    gateway_answer_look(&w->gateway, &c->arena, &c->plan, &r->reply, &response);
+    gateway_answer_look(&w->gateway, &c->arena, &c->route, &r->reply, &response);
     web__finish(c, &response);
 }
 
@@ -132,8 +132,8 @@ bool web__may_watch(struct web_call *c)
 {
     struct web *w = c->job.web;
     struct runtime_request *r = &c->job.request;
-    struct rpc_request *rpc = &c->plan.rpc;
-    if (!gateway_watch_poll(&c->arena, c->plan.state, rpc) ||
+    struct rpc_request *rpc = &c->route.rpc;
+    if (!gateway_watch_poll(&c->arena, c->route.state, rpc) ||
         runtime_request_init(r, &c->arena, rpc) != 0)
         return true; /* its polls are looked at, too */
     r->from_web = true;
@@ -143,7 +143,7 @@ bool web__may_watch(struct web_call *c)
     if (r->reply.results[0].status == TROUPE_OK)
         return true;
     http_hold(c->http, wait_for(w, r, c->http->host));
-    gateway_answer(&w->gateway, &c->arena, &c->plan, &r->reply, &c->plan.response);
+    gateway_answer(&w->gateway, &c->arena, &c->route, &r->reply, &c->route.response);
     return false;
 }
 
@@ -152,7 +152,7 @@ void web__look_at_socket(struct web_call *c)
 {
     struct web *w = c->job.web;
     struct runtime_request *r = &c->job.request;
-    struct rpc_request *rpc = &c->plan.rpc;
+    struct rpc_request *rpc = &c->route.rpc;
     rpc->calls = arena_calloc(&c->arena, 1, sizeof *rpc->calls);
     rpc->calls_n = 1;
     if (rpc->calls == NULL || runtime_request_init(r, &c->arena, rpc) != 0)
@@ -161,7 +161,7 @@ void web__look_at_socket(struct web_call *c)
     rpc->calls[0].method = troupe_bytes_of("poll"); /* of no topic, which everybody may */
     r->from_web = true;
     look(w, c->caller, r, rpc);
-    c->plan.token_ends_ms = auth_token_ends_ms(w->session);
+    c->route.token_ends_ms = auth_token_ends_ms(w->session);
     http_hold(c->http, wait_for(w, r, c->http->host));
 }
 

@@ -40,9 +40,9 @@ static const uint8_t *read_file(struct arena *arena, const char *path, struct st
 
 static bool find_file(struct web_call *c, bool gzip)
 {
-    struct gateway_response *r = &c->plan.response;
+    struct gateway_response *r = &c->route.response;
     struct stat about = {0};
-    const char *file = c->plan.file, *folder = c->job.web->config->web;
+    const char *file = c->route.file, *folder = c->job.web->config->web;
     size_t len = strlen(file);
     bool index = len == 0 || file[len - 1] == '/';
     char *path = arena_printf(&c->arena, "%s/%s%s%s", folder, file, index ? "index.html" : "",
@@ -80,7 +80,7 @@ static void spare_body(const struct web_call *c, struct gateway_response *r)
 
 static bool find_asset(struct web_call *c)
 {
-    struct gateway_response *r = &c->plan.response;
+    struct gateway_response *r = &c->route.response;
     const struct web_asset *asset = web_asset_find(c->asked.path);
     if (asset == NULL)
         return false;
@@ -98,8 +98,8 @@ static bool find_asset(struct web_call *c)
 void web__send_file(struct web_call *c)
 {
     struct web *w = c->job.web;
-    struct gateway_response *r = &c->plan.response;
-    bool found = c->plan.folder == GATEWAY_DASHBOARD
+    struct gateway_response *r = &c->route.response;
+    bool found = c->route.folder == GATEWAY_DASHBOARD
                      ? find_asset(c)
                      : (web__takes_gzip(c->http) && find_file(c, true)) || find_file(c, false);
     if (found) {
@@ -109,7 +109,7 @@ void web__send_file(struct web_call *c)
         spare_body(c, r);
     } else {
         gateway_problem(&w->gateway, &c->arena, &c->asked, TROUPE_NOT_FOUND,
-                        c->plan.folder == GATEWAY_APP && w->config->web[0] == '\0'
+                        c->route.folder == GATEWAY_APP && w->config->web[0] == '\0'
                             ? "this node has no pages of an application: its setting `web` names "
                               "their folder"
                             : "no such page: the dashboard is at /, an application below /app/",

@@ -13,11 +13,11 @@ void web__answer_probe(struct web_call *c)
     uint64_t age_ns = clock_now().mono_ns - atomic_load(&w->beat_ns);
     bool alive = age_ns / 1000000 < WEB_DRY_MS;
     bool serves = atomic_load(&w->serves) && !atomic_load(&w->shunned);
-    struct gateway_response *r = &c->plan.response;
-    bool good = c->plan.probe == GATEWAY_LIVEZ      ? alive
-                : c->plan.probe == GATEWAY_STARTUPZ ? atomic_load(&w->started)
-                                                    : alive && serves;
-    if (c->plan.probe == GATEWAY_READYZ)
+    struct gateway_response *r = &c->route.response;
+    bool good = c->route.probe == GATEWAY_LIVEZ      ? alive
+                : c->route.probe == GATEWAY_STARTUPZ ? atomic_load(&w->started)
+                                                     : alive && serves;
+    if (c->route.probe == GATEWAY_READYZ)
         web__expect_more(w, PROBES_COME_MS);
     if (r->fields_n < GATEWAY_FIELDS_MAX)
         r->fields[r->fields_n++] =
@@ -33,13 +33,13 @@ void web__answer_probe(struct web_call *c)
 static void on_metrics(struct web_job *e)
 {
     struct web_call *c = (struct web_call *)e;
-    struct gateway_response r = c->plan.response;
+    struct gateway_response r = c->route.response;
     const struct rpc_reply *reply = &e->request.reply;
     ProtobufCMessage *message;
     if (reply->results_n != 1 || reply->results[0].status != TROUPE_OK ||
         unpack_message(&c->arena, &troupe__rpc__metrics__descriptor, reply->results[0].payload,
                        &message) != 0) {
-        gateway_answer(&e->web->gateway, &c->arena, &c->plan, reply, &r);
+        gateway_answer(&e->web->gateway, &c->arena, &c->route, reply, &r);
         web__finish(c, &r);
         return;
     }
@@ -56,9 +56,9 @@ static void on_metrics(struct web_job *e)
 void web__send_metrics(struct web_call *c, bool guarded)
 {
     Troupe__Rpc__MetricsRequest request = TROUPE__RPC__METRICS_REQUEST__INIT;
-    struct rpc_request *rpc = &c->plan.rpc;
+    struct rpc_request *rpc = &c->route.rpc;
     struct rpc_call *call = arena_calloc(&c->arena, 1, sizeof *call);
-    request.openmetrics = c->plan.openmetrics;
+    request.openmetrics = c->route.openmetrics;
     struct troupe_bytes payload = pack_message(&c->arena, &request.base);
     if (call == NULL || payload.data == NULL) {
         web__refuse(c, TROUPE_RESOURCE_EXHAUSTED, "the node has no memory left: try again later");

@@ -1,4 +1,4 @@
-/* Requests of the web port: a plan for each, which is carried out here. */
+/* Requests of the web port: a route for each, which is carried out here. */
 #include <string.h>
 
 #include "node/shell/system/clock.h"
@@ -8,7 +8,7 @@ static void on_called(struct web_job *e)
 {
     struct web_call *c = (struct web_call *)e;
     struct gateway_response r;
-    gateway_answer(&e->web->gateway, &c->arena, &c->plan, &e->request.reply, &r);
+    gateway_answer(&e->web->gateway, &c->arena, &c->route, &e->request.reply, &r);
     if (web__has_room(e->web, r.body.len))
         web__finish(c, &r);
     else
@@ -76,17 +76,17 @@ static struct web_call *begin(struct web *w, struct http_request *http,
         .tls = http->tls,
     };
     read_fields(http, &c->asked);
-    gateway_plan(config, &c->arena, &c->asked, &c->plan);
+    gateway_route(config, &c->arena, &c->asked, &c->route);
     return c;
 }
 
 static void call(struct web_call *c)
 {
-    if (!web__take_slot(c, &c->plan.rpc)) {
+    if (!web__take_slot(c, &c->route.rpc)) {
         web__refuse(c, TROUPE_RESOURCE_EXHAUSTED, WEB_TOO_BUSY);
         return;
     }
-    c->job.rpc = &c->plan.rpc;
+    c->job.rpc = &c->route.rpc;
     web__ask(&c->job, &c->arena, c->http->left);
 }
 
@@ -96,9 +96,9 @@ void web__request(void *web, struct http_request *http)
     struct web_call *c = begin(w, http, &w->gateway);
     if (c == NULL)
         return;
-    switch (c->plan.what) {
+    switch (c->route.what) {
     case GATEWAY_ANSWER:
-        web__finish(c, &c->plan.response);
+        web__finish(c, &c->route.response);
         break;
     case GATEWAY_CALL:
         call(c);
@@ -129,9 +129,9 @@ void web__probe(void *web, struct http_request *http)
     struct web_call *c = begin(w, http, &w->open);
     if (c == NULL)
         return;
-    if (c->plan.what == GATEWAY_PROBE)
+    if (c->route.what == GATEWAY_PROBE)
         web__answer_probe(c);
-    else if (c->plan.what == GATEWAY_METRICS)
+    else if (c->route.what == GATEWAY_METRICS)
         web__send_metrics(c, false);
     else
         web__refuse(c, TROUPE_NOT_FOUND, "this port has /livez, /readyz, /startupz and /metrics");

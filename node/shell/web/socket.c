@@ -10,7 +10,7 @@
 struct web_origin *web__new_origin(const struct web_call *c)
 {
     const struct troupe_bytes from[] = {c->asked.authorization, c->asked.cookie,
-                                        c->asked.traceparent, c->asked.user, c->plan.rpc.token};
+                                        c->asked.traceparent, c->asked.user, c->route.rpc.token};
     enum { TEXTS_N = sizeof from / sizeof from[0] };
     size_t n = 0;
     for (size_t i = 0; i < TEXTS_N; i++)
@@ -27,7 +27,7 @@ struct web_origin *web__new_origin(const struct web_call *c)
         at += from[i].len;
     }
     o->asked.tls = c->asked.tls;
-    o->token_ends_ms = c->plan.token_ends_ms;
+    o->token_ends_ms = c->route.token_ends_ms;
     memcpy(o->caller, c->caller, sizeof o->caller);
     memcpy(o->host, c->http->host, sizeof o->host);
     list_init(&o->calls);

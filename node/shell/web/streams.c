@@ -68,20 +68,21 @@ void web__end_streams(struct web *w)
 static void put_off(struct web_call *c, const char *why)
 {
     struct web *w = c->job.web;
-    gateway_stream_later(&w->gateway, &c->arena, &c->asked, why, web__random(w), &c->plan.response);
-    web__respond(c->http, &c->plan.response);
+    gateway_stream_later(&w->gateway, &c->arena, &c->asked, why, web__random(w),
+                         &c->route.response);
+    web__respond(c->http, &c->route.response);
 }
 
 static void answer(struct web_call *c, struct web_stream *s)
 {
     struct http_field fields[GATEWAY_FIELDS_MAX];
-    const struct gateway_response *r = &c->plan.response;
+    const struct gateway_response *r = &c->route.response;
     for (size_t i = 0; i < r->fields_n; i++)
         fields[i] = (struct http_field){troupe_bytes_of(r->fields[i].name), r->fields[i].value};
     const struct http_answer answer = {
         .status = r->status, .fields = fields, .fields_n = r->fields_n, .body = r->body};
-    s->http = c->plan.what == GATEWAY_SOCKET ? http_socket_begin(c->http, &events, s)
-                                             : http_stream_begin(c->http, &answer, &events, s);
+    s->http = c->route.what == GATEWAY_SOCKET ? http_socket_begin(c->http, &events, s)
+                                              : http_stream_begin(c->http, &answer, &events, s);
 }
 
 static void begin(struct web_call *c, struct web_stream *s)
@@ -103,10 +104,10 @@ static void begin(struct web_call *c, struct web_stream *s)
         uv_timer_start(&w->tick, web__tick, WEB_TICK_MS, WEB_TICK_MS);
     if (atomic_load(&w->leave_ms) != 0)
         send_away(s, MOVED_MS);
-    else if (s->origin == NULL || web__is_watch(w, c->plan.state))
-        web__watch(s, c->plan.state, c->caller);
+    else if (s->origin == NULL || web__is_watch(w, c->route.state))
+        web__watch(s, c->route.state, c->caller);
     else
-        web__set_idle(s, c->plan.state);
+        web__set_idle(s, c->route.state);
     arena_reset(&w->scratch);
 }
 
@@ -116,19 +117,19 @@ void web__begin_stream(struct web_call *c)
     struct web_stream *s = NULL;
     struct share *seat = NULL;
     const char *why;
-    if (c->plan.what == GATEWAY_SOCKET)
+    if (c->route.what == GATEWAY_SOCKET)
         web__look_at_socket(c);
     if (w->streams_n >= w->streams_max) {
         put_off(c,
                 "there are too many streams on this node (http-streams-max): put more topics into "
                 "each, or ask another node");
-    } else if (c->plan.what == GATEWAY_WATCH && !web__may_watch(c)) {
-        web__respond(c->http, &c->plan.response);
-    } else if ((why = shares_connect(w->security->shares, &c->arena, &c->plan.rpc, &seat)) !=
+    } else if (c->route.what == GATEWAY_WATCH && !web__may_watch(c)) {
+        web__respond(c->http, &c->route.response);
+    } else if ((why = shares_connect(w->security->shares, &c->arena, &c->route.rpc, &seat)) !=
                NULL) {
         put_off(c, why);
     } else if ((s = calloc(1, sizeof *s)) == NULL ||
-               (c->plan.what == GATEWAY_SOCKET && (s->origin = web__new_origin(c)) == NULL)) {
+               (c->route.what == GATEWAY_SOCKET && (s->origin = web__new_origin(c)) == NULL)) {
         free(s);
         shares_disconnect(&seat);
         put_off(c, "the node has no memory left: try again later");

@@ -49,7 +49,7 @@ struct web_call {
     struct web_call *next;     /* in the pool */
     struct http_request *http; /* NULL: a WebSocket's */
     struct gateway_request asked;
-    struct gateway_plan plan;
+    struct gateway_route route;
     char caller[ACL_CALLER_BYTES];
     bool waits; /* it is among web.waiting_n */
     /* Of a WebSocket. */
@@ -188,10 +188,10 @@ void web__send_metrics(struct web_call *call, bool guarded);
 /* Sends the job into the core; on_done comes later. rpc and the arena live until then. */
 void web__ask(struct web_job *job, struct arena *arena, const atomic_bool *left);
 void web__look(struct web_call *call);
-/* Returns false if the caller may not watch these topics, before a stream begins; plan.response
+/* Returns false if the caller may not watch these topics, before a stream begins; route.response
  * says it. */
 bool web__may_watch(struct web_call *call);
-/* Leaves in plan.rpc who opens the WebSocket. Its calls and polls are looked at one by one. */
+/* Leaves in route.rpc who opens the WebSocket. Its calls and polls are looked at one by one. */
 void web__look_at_socket(struct web_call *call);
 /* Returns whether a socket's token is refused by now. Leaves something in web.scratch. */
 bool web__has_lost_token(struct web *web, struct web_origin *origin);

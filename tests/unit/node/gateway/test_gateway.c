@@ -1,5 +1,5 @@
 /* What requests lead to: calls, files, probes; and what is refused, with which words. */
-#include "door.h"
+#include "gateway_fixture.h"
 #include "troupe/caller.h"
 
 static void addresses_lead_to_calls(void **state)
@@ -30,16 +30,16 @@ static void addresses_lead_to_calls(void **state)
         {"POST", "/v1/topic/news", "$topic", "news", "publish", "{\"payload\":\"\"}"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct gateway_request request = door_request(cases[i].method, cases[i].address);
-        const struct gateway_plan *plan = door_plan(&request, GATEWAY_CALL);
-        const struct rpc_call *call = &plan->rpc.calls[0];
-        assert_string_equal(door_text(call->kind), cases[i].kind);
-        assert_string_equal(door_text(call->id), cases[i].id);
-        assert_string_equal(door_text(call->method), cases[i].called);
-        assert_string_equal(door_text(call->payload), cases[i].payload);
+        struct gateway_request request = fixture_request(cases[i].method, cases[i].address);
+        const struct gateway_route *route = fixture_route(&request, GATEWAY_CALL);
+        const struct rpc_call *call = &route->rpc.calls[0];
+        assert_string_equal(fixture_text(call->kind), cases[i].kind);
+        assert_string_equal(fixture_text(call->id), cases[i].id);
+        assert_string_equal(fixture_text(call->method), cases[i].called);
+        assert_string_equal(fixture_text(call->payload), cases[i].payload);
         assert_int_equal(call->format, RPC_JSON);
-        assert_int_equal(plan->rpc.timeout_ms, RPC_TIMEOUT_MS_DEFAULT);
-        assert_int_equal(plan->rpc.client, 0);
+        assert_int_equal(route->rpc.timeout_ms, RPC_TIMEOUT_MS_DEFAULT);
+        assert_int_equal(route->rpc.client, 0);
     }
 }
 
@@ -88,9 +88,9 @@ static void what_is_wrong_is_told(void **state)
         {"GET", "v1/watch", 400, "slash"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct gateway_request request = door_request(cases[i].method, cases[i].address);
-        const struct gateway_plan *plan = door_plan(&request, GATEWAY_ANSWER);
-        door_expect_problem(&plan->response, cases[i].http, cases[i].word);
+        struct gateway_request request = fixture_request(cases[i].method, cases[i].address);
+        const struct gateway_route *route = fixture_route(&request, GATEWAY_ANSWER);
+        fixture_expect_problem(&route->response, cases[i].http, cases[i].word);
     }
 }
 
@@ -102,11 +102,11 @@ static void what_acts_on_a_node_is_posted(void **state)
                                        "persist",      "forget_kind", "stop",      "reload",
                                        "release_kind", "log_level",   "unheard-of"};
     for (size_t i = 0; i < sizeof acts / sizeof acts[0]; i++) {
-        const char *address = arena_printf(&door_arena, "/v1/cluster/%s", acts[i]);
-        struct gateway_request request = door_request("GET", address);
-        door_expect_problem(&door_plan(&request, GATEWAY_ANSWER)->response, 405, "POST");
-        request = door_request("POST", address);
-        door_plan(&request, GATEWAY_CALL);
+        const char *address = arena_printf(&fixture_arena, "/v1/cluster/%s", acts[i]);
+        struct gateway_request request = fixture_request("GET", address);
+        fixture_expect_problem(&fixture_route(&request, GATEWAY_ANSWER)->response, 405, "POST");
+        request = fixture_request("POST", address);
+        fixture_route(&request, GATEWAY_CALL);
     }
 }
 
@@ -124,38 +124,38 @@ static void bodies_have_a_type(void **state)
                  {"text/plain", -1},
                  {"", -1}};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct gateway_request request = door_request("POST", "/v1/call/shop/1/buy");
+        struct gateway_request request = fixture_request("POST", "/v1/call/shop/1/buy");
         request.body = troupe_bytes_of("{}");
         request.content_type = troupe_bytes_of(cases[i].type);
         if (cases[i].format >= 0)
-            assert_int_equal(door_plan(&request, GATEWAY_CALL)->rpc.calls[0].format,
+            assert_int_equal(fixture_route(&request, GATEWAY_CALL)->rpc.calls[0].format,
                              cases[i].format);
         else
-            door_expect_problem(&door_plan(&request, GATEWAY_ANSWER)->response, 415,
-                                "Content-Type: application/json");
+            fixture_expect_problem(&fixture_route(&request, GATEWAY_ANSWER)->response, 415,
+                                   "Content-Type: application/json");
     }
-    struct gateway_request request = door_request("POST", "/v1/call/shop/1/buy");
+    struct gateway_request request = fixture_request("POST", "/v1/call/shop/1/buy");
     request.body = troupe_bytes(calloc(1, GATEWAY_BODY_BYTES_MAX + 1), GATEWAY_BODY_BYTES_MAX + 1);
-    door_expect_problem(&door_plan(&request, GATEWAY_ANSWER)->response, 413, "at most");
+    fixture_expect_problem(&fixture_route(&request, GATEWAY_ANSWER)->response, 413, "at most");
     free((void *)(uintptr_t)request.body.data);
 }
 
 static void events_are_json_where_their_type_is_known(void **state)
 {
     (void)state;
-    struct gateway_request request = door_request("POST", "/v1/topic/shop:4%2F2");
+    struct gateway_request request = fixture_request("POST", "/v1/topic/shop:4%2F2");
     request.content_type = troupe_bytes_of("application/json");
     request.body = troupe_bytes_of("{\"name\":\"x\"}");
-    const struct rpc_call *call = door_plan(&request, GATEWAY_CALL)->rpc.calls;
-    assert_string_equal(door_text(call->id), "shop:4/2");
-    assert_string_equal(door_text(call->payload), "{\"json\":\"{\\\"name\\\":\\\"x\\\"}\"}");
+    const struct rpc_call *call = fixture_route(&request, GATEWAY_CALL)->rpc.calls;
+    assert_string_equal(fixture_text(call->id), "shop:4/2");
+    assert_string_equal(fixture_text(call->payload), "{\"json\":\"{\\\"name\\\":\\\"x\\\"}\"}");
     request.body = troupe_bytes_of("\xff");
-    door_expect_problem(&door_plan(&request, GATEWAY_ANSWER)->response, 400, "UTF-8");
+    fixture_expect_problem(&fixture_route(&request, GATEWAY_ANSWER)->response, 400, "UTF-8");
     static const char *const untyped[] = {"/v1/topic/dull:1", "/v1/topic/shop", "/v1/topic/shop:"};
     for (size_t i = 0; i < sizeof untyped / sizeof untyped[0]; i++) {
         request.path = troupe_bytes_of(untyped[i]);
-        call = door_plan(&request, GATEWAY_CALL)->rpc.calls;
-        assert_string_equal(door_text(call->payload), "{\"payload\":\"/w==\"}");
+        call = fixture_route(&request, GATEWAY_CALL)->rpc.calls;
+        assert_string_equal(fixture_text(call->payload), "{\"payload\":\"/w==\"}");
     }
 }
 
@@ -177,47 +177,47 @@ static void tokens_come_in_two_ways(void **state)
                  {"Bearer a\r\nb", "", NULL},
                  {"", "troupe-token=a b", NULL}};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct gateway_request request = door_request("GET", "/v1/state/shop/1");
+        struct gateway_request request = fixture_request("GET", "/v1/state/shop/1");
         request.authorization = troupe_bytes_of(cases[i].authorization);
         request.cookie = troupe_bytes_of(cases[i].cookie);
         if (cases[i].token != NULL) {
-            assert_string_equal(door_text(door_plan(&request, GATEWAY_CALL)->rpc.token),
+            assert_string_equal(fixture_text(fixture_route(&request, GATEWAY_CALL)->rpc.token),
                                 cases[i].token);
             continue;
         }
-        const struct gateway_response *r = &door_plan(&request, GATEWAY_ANSWER)->response;
-        door_expect_problem(r, 401, "");
-        assert_string_equal(door_field(r, "WWW-Authenticate"), "Bearer");
+        const struct gateway_response *r = &fixture_route(&request, GATEWAY_ANSWER)->response;
+        fixture_expect_problem(r, 401, "");
+        assert_string_equal(fixture_field(r, "WWW-Authenticate"), "Bearer");
     }
 }
 
 static void who_asks_is_told(void **state)
 {
     (void)state;
-    struct gateway_request request = door_request("GET", "/v1/whoami");
-    struct gateway_plan plan = *door_plan(&request, GATEWAY_LOOK);
+    struct gateway_request request = fixture_request("GET", "/v1/whoami");
+    struct gateway_route route = *fixture_route(&request, GATEWAY_LOOK);
     struct rpc_result result = {0};
     struct rpc_reply reply = {.results = &result, .results_n = 1};
     struct gateway_response r;
-    assert_string_equal(door_text(plan.rpc.calls[0].method), "drain");
-    plan.rpc.caller = troupe_bytes_of("ann");
-    plan.rpc.proof = TROUPE_PROOF_TOKEN;
-    gateway_answer_look(&door, &door_arena, &plan, &reply, &r);
+    assert_string_equal(fixture_text(route.rpc.calls[0].method), "drain");
+    route.rpc.caller = troupe_bytes_of("ann");
+    route.rpc.proof = TROUPE_PROOF_TOKEN;
+    gateway_answer_look(&fixture, &fixture_arena, &route, &reply, &r);
     assert_string_equal(
-        door_text(r.body),
+        fixture_text(r.body),
         "{\"caller\":\"ann\",\"operate\":true,\"proof\":\"token\",\"claims\":{},\"through\":\"\"}");
-    plan.rpc.proof = TROUPE_PROOF_JWT;
-    plan.rpc.claims = troupe_bytes_of("{\"a\":1}");
-    plan.token_ends_ms = (int64_t)request.now_ms + 900;
+    route.rpc.proof = TROUPE_PROOF_JWT;
+    route.rpc.claims = troupe_bytes_of("{\"a\":1}");
+    route.token_ends_ms = (int64_t)request.now_ms + 900;
     result.status = TROUPE_PERMISSION_DENIED;
-    gateway_answer_look(&door, &door_arena, &plan, &reply, &r);
-    assert_string_equal(door_text(r.body),
+    gateway_answer_look(&fixture, &fixture_arena, &route, &reply, &r);
+    assert_string_equal(fixture_text(r.body),
                         "{\"caller\":\"ann\",\"operate\":false,\"proof\":\"jwt\","
                         "\"claims\":{\"a\":1},\"through\":\"\",\"expires_in_ms\":900}");
     result.status = TROUPE_UNAUTHENTICATED;
-    plan.rpc.caller = troupe_bytes(NULL, 0);
-    gateway_answer_look(&door, &door_arena, &plan, &reply, &r);
-    door_expect_problem(&r, 401, "");
+    route.rpc.caller = troupe_bytes(NULL, 0);
+    gateway_answer_look(&fixture, &fixture_arena, &route, &reply, &r);
+    fixture_expect_problem(&r, 401, "");
 }
 
 static void pages_of_others_change_nothing(void **state)
@@ -242,12 +242,12 @@ static void pages_of_others_change_nothing(void **state)
         {"*", "http://c", "GET", "/v1/nothing", GATEWAY_ANSWER, "*"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct gateway_request request = door_request(cases[i].method, cases[i].address);
+        struct gateway_request request = fixture_request(cases[i].method, cases[i].address);
         request.origin = troupe_bytes_of(cases[i].origin);
-        door.cors = cases[i].cors;
-        const struct gateway_response *r = &door_plan(&request, cases[i].what)->response;
-        assert_string_equal(door_field(r, "Access-Control-Allow-Origin"), cases[i].allowed);
-        assert_string_equal(door_field(r, "Vary"),
+        fixture.cors = cases[i].cors;
+        const struct gateway_response *r = &fixture_route(&request, cases[i].what)->response;
+        assert_string_equal(fixture_field(r, "Access-Control-Allow-Origin"), cases[i].allowed);
+        assert_string_equal(fixture_field(r, "Vary"),
                             cases[i].cors[0] == '\0' || cases[i].what == GATEWAY_CALL ? ""
                                                                                       : "Origin");
     }
@@ -269,43 +269,43 @@ static void a_node_for_its_machine_knows_its_names(void **state)
                  {"127.0.0.1.evil", false},
                  {"localhost.evil:1", false},
                  {"proxy", true}};
-    door.cors = "https://proxy";
+    fixture.cors = "https://proxy";
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct gateway_request request = door_request("GET", "/v1/state/shop/1");
+        struct gateway_request request = fixture_request("GET", "/v1/state/shop/1");
         request.host = troupe_bytes_of(cases[i].host);
-        door_plan(&request, GATEWAY_CALL);
-        door.trusts_machine = true;
+        fixture_route(&request, GATEWAY_CALL);
+        fixture.trusts_machine = true;
         if (cases[i].good)
-            door_plan(&request, GATEWAY_CALL);
+            fixture_route(&request, GATEWAY_CALL);
         else
-            door_expect_problem(&door_plan(&request, GATEWAY_ANSWER)->response, 403,
-                                "http-origins");
+            fixture_expect_problem(&fixture_route(&request, GATEWAY_ANSWER)->response, 403,
+                                   "http-origins");
         request.path = troupe_bytes_of("/metrics");
-        door_plan(&request, cases[i].good ? GATEWAY_METRICS : GATEWAY_ANSWER);
-        door.trusts_machine = false;
+        fixture_route(&request, cases[i].good ? GATEWAY_METRICS : GATEWAY_ANSWER);
+        fixture.trusts_machine = false;
     }
 }
 
 static void browsers_ask_before_they_call(void **state)
 {
     (void)state;
-    struct gateway_request request = door_request("OPTIONS", "/v1/call/shop/1/buy");
+    struct gateway_request request = fixture_request("OPTIONS", "/v1/call/shop/1/buy");
     request.origin = troupe_bytes_of("http://a");
     request.access_control_request_method = troupe_bytes_of("POST");
-    const struct gateway_response *r = &door_plan(&request, GATEWAY_ANSWER)->response;
+    const struct gateway_response *r = &fixture_route(&request, GATEWAY_ANSWER)->response;
     assert_int_equal(r->status, 204);
-    assert_string_equal(door_field(r, "Allow"), "POST, OPTIONS");
-    assert_string_equal(door_field(r, "Access-Control-Allow-Origin"), "");
-    door.cors = "http://a";
-    r = &door_plan(&request, GATEWAY_ANSWER)->response;
-    assert_string_equal(door_field(r, "Access-Control-Allow-Origin"), "http://a");
-    assert_string_equal(door_field(r, "Access-Control-Allow-Methods"), "POST, OPTIONS");
-    assert_non_null(strstr(door_field(r, "Access-Control-Allow-Headers"), "Idempotency-Key"));
-    assert_string_equal(door_field(r, "Access-Control-Expose-Headers"), "");
-    request = door_request("GET", "/livez");
+    assert_string_equal(fixture_field(r, "Allow"), "POST, OPTIONS");
+    assert_string_equal(fixture_field(r, "Access-Control-Allow-Origin"), "");
+    fixture.cors = "http://a";
+    r = &fixture_route(&request, GATEWAY_ANSWER)->response;
+    assert_string_equal(fixture_field(r, "Access-Control-Allow-Origin"), "http://a");
+    assert_string_equal(fixture_field(r, "Access-Control-Allow-Methods"), "POST, OPTIONS");
+    assert_non_null(strstr(fixture_field(r, "Access-Control-Allow-Headers"), "Idempotency-Key"));
+    assert_string_equal(fixture_field(r, "Access-Control-Expose-Headers"), "");
+    request = fixture_request("GET", "/livez");
     request.origin = troupe_bytes_of("http://a");
-    r = &door_plan(&request, GATEWAY_PROBE)->response;
-    assert_non_null(strstr(door_field(r, "Access-Control-Expose-Headers"), "Troupe-Version"));
+    r = &fixture_route(&request, GATEWAY_PROBE)->response;
+    assert_non_null(strstr(fixture_field(r, "Access-Control-Expose-Headers"), "Troupe-Version"));
 }
 
 /* ---- all but calls ---- */
@@ -337,20 +337,20 @@ static void files_stay_in_their_folder(void **state)
         {"//evil.example", NULL, 0},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct gateway_request request = door_request("GET", cases[i].address);
+        struct gateway_request request = fixture_request("GET", cases[i].address);
         if (cases[i].file == NULL) {
-            door_expect_problem(&door_plan(&request, GATEWAY_ANSWER)->response, 404,
-                                "no such page");
+            fixture_expect_problem(&fixture_route(&request, GATEWAY_ANSWER)->response, 404,
+                                   "no such page");
             continue;
         }
-        const struct gateway_plan *plan = door_plan(&request, GATEWAY_FILE);
-        assert_string_equal(plan->file, cases[i].file);
-        assert_int_equal(plan->folder, cases[i].folder);
+        const struct gateway_route *route = fixture_route(&request, GATEWAY_FILE);
+        assert_string_equal(route->file, cases[i].file);
+        assert_int_equal(route->folder, cases[i].folder);
     }
-    struct gateway_request request = door_request("GET", "/app");
-    const struct gateway_response *r = &door_plan(&request, GATEWAY_ANSWER)->response;
+    struct gateway_request request = fixture_request("GET", "/app");
+    const struct gateway_response *r = &fixture_route(&request, GATEWAY_ANSWER)->response;
     assert_int_equal(r->status, 308);
-    assert_string_equal(door_field(r, "Location"), "/app/");
+    assert_string_equal(fixture_field(r, "Location"), "/app/");
     assert_string_equal(gateway_content_type("a/"), "text/html; charset=utf-8");
     assert_string_equal(gateway_content_type("a.b.css"), "text/css; charset=utf-8");
     assert_string_equal(gateway_content_type("css"), "application/octet-stream");
@@ -359,21 +359,21 @@ static void files_stay_in_their_folder(void **state)
 static void probes_and_metrics(void **state)
 {
     (void)state;
-    struct gateway_request request = door_request("GET", "/readyz");
-    assert_int_equal(door_plan(&request, GATEWAY_PROBE)->probe, GATEWAY_READYZ);
-    request = door_request("HEAD", "/metrics");
-    assert_false(door_plan(&request, GATEWAY_METRICS)->openmetrics);
-    assert_true(door_plan(&request, GATEWAY_METRICS)->response.head);
+    struct gateway_request request = fixture_request("GET", "/readyz");
+    assert_int_equal(fixture_route(&request, GATEWAY_PROBE)->probe, GATEWAY_READYZ);
+    request = fixture_request("HEAD", "/metrics");
+    assert_false(fixture_route(&request, GATEWAY_METRICS)->openmetrics);
+    assert_true(fixture_route(&request, GATEWAY_METRICS)->response.head);
     request.accept = troupe_bytes_of("text/plain, application/openmetrics-text;version=1.0.0");
-    assert_true(door_plan(&request, GATEWAY_METRICS)->openmetrics);
+    assert_true(fixture_route(&request, GATEWAY_METRICS)->openmetrics);
     request.authorization = troupe_bytes_of("Bearer abc");
-    assert_string_equal(door_text(door_plan(&request, GATEWAY_METRICS)->rpc.token), "abc");
+    assert_string_equal(fixture_text(fixture_route(&request, GATEWAY_METRICS)->rpc.token), "abc");
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, door_set_up, door_tear_down)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_set_up, fixture_tear_down)
         TEST(addresses_lead_to_calls),
         TEST(what_is_wrong_is_told),
         TEST(what_acts_on_a_node_is_posted),

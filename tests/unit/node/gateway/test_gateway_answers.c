@@ -1,18 +1,18 @@
 /* From results to answers, and the description of all that there is. */
-#include "door.h"
+#include "gateway_fixture.h"
 
 #include <jansson.h>
 
 static struct gateway_response answer(const char *address, const char *accept,
                                       const struct rpc_result *result)
 {
-    struct gateway_request request = door_request("GET", address);
+    struct gateway_request request = fixture_request("GET", address);
     request.accept = troupe_bytes_of(accept);
-    const struct gateway_plan *plan = door_plan(&request, GATEWAY_CALL);
+    const struct gateway_route *route = fixture_route(&request, GATEWAY_CALL);
     struct rpc_result copy = *result;
     struct rpc_reply reply = {.results = &copy, .results_n = 1};
     struct gateway_response r;
-    gateway_answer(&door, &door_arena, plan, &reply, &r);
+    gateway_answer(&fixture, &fixture_arena, route, &reply, &r);
     return r;
 }
 
@@ -23,12 +23,12 @@ static void replies_say_how_safe_they_are(void **state)
         .payload = troupe_bytes_of("{\"name\":\"x\"}"), .version = 7, .ack = TROUPE_ACK_DURABLE};
     struct gateway_response r = answer("/v1/state/shop/1", "", &result);
     assert_int_equal(r.status, 200);
-    assert_string_equal(door_text(r.body), "{\"name\":\"x\"}");
-    assert_string_equal(door_field(&r, "Content-Type"), "application/json");
-    assert_string_equal(door_field(&r, "Troupe-Version"), "7");
-    assert_string_equal(door_field(&r, "Troupe-Ack"), "durable");
+    assert_string_equal(fixture_text(r.body), "{\"name\":\"x\"}");
+    assert_string_equal(fixture_field(&r, "Content-Type"), "application/json");
+    assert_string_equal(fixture_field(&r, "Troupe-Version"), "7");
+    assert_string_equal(fixture_field(&r, "Troupe-Ack"), "durable");
     r = answer("/v1/cluster/status", "", &result);
-    assert_string_equal(door_field(&r, "Troupe-Version"), "");
+    assert_string_equal(fixture_field(&r, "Troupe-Version"), "");
 }
 
 static void payloads_have_the_type_that_is_known(void **state)
@@ -47,8 +47,8 @@ static void payloads_have_the_type_that_is_known(void **state)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct rpc_result result = {.payload = troupe_bytes_of(cases[i].payload)};
         struct gateway_response r = answer(cases[i].address, cases[i].accept, &result);
-        assert_string_equal(door_field(&r, "Content-Type"), cases[i].type);
-        assert_string_equal(door_text(r.body), cases[i].body);
+        assert_string_equal(fixture_field(&r, "Content-Type"), cases[i].type);
+        assert_string_equal(fixture_text(r.body), cases[i].body);
     }
 }
 
@@ -62,8 +62,8 @@ static void statuses_have_their_numbers(void **state)
         struct rpc_result result = {.status = (uint8_t)i,
                                     .message = troupe_bytes_of("do \"that\"")};
         struct gateway_response r = answer("/v1/state/shop/1", "", &result);
-        door_expect_problem(&r, http[i], "do \\\"that\\\"");
-        assert_string_equal(door_field(&r, "Retry-After"),
+        fixture_expect_problem(&r, http[i], "do \\\"that\\\"");
+        assert_string_equal(fixture_field(&r, "Retry-After"),
                             http[i] == 429 || http[i] == 503 ? "1" : "");
         json_t *json = json_loadb((const char *)r.body.data, r.body.len, 0, NULL);
         assert_string_equal(json_string_value(json_object_get(json, "title")),
@@ -73,19 +73,19 @@ static void statuses_have_their_numbers(void **state)
     }
     struct rpc_result result = {.status = 99, .message = troupe_bytes_of("\xff\r\n")};
     struct gateway_response r = answer("/v1/state/shop/1", "", &result);
-    door_expect_problem(&r, 500, "?\\r\\n");
+    fixture_expect_problem(&r, 500, "?\\r\\n");
 }
 
 static void a_refused_request_is_a_problem(void **state)
 {
     (void)state;
-    struct gateway_request request = door_request("HEAD", "/v1/state/shop/1");
-    const struct gateway_plan *plan = door_plan(&request, GATEWAY_CALL);
+    struct gateway_request request = fixture_request("HEAD", "/v1/state/shop/1");
+    const struct gateway_route *route = fixture_route(&request, GATEWAY_CALL);
     struct rpc_reply reply = {.status = TROUPE_UNAVAILABLE, .message = troupe_bytes_of("later")};
     struct gateway_response r;
-    gateway_answer(&door, &door_arena, plan, &reply, &r);
-    door_expect_problem(&r, 503, "later");
-    assert_string_equal(door_field(&r, "Retry-After"), "1");
+    gateway_answer(&fixture, &fixture_arena, route, &reply, &r);
+    fixture_expect_problem(&r, 503, "later");
+    assert_string_equal(fixture_field(&r, "Retry-After"), "1");
     assert_true(r.head);
 }
 
@@ -95,14 +95,14 @@ static void without_memory_there_is_an_answer(void **state)
     static const char *const addresses[] = {"/v1/state/shop/1", "/v1/openapi.json", "/app/x",
                                             "/v1/watch?topic=a", "/v1/socket"};
     for (size_t i = 0; i < sizeof addresses / sizeof addresses[0]; i++) {
-        struct gateway_request request = door_request("GET", addresses[i]);
-        struct gateway_plan plan;
+        struct gateway_request request = fixture_request("GET", addresses[i]);
+        struct gateway_route route;
         struct arena none;
         arena_init(&none, 0, 1);
-        gateway_plan(&door, &none, &request, &plan);
-        assert_int_equal(plan.what, GATEWAY_ANSWER);
-        assert_in_range(plan.response.status, 400, 503);
-        assert_true(plan.response.body.len > 0);
+        gateway_route(&fixture, &none, &request, &route);
+        assert_int_equal(route.what, GATEWAY_ANSWER);
+        assert_in_range(route.response.status, 400, 503);
+        assert_true(route.response.body.len > 0);
         arena_close(&none);
     }
 }
@@ -111,22 +111,22 @@ static void without_memory_there_is_an_answer(void **state)
 static void the_description_is_json(void **state)
 {
     (void)state;
-    struct gateway_request request = door_request("GET", "/v1/openapi.json");
-    struct gateway_plan *plan = arena_calloc(&door_arena, 1, sizeof *plan);
-    *plan = *door_plan(&request, GATEWAY_LOOK);
-    plan->rpc.caller = troupe_bytes_of("ann"); /* to have a name is not enough */
+    struct gateway_request request = fixture_request("GET", "/v1/openapi.json");
+    struct gateway_route *route = arena_calloc(&fixture_arena, 1, sizeof *route);
+    *route = *fixture_route(&request, GATEWAY_LOOK);
+    route->rpc.caller = troupe_bytes_of("ann"); /* to have a name is not enough */
     struct rpc_result result = {.status = TROUPE_PERMISSION_DENIED};
     struct rpc_reply reply = {.results = &result, .results_n = 1};
     struct gateway_response answered, *r = &answered;
-    gateway_answer_look(&door, &door_arena, plan, &reply, r);
-    door_expect_problem(r, 403, "");
+    gateway_answer_look(&fixture, &fixture_arena, route, &reply, r);
+    fixture_expect_problem(r, 403, "");
     result.status = TROUPE_OK;
-    gateway_answer_look(&door, &door_arena, plan, &reply, r);
+    gateway_answer_look(&fixture, &fixture_arena, route, &reply, r);
     json_error_t error;
     json_t *json =
         json_loadb((const char *)r->body.data, r->body.len, JSON_REJECT_DUPLICATES, &error);
     if (json == NULL)
-        fail_msg("%s at %d: %s", error.text, error.position, door_text(r->body));
+        fail_msg("%s at %d: %s", error.text, error.position, fixture_text(r->body));
     const char *file = getenv("OPENAPI_FILE");
     if (file != NULL)
         assert_int_equal(json_dump_file(json, file, JSON_INDENT(1)), 0);
@@ -146,7 +146,7 @@ static void the_description_is_json(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, door_set_up, door_tear_down)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_set_up, fixture_tear_down)
         TEST(replies_say_how_safe_they_are),     TEST(payloads_have_the_type_that_is_known),
         TEST(statuses_have_their_numbers),       TEST(a_refused_request_is_a_problem),
         TEST(without_memory_there_is_an_answer), TEST(the_description_is_json),

@@ -1,5 +1,5 @@
 /* What a call takes from the headers of its request: the key, and the trace. */
-#include "door.h"
+#include "gateway_fixture.h"
 
 #define KEY "5f0c"
 
@@ -8,10 +8,10 @@ static struct rpc_request rpc_with(const char *key, const char *method, const ch
 {
     char address[64];
     snprintf(address, sizeof address, "/v1/call/shop/1/%s", method);
-    struct gateway_request request = door_request("POST", address);
+    struct gateway_request request = fixture_request("POST", address);
     request.idempotency_key = troupe_bytes_of(key);
     request.now_ms = now_ms;
-    struct rpc_request rpc = door_plan(&request, GATEWAY_CALL)->rpc;
+    struct rpc_request rpc = fixture_route(&request, GATEWAY_CALL)->rpc;
     rpc.caller = troupe_bytes_of(caller);
     gateway_bind(&rpc);
     return rpc;
@@ -41,23 +41,23 @@ static void a_key_is_one_request_id(void **state)
         assert_true(rpc_id_is_key(other.client, other.calls[0].sequence));
         assert_int_equal(other.calls[0].sequence >> RPC_SEQUENCE_COUNTER_BITS, cases[i].now_ms);
     }
-    struct gateway_request request = door_request("POST", "/v1/call/shop/1/buy");
-    char *key = arena_calloc(&door_arena, 1, 300);
+    struct gateway_request request = fixture_request("POST", "/v1/call/shop/1/buy");
+    char *key = arena_calloc(&fixture_arena, 1, 300);
     memset(key, 'x', 299);
     request.idempotency_key = troupe_bytes_of(key);
-    door_expect_problem(&door_plan(&request, GATEWAY_ANSWER)->response, 400, "1 to 255");
+    fixture_expect_problem(&fixture_route(&request, GATEWAY_ANSWER)->response, 400, "1 to 255");
     request.idempotency_key = troupe_bytes_of("");
-    door_expect_problem(&door_plan(&request, GATEWAY_ANSWER)->response, 400, "1 to 255");
+    fixture_expect_problem(&fixture_route(&request, GATEWAY_ANSWER)->response, 400, "1 to 255");
     request.idempotency_key = troupe_bytes_of("\"\"");
-    door_expect_problem(&door_plan(&request, GATEWAY_ANSWER)->response, 400, "1 to 255");
+    fixture_expect_problem(&fixture_route(&request, GATEWAY_ANSWER)->response, 400, "1 to 255");
 }
 
 /* Else a caller's second call would pass for his first. */
 static void without_a_key_there_is_no_id(void **state)
 {
     (void)state;
-    struct gateway_request request = door_request("POST", "/v1/call/shop/1/buy");
-    struct rpc_request rpc = door_plan(&request, GATEWAY_CALL)->rpc;
+    struct gateway_request request = fixture_request("POST", "/v1/call/shop/1/buy");
+    struct rpc_request rpc = fixture_route(&request, GATEWAY_CALL)->rpc;
     rpc.caller = troupe_bytes_of("ann");
     gateway_bind(&rpc);
     assert_int_equal(rpc.client, 0);
@@ -85,30 +85,32 @@ static void calls_of_a_socket_have_its_cookie(void **state)
     (void)state;
     static const char call[] =
         "{\"call\":{\"kind\":\"shop\",\"id\":\"1\",\"method\":\"buy\"},\"n\":1}";
-    struct gateway_request request = door_request("GET", "/v1/socket");
+    struct gateway_request request = fixture_request("GET", "/v1/socket");
     struct gateway_socket_message said;
     request.cookie = troupe_bytes_of("troupe-token=abc");
-    gateway_socket_read(&door, &door_arena, &request, door_plan(&request, GATEWAY_SOCKET)->state,
-                        troupe_bytes_of(call), &said);
+    gateway_socket_read(&fixture, &fixture_arena, &request,
+                        fixture_route(&request, GATEWAY_SOCKET)->state, troupe_bytes_of(call),
+                        &said);
     assert_int_equal(said.what, GATEWAY_MESSAGE_CALL);
-    assert_string_equal(door_text(said.call.rpc.token), "abc");
+    assert_string_equal(fixture_text(said.call.rpc.token), "abc");
 }
 
 static void a_call_belongs_to_its_trace(void **state)
 {
     (void)state;
     static const char trace[] = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
-    struct gateway_request request = door_request("POST", "/v1/call/shop/1/buy");
+    struct gateway_request request = fixture_request("POST", "/v1/call/shop/1/buy");
     request.traceparent = troupe_bytes_of(trace);
-    assert_string_equal(door_text(door_plan(&request, GATEWAY_CALL)->rpc.traceparent), trace);
+    assert_string_equal(fixture_text(fixture_route(&request, GATEWAY_CALL)->rpc.traceparent),
+                        trace);
     request.traceparent = troupe_bytes_of("00-nonsense");
-    assert_int_equal(door_plan(&request, GATEWAY_CALL)->rpc.traceparent.len, 0);
+    assert_int_equal(fixture_route(&request, GATEWAY_CALL)->rpc.traceparent.len, 0);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, door_set_up, door_tear_down)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_set_up, fixture_tear_down)
         TEST(a_key_is_one_request_id),
         TEST(without_a_key_there_is_no_id),
         TEST(a_key_that_tells_its_time_is_an_id_of_that_time),

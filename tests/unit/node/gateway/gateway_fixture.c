@@ -1,5 +1,5 @@
-/* See door.h. */
-#include "door.h"
+/* See gateway_fixture.h. */
+#include "gateway_fixture.h"
 
 #include "sample.pb-c.h"
 
@@ -51,26 +51,26 @@ static bool find_method(const void *data, struct troupe_bytes kind, struct troup
     return false;
 }
 
-struct gateway_config door;
-struct arena door_arena;
+struct gateway_config fixture;
+struct arena fixture_arena;
 
-int door_set_up(void **state)
+int fixture_set_up(void **state)
 {
     (void)state;
-    door = (struct gateway_config){
+    fixture = (struct gateway_config){
         .kinds = kinds, .kinds_n = 2, .version = "1.2.3", .method = find_method};
-    arena_init(&door_arena, 0, 0);
+    arena_init(&fixture_arena, 0, 0);
     return 0;
 }
 
-int door_tear_down(void **state)
+int fixture_tear_down(void **state)
 {
     (void)state;
-    arena_close(&door_arena);
+    arena_close(&fixture_arena);
     return 0;
 }
 
-struct gateway_request door_request(const char *method, const char *address)
+struct gateway_request fixture_request(const char *method, const char *address)
 {
     const char *query = strchr(address, '?');
     size_t len = query == NULL ? strlen(address) : (size_t)(query - address);
@@ -78,40 +78,42 @@ struct gateway_request door_request(const char *method, const char *address)
                                     .path = troupe_bytes(address, len),
                                     .query = troupe_bytes_of(query == NULL ? NULL : query + 1),
                                     .host = troupe_bytes_of("here:7780"),
-                                    .now_ms = DOOR_NOW_MS};
+                                    .now_ms = FIXTURE_NOW_MS};
 }
 
-const char *door_text(struct troupe_bytes bytes)
+const char *fixture_text(struct troupe_bytes bytes)
 {
-    const char *text = (const char *)arena_copy(&door_arena, bytes).data;
+    const char *text = (const char *)arena_copy(&fixture_arena, bytes).data;
     return text == NULL ? "" : text;
 }
 
-const struct gateway_plan *door_plan(const struct gateway_request *request, enum gateway_what what)
+const struct gateway_route *fixture_route(const struct gateway_request *request,
+                                          enum gateway_what what)
 {
-    struct gateway_plan *plan = arena_calloc(&door_arena, 1, sizeof *plan);
-    gateway_plan(&door, &door_arena, request, plan);
-    if (plan->what != what)
-        fail_msg("%s %s is %d, not %d: %s", door_text(request->method), door_text(request->path),
-                 plan->what, what, door_text(plan->response.body));
-    return plan;
+    struct gateway_route *route = arena_calloc(&fixture_arena, 1, sizeof *route);
+    gateway_route(&fixture, &fixture_arena, request, route);
+    if (route->what != what)
+        fail_msg("%s %s is %d, not %d: %s", fixture_text(request->method),
+                 fixture_text(request->path), route->what, what,
+                 fixture_text(route->response.body));
+    return route;
 }
 
-const char *door_field(const struct gateway_response *r, const char *name)
+const char *fixture_field(const struct gateway_response *r, const char *name)
 {
     for (size_t i = 0; i < r->fields_n; i++) {
         if (strcmp(r->fields[i].name, name) == 0)
-            return door_text(r->fields[i].value);
+            return fixture_text(r->fields[i].value);
     }
     return "";
 }
 
-void door_expect_problem(const struct gateway_response *r, unsigned http, const char *word)
+void fixture_expect_problem(const struct gateway_response *r, unsigned http, const char *word)
 {
-    const char *body = door_text(r->body);
+    const char *body = fixture_text(r->body);
     char status[32];
     snprintf(status, sizeof status, "\"status\":%u", http);
     if (r->status != http || strstr(body, word) == NULL || strstr(body, status) == NULL)
         fail_msg("%u, not %u with '%s': %s", r->status, http, word, body);
-    assert_string_equal(door_field(r, "Content-Type"), "application/problem+json");
+    assert_string_equal(fixture_field(r, "Content-Type"), "application/problem+json");
 }
