@@ -50,7 +50,7 @@ static void leave(struct node *n, enum log_level level, const char *why)
     log_line(level, why, NULL);
     log_flush(true);
     remove_ready_file(n);
-    last_words_leave(n->ties.box, (int)n->code);
+    last_words_leave(n->guardian_link.box, (int)n->code);
     _exit(n->code);
 }
 
@@ -352,7 +352,7 @@ static void arm(struct node *n)
     n->core.on_phase = on_phase;
     n->core.on_serves = on_serves;
     n->core.figures = &n->figures;
-    n->core.laps.box = n->ties.box;
+    n->core.laps.box = n->guardian_link.box;
     n->core.on_submit = node__store_asked;
     n->core.on_store = node__store_answered;
     n->core.on_replies = on_replies;
@@ -422,13 +422,13 @@ static enum node_exit run(struct node *n)
     return n->code;
 }
 
-enum node_exit node_run(const struct config *config, const struct node_ties *ties)
+enum node_exit node_run(const struct config *config, const struct guardian_link *guardian_link)
 {
     static struct node node; /* large, and there is one per process */
     struct node *n = &node;
     char pid[24];
     n->config = config;
-    n->ties = *ties;
+    n->guardian_link = *guardian_link;
     arena_init(&n->own_call.arena, 0, 0);
     store_url_show(config->store, n->store_masked, sizeof n->store_masked);
     snprintf(pid, sizeof pid, "%ld", (long)getpid());

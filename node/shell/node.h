@@ -15,7 +15,7 @@ void node_hold_signals(void);
 void node_release_signals(void);
 
 /* Runs until a signal or a failure ends it. */
-enum node_exit node_run(const struct config *config, const struct node_ties *ties);
+enum node_exit node_run(const struct config *config, const struct guardian_link *guardian_link);
 /* Commands for operators (maintenance.c), which tell what they do on standard output. */
 enum node_exit node_migrate(const struct config *config, bool dry_run);
 enum node_exit node_recover(const struct config *config);

@@ -55,7 +55,7 @@ struct node {
     struct own_call own_call;
     bool had_expired, drains_for_expiry; /* the certificate, at the last tick */
     unsigned ticks;
-    struct node_ties ties;
+    struct guardian_link guardian_link;
     bool ready, stopping, ended, closing;
     enum node_exit code;
 };

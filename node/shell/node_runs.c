@@ -22,8 +22,8 @@ enum {
  */
 static void report_generation(const struct node *n, uint64_t generation)
 {
-    int fd = n->ties.report_fd;
-    black_box_set_generation(n->ties.box, generation); /* for a guardian after this one */
+    int fd = n->guardian_link.report_fd;
+    black_box_set_generation(n->guardian_link.box, generation); /* for a guardian after this one */
     if (fd >= 0 && write(fd, &generation, sizeof generation) < 0)
         log_line(LOG_LEVEL_WARN, "the guardian cannot be told this run's generation", "why",
                  strerror(errno), NULL);
@@ -41,9 +41,10 @@ static void judge_run(struct store_node *row, bool same_name)
 static void judge_holder(const struct node *n, struct store_register *reg)
 {
     /* A trail in the locked run folder proves the end of a run that no guardian has seen. */
-    uint64_t written = n->ties.recovery == NULL ? 0 : atomic_load(&n->ties.recovery->buried);
+    uint64_t written =
+        n->guardian_link.recovery == NULL ? 0 : atomic_load(&n->guardian_link.recovery->buried);
     uint64_t generation = reg->holder.generation;
-    if (generation != 0 && (generation == n->ties.buried || generation == written))
+    if (generation != 0 && (generation == n->guardian_link.buried || generation == written))
         reg->holder.fate = STORE_FATE_BURIED;
     else
         judge_run(&reg->holder, true);
@@ -60,7 +61,7 @@ static void judge_others(const struct store_renew *renew)
 
 static bool waits_for_trail(const struct node *n)
 {
-    return n->ties.recovery != NULL && atomic_load(&n->ties.recovery->pending);
+    return n->guardian_link.recovery != NULL && atomic_load(&n->guardian_link.recovery->pending);
 }
 
 static void on_hold(uv_timer_t *timer)
@@ -80,7 +81,7 @@ static void on_hold(uv_timer_t *timer)
     request->server = request->timeline = 0;
     request->refused = false;
     request->error = TROUPE_EUNAVAILABLE;
-    const char *trouble = n->ties.recovery->trouble;
+    const char *trouble = n->guardian_link.recovery->trouble;
     snprintf(request->errmsg, sizeof request->errmsg,
              "the trail of the run before is not in the store yet%s%s",
              trouble[0] == '\0' ? "" : ": ", trouble);
@@ -94,7 +95,7 @@ bool node__store_asked(void *data, struct store_request *request)
     struct node *n = data;
     if (request->op != STORE_REGISTER)
         return true;
-    request->u.reg.former = n->ties.former;
+    request->u.reg.former = n->guardian_link.former;
     if (!waits_for_trail(n))
         return true;
     n->held = request;
@@ -111,12 +112,13 @@ void node__store_answered(void *data, struct store_request *request)
     if (request->op != STORE_REGISTER)
         return;
     if (request->error == 0) {
-        if (request->u.reg.supersede && n->ties.buried == 0 && n->ties.former == NULL)
+        if (request->u.reg.supersede && n->guardian_link.buried == 0 &&
+            n->guardian_link.former == NULL)
             log_line(LOG_LEVEL_WARN,
                      "nobody saw how the run before has ended: if an entity's code was at fault, "
                      "nothing is held against it",
                      "name", n->config->name, NULL);
-        n->ties.former = NULL;
+        n->guardian_link.former = NULL;
         report_generation(n, request->u.reg.generation);
     } else if (request->error == TROUPE_EBUSY) {
         judge_holder(n, &request->u.reg);

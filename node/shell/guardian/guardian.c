@@ -98,13 +98,13 @@ static int be_child(struct guardian *g, pid_t guardian)
 {
     struct store_death former = untold_for_store(g);
     struct trail_files *trails = &g->recovery.files;
-    struct node_ties ties = {.report_fd = g->report[1],
-                             .buried = g->generation,
-                             .box = g->box,
-                             .former = former.generation != 0 ? &former : NULL,
-                             .history = g->history,
-                             .trail = trails->live.fd >= 0 ? &trails->live : NULL,
-                             .recovery = g->recovery.board};
+    struct guardian_link guardian_link = {.report_fd = g->report[1],
+                                          .buried = g->generation,
+                                          .box = g->box,
+                                          .former = former.generation != 0 ? &former : NULL,
+                                          .history = g->history,
+                                          .trail = trails->live.fd >= 0 ? &trails->live : NULL,
+                                          .recovery = g->recovery.board};
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != guardian) /* it died before that took effect */
         return NODE_EXIT_FAULT;
@@ -114,7 +114,7 @@ static int be_child(struct guardian *g, pid_t guardian)
     log_sink_forget();
     last_words_install(g->box);
     sigprocmask(SIG_SETMASK, &g->before, NULL); /* what ends the node is held on: node_run */
-    int code = (int)g->run(g->config, &ties);
+    int code = (int)g->run(g->config, &guardian_link);
     last_words_leave(g->box, code);
     return code;
 }

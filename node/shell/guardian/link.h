@@ -23,7 +23,7 @@ enum node_exit {
 };
 
 /* Descriptors and shared memory that the guardian gives to each run of the node. */
-struct node_ties {
+struct guardian_link {
     int report_fd; /* where to write the generation, 8 bytes, each time it has registered; that must
                       not block. -1: nowhere */
     uint64_t buried; /* a generation of this name whose process has been seen to end; 0: none */
@@ -36,6 +36,7 @@ struct node_ties {
 };
 
 /* Runs a node until a signal or a failure ends it. */
-typedef enum node_exit (*node_run_cb)(const struct config *config, const struct node_ties *ties);
+typedef enum node_exit (*node_run_cb)(const struct config *config,
+                                      const struct guardian_link *guardian_link);
 
 #endif

@@ -168,7 +168,7 @@ static void on_registered(struct store_request *r)
     store_close(reg->store, on_closed, NULL);
 }
 
-static uint64_t register_run(const struct config *config, const struct node_ties *ties)
+static uint64_t register_run(const struct config *config, const struct guardian_link *guardian_link)
 {
     static struct registration reg;
     uv_loop_t loop;
@@ -184,7 +184,7 @@ static uint64_t register_run(const struct config *config, const struct node_ties
     reg.request.u.reg = (struct store_register){.name = config->name,
                                                 .incarnation = (uint64_t)getpid(),
                                                 .ttl_ms = 5000,
-                                                .former = ties->former};
+                                                .former = guardian_link->former};
     store_submit(reg.store, &reg.request);
     uv_run(&loop, UV_RUN_DEFAULT);
     uv_loop_close(&loop);
@@ -204,21 +204,23 @@ static void begin_callback(struct black_box *box)
     black_box_begin(box, (struct black_box_task){.kind = 1}, troupe_bytes_of("42"));
 }
 
-static enum node_exit die_once(const struct config *config, const struct node_ties *ties)
+static enum node_exit die_once(const struct config *config,
+                               const struct guardian_link *guardian_link)
 {
-    uint64_t generation = register_run(config, ties);
-    if (generation == 0 || write(ties->report_fd, &generation, sizeof generation) < 0)
+    uint64_t generation = register_run(config, guardian_link);
+    if (generation == 0 || write(guardian_link->report_fd, &generation, sizeof generation) < 0)
         return NODE_EXIT_STORE;
-    if (ties->buried != 0)
-        return ties->buried + 1 == generation ? NODE_EXIT_OK : NODE_EXIT_FAULT;
+    if (guardian_link->buried != 0)
+        return guardian_link->buried + 1 == generation ? NODE_EXIT_OK : NODE_EXIT_FAULT;
     last_words_prepare_thread();
-    begin_callback(ties->box);
+    begin_callback(guardian_link->box);
     way->die();
     return NODE_EXIT_FAULT;
 }
 
 /* Until it is killed, whatever else it is told. */
-static enum node_exit ignore_all(const struct config *config, const struct node_ties *ties)
+static enum node_exit ignore_all(const struct config *config,
+                                 const struct guardian_link *guardian_link)
 {
     signal(SIGTERM, SIG_IGN);
     node_release_signals();
@@ -229,9 +231,10 @@ static enum node_exit ignore_all(const struct config *config, const struct node_
     return NODE_EXIT_OK;
 }
 
-static enum node_exit die_loading(const struct config *config, const struct node_ties *ties)
+static enum node_exit die_loading(const struct config *config,
+                                  const struct guardian_link *guardian_link)
 {
-    black_box_set_doing(ties->box, "loading the kinds of bad.so");
+    black_box_set_doing(guardian_link->box, "loading the kinds of bad.so");
     touch_nothing();
     return NODE_EXIT_OK;
 }

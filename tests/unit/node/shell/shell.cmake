@@ -5,7 +5,7 @@ troupe_fixture(shell_fixture SOURCES shell_fixture.c LIBS shell_libraries)
 
 troupe_test(test_kinds_load LABELS unit SOURCES test_kinds_load.c LIBS shell_libraries)
 troupe_test(test_node_expiry LABELS unit SOURCES test_node_expiry.c LIBS shell_fixture)
-troupe_test(test_ties LABELS unit SOURCES test_ties.c LIBS gossip_link_fixture)
+troupe_test(test_shell_cluster LABELS unit SOURCES test_shell_cluster.c LIBS gossip_link_fixture)
 troupe_test(test_scope LABELS unit SOURCES test_scope.c LIBS shell_libraries troupe_client)
 target_link_options(test_scope PRIVATE LINKER:--wrap=if_nametoindex)
 
