@@ -50,7 +50,7 @@ struct pass {
     struct arena before_in;            /* the state before … */
     struct troupe_bytes before, *seen; /* … if it was looked at: seen = &before */
     uint8_t *own;                      /* the payload */
-    struct lent lent;
+    struct dangling_scope scope;
     struct heed heed;
     uint64_t begun_ns, allocations;
 };
@@ -88,8 +88,8 @@ static struct troupe_bytes own_block(struct pass *p, struct troupe_bytes payload
     p->own = world__allocate(payload.len);
     if (payload.len > 0)
         memcpy(p->own, payload.data, payload.len);
-    p->lent.payload = troupe_bytes(p->own, payload.len);
-    return p->lent.payload;
+    p->scope.payload = troupe_bytes(p->own, payload.len);
+    return p->scope.payload;
 }
 
 static void begin(struct pass *p, struct troupe_ctx *ctx)
@@ -137,7 +137,7 @@ static void look_before(struct pass *p, struct troupe_ctx *ctx)
  * asserts a status would not show why its entity has crashed. */
 static int search_state(const struct pass *p, struct troupe_ctx *ctx, int outcome)
 {
-    if (ctx->kind->layout == NULL || !lent__search(ctx, p->lent))
+    if (ctx->kind->layout == NULL || !dangling__search(ctx, p->scope))
         return outcome;
     fprintf(stderr, "troupe/test.h: %s crashes: %s\n", entity__name(ctx->es, ctx->e), ctx->crash);
     return TROUPE_CRASH;
@@ -223,7 +223,7 @@ static enum troupe_outcome info(struct troupe_ctx *ctx, void *state, const struc
     begin(&p, ctx);
     look_before(&p, ctx);
     own.payload = own_block(&p, from->payload);
-    p.lent.info = &own;
+    p.scope.info = &own;
     start_clock(&p, names[from->type]);
     enum troupe_outcome outcome = p.real->info(ctx, state, &own);
     bool is_news = from->type == TROUPE_INFO_TAKEN || from->type == TROUPE_INFO_REREAD;

@@ -28,10 +28,10 @@ static struct troupe_bytes with_nul(const char *text)
     return troupe_bytes(text, text == NULL ? 0 : strlen(text) + 1);
 }
 
-static void open_loan(struct loan *loan, const struct troupe_ctx *ctx, struct lent lent)
+static void open_loan(struct loan *loan, const struct troupe_ctx *ctx, struct dangling_scope scope)
 {
-    const struct troupe_info *info = lent.info;
-    *loan = (struct loan){.ctx = ctx, .given = {lent.payload}, .given_n = 1};
+    const struct troupe_info *info = scope.info;
+    *loan = (struct loan){.ctx = ctx, .given = {scope.payload}, .given_n = 1};
     if (info == NULL)
         return;
     loan->given[0] = info->payload;
@@ -155,19 +155,19 @@ static void spend(struct troupe_ctx *ctx, size_t budget, size_t fields_n)
     *next_ns += (fields_n + BUDGET_FIELDS_PER_SEARCH) * BUDGET_NS_PER_FIELD;
 }
 
-bool lent__search(struct troupe_ctx *ctx, struct lent lent)
+bool dangling__search(struct troupe_ctx *ctx, struct dangling_scope scope)
 {
     struct loan loan;
     size_t fields_n;
-    open_loan(&loan, ctx, lent);
+    open_loan(&loan, ctx, scope);
     return search(ctx, &loan, true, &fields_n);
 }
 
-int lent__check(struct troupe_ctx *ctx, struct lent lent, size_t budget, int outcome)
+int dangling__check(struct troupe_ctx *ctx, struct dangling_scope scope, size_t budget, int outcome)
 {
     struct loan loan;
     size_t fields_n;
-    open_loan(&loan, ctx, lent);
+    open_loan(&loan, ctx, scope);
     bool due = ctx->kind->search_ns[budget] <= ctx->es->fx->now.mono_ns;
     if (!due && outcome >= 0 && !scan(&loan, false)) /* after a crash all of it is freed */
         return outcome;
@@ -178,7 +178,7 @@ int lent__check(struct troupe_ctx *ctx, struct lent lent, size_t budget, int out
     return outcome;
 }
 
-bool lent__is_kept(struct troupe_ctx *ctx, bool drops)
+bool dangling__is_kept(struct troupe_ctx *ctx, bool drops)
 {
     struct loan loan = {.ctx = ctx};
     size_t fields_n;

@@ -14,23 +14,24 @@
 #include "proto/borrowed.h"
 
 /* The memory that a callback was lent beside scratch memory. */
-struct lent {
+struct dangling_scope {
     struct troupe_bytes payload;    /* as bytes; none if it was unpacked for the callback */
     const struct troupe_info *info; /* or NULL */
 };
 
 /* Searches the whole state after a callback. If it points into lent memory, those pointers are
  * dropped, ctx->crash says which field it was, and the result is true. The kind has a layout. */
-bool lent__search(struct troupe_ctx *ctx, struct lent lent);
-/* Does lent__search if the budget allows it, or if a scan has found something. Returns TROUPE_CRASH
- * if that finds something, else `outcome`. budget: a method's index, or the number of methods for
- * other callbacks. */
-int lent__check(struct troupe_ctx *ctx, struct lent lent, size_t budget, int outcome);
+bool dangling__search(struct troupe_ctx *ctx, struct dangling_scope scope);
+/* Does dangling__search if the budget allows it, or if a scan has found something. Returns
+ * TROUPE_CRASH if that finds something, else `outcome`. budget: a method's index, or the number of
+ * methods for other callbacks. */
+int dangling__check(struct troupe_ctx *ctx, struct dangling_scope scope, size_t budget,
+                    int outcome);
 
-/* Does lent__check after a method's `handle`, without a call in the usual case: the budget is used
- * up, and scratch memory is one chunk. */
-static inline int lent__check_handle(struct troupe_ctx *ctx, size_t method, const void *state,
-                                     int outcome)
+/* Does dangling__check after a method's `handle`, without a call in the usual case: the budget is
+ * used up, and scratch memory is one chunk. */
+static inline int dangling__check_handle(struct troupe_ctx *ctx, size_t method, const void *state,
+                                         int outcome)
 {
     const struct kind *k = ctx->kind;
     const struct arena *scratch = &ctx->es->scratch;
@@ -38,11 +39,11 @@ static inline int lent__check_handle(struct troupe_ctx *ctx, size_t method, cons
                               arena_is_one_chunk(scratch) &&
                               !borrowed_scan(k->layout, state, arena_one_chunk(scratch), false)))
         return outcome;
-    return lent__check(ctx, (struct lent){0}, method, outcome);
+    return dangling__check(ctx, (struct dangling_scope){0}, method, outcome);
 }
 
 /* Returns whether the state still points into scratch memory from an earlier callback; ctx->crash
  * says where then. drops: those pointers are dropped. */
-bool lent__is_kept(struct troupe_ctx *ctx, bool drops);
+bool dangling__is_kept(struct troupe_ctx *ctx, bool drops);
 
 #endif

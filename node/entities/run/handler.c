@@ -251,12 +251,14 @@ static inline int run_callback(struct troupe_ctx *ctx, struct message *m,
     }
     call_begin(ctx->es, ctx->e, m);
     if (method->handle != NULL) {
-        outcome = lent__check_handle(ctx, m->method, state, method->handle(ctx, state, request));
+        outcome =
+            dangling__check_handle(ctx, m->method, state, method->handle(ctx, state, request));
     } else {
         bool cast = m->type == MESSAGE_CAST && def->cast != NULL;
         outcome = (cast ? def->cast : def->call)(ctx, state, m->method, payload);
         if (ctx->kind->layout != NULL)
-            outcome = lent__check(ctx, (struct lent){.payload = payload}, m->method, outcome);
+            outcome = dangling__check(ctx, (struct dangling_scope){.payload = payload}, m->method,
+                                      outcome);
     }
     callback_end(ctx->es);
     if (begun_ns != 0 && outcome != ERRAND_ASKED)
@@ -314,7 +316,8 @@ int handler__call_info(struct troupe_ctx *ctx, struct troupe_info *info)
     callback_begin(ctx->es, ctx->e, BLACK_BOX_INFO);
     int outcome = def->info(ctx, ctx->e->state, info);
     if (ctx->kind->layout != NULL)
-        outcome = lent__check(ctx, (struct lent){.info = info}, def->methods_n, outcome);
+        outcome =
+            dangling__check(ctx, (struct dangling_scope){.info = info}, def->methods_n, outcome);
     callback_end(ctx->es);
     return outcome;
 }

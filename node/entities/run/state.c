@@ -38,8 +38,8 @@ int entity__run_start(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is
     if (def->state_is_message)
         e->state = message; /* it is not the kind's to replace */
     if (ctx->kind->layout != NULL &&
-        lent__check(ctx, (struct lent){.payload = saved}, def->methods_n,
-                    rc == 0 ? TROUPE_DIRTY : TROUPE_CRASH) == TROUPE_CRASH &&
+        dangling__check(ctx, (struct dangling_scope){.payload = saved}, def->methods_n,
+                        rc == 0 ? TROUPE_DIRTY : TROUPE_CRASH) == TROUPE_CRASH &&
         rc == 0)
         rc = TROUPE_EINVAL;
     callback_end(ctx->es);
@@ -57,7 +57,7 @@ void entity__end_state(struct entities *es, struct entity *e, enum troupe_stop_r
     context__open(&ctx, es, e, NULL);
     ctx.callable = false;
     callback_begin(es, e, BLACK_BOX_STOP);
-    lent__is_kept(&ctx, true);
+    dangling__is_kept(&ctx, true);
     if (def->stop != NULL)
         def->stop(&ctx, e->state, reason);
     if (def->state_is_message)

@@ -104,7 +104,7 @@ int state_version__save(struct troupe_ctx *ctx, struct troupe_buffer *out)
     INVARIANT(state_version_can_write(def, version));
     callback_begin(ctx->es, ctx->e, BLACK_BOX_SAVE);
     int rc = TROUPE_EINVAL;
-    if (!lent__is_kept(ctx, false))
+    if (!dangling__is_kept(ctx, false))
         rc = version == def->state_version ? save(ctx, out)
                                            : def->save_as(ctx, ctx->e->state, version, out);
     if (rc == 0 && def->state_is_message && version == def->state_version)

@@ -3,7 +3,7 @@ foreach(name test_contain test_intake test_kinds test_late test_later test_later
     test_runtime_sim test_sends test_traces test_turns test_turns_random test_warm)
   troupe_test(${name} LABELS sim SOURCES ${name}.c LIBS sim_nodes)
 endforeach()
-foreach(name test_lent test_typed test_typed_faults)
+foreach(name test_dangling test_typed test_typed_faults)
   troupe_test(${name} LABELS sim SOURCES ${name}.c LIBS sim_nodes troupe_os troupe_test_sample)
 endforeach()
 troupe_test(test_gigbook_sim LABELS sim SOURCES test_gigbook_sim.c LIBS gigbook_kinds sim_nodes)

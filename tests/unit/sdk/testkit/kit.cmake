@@ -5,5 +5,5 @@ endforeach()
 troupe_test(test_kit_topics LABELS unit SOURCES test_kit_topics.c ${CMAKE_SOURCE_DIR}/tests/sim/fixtures/board.c
   LIBS troupe_test_kit)
 target_include_directories(test_kit_topics PRIVATE ${CMAKE_SOURCE_DIR})
-troupe_test(test_kit_lent LABELS unit SOURCES test_kit_lent.c LIBS counter_kind troupe_test_kit troupe_test_sample)
-target_include_directories(test_kit_lent PRIVATE ${CMAKE_SOURCE_DIR})
+troupe_test(test_kit_dangling LABELS unit SOURCES test_kit_dangling.c LIBS counter_kind troupe_test_kit troupe_test_sample)
+target_include_directories(test_kit_dangling PRIVATE ${CMAKE_SOURCE_DIR})

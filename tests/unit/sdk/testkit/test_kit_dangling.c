@@ -1,28 +1,30 @@
 /* A state that points into what a callback was lent crashes its entity in a world, too. */
 #include "probe.h"
 #include "sample2.pb-c.h"
-#include "tests/sim/fixtures/lender.h"
+#include "tests/sim/fixtures/dangling_kind.h"
 
 static void each_mistake_is_named(void **state)
 {
-    for (enum lender_way way = LENDER_TEXT; way < LENDER_WAYS_N; way++) {
-        struct world *w = world_open(WORLD_KINDS(&lender_kind));
-        for (int i = 0; i < (way == LENDER_OLD_LEAF ? 10 : 1); i++) /* beyond a node's budget */
-            assert_int_equal(world_call(w, "lender/1", "keep", lender_request(LENDER_COPIES, 50)),
-                             TROUPE_OK);
-        assert_int_equal(world_call(w, "lender/1", "keep", lender_request(way, 0)),
+    for (enum dangling_way way = DANGLING_TEXT; way < DANGLING_WAYS_N; way++) {
+        struct world *w = world_open(WORLD_KINDS(&dangling_kind));
+        for (int i = 0; i < (way == DANGLING_OLD_LEAF ? 10 : 1); i++) /* beyond a node's budget */
+            assert_int_equal(
+                world_call(w, "lender/1", "keep", dangling_request(DANGLING_COPIES, 50)),
+                TROUPE_OK);
+        assert_int_equal(world_call(w, "lender/1", "keep", dangling_request(way, 0)),
                          TROUPE_INTERNAL);
-        assert_says(w->text, LENDER_SAYS[way]);
+        assert_says(w->text, DANGLING_SAYS[way]);
         world_close(w);
     }
 }
 
 static void payloads_info_and_start_are_looked_at(void **state)
 {
-    struct world *w = world_open(WORLD_KINDS(&lender_kind));
+    struct world *w = world_open(WORLD_KINDS(&dangling_kind));
     assert_int_equal(world_call_bytes(w, "lender/1", "raw", troupe_bytes("x", 1)), TROUPE_INTERNAL);
     assert_says(w->text, "field `a_bytes` points into the request");
-    assert_int_equal(world_call(w, "lender/2", "keep", lender_request(LENDER_TIMER, 0)), TROUPE_OK);
+    assert_int_equal(world_call(w, "lender/2", "keep", dangling_request(DANGLING_TIMER, 0)),
+                     TROUPE_OK);
     world_advance(w, 10);
     assert_true(world_logged(w, "points into what the callback was given"));
     assert_int_not_equal(world_call(w, "lender/s", "keep", NULL), TROUPE_OK);

@@ -3,15 +3,15 @@
 #include "common/os/image.h"
 #include "node/runtime/runtime_impl.h"
 #include "proto/pack.h"
-#include "tests/sim/fixtures/lender.h"
+#include "tests/sim/fixtures/dangling_kind.h"
 
-#define STAGE_KINDS &lender_kind
+#define STAGE_KINDS &dangling_kind
 #include "tests/sim/fixtures/stage.h"
 
-static struct ask *tell(const char *id, const char *method, enum lender_way way, uint32_t more)
+static struct ask *tell(const char *id, const char *method, enum dangling_way way, uint32_t more)
 {
     struct ask *a = prepare("lender", id, method, 0);
-    a->call.payload = pack_message(&a->arena, &lender_request(way, more)->base);
+    a->call.payload = pack_message(&a->arena, &dangling_request(way, more)->base);
     send_off(a);
     pass_ms(20);
     return a;
@@ -32,9 +32,9 @@ static struct kind *kind(void)
 /* Has `keep` search so much that only scans follow it. */
 static void use_budget_up(const char *id)
 {
-    assert_status(tell(id, "keep", LENDER_COPIES, 300), TROUPE_OK);
+    assert_status(tell(id, "keep", DANGLING_COPIES, 300), TROUPE_OK);
     for (int i = 0; i < 10 && kind()->search_ns[0] < t.now.mono_ns + 100 * TESTCLUSTER_MS; i++)
-        assert_status(tell(id, "keep", LENDER_COPIES, 0), TROUPE_OK);
+        assert_status(tell(id, "keep", DANGLING_COPIES, 0), TROUPE_OK);
     assert_true(kind()->search_ns[0] >= t.now.mono_ns + 100 * TESTCLUSTER_MS);
 }
 
@@ -45,21 +45,21 @@ static void with_images(struct runtime_config *config)
 
 static void each_mistake_is_named(void **state)
 {
-    for (enum lender_way way = LENDER_TEXT; way < LENDER_WAYS_N; way++) {
+    for (enum dangling_way way = DANGLING_TEXT; way < DANGLING_WAYS_N; way++) {
         open_with(with_images);
-        assert_status(tell("1", "keep", LENDER_COPIES, 3), TROUPE_OK);
-        assert_crashed(tell("1", "keep", way, 0), LENDER_SAYS[way]);
-        assert_status(tell("1", "keep", LENDER_COPIES, 1), TROUPE_OK);
+        assert_status(tell("1", "keep", DANGLING_COPIES, 3), TROUPE_OK);
+        assert_crashed(tell("1", "keep", way, 0), DANGLING_SAYS[way]);
+        assert_status(tell("1", "keep", DANGLING_COPIES, 1), TROUPE_OK);
         close_story(state);
     }
 }
 
 static void scans_see_the_usual_mistakes(void **state)
 {
-    for (enum lender_way way = LENDER_TEXT; way < LENDER_SEEN_BY_SCANS_N; way++) {
+    for (enum dangling_way way = DANGLING_TEXT; way < DANGLING_SEEN_BY_SCANS_N; way++) {
         open_story(state);
         use_budget_up("1");
-        assert_crashed(tell("1", "keep", way, 0), LENDER_SAYS[way]);
+        assert_crashed(tell("1", "keep", way, 0), DANGLING_SAYS[way]);
         close_story(state);
     }
 }
@@ -67,19 +67,19 @@ static void scans_see_the_usual_mistakes(void **state)
 static void what_scans_miss_is_neither_shown_nor_saved(void **state)
 {
     use_budget_up("1");
-    assert_status(tell("1", "keep", LENDER_OLD_LEAF, 0), TROUPE_OK);
-    assert_crashed(tell("1", "$get", LENDER_COPIES, 0), "field `name` points into the request");
+    assert_status(tell("1", "keep", DANGLING_OLD_LEAF, 0), TROUPE_OK);
+    assert_crashed(tell("1", "$get", DANGLING_COPIES, 0), "field `name` points into the request");
     /* From then on the kind has no budget. */
     for (int i = 0; i < 10; i++)
-        assert_status(tell("2", "keep", LENDER_COPIES, 50), TROUPE_OK);
-    assert_crashed(tell("2", "keep", LENDER_OLD_LEAF, 0), LENDER_SAYS[LENDER_OLD_LEAF]);
+        assert_status(tell("2", "keep", DANGLING_COPIES, 50), TROUPE_OK);
+    assert_crashed(tell("2", "keep", DANGLING_OLD_LEAF, 0), DANGLING_SAYS[DANGLING_OLD_LEAF]);
 }
 
 /* The allocator would end the test. */
 static void what_scans_miss_is_not_freed(void **state)
 {
     use_budget_up("1");
-    assert_status(tell("1", "keep", LENDER_OLD_LEAF, 0), TROUPE_OK);
+    assert_status(tell("1", "keep", DANGLING_OLD_LEAF, 0), TROUPE_OK);
     restart();
 }
 
@@ -87,14 +87,15 @@ static void what_scans_miss_is_not_freed(void **state)
 static void a_crash_is_followed_by_a_whole_search(void **state)
 {
     use_budget_up("1");
-    assert_crashed(tell("1", "keep", LENDER_LOCAL_THEN_CRASHES, 0), LENDER_SAYS[LENDER_LOCAL]);
+    assert_crashed(tell("1", "keep", DANGLING_LOCAL_THEN_CRASHES, 0),
+                   DANGLING_SAYS[DANGLING_LOCAL]);
 }
 
 static void the_budget_comes_back(void **state)
 {
     use_budget_up("1");
     pass_ms(2000);
-    assert_crashed(tell("1", "keep", LENDER_OLD_LEAF, 0), LENDER_SAYS[LENDER_OLD_LEAF]);
+    assert_crashed(tell("1", "keep", DANGLING_OLD_LEAF, 0), DANGLING_SAYS[DANGLING_OLD_LEAF]);
 }
 
 static void each_method_has_its_budget(void **state)
@@ -102,14 +103,14 @@ static void each_method_has_its_budget(void **state)
     use_budget_up("1");
     assert_true(kind()->search_ns[1] <= t.now.mono_ns);
     kind()->search_ns[1] = UINT64_MAX;
-    assert_crashed(tell("1", "raw", LENDER_COPIES, 0), "field `a_bytes` points into the request");
+    assert_crashed(tell("1", "raw", DANGLING_COPIES, 0), "field `a_bytes` points into the request");
 }
 
 static void info_and_start_are_looked_at(void **state)
 {
-    assert_status(tell("1", "keep", LENDER_TIMER, 0), TROUPE_OK);
+    assert_status(tell("1", "keep", DANGLING_TIMER, 0), TROUPE_OK);
     assert_int_equal(kind()->crashes_n, 1);
-    struct ask *a = tell("s", "keep", LENDER_COPIES, 0);
+    struct ask *a = tell("s", "keep", DANGLING_COPIES, 0);
     pass_ms(1000); /* the entity starts again until it is quarantined */
     assert_int_not_equal(result(a)->status, TROUPE_OK);
     assert_true(says(a, "field `a_string` points into"));
