@@ -56,7 +56,7 @@ struct entities_watch check__watch(struct witness *by)
     return (struct entities_watch){.data = by,
                                    .sends = messages__sends,
                                    .takes = messages__takes,
-                                   .refuses = heed__refuses,
+                                   .refuses = unchecked__refuses,
                                    .unheard = unheard};
 }
 

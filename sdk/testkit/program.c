@@ -51,7 +51,7 @@ struct pass {
     struct troupe_bytes before, *seen; /* … if it was looked at: seen = &before */
     uint8_t *own;                      /* the payload */
     struct dangling_scope scope;
-    struct heed heed;
+    struct unchecked unchecked;
     uint64_t begun_ns, allocations;
 };
 
@@ -101,14 +101,14 @@ static void begin(struct pass *p, struct troupe_ctx *ctx)
 
 static void start_clock(struct pass *p, const char *what)
 {
-    heed__begin(p->by->w, &p->heed, what);
+    unchecked__begin(p->by->w, &p->unchecked, what);
     p->allocations = allocations;
     p->begun_ns = clock_ns();
 }
 
 static struct world_run stop_clock(const struct pass *p, int outcome)
 {
-    return (struct world_run){.what = p->heed.what,
+    return (struct world_run){.what = p->unchecked.what,
                               .outcome = outcome,
                               .ns = clock_ns() - p->begun_ns,
                               .allocations = allocations - p->allocations};
@@ -148,7 +148,7 @@ static enum troupe_outcome end_handler(struct pass *p, struct troupe_ctx *ctx, b
 {
     struct world_run run = stop_clock(p, outcome);
     run.outcome = outcome = search_state(p, ctx, outcome);
-    heed__end(p->by->w, ctx, outcome, outcome >= 0);
+    unchecked__end(p->by->w, ctx, outcome, outcome >= 0);
     if (ctx->m != NULL && ctx->m->type == MESSAGE_REQUEST) {
         const struct rpc_request *rpc = ctx->m->request->rpc;
         if (rpc->client == WORLD_CLIENT)
@@ -248,7 +248,7 @@ static int start(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is_new,
     if (p.real->state_is_message)
         *state = message; /* as the node does */
     run.outcome = rc = search_state(&p, ctx, rc);
-    heed__end(p.by->w, ctx, rc == 0 ? 0 : TROUPE_CRASH, rc == 0);
+    unchecked__end(p.by->w, ctx, rc == 0 ? 0 : TROUPE_CRASH, rc == 0);
     if (rc != 0)
         snprintf(p.by->w->p->refusal, sizeof p.by->w->p->refusal, "%s", ctx->crash);
     end(&p, ctx, &run);

@@ -163,7 +163,7 @@ static bool take_idle(struct remote *r, struct troupe_bytes text)
     return !s.failed;
 }
 
-static void heed(struct world *w, struct troupe_bytes frame)
+static void unchecked(struct world *w, struct troupe_bytes frame)
 {
     struct remote *r = w->p->remote;
     struct troupe_bytes text;
@@ -195,7 +195,7 @@ static void exchange(struct world *w, struct troupe_bytes frame)
     r->waits = false;
     r->told_ms = w->p->t.now.wall_ms;
     while (r->out_n > r->dropped_n && !r->waits)
-        heed(w, frames_receive(r->frames));
+        unchecked(w, frames_receive(r->frames));
 }
 
 static void say(struct world *w, struct troupe_bytes frame)

@@ -90,7 +90,7 @@ static char *hear_child(pid_t child, int fd, size_t *len)
 }
 
 /* Forks. Returns whether this is the child; the parent goes on when the child has ended. */
-static bool split(const struct witness *by, struct heed *h)
+static bool split(const struct witness *by, struct unchecked *h)
 {
     const uint64_t turn = by->box->turn; /* the box is shared with the child */
     const struct black_box_note note = by->box->note;
@@ -117,24 +117,24 @@ static bool split(const struct witness *by, struct heed *h)
 
 /* Returns whether this refusal was seldom tried in this callback so far: a fork takes milliseconds.
  */
-static bool is_worth_a_try(struct world *w, const struct heed *h, const char *why)
+static bool is_worth_a_try(struct world *w, const struct unchecked *h, const char *why)
 {
     enum { TRIES_MAX = 16 };
-    struct heed_tries *t = w->p->tries;
+    struct unchecked_tries *t = w->p->tries;
     while (t != NULL && (t->what != h->what || t->why != why))
         t = t->next;
     if (t == NULL) {
         t = world__allocate(sizeof *t);
-        *t = (struct heed_tries){.next = w->p->tries, .what = h->what, .why = why};
+        *t = (struct unchecked_tries){.next = w->p->tries, .what = h->what, .why = why};
         w->p->tries = t;
     }
     return t->n < TRIES_MAX && ++t->n > 0;
 }
 
-int heed__refuses(void *data, int rc, const char *function, const char *why)
+int unchecked__refuses(void *data, int rc, const char *function, const char *why)
 {
     const struct witness *by = data;
-    struct heed *h = by->w->p->heed;
+    struct unchecked *h = by->w->p->unchecked;
     if (h == NULL || by->is_mirror || h->refusals_n++ > 0 || by->w->p->rehearses ||
         !is_worth_a_try(by->w, h, why))
         return rc;
@@ -144,18 +144,18 @@ int heed__refuses(void *data, int rc, const char *function, const char *why)
     return split(by, h) ? 0 : rc;
 }
 
-void heed__begin(struct world *w, struct heed *h, const char *what)
+void unchecked__begin(struct world *w, struct unchecked *h, const char *what)
 {
-    *h = (struct heed){.what = what};
-    w->p->heed = h;
+    *h = (struct unchecked){.what = what};
+    w->p->unchecked = h;
 }
 
-void heed__end(struct world *w, struct troupe_ctx *ctx, int outcome, bool has_state)
+void unchecked__end(struct world *w, struct troupe_ctx *ctx, int outcome, bool has_state)
 {
-    struct heed *h = w->p->heed;
+    struct unchecked *h = w->p->unchecked;
     char *own = NULL;
     size_t len = 0;
-    w->p->heed = NULL;
+    w->p->unchecked = NULL;
     if (h->to_parent == NULL && h->of_child == NULL)
         return;
     FILE *out = h->to_parent != NULL ? h->to_parent : open_memstream(&own, &len);
@@ -178,9 +178,9 @@ void heed__end(struct world *w, struct troupe_ctx *ctx, int outcome, bool has_st
     free(h->of_child);
 }
 
-void heed__close(struct world *w)
+void unchecked__close(struct world *w)
 {
-    for (struct heed_tries *t = w->p->tries, *next; t != NULL; t = next) {
+    for (struct unchecked_tries *t = w->p->tries, *next; t != NULL; t = next) {
         next = t->next;
         free(t);
     }

@@ -119,7 +119,7 @@ void world_close(struct world *w)
 {
     struct world_private *p = w->p;
     child__keep_in();
-    heed__close(w);
+    unchecked__close(w);
     messages__close(w);
     calls__close(w);
     testcluster_close(&p->t);

@@ -79,7 +79,7 @@ struct line {
 };
 
 /* Of the callback under way: see unchecked.c. */
-struct heed {
+struct unchecked {
     const char *what;
     const char *function, *why; /* of the first refusal */
     int rc;
@@ -90,8 +90,8 @@ struct heed {
 };
 
 /* How often a refusal of a callback was tried. */
-struct heed_tries {
-    struct heed_tries *next;
+struct unchecked_tries {
+    struct unchecked_tries *next;
     const char *what, *why;
     uint32_t n;
 };
@@ -121,11 +121,11 @@ struct world_private {
     struct program *programs;
     struct witness witnesses[TESTCLUSTER_NODES_MAX];
 
-    uint32_t inside;   /* between enter and leave */
-    bool rehearses;    /* the process is the child */
-    bool has_died;     /* the child has; text tells how */
-    struct heed *heed; /* NULL: no callback is under way */
-    struct heed_tries *tries;
+    uint32_t inside;             /* between enter and leave */
+    bool rehearses;              /* the process is the child */
+    bool has_died;               /* the child has; text tells how */
+    struct unchecked *unchecked; /* NULL: no callback is under way */
+    struct unchecked_tries *tries;
     char mistake[WORLD_TEXT_BYTES];
     char text[WORLD_TEXT_BYTES];    /* world.text */
     char refusal[WORLD_TEXT_BYTES]; /* of the last start that failed */
@@ -200,10 +200,10 @@ void child__keep_in(void);
 
 /* To be called around each callback of a kind; `what` is static. has_state: the entity's state can
  * be saved now. */
-void heed__begin(struct world *w, struct heed *h, const char *what);
-void heed__end(struct world *w, struct troupe_ctx *ctx, int outcome, bool has_state);
-int heed__refuses(void *data, int rc, const char *function, const char *why);
-void heed__close(struct world *w);
+void unchecked__begin(struct world *w, struct unchecked *h, const char *what);
+void unchecked__end(struct world *w, struct troupe_ctx *ctx, int outcome, bool has_state);
+int unchecked__refuses(void *data, int rc, const char *function, const char *why);
+void unchecked__close(struct world *w);
 
 /* ---- inspect.c ---- */
 

@@ -3,7 +3,7 @@
 #include "troupe/error.h"
 
 enum act { REMIND, VIEW, SEND_65, PUBLISH, SUBSCRIBE, TIMER, CAST, CALL, ACTS_N };
-enum heeding {
+enum handling {
     IGNORES,
     FAILS,
     ANSWERS,
@@ -15,7 +15,7 @@ enum heeding {
     SAVES,
     TRIES_NO_MORE,
     ASSERTS,
-    HEEDINGS_N
+    HANDLINGS_N
 };
 
 static const char *const SAYS[ACTS_N] = {
@@ -60,7 +60,7 @@ static enum troupe_outcome act(struct troupe_ctx *ctx, void *state, const void *
 {
     Counter__State *s = state;
     uint64_t what = ((const Counter__State *)request)->value;
-    enum heeding how = (enum heeding)(what / ACTS_N);
+    enum handling how = (enum handling)(what / ACTS_N);
     int rc = be_refused(ctx, (enum act)(what % ACTS_N));
     if (how == ASSERTS)
         assert_int_not_equal(rc, 0);
@@ -135,7 +135,7 @@ static void each_ignored_refusal_is_found(void **state)
 
 static void a_heeded_refusal_is_no_mistake(void **state)
 {
-    for (enum heeding how = FAILS; how < HEEDINGS_N; how++) {
+    for (enum handling how = FAILS; how < HANDLINGS_N; how++) {
         tell(*state, "deaf/1", "act", (uint64_t)how * ACTS_N + VIEW, "");
         assert_string_equal(mistake, "");
     }
