@@ -21,7 +21,7 @@ bool entity__try_stop(struct entities *es, struct entity *e, enum troupe_stop_re
     if (entity__quarantine_stopped(es, e))
         return false;
     if (e->moving || (list_is_empty(&e->mailbox) && es->self->phase == RUNTIME_SERVING &&
-                      keeper__is_loose(es, e))) {
+                      keeper__is_provisional(es, e))) {
         stop_to_give_back(es, e);
         return false;
     }

@@ -3,8 +3,8 @@
  * unsaved, and an entity that starts below it skips the numbers up to it with its first change.
  *
  * The entity does not skip when it starts. Until it changes it has the version of its row, which
- * replies call durable, and by which the store and the mark of a loose entity know that row. Plans
- * that wait for `version + 1` to be saved leave with the first save all the same. */
+ * replies call durable, and by which the store and the mark of a provisional entity know that row.
+ * Plans that wait for `version + 1` to be saved leave with the first save all the same. */
 #include "node/entities/entities_impl.h"
 
 void numbers__lose(struct entities *es, uint32_t pid, uint64_t epoch, uint64_t version)

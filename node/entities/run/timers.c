@@ -101,10 +101,10 @@ uint64_t timers__idle_ns(const struct entities *es, const struct entity *e)
         ms = BLANK_IDLE_MS; /* somebody asked for what does not exist */
     if (e->used_ns == 0)
         return 0; /* nobody has */
-    if (!keeper__is_loose(es, e))
+    if (!keeper__is_provisional(es, e))
         return e->used_ns + ms * NS_PER_MS;
-    uint64_t idle_ns = e->used_ns + LOOSE_IDLE_MS * NS_PER_MS;
-    uint64_t last_ns = e->dirty_ns + LOOSE_MS_MAX * NS_PER_MS;
+    uint64_t idle_ns = e->used_ns + PROVISIONAL_IDLE_MS * NS_PER_MS;
+    uint64_t last_ns = e->dirty_ns + PROVISIONAL_MS_MAX * NS_PER_MS;
     return idle_ns < last_ns ? idle_ns : last_ns;
 }
 
@@ -121,7 +121,7 @@ void timers__rearm(struct entities *es, struct entity *e)
 {
     uint64_t next = next_ns(e);
     uint64_t planned = entity__plans(e) == NULL ? UINT64_MAX : planning__next_ns(es, e);
-    if (!timers__has_business(es, e) || keeper__is_loose(es, e)) {
+    if (!timers__has_business(es, e) || keeper__is_provisional(es, e)) {
         uint64_t idle = timers__idle_ns(es, e);
         next = idle < next ? idle : next;
     }

@@ -49,7 +49,7 @@ void entity__wake(struct entities *es, struct entity *e)
         wheel_set(&es->fx->wheel, &e->wake, es->fx->now.mono_ns + 100 * NS_PER_MS);
         return;
     }
-    if (keeper__is_loose(es, e) && es->fx->now.mono_ns >= timers__idle_ns(es, e) &&
+    if (keeper__is_provisional(es, e) && es->fx->now.mono_ns >= timers__idle_ns(es, e) &&
         list_is_empty(&e->mailbox)) { /* whatever timers and subscriptions it has */
         e->moving = true;
         entity__stop_soon(es, e);

@@ -44,13 +44,13 @@ static bool is_unsettled(const struct entities *es, const struct entity *e)
 /* Answers a take of what Troupe keeps. */
 static void keep(struct entities *es, struct entity *e, struct message *m)
 {
-    bool loose = keeper__is_loose(es, e);
-    if (loose && !e->absent) /* by a new version it is Troupe's for good */
+    bool provisional = keeper__is_provisional(es, e);
+    if (provisional && !e->absent) /* by a new version it is Troupe's for good */
         save__changed(es, e, true);
     answer(es, e, m,
-           !loose      ? TROUPE__RPC__KEEPER__OUTCOME__ALREADY
-           : e->absent ? TROUPE__RPC__KEEPER__OUTCOME__NO_ROWS
-                       : TROUPE__RPC__KEEPER__OUTCOME__MOVED,
+           !provisional ? TROUPE__RPC__KEEPER__OUTCOME__ALREADY
+           : e->absent  ? TROUPE__RPC__KEEPER__OUTCOME__NO_ROWS
+                        : TROUPE__RPC__KEEPER__OUTCOME__MOVED,
            NULL);
 }
 
@@ -70,18 +70,19 @@ static void stop(struct entities *es, struct entity *e, struct message *m, bool 
 static void give_back(struct entities *es, struct entity *e, struct message *m, bool discard)
 {
     const struct tables_kind *k = &es->tables_in->kinds[e->kind];
-    bool loose = keeper__is_loose(es, e), writes = k->writes || !tables_in__knows_map(k);
+    bool provisional = keeper__is_provisional(es, e),
+         writes = k->writes || !tables_in__knows_map(k);
     const char *why = keeper__under_way(e);
     if (!tables_in__applies(es, e->kind))
         message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
                        "not given back: the map of %s has no `in`, so its tables keep no entity",
                        es->kinds->all[e->kind].def->name);
-    else if (!writes && !discard && !loose)
+    else if (!writes && !discard && !provisional)
         keeper__refuse_without_out(es, m);
     else if (why != NULL)
         wait_for(es, e, m, why);
     else
-        stop(es, e, m, writes && !loose && !entity__is_blank(e));
+        stop(es, e, m, writes && !provisional && !entity__is_blank(e));
     entity__end_visit(es, e);
 }
 

@@ -12,8 +12,8 @@
  * Either way the entity has the mark `moving`, and `loading` as long as a *move* refers to it.
  * Calls wait in its mailbox, and its partition does not come to rest.
  *
- * An entity is *loose* while Troupe keeps it for nothing: it was taken for a message that has not
- * changed it, or is deleted and its map only takes names. It goes back by itself. */
+ * An entity is *provisional* while Troupe keeps it for nothing: it was taken for a message that has
+ * not changed it, or is deleted and its map only takes names. It goes back by itself. */
 #ifndef TROUPE_NODE_ENTITIES_TABLES_KEEPER_H
 #define TROUPE_NODE_ENTITIES_TABLES_KEEPER_H
 
@@ -21,9 +21,10 @@
 #include "node/entities/entities_impl.h"
 
 enum {
-    KEEPER_FLIGHTS = 4,  /* requests under way */
-    LOOSE_IDLE_MS = 50,  /* a loose entity goes back when nobody has used it for so long */
-    LOOSE_MS_MAX = 1000, /* after its commit it goes back in any case */
+    KEEPER_FLIGHTS = 4, /* requests under way */
+    PROVISIONAL_IDLE_MS =
+        50, /* a provisional entity goes back when nobody has used it for so long */
+    PROVISIONAL_MS_MAX = 1000, /* after its commit it goes back in any case */
 };
 
 /* The rows of an entity that a waiting message will take; on the heap. */
@@ -110,14 +111,14 @@ bool keeper__list_plans(const struct entities *es, const struct entity *e, struc
 
 /* ---- keeper_provisional.c ---- */
 
-/* Marks the entity's present version as loose; without memory it stays firm. */
+/* Marks the entity's present version as provisional; without memory it stays firm. */
 void keeper__loosen(struct entities *es, struct entity *e);
-/* Returns whether the entity is loose, and has nothing under way. */
-bool keeper__is_loose(const struct entities *es, const struct entity *e);
+/* Returns whether the entity is provisional, and has nothing under way. */
+bool keeper__is_provisional(const struct entities *es, const struct entity *e);
 /* Takes the mark out of plans. */
 struct plans;
 void keeper__unmark(struct plans *p);
-/* As planning__write, for a kind with a map: the store is to wake an entity that is loose. */
+/* As planning__write, for a kind with a map: the store is to wake an entity that is provisional. */
 int keeper__write_plans(struct entities *es, struct entity *e, struct arena *arena,
                         struct store_row *row);
 

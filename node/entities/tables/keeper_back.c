@@ -83,7 +83,8 @@ static bool begin_move(struct entities *es, struct entity *e, struct message *m,
         return false;
     mv->revision = tables_in__knows_map(k) ? k->revision : es->kinds->all[e->kind].map;
     mv->to.saved_version = e->saved;
-    mv->to.discard = discard || (keeper__is_loose(es, e) && tables_in__knows_map(k) && !k->writes);
+    mv->to.discard =
+        discard || (keeper__is_provisional(es, e) && tables_in__knows_map(k) && !k->writes);
     mv->visitor |= m == NULL;
     return true;
 }
@@ -105,7 +106,7 @@ void keeper__give_back(struct entities *es, struct entity *e)
     INVARIANT(e->phase == ENTITY_STOPPING && e->moving && entity__is_clean(e));
     bool discard = false;
     struct message *m = keeper__under_way(e) == NULL ? take_call(es, e, &discard) : NULL;
-    if (m != NULL || keeper__is_loose(es, e)) {
+    if (m != NULL || keeper__is_provisional(es, e)) {
         if (entity__plans(e) != NULL)
             sending__settle(es, e);
         if (begin_move(es, e, m, m != NULL && discard))

@@ -10,7 +10,7 @@ enum {
     ATTEMPTS_MAX = 3, /* for a call of $keeper, while the store finds things changed */
     PAUSE_MS_MIN = 5, /* before a message tries again to take its entity; then twice as long */
     PAUSE_MS_MAX = 320,
-    LOOSE_AGAIN_MS = 1000, /* the period of the attempts to give a loose entity back */
+    PROVISIONAL_AGAIN_MS = 1000, /* the period of the attempts to give a provisional entity back */
 };
 
 /* Takes the call from the move; NULL: nobody waits. */
@@ -56,12 +56,12 @@ static void start_over(struct entities *es, struct entity *e, const struct keepe
     e->stop_idle = mv->visitor && e->mailbox_n <= 1;
 }
 
-/* Starts over after a move that may have left the entity loose, and has it woken for another
+/* Starts over after a move that may have left the entity provisional, and has it woken for another
  * attempt. Its row asks for that too, but the next look at the store may be a minute away. Wakes
  * are at multiples of the period, so that those of several attempts become one. */
 static void try_later(struct entities *es, struct entity *e, const struct keeper_move *mv)
 {
-    uint64_t due_ms = (es->fx->now.wall_ms / LOOSE_AGAIN_MS + 1) * LOOSE_AGAIN_MS;
+    uint64_t due_ms = (es->fx->now.wall_ms / PROVISIONAL_AGAIN_MS + 1) * PROVISIONAL_AGAIN_MS;
     UPCALL(es->fx->upcalls, must_wake, &mv->row.key, due_ms);
     start_over(es, e, mv);
 }
@@ -177,13 +177,13 @@ static void go_on(struct entities *es, struct entity *e, const struct keeper_mov
         try_later(es, e, mv);
         return;
     }
-    bool loose = keeper__is_loose(es, e);
+    bool provisional = keeper__is_provisional(es, e);
     keeper__resume(es, e);
     if (saves && e->phase == ENTITY_ACTIVE) {
         e->given = 0;
         while (e->version <= mv->row.version)
             save__changed(es, e, true);
-        if (loose)
+        if (provisional)
             keeper__loosen(es, e);
     }
     if (mv->m != NULL) /* else the call may be about to come again */

@@ -1,8 +1,9 @@
-/* See keeper.h. The mark of a loose entity is a receipt (plans.h) of a sender that does not exist,
- * whose number is the entity's version. So it is saved and moves with the entity, and any change
- * ends it, also one on a node that knows nothing of it.
+/* See keeper.h. The mark of a provisional entity is a receipt (plans.h) of a sender that does not
+ * exist, whose number is the entity's version. So it is saved and moves with the entity, and any
+ * change ends it, also one on a node that knows nothing of it.
  *
- * The row of a loose entity has the store wake it: the node may die before it has given it back. */
+ * The row of a provisional entity has the store wake it: the node may die before it has given it
+ * back. */
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/keeper.h"
 #include "node/entities/tables/tables_in.h"
@@ -32,7 +33,7 @@ void keeper__unmark(struct plans *p)
         plans_settle(p, NOBODY, mark->sequence, false, 0);
 }
 
-bool keeper__is_loose(const struct entities *es, const struct entity *e)
+bool keeper__is_provisional(const struct entities *es, const struct entity *e)
 {
     const struct plans *p = entity__plans(e);
     if (p == NULL || !tables_in__applies(es, e->kind))
@@ -53,7 +54,7 @@ int keeper__write_plans(struct entities *es, struct entity *e, struct arena *are
         keeper__unmark(entity__plans(e));
     int rc = planning__write(e, arena, row);
     uint64_t due_ms = es->fx->now.wall_ms + WAKE_MS;
-    if (keeper__is_loose(es, e) && (row->wake.due_ms == 0 || row->wake.due_ms > due_ms)) {
+    if (keeper__is_provisional(es, e) && (row->wake.due_ms == 0 || row->wake.due_ms > due_ms)) {
         row->wake.due_ms = due_ms;
         row->wake.changed = true;
         e->extra->planning->telling = row->wake;
