@@ -99,7 +99,7 @@ void entity__forget_state(struct entities *es, struct entity *e, enum troupe_sto
     e->dedup = NULL;
     entity__set_bytes(es, e, 0);
     timers__forget(es, e);
-    later__forget(es, e);
+    deferred__forget(es, e);
     planning__forget(es, e);
     wheel_cancel(&es->fx->wheel, &e->wake);
     list_remove(&e->ready);
@@ -228,7 +228,7 @@ struct entity_extra *entity__extra(struct entity *e)
         e->extra = calloc(1, sizeof *e->extra);
         if (e->extra != NULL) {
             list_init(&e->extra->outcalls);
-            list_init(&e->extra->laters);
+            list_init(&e->extra->deferred_replies);
         }
     }
     return e->extra;

@@ -67,10 +67,10 @@ static inline struct troupe_bytes outcall_behalf(const struct outcall *call)
 /* The part of an entity that few need. */
 struct entity_extra {
     struct list outcalls;
-    struct list laters;      /* answers that it owes: deferred/deferred.h */
-    uint64_t laters_newest;  /* no request id of theirs has a higher sequence */
-    uint64_t laters_tidy_ns; /* when later__tidy is due, while there are any */
-    uint32_t laters_n;
+    struct list deferred_replies; /* answers that it owes: deferred/deferred.h */
+    uint64_t deferred_newest;     /* no request id of theirs has a higher sequence */
+    uint64_t deferred_tidy_ns;    /* when deferred__tidy is due, while there are any */
+    uint32_t deferred_n;
     struct entity_timer *timers;
     uint32_t timers_n, timers_cap;
     uint64_t crash_ns[RESTARTS_REMEMBERED]; /* a ring */

@@ -63,7 +63,7 @@ Troupe__Peer__Entity *image_capture(struct entities *es, struct arena *a, struct
     out->plans = pack_binary(plans);
     out->idle_ms = (es->fx->now.mono_ns - e->used_ns) / NS_PER_MS;
     out->dirty_ms = (es->fx->now.mono_ns - e->dirty_ns) / NS_PER_MS;
-    return capture_timers(es, a, e, out) && later__capture(a, e, out) ? out : NULL;
+    return capture_timers(es, a, e, out) && deferred__capture(a, e, out) ? out : NULL;
 }
 
 static bool set_timer(const struct entities *es, struct entity_timer *to,
@@ -162,5 +162,5 @@ bool image_build(struct entities *es, const Troupe__Peer__Entity *from, bool fai
         e->absent = from->absent;
     }
     tables_in__arrived(es, e);
-    return set_timers(es, e, from) && later__build(es, e, from);
+    return set_timers(es, e, from) && deferred__build(es, e, from);
 }

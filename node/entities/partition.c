@@ -130,7 +130,7 @@ void partition_drop_moved(struct entities *es, uint32_t pid)
     const struct table *t = &es->partitions[pid];
     for (uint32_t i = 0; i < table_slots(t); i++) {
         if (t->slots[i] != NULL)
-            later__send_on(es, t->slots[i]);
+            deferred__send_on(es, t->slots[i]);
     }
     drop_all(es, pid, false);
 }

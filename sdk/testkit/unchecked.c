@@ -44,7 +44,7 @@ static void put_outputs(FILE *out, const struct troupe_ctx *ctx)
         put_bytes(out, l->id);
         put_bytes(out, l->payload);
     }
-    for (const struct later *l = ctx->laters; l != NULL; l = l->next) {
+    for (const struct deferred *l = ctx->deferred_replies; l != NULL; l = l->next) {
         put_number(out, (uint64_t)l->phase << 8 | l->status);
         put_bytes(out, troupe_bytes(l->answer, l->answer_len));
     }

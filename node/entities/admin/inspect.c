@@ -59,7 +59,7 @@ static bool look_at_extra(const struct entity *e, struct arena *arena, struct en
     if (x == NULL)
         return true;
     out->calls_out = count(&x->outcalls);
-    out->owed = x->laters_n;
+    out->owed = x->deferred_n;
     out->subscriptions = x->subscriptions_n;
     out->crashes = x->crashes;
     out->reminders = plans == NULL ? 0 : plans->reminders_n;

@@ -128,8 +128,8 @@ static void end_waiting(struct troupe_ctx *ctx, size_t outcalls_n)
         const struct outcall *first = LIST_ENTRY(e->extra->outcalls.next, struct outcall, link);
         free(timers__take_outcall(ctx->es, e, first->call_id));
     }
-    if (e->owes && ctx->laters == NULL)
-        later__forget(ctx->es, e);
+    if (e->owes && ctx->deferred_replies == NULL)
+        deferred__forget(ctx->es, e);
 }
 
 /* ---- the offer ---- */

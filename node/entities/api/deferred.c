@@ -9,32 +9,32 @@
 /* ---- owing ---- */
 
 /* Returns whether all callers of the answer are gone, and none will come. */
-static bool is_forsaken(const struct entities *es, const struct later *l)
+static bool is_forsaken(const struct entities *es, const struct deferred *l)
 {
     bool coming = l->coming_n > 0 && l->coming_until_ns > es->fx->now.mono_ns;
-    bool settled = l->phase == LATER_OWED || l->phase == LATER_KEPT;
+    bool settled = l->phase == DEFERRED_OWED || l->phase == DEFERRED_KEPT;
     return settled && list_is_empty(&l->waiting) && !coming;
 }
 
 /* The oldest answer that nobody waits for goes. Not if the callback under way has to do with it. */
 static bool make_room(struct entities *es, struct entity *e)
 {
-    struct list *laters = &e->extra->laters;
-    later__tidy(es, e);
-    for (struct list *at = laters->next; at != laters; at = at->next) {
-        struct later *l = LIST_ENTRY(at, struct later, link);
+    struct list *deferred_replies = &e->extra->deferred_replies;
+    deferred__tidy(es, e);
+    for (struct list *at = deferred_replies->next; at != deferred_replies; at = at->next) {
+        struct deferred *l = LIST_ENTRY(at, struct deferred, link);
         if (is_forsaken(es, l)) {
-            later__free(e, l);
+            deferred__free(e, l);
             return true;
         }
     }
     return false;
 }
 
-static struct later *own(const struct troupe_ctx *ctx)
+static struct deferred *own(const struct troupe_ctx *ctx)
 {
-    struct later *l = ctx->laters;
-    while (l != NULL && l->phase != LATER_NEW)
+    struct deferred *l = ctx->deferred_replies;
+    while (l != NULL && l->phase != DEFERRED_NEW)
         l = l->next;
     return l;
 }
@@ -42,36 +42,36 @@ static struct later *own(const struct troupe_ctx *ctx)
 /* Never drawn again: one that was kept for too long is known as such. */
 static uint64_t draw_number(const struct troupe_ctx *ctx)
 {
-    uint64_t number = errands__later_number(ctx);
+    uint64_t number = errands__deferred_number(ctx);
     if (number == 0)
         number = effects_random(ctx->es->fx);
     return number == 0 ? 1 : number;
 }
 
-static struct later *make_own(struct troupe_ctx *ctx)
+static struct deferred *make_own(struct troupe_ctx *ctx)
 {
     const struct message *m = ctx->m;
     struct entity *e = ctx->e;
     uint64_t client = 0, sequence = 0;
-    if (e->owes && e->extra->laters_n >= LATERS_MAX && !make_room(ctx->es, e)) {
+    if (e->owes && e->extra->deferred_n >= DEFERRED_MAX && !make_room(ctx->es, e)) {
         troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED,
                     "%s owes %d answers already, and somebody waits for each: retry later",
-                    entity__name(ctx->es, e), LATERS_MAX);
+                    entity__name(ctx->es, e), DEFERRED_MAX);
         return NULL;
     }
     if (m->type == MESSAGE_REQUEST) {
         client = m->request->rpc->client;
         sequence = m->request->rpc->calls[m->index].sequence;
     }
-    struct later *l = later__new(ctx->es, e, draw_number(ctx), client, sequence);
+    struct deferred *l = deferred__new(ctx->es, e, draw_number(ctx), client, sequence);
     if (l == NULL) {
         troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node is out of memory: retry later");
         return NULL;
     }
     unsigned flags = ctx->kind->def->methods[m->method].flags;
     l->remembers = (flags & (TROUPE_METHOD_READ | TROUPE_METHOD_NO_IDS)) == 0;
-    l->next = ctx->laters;
-    ctx->laters = l;
+    l->next = ctx->deferred_replies;
+    ctx->deferred_replies = l;
     return l;
 }
 
@@ -84,7 +84,7 @@ uint64_t troupe_reply_later(struct troupe_ctx *ctx)
                     "too many calls are waiting already (calls-waiting-max): retry later");
         return 0;
     }
-    struct later *l = own(ctx);
+    struct deferred *l = own(ctx);
     if (l == NULL)
         l = make_own(ctx);
     if (l == NULL)
@@ -98,23 +98,24 @@ uint64_t troupe_reply_later(struct troupe_ctx *ctx)
 /* ---- answering ---- */
 
 /* The answer by that number, if it is still owed. *now: it is that to the call under way. */
-static struct later *owed(const struct troupe_ctx *ctx, uint64_t number, bool *now)
+static struct deferred *owed(const struct troupe_ctx *ctx, uint64_t number, bool *now)
 {
-    struct later *l = ctx->callable ? later__find(ctx->e, number) : NULL;
-    *now = l != NULL && l->phase == LATER_NEW && ctx->status == (enum troupe_status)DEDUP_OWED;
-    return l != NULL && (l->phase == LATER_OWED || *now) ? l : NULL;
+    struct deferred *l = ctx->callable ? deferred__find(ctx->e, number) : NULL;
+    *now = l != NULL && l->phase == DEFERRED_NEW && ctx->status == (enum troupe_status)DEDUP_OWED;
+    return l != NULL && (l->phase == DEFERRED_OWED || *now) ? l : NULL;
 }
 
 /* Room for so many bytes of the answer; NULL: the answer says that there is none. */
-static uint8_t *give(struct troupe_ctx *ctx, struct later *l, enum troupe_status status, size_t len)
+static uint8_t *give(struct troupe_ctx *ctx, struct deferred *l, enum troupe_status status,
+                     size_t len)
 {
     static const char none[] = "executed, but there is no memory for the reply: ask for less";
     l->answer = malloc(len == 0 ? 1 : len);
     l->answer_len = len;
     l->status = (uint8_t)status;
-    l->phase = LATER_GIVEN;
-    l->next = ctx->laters;
-    ctx->laters = l;
+    l->phase = DEFERRED_GIVEN;
+    l->next = ctx->deferred_replies;
+    ctx->deferred_replies = l;
     if (l->answer != NULL)
         return l->answer;
     l->status = TROUPE_RESOURCE_EXHAUSTED;
@@ -125,7 +126,7 @@ static uint8_t *give(struct troupe_ctx *ctx, struct later *l, enum troupe_status
     return NULL;
 }
 
-static void give_bytes(struct troupe_ctx *ctx, struct later *l, enum troupe_status status,
+static void give_bytes(struct troupe_ctx *ctx, struct deferred *l, enum troupe_status status,
                        struct troupe_bytes bytes)
 {
     uint8_t *room = give(ctx, l, status, bytes.len);
@@ -133,10 +134,10 @@ static void give_bytes(struct troupe_ctx *ctx, struct later *l, enum troupe_stat
         memcpy(room, bytes.data, bytes.len);
 }
 
-int troupe_reply_to(struct troupe_ctx *ctx, uint64_t later, struct troupe_bytes payload)
+int troupe_reply_to(struct troupe_ctx *ctx, uint64_t deferred, struct troupe_bytes payload)
 {
     bool now;
-    struct later *l = owed(ctx, later, &now);
+    struct deferred *l = owed(ctx, deferred, &now);
     if (l == NULL)
         return TROUPE_ENOTFOUND;
     if (now)
@@ -146,10 +147,11 @@ int troupe_reply_to(struct troupe_ctx *ctx, uint64_t later, struct troupe_bytes 
     return 0;
 }
 
-int troupe_reply_message_to(struct troupe_ctx *ctx, uint64_t later, const ProtobufCMessage *message)
+int troupe_reply_message_to(struct troupe_ctx *ctx, uint64_t deferred,
+                            const ProtobufCMessage *message)
 {
     bool now;
-    struct later *l = owed(ctx, later, &now);
+    struct deferred *l = owed(ctx, deferred, &now);
     if (l == NULL)
         return TROUPE_ENOTFOUND;
     if (now) {
@@ -162,12 +164,12 @@ int troupe_reply_message_to(struct troupe_ctx *ctx, uint64_t later, const Protob
     return 0;
 }
 
-int troupe_fail_to(struct troupe_ctx *ctx, uint64_t later, enum troupe_status status,
+int troupe_fail_to(struct troupe_ctx *ctx, uint64_t deferred, enum troupe_status status,
                    const char *format, ...)
 {
     char text[512];
     bool now;
-    struct later *l = owed(ctx, later, &now);
+    struct deferred *l = owed(ctx, deferred, &now);
     if (l == NULL)
         return TROUPE_ENOTFOUND;
     va_list args;

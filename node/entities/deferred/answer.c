@@ -7,42 +7,42 @@
 
 /* ---- waiting ---- */
 
-struct later *later__new(struct entities *es, struct entity *e, uint64_t number, uint64_t client,
-                         uint64_t sequence)
+struct deferred *deferred__new(struct entities *es, struct entity *e, uint64_t number,
+                               uint64_t client, uint64_t sequence)
 {
     struct entity_extra *x = entity__extra(e);
-    struct later *l = x == NULL ? NULL : calloc(1, sizeof *l);
+    struct deferred *l = x == NULL ? NULL : calloc(1, sizeof *l);
     if (l == NULL)
         return NULL;
     l->number = number;
     l->client = client;
     l->sequence = client == 0 ? 0 : sequence;
-    if (l->sequence > x->laters_newest)
-        x->laters_newest = l->sequence;
+    if (l->sequence > x->deferred_newest)
+        x->deferred_newest = l->sequence;
     list_init(&l->link);
     list_init(&l->waiting);
-    list_push(&x->laters, &l->link);
-    x->laters_n++;
+    list_push(&x->deferred_replies, &l->link);
+    x->deferred_n++;
     if (!e->owes) {
         e->owes = true;
-        x->laters_tidy_ns = es->fx->now.mono_ns + LATER_TIDY_MS * NS_PER_MS;
+        x->deferred_tidy_ns = es->fx->now.mono_ns + DEFERRED_TIDY_MS * NS_PER_MS;
         timers__rearm(es, e);
     }
     return l;
 }
 
 /* Nearly every call is newer than all that are waited for. */
-static struct later *find_retried(const struct entity *e, const struct message *m)
+static struct deferred *find_retried(const struct entity *e, const struct message *m)
 {
     const struct entity_extra *x = e->extra;
     if (m->type != MESSAGE_REQUEST || m->request->rpc->client == 0)
         return NULL;
     uint64_t client = m->request->rpc->client;
     uint64_t sequence = m->request->rpc->calls[m->index].sequence;
-    if (sequence == 0 || (sequence > x->laters_newest && !rpc_id_is_key(client, sequence)))
+    if (sequence == 0 || (sequence > x->deferred_newest && !rpc_id_is_key(client, sequence)))
         return NULL;
-    for (struct list *at = x->laters.next; at != &x->laters; at = at->next) {
-        struct later *l = LIST_ENTRY(at, struct later, link);
+    for (struct list *at = x->deferred_replies.next; at != &x->deferred_replies; at = at->next) {
+        struct deferred *l = LIST_ENTRY(at, struct deferred, link);
         if (l->sequence != 0 && rpc_id_is_same(l->client, l->sequence, client, sequence))
             return l;
     }
@@ -57,7 +57,7 @@ static void let_go(struct message *m)
 static const struct waiter waiter = {.let_go = let_go, .what = KEPT_FOR_ENTITY};
 
 /* May refuse the call, if too many wait already. */
-static void wait(struct entities *es, struct later *l, struct message *m)
+static void wait(struct entities *es, struct deferred *l, struct message *m)
 {
     if (message_wait(es->calls, m, &l->waiting))
         m->waiter = &waiter;
@@ -66,7 +66,7 @@ static void wait(struct entities *es, struct later *l, struct message *m)
 /* ---- answering ---- */
 
 /* version: which the answer tells of. */
-static void answer_request(struct entities *es, struct entity *e, const struct later *l,
+static void answer_request(struct entities *es, struct entity *e, const struct deferred *l,
                            struct message *m, uint64_t version)
 {
     struct rpc_result *result = &m->request->reply.results[m->index];
@@ -92,8 +92,8 @@ static void answer_request(struct entities *es, struct entity *e, const struct l
     save__output(es, e, m);
 }
 
-static void answer(struct entities *es, struct entity *e, const struct later *l, struct message *m,
-                   uint64_t version)
+static void answer(struct entities *es, struct entity *e, const struct deferred *l,
+                   struct message *m, uint64_t version)
 {
     if (m->type == MESSAGE_REQUEST) {
         answer_request(es, e, l, m, version);
@@ -108,30 +108,30 @@ static void answer(struct entities *es, struct entity *e, const struct later *l,
     letter_free(letter_of(m));
 }
 
-bool later__joins(struct entities *es, struct entity *e, struct message *m)
+bool deferred__joins(struct entities *es, struct entity *e, struct message *m)
 {
     bool comes = m->method == METHOD_LATER;
-    struct later *l = comes ? later__find(e, m->later) : find_retried(e, m);
+    struct deferred *l = comes ? deferred__find(e, m->later) : find_retried(e, m);
     if (l == NULL)
         return false;
     breaker__not_tried(es, e);
     if (comes && l->coming_n > 0)
         l->coming_n--;
-    if (l->phase == LATER_OWED) {
+    if (l->phase == DEFERRED_OWED) {
         wait(es, l, m);
         return true;
     }
     copies__want(es, e, m->ack); /* the answer was given when nobody had asked for that */
     answer(es, e, l, m, e->version);
     if (l->coming_n == 0)
-        later__free(e, l);
+        deferred__free(e, l);
     return true;
 }
 
 /* ---- when a callback has ended ---- */
 
 /* Returns the highest level that anybody waits for, of this answer or `ack`. */
-static enum troupe_ack highest_ack(const struct later *l, enum troupe_ack ack)
+static enum troupe_ack highest_ack(const struct deferred *l, enum troupe_ack ack)
 {
     for (struct list *at = l->waiting.next; at != &l->waiting; at = at->next) {
         const struct message *m = LIST_ENTRY(at, struct message, link);
@@ -141,7 +141,7 @@ static enum troupe_ack highest_ack(const struct later *l, enum troupe_ack ack)
 }
 
 /* The answer becomes part of the state, under the id of its call. Whether it has. */
-static bool remember(struct entities *es, struct entity *e, const struct later *l, bool changed)
+static bool remember(struct entities *es, struct entity *e, const struct deferred *l, bool changed)
 {
     struct dedup_id id = {.client = l->client, .sequence = l->sequence};
     struct dedup_time time = dedup_time(es, e);
@@ -173,11 +173,11 @@ static uint64_t settle(struct troupe_ctx *ctx, bool changed)
     struct entity *e = ctx->e;
     enum troupe_ack ack = TROUPE_ACK_MEMORY;
     uint64_t version = e->version;
-    for (struct later *l = ctx->laters; l != NULL; l = l->next)
-        ack = l->phase == LATER_GIVEN ? highest_ack(l, ack) : ack;
+    for (struct deferred *l = ctx->deferred_replies; l != NULL; l = l->next)
+        ack = l->phase == DEFERRED_GIVEN ? highest_ack(l, ack) : ack;
     bool wanted = ack == TROUPE_ACK_DURABLE, remembered = false;
-    for (struct later *l = ctx->laters; l != NULL; l = l->next) {
-        if (l->phase != LATER_GIVEN)
+    for (struct deferred *l = ctx->deferred_replies; l != NULL; l = l->next) {
+        if (l->phase != DEFERRED_GIVEN)
             continue;
         l->durable = wanted || (changed ? e->durable == e->version : l->durable);
         remembered |= remember(es, e, l, changed);
@@ -190,7 +190,7 @@ static uint64_t settle(struct troupe_ctx *ctx, bool changed)
 
 /* A call of an entity on another node: the others of its batch are not to wait for the answer. That
  * node comes again for this one. False: out of memory. */
-static bool tell_number(struct entities *es, struct later *l, struct message *m)
+static bool tell_number(struct entities *es, struct deferred *l, struct message *m)
 {
     struct rpc_owner *owner = arena_calloc(m->request->arena, 1, sizeof *owner);
     if (owner == NULL)
@@ -198,21 +198,21 @@ static bool tell_number(struct entities *es, struct later *l, struct message *m)
     owner->later = l->number;
     m->request->reply.results[m->index].owner = owner;
     l->coming_n = 1;
-    l->coming_until_ns = es->fx->now.mono_ns + LATER_COMING_MS * NS_PER_MS;
+    l->coming_until_ns = es->fx->now.mono_ns + DEFERRED_COMING_MS * NS_PER_MS;
     request_finish(es->calls, m, TROUPE_OK, troupe_bytes(NULL, 0), troupe_bytes(NULL, 0));
     return true;
 }
 
 /* The call under way: it waits, unless it has got another answer meanwhile. */
-static void settle_own(struct troupe_ctx *ctx, struct later *l, bool changed)
+static void settle_own(struct troupe_ctx *ctx, struct deferred *l, bool changed)
 {
     struct message *m = ctx->m;
-    INVARIANT(m != NULL && l->phase == LATER_NEW);
+    INVARIANT(m != NULL && l->phase == DEFERRED_NEW);
     if (ctx->status != (enum troupe_status)DEDUP_OWED) {
-        later__free(ctx->e, l);
+        deferred__free(ctx->e, l);
         return;
     }
-    l->phase = LATER_OWED;
+    l->phase = DEFERRED_OWED;
     l->durable = changed && ctx->e->durable == ctx->e->version;
     if (m->type == MESSAGE_CAST)
         return;
@@ -226,35 +226,35 @@ static void settle_own(struct troupe_ctx *ctx, struct later *l, bool changed)
         wait(ctx->es, l, m);
 }
 
-void later__conclude(struct troupe_ctx *ctx, int what)
+void deferred__conclude(struct troupe_ctx *ctx, int what)
 {
     bool changed = what != TROUPE_UNCHANGED && what != TROUPE_TRANSIENT;
     struct entities *es = ctx->es;
     struct entity *e = ctx->e;
     uint64_t version = settle(ctx, changed);
-    while (ctx->laters != NULL) {
-        struct later *l = ctx->laters;
+    while (ctx->deferred_replies != NULL) {
+        struct deferred *l = ctx->deferred_replies;
         struct message *m;
-        ctx->laters = l->next;
+        ctx->deferred_replies = l->next;
         l->next = NULL;
-        if (l->phase == LATER_NEW) {
+        if (l->phase == DEFERRED_NEW) {
             settle_own(ctx, l, changed);
             continue;
         }
-        while ((m = later__next(es, l)) != NULL)
+        while ((m = deferred__next(es, l)) != NULL)
             answer(es, e, l, m, version);
-        l->phase = LATER_KEPT;
+        l->phase = DEFERRED_KEPT;
         if (l->coming_n == 0 || l->coming_until_ns <= es->fx->now.mono_ns)
-            later__free(e, l);
+            deferred__free(e, l);
     }
 }
 
-void later__undo(struct troupe_ctx *ctx)
+void deferred__undo(struct troupe_ctx *ctx)
 {
-    struct later **at = &ctx->laters;
+    struct deferred **at = &ctx->deferred_replies;
     while (*at != NULL) {
-        struct later *l = *at;
-        if (l->phase == LATER_NEW) {
+        struct deferred *l = *at;
+        if (l->phase == DEFERRED_NEW) {
             at = &l->next;
             continue;
         }
@@ -262,6 +262,6 @@ void later__undo(struct troupe_ctx *ctx)
         l->next = NULL;
         free(l->answer);
         l->answer = NULL;
-        l->phase = LATER_OWED;
+        l->phase = DEFERRED_OWED;
     }
 }

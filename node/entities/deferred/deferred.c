@@ -6,27 +6,27 @@
 
 /* ---- the entries ---- */
 
-void later__free(struct entity *e, struct later *l)
+void deferred__free(struct entity *e, struct deferred *l)
 {
     struct entity_extra *x = e->extra;
-    INVARIANT(list_is_empty(&l->waiting) && x->laters_n > 0);
+    INVARIANT(list_is_empty(&l->waiting) && x->deferred_n > 0);
     list_remove(&l->link);
-    x->laters_n--;
-    if (x->laters_n == 0) {
+    x->deferred_n--;
+    if (x->deferred_n == 0) {
         e->owes = false;
-        x->laters_newest = 0;
+        x->deferred_newest = 0;
     }
     free(l->answer);
     free(l);
 }
 
-struct later *later__find(const struct entity *e, uint64_t number)
+struct deferred *deferred__find(const struct entity *e, uint64_t number)
 {
     const struct entity_extra *x = e->extra;
     if (!e->owes)
         return NULL;
-    for (struct list *at = x->laters.next; at != &x->laters; at = at->next) {
-        struct later *l = LIST_ENTRY(at, struct later, link);
+    for (struct list *at = x->deferred_replies.next; at != &x->deferred_replies; at = at->next) {
+        struct deferred *l = LIST_ENTRY(at, struct deferred, link);
         if (l->number == number)
             return l;
     }
@@ -35,7 +35,7 @@ struct later *later__find(const struct entity *e, uint64_t number)
 
 /* ---- waiting ---- */
 
-struct message *later__next(struct entities *es, struct later *l)
+struct message *deferred__next(struct entities *es, struct deferred *l)
 {
     struct list *node = list_pop(&l->waiting);
     if (node == NULL)
@@ -50,22 +50,22 @@ static bool has_given_up(const struct entities *es, struct message *m)
     return m->type != MESSAGE_REQUEST && letter_of(m)->until_ns <= es->fx->now.mono_ns;
 }
 
-static bool is_awaited(const struct entities *es, const struct later *l)
+static bool is_awaited(const struct entities *es, const struct deferred *l)
 {
     for (struct list *at = l->waiting.next; at != &l->waiting; at = at->next) {
         if (!has_given_up(es, LIST_ENTRY(at, struct message, link)))
             return true;
     }
-    return l->phase == LATER_OWED && l->coming_n > 0 && l->coming_until_ns > es->fx->now.mono_ns;
+    return l->phase == DEFERRED_OWED && l->coming_n > 0 && l->coming_until_ns > es->fx->now.mono_ns;
 }
 
-bool later__is_awaited(const struct entities *es, const struct entity *e)
+bool deferred__is_awaited(const struct entities *es, const struct entity *e)
 {
     const struct entity_extra *x = e->extra;
     if (!e->owes)
         return false;
-    for (struct list *at = x->laters.next; at != &x->laters; at = at->next) {
-        if (is_awaited(es, LIST_ENTRY(at, struct later, link)))
+    for (struct list *at = x->deferred_replies.next; at != &x->deferred_replies; at = at->next) {
+        if (is_awaited(es, LIST_ENTRY(at, struct deferred, link)))
             return true;
     }
     return false;
@@ -73,7 +73,7 @@ bool later__is_awaited(const struct entities *es, const struct entity *e)
 
 /* ---- what is waited for in vain ---- */
 
-static void drop_given_up(struct entities *es, struct later *l)
+static void drop_given_up(struct entities *es, struct deferred *l)
 {
     for (struct list *at = l->waiting.next, *next; at != &l->waiting; at = next) {
         struct message *m = LIST_ENTRY(at, struct message, link);
@@ -85,42 +85,42 @@ static void drop_given_up(struct entities *es, struct later *l)
     }
 }
 
-void later__tidy(struct entities *es, struct entity *e)
+void deferred__tidy(struct entities *es, struct entity *e)
 {
     struct entity_extra *x = e->extra;
     uint64_t now_ns = es->fx->now.mono_ns;
-    x->laters_tidy_ns = now_ns + LATER_TIDY_MS * NS_PER_MS;
-    for (struct list *at = x->laters.next, *next; at != &x->laters; at = next) {
-        struct later *l = LIST_ENTRY(at, struct later, link);
+    x->deferred_tidy_ns = now_ns + DEFERRED_TIDY_MS * NS_PER_MS;
+    for (struct list *at = x->deferred_replies.next, *next; at != &x->deferred_replies; at = next) {
+        struct deferred *l = LIST_ENTRY(at, struct deferred, link);
         next = at->next;
         drop_given_up(es, l);
-        if (l->phase == LATER_KEPT && l->coming_until_ns <= now_ns)
-            later__free(e, l);
+        if (l->phase == DEFERRED_KEPT && l->coming_until_ns <= now_ns)
+            deferred__free(e, l);
     }
 }
 
 /* ---- the end ---- */
 
-void later__forget(struct entities *es, struct entity *e)
+void deferred__forget(struct entities *es, struct entity *e)
 {
     struct list *node;
-    while (e->owes && (node = list_pop(&e->extra->laters)) != NULL) {
-        struct later *l = LIST_ENTRY(node, struct later, link);
+    while (e->owes && (node = list_pop(&e->extra->deferred_replies)) != NULL) {
+        struct deferred *l = LIST_ENTRY(node, struct deferred, link);
         struct message *m;
-        while ((m = later__next(es, l)) != NULL)
+        while ((m = deferred__next(es, l)) != NULL)
             message_refuse(es->calls, m, TROUPE_UNKNOWN,
                            "the entity has taken the call, and has ended before it answered: it "
                            "crashed, stopped or was lost. Read the state before trying again");
-        later__free(e, l);
+        deferred__free(e, l);
     }
 }
 
-void later__close(struct entity *e)
+void deferred__close(struct entity *e)
 {
     struct list *node;
-    while (e->owes && (node = list_pop(&e->extra->laters)) != NULL) {
-        struct later *l = LIST_ENTRY(node, struct later, link);
+    while (e->owes && (node = list_pop(&e->extra->deferred_replies)) != NULL) {
+        struct deferred *l = LIST_ENTRY(node, struct deferred, link);
         letters_free(&l->waiting);
-        later__free(e, l);
+        deferred__free(e, l);
     }
 }

@@ -13,23 +13,24 @@
 #include "node/entities/entities_impl.h"
 
 enum {
-    LATERS_MAX = 1000, /* of one entity */
+    DEFERRED_MAX = 1000, /* of one entity */
     /* After a handoff the calls that wait follow their entity; an answer is kept so long for them.
      */
-    LATER_COMING_MS = 60000,
-    LATER_TIDY_MS = 30000, /* so often an entity that owes answers looks who has given up */
+    DEFERRED_COMING_MS = 60000,
+    DEFERRED_TIDY_MS = 30000, /* so often an entity that owes answers looks who has given up */
 };
 
-enum later_phase {
-    LATER_NEW,   /* of the call under way; it is owed if the callback ends without another answer */
-    LATER_OWED,  /* calls may wait for it */
-    LATER_GIVEN, /* by the callback under way */
-    LATER_KEPT,  /* given, and kept for calls that are still to come */
+enum deferred_phase {
+    DEFERRED_NEW,   /* of the call under way; it is owed if the callback ends without another answer
+                     */
+    DEFERRED_OWED,  /* calls may wait for it */
+    DEFERRED_GIVEN, /* by the callback under way */
+    DEFERRED_KEPT,  /* given, and kept for calls that are still to come */
 };
 
-struct later {
-    struct list link;   /* of its entity's, oldest first */
-    struct later *next; /* in ctx->laters */
+struct deferred {
+    struct list link;      /* of its entity's, oldest first */
+    struct deferred *next; /* in ctx->laters */
     uint64_t number;
     uint64_t client, sequence; /* the call's request id; 0: it has none */
     struct list waiting;       /* the calls */
@@ -46,43 +47,43 @@ struct later {
 /* ---- deferred.c: what is owed, and to whom ---- */
 
 /* Returns the entity's answer by that number; NULL: there is none. */
-struct later *later__find(const struct entity *e, uint64_t number);
+struct deferred *deferred__find(const struct entity *e, uint64_t number);
 /* Frees an answer that nobody waits for. */
-void later__free(struct entity *e, struct later *l);
+void deferred__free(struct entity *e, struct deferred *l);
 /* Takes out the first call that waits for the answer; NULL: there is none. */
-struct message *later__next(struct entities *es, struct later *l);
+struct message *deferred__next(struct entities *es, struct deferred *l);
 /* Frees the calls of entities that wait no longer, for nobody else ends them, and the answers that
  * nobody has come for. The entity owes answers. */
-void later__tidy(struct entities *es, struct entity *e);
+void deferred__tidy(struct entities *es, struct entity *e);
 /* Returns whether somebody waits for the entity to answer. */
-bool later__is_awaited(const struct entities *es, const struct entity *e);
+bool deferred__is_awaited(const struct entities *es, const struct entity *e);
 /* Tells whoever waits that the outcome is unknown: the entity ends. */
-void later__forget(struct entities *es, struct entity *e);
+void deferred__forget(struct entities *es, struct entity *e);
 /* Frees all answers without telling anybody: the node closes. */
-void later__close(struct entity *e);
+void deferred__close(struct entity *e);
 
 /* ---- answer.c: beginning to wait, and being answered ---- */
 
 /* NULL: out of memory. */
-struct later *later__new(struct entities *es, struct entity *e, uint64_t number, uint64_t client,
-                         uint64_t sequence);
+struct deferred *deferred__new(struct entities *es, struct entity *e, uint64_t number,
+                               uint64_t client, uint64_t sequence);
 /* Returns whether the call is a retry of a call that the entity owes an answer, or comes for one by
  * number. Then it has got the answer, or waits for it. */
-bool later__joins(struct entities *es, struct entity *e, struct message *m);
+bool deferred__joins(struct entities *es, struct entity *e, struct message *m);
 /* Ends a callback that has ended well, and has said something about such answers. what: its
  * outcome, of enum troupe_outcome. Gives the answers, and keeps ctx->m if it is to be answered
  * later: ctx->m is NULL then. */
-void later__conclude(struct troupe_ctx *ctx, int what);
+void deferred__conclude(struct troupe_ctx *ctx, int what);
 /* Takes back what the callback has done. */
-void later__undo(struct troupe_ctx *ctx);
+void deferred__undo(struct troupe_ctx *ctx);
 
 /* ---- move.c: to another node ---- */
 
 /* Puts what the entity owes into its image. False: out of memory. */
-bool later__capture(struct arena *a, const struct entity *e, Troupe__Peer__Entity *out);
+bool deferred__capture(struct arena *a, const struct entity *e, Troupe__Peer__Entity *out);
 /* Reads what later__write has written. False: out of memory, or there are too many. */
-bool later__build(struct entities *es, struct entity *e, const Troupe__Peer__Entity *from);
+bool deferred__build(struct entities *es, struct entity *e, const Troupe__Peer__Entity *from);
 /* Sends the calls after their entity, which is with another node now. */
-void later__send_on(struct entities *es, struct entity *e);
+void deferred__send_on(struct entities *es, struct entity *e);
 
 #endif

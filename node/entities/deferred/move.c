@@ -11,7 +11,7 @@
 
 /* ---- the image ---- */
 
-static uint32_t count_callers(const struct later *l)
+static uint32_t count_callers(const struct deferred *l)
 {
     uint32_t n = l->coming_n;
     for (struct list *at = l->waiting.next; at != &l->waiting; at = at->next)
@@ -21,18 +21,18 @@ static uint32_t count_callers(const struct later *l)
 
 /* Answers that are given already, and kept for calls that are on their way, do not move again: such
  * a call finds what is remembered under its request id, or learns that the answer is lost. */
-bool later__capture(struct arena *a, const struct entity *e, Troupe__Peer__Entity *out)
+bool deferred__capture(struct arena *a, const struct entity *e, Troupe__Peer__Entity *out)
 {
     if (!e->owes)
         return true;
     const struct entity_extra *x = e->extra;
-    Troupe__Peer__Owed *all = arena_alloc(a, x->laters_n * sizeof *all);
-    out->owed = arena_alloc(a, x->laters_n * sizeof(Troupe__Peer__Owed *));
+    Troupe__Peer__Owed *all = arena_alloc(a, x->deferred_n * sizeof *all);
+    out->owed = arena_alloc(a, x->deferred_n * sizeof(Troupe__Peer__Owed *));
     if (out->owed == NULL || all == NULL)
         return false;
-    for (struct list *at = x->laters.next; at != &x->laters; at = at->next) {
-        const struct later *l = LIST_ENTRY(at, struct later, link);
-        if (l->phase != LATER_OWED)
+    for (struct list *at = x->deferred_replies.next; at != &x->deferred_replies; at = at->next) {
+        const struct deferred *l = LIST_ENTRY(at, struct deferred, link);
+        if (l->phase != DEFERRED_OWED)
             continue;
         Troupe__Peer__Owed *owed = &all[out->n_owed];
         troupe__peer__owed__init(owed);
@@ -47,35 +47,35 @@ bool later__capture(struct arena *a, const struct entity *e, Troupe__Peer__Entit
     return true;
 }
 
-bool later__build(struct entities *es, struct entity *e, const Troupe__Peer__Entity *from)
+bool deferred__build(struct entities *es, struct entity *e, const Troupe__Peer__Entity *from)
 {
-    if (from->n_owed > LATERS_MAX)
+    if (from->n_owed > DEFERRED_MAX)
         return false;
     for (size_t i = 0; i < from->n_owed; i++) {
         const Troupe__Peer__Owed *owed = from->owed[i];
-        struct later *l = later__new(es, e, owed->number, owed->client, owed->sequence);
+        struct deferred *l = deferred__new(es, e, owed->number, owed->client, owed->sequence);
         if (l == NULL)
             return false;
-        l->phase = LATER_OWED;
+        l->phase = DEFERRED_OWED;
         l->durable = owed->durable;
         l->remembers = !owed->forgets;
         l->coming_n = owed->callers;
-        l->coming_until_ns = es->fx->now.mono_ns + LATER_COMING_MS * NS_PER_MS;
+        l->coming_until_ns = es->fx->now.mono_ns + DEFERRED_COMING_MS * NS_PER_MS;
     }
     return true;
 }
 
 /* ---- the calls ---- */
 
-void later__send_on(struct entities *es, struct entity *e)
+void deferred__send_on(struct entities *es, struct entity *e)
 {
     const struct entity_extra *x = e->extra;
     if (!e->owes)
         return;
-    for (struct list *at = x->laters.next; at != &x->laters; at = at->next) {
-        struct later *l = LIST_ENTRY(at, struct later, link);
+    for (struct list *at = x->deferred_replies.next; at != &x->deferred_replies; at = at->next) {
+        struct deferred *l = LIST_ENTRY(at, struct deferred, link);
         struct message *m;
-        while ((m = later__next(es, l)) != NULL) {
+        while ((m = deferred__next(es, l)) != NULL) {
             m->method = METHOD_LATER;
             m->later = l->number;
             m->unsure = true; /* whoever refuses it from now on says that it was executed */

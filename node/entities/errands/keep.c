@@ -132,7 +132,7 @@ bool errands__is_busy(const struct entities *es, const struct entity *e)
     return a != NULL && (errand_is_asked(&a->errand) || !list_is_empty(&a->wants));
 }
 
-uint64_t errands__later_number(const struct troupe_ctx *ctx)
+uint64_t errands__deferred_number(const struct troupe_ctx *ctx)
 {
     const struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
     return a == NULL ? 0 : a->random;

@@ -78,7 +78,7 @@ static struct entity *draw(struct entities *es)
 static bool can_go(const struct entities *es, const struct entity *e)
 {
     return e->phase == ENTITY_ACTIVE && !e->stop_idle && !timers__has_business(es, e) &&
-           list_is_empty(&e->gate) && list_is_empty(&e->mailbox) && !later__is_awaited(es, e);
+           list_is_empty(&e->gate) && list_is_empty(&e->mailbox) && !deferred__is_awaited(es, e);
 }
 
 static bool evict_one(struct entities *es)

@@ -58,7 +58,7 @@ uint64_t errands__now_ms(const struct entities *es, const struct entity *e);
 /* Returns whether a worker is asked for the entity, or will be. */
 bool errands__is_busy(const struct entities *es, const struct entity *e);
 /* Returns the number by which the call under way will be answered later; 0: any will do. */
-uint64_t errands__later_number(const struct troupe_ctx *ctx);
+uint64_t errands__deferred_number(const struct troupe_ctx *ctx);
 /* Returns the version of the state in memory, for what is saved. */
 uint32_t errands__state_version(const struct entities *es, const struct entity *e);
 
@@ -84,7 +84,7 @@ struct troupe_ctx {
     bool resumes;   /* `start` runs, of an entity that has been there before */
     uint8_t barred; /* of enum context_bar */
     /* Answers that this callback has put off, or given to calls that came before. */
-    struct later *laters;
+    struct deferred *deferred_replies;
     bool planned;   /* the callback has changed the entity's plans */
     bool scratched; /* the callback has asked for scratch memory */
     char crash[160];

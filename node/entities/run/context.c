@@ -21,7 +21,7 @@ void context__open(struct troupe_ctx *ctx, struct entities *es, struct entity *e
     ctx->text = NULL;
     ctx->callable = true;
     ctx->barred = 0;
-    ctx->laters = NULL;
+    ctx->deferred_replies = NULL;
     ctx->planned = ctx->scratched = false;
     ctx->starts = ctx->resumes = false;
     ctx->crash[0] = '\0';

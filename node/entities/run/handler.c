@@ -117,8 +117,8 @@ static void conclude(struct troupe_ctx *ctx, int outcome)
     }
     if (asked_for(ctx->m) != TROUPE_ACK_MEMORY && e->durable != e->version)
         copies__want(es, e, asked_for(ctx->m));
-    if (ctx->laters != NULL)
-        later__conclude(ctx, what);
+    if (ctx->deferred_replies != NULL)
+        deferred__conclude(ctx, what);
     send_letters(ctx);
     if (ctx->m != NULL)
         answer(ctx);
@@ -285,7 +285,7 @@ void handler__run(struct entities *es, struct entity *e, struct message *m)
         view__answer(es, e, m);
         return;
     }
-    if (e->owes && later__joins(es, e, m))
+    if (e->owes && deferred__joins(es, e, m))
         return;
     struct troupe_ctx ctx;
     begin(&ctx, es, e, m, m->pid);

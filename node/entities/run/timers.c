@@ -125,8 +125,8 @@ void timers__rearm(struct entities *es, struct entity *e)
         uint64_t idle = timers__idle_ns(es, e);
         next = idle < next ? idle : next;
     }
-    if (e->owes && e->extra->laters_tidy_ns < next)
-        next = e->extra->laters_tidy_ns;
+    if (e->owes && e->extra->deferred_tidy_ns < next)
+        next = e->extra->deferred_tidy_ns;
     next = planned < next ? planned : next;
     if (next == UINT64_MAX)
         wheel_cancel(&es->fx->wheel, &e->wake);

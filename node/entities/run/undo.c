@@ -117,7 +117,7 @@ static int put_topics_back(const struct undo *u, struct troupe_ctx *ctx)
 int undo__effects(const struct undo *u, struct troupe_ctx *ctx)
 {
     drop_letters(ctx);
-    later__undo(ctx);
+    deferred__undo(ctx);
     if (ctx->planned)
         plans_undo(entity__plans(ctx->e));
     int rc = put_timers_back(u, ctx);

@@ -55,15 +55,15 @@ void entity__wake(struct entities *es, struct entity *e)
         entity__stop_soon(es, e);
         return;
     }
-    if (e->owes && e->extra->laters_tidy_ns <= es->fx->now.mono_ns)
-        later__tidy(es, e);
+    if (e->owes && e->extra->deferred_tidy_ns <= es->fx->now.mono_ns)
+        deferred__tidy(es, e);
     if (entity__plans(e) != NULL && planning__wake(es, e))
         return; /* likewise */
     if (e->extra != NULL && e->extra->timers_n > 0) {
         fire_timers(es, e); /* may end the entity: it is not touched afterwards */
         return;
     }
-    if (later__is_awaited(es, e)) /* to be waited for is to be used */
+    if (deferred__is_awaited(es, e)) /* to be waited for is to be used */
         e->used_ns = es->fx->now.mono_ns;
     if (es->fx->now.mono_ns < timers__idle_ns(es, e) || timers__has_business(es, e)) {
         timers__rearm(es, e);

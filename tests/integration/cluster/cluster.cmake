@@ -1,13 +1,13 @@
 # Clusters of real processes.
 foreach(name test_cluster test_cluster_contain test_cluster_crash test_cluster_families test_cluster_kinds
-    test_cluster_later test_cluster_outage test_cluster_ring test_cluster_versions)
+    test_cluster_deferred test_cluster_outage test_cluster_ring test_cluster_versions)
   troupe_test(${name} LABELS integration SOURCES ${name}.c LIBS test_cluster_fixture)
 endforeach()
 troupe_test_cases(test_cluster_kill PROGRAM test_cluster_crash CASES "*others_take_over*" LABELS smoke)
 troupe_test_paths(test_cluster_contain TEST_CLI troupe_cli TEST_COUNTER counter TEST_FAULTY faulty)
 troupe_test_paths(test_cluster_families TEST_CLI troupe_cli)
 troupe_test_paths(test_cluster_kinds NOTE_1 note_1 NOTE_2 note_2)
-troupe_test_paths(test_cluster_later TEST_CLERK clerk)
+troupe_test_paths(test_cluster_deferred TEST_CLERK clerk)
 troupe_test_paths(test_cluster_versions TEST_NODE troupe-node)
 target_compile_definitions(test_cluster_versions PRIVATE
   TEST_OLD_RELEASE="${CMAKE_SOURCE_DIR}/build/old-release/0.2/build/release")
