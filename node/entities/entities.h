@@ -290,7 +290,7 @@ struct entities {
         uint32_t mask, first, end;    /* counted on; a place is that number and the mask */
         const struct entity *timed;   /* the entity whose callback is being timed, or NULL */
         uint64_t began_ns, second_ns; /* the callback; the second in which slow ones are counted */
-    } turns;
+    } runqueue;
 
     /* See errand.h. */
     struct workers *workers;

@@ -160,7 +160,7 @@ void entity__free(struct entities *es, struct entity *e)
     entity__forget_state(es, e, TROUPE_STOP_SHUTDOWN);
     entity__forget_blame(e);
     tables_in__forget_tombstone(e);
-    turns__forget(es, e);
+    runqueue__forget(es, e);
     planning__free(e);
     es->woken_n -= e->woken;
     if (e->extra != NULL) {

@@ -60,7 +60,7 @@ static bool run_next(struct entities *es, struct worker_entity *a,
         if (m == NULL || m->errand != errands__mark(a, i))
             return false;
         a->random = m->random;
-        turns__run(es, e, mailbox__pop(es, e));
+        runqueue__run(es, e, mailbox__pop(es, e));
     }
     return es->worker_entity == a && a->result == NULL && !a->undone && e->phase == ENTITY_ACTIVE;
 }

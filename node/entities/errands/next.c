@@ -38,7 +38,7 @@ static bool go_one_step(struct entities *es, struct worker_entity *a)
     }
     struct message *m = mailbox__pop(es, e);
     if (m != NULL)
-        turns__run(es, e, m);
+        runqueue__run(es, e, m);
     return m != NULL;
 }
 

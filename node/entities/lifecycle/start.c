@@ -42,10 +42,10 @@ static void refuse_newer(struct entities *es, struct entity *e, uint32_t version
 static void run_mailbox(struct entities *es, struct entity *e)
 {
     while (e->phase == ENTITY_ACTIVE && !list_is_empty(&e->mailbox)) {
-        bool now = !turns__has_to_wait(es, e) && turn_has_time(&es->fx->turn, TURN_STARTS, 1);
-        if (!now && turns__wait(es, e))
+        bool now = !runqueue__has_to_wait(es, e) && turn_has_time(&es->fx->turn, TURN_STARTS, 1);
+        if (!now && runqueue__wait(es, e))
             return;
-        turns__run(es, e, mailbox__pop(es, e));
+        runqueue__run(es, e, mailbox__pop(es, e));
     }
 }
 

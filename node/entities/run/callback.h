@@ -8,29 +8,29 @@
 /* ---- runqueue.c: entities of kinds whose callbacks take long ---- */
 
 /* A callback begins or ends whose time is taken. */
-void turns__time(struct entities *es, const struct entity *e);
-void turns__timed(struct entities *es);
+void runqueue__time(struct entities *es, const struct entity *e);
+void runqueue__timed(struct entities *es);
 /* Whether messages and timers of the entity, which is active, have to wait for its turn. */
-static inline bool turns__has_to_wait(const struct entities *es, const struct entity *e)
+static inline bool runqueue__has_to_wait(const struct entities *es, const struct entity *e)
 {
     return es->kinds->all[e->kind].slow.many || e->queued;
 }
 /* An active entity waits for its turn, if it does not already. False: out of memory. */
-bool turns__wait(struct entities *es, struct entity *e);
+bool runqueue__wait(struct entities *es, struct entity *e);
 /* Runs a message that was taken out of the mailbox. */
-void turns__run(struct entities *es, struct entity *e, struct message *m);
+void runqueue__run(struct entities *es, struct entity *e, struct message *m);
 /* Runs two messages of an active entity, as another one has come, unless its kind takes long. So it
  * gets rid of what gathered while it was loaded, however many come. Returns whether that one may
  * run now. */
-bool turns__catch_up(struct entities *es, struct entity *e);
+bool runqueue__catch_up(struct entities *es, struct entity *e);
 /* Lets entities take their turns, as many as there is time for. */
-void turns__go_on(struct entities *es);
-bool turns__are_due(const struct entities *es);
+void runqueue__go_on(struct entities *es);
+bool runqueue__are_due(const struct entities *es);
 /* At each collect: judges anew, each second, which kinds are slow. */
-void turns__tick(struct entities *es);
+void runqueue__tick(struct entities *es);
 /* The entity is about to be freed. */
-void turns__forget(struct entities *es, struct entity *e);
-void turns__close(struct entities *es);
+void runqueue__forget(struct entities *es, struct entity *e);
+void runqueue__close(struct entities *es);
 
 /* ---- errand.c: entities of kinds whose callbacks run in a worker; see errand.h ---- */
 
@@ -99,7 +99,7 @@ static inline void callback_begin(struct entities *es, const struct entity *e,
                                   enum black_box_callback callback)
 {
     if (es->fx->turn.careful_n > 0)
-        turns__time(es, e);
+        runqueue__time(es, e);
     struct black_box_task task = {
         .step_ns = es->fx->now.mono_ns, .callback = (uint8_t)callback, .kind = e->kind};
     black_box_begin(es->box, task, troupe_bytes(e->id, e->id_len));
@@ -108,8 +108,8 @@ static inline void callback_begin(struct entities *es, const struct entity *e,
 static inline void callback_end(struct entities *es)
 {
     black_box_end(es->box);
-    if (es->turns.timed != NULL)
-        turns__timed(es);
+    if (es->runqueue.timed != NULL)
+        runqueue__timed(es);
 }
 
 struct troupe_buffer {

@@ -223,7 +223,7 @@ static void run_own(struct troupe_ctx *ctx)
 static inline void call_begin(struct entities *es, const struct entity *e, const struct message *m)
 {
     if (es->fx->turn.careful_n > 0)
-        turns__time(es, e);
+        runqueue__time(es, e);
     struct black_box_task task = {.step_ns = es->fx->now.mono_ns,
                                   .method = (uint8_t)m->method,
                                   .callback = BLACK_BOX_CALL,

@@ -101,7 +101,7 @@ static void enqueue(struct entities *es, struct entity *e, struct message *m)
     if (e->phase != ENTITY_ACTIVE)
         return;
     entity__use(es, e);
-    if (!turns__wait(es, e)) /* no memory to wait in */
+    if (!runqueue__wait(es, e)) /* no memory to wait in */
         message_shed(es->calls, mailbox__pop(es, e), "the node is out of memory: retry later");
 }
 
@@ -124,7 +124,7 @@ void entities_deliver(struct entities *es, struct message *m)
     struct entity *e = entity_for(es, m);
     if (e == NULL || is_refused(es, e, m))
         return;
-    if (e->phase == ENTITY_ACTIVE && (!turns__has_to_wait(es, e) || turns__catch_up(es, e)))
+    if (e->phase == ENTITY_ACTIVE && (!runqueue__has_to_wait(es, e) || runqueue__catch_up(es, e)))
         handler__run_traced(es, e, m);
     else
         enqueue(es, e, m);

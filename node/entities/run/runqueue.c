@@ -28,18 +28,18 @@ enum {
 
 /* ---- which kinds are slow ---- */
 
-void turns__time(struct entities *es, const struct entity *e)
+void runqueue__time(struct entities *es, const struct entity *e)
 {
-    es->turns.timed = e;
-    es->turns.began_ns = turn_clock_ns(&es->fx->turn);
+    es->runqueue.timed = e;
+    es->runqueue.began_ns = turn_clock_ns(&es->fx->turn);
 }
 
-void turns__timed(struct entities *es)
+void runqueue__timed(struct entities *es)
 {
-    struct kind *k = &es->kinds->all[es->turns.timed->kind];
+    struct kind *k = &es->kinds->all[es->runqueue.timed->kind];
     uint64_t now_ns = turn_clock_ns(&es->fx->turn);
-    uint64_t took_ns = now_ns > es->turns.began_ns ? now_ns - es->turns.began_ns : 0;
-    es->turns.timed = NULL;
+    uint64_t took_ns = now_ns > es->runqueue.began_ns ? now_ns - es->runqueue.began_ns : 0;
+    es->runqueue.timed = NULL;
     if (took_ns < CALLBACK_SLOW_US * UINT64_C(1000)) {
         es->fx->turn.careful_n--;
         return;
@@ -50,11 +50,11 @@ void turns__timed(struct entities *es)
     k->slow.many |= k->slow.ns - k->slow.from_ns >= KIND_SLOW_MS * NS_PER_MS;
 }
 
-void turns__tick(struct entities *es)
+void runqueue__tick(struct entities *es)
 {
-    if (es->fx->now.mono_ns - es->turns.second_ns < NS_PER_S)
+    if (es->fx->now.mono_ns - es->runqueue.second_ns < NS_PER_S)
         return;
-    es->turns.second_ns = es->fx->now.mono_ns;
+    es->runqueue.second_ns = es->fx->now.mono_ns;
     for (size_t i = 0; i < es->kinds->n; i++) {
         struct kind *k = &es->kinds->all[i];
         k->slow.last_ns = k->slow.ns - k->slow.from_ns;
@@ -67,20 +67,20 @@ void turns__tick(struct entities *es)
 
 static bool grow(struct entities *es)
 {
-    uint32_t old = es->turns.ring == NULL ? 0 : es->turns.mask + 1;
+    uint32_t old = es->runqueue.ring == NULL ? 0 : es->runqueue.mask + 1;
     uint32_t size = old == 0 ? RING_MIN : old * 2;
     struct entity **ring = size == 0 ? NULL : calloc(size, sizeof *ring);
     if (ring == NULL)
         return false;
-    for (uint32_t i = es->turns.first; old > 0 && i != es->turns.end; i++)
-        ring[i & (size - 1)] = es->turns.ring[i & es->turns.mask];
-    free(es->turns.ring);
-    es->turns.ring = ring;
-    es->turns.mask = size - 1;
+    for (uint32_t i = es->runqueue.first; old > 0 && i != es->runqueue.end; i++)
+        ring[i & (size - 1)] = es->runqueue.ring[i & es->runqueue.mask];
+    free(es->runqueue.ring);
+    es->runqueue.ring = ring;
+    es->runqueue.mask = size - 1;
     return true;
 }
 
-bool turns__wait(struct entities *es, struct entity *e)
+bool runqueue__wait(struct entities *es, struct entity *e)
 {
     INVARIANT(e->phase == ENTITY_ACTIVE);
     if (es->kinds->all[e->kind].worker != NULL) {
@@ -89,35 +89,36 @@ bool turns__wait(struct entities *es, struct entity *e)
     }
     if (e->queued)
         return true;
-    bool full = es->turns.ring == NULL || es->turns.end - es->turns.first > es->turns.mask;
+    bool full =
+        es->runqueue.ring == NULL || es->runqueue.end - es->runqueue.first > es->runqueue.mask;
     if (full && !grow(es))
         return false;
     e->queued = true;
-    e->turn = es->turns.end++;
-    es->turns.ring[e->turn & es->turns.mask] = e;
+    e->turn = es->runqueue.end++;
+    es->runqueue.ring[e->turn & es->runqueue.mask] = e;
     return true;
 }
 
-void turns__forget(struct entities *es, struct entity *e)
+void runqueue__forget(struct entities *es, struct entity *e)
 {
     if (e->queued)
-        es->turns.ring[e->turn & es->turns.mask] = NULL;
+        es->runqueue.ring[e->turn & es->runqueue.mask] = NULL;
     e->queued = false;
 }
 
-void turns__close(struct entities *es)
+void runqueue__close(struct entities *es)
 {
-    free(es->turns.ring);
+    free(es->runqueue.ring);
 }
 
-bool turns__are_due(const struct entities *es)
+bool runqueue__are_due(const struct entities *es)
 {
-    return es->turns.first != es->turns.end;
+    return es->runqueue.first != es->runqueue.end;
 }
 
 /* ---- running the entities of the queue ---- */
 
-void turns__run(struct entities *es, struct entity *e, struct message *m)
+void runqueue__run(struct entities *es, struct entity *e, struct message *m)
 {
     if (m->type == MESSAGE_EVENT)
         hear__run(es, e, m);
@@ -125,12 +126,12 @@ void turns__run(struct entities *es, struct entity *e, struct message *m)
         handler__run_traced(es, e, m);
 }
 
-bool turns__catch_up(struct entities *es, struct entity *e)
+bool runqueue__catch_up(struct entities *es, struct entity *e)
 {
     if (es->kinds->all[e->kind].slow.many)
         return false;
     for (int i = 0; i < 2 && e->phase == ENTITY_ACTIVE && !list_is_empty(&e->mailbox); i++)
-        turns__run(es, e, mailbox__pop(es, e));
+        runqueue__run(es, e, mailbox__pop(es, e));
     return e->phase == ENTITY_ACTIVE && list_is_empty(&e->mailbox);
 }
 
@@ -146,7 +147,7 @@ static void take(struct entities *es, struct entity *e)
         mailbox__return(es, e); /* messages find out where the entity goes */
     if (due) {
         if (!list_is_empty(&e->mailbox))
-            turns__wait(es, e);
+            runqueue__wait(es, e);
         entity__wake(es, e);
         return;
     }
@@ -154,14 +155,14 @@ static void take(struct entities *es, struct entity *e)
     if (m == NULL)
         return;
     if (!list_is_empty(&e->mailbox)) /* before it runs: that may end the entity */
-        turns__wait(es, e);
-    turns__run(es, e, m);
+        runqueue__wait(es, e);
+    runqueue__run(es, e, m);
 }
 
-void turns__go_on(struct entities *es)
+void runqueue__go_on(struct entities *es)
 {
-    while (es->turns.first != es->turns.end && turn_has_time(&es->fx->turn, TURN_SLOW, 1)) {
-        struct entity *e = es->turns.ring[es->turns.first++ & es->turns.mask];
+    while (es->runqueue.first != es->runqueue.end && turn_has_time(&es->fx->turn, TURN_SLOW, 1)) {
+        struct entity *e = es->runqueue.ring[es->runqueue.first++ & es->runqueue.mask];
         if (e != NULL)
             take(es, e);
     }

@@ -17,7 +17,7 @@ static void miss(struct subscription *s)
 /* Puts the event into the mailbox of an entity that takes turns. False: there is no room. */
 static bool wait(struct entities *es, struct entity *e, struct message *m)
 {
-    if (mailbox__is_full(es, e) || !calls_may_wait(es->calls) || !turns__wait(es, e))
+    if (mailbox__is_full(es, e) || !calls_may_wait(es->calls) || !runqueue__wait(es, e))
         return false;
     mailbox__push(es, e, m);
     return true;
@@ -34,8 +34,8 @@ void entities_hear(struct entities *es, struct message *m)
         letter_free(l);
         return;
     }
-    bool waits = stands && subscription(e, l) != NULL && turns__has_to_wait(es, e) &&
-                 !turns__catch_up(es, e);
+    bool waits = stands && subscription(e, l) != NULL && runqueue__has_to_wait(es, e) &&
+                 !runqueue__catch_up(es, e);
     struct subscription *s = waits ? subscription(e, l) : NULL; /* which may have ended */
     if (s == NULL) {
         hear__run(es, e, m);

@@ -78,7 +78,7 @@ void entity__wake(struct entities *es, struct entity *e)
 
 void entity__wake_in_turn(struct entities *es, struct entity *e)
 {
-    bool waits = e->phase == ENTITY_ACTIVE && turns__has_to_wait(es, e) && turns__wait(es, e);
+    bool waits = e->phase == ENTITY_ACTIVE && runqueue__has_to_wait(es, e) && runqueue__wait(es, e);
     if (waits)
         e->due = true;
     else

@@ -368,5 +368,5 @@ int main(void)
         cmocka_unit_test_setup_teardown(letters_that_wait_are_heard_before_the_node_stops, set_up,
                                         tear_down),
     };
-    return cmocka_run_group_tests_name("turns", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("runqueue", tests, NULL, NULL);
 }

@@ -270,5 +270,5 @@ static void nothing_is_lost_that_waits_for_its_turn(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(nothing_is_lost_that_waits_for_its_turn)};
-    return cmocka_run_group_tests_name("turns_random", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("runqueue_random", tests, NULL, NULL);
 }
