@@ -305,13 +305,13 @@ struct entities {
     uint32_t loads_came_n;    /* of these: the store has answered, not all is started */
     uint64_t load_retry_ns;   /* no load before */
     uint32_t load_failures;   /* in a row */
-    uint32_t load_window;     /* keys of one request at most: see persist/batch_size.c */
+    uint32_t load_batch_size; /* keys of one request at most: see persist/batch_size.c */
     struct save_batch *saves; /* saves_in_flight_max of them */
     uint32_t saves_used;
-    bool hurried;         /* saves have become due behind entities_collect */
-    uint8_t kinds_held_n; /* kinds with a tripped breaker */
-    bool breaker_stops;   /* entities of some kind are to be stopped */
-    uint32_t save_window; /* rows of one request at most: see persist/batch_size.c */
+    bool hurried;             /* saves have become due behind entities_collect */
+    uint8_t kinds_held_n;     /* kinds with a tripped breaker */
+    bool breaker_stops;       /* entities of some kind are to be stopped */
+    uint32_t save_batch_size; /* rows of one request at most: see persist/batch_size.c */
     struct warm *warm;
     struct tables_in *tables_in; /* see tables_in.h */
     struct behind *behind;       /* see tables_out.h */

@@ -10,28 +10,28 @@ enum {
     QUICK_MS = 500, /* after one that takes less, the next may be larger */
 };
 
-bool window__is_refused(const struct store_request *request)
+bool batch_size__is_refused(const struct store_request *request)
 {
     return request->refused || request->error == TROUPE_EREJECTED ||
            request->error == TROUPE_EINVAL;
 }
 
-bool window__was_slow(const struct entities *es, uint64_t sent_ns)
+bool batch_size__was_slow(const struct entities *es, uint64_t sent_ns)
 {
     return es->fx->now.mono_ns - sent_ns >= SLOW_MS * NS_PER_MS;
 }
 
-bool window__cut(const struct entities *es, uint32_t *rows, uint64_t sent_ns, uint32_t *most)
+bool batch_size__cut(const struct entities *es, uint32_t *rows, uint64_t sent_ns, uint32_t *most)
 {
     if (*rows <= 1)
         return false;
     *rows = (*rows + 1) / 2;
-    if (window__was_slow(es, sent_ns) && *rows < *most)
+    if (batch_size__was_slow(es, sent_ns) && *rows < *most)
         *most = *rows;
     return true;
 }
 
-void window__grow(const struct entities *es, uint64_t sent_ns, uint32_t *most, uint32_t limit)
+void batch_size__grow(const struct entities *es, uint64_t sent_ns, uint32_t *most, uint32_t limit)
 {
     if (es->fx->now.mono_ns - sent_ns < QUICK_MS * NS_PER_MS)
         *most = *most < limit / 2 ? *most * 2 : limit;

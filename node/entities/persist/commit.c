@@ -164,17 +164,17 @@ static void note_speed(struct entities *es, const struct save_batch *b, uint32_t
 }
 
 /* Nobody knows whether it was applied. */
-static void window_uncertain(struct save_batch *b)
+static void part_uncertain(struct save_batch *b)
 {
-    if (b->uncertain_n < b->done_n + b->window)
-        b->uncertain_n = b->done_n + b->window;
+    if (b->uncertain_n < b->done_n + b->batch_size)
+        b->uncertain_n = b->done_n + b->batch_size;
 }
 
 /* The window is what is not settled yet, as far as it goes at once. */
-void save__next_window(const struct entities *es, struct save_batch *b)
+void save__next_part(const struct entities *es, struct save_batch *b)
 {
     uint32_t left = b->rows_n - b->done_n;
-    b->window = left < es->save_window ? left : es->save_window;
+    b->batch_size = left < es->save_batch_size ? left : es->save_batch_size;
 }
 
 /* Somebody has locked the row, and nothing of it has changed. If an earlier attempt may have been
@@ -193,18 +193,18 @@ static void row_locked(struct entities *es, const struct save_batch *b, struct s
 
 /* The window is settled, but for rows that are locked and have to be repeated. They go to its end,
  * where the next window begins. */
-static void window_settled(struct entities *es, struct save_batch *b)
+static void part_settled(struct entities *es, struct save_batch *b)
 {
     struct store_row *rows = b->rows + b->done_n;
-    uint32_t settled = b->window;
-    for (uint32_t i = b->window; i-- > 0;) {
+    uint32_t settled = b->batch_size;
+    for (uint32_t i = b->batch_size; i-- > 0;) {
         if (rows[i].locked_by != NULL)
             rows[--settled] = rows[i];
     }
-    if (settled < b->window) {
-        window_uncertain(b);
+    if (settled < b->batch_size) {
+        part_uncertain(b);
         b->around = true;
-        if (b->done_n + b->window == b->rows_n)
+        if (b->done_n + b->batch_size == b->rows_n)
             b->retry_ns = es->fx->now.mono_ns + LOCKED_RETRY_MS * NS_PER_MS;
     }
     b->done_n += settled;
@@ -214,7 +214,7 @@ static void rows_applied(struct entities *es, struct save_batch *b)
 {
     const struct store_save *save = &b->request.u.save;
     struct store_row *rows = b->rows + b->done_n;
-    for (uint32_t i = 0; i < b->window; i++) {
+    for (uint32_t i = 0; i < b->batch_size; i++) {
         if (save->fenced_n > 0 && is_fenced(save, rows[i].key.pid))
             continue;
         if (rows[i].locked_by != NULL)
@@ -225,37 +225,37 @@ static void rows_applied(struct entities *es, struct save_batch *b)
             row_applied(es, &rows[i]);
     }
     if (save->fenced_n > 0)
-        rows_fenced(es, b, rows, b->window);
+        rows_fenced(es, b, rows, b->batch_size);
 }
 
 /* Says where the next attempt at a window ends, after one of which a row may be to blame: in its
  * middle. Rows that have to be in one commit would have to stay on one side of that. False: it is
  * one row. */
-static bool window_cut(struct entities *es, struct save_batch *b)
+static bool part_cut(struct entities *es, struct save_batch *b)
 {
-    return window__cut(es, &b->window, b->sent_ns, &es->save_window);
+    return batch_size__cut(es, &b->batch_size, b->sent_ns, &es->save_batch_size);
 }
 
-static void window_applied(struct entities *es, struct save_batch *b)
+static void part_applied(struct entities *es, struct save_batch *b)
 {
     const struct store_save *save = &b->request.u.save;
     b->failures = 0;
     b->retry_ns = 0;
     b->moved_ns = es->fx->now.mono_ns;
-    if (save->skipped > 0 && b->window > 1) { /* which of them, smaller ones will tell */
-        window_uncertain(b);                  /* till then nobody knows which ones it has written */
-        window_cut(es, b);
+    if (save->skipped > 0 && b->batch_size > 1) { /* which of them, smaller ones will tell */
+        part_uncertain(b); /* till then nobody knows which ones it has written */
+        part_cut(es, b);
         return;
     }
     note_speed(es, b, (uint32_t)save->applied);
-    window__grow(es, b->sent_ns, &es->save_window, es->self->config.save_rows_max);
+    batch_size__grow(es, b->sent_ns, &es->save_batch_size, es->self->config.save_rows_max);
     rows_applied(es, b);
     if (save->locked_n == 0)
-        b->done_n += b->window;
+        b->done_n += b->batch_size;
     else
-        window_settled(es, b);
-    save__next_window(es, b);
-    if (b->window == 0)
+        part_settled(es, b);
+    save__next_part(es, b);
+    if (b->batch_size == 0)
         finish_batch(es, b);
 }
 
@@ -263,8 +263,8 @@ static void window_applied(struct entities *es, struct save_batch *b)
 static void row_leaves(struct entities *es, struct save_batch *b)
 {
     b->done_n++;
-    save__next_window(es, b);
-    if (b->window == 0)
+    save__next_part(es, b);
+    if (b->batch_size == 0)
         finish_batch(es, b);
 }
 
@@ -321,17 +321,17 @@ static void row_gives_way(struct entities *es, struct save_batch *b)
 }
 
 /* Tries again later: the store could not do it just now, or not say what it did. */
-static void window_failed(struct entities *es, struct save_batch *b)
+static void part_failed(struct entities *es, struct save_batch *b)
 {
-    bool slow = window__was_slow(es, b->sent_ns);
+    bool slow = batch_size__was_slow(es, b->sent_ns);
     es->commit_failures_n++;
     if (b->request.error == TROUPE_EOUTCOME) {
-        window_uncertain(b);
+        part_uncertain(b);
         es->doubt_ns = es->fx->now.mono_ns;
     }
     b->retry_ns = es->fx->now.mono_ns + effects_backoff(es->fx, b->failures++);
-    bool again = b->failures > WINDOW_FAILURES_MAX;
-    if ((slow || again) && !window_cut(es, b) && again)
+    bool again = b->failures > PART_FAILURES_MAX;
+    if ((slow || again) && !part_cut(es, b) && again)
         row_gives_way(es, b);
 }
 
@@ -352,19 +352,18 @@ static void row_rejected(struct entities *es, struct save_batch *b)
 
 /* Looks for the row that the store refuses; nothing has changed. If it refuses one after the other,
  * that is no row's fault, and there is no hurry. */
-static void window_refused(struct entities *es, struct save_batch *b)
+static void part_refused(struct entities *es, struct save_batch *b)
 {
     b->retry_ns = 0;
-    if (window_cut(es, b))
+    if (part_cut(es, b))
         return;
     if (!b->request.refused || b->request.error == TROUPE_EREJECTED) {
         row_rejected(es, b);
         return;
     }
     es->commit_failures_n++;
-    if (b->failures++ >= WINDOW_REFUSED_MAX)
-        b->retry_ns =
-            es->fx->now.mono_ns + effects_backoff(es->fx, b->failures - WINDOW_REFUSED_MAX);
+    if (b->failures++ >= PART_REFUSED_MAX)
+        b->retry_ns = es->fx->now.mono_ns + effects_backoff(es->fx, b->failures - PART_REFUSED_MAX);
     save__go_on_without(es, b->rows[b->done_n].data);
     row_gives_way(es, b);
 }
@@ -377,13 +376,13 @@ void save__done(void *owner, struct store_request *request)
     b->out = false;
     bool gone = es->self->timeline_ns != 0 && b->sent_ns <= es->self->timeline_ns;
     if (request->error == 0 && (gone || tables_out__was_early(es, b))) {
-        window_uncertain(b); /* the copy that took it may be gone, or a map is new: once more */
+        part_uncertain(b); /* the copy that took it may be gone, or a map is new: once more */
         b->retry_ns = es->fx->now.mono_ns;
     } else if (request->error == 0) {
-        window_applied(es, b);
-    } else if (window__is_refused(request)) {
-        window_refused(es, b);
+        part_applied(es, b);
+    } else if (batch_size__is_refused(request)) {
+        part_refused(es, b);
     } else {
-        window_failed(es, b);
+        part_failed(es, b);
     }
 }

@@ -55,7 +55,7 @@ static uint32_t load_fill(struct entities *es, struct load_batch *b)
 {
     uint32_t n = 0;
     struct list *node;
-    while (n < es->load_window && (node = list_pop(&es->load_queue)) != NULL) {
+    while (n < es->load_batch_size && (node = list_pop(&es->load_queue)) != NULL) {
         struct entity *e = LIST_ENTRY(node, struct entity, ready);
         INVARIANT(e->phase == ENTITY_LOADING && !e->loading && e->saving == 0);
         uint32_t pid = entity__pid(es, e);
@@ -73,16 +73,16 @@ static uint32_t load_fill(struct entities *es, struct load_batch *b)
 }
 
 /* Asks for what is not settled yet, or the first part of it. */
-static void load_send(struct entities *es, struct load_batch *b, uint32_t window)
+static void load_send(struct entities *es, struct load_batch *b, uint32_t batch_size)
 {
-    INVARIANT(b->used && !b->came && window > 0 && b->done_n + window <= b->keys_n);
+    INVARIANT(b->used && !b->came && batch_size > 0 && b->done_n + batch_size <= b->keys_n);
     b->from = b->done_n;
-    b->window = window;
+    b->batch_size = batch_size;
     b->sent_ns = es->fx->now.mono_ns;
     arena_reset(&b->arena);
     b->request = (struct store_request){.data = es, .op = STORE_LOAD, .arena = &b->arena};
     b->request.u.load = (struct store_load){
-        .keys = b->keys + b->from, .keys_n = window, .mark_secret = purge__mark_secret(es)};
+        .keys = b->keys + b->from, .keys_n = batch_size, .mark_secret = purge__mark_secret(es)};
     effects_submit(es->fx, &b->request, &b->callback);
 }
 
@@ -179,7 +179,7 @@ static void load_go_on(struct entities *es, struct load_batch *b)
     if (left == 0)
         b->used = false;
     else if (es->self->phase == RUNTIME_SERVING)
-        load_send(es, b, left / 2 < b->window ? left : b->window * 2);
+        load_send(es, b, left / 2 < b->batch_size ? left : b->batch_size * 2);
     else
         load_return(es, b);
 }
@@ -230,15 +230,15 @@ static void row_refused(struct entities *es, struct load_batch *b)
  * fault, and there is no hurry. */
 static void load_refused(struct entities *es, struct load_batch *b)
 {
-    uint32_t window = b->window;
+    uint32_t batch_size = b->batch_size;
     if (es->self->phase == RUNTIME_SERVING &&
-        window__cut(es, &window, b->sent_ns, &es->load_window)) {
-        load_send(es, b, window);
+        batch_size__cut(es, &batch_size, b->sent_ns, &es->load_batch_size)) {
+        load_send(es, b, batch_size);
         return;
     }
-    if (b->window == 1)
+    if (b->batch_size == 1)
         row_refused(es, b);
-    if (++b->refused_n < WINDOW_REFUSED_MAX)
+    if (++b->refused_n < PART_REFUSED_MAX)
         load_go_on(es, b);
     else
         load_failed(es, b);
@@ -248,7 +248,7 @@ static void load_refused(struct entities *es, struct load_batch *b)
 static void start_some(struct entities *es, struct load_batch *b)
 {
     const struct store_load *load = &b->request.u.load;
-    uint32_t end = b->from + b->window;
+    uint32_t end = b->from + b->batch_size;
     while (b->done_n < end && turn_has_time(&es->fx->turn, TURN_STARTS, 1)) {
         uint32_t at = b->done_n++, i = at - b->from;
         struct entity *e = b->entities[at];
@@ -283,11 +283,12 @@ void load__go_on(struct entities *es)
 /* Smaller loads may do better if this one was too large, or one of its rows ends the server. */
 static void ask_for_less(struct entities *es, const struct load_batch *b)
 {
-    uint32_t window = b->window;
-    bool again = es->load_failures >= WINDOW_FAILURES_MAX;
-    if ((again || window__was_slow(es, b->sent_ns)) &&
-        window__cut(es, &window, b->sent_ns, &es->load_window) && window < es->load_window)
-        es->load_window = window;
+    uint32_t batch_size = b->batch_size;
+    bool again = es->load_failures >= PART_FAILURES_MAX;
+    if ((again || batch_size__was_slow(es, b->sent_ns)) &&
+        batch_size__cut(es, &batch_size, b->sent_ns, &es->load_batch_size) &&
+        batch_size < es->load_batch_size)
+        es->load_batch_size = batch_size;
 }
 
 static void done(void *owner, struct store_request *request)
@@ -295,7 +296,7 @@ static void done(void *owner, struct store_request *request)
     struct entities *es = owner;
     struct load_batch *b = LIST_ENTRY(request, struct load_batch, request);
     INVARIANT(b->used && !b->came);
-    if (request->error != 0 && window__is_refused(request)) {
+    if (request->error != 0 && batch_size__is_refused(request)) {
         load_refused(es, b);
     } else if (request->error != 0) {
         ask_for_less(es, b);
@@ -303,7 +304,7 @@ static void done(void *owner, struct store_request *request)
     } else {
         es->load_failures = 0;
         es->load_retry_ns = 0;
-        window__grow(es, b->sent_ns, &es->load_window, es->self->config.load_keys_max);
+        batch_size__grow(es, b->sent_ns, &es->load_batch_size, es->self->config.load_keys_max);
         b->refused_n = 0;
         b->came = true;
         es->loads_came_n++;
@@ -314,7 +315,7 @@ static void done(void *owner, struct store_request *request)
 int load__init(struct entities *es)
 {
     uint32_t n = es->self->config.loads_in_flight_max, keys = es->self->config.load_keys_max;
-    es->load_window = keys;
+    es->load_batch_size = keys;
     es->loads = calloc(n, sizeof *es->loads);
     if (es->loads == NULL)
         return TROUPE_ENOMEM;

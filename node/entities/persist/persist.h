@@ -8,21 +8,21 @@
 /* ---- batch_size.c: how many rows go to the store in one request ---- */
 
 enum {
-    WINDOW_REFUSED_MAX = 8,  /* rows in a row that are tried without a pause */
-    WINDOW_FAILURES_MAX = 3, /* in a row, for whatever reason; then a row may be to blame, as one
+    PART_REFUSED_MAX = 8,  /* rows in a row that are tried without a pause */
+    PART_FAILURES_MAX = 3, /* in a row, for whatever reason; then a row may be to blame, as one
                                 that ends the server's process each time */
 };
 
 /* Returns whether the store has found fault with the rows of a save or a load. */
-bool window__is_refused(const struct store_request *request);
+bool batch_size__is_refused(const struct store_request *request);
 /* Returns whether a request that has failed took so long that it may have been too large. */
-bool window__was_slow(const struct entities *es, uint64_t sent_ns);
+bool batch_size__was_slow(const struct entities *es, uint64_t sent_ns);
 /* Says where the next attempt at so many rows ends, after one of which a row may be to blame: in
  * their middle. False: it is one row. *most: rows of later requests, lowered if this one was slow.
  */
-bool window__cut(const struct entities *es, uint32_t *rows, uint64_t sent_ns, uint32_t *most);
+bool batch_size__cut(const struct entities *es, uint32_t *rows, uint64_t sent_ns, uint32_t *most);
 /* Raises *most, up to the limit, if the request that has succeeded was quick. */
-void window__grow(const struct entities *es, uint64_t sent_ns, uint32_t *most, uint32_t limit);
+void batch_size__grow(const struct entities *es, uint64_t sent_ns, uint32_t *most, uint32_t limit);
 
 /* ---- load.c ---- */
 
@@ -34,10 +34,10 @@ struct load_batch {
     uint64_t *epochs; /* at which the keys' partitions were ours when it was sent */
     struct entity **entities;
     uint32_t keys_n;
-    uint32_t done_n;    /* settled, from the front: started, or refused by the store */
-    uint32_t window;    /* keys of one request, from `from` on */
-    uint32_t from;      /* the first key of the request */
-    uint32_t refused_n; /* keys, one after the other */
+    uint32_t done_n;     /* settled, from the front: started, or refused by the store */
+    uint32_t batch_size; /* keys of one request, from `from` on */
+    uint32_t from;       /* the first key of the request */
+    uint32_t refused_n;  /* keys, one after the other */
     uint64_t sent_ns;
     bool used; /* some are not settled */
     bool came; /* the store has answered, and not all of the request is started */
@@ -108,7 +108,7 @@ struct save_batch {
     struct store_row *rows;  /* row.data = the entity */
     uint32_t rows_n;         /* captured */
     uint32_t done_n;         /* settled, from the front */
-    uint32_t window;         /* rows of one request, from done_n on */
+    uint32_t batch_size;     /* rows of one request, from done_n on */
     bool used;               /* some rows are not settled */
     bool out;                /* a request is at the store */
     bool around;             /* waits for no locked row: see locked.c */
@@ -151,7 +151,7 @@ bool save__is_at_risk(const struct entity *e);
 /* Takes the store's answer to a save. */
 void save__done(void *owner, struct store_request *request);
 /* Sets the rows of the batch's next request: as many as go at once, of those not settled. */
-void save__next_window(const struct entities *es, struct save_batch *b);
+void save__next_part(const struct entities *es, struct save_batch *b);
 
 /* ---- locked.c ---- */
 
@@ -190,10 +190,10 @@ void save__go_on_without(struct entities *es, struct entity *e);
  * version that is the window itself; else it is in the arena. A length without data: out of memory.
  */
 struct troupe_bytes state_version__seal(struct arena *arena, uint32_t version,
-                                        struct troupe_bytes window);
+                                        struct troupe_bytes batch_size);
 /* Reads what state_version__seal has made: TROUPE_EMALFORMED, or 0; *window is within sealed. */
 int state_version__unseal(struct troupe_bytes sealed, uint32_t *version,
-                          struct troupe_bytes *window);
+                          struct troupe_bytes *batch_size);
 /* Turns *saved, of that version, into what the kind's start reads; within the callback of ctx.
  * TROUPE_EVERSION: it is newer than the kind. Else non-zero: a crash, and ctx->crash says why. */
 int state_version__upgrade(struct troupe_ctx *ctx, uint32_t version, struct troupe_bytes *saved);

@@ -147,19 +147,19 @@ static void tell_all(struct save_batch *b)
 
 static void send(struct entities *es, struct save_batch *b)
 {
-    INVARIANT(b->used && !b->out && b->window > 0 && b->done_n + b->window <= b->rows_n);
+    INVARIANT(b->used && !b->out && b->batch_size > 0 && b->done_n + b->batch_size <= b->rows_n);
     bool again = b->failures > 0 || b->done_n > 0 || b->uncertain_n > 0;
     if (again)
         tell_all(b);
     tables_out__fill(es, b, again);
-    store_sort_rows(b->rows + b->done_n, b->window);
+    store_sort_rows(b->rows + b->done_n, b->batch_size);
     arena_reset(&b->outputs);
     b->request = (struct store_request){.op = STORE_SAVE, .arena = &b->outputs};
     b->request.u.save = (struct store_save){
         .name = es->self->config.name,
         .generation = es->self->generation,
         .rows = b->rows + b->done_n,
-        .rows_n = b->window,
+        .rows_n = b->batch_size,
         .around = b->around,
     };
     b->out = true;
@@ -220,7 +220,7 @@ static void begin_flight(struct entities *es, struct save_batch *b, bool around)
     if (b->rows_n == 0)
         return;
     b->used = true;
-    save__next_window(es, b);
+    save__next_part(es, b);
     es->saves_used++;
     send(es, b);
 }
@@ -276,7 +276,7 @@ uint64_t save__next_ns(const struct entities *es)
 int save__init(struct entities *es)
 {
     uint32_t n = es->self->config.saves_in_flight_max;
-    es->save_window = es->self->config.save_rows_max;
+    es->save_batch_size = es->self->config.save_rows_max;
     es->saves = calloc(n, sizeof *es->saves);
     if (es->saves == NULL)
         return TROUPE_ENOMEM;

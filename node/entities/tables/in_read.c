@@ -222,7 +222,7 @@ static void failed(struct entities *es, struct tables_reader *r)
     if (tables_in__may_tell(es, &kind_of(es, r)->slow_told_ns))
         log_add(es->fx, RUNTIME_WARN, "the tables of a kind cannot be read at present", "kind",
                 es->kinds->all[r->kind].def->name, "why", r->slot.request.errmsg, NULL);
-    window__cut(es, &window, r->slot.sent_ns, &r->keys_max);
+    batch_size__cut(es, &window, r->slot.sent_ns, &r->keys_max);
     slot_failed(es->fx, &r->slot);
     give_back(es, r);
 }
@@ -233,11 +233,11 @@ static void done(void *owner, struct store_slot *slot)
     struct tables_reader *r = LIST_ENTRY(slot, struct tables_reader, slot);
     const struct store_tables_read *read = &slot->request.u.tables_read;
     if (slot->request.error != 0) {
-        (window__is_refused(&slot->request) ? refused : failed)(es, r);
+        (batch_size__is_refused(&slot->request) ? refused : failed)(es, r);
         return;
     }
     slot_worked(slot);
-    window__grow(es, slot->sent_ns, &r->keys_max, es->self->config.load_keys_max);
+    batch_size__grow(es, slot->sent_ns, &r->keys_max, es->self->config.load_keys_max);
     kind_of(es, r)->asks = false;
     kind_of(es, r)->no_in = read->reads ? 0 : read->revision;
     kind_of(es, r)->revision = read->revision;

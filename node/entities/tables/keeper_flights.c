@@ -107,7 +107,7 @@ static void send(struct entities *es, struct keeper_flight *f, uint32_t n)
 
 /* ---- answers ---- */
 
-static void adapt_window(struct entities *es, const struct store_slot *slot)
+static void adapt_batch_size(struct entities *es, const struct store_slot *slot)
 {
     struct keepers *ks = es->keepers;
     uint64_t took_ns = es->fx->now.mono_ns - slot->sent_ns + 1, n = slot->request.u.keeper.rows_n;
@@ -147,7 +147,7 @@ static void answered(struct entities *es, struct keeper_move *mv, enum store_kee
 static void failed(struct entities *es, struct keeper_move *mv, const struct store_request *request)
 {
     uint32_t n = (uint32_t)request->u.keeper.rows_n;
-    bool refused = window__is_refused(request);
+    bool refused = batch_size__is_refused(request);
     if (request->error == TROUPE_EOUTCOME) {
         es->doubt_ns = es->fx->now.mono_ns;
         mv->doubt_until_ns = es->doubt_ns + DOUBT_MS * NS_PER_MS;
@@ -169,8 +169,8 @@ static void done(void *owner, struct store_slot *slot)
     struct entities *es = owner;
     const struct store_keeper *keeper = &slot->request.u.keeper;
     bool gone = es->self->timeline_ns != 0 && slot->sent_ns <= es->self->timeline_ns;
-    if (slot->request.error == 0 || window__was_slow(es, slot->sent_ns))
-        adapt_window(es, slot);
+    if (slot->request.error == 0 || batch_size__was_slow(es, slot->sent_ns))
+        adapt_batch_size(es, slot);
     for (size_t i = 0; i < keeper->rows_n; i++) {
         struct keeper_move *mv = keeper->rows[i].data;
         list_remove(&mv->link);
