@@ -177,7 +177,7 @@ static int run(struct import *im)
         return TROUPE_UNCHANGED;
     /* Only a retry that replaces could undo what has happened since its first attempt. */
     bool once = r->replace && !r->dry_run && message_bears_id(ctx->m);
-    if ((once && once__answer(ctx)) || !read_state(im))
+    if ((once && dedup_call__answer(ctx)) || !read_state(im))
         return TROUPE_UNCHANGED;
     enum offer_end end = r->judge_only ? only_judge(im) : ctx->e->absent ? create(im) : meet(im);
     if (end != OFFER_TAKEN)
@@ -186,7 +186,7 @@ static int run(struct import *im)
                                       : TROUPE_UNCHANGED;
     troupe_reply_message(ctx, &im->reply.base);
     if (im->offer.keeps && once)
-        once__remember(ctx, true);
+        dedup_call__remember(ctx, true);
     if (r->dry_run)
         return TROUPE_UNCHANGED;
     if (im->offer.keeps || ctx->e->transient) /* the store may lack the state for good */

@@ -9,7 +9,7 @@ static struct dedup_id request_id(const struct message *m)
         .client = rpc->client, .sequence = rpc->calls[m->index].sequence, .acked = rpc->acked};
 }
 
-void once__remember(struct troupe_ctx *ctx, bool durable)
+void dedup_call__remember(struct troupe_ctx *ctx, bool durable)
 {
     struct entities *es = ctx->es;
     struct entity *e = ctx->e;
@@ -76,8 +76,8 @@ static void refuse_id(struct troupe_ctx *ctx, const struct dedup_found *found, b
                          (unsigned long long)(found->ahead_ms % 1000));
 }
 
-bool once__knows(const struct entities *es, const struct entity *e, const struct dedup *window,
-                 const struct message *m)
+bool dedup_call__knows(const struct entities *es, const struct entity *e,
+                       const struct dedup *window, const struct message *m)
 {
     struct dedup_id id = request_id(m);
     struct dedup_time time = dedup_time(es, e);
@@ -86,7 +86,7 @@ bool once__knows(const struct entities *es, const struct entity *e, const struct
     return verdict == DEDUP_DONE || verdict == DEDUP_OLD;
 }
 
-bool once__answer(struct troupe_ctx *ctx)
+bool dedup_call__answer(struct troupe_ctx *ctx)
 {
     struct dedup_id id = request_id(ctx->m);
     struct dedup_time time = dedup_time(ctx->es, ctx->e);
@@ -102,7 +102,7 @@ bool once__answer(struct troupe_ctx *ctx)
     return true;
 }
 
-void once__lost(struct troupe_ctx *ctx)
+void dedup_call__lost(struct troupe_ctx *ctx)
 {
     struct dedup_time time = dedup_time(ctx->es, ctx->e);
     struct dedup_found found;

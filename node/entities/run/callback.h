@@ -196,7 +196,7 @@ static inline bool message_bears_id(const struct message *m)
 }
 /* Returns whether the call has a request id, and a method whose ids are remembered: it has none of
  * the flags in `without`. */
-static inline bool once__has_id(const struct troupe_ctx *ctx, unsigned without)
+static inline bool dedup_call__has_id(const struct troupe_ctx *ctx, unsigned without)
 {
     const struct message *m = ctx->m;
     return m != NULL && m->type == MESSAGE_REQUEST && message_bears_id(m) &&
@@ -204,16 +204,16 @@ static inline bool once__has_id(const struct troupe_ctx *ctx, unsigned without)
            (ctx->kind->def->methods[m->method].flags & without) == 0;
 }
 /* Makes the reply of a change part of the state, under the request's id. */
-void once__remember(struct troupe_ctx *ctx, bool durable);
+void dedup_call__remember(struct troupe_ctx *ctx, bool durable);
 /* Answers a retry of what has been executed with its reply, or with why there is none. Returns
  * whether it was one. */
-bool once__answer(struct troupe_ctx *ctx);
-/* Returns whether once__answer would answer the call, which bears an id, by that window. */
-bool once__knows(const struct entities *es, const struct entity *e, const struct dedup *window,
-                 const struct message *m);
+bool dedup_call__answer(struct troupe_ctx *ctx);
+/* Returns whether dedup_call__answer would answer the call, which bears an id, by that window. */
+bool dedup_call__knows(const struct entities *es, const struct entity *e,
+                       const struct dedup *window, const struct message *m);
 /* Answers a $later for an answer that this entity does not owe: it has been given, and may be
  * remembered, or it was lost. */
-void once__lost(struct troupe_ctx *ctx);
+void dedup_call__lost(struct troupe_ctx *ctx);
 
 /* ---- timers.c ---- */
 

@@ -108,8 +108,8 @@ static void conclude(struct troupe_ctx *ctx, int outcome)
         e->transient = true;
     if (what != TROUPE_UNCHANGED && what != TROUPE_TRANSIENT) {
         bool durable = what >= TROUPE_DURABLE || asked_for(ctx->m) == TROUPE_ACK_DURABLE;
-        if (once__has_id(ctx, TROUPE_METHOD_NO_IDS))
-            once__remember(ctx, durable);
+        if (dedup_call__has_id(ctx, TROUPE_METHOD_NO_IDS))
+            dedup_call__remember(ctx, durable);
         else if (ctx->m != NULL && ctx->m->sent)
             receiving__note(ctx);
         e->tombstone = e->absent = what == TROUPE_DELETE;
@@ -212,7 +212,7 @@ static void run_own(struct troupe_ctx *ctx)
     if (ctx->m->method == METHOD_GET) {
         run_get(ctx);
     } else if (ctx->m->method == METHOD_LATER) {
-        once__lost(ctx);
+        dedup_call__lost(ctx);
         conclude(ctx, TROUPE_UNCHANGED);
     } else {
         conclude(ctx, plans_call__run(ctx));
@@ -295,7 +295,8 @@ void handler__run(struct entities *es, struct entity *e, struct message *m)
     }
     const struct troupe_kind *def = ctx.kind->def;
     bool read = (def->methods[m->method].flags & TROUPE_METHOD_READ) != 0;
-    if (once__has_id(&ctx, TROUPE_METHOD_READ | TROUPE_METHOD_NO_IDS) && once__answer(&ctx)) {
+    if (dedup_call__has_id(&ctx, TROUPE_METHOD_READ | TROUPE_METHOD_NO_IDS) &&
+        dedup_call__answer(&ctx)) {
         conclude(&ctx, TROUPE_UNCHANGED);
         return;
     }

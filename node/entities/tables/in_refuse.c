@@ -34,7 +34,7 @@ static bool is_known(const struct entities *es, const struct entity *e, const st
         return receiving__has_answer(es, receipts, m);
     unsigned flags = es->kinds->all[e->kind].def->methods[m->method].flags;
     return window != NULL && m->type == MESSAGE_REQUEST && message_bears_id(m) &&
-           (flags & TROUPE_METHOD_NO_IDS) == 0 && once__knows(es, e, window, m);
+           (flags & TROUPE_METHOD_NO_IDS) == 0 && dedup_call__knows(es, e, window, m);
 }
 
 /* Returns whether the message would change an active entity, and is no retry. */

@@ -118,5 +118,5 @@ int main(void)
         STORY(a_retry_after_a_delete_is_not_executed_again),
         STORY(a_clock_that_is_ahead_is_refused),
     };
-    return cmocka_run_group_tests_name("once", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("request_ids", tests, NULL, NULL);
 }
