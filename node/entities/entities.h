@@ -263,7 +263,7 @@ struct entities {
     struct ownership *ownership;
     struct table *partitions;           /* the entities, by partition */
     struct stray *strays;               /* likewise: see planning.h */
-    struct lost_numbers *lost;          /* by partition: see persist/versions.c */
+    struct lost_versions *lost;         /* by partition: see persist/versions.c */
     struct black_box *box;              /* where callbacks are written down … */
     void *own_box;                      /* … made here if the driver has given none */
     const struct entities_watch *watch; /* NULL in a node */

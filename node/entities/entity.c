@@ -83,7 +83,7 @@ void entity__forget_state(struct entities *es, struct entity *e, enum troupe_sto
     }
     if (!entity__is_clean(e) && reason != TROUPE_STOP_SHUTDOWN) {
         uint32_t pid = entity__pid(es, e);
-        numbers__lose(es, pid, es->ownership->entries[pid].kept, e->version);
+        versions__lose(es, pid, es->ownership->entries[pid].kept, e->version);
     }
     save__not_again(es, e);
     locked__over(es, e);

@@ -242,19 +242,19 @@ void entity__measure(struct entities *es, struct entity *e, size_t saved_bytes);
 
 /* ---- persist/versions.c ---- */
 
-struct lost_numbers {
+struct lost_versions {
     uint64_t epoch, version;
 };
 
 /* Notes that a state of that version may have left the memory, and that no row may have it. */
-void numbers__lose(struct entities *es, uint32_t pid, uint64_t epoch, uint64_t version);
+void versions__lose(struct entities *es, uint32_t pid, uint64_t epoch, uint64_t version);
 /* Returns the highest such version of the partition's present epoch, or 0. */
-uint64_t numbers__lost(const struct entities *es, uint32_t pid);
+uint64_t versions__lost(const struct entities *es, uint32_t pid);
 /* Sets e->skips of an entity that starts with its row's version. purged: see entity__start. */
-void numbers__start(struct entities *es, struct entity *e, uint64_t purged);
+void versions__start(struct entities *es, struct entity *e, uint64_t purged);
 /* Returns the version above which the entity's next one has to be. */
-uint64_t numbers__last(const struct entities *es, const struct entity *e);
+uint64_t versions__last(const struct entities *es, const struct entity *e);
 /* Gives the entity that version; the caller has to count on at once. */
-void numbers__skip(struct entities *es, struct entity *e);
+void versions__skip(struct entities *es, struct entity *e);
 
 #endif

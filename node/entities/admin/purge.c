@@ -264,7 +264,7 @@ void purge__run(struct entities *es, struct message *m)
     p->m = m;
     m->waiter = &waiter;
     m->kept_in = p;
-    ask(es, p, m, numbers__lost(es, m->pid));
+    ask(es, p, m, versions__lost(es, m->pid));
 }
 
 /* ---- the part ---- */

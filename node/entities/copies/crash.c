@@ -61,7 +61,7 @@ void copies__refused(struct entities *es, struct entity *e, uint64_t version)
     if (e->phase != ENTITY_CRASHED || copies__offered(e) != version)
         return;
     uint32_t pid = entity__pid(es, e);
-    numbers__lose(es, pid, es->ownership->entries[pid].kept, version);
+    versions__lose(es, pid, es->ownership->entries[pid].kept, version);
     e->unsure = true;
     copies__free(es, e);
 }
@@ -73,7 +73,7 @@ void copies__failed_over(struct entities *es, uint32_t pid)
     if (es->copies == NULL)
         return;
     const struct copy_partition *p = &es->copies->partitions[pid];
-    numbers__lose(es, pid, p->left_epoch, p->left_version);
+    versions__lose(es, pid, p->left_epoch, p->left_version);
 }
 
 void copies__left(struct entities *es, const struct entity *e)

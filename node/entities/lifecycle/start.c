@@ -68,7 +68,7 @@ void entity__start(struct entities *es, struct entity *e, const struct store_row
     e->warm = false;
     struct troupe_bytes saved = is_new ? troupe_bytes(NULL, 0) : row->state;
     e->version = e->saved = row == NULL ? 0 : row->version;
-    numbers__start(es, e, purged);
+    versions__start(es, e, purged);
     e->absent = is_new;
     context__open(&ctx, es, e, NULL);
     uint32_t version = 0;

@@ -42,7 +42,7 @@ void save__changed(struct entities *es, struct entity *e, bool durable)
     bool was_clean = entity__is_clean(e), was_waited_for = e->durable > e->saved;
     bool is_oldest = was_clean || e->version == e->saving; /* of what no save has */
     if (e->skips)
-        numbers__skip(es, e);
+        versions__skip(es, e);
     e->version++;
     if (!durable && es->trailing != NULL)
         durable = !trail__changed(es, e);

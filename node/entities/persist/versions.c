@@ -7,45 +7,45 @@
  * Plans that wait for `version + 1` to be saved leave with the first save all the same. */
 #include "node/entities/entities_impl.h"
 
-void numbers__lose(struct entities *es, uint32_t pid, uint64_t epoch, uint64_t version)
+void versions__lose(struct entities *es, uint32_t pid, uint64_t epoch, uint64_t version)
 {
-    struct lost_numbers *lost = &es->lost[pid];
+    struct lost_versions *lost = &es->lost[pid];
     if (epoch > lost->epoch)
-        *lost = (struct lost_numbers){epoch, version};
+        *lost = (struct lost_versions){epoch, version};
     else if (epoch == lost->epoch && version > lost->version)
         lost->version = version;
 }
 
 /* A failover of the store can bring an earlier epoch back. */
-uint64_t numbers__lost(const struct entities *es, uint32_t pid)
+uint64_t versions__lost(const struct entities *es, uint32_t pid)
 {
-    const struct lost_numbers *lost = &es->lost[pid];
+    const struct lost_versions *lost = &es->lost[pid];
     return lost->epoch >= es->ownership->entries[pid].kept ? lost->version : 0;
 }
 
-void numbers__start(struct entities *es, struct entity *e, uint64_t purged)
+void versions__start(struct entities *es, struct entity *e, uint64_t purged)
 {
     uint32_t pid = entity__pid(es, e);
     struct entity_extra *x = purged > e->version ? entity__extra(e) : e->extra;
     if (x != NULL)
         x->purged_version = purged;
     else if (purged > e->version) /* out of memory: the neighbours skip, too */
-        numbers__lose(es, pid, es->ownership->entries[pid].kept, purged);
-    e->skips = purged > e->version || numbers__lost(es, pid) > e->version;
+        versions__lose(es, pid, es->ownership->entries[pid].kept, purged);
+    e->skips = purged > e->version || versions__lost(es, pid) > e->version;
 }
 
-uint64_t numbers__last(const struct entities *es, const struct entity *e)
+uint64_t versions__last(const struct entities *es, const struct entity *e)
 {
     if (!e->skips)
         return e->version;
-    uint64_t last = numbers__lost(es, entity__pid(es, e));
+    uint64_t last = versions__lost(es, entity__pid(es, e));
     if (e->extra != NULL && e->extra->purged_version > last)
         last = e->extra->purged_version;
     return last > e->version ? last : e->version;
 }
 
-void numbers__skip(struct entities *es, struct entity *e)
+void versions__skip(struct entities *es, struct entity *e)
 {
-    e->version = numbers__last(es, e);
+    e->version = versions__last(es, e);
     e->skips = false;
 }

@@ -70,7 +70,7 @@ static bool begin_move(struct entities *es, struct entity *e, struct message *m,
     struct store_row row = {
         .key = {.pid = pid, .kind = ctx.kind->name, .id = {e->id, e->id_len}},
         .epoch = es->ownership->entries[pid].epoch,
-        .version = numbers__last(es, e) + 1,
+        .version = versions__last(es, e) + 1,
         .deleted = true,
         .stored = e->saved > 0,
         .dedup = dedup_write(e->dedup, &es->scratch),

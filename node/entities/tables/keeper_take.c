@@ -42,7 +42,7 @@ static bool make_row(struct troupe_ctx *ctx, const struct offer *o, bool asked,
     const struct tombstone *tombstone = e->extra->tombstone;
     bool writes = es->tables_in->kinds[e->kind].writes;
     e->version = tombstone == NULL ? 0 : tombstone->version;
-    numbers__skip(es, e);
+    versions__skip(es, e);
     e->saved = ++e->version;
     e->absent = o->gone;
     e->transient = false;

@@ -1,4 +1,4 @@
-foreach(name test_keeper_back test_keeper_changes test_keeper_mishaps test_keeper_numbers test_keeper_take
+foreach(name test_keeper_back test_keeper_changes test_keeper_mishaps test_keeper_versions test_keeper_take
     test_tables_in test_tables_out)
   troupe_test(${name} LABELS sim TIMEOUT 60 SOURCES ${name}.c LIBS sim_nodes troupe_test_sample)
 endforeach()

@@ -59,10 +59,10 @@ WRAP(void, copies__outlive, (struct entities * es, struct entity *e))
         __real_copies__outlive(es, e);
 }
 
-WRAP(void, numbers__lose, (struct entities * es, uint32_t pid, uint64_t epoch, uint64_t version))
+WRAP(void, versions__lose, (struct entities * es, uint32_t pid, uint64_t epoch, uint64_t version))
 {
     if (is != MUTANT_VERSIONS_REPEAT)
-        __real_numbers__lose(es, pid, epoch, version);
+        __real_versions__lose(es, pid, epoch, version);
 }
 
 WRAP(bool, partition_save, (struct entities * es, uint32_t pid))

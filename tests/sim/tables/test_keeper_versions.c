@@ -1,4 +1,4 @@
-/* Stories of version numbers (test_numbers.c) at a change of the keeper: its row is a change, and
+/* Stories of version numbers (test_versions.c) at a change of the keeper: its row is a change, and
  * skips what the partition has lost. */
 #define STORIES_KINDS &leaf_kind, &bag_kind
 #include "tests/sim/fixtures/keeping.h"
