@@ -132,12 +132,12 @@ bool image_build(struct entities *es, const Troupe__Peer__Entity *from, bool fai
 /* Writes again what was committed lately, and is in memory; all of it if a backup was restored: the
  * copy of the data that took over may lack the last commits. Replies that tell of it wait until
  * then. */
-void entities_write_again(struct entities *es);
-/* Returns whether something that entities_write_again has asked for is still to be written. */
-bool entities_are_writing_again(const struct entities *es);
+void entities_resave(struct entities *es);
+/* Returns whether something that entities_resave has asked for is still to be written. */
+bool entities_are_resaving(const struct entities *es);
 /* Ends writing again in a partition that is not ours any more: nobody waits for that. Returns
  * whether there was anything to write. */
-bool partition_stop_writing_again(struct entities *es, uint32_t pid);
+bool partition_stop_resaving(struct entities *es, uint32_t pid);
 
 /* ---- the node stops ---- */
 
@@ -330,7 +330,7 @@ struct entities {
     char name[NAME_KIND_BYTES_MAX + 2 + NAME_ID_BYTES_MAX]; /* see entity__name */
 
     /* Figures. */
-    uint64_t again_n;            /* entities that are being written again */
+    uint64_t resave_n;           /* entities that are being written again */
     uint32_t woken_n;            /* entities with the mark `woken` */
     uint32_t sends_out_n;        /* durable sends under way */
     uint64_t reminded_n, sent_n; /* reminders that were done, durable sends that were executed */

@@ -85,7 +85,7 @@ void entity__forget_state(struct entities *es, struct entity *e, enum troupe_sto
         uint32_t pid = entity__pid(es, e);
         versions__lose(es, pid, es->ownership->entries[pid].kept, e->version);
     }
-    save__not_again(es, e);
+    save__end_resave(es, e);
     locked__over(es, e);
     entity__mark_unwritten(es, e, false);
     tell__forget(es, e, reason != TROUPE_STOP_CRASH && !e->tombstone);

@@ -134,7 +134,7 @@ struct entity {
     uint32_t state_bytes; /* of its state as it is saved, and what calls have brought since */
     uint32_t waiting_ms;  /* since when in durable_queue, by the low bits of the clock */
     uint32_t turn;        /* place in the queue of run/runqueue.c */
-    bool again : 1;  /* was committed before a failover of the store, and is being written again */
+    bool resave : 1; /* was committed before a failover of the store, and is being written again */
     bool late : 1;   /* is written last of those, as its change is old and nobody asks */
     bool unsure : 1; /* a save of it was fenced that an earlier attempt may have applied */
     bool warm : 1;   /* in a load that nobody asked for; see warm.c */

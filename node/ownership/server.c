@@ -50,7 +50,7 @@ static void failed_over(struct ownership_part *st, const struct store_request *r
     st->self->timeline_ns = st->recheck_ns = st->fx->now.mono_ns;
     claims__doubt_given(st);
     st->rows_ns = 0; /* renewals of the others may be lost: they are watched for a TTL anew */
-    entities_write_again(st->entities);
+    entities_resave(st->entities);
 }
 
 void ownership_part_judge_answer(struct ownership_part *st, struct store_request *request)

@@ -101,8 +101,7 @@ void life__failed_over(struct runtime *rt)
 void life__rechecked(struct runtime *rt)
 {
     ownership_part_end_recheck(&rt->ownership_part);
-    rt->writing_again =
-        rt->self.phase == RUNTIME_SUSPENDED && entities_are_writing_again(&rt->entities);
+    rt->writing_again = rt->self.phase == RUNTIME_SUSPENDED && entities_are_resaving(&rt->entities);
     if (rt->self.phase != RUNTIME_SUSPENDED || rt->writing_again)
         return;
     if (lease_is_valid(&rt->lease, rt->fx.now.mono_ns, rt->fx.now.wall_ms))
@@ -136,8 +135,7 @@ void life__tick(struct runtime *rt)
         request_expire_held(&rt->calls);
     /* A recheck that a refused transfer has asked for meanwhile must not be ended unread. */
     if (rt->self.phase == RUNTIME_SUSPENDED && rt->writing_again &&
-        !entities_are_writing_again(&rt->entities) &&
-        !ownership_part_is_rechecking(&rt->ownership_part))
+        !entities_are_resaving(&rt->entities) && !ownership_part_is_rechecking(&rt->ownership_part))
         life__rechecked(rt);
     if (!rt->lease.held) {
         register_tick(&rt->ownership_part);

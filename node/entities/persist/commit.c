@@ -71,7 +71,7 @@ static void row_applied(struct entities *es, struct store_row *row)
         if (row->tables == STORE_TABLES_STATE)
             tables_out__given(es, e, row);
         trail__saved(es, e);
-        save__not_again(es, e);
+        save__end_resave(es, e);
         locked__saved(es, e);
         e->unsure = false;
         gate__open(es, e);

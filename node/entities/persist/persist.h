@@ -177,7 +177,7 @@ bool locked__is_due(const struct entities *es);
  * failed_over: of a failover that the node which committed it did not know of. */
 bool save__may_be_lost(const struct entities *es, uint64_t committed_ns, bool failed_over);
 /* Notes that the entity need not be written again before the node serves (see resave.c). */
-void save__not_again(struct entities *es, struct entity *e);
+void save__end_resave(struct entities *es, struct entity *e);
 /* After a failover, or a restore, a node answers nobody until all that may be missing is written
  * again. It goes on without an entity whose row cannot be written for now: what comes from now on
  * waits in the entity's gate. But replies from before the failover, whosever, may tell of what it

@@ -7,16 +7,16 @@
 #include "node/entities/copies/trail.h"
 #include "node/entities/plans/planning.h"
 
-enum { AGAIN_S = 60 }; /* what was committed so lately may be missing after a failover */
+enum { RESAVE_S = 60 }; /* what was committed so lately may be missing after a failover */
 
 static bool is_recent(uint64_t committed_ns, uint64_t now_ns)
 {
-    return committed_ns != 0 && now_ns - committed_ns <= AGAIN_S * NS_PER_S;
+    return committed_ns != 0 && now_ns - committed_ns <= RESAVE_S * NS_PER_S;
 }
 
 /* Writes the entity again, as its row may have gone back in time. To write the same version twice
  * does no harm. */
-static void write_again(struct entities *es, struct entity *e)
+static void resave(struct entities *es, struct entity *e)
 {
     uint64_t now = es->fx->now.mono_ns;
     bool recent = !entity__is_clean(e) || is_recent(e->dirty_ns, now);
@@ -28,9 +28,9 @@ static void write_again(struct entities *es, struct entity *e)
         e->dirty_ns = now;
         es->dirty_n++;
     }
-    if (recent && !e->again && ownership_is_held(es->ownership, entity__pid(es, e))) {
-        e->again = true; /* else it is written when its partition is ours, if that ever comes */
-        es->again_n++;
+    if (recent && !e->resave && ownership_is_held(es->ownership, entity__pid(es, e))) {
+        e->resave = true; /* else it is written when its partition is ours, if that ever comes */
+        es->resave_n++;
     }
     planning__unsave(e);
     e->durable = e->version; /* who sees it now waits until it is safe again */
@@ -43,12 +43,12 @@ static void write_again(struct entities *es, struct entity *e)
 bool save__may_be_lost(const struct entities *es, uint64_t committed_ns, bool failed_over)
 {
     if (failed_over)
-        return es->self->restored || es->fx->now.mono_ns - committed_ns <= AGAIN_S * NS_PER_S;
+        return es->self->restored || es->fx->now.mono_ns - committed_ns <= RESAVE_S * NS_PER_S;
     return es->self->timeline_ns != 0 && committed_ns <= es->self->timeline_ns &&
-           es->self->timeline_ns - committed_ns <= AGAIN_S * NS_PER_S;
+           es->self->timeline_ns - committed_ns <= RESAVE_S * NS_PER_S;
 }
 
-void entities_write_again(struct entities *es)
+void entities_resave(struct entities *es)
 {
     for (uint32_t pid = 0; pid < es->self->config.partitions; pid++) {
         const struct table *t = &es->partitions[pid];
@@ -58,42 +58,42 @@ void entities_write_again(struct entities *es)
             /* An entity that is on its way to the tables is written if it stays: see keeper.h. */
             if (e != NULL && !e->loading &&
                 (e->phase == ENTITY_ACTIVE || e->phase == ENTITY_STOPPING))
-                write_again(es, e);
+                resave(es, e);
         }
     }
 }
 
-bool entities_are_writing_again(const struct entities *es)
+bool entities_are_resaving(const struct entities *es)
 {
-    return es->again_n > 0;
+    return es->resave_n > 0;
 }
 
-void save__not_again(struct entities *es, struct entity *e)
+void save__end_resave(struct entities *es, struct entity *e)
 {
-    INVARIANT(es->again_n >= e->again);
-    es->again_n -= e->again;
-    e->again = false;
+    INVARIANT(es->resave_n >= e->resave);
+    es->resave_n -= e->resave;
+    e->resave = false;
 }
 
 void save__go_on_without(struct entities *es, struct entity *e)
 {
-    if (!e->again || es->self->phase != RUNTIME_SUSPENDED)
+    if (!e->resave || es->self->phase != RUNTIME_SUSPENDED)
         return;
     if (es->doubted_ns <= es->self->timeline_ns) {
         es->doubted_ns = es->fx->now.mono_ns;
         for (uint32_t pid = 0; pid < es->self->config.partitions; pid++)
             ownership_note_loss(es->ownership, pid);
     }
-    save__not_again(es, e);
+    save__end_resave(es, e);
 }
 
-bool partition_stop_writing_again(struct entities *es, uint32_t pid)
+bool partition_stop_resaving(struct entities *es, uint32_t pid)
 {
     const struct table *t = &es->partitions[pid];
-    uint64_t before = es->again_n;
-    for (uint32_t i = 0; es->again_n > 0 && i < table_slots(t); i++) {
+    uint64_t before = es->resave_n;
+    for (uint32_t i = 0; es->resave_n > 0 && i < table_slots(t); i++) {
         if (t->slots[i] != NULL)
-            save__not_again(es, t->slots[i]);
+            save__end_resave(es, t->slots[i]);
     }
-    return es->again_n < before;
+    return es->resave_n < before;
 }

@@ -128,7 +128,7 @@ static bool pretend_saved(struct entities *es, struct entity *e)
 {
     if (entity__is_clean(e) || e->saving != 0 || e->durable > e->saved || !list_is_empty(&e->gate))
         return false;
-    save__not_again(es, e);
+    save__end_resave(es, e);
     list_remove(&e->ready);
     e->saved = e->version;
     es->dirty_n--;

@@ -219,15 +219,15 @@ static void what_was_committed_lately_is_written_again(void **state)
     alone_wait(&a, 10);
     a.rows_n = 0; /* the copy that took over lacks the commit */
     a.p.self.timeline_ns = a.p.fx.now.mono_ns;
-    entities_write_again(&a.es);
-    assert_true(entities_are_writing_again(&a.es));
+    entities_resave(&a.es);
+    assert_true(entities_are_resaving(&a.es));
     alone_wait(&a, 10);
     alone_call(&a, &reader, "a", TALLY_READ, 0);
     assert_false(is_answered(&reader)); /* it would tell of what may be gone */
     alone_store(&a, 0);
     expect_count(&reader, 1);
     assert_int_equal(alone_row(&a, "a")->count, 1);
-    assert_false(entities_are_writing_again(&a.es));
+    assert_false(entities_are_resaving(&a.es));
     alone_close(&a);
 }
 
@@ -242,9 +242,9 @@ static void after_a_restore_all_is_written_again(void **state)
         alone_wait(&a, 61000);
         a.p.self.timeline_ns = a.p.fx.now.mono_ns;
         a.p.self.restored = restored;
-        entities_write_again(&a.es);
+        entities_resave(&a.es);
         assert_int_equal(entities_are_persisted(&a.es), !restored);
-        assert_false(entities_are_writing_again(&a.es)); /* the node need not wait for it */
+        assert_false(entities_are_resaving(&a.es)); /* the node need not wait for it */
         alone_wait(&a, 10);
         assert_true(list_is_empty(&a.es.durable_queue)); /* nor need others */
         alone_call(&a, &reader, "a", TALLY_READ, 0);

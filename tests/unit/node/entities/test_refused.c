@@ -74,12 +74,12 @@ static void a_failover_does_not_wait_for_what_cannot_be_written(void **state)
     alone_store(&a, 0);
     a.p.self.timeline_ns = a.p.fx.now.mono_ns;
     a.p.self.phase = RUNTIME_SUSPENDED;
-    entities_write_again(&a.es);
-    for (int ms = 0; ms < PATIENCE_MS && entities_are_writing_again(&a.es); ms += STEP_MS) {
+    entities_resave(&a.es);
+    for (int ms = 0; ms < PATIENCE_MS && entities_are_resaving(&a.es); ms += STEP_MS) {
         alone_wait(&a, STEP_MS);
         answer(&a, IDS[0]);
     }
-    assert_false(entities_are_writing_again(&a.es));
+    assert_false(entities_are_resaving(&a.es));
     a.p.self.phase = RUNTIME_SERVING;
     alone_call(&a, &reader, IDS[0], TALLY_READ, 0);
     expect_count(&reader, 1);
