@@ -88,7 +88,7 @@ void entity__forget_state(struct entities *es, struct entity *e, enum troupe_sto
     save__end_resave(es, e);
     locked__over(es, e);
     entity__mark_unwritten(es, e, false);
-    tell__forget(es, e, reason != TROUPE_STOP_CRASH && !e->tombstone);
+    publish__forget(es, e, reason != TROUPE_STOP_CRASH && !e->tombstone);
     e->version = e->saved = e->durable = 0;
     e->given = 0;
     e->dirty_ns = 0;

@@ -107,7 +107,7 @@ static void end_wishes(struct troupe_ctx *ctx, const struct offer *o)
     while (x != NULL && x->timers_n > 0)
         free(timers__take(x, x->timers_n - 1).label);
     while (x != NULL && o->keeps && x->subscriptions != NULL)
-        tell__unsubscribe(ctx->es, ctx->e, &x->subscriptions);
+        publish__unsubscribe(ctx->es, ctx->e, &x->subscriptions);
 }
 
 static size_t count_outcalls(const struct entity *e)

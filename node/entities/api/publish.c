@@ -14,7 +14,7 @@ int troupe_publish(struct troupe_ctx *ctx, const char *topic, struct troupe_byte
     char own[NAME_ID_BYTES_MAX];
     const char *why;
     struct troupe_bytes name =
-        topic == NULL ? tell__own_topic(ctx->es, ctx->e, own) : troupe_bytes_of(topic);
+        topic == NULL ? publish__own_topic(ctx->es, ctx->e, own) : troupe_bytes_of(topic);
     if (!ctx->callable || (ctx->barred & BAR_PUBLISH) != 0)
         return api__refuse_here(ctx, __func__);
     if (topic != NULL && name_check_topic(name, &why) != 0)
@@ -27,7 +27,7 @@ int troupe_publish(struct troupe_ctx *ctx, const char *topic, struct troupe_byte
         return api__refuse(ctx, TROUPE_ELIMIT, __func__, API_TOO_MANY_LETTERS);
     if (!limit__has_room(ctx, KIND_TOPIC))
         return TROUPE_ELIMIT;
-    struct letter *l = tell__letter(ctx->es, ctx->e, TOPIC_PUBLISH, name, payload);
+    struct letter *l = publish__letter(ctx->es, ctx->e, TOPIC_PUBLISH, name, payload);
     if (l == NULL)
         return TROUPE_ENOMEM;
     letter_count(ctx->es->calls, l);
@@ -51,9 +51,9 @@ int troupe_view_set(struct troupe_ctx *ctx, struct troupe_bytes view)
         return api__refuse_here(ctx, __func__);
     if (view.len > TROUPE_VIEW_BYTES_MAX)
         return api__refuse(ctx, TROUPE_ELIMIT, __func__, "a view has 64 KiB at most");
-    struct letter *l = entity__extra(ctx->e) == NULL
-                           ? NULL
-                           : tell__letter(ctx->es, ctx->e, TOPIC_VIEW, troupe_bytes("-", 1), view);
+    struct letter *l = entity__extra(ctx->e) == NULL ? NULL
+                                                     : publish__letter(ctx->es, ctx->e, TOPIC_VIEW,
+                                                                       troupe_bytes("-", 1), view);
     if (l == NULL)
         return TROUPE_ENOMEM;
     letter_free(ctx->view);
@@ -80,14 +80,14 @@ int troupe_subscribe(struct troupe_ctx *ctx, const char *topic)
     struct entity_extra *x = entity__extra(ctx->e);
     if (x == NULL)
         return TROUPE_ENOMEM;
-    struct subscription **at = tell__subscription(ctx->e, name);
+    struct subscription **at = publish__subscription(ctx->e, name);
     if (*at != NULL)
         return 0;
     if (x->subscriptions_n == TROUPE_SUBSCRIPTIONS_MAX)
         return api__refuse(ctx, TROUPE_ELIMIT, __func__, "an entity has 100 subscriptions at most");
     struct subscription *s = calloc(1, sizeof *s + name.len + 1);
     struct letter *l =
-        tell__letter(ctx->es, ctx->e, TOPIC_SUBSCRIBE, name, (struct troupe_bytes){NULL, 0});
+        publish__letter(ctx->es, ctx->e, TOPIC_SUBSCRIBE, name, (struct troupe_bytes){NULL, 0});
     if (s == NULL || l == NULL) {
         free(s);
         letter_free(l);
@@ -105,7 +105,7 @@ void troupe_unsubscribe(struct troupe_ctx *ctx, const char *topic)
 {
     if (ctx->e->extra == NULL)
         return;
-    struct subscription **at = tell__subscription(ctx->e, troupe_bytes_of(topic));
+    struct subscription **at = publish__subscription(ctx->e, troupe_bytes_of(topic));
     if (*at != NULL)
-        tell__unsubscribe(ctx->es, ctx->e, at);
+        publish__unsubscribe(ctx->es, ctx->e, at);
 }

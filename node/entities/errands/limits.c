@@ -134,7 +134,7 @@ void errands__why_not_told(const struct troupe_ctx *ctx, const char *topic,
     const char *topic_why;
     if (topic != NULL && name_check_topic(troupe_bytes_of(topic), &topic_why) != 0)
         snprintf(why, WORKER_WHY_BYTES, "the event's topic cannot be: %s", topic_why);
-    else if (topic == NULL && tell__own_topic(ctx->es, ctx->e, own).len == 0)
+    else if (topic == NULL && publish__own_topic(ctx->es, ctx->e, own).len == 0)
         snprintf(why, WORKER_WHY_BYTES,
                  "the entity has no topic: KIND:ID would be longer than %d bytes",
                  NAME_ID_BYTES_MAX);

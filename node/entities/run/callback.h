@@ -260,11 +260,12 @@ struct subscription {
 
 /* Writes the entity's own topic, KIND:ID, into the buffer. len 0: that is too long for a topic, or
  * has a zero byte. */
-struct troupe_bytes tell__own_topic(const struct entities *es, const struct entity *e,
-                                    char name[NAME_ID_BYTES_MAX]);
+struct troupe_bytes publish__own_topic(const struct entities *es, const struct entity *e,
+                                       char name[NAME_ID_BYTES_MAX]);
 /* Makes a letter to node/topics, which is not sent yet. NULL: out of memory. */
-struct letter *tell__letter(struct entities *es, const struct entity *e, enum topic_method method,
-                            struct troupe_bytes topic, struct troupe_bytes payload);
+struct letter *publish__letter(struct entities *es, const struct entity *e,
+                               enum topic_method method, struct troupe_bytes topic,
+                               struct troupe_bytes payload);
 
 /* Shows this view to others from now on. */
 void view__show(struct entities *es, struct entity *e, struct letter *view);
@@ -283,11 +284,11 @@ static inline bool message_is_view(const struct message *m)
 void view__answer(struct entities *es, const struct entity *e, struct message *m);
 
 /* Returns where that subscription is, or would be added. The entity has its `extra`. */
-struct subscription **tell__subscription(const struct entity *e, struct troupe_bytes topic);
-void tell__unsubscribe(struct entities *es, struct entity *e, struct subscription **at);
+struct subscription **publish__subscription(const struct entity *e, struct troupe_bytes topic);
+void publish__unsubscribe(struct entities *es, struct entity *e, struct subscription **at);
 /* Forgets the view and the subscriptions of an entity that stops. view_is_right: copies of the view
  * that others have tell the truth until it starts again. */
-void tell__forget(struct entities *es, struct entity *e, bool view_is_right);
+void publish__forget(struct entities *es, struct entity *e, bool view_is_right);
 
 /* ---- limit.c ---- */
 

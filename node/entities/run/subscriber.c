@@ -6,7 +6,7 @@
 static struct subscription *subscription(struct entity *e, const struct letter *l)
 {
     bool hears = e != NULL && e->extra != NULL && e->phase == ENTITY_ACTIVE;
-    return hears ? *tell__subscription(e, l->caller_id) : NULL;
+    return hears ? *publish__subscription(e, l->caller_id) : NULL;
 }
 
 static void miss(struct subscription *s)

@@ -107,7 +107,7 @@ static int put_topics_back(const struct undo *u, struct troupe_ctx *ctx)
         if (had(u, (*at)->topic))
             at = &(*at)->next;
         else
-            tell__unsubscribe(ctx->es, ctx->e, at);
+            publish__unsubscribe(ctx->es, ctx->e, at);
     }
     for (uint32_t i = 0; i < u->topics_n && rc == 0; i++)
         rc = troupe_subscribe(ctx, u->topics[i]);

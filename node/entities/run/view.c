@@ -4,8 +4,8 @@
 
 #include "node/entities/entities_impl.h"
 
-struct troupe_bytes tell__own_topic(const struct entities *es, const struct entity *e,
-                                    char name[NAME_ID_BYTES_MAX])
+struct troupe_bytes publish__own_topic(const struct entities *es, const struct entity *e,
+                                       char name[NAME_ID_BYTES_MAX])
 {
     struct troupe_bytes kind = es->kinds->all[e->kind].name;
     const char *why;
@@ -18,8 +18,9 @@ struct troupe_bytes tell__own_topic(const struct entities *es, const struct enti
     return name_check_topic(topic, &why) == 0 ? topic : troupe_bytes(NULL, 0);
 }
 
-struct letter *tell__letter(struct entities *es, const struct entity *e, enum topic_method method,
-                            struct troupe_bytes topic, struct troupe_bytes payload)
+struct letter *publish__letter(struct entities *es, const struct entity *e,
+                               enum topic_method method, struct troupe_bytes topic,
+                               struct troupe_bytes payload)
 {
     bool names_itself = method == TOPIC_SUBSCRIBE || method == TOPIC_UNSUBSCRIBE;
     struct letter *l =
@@ -46,8 +47,8 @@ static void drop_view(struct entities *es, struct entity *e)
 static void post_word(struct entities *es, const struct entity *e, enum topic_method method)
 {
     char own[NAME_ID_BYTES_MAX];
-    struct troupe_bytes name = tell__own_topic(es, e, own), none = {NULL, 0};
-    struct letter *l = name.len == 0 ? NULL : tell__letter(es, e, method, name, none);
+    struct troupe_bytes name = publish__own_topic(es, e, own), none = {NULL, 0};
+    struct letter *l = name.len == 0 ? NULL : publish__letter(es, e, method, name, none);
     if (l != NULL)
         calls_post(es->calls, &l->m);
 }
@@ -124,7 +125,7 @@ void view__answer(struct entities *es, const struct entity *e, struct message *m
 
 /* ---- subscriptions ---- */
 
-struct subscription **tell__subscription(const struct entity *e, struct troupe_bytes topic)
+struct subscription **publish__subscription(const struct entity *e, struct troupe_bytes topic)
 {
     struct subscription **at = &e->extra->subscriptions;
     while (*at != NULL && !troupe_bytes_equal(troupe_bytes_of((*at)->topic), topic))
@@ -132,11 +133,11 @@ struct subscription **tell__subscription(const struct entity *e, struct troupe_b
     return at;
 }
 
-void tell__unsubscribe(struct entities *es, struct entity *e, struct subscription **at)
+void publish__unsubscribe(struct entities *es, struct entity *e, struct subscription **at)
 {
     struct subscription *s = *at;
-    struct letter *l = tell__letter(es, e, TOPIC_UNSUBSCRIBE, troupe_bytes_of(s->topic),
-                                    (struct troupe_bytes){NULL, 0});
+    struct letter *l = publish__letter(es, e, TOPIC_UNSUBSCRIBE, troupe_bytes_of(s->topic),
+                                       (struct troupe_bytes){NULL, 0});
     if (l != NULL) /* else the next event finds nobody who wants it */
         calls_post(es->calls, &l->m);
     *at = s->next;
@@ -144,12 +145,12 @@ void tell__unsubscribe(struct entities *es, struct entity *e, struct subscriptio
     free(s);
 }
 
-void tell__forget(struct entities *es, struct entity *e, bool view_is_right)
+void publish__forget(struct entities *es, struct entity *e, bool view_is_right)
 {
     if (e->extra == NULL)
         return;
     while (e->extra->subscriptions != NULL)
-        tell__unsubscribe(es, e, &e->extra->subscriptions);
+        publish__unsubscribe(es, e, &e->extra->subscriptions);
     if (e->extra->view != NULL && !view_is_right)
         post_changed(es, e);
     drop_view(es, e);
