@@ -352,7 +352,7 @@ static void arm(struct node *n)
     n->core.on_phase = on_phase;
     n->core.on_serves = on_serves;
     n->core.figures = &n->figures;
-    n->core.laps.box = n->guardian_link.box;
+    n->core.slow_callbacks.box = n->guardian_link.box;
     n->core.on_submit = node__store_asked;
     n->core.on_store = node__store_answered;
     n->core.on_replies = on_replies;

@@ -40,7 +40,7 @@ uint64_t core_clock(void *data)
 {
     struct core *core = data;
     uint64_t now_ns = clock_now().mono_ns;
-    laps_read(&core->laps, now_ns);
+    slow_callbacks_read(&core->slow_callbacks, now_ns);
     return now_ns;
 }
 
@@ -48,7 +48,7 @@ static void step(struct core *core, struct events *events, const struct runtime_
 {
     if (events->n++ % CORE_CLOCK_EVERY == 0) {
         events->now = clock_now();
-        laps_read(&core->laps, events->now.mono_ns);
+        slow_callbacks_read(&core->slow_callbacks, events->now.mono_ns);
     }
     runtime_step(core->rt, events->now, event);
 }
@@ -124,7 +124,7 @@ static void step_requests(struct core *core, struct events *events)
 static void step_all(struct core *core)
 {
     struct events events = {.now = clock_now()};
-    laps_begin(&core->laps, events.now.mono_ns);
+    slow_callbacks_begin(&core->slow_callbacks, events.now.mono_ns);
     step_dones(core, &events);
     if (atomic_load(&core->news) != NULL)
         step_news(core, &events);
@@ -199,7 +199,7 @@ void core_run(struct core *core)
         struct runtime_effects fx;
         step_all(core);
         struct runtime_time now = clock_now();
-        laps_read(&core->laps, now.mono_ns);
+        slow_callbacks_read(&core->slow_callbacks, now.mono_ns);
         runtime_collect(core->rt, now, &fx);
         write_logs(&fx);
         bool news = tell_loop(core, &fx);
@@ -251,7 +251,7 @@ static void check_lag(const struct core *core, uint64_t timer_at_ns)
         return;
     char text[24], callback[BLACK_BOX_TEXT_BYTES];
     snprintf(text, sizeof text, "%" PRIu64, late_ms);
-    laps_blame(&core->laps, now_ns, late_ms, callback);
+    slow_callbacks_blame(&core->slow_callbacks, now_ns, late_ms, callback);
     log_line(LOG_LEVEL_WARN,
              callback[0] != '\0'
                  ? "the loop is late: a callback held it up"

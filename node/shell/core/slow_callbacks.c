@@ -11,13 +11,13 @@
 /* Of box->slow, which the thread that steps writes. */
 static pthread_mutex_t slow_lock = PTHREAD_MUTEX_INITIALIZER;
 
-void laps_begin(struct laps *l, uint64_t now_ns)
+void slow_callbacks_begin(struct slow_callbacks *l, uint64_t now_ns)
 {
     l->at_ns = now_ns;
     l->turn = l->box == NULL ? 0 : atomic_load_explicit(&l->box->turn, memory_order_relaxed);
 }
 
-static void log_slow(struct laps *l, uint64_t ms, uint64_t callbacks)
+static void log_slow(struct slow_callbacks *l, uint64_t ms, uint64_t callbacks)
 {
     char took[24], among[24] = "", untold[16] = "";
     snprintf(took, sizeof took, "%" PRIu64, ms);
@@ -33,7 +33,7 @@ static void log_slow(struct laps *l, uint64_t ms, uint64_t callbacks)
         NULL);
 }
 
-void laps_tell(struct laps *l, uint64_t now_ns)
+void slow_callbacks_tell(struct slow_callbacks *l, uint64_t now_ns)
 {
     struct black_box_report report;
     struct black_box_slow *slow = &l->box->slow;
@@ -46,7 +46,7 @@ void laps_tell(struct laps *l, uint64_t now_ns)
     slow->ms = (now_ns - l->at_ns) / NS_PER_MS;
     slow->n++;
     pthread_mutex_unlock(&slow_lock);
-    if (l->told_ns != 0 && now_ns - l->told_ns < LAPS_TOLD_EVERY_MS * NS_PER_MS) {
+    if (l->told_ns != 0 && now_ns - l->told_ns < SLOW_CALLBACKS_TOLD_EVERY_MS * NS_PER_MS) {
         l->untold++;
         return;
     }
@@ -55,8 +55,8 @@ void laps_tell(struct laps *l, uint64_t now_ns)
     l->untold = 0;
 }
 
-void laps_blame(const struct laps *l, uint64_t now_ns, uint64_t within_ms,
-                char text[BLACK_BOX_TEXT_BYTES])
+void slow_callbacks_blame(const struct slow_callbacks *l, uint64_t now_ns, uint64_t within_ms,
+                          char text[BLACK_BOX_TEXT_BYTES])
 {
     struct black_box_report report;
     uint64_t within_ns = within_ms * NS_PER_MS;

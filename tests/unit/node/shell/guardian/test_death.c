@@ -184,29 +184,29 @@ static void time_without_a_look_does_not_count(void **state)
 
 static void long_laps_are_told(void **state)
 {
-    struct laps l = {.box = box};
+    struct slow_callbacks l = {.box = box};
     char text[BLACK_BOX_TEXT_BYTES];
     (void)state;
-    laps_begin(&l, 1000 * MS);
+    slow_callbacks_begin(&l, 1000 * MS);
     begin();
     black_box_end(box);
-    laps_read(&l, 1049 * MS);
+    slow_callbacks_read(&l, 1049 * MS);
     assert_int_equal(box->slow.n, 0);
-    laps_read(&l, 1149 * MS); /* long, but nothing has run */
+    slow_callbacks_read(&l, 1149 * MS); /* long, but nothing has run */
     assert_int_equal(box->slow.n, 0);
     begin();
     black_box_end(box);
-    laps_blame(&l, 1150 * MS, 1000, text);
+    slow_callbacks_blame(&l, 1150 * MS, 1000, text);
     assert_string_equal(text, "");
-    laps_read(&l, 1269 * MS);
+    slow_callbacks_read(&l, 1269 * MS);
     assert_int_equal(box->slow.n, 1);
     assert_int_equal(box->slow.ms, 120);
-    laps_blame(&l, 1300 * MS, 1000, text);
+    slow_callbacks_blame(&l, 1300 * MS, 1000, text);
     assert_string_equal(text, "the method book of venue/42");
-    laps_blame(&l, 9000 * MS, 1000, text);
+    slow_callbacks_blame(&l, 9000 * MS, 1000, text);
     assert_string_equal(text, "");
     begin(); /* under way, since long ago */
-    laps_blame(&l, 9000 * MS, 1000, text);
+    slow_callbacks_blame(&l, 9000 * MS, 1000, text);
     assert_string_equal(text, "the method book of venue/42");
 }
 
