@@ -35,7 +35,7 @@ static void expire(struct troupe_client *c, struct subbatch *subbatch)
         no_node_text(subbatch, text);
         subbatch_fail_todo(subbatch, TROUPE_UNAVAILABLE, text);
     } else if (subbatch->maybe_executed) {
-        tend_fail_lost(
+        reconnect_fail_lost(
             subbatch); /* an earlier attempt says more than that this one came to nothing */
     } else if (subbatch->state == SUBBATCH_FLIGHT) {
         snprintf(text, sizeof text,
@@ -110,9 +110,9 @@ static void sleep_until_due(struct troupe_client *c)
 {
     struct due *first = due_first(&c->due);
     uint64_t wake_ms = first != NULL ? first->at_ms : monotonic_ms() + IDLE_MS;
-    uint64_t tend_ms = tend_next_ms(c);
-    if (tend_ms < wake_ms)
-        wake_ms = tend_ms;
+    uint64_t reconnect_ms = reconnect_next_ms(c);
+    if (reconnect_ms < wake_ms)
+        wake_ms = reconnect_ms;
     if (c->watching.retry_ms < wake_ms)
         wake_ms = c->watching.retry_ms;
     c->clock_wakes_ms = wake_ms;
@@ -130,7 +130,7 @@ static void tick(struct troupe_client *c)
 {
     struct list done;
     list_init(&done);
-    tend_routes(c, &done);
+    reconnect_routes(c, &done);
     run_due(c, monotonic_ms(), &done);
     engine_pump(c);
     engine_unlock(c);
@@ -151,7 +151,7 @@ void *clock_main(void *data)
             sleep_until_due(c);
     }
     pthread_mutex_unlock(&c->mu);
-    tend_end(c);
+    reconnect_end(c);
     pthread_mutex_lock(&c->mu);
     cancel_all(c, &done);
     pthread_mutex_unlock(&c->mu);

@@ -122,13 +122,14 @@ void engine_on_change(void *data, enum link_state state);
 void *clock_main(void *client);
 /* Looks after the routes: dials, reaps, gives up. With mu, which is let go of for the slow parts.
  * Subbatches that are lost for good go to `done`. */
-void tend_routes(struct troupe_client *client, struct list *done);
-/* Returns when tend_routes is next necessary, as far as time alone tells; UINT64_MAX: not at all.
+void reconnect_routes(struct troupe_client *client, struct list *done);
+/* Returns when reconnect_routes is next necessary, as far as time alone tells; UINT64_MAX: not at
+ * all.
  */
-uint64_t tend_next_ms(struct troupe_client *client);
+uint64_t reconnect_next_ms(struct troupe_client *client);
 /* Ends all routes. Without mu. */
-void tend_end(struct troupe_client *client);
+void reconnect_end(struct troupe_client *client);
 /* Fails a subbatch whose connection was lost, or which was taken away from its node. */
-void tend_fail_lost(struct subbatch *subbatch);
+void reconnect_fail_lost(struct subbatch *subbatch);
 
 #endif

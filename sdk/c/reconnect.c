@@ -45,7 +45,7 @@ static void note_why(struct route *r)
 
 /* ---- what was on its way ---- */
 
-void tend_fail_lost(struct subbatch *subbatch)
+void reconnect_fail_lost(struct subbatch *subbatch)
 {
     char text[BATCH_TEXT_BYTES];
     if (subbatch->taken_away)
@@ -78,7 +78,7 @@ static void lose(struct subbatch *subbatch, bool had_left, uint64_t now_ms, stru
     if (subbatch->todo_n > 0 && engine_back_off(c, subbatch, now_ms))
         return;
     if (subbatch->todo_n > 0)
-        tend_fail_lost(subbatch);
+        reconnect_fail_lost(subbatch);
     list_push(done, &subbatch->node);
 }
 
@@ -190,7 +190,7 @@ static void look_after(struct route *r, uint64_t now_ms)
             now_ms + LINK_CONNECT_MS; /* no room: its end is waited for all the same */
 }
 
-static void tend_route(struct route *r, struct list *done)
+static void reconnect_route(struct route *r, struct list *done)
 {
     if (r->silent)
         give_up(r, "nothing heard for 10 s");
@@ -203,17 +203,17 @@ static void tend_route(struct route *r, struct list *done)
         dial(r);
 }
 
-void tend_routes(struct troupe_client *c, struct list *done)
+void reconnect_routes(struct troupe_client *c, struct list *done)
 {
     for (size_t i = 0; i < c->routes_n; i++) {
         struct route *r = &c->routes[i];
         r->tended = true;
-        tend_route(r, done);
+        reconnect_route(r, done);
         r->tended = false;
     }
 }
 
-uint64_t tend_next_ms(struct troupe_client *c)
+uint64_t reconnect_next_ms(struct troupe_client *c)
 {
     uint64_t next = UINT64_MAX;
     for (size_t i = 0; i < c->routes_n; i++) {
@@ -230,7 +230,7 @@ uint64_t tend_next_ms(struct troupe_client *c)
     return next;
 }
 
-void tend_end(struct troupe_client *c)
+void reconnect_end(struct troupe_client *c)
 {
     pthread_mutex_lock(&c->mu);
     for (size_t i = 0; i < c->routes_n; i++) {
