@@ -8,7 +8,7 @@
 
 #include "common/os/descriptors.h"
 #include "tools/sim/faults/guardian.h"
-#include "tools/sim/workloads/telling.h"
+#include "tools/sim/workloads/failure_report.h"
 #include "tools/sim/world.h"
 
 enum {

@@ -5,10 +5,10 @@
 
 #include "common/base/invariant.h"
 #include "tools/sim/copies.h"
+#include "tools/sim/faults/busy_loop.h"
 #include "tools/sim/faults/deposed.h"
-#include "tools/sim/faults/graves.h"
-#include "tools/sim/faults/haste.h"
-#include "tools/sim/faults/traps.h"
+#include "tools/sim/faults/fatal_callbacks.h"
+#include "tools/sim/faults/trails.h"
 #include "tools/sim/kinds.h"
 #include "tools/sim/mutants/product.h"
 #include "tools/sim/peek.h"
@@ -120,7 +120,7 @@ void nodes_close(struct world *w)
     ports_close(w);
     for (struct run *run = w->runs, *next; run != NULL; run = next) {
         next = run->next;
-        graves_free(run);
+        trails_free(run);
         free(run);
     }
 }
@@ -179,7 +179,7 @@ static void start(struct node *n)
         config.kinds_n = SIM_KINDS_FEW;
     }
     config.kinds_n += group_is_on(w, GROUP_KEEPERS);
-    graves_give_trail(run, &config);
+    trails_make(run, &config);
     if (group_is_on(w, GROUP_REPLICAS) && dice_below(&w->dice, 5) == 0)
         config.copies_bytes_max = 1 + dice_below(&w->dice, SMALL_COPIES_BYTES);
     int rc = runtime_open(&run->rt, &config, errmsg);
@@ -208,7 +208,7 @@ static void end(struct run *run, bool is_buried)
     n->paused_until_ns = n->interrupt_ns = 0;
     run->dead = true;
     if (is_buried)
-        graves_dig(run);
+        trails_recover(run);
     disk_forget(run);
     ports_forget(run);
 }
@@ -232,7 +232,7 @@ void node_lose(struct node *n)
     if (n->run != NULL)
         kill_run(n, true);
     else if (n->buried != NULL)
-        graves_abandon(n);
+        trails_abandon(n);
 }
 
 static void die(struct world *w, void *data)
@@ -247,7 +247,7 @@ void run_doom(struct run *run)
 {
     struct world *w = run->node->w;
     run->doomed = true;
-    graves_freeze(run);
+    trails_freeze(run);
     world_at(w, w->now_ns, die, run); /* whoever has stepped it is not done with it */
 }
 
@@ -278,7 +278,7 @@ static void schedule_wake(struct run *run)
     struct world *w = run->node->w;
     if (run->fx.wake_at_ns == UINT64_MAX)
         return;
-    haste_look(run);
+    busy_loop_check(run);
     uint64_t base = run->node->mono_base_ns;
     uint64_t soonest = w->now_ns + 10000; /* the loop has to come round */
     uint64_t at = run->fx.wake_at_ns < base + soonest ? soonest : run->fx.wake_at_ns - base;

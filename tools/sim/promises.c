@@ -7,7 +7,7 @@
 #include "common/base/invariant.h"
 #include "tools/sim/copies.h"
 #include "tools/sim/faults/disk.h"
-#include "tools/sim/faults/graves.h"
+#include "tools/sim/faults/trails.h"
 #include "tools/sim/peek.h"
 
 enum { PATIENCE_MS = 10000 }; /* of a claimant with a backup that lives */
@@ -265,7 +265,7 @@ bool promises_claimed(struct world *w, const struct run *from, const struct stor
     struct owner *owner = &w->owners[c->pid];
     if (w->copies == NULL || from == NULL)
         return !kept;
-    enum loss memory = graves_loss(from, c->pid), replica = copies_loss(w, claim, c);
+    enum loss memory = trails_loss(from, c->pid), replica = copies_loss(w, claim, c);
     /* Replies about which a failover has left doubt are no promises; the histories have them. */
     bool unsure = failover_is_shaking(w) || owner->unsure_ns >= owner->since_ns;
     if (replica != LOSS_NONE)

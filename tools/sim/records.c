@@ -13,7 +13,7 @@
 #include "peer.pb-c.h"
 #include "tools/sim/copies.h"
 #include "tools/sim/faults/disk.h"
-#include "tools/sim/faults/graves.h"
+#include "tools/sim/faults/trails.h"
 #include "tools/sim/peek.h"
 
 static struct run *the_run; /* inside a step or a collect */

@@ -1,13 +1,13 @@
 /* One story: the nodes come up, for some minutes anything may go wrong, then nothing does any more,
  * and all must be well within 30 s. */
 #include "tools/sim/faults/ending.h"
-#include "tools/sim/faults/poison.h"
-#include "tools/sim/faults/strikes.h"
+#include "tools/sim/faults/false_owners.h"
+#include "tools/sim/faults/pair_deaths.h"
 #include "tools/sim/peek.h"
 #include "tools/sim/workloads/accounts.h"
-#include "tools/sim/workloads/audience.h"
 #include "tools/sim/workloads/keepers.h"
 #include "tools/sim/workloads/planners.h"
+#include "tools/sim/workloads/watchers.h"
 #include "tools/sim/world.h"
 
 #include <inttypes.h>
@@ -120,7 +120,7 @@ bool story_tell(struct world *w, const struct world_options *options)
     if (!w->failed)
         calm_down(w);
     w->ledgers_rest = true;
-    audience_settle(w);
+    watchers_settle(w);
     accounts_settle(w);
     planners_settle(w);
     keepers_settle(w);

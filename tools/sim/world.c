@@ -8,14 +8,14 @@
 
 #include "common/base/invariant.h"
 #include "tools/sim/copies.h"
-#include "tools/sim/faults/traps.h"
+#include "tools/sim/faults/fatal_callbacks.h"
 #include "tools/sim/workloads/accounts.h"
-#include "tools/sim/workloads/audience.h"
 #include "tools/sim/workloads/batches.h"
 #include "tools/sim/workloads/callers.h"
 #include "tools/sim/workloads/keepers.h"
 #include "tools/sim/workloads/planners.h"
-#include "tools/sim/workloads/scribes.h"
+#include "tools/sim/workloads/slate_clients.h"
+#include "tools/sim/workloads/watchers.h"
 
 void world_note(struct world *w, uint64_t what)
 {
@@ -126,9 +126,9 @@ void world_open(struct world *w, const struct world_options *options)
     clients_open(w);
     accounts_open(w);
     batches_open(w);
-    scribes_open(w);
+    slate_clients_open(w);
     planners_open(w);
-    audience_open(w);
+    watchers_open(w);
     traps_open(w);
     keepers_open(w);
 }
@@ -137,9 +137,9 @@ void world_close(struct world *w)
 {
     nodes_close(w);
     batches_close(w);
-    scribes_close(w);
+    slate_clients_close(w);
     planners_close(w);
-    audience_close(w);
+    watchers_close(w);
     traps_close(w);
     keepers_close(w);
     clients_close(w);

@@ -21,13 +21,14 @@
  *     before may live on, and be asked by some connections (deposed.c).
  *   - clients (clients.c): registers, counters and bookings, retried with their request ids;
  *     payments between entities that write to each other (accounts.c).
- *   - audience.c watches topics and reads views;
- *   - traps.c has entities that end the process.
+ *   - watchers.c watches topics and reads views;
+ *   - fatal_callbacks.c has entities that end the process.
  *   - keepers.h has entities that an old application writes, too, and an operator who moves them.
  *   - plugin.h runs an author's kinds in place of all these.
- *   - graves.h buries processes that had a trail; strikes.h kills owners and their backups.
- *   - faults.c draws what goes wrong, doubts.c what does with one kind of the store's requests;
- *     groups.h has what a story may do without; story.c tells a whole story and ends it in calm.
+ *   - trails.h buries processes that had a trail; pair_deaths.h kills owners and their backups.
+ *   - faults.c draws what goes wrong, store_faults.c what does with one kind of the store's
+ * requests; groups.h has what a story may do without; story.c tells a whole story and ends it in
+ * calm.
  *
  * What is checked, at every step (judge.c):
  *   - at most one node serves a partition: an answer that a handler gave leaves a node only while
@@ -43,7 +44,7 @@
  *     order; no money is lost between accounts (accounts.c);
  *   - what entities have planned happens exactly once, and in its order (planners.c);
  *   - who watches a topic sees every event, or a view that is not older, and no view is older than
- *     its reader allows (audience.c);
+ *     its reader allows (watchers.c);
  *   - never may both the tables and Troupe change an entity, and no write of either is lost
  *     (keepers.h);
  *   - a process that is killed loses nothing, and a machine nothing at level replica (copies.h);
@@ -88,7 +89,7 @@ enum {
 /* ---- processes ---- */
 
 struct exchange;
-struct grave;
+struct run_trail;
 
 /* Where a run is interrupted: at which effect boundary. */
 enum stage {
@@ -111,7 +112,7 @@ struct run {
     uint64_t number, generation; /* generation: 0 until it has registered */
     struct runtime_effects fx;
     uint64_t wake_ns;  /* it has been put on the agenda for then */
-    uint32_t hasty;    /* how often in a row it had to be woken at once: haste.h */
+    uint32_t hasty;    /* how often in a row it had to be woken at once: busy_loop.h */
     bool dead;         /* killed, or stopped */
     bool ended;        /* by the store's word: left, evicted, superseded */
     bool left;         /* of its own accord */
@@ -146,7 +147,7 @@ struct run {
 
     void *trail; /* NULL: it has none */
     size_t trail_bytes;
-    struct grave *grave;
+    struct run_trail *run_trail;
     struct store_key blamed; /* for its death; kind.len 0: nobody */
     uint32_t generations_n;  /* how often it has registered */
     bool dies_writing;       /* in its next record */
@@ -343,7 +344,7 @@ struct world {
     uint64_t store_doubt_ns; /* its clock was set then, or it failed over: ages of rows are wrong */
     uint64_t outage_until_ns, slow_until_ns;
     uint32_t store_fault_percent;
-    uint32_t doubts, doubt_per_mille; /* bits of store_op; doubts.c */
+    uint32_t doubts, doubt_per_mille; /* bits of store_op; store_faults.c */
     struct flight *flights;
     struct list exchanges, frames; /* on their way */
     struct owner owners[PARTITIONS];
@@ -357,9 +358,9 @@ struct world {
     struct judge *judge;
     struct accounts *accounts;
     struct batches *batches;
-    struct scribes *scribes;
+    struct slate_clients *slate_clients;
     struct planners *planners;
-    struct audience *audience;
+    struct watchers *watchers;
     struct traps *traps;
     struct copies_judge *copies; /* NULL: the story has neither trails nor backups */
     struct keepers *keepers;     /* NULL: the story has none */
@@ -461,7 +462,7 @@ void ports_close(struct world *w);
 void disk_open(struct world *w);
 void disk_close(struct world *w);
 void disk_submit(struct run *run, struct store_request *requests);
-/* Sends a request of the run's crash recovery, whose answer goes to graves_answer. */
+/* Sends a request of the run's crash recovery, whose answer goes to trails_answer. */
 void disk_submit_for_dead(struct run *run, struct store_request *request);
 void disk_forget(struct run *run);
 /* The database dies with what is under way, and is back after a while. */

@@ -35,17 +35,17 @@ troupe_test(test_cluster_strangers LABELS integration SOURCES test_cluster_stran
   LIBS test_cluster_fixture)
 
 # Topics, watched while nodes stop, die and cannot be reached.
-troupe_test(test_cluster_watch LABELS integration SOURCES test_cluster_watch.c ../fixtures/onlookers.c
+troupe_test(test_cluster_watch LABELS integration SOURCES test_cluster_watch.c ../fixtures/watchers.c
   LIBS test_cluster_fixture)
 troupe_test_paths(test_cluster_watch TEST_BOARD board)
-troupe_test(test_cluster_net LABELS integration SOURCES test_cluster_net.c ../fixtures/onlookers.c
+troupe_test(test_cluster_net LABELS integration SOURCES test_cluster_net.c ../fixtures/watchers.c
   LIBS test_cluster_fixture)
 troupe_test_paths(test_cluster_net TEST_BOARD board TROUPE_COUNTER counter)
 
 foreach(store postgres sqlite)
   troupe_script_test(crash_recovery_${store} SCRIPT crash recovery.py ${CMAKE_BINARY_DIR} ${store})
 endforeach()
-troupe_script_test(comings TIMEOUT 600 SCRIPT comings.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
+troupe_script_test(joins_and_leaves TIMEOUT 600 SCRIPT joins_and_leaves.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
 troupe_script_test(operations_doc TIMEOUT 400 SCRIPT operations_doc.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
 
 add_test(NAME replica_clients COMMAND ${TROUPE_PYTHON3} ${CMAKE_SOURCE_DIR}/sdk/python/tests/reporter.py replica_clients)

@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 #include "tests/integration/fixtures/cluster_load.h"
-#include "tests/integration/fixtures/onlookers.h"
+#include "tests/integration/fixtures/watchers.h"
 
 /* last: cmocka wants the ones above */
 #include <cmocka.h>
@@ -41,7 +41,7 @@ enum {
 
 static struct cluster c;
 static struct load load;
-static struct onlookers onlookers;
+static struct watchers watchers;
 static struct pg_fixture pg;
 static bool has_net;
 
@@ -158,7 +158,7 @@ static int tear_down(void **state)
         return 0;
     load_close(&load);
     load = (struct load){0};
-    onlookers_close(&onlookers);
+    watchers_close(&watchers);
     for (size_t i = 0; i < NODES; i++) {
         mend(i);
         c.nodes[i].runs = true;
@@ -283,7 +283,7 @@ static void one_way_loss_removes_once_at_most(void **state)
 static bool has_counted(struct cluster *cluster, void *data)
 {
     (void)cluster;
-    return atomic_load(&onlookers.counted) >= *(unsigned *)data;
+    return atomic_load(&watchers.counted) >= *(unsigned *)data;
 }
 
 /* Each node in turn cannot hear the others, in both ways and then in one. Whoever watches there
@@ -294,16 +294,16 @@ static void watchers_miss_nothing_over_a_cut(void **state)
     if (!has_net)
         skip();
     cluster_wait_agreed(&c, CLUSTER_AGREE_MS);
-    onlookers_open(&onlookers, &c, "b1", true, CUT_PACE_MS);
+    watchers_open(&watchers, &c, "b1", true, CUT_PACE_MS);
     for (size_t i = 0; i < NODES; i++) {
         lose(i, "10.77.0.11, 10.77.0.12, 10.77.0.13",
              i == 1 ? "" : "10.77.0.11, 10.77.0.12, 10.77.0.13");
-        unsigned aim = atomic_load(&onlookers.counted) + CUT_COUNTS;
+        unsigned aim = atomic_load(&watchers.counted) + CUT_COUNTS;
         cluster_wait(&c, has_counted, &aim, CUT_MS);
         mend(i);
-        onlookers_wait(&onlookers, &c, 1, APART_MS);
+        watchers_wait(&watchers, &c, 1, APART_MS);
     }
-    onlookers_end(&onlookers, &c, 0);
+    watchers_end(&watchers, &c, 0);
 }
 
 int main(void)

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "tests/integration/fixtures/onlookers.h"
+#include "tests/integration/fixtures/watchers.h"
 
 /* last: cmocka wants the ones above */
 #include <cmocka.h>
@@ -16,7 +16,7 @@
 enum { NODES = 3, MORE = 50, MORE_MS = 60000, PACE_MS = 10 };
 
 static struct cluster c;
-static struct onlookers onlookers;
+static struct watchers watchers;
 
 static int set_up(void **state)
 {
@@ -29,7 +29,7 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
     (void)state;
-    onlookers_close(&onlookers);
+    watchers_close(&watchers);
     cluster_close(&c);
     return 0;
 }
@@ -40,8 +40,8 @@ static void begin(void)
         skip();
     cluster_start_all(&c);
     cluster_wait_agreed(&c, CLUSTER_AGREE_MS);
-    onlookers_open(&onlookers, &c, "b1", false, PACE_MS);
-    onlookers_wait(&onlookers, &c, MORE, MORE_MS);
+    watchers_open(&watchers, &c, "b1", false, PACE_MS);
+    watchers_wait(&watchers, &c, MORE, MORE_MS);
 }
 
 static void nothing_is_missed_when_nodes_are_replaced(void **state)
@@ -50,12 +50,12 @@ static void nothing_is_missed_when_nodes_are_replaced(void **state)
     begin();
     for (size_t i = 0; i < NODES; i++) {
         assert_int_equal(cluster_stop(&c, i), 0);
-        onlookers_wait(&onlookers, &c, MORE, MORE_MS);
+        watchers_wait(&watchers, &c, MORE, MORE_MS);
         cluster_start(&c, i);
         cluster_wait_agreed(&c, CLUSTER_AGREE_MS);
-        onlookers_wait(&onlookers, &c, MORE, MORE_MS);
+        watchers_wait(&watchers, &c, MORE, MORE_MS);
     }
-    onlookers_end(&onlookers, &c, 0);
+    watchers_end(&watchers, &c, 0);
 }
 
 /* When the topic's owner dies, nobody knows what it has told last: then who watches gets the state
@@ -66,12 +66,12 @@ static void nothing_is_missed_when_nodes_are_killed(void **state)
     begin();
     for (size_t i = 0; i < NODES; i++) {
         cluster_kill(&c, i);
-        onlookers_wait(&onlookers, &c, MORE, MORE_MS);
+        watchers_wait(&watchers, &c, MORE, MORE_MS);
         cluster_start(&c, i);
         cluster_wait_agreed(&c, CLUSTER_AGREE_MS);
-        onlookers_wait(&onlookers, &c, MORE, MORE_MS);
+        watchers_wait(&watchers, &c, MORE, MORE_MS);
     }
-    onlookers_end(&onlookers, &c, NODES);
+    watchers_end(&watchers, &c, NODES);
 }
 
 int main(void)

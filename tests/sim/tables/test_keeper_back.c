@@ -1,5 +1,5 @@
 /* Stories of entities that are given back to their tables. */
-#include "tests/sim/fixtures/keeping.h"
+#include "tests/sim/fixtures/keeper_stories.h"
 
 static void a_give_back_writes_the_rows_anew(void **state)
 {

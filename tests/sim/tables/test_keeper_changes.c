@@ -1,5 +1,5 @@
 /* Stories of maps with `-- changes: take`, under which a call that changes an entity takes it. */
-#include "tests/sim/fixtures/keeping.h"
+#include "tests/sim/fixtures/keeper_stories.h"
 
 static void a_change_takes_the_name_and_nothing_else_does(void **state)
 {

@@ -1,5 +1,5 @@
 /* Stories of takes and give-backs in which a step fails, or has an unknown outcome. */
-#include "tests/sim/fixtures/keeping.h"
+#include "tests/sim/fixtures/keeper_stories.h"
 
 enum mishap { FAILS, DONE_UNSAID, LOST_UNSAID, LATE_UNSAID, DRAINS, DIES, FAILS_OVER, MISHAPS };
 static enum mishap mishap;

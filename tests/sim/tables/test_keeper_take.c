@@ -1,5 +1,5 @@
 /* Stories of entities that Troupe takes from their tables. */
-#include "tests/sim/fixtures/keeping.h"
+#include "tests/sim/fixtures/keeper_stories.h"
 
 static void there_and_back(void **state)
 {

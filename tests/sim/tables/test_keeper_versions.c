@@ -1,7 +1,7 @@
 /* Stories of version numbers (test_versions.c) at a change of the keeper: its row is a change, and
  * skips what the partition has lost. */
 #define STORIES_KINDS &leaf_kind, &bag_kind
-#include "tests/sim/fixtures/keeping.h"
+#include "tests/sim/fixtures/keeper_stories.h"
 
 static uint64_t moved_as; /* the version of the last row that was to change its keeper */
 

@@ -1,4 +1,5 @@
-/* Stories of a worker's entities that change their keeper; keeping.h is for those of kinds in C.
+/* Stories of a worker's entities that change their keeper; keeper_stories.h is for those of kinds
+ * in C.
  */
 #include "tests/sim/workers/test_workers.h"
 
@@ -9,7 +10,7 @@
 
 static void begin_with_map(bool writes, bool takes)
 {
-    begin_anew((struct hands){.starts = true, .is_told_taken = true}, 1);
+    begin_anew((struct fake_workers){.starts = true, .is_told_taken = true}, 1);
     if (takes)
         store_memory_map_taking(t.store, "jar", writes);
     else
@@ -33,14 +34,14 @@ static void a_worker_is_asked_and_may_refuse(void **state)
     expect(call("a", "$keeper", TO_TROUPE), TROUPE_OK, NULL);
     store_memory_hold_keeper(t.store, "jar", "a", false);
     assert_true(tables_keep("a"));
-    hands.dies_n = 1;
+    fakes.dies_n = 1;
     end(begin((told[]){{"a", "$keeper", TO_TROUPE}, {"a", "put", "{\"n\":1}"}, {0}}, 5000),
         (enum troupe_status[]){TROUPE_OK, TROUPE_OK});
     expect_in("a", "[7,0,1]");
     expect(call("a", "$keeper", TO_TABLES), TROUPE_OK, MOVED);
     assert_true(tables_keep("a") && store_memory_get_rows(t.store, "jar", "a", rows, sizeof rows));
     assert_non_null(strstr(rows, "[7,0,1]"));
-    hands.fails_n = 100;
+    fakes.fails_n = 100;
     expect(call("a", "$keeper", TO_TROUPE), TROUPE_FAILED_PRECONDITION, NULL);
     assert_true(tables_keep("a"));
 }

@@ -5,7 +5,7 @@
 
 static const struct troupe_kind leaf_kind;
 #define STORIES_KINDS &leaf_kind
-#include "tests/sim/fixtures/watching.h"
+#include "tests/sim/fixtures/topic_stories.h"
 
 typedef Sample__Leaf Leaf;
 enum { PRICE, SET, SCHEME, PASS_ON };

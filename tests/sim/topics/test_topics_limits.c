@@ -2,7 +2,7 @@
  * that make no sense. */
 #include <stdlib.h>
 
-#include "tests/sim/fixtures/watching.h"
+#include "tests/sim/fixtures/topic_stories.h"
 
 /* ---- large news ---- */
 

@@ -1,7 +1,7 @@
 /* Stories of topics whose partitions move, whose owners die, and whose nodes cannot reach each
  * other: a watcher that keeps its token sees every event, or is told that some may be missing. */
 #include "node/runtime/runtime_impl.h"
-#include "tests/sim/fixtures/watching.h"
+#include "tests/sim/fixtures/topic_stories.h"
 
 enum { WATCHERS = 3 };
 

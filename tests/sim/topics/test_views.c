@@ -1,7 +1,7 @@
 /* Stories of views: what an entity shows, read on its owner and on other nodes. A board shows all
  * texts that were put up, here a letter each, so the length of its view says how new it is. */
 #include "node/runtime/runtime_impl.h"
-#include "tests/sim/fixtures/watching.h"
+#include "tests/sim/fixtures/topic_stories.h"
 
 static struct testcluster_answer read_view(uint32_t n, const char *id, uint32_t max_age_ms)
 {

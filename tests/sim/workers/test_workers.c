@@ -126,13 +126,13 @@ static void a_question_of_a_dead_worker_is_done_once(void **state)
                            .method = troupe_bytes_of("ask"),
                            .payload = troupe_bytes_of("{\"to\": \"b\", \"n\": 5}")};
     struct testcluster_peer *p = testcluster_begin(&t, N1, &ask, 1, 5000);
-    for (int ms = 0; ms < 50 && hands.all[N1][0].waits == NULL; ms++)
+    for (int ms = 0; ms < 50 && fakes.all[N1][0].waits == NULL; ms++)
         testcluster_run(&t, 1);
-    hands.answer_ns = 500 * TESTCLUSTER_MS; /* b has the number before a's worker dies */
+    fakes.answer_ns = 500 * TESTCLUSTER_MS; /* b has the number before a's worker dies */
     testcluster_run(&t, 2);
-    hands_kill(&hands, &t, N1, 0);
-    hands.answer_ns = 100000;
-    hands_start(&hands, &t, N1, 0);
+    fake_workers_kill(&fakes, &t, N1, 0);
+    fakes.answer_ns = 100000;
+    fake_workers_start(&fakes, &t, N1, 0);
     testcluster_run(&t, 3000);
     assert_non_null(testcluster_answered(p));
     assert_int_equal(testcluster_answered(p)->results[0].status, TROUPE_OK);
@@ -173,7 +173,7 @@ static void many_calls_of_a_request_are_one_errand(void **state)
                                      .method = troupe_bytes_of(i == 20 ? "$get" : "soon"),
                                      .payload = troupe_bytes_of(i == 20 ? "" : "{\"n\": 1}")};
     expect_in("a", "[]");
-    uint64_t frames = hands.all[N1][0].frames_n;
+    uint64_t frames = fakes.all[N1][0].frames_n;
     struct testcluster_peer *p = testcluster_begin(&t, N1, calls, 40, 5000);
     testcluster_run(&t, 100);
     assert_non_null(testcluster_answered(p));
@@ -182,7 +182,7 @@ static void many_calls_of_a_request_are_one_errand(void **state)
     assert_true(
         troupe_bytes_equal(testcluster_answered(p)->results[39].payload, troupe_bytes_of("39")));
     testcluster_end(p);
-    assert_int_equal(hands.all[N1][0].frames_n - frames, 2); /* before $get, and behind it */
+    assert_int_equal(fakes.all[N1][0].frames_n - frames, 2); /* before $get, and behind it */
 }
 
 static void idle_entities_stop(void **state)
@@ -204,11 +204,11 @@ static void a_dead_worker_loses_nothing(void **state)
     for (int i = 0; i < 20; i++) {
         char request[32];
         snprintf(request, sizeof request, "{\"n\": %d}", i);
-        hands.dies_n = (uint32_t)i % 3; /* a second death can still be chance */
+        fakes.dies_n = (uint32_t)i % 3; /* a second death can still be chance */
         expect(call("a", "put", request), TROUPE_OK, NULL);
     }
     expect_in("a", "[0,1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,17,18,19]");
-    assert_int_equal(hands.deaths_n, 19);
+    assert_int_equal(fakes.deaths_n, 19);
 }
 
 static void a_deadly_call_is_found_out(void **state)
@@ -233,7 +233,7 @@ static void a_deadly_call_is_found_out(void **state)
     assert_int_equal(reply->results[2].status, TROUPE_INTERNAL);
     assert_int_equal(reply->results[3].status, TROUPE_OK);
     testcluster_end(p);
-    assert_int_equal(hands.deaths_n, 3);
+    assert_int_equal(fakes.deaths_n, 3);
     expect(call("bad", "list", ""), TROUPE_UNAVAILABLE, NULL); /* quarantined */
     expect_in("good", "[1]");
     testcluster_run(&t, 2000);
@@ -246,19 +246,19 @@ static void a_worker_that_hangs_is_ended(void **state)
     struct testcluster_answer a =
         testcluster_call(&t, N1, "jar", "bad", "hang", troupe_bytes_of("{}"), ++sequence, 30000);
     expect(a, TROUPE_INTERNAL, NULL);
-    assert_true(hands.ended_n >= 1);
+    assert_true(fakes.ended_n >= 1);
     expect(call("good", "put", "{\"n\": 1}"), TROUPE_OK, "1");
 }
 
 static void answers_twice_late_or_senseless_do_no_harm(void **state)
 {
     (void)state;
-    hands.twice_percent = hands.late_percent = hands.nonsense_percent = 20;
+    fakes.twice_percent = fakes.late_percent = fakes.nonsense_percent = 20;
     for (int i = 0; i < 50; i++)
         expect(testcluster_call(&t, N1, "jar", "a", "put", troupe_bytes_of("{\"n\": 1}"),
                                 ++sequence, 60000),
                TROUPE_OK, NULL);
-    hands.twice_percent = hands.late_percent = hands.nonsense_percent = 0;
+    fakes.twice_percent = fakes.late_percent = fakes.nonsense_percent = 0;
     expect(call("a", "put", "{\"n\": 1}"), TROUPE_OK, "51");
 }
 
@@ -266,25 +266,25 @@ static void without_a_worker_calls_wait(void **state)
 {
     (void)state;
     expect_in("a", "[]");
-    hands_kill(&hands, &t, N1, 0);
+    fake_workers_kill(&fakes, &t, N1, 0);
     testcluster_run(&t, 10);
     struct testcluster_answer a =
         testcluster_call(&t, N1, "jar", "a", "put", troupe_bytes_of("{}"), ++sequence, 1000);
     assert_true(a.status == TROUPE_UNAVAILABLE || a.status == TROUPE_DEADLINE_EXCEEDED);
     if (strstr(a.message, "no worker") == NULL)
         fail_msg("%s", a.message);
-    hands_start(&hands, &t, N1, 0);
+    fake_workers_start(&fakes, &t, N1, 0);
     expect(call("a", "put", "{\"n\": 1}"), TROUPE_OK, "1");
 }
 
 static void a_worker_of_other_code_is_refused(void **state)
 {
     (void)state;
-    hands.starts = true;
-    hands_start(&hands, &t, N1, 1);
+    fakes.starts = true;
+    fake_workers_start(&fakes, &t, N1, 1);
     testcluster_run(&t, 500);
-    assert_non_null(strstr(hands.refused, "kind jar differs"));
-    hands.starts = false;
+    assert_non_null(strstr(fakes.refused, "kind jar differs"));
+    fakes.starts = false;
     expect(call("a", "put", "{\"n\": 1}"), TROUPE_OK, "1");
 }
 

@@ -1,4 +1,4 @@
-/* Stories of one node whose kind `jar` runs in a worker (hand.h). */
+/* Stories of one node whose kind `jar` runs in a worker (fake_worker.h). */
 #ifndef TROUPE_TESTS_SIM_WORKERS_TEST_WORKERS_H
 #define TROUPE_TESTS_SIM_WORKERS_TEST_WORKERS_H
 
@@ -12,18 +12,18 @@
 
 #include <cmocka.h>
 
-#include "tests/sim/fixtures/hand.h"
+#include "tests/sim/fixtures/fake_worker.h"
 
 enum { N1 = 1, STATE_BYTES_MAX = 600000, CALLS_MAX = 70 };
 
 static struct testcluster t;
-static struct hands hands;
+static struct fake_workers fakes;
 static uint64_t sequence;
 
 static inline void tune(struct testcluster *tc, uint32_t n, struct runtime_config *config)
 {
     (void)tc, (void)n;
-    hands_tune(&hands, config);
+    fake_workers_tune(&fakes, config);
     config->state_bytes_max = STATE_BYTES_MAX;
     config->outage_grace_ms = 12000;
     config->gossip_address = config->peer_address = NULL;
@@ -37,19 +37,19 @@ static inline bool serves(struct testcluster *tc, uint32_t n)
 static inline void start(uint32_t workers_n)
 {
     testcluster_start(&t, N1);
-    hands_begin(&hands, &t, N1, workers_n);
+    fake_workers_begin(&fakes, &t, N1, workers_n);
     assert_true(testcluster_until(&t, serves, N1, 20000));
 }
 
 /* Begins with these knobs, which count from the first hello on. */
-static inline void open_story(struct hands with, uint32_t workers_n)
+static inline void open_story(struct fake_workers with, uint32_t workers_n)
 {
-    hands = with;
-    hands.dice = dice_new(1);
-    hands.restart_ns = 100 * TESTCLUSTER_MS;
+    fakes = with;
+    fakes.dice = dice_new(1);
+    fakes.restart_ns = 100 * TESTCLUSTER_MS;
     sequence = 0;
-    testcluster_open(&t, hands.kinds, 1);
-    hands_init(&hands, &t);
+    testcluster_open(&t, fakes.kinds, 1);
+    fake_workers_init(&fakes, &t);
     t.trace = getenv("TROUPE_SIM_LOG") != NULL;
     t.tune = tune;
     t.nodes[N1].believes_own = true;
@@ -60,7 +60,7 @@ static inline void open_story(struct hands with, uint32_t workers_n)
 static inline int set_up(void **state)
 {
     (void)state;
-    open_story((struct hands){0}, 1);
+    open_story((struct fake_workers){0}, 1);
     return 0;
 }
 
@@ -68,12 +68,12 @@ static inline int tear_down(void **state)
 {
     (void)state;
     testcluster_close(&t);
-    hands_close(&hands);
+    fake_workers_close(&fakes);
     return 0;
 }
 
 /* For a story that begins in another way. */
-static inline void begin_anew(struct hands with, uint32_t workers_n)
+static inline void begin_anew(struct fake_workers with, uint32_t workers_n)
 {
     tear_down(NULL);
     open_story(with, workers_n);

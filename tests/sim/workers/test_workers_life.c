@@ -11,13 +11,13 @@ static const enum troupe_status ALL_OK[CALLS_MAX];
 static void start_comes_before_all_else(void **state)
 {
     (void)state;
-    begin_anew((struct hands){.starts = true}, 1);
+    begin_anew((struct fake_workers){.starts = true}, 1);
     expect_in("a", "[]"); /* has subscribed by then */
     testcluster_run(&t, 100);
     expect(call("b", "tell", "{\"topic\":\"news\",\"n\":4}"), TROUPE_OK, "1");
     testcluster_run(&t, 100);
     expect_in("a", "[4]");
-    assert_int_equal(hands.missed, 0);
+    assert_int_equal(fakes.missed, 0);
     expect(call("a", "put", "{\"n\":5}"), TROUPE_OK, "2");
     testcluster_crash(&t, N1);
     start(1);
@@ -26,24 +26,24 @@ static void start_comes_before_all_else(void **state)
     expect(call("b", "tell", "{\"topic\":\"news\",\"n\":6}"), TROUPE_OK, NULL);
     testcluster_run(&t, 100);
     expect_in("a", "[4,5,6]");
-    assert_int_equal(hands.missed, -1); /* nobody knows what came in between */
+    assert_int_equal(fakes.missed, -1); /* nobody knows what came in between */
 }
 
 static void who_cannot_start_is_left_alone(void **state)
 {
     (void)state;
-    begin_anew((struct hands){.starts = true}, 1);
-    hands.fails_n = 1;
+    begin_anew((struct fake_workers){.starts = true}, 1);
+    fakes.fails_n = 1;
     expect_in("a", "[]"); /* once may be chance */
     expect(call("a", "put", "{\"n\":1}"), TROUPE_OK, "1");
     testcluster_crash(&t, N1);
     start(1);
-    hands.fails_n = 1000;
+    fakes.fails_n = 1000;
     struct testcluster_answer a = call("a", "list", "");
     expect(a, TROUPE_DATA_LOSS, NULL);
     assert_non_null(strstr(a.message, "start fails: ZeroDivisionError"));
-    assert_int_equal(hands.fails_n, 1000 - 4);
-    hands.fails_n = 0;
+    assert_int_equal(fakes.fails_n, 1000 - 4);
+    fakes.fails_n = 0;
     testcluster_run(&t, 2000);
     expect_in("a", "[1]");
 }
@@ -52,16 +52,16 @@ static void who_cannot_start_is_left_alone(void **state)
 static void a_deadly_start_is_found_out(void **state)
 {
     (void)state;
-    begin_anew((struct hands){.starts = true}, 1);
+    begin_anew((struct fake_workers){.starts = true}, 1);
     expect_in("good", "[]");
-    hands.deadly_n = 1000;
+    fakes.deadly_n = 1000;
     struct testcluster_answer a = call("bad", "list", "");
     assert_int_not_equal(a.status, TROUPE_OK);
     testcluster_run(&t, 500);
-    assert_int_equal(hands.deaths_n, 3);
+    assert_int_equal(fakes.deaths_n, 3);
     expect(call("bad", "list", ""), TROUPE_UNAVAILABLE, NULL);
     expect_in("good", "[]");
-    hands.deadly_n = 0;
+    fakes.deadly_n = 0;
     testcluster_run(&t, 2000);
     expect_in("bad", "[]");
 }
@@ -70,9 +70,9 @@ static void a_deadly_start_is_found_out(void **state)
 static void a_start_that_did_not_count_comes_again(void **state)
 {
     (void)state;
-    begin_anew((struct hands){.starts = true}, 1);
+    begin_anew((struct fake_workers){.starts = true}, 1);
     expect_in("b", "[]");
-    hands.answer_ns = 14000 * TESTCLUSTER_MS;
+    fakes.answer_ns = 14000 * TESTCLUSTER_MS;
     testcluster_send(&t, N1, "jar", "a", "list", 0, 1000);
     testcluster_run(&t, 100);
     t.store_down = true;
@@ -80,7 +80,7 @@ static void a_start_that_did_not_count_comes_again(void **state)
     assert_false(serves(&t, N1));
     testcluster_run(&t, 2000);
     t.store_down = false;
-    hands.answer_ns = 1000;
+    fakes.answer_ns = 1000;
     assert_true(testcluster_until(&t, serves, N1, 10000));
     testcluster_run(&t, 1000);
     expect(call("b", "tell", "{\"topic\":\"news\",\"n\":4}"), TROUPE_OK, NULL);
@@ -91,11 +91,11 @@ static void a_start_that_did_not_count_comes_again(void **state)
 static void begin_version_1(void)
 {
     testcluster_crash(&t, N1);
-    hands_close(&hands);
-    hands.upgrades = true;
-    hands.starts = true;
-    hands.state_version = 1;
-    hands_init(&hands, &t);
+    fake_workers_close(&fakes);
+    fakes.upgrades = true;
+    fakes.starts = true;
+    fakes.state_version = 1;
+    fake_workers_init(&fakes, &t);
     start(1);
 }
 
@@ -107,16 +107,16 @@ static void old_states_are_upgraded(void **state)
     expect(call("a", "$get", ""), TROUPE_OK, "{\"n\":[1],\"upgraded\":true}");
     expect(call("b", "put", "{\"n\":1}"), TROUPE_OK, "1");
     expect(call("b", "$get", ""), TROUPE_OK, "{\"n\":[1]}");
-    uint64_t ran_n = hands.ran_n;
+    uint64_t ran_n = fakes.ran_n;
     testcluster_crash(&t, N1); /* the upgrade was not saved, and comes again */
     start(1);
     expect(call("a", "put", "{\"n\":2}"), TROUPE_OK, "2");
-    assert_int_equal(hands.ran_n - ran_n, 3); /* upgrade, start, put */
+    assert_int_equal(fakes.ran_n - ran_n, 3); /* upgrade, start, put */
     testcluster_crash(&t, N1);
     start(1);
-    ran_n = hands.ran_n;
+    ran_n = fakes.ran_n;
     expect_in("a", "[1,2]");
-    assert_int_equal(hands.ran_n - ran_n, 2); /* start, list */
+    assert_int_equal(fakes.ran_n - ran_n, 2); /* start, list */
 }
 
 static void who_cannot_be_upgraded_is_not_overwritten(void **state)
@@ -124,11 +124,11 @@ static void who_cannot_be_upgraded_is_not_overwritten(void **state)
     (void)state;
     expect(call("a", "put", "{\"n\":1}"), TROUPE_OK, "1");
     begin_version_1();
-    hands.fails_n = 1000;
+    fakes.fails_n = 1000;
     struct testcluster_answer a = call("a", "put", "{\"n\":2}");
     expect(a, TROUPE_DATA_LOSS, NULL);
     assert_non_null(strstr(a.message, "upgrade fails"));
-    hands.fails_n = 0;
+    fakes.fails_n = 0;
     testcluster_run(&t, 2000);
     expect(call("a", "$get", ""), TROUPE_OK, "{\"n\":[1],\"upgraded\":true}");
 }
@@ -139,12 +139,12 @@ static void a_reminder_that_fails_is_tried_again(void **state)
 {
     (void)state;
     expect(call("a", "remind", "{\"ms\":10,\"n\":1}"), TROUPE_OK, NULL);
-    hands.fails_n = 2;
+    fakes.fails_n = 2;
     testcluster_run(&t, 900);
-    assert_int_equal(hands.fails_n, 1);
+    assert_int_equal(fakes.fails_n, 1);
     expect_in("a", "[]");
     testcluster_run(&t, 1000); /* after 1 s, and 2 s */
-    assert_int_equal(hands.fails_n, 0);
+    assert_int_equal(fakes.fails_n, 0);
     expect_in("a", "[]");
     testcluster_run(&t, 1500);
     expect_in("a", "[1]");
@@ -157,10 +157,10 @@ static void a_timer_without_a_result_comes_again(void **state)
 {
     (void)state;
     expect(call("a", "tick", "{\"ms\":10,\"n\":1}"), TROUPE_OK, NULL);
-    hands.empty_n = 1;
+    fakes.empty_n = 1;
     testcluster_run(&t, 500);
-    assert_int_equal(hands.empty_n, 0);
-    assert_int_equal(hands.again_n, 1);
+    assert_int_equal(fakes.empty_n, 0);
+    assert_int_equal(fakes.again_n, 1);
     expect_in("a", "[1]");
 }
 
@@ -168,24 +168,24 @@ static void a_timer_without_a_result_comes_again(void **state)
 static void a_reminder_that_cannot_take_effect_is_tried_again(void **state)
 {
     (void)state;
-    uint64_t ran_n = hands.ran_n;
+    uint64_t ran_n = fakes.ran_n;
     expect(call("a", "remind", "{\"ms\":10,\"n\":1,\"bad\":true}"), TROUPE_OK, NULL);
     expect(call("b", "remind", "{\"ms\":10,\"period\":60000,\"n\":1,\"bad\":true}"), TROUPE_OK,
            NULL);
     testcluster_run(&t, 500);
-    assert_int_equal(hands.ran_n - ran_n, 4);
+    assert_int_equal(fakes.ran_n - ran_n, 4);
     testcluster_run(&t, 1000);
-    assert_int_equal(hands.ran_n - ran_n, 6);
+    assert_int_equal(fakes.ran_n - ran_n, 6);
     testcluster_run(&t, 2000);
-    assert_int_equal(hands.ran_n - ran_n, 8);
+    assert_int_equal(fakes.ran_n - ran_n, 8);
     testcluster_crash(&t, N1); /* the reminders are still planned */
     start(1);
     testcluster_run(&t, 6000);
-    assert_int_equal(hands.ran_n - ran_n, 10);
+    assert_int_equal(fakes.ran_n - ran_n, 10);
     expect_in("a", "[]");
     expect_in("b", "[]");
     testcluster_run(&t, 3600000);
-    assert_int_equal(hands.ran_n - ran_n, 2 + 2 * 16 + 2); /* then they are parked */
+    assert_int_equal(fakes.ran_n - ran_n, 2 + 2 * 16 + 2); /* then they are parked */
 }
 
 static void a_send_that_is_refused_is_told(void **state)
@@ -194,7 +194,7 @@ static void a_send_that_is_refused_is_told(void **state)
     expect(call("a", "pass", "{\"to\":\"b\",\"method\":\"refuse\"}"), TROUPE_OK, NULL);
     testcluster_run(&t, 1000);
     expect_in("a", "[-1]");
-    hands.fails_n = 1; /* whoever cannot hear it is told no more */
+    fakes.fails_n = 1; /* whoever cannot hear it is told no more */
     expect(call("a", "pass", "{\"to\":\"b\",\"method\":\"refuse\"}"), TROUPE_OK, NULL);
     testcluster_run(&t, 1000);
     expect_in("a", "[-1]");
@@ -208,7 +208,7 @@ static void a_send_that_is_refused_is_told(void **state)
 static void settled_sends_are_no_calls(void **state)
 {
     (void)state;
-    hands.answer_ns = 3 * TESTCLUSTER_MS;
+    fakes.answer_ns = 3 * TESTCLUSTER_MS;
     for (int i = 0; i < 30; i++) {
         expect(call("a", "pass", "{\"to\":\"b\",\"n\":1}"), TROUPE_OK, NULL);
         end(begin((told[]){{"b", "soon", "{\"n\":1}"},
@@ -218,7 +218,7 @@ static void settled_sends_are_no_calls(void **state)
                   5000),
             ALL_OK);
     }
-    assert_int_equal(hands.strange_n, 0);
+    assert_int_equal(fakes.strange_n, 0);
 }
 
 /* ---- answers that come later ---- */
@@ -257,7 +257,7 @@ static void a_purged_entity_begins_anew(void **state)
     (void)state;
     expect(call("a", "put", "{\"n\":1}"), TROUPE_OK, "1");
     expect(call("a", "tick", "{\"ms\":500,\"n\":66}"), TROUPE_OK, NULL);
-    hands.answer_ns = 100 * TESTCLUSTER_MS;
+    fakes.answer_ns = 100 * TESTCLUSTER_MS;
     struct testcluster_peer *p = begin((told[]){{"a", "put", "{\"n\":2}"}, {NULL}}, 5000);
     testcluster_run(&t, 50);
     expect(call("a", "$purge", ""), TROUPE_OK, NULL);
@@ -323,11 +323,11 @@ static void a_node_that_stops_waits_for_workers(void **state)
     (void)state;
     for (size_t i = 0; i < 2; i++) {
         expect_in("b", i == 0 ? "[]" : "[2,3]");
-        hands.answer_ns = answer_ms[i] * TESTCLUSTER_MS;
+        fakes.answer_ns = answer_ms[i] * TESTCLUSTER_MS;
         end(begin((told[]){{"a", "toss", "{\"to\":\"b\",\"n\":1}"}, {NULL}}, 5000), ALL_OK);
         testcluster_stop(&t, N1);
         assert_true(testcluster_until(&t, is_down, N1, 4000));
-        hands.answer_ns = 1000;
+        fakes.answer_ns = 1000;
         start(1);
     }
     expect_in("a", "[1,1]");
@@ -339,7 +339,7 @@ static void a_node_that_cannot_stop_is_at_rest(void **state)
 {
     (void)state;
     expect(call("a", "soon", "{\"n\":1}"), TROUPE_OK, NULL);
-    hands.answer_ns = 30000 * TESTCLUSTER_MS;
+    fakes.answer_ns = 30000 * TESTCLUSTER_MS;
     testcluster_send(&t, N1, "jar", "a", "list", 0, 1000);
     testcluster_run(&t, 10);
     t.store_down = true;
@@ -348,7 +348,7 @@ static void a_node_that_cannot_stop_is_at_rest(void **state)
     assert_false(is_down(&t, N1));
     t.store_down = false;
     assert_true(testcluster_until(&t, is_down, N1, 10000));
-    hands.answer_ns = 1000;
+    fakes.answer_ns = 1000;
     start(1);
     expect_in("a", "[1]");
 }
@@ -358,7 +358,7 @@ static void a_node_that_cannot_stop_is_at_rest(void **state)
 static void two_workers_share_the_errands(void **state)
 {
     (void)state;
-    begin_anew((struct hands){.answer_ns = 20 * TESTCLUSTER_MS}, 2);
+    begin_anew((struct fake_workers){.answer_ns = 20 * TESTCLUSTER_MS}, 2);
     for (int i = 0; i < 10; i++) {
         struct testcluster_peer *a = begin((told[]){{"a", "soon", "{\"n\":1}"}, {NULL}}, 5000);
         testcluster_run(&t, 2);
@@ -366,8 +366,8 @@ static void two_workers_share_the_errands(void **state)
         end(a, ALL_OK);
         end(b, ALL_OK);
     }
-    assert_true(hands.all[N1][0].frames_n >= 9 && hands.all[N1][1].frames_n >= 9);
-    hands_kill(&hands, &t, N1, 0);
+    assert_true(fakes.all[N1][0].frames_n >= 9 && fakes.all[N1][1].frames_n >= 9);
+    fake_workers_kill(&fakes, &t, N1, 0);
     expect_in("a", "[1,1,1,1,1,1,1,1,1,1]");
     expect_in("b", "[1,1,1,1,1,1,1,1,1,1]");
 }
@@ -376,21 +376,21 @@ static void two_workers_share_the_errands(void **state)
 static void who_leaves_gets_no_more_errands(void **state)
 {
     (void)state;
-    begin_anew((struct hands){.answer_ns = 20 * TESTCLUSTER_MS}, 2);
+    begin_anew((struct fake_workers){.answer_ns = 20 * TESTCLUSTER_MS}, 2);
     expect_in("a", "[]");
     expect_in("b", "[]");
     struct testcluster_peer *p = begin((told[]){{"a", "put", "{\"n\":1}"}, {NULL}}, 5000);
     testcluster_run(&t, 2);
-    hands.dies_n = 1;
+    fakes.dies_n = 1;
     struct testcluster_peer *q = begin((told[]){{"b", "put", "{\"n\":1}"}, {NULL}}, 5000);
     testcluster_run(&t, 2);
-    assert_int_equal(hands.deaths_n, 1);
-    hands_leave(&hands, &t, N1, 0);
+    assert_int_equal(fakes.deaths_n, 1);
+    fake_workers_leave(&fakes, &t, N1, 0);
     end(p, ALL_OK);
     testcluster_run(&t, 50);
     assert_null(testcluster_answered(q)); /* there is nobody to do it */
     end(q, ALL_OK);
-    assert_int_equal(hands.unwanted_n, 0);
+    assert_int_equal(fakes.unwanted_n, 0);
     expect_in("a", "[1]");
     expect_in("b", "[1]");
 }

@@ -10,19 +10,19 @@
 
 #include <cmocka.h>
 
-#include "tests/sim/fixtures/hand.h"
+#include "tests/sim/fixtures/fake_worker.h"
 
 enum { JARS = 60, CALL_MS = 20000 };
 
 static struct testcluster t;
-static struct hands hands;
+static struct fake_workers fakes;
 static uint64_t sequence;
 static struct testcluster_peer *calls[JARS];
 
 static void tune(struct testcluster *tc, uint32_t n, struct runtime_config *config)
 {
     (void)tc, (void)n;
-    hands_tune(&hands, config);
+    fake_workers_tune(&fakes, config);
 }
 
 static uint32_t owned(uint32_t n)
@@ -47,16 +47,16 @@ static bool has_half(struct testcluster *tc, uint32_t n)
 static void start(uint32_t n)
 {
     testcluster_start(&t, n);
-    hands_begin(&hands, &t, n, 1);
+    fake_workers_begin(&fakes, &t, n, 1);
 }
 
 static int set_up(void **state)
 {
     (void)state;
-    hands = (struct hands){.dice = dice_new(1), .looks_at_random = true, .starts = true};
+    fakes = (struct fake_workers){.dice = dice_new(1), .looks_at_random = true, .starts = true};
     sequence = 0;
-    testcluster_open(&t, hands.kinds, 1);
-    hands_init(&hands, &t);
+    testcluster_open(&t, fakes.kinds, 1);
+    fake_workers_init(&fakes, &t);
     t.trace = getenv("TROUPE_SIM_LOG") != NULL;
     t.tune = tune;
     start(0);
@@ -68,7 +68,7 @@ static int tear_down(void **state)
 {
     (void)state;
     testcluster_close(&t);
-    hands_close(&hands);
+    fake_workers_close(&fakes);
     return 0;
 }
 
@@ -137,8 +137,8 @@ static void expect_in_all(uint32_t k)
             fail_msg("jar %u: %s, %.*s instead of %s", jar, a.message, (int)a.payload.len,
                      (const char *)a.payload.data, all);
     }
-    assert_int_equal(hands.changed_n, 0);
-    assert_int_equal(hands.shared_n, 0);
+    assert_int_equal(fakes.changed_n, 0);
+    assert_int_equal(fakes.shared_n, 0);
 }
 
 /* ---- stories ---- */
@@ -147,12 +147,12 @@ static void calls_follow_their_entities(void **state)
 {
     (void)state;
     do_all("soon", 0, "");
-    hands.answer_ns = 1000 * TESTCLUSTER_MS; /* longer than a move waits */
+    fakes.answer_ns = 1000 * TESTCLUSTER_MS; /* longer than a move waits */
     start(1);
     for (uint32_t k = 1; k < 6; k++)
         do_all("put", k, "");
     assert_true(has_half(&t, 1));
-    hands.answer_ns = 1000;
+    fakes.answer_ns = 1000;
     expect_in_all(6);
 }
 
@@ -162,10 +162,10 @@ static void timers_and_reminders_move(void **state)
     (void)state;
     do_all("tick", 0, ",\"ms\":3000");
     do_all("remind", 1, ",\"ms\":4000");
-    hands.answer_ns = 2500 * TESTCLUSTER_MS;
+    fakes.answer_ns = 2500 * TESTCLUSTER_MS;
     start(1);
     assert_true(testcluster_until(&t, has_half, 1, 20000));
-    hands.answer_ns = 1000;
+    fakes.answer_ns = 1000;
     testcluster_run(&t, 10000);
     expect_in_all(2);
 }
@@ -176,12 +176,12 @@ static void a_move_that_is_given_up_changes_nothing(void **state)
     (void)state;
     do_all("tick", 0, ",\"ms\":3000");
     do_all("remind", 1, ",\"ms\":4000");
-    hands.answer_ns = 2500 * TESTCLUSTER_MS;
+    fakes.answer_ns = 2500 * TESTCLUSTER_MS;
     start(1);
     t.nodes[1].refuses = TROUPE_UNAVAILABLE;
     testcluster_run(&t, 10000);
     assert_int_equal(owned(1), 0);
-    hands.answer_ns = 1000;
+    fakes.answer_ns = 1000;
     testcluster_run(&t, 10000);
     assert_int_equal(owned(1), 0);
     t.nodes[1].refuses = TROUPE_OK;
@@ -193,9 +193,9 @@ static void whoever_is_told_of_a_send_waits_for_its_turn(void **state)
 {
     (void)state;
     for (uint32_t k = 0; k < 8; k++) {
-        hands.answer_ns = 1000;
+        fakes.answer_ns = 1000;
         do_all("pass", 100 + k, ",\"to\":\"x\",\"method\":\"refuse\"");
-        hands.answer_ns = (20 + 20 * k) * TESTCLUSTER_MS;
+        fakes.answer_ns = (20 + 20 * k) * TESTCLUSTER_MS;
         begin_all("put", k, "");
         if (k % 2 == 0)
             start(1);
@@ -204,7 +204,7 @@ static void whoever_is_told_of_a_send_waits_for_its_turn(void **state)
         end_all();
         testcluster_run(&t, 6000);
     }
-    hands.answer_ns = 1000;
+    fakes.answer_ns = 1000;
     testcluster_run(&t, 1000);
     for (uint32_t jar = 0; jar < JARS; jar++) {
         char id[16];
@@ -224,7 +224,7 @@ static void whoever_is_told_of_a_send_waits_for_its_turn(void **state)
         assert_int_equal(next, 8);
         assert_int_equal(told_n, 8);
     }
-    assert_int_equal(hands.changed_n, 0);
+    assert_int_equal(fakes.changed_n, 0);
 }
 
 /* Events keep coming for subscribers that have errands out while their partitions are frozen. */
@@ -233,7 +233,7 @@ static void events_are_missed_while_a_partition_is_frozen(void **state)
     (void)state;
     do_all("put", 0, ""); /* `start` subscribes to "news" */
     testcluster_run(&t, 100);
-    hands.answer_ns = 200 * TESTCLUSTER_MS;
+    fakes.answer_ns = 200 * TESTCLUSTER_MS;
     start(1);
     for (uint32_t k = 0; k < 200; k++) {
         char id[16];

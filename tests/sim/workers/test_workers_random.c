@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-#include "tests/sim/fixtures/hand.h"
+#include "tests/sim/fixtures/fake_worker.h"
 
 enum {
     NODES = 3,
@@ -26,7 +26,7 @@ enum {
 };
 
 static struct testcluster t;
-static struct hands hands;
+static struct fake_workers fakes;
 
 static struct caller {
     struct testcluster_peer *peer;
@@ -50,14 +50,14 @@ static char lost[80];         /* the last one that was missing */
 static void tune(struct testcluster *tc, uint32_t n, struct runtime_config *config)
 {
     (void)tc, (void)n;
-    hands_tune(&hands, config);
+    fake_workers_tune(&fakes, config);
 }
 
 static void start(uint32_t n)
 {
     t.nodes[n].believes = STORE_FATE_GONE;
     testcluster_start(&t, n);
-    hands_begin(&hands, &t, n, 1 + (uint32_t)dice_below(&hands.dice, 2));
+    fake_workers_begin(&fakes, &t, n, 1 + (uint32_t)dice_below(&fakes.dice, 2));
 }
 
 static bool is_up(uint32_t n)
@@ -79,7 +79,7 @@ static uint64_t acked(void)
 static void send(struct caller *c)
 {
     t.acked = acked();
-    c->node = (uint32_t)dice_below(&hands.dice, NODES);
+    c->node = (uint32_t)dice_below(&fakes.dice, NODES);
     if (!is_up(c->node))
         return;
     struct rpc_call call = {.kind = troupe_bytes_of("jar"),
@@ -102,14 +102,14 @@ static uint64_t draw_number(uint8_t jar)
 /* Draws how the number gets into its jar. */
 static void choose(struct caller *c, uint8_t jar)
 {
-    uint8_t by = (uint8_t)dice_below(&hands.dice, JARS);
+    uint8_t by = (uint8_t)dice_below(&fakes.dice, JARS);
     unsigned long long n = c->number;
     size_t room = sizeof c->request;
-    switch (dice_below(&hands.dice, 8)) {
+    switch (dice_below(&fakes.dice, 8)) {
     case 0:
         c->method = "remind";
         snprintf(c->request, room, "{\"n\":%llu,\"name\":\"%llu\",\"ms\":%u}", n, n,
-                 (unsigned)dice_below(&hands.dice, 500));
+                 (unsigned)dice_below(&fakes.dice, 500));
         break;
     case 1:
         c->method = "pass";
@@ -137,7 +137,7 @@ static void choose(struct caller *c, uint8_t jar)
 
 static void begin(struct caller *c)
 {
-    uint8_t jar = (uint8_t)dice_below(&hands.dice, JARS);
+    uint8_t jar = (uint8_t)dice_below(&fakes.dice, JARS);
     c->number = draw_number(jar);
     c->other = c->told = 0;
     c->method = "put";
@@ -161,7 +161,7 @@ static void settle(struct caller *c, const struct rpc_result *r)
                  (const char *)r->message.data);
     }
     snprintf(c->said, sizeof c->said, "%.*s", (int)r->message.len, (const char *)r->message.data);
-    c->rest_ns = t.now.mono_ns + dice_below(&hands.dice, 50 * TESTCLUSTER_MS);
+    c->rest_ns = t.now.mono_ns + dice_below(&fakes.dice, 50 * TESTCLUSTER_MS);
 }
 
 static void go_on(struct caller *c, bool more)
@@ -187,8 +187,8 @@ static void go_on(struct caller *c, bool more)
 
 static void trouble(void)
 {
-    uint32_t n = (uint32_t)dice_below(&hands.dice, NODES), i;
-    switch (dice_below(&hands.dice, 5)) {
+    uint32_t n = (uint32_t)dice_below(&fakes.dice, NODES), i;
+    switch (dice_below(&fakes.dice, 5)) {
     case 0:
         if (is_up(n))
             testcluster_crash(&t, n);
@@ -204,22 +204,22 @@ static void trouble(void)
         }
         break;
     case 3:
-        i = (uint32_t)dice_below(&hands.dice, 2);
-        if (is_up(n) && hands.all[n][i].welcome) {
-            hands_kill(&hands, &t, n, i);
-            hands_start(&hands, &t, n, i);
+        i = (uint32_t)dice_below(&fakes.dice, 2);
+        if (is_up(n) && fakes.all[n][i].welcome) {
+            fake_workers_kill(&fakes, &t, n, i);
+            fake_workers_start(&fakes, &t, n, i);
         }
         break;
     default:
-        hands.answer_ns = 1 + dice_below(&hands.dice, 30 * TESTCLUSTER_MS);
+        fakes.answer_ns = 1 + dice_below(&fakes.dice, 30 * TESTCLUSTER_MS);
         break;
     }
 }
 
 static void heal(void)
 {
-    hands.dies_percent = hands.twice_percent = hands.late_percent = hands.nonsense_percent = 0;
-    hands.answer_ns = 100000;
+    fakes.dies_percent = fakes.twice_percent = fakes.late_percent = fakes.nonsense_percent = 0;
+    fakes.answer_ns = 100000;
     for (uint32_t n = 0; n < NODES; n++) {
         if (!is_up(n))
             start(n);
@@ -281,33 +281,33 @@ static void judge_all(void)
     }
     if (missing > 0)
         fail_msg("%s", lost);
-    assert_int_equal(hands.changed_n, 0);
-    assert_int_equal(hands.shared_n, 0);
-    assert_int_equal(hands.strange_n, 0);
+    assert_int_equal(fakes.changed_n, 0);
+    assert_int_equal(fakes.shared_n, 0);
+    assert_int_equal(fakes.strange_n, 0);
 }
 
 static void tell(uint64_t seed)
 {
-    hands = (struct hands){
+    fakes = (struct fake_workers){
         .dice = {.state = seed}, .restart_ns = 20 * TESTCLUSTER_MS, .looks_at_random = true};
     memset(callers, 0, sizeof callers);
     memset(numbers, 0, sizeof numbers);
     memset(told_n, 0, sizeof told_n);
     last_number = 0;
-    testcluster_open(&t, hands.kinds, 1);
-    hands_init(&hands, &t);
+    testcluster_open(&t, fakes.kinds, 1);
+    fake_workers_init(&fakes, &t);
     t.trace = getenv("TROUPE_SIM_LOG") != NULL;
     t.tune = tune;
     for (uint32_t n = 0; n < NODES; n++)
         start(n);
-    hands.dies_percent = (uint32_t)dice_below(&hands.dice, 4);
-    hands.twice_percent = (uint32_t)dice_below(&hands.dice, 20);
-    hands.late_percent = (uint32_t)dice_below(&hands.dice, 5);
-    hands.nonsense_percent = (uint32_t)dice_below(&hands.dice, 4);
+    fakes.dies_percent = (uint32_t)dice_below(&fakes.dice, 4);
+    fakes.twice_percent = (uint32_t)dice_below(&fakes.dice, 20);
+    fakes.late_percent = (uint32_t)dice_below(&fakes.dice, 5);
+    fakes.nonsense_percent = (uint32_t)dice_below(&fakes.dice, 4);
     for (uint64_t ms = 0; ms < TROUBLE_MS + CALM_MS; ms += 5) {
         if (ms >= TROUBLE_MS) /* also nodes that were still to end */
             heal();
-        else if (dice_below(&hands.dice, 100) == 0)
+        else if (dice_below(&fakes.dice, 100) == 0)
             trouble();
         testcluster_run(&t, 5);
         for (size_t i = 0; i < CALLERS; i++)
@@ -322,7 +322,7 @@ static void tell(uint64_t seed)
     judge_all();
     printf("%llu numbers\n", (unsigned long long)last_number);
     testcluster_close(&t);
-    hands_close(&hands);
+    fake_workers_close(&fakes);
 }
 
 static void numbers_are_put_in_once(void **state)

@@ -19,7 +19,7 @@ static void results_behind_a_refused_one_are_dropped(void **state)
             5000),
         (enum troupe_status[]){TROUPE_OK, TROUPE_INTERNAL, TROUPE_OK});
     expect_in("a", "[1,2]");
-    assert_int_equal(hands.again_n, 1); /* the last one */
+    assert_int_equal(fakes.again_n, 1); /* the last one */
 }
 
 static void a_state_that_is_too_large_is_not_taken(void **state)
@@ -56,7 +56,7 @@ static void who_gives_up_changes_nothing(void **state)
 {
     (void)state;
     expect_in("a", "[]");
-    hands.answer_ns = 300 * TESTCLUSTER_MS;
+    fakes.answer_ns = 300 * TESTCLUSTER_MS;
     struct testcluster_peer *before = begin((told[]){{"a", "put", "{\"n\":0}"}, {NULL}}, 5000);
     struct testcluster_peer *first = begin((told[]){{"a", "put", "{\"n\":1}"}, {NULL}}, 5000);
     struct testcluster_peer *short_one = begin((told[]){{"a", "put", "{\"n\":2}"}, {NULL}}, 400);
@@ -65,7 +65,7 @@ static void who_gives_up_changes_nothing(void **state)
     end(short_one, (enum troupe_status[]){TROUPE_DEADLINE_EXCEEDED});
     end(first, ALL_OK);
     end(last, ALL_OK);
-    hands.answer_ns = 1000;
+    fakes.answer_ns = 1000;
     expect_in("a", "[0,1,3]");
 }
 
@@ -77,12 +77,12 @@ static void large_calls_come_one_by_one(void **state)
     static char large[300000];
     (void)state;
     expect_in("a", "[]");
-    uint64_t frames_n = hands.all[N1][0].frames_n;
+    uint64_t frames_n = fakes.all[N1][0].frames_n;
     snprintf(large, sizeof large, "{\"n\":1,\"text\":\"%0*d\"}", (int)sizeof large - 100, 0);
     end(begin((told[]){{"a", "put", large}, {"a", "put", large}, {"a", "put", large}, {NULL}},
               5000),
         ALL_OK);
-    assert_int_equal(hands.all[N1][0].frames_n - frames_n, 3);
+    assert_int_equal(fakes.all[N1][0].frames_n - frames_n, 3);
     expect_in("a", "[1,1,1]");
 }
 
@@ -149,20 +149,20 @@ static void an_effect_says_which_limit_it_exceeds(void **state)
 static void what_has_no_result_is_asked_again(void **state)
 {
     (void)state;
-    hands.empty_n = 3;
+    fakes.empty_n = 3;
     expect(call("a", "put", "{\"n\":1}"), TROUPE_OK, "1");
     expect(call("a", "tick", "{\"ms\":10,\"n\":2}"), TROUPE_OK, NULL);
-    hands.empty_n = 1;
+    fakes.empty_n = 1;
     testcluster_run(&t, 100);
     expect(call("a", "remind", "{\"ms\":10,\"n\":3}"), TROUPE_OK, NULL);
-    hands.empty_n = 1;
+    fakes.empty_n = 1;
     testcluster_run(&t, 100);
     expect(call("a", "hear", "{\"topic\":\"x\"}"), TROUPE_OK, NULL);
     testcluster_run(&t, 100);
-    hands.empty_n = 2; /* of the call, and of the event */
+    fakes.empty_n = 2; /* of the call, and of the event */
     expect(call("b", "tell", "{\"topic\":\"x\",\"n\":4}"), TROUPE_OK, NULL);
     testcluster_run(&t, 100);
-    assert_int_equal(hands.empty_n, 0);
+    assert_int_equal(fakes.empty_n, 0);
     expect_in("a", "[1,2,3,4]");
 }
 
@@ -172,10 +172,10 @@ static void a_second_result_is_for_nobody(void **state)
     (void)state;
     expect(call("a", "tick", "{\"name\":\"x\",\"ms\":50,\"n\":1}"), TROUPE_OK, NULL);
     expect(call("a", "tick", "{\"name\":\"y\",\"ms\":30,\"n\":2}"), TROUPE_OK, NULL);
-    hands_kill(&hands, &t, N1, 0);
+    fake_workers_kill(&fakes, &t, N1, 0);
     testcluster_run(&t, 100); /* both are due */
-    hands.extra_n = 2;
-    hands_start(&hands, &t, N1, 0);
+    fakes.extra_n = 2;
+    fake_workers_start(&fakes, &t, N1, 0);
     testcluster_run(&t, 1000);
     expect_in("a", "[2,1]");
 }
@@ -184,11 +184,11 @@ static void what_is_no_result_ends_its_call(void **state)
 {
     (void)state;
     expect(call("a", "put", "{\"n\":1}"), TROUPE_OK, "1");
-    hands.odd_n = 1000;
+    fakes.odd_n = 1000;
     struct testcluster_answer a = call("a", "put", "{\"n\":2}");
     expect(a, TROUPE_INTERNAL, NULL);
     assert_non_null(strstr(a.message, "not executed"));
-    hands.odd_n = 0;
+    fakes.odd_n = 0;
     expect(call("b", "put", "{\"n\":1}"), TROUPE_OK, "1");
     expect_in("a", "[1]");
 }
@@ -203,9 +203,9 @@ static void plans_keep_their_turns_while_there_is_no_worker(void **state)
     expect(call("a", "tick", "{\"ms\":1000,\"n\":1}"), TROUPE_OK, NULL);
     expect(call("a", "remind", "{\"ms\":1500,\"period\":1000,\"n\":2}"), TROUPE_OK, NULL);
     expect(call("b", "remind", "{\"ms\":1000,\"period\":1000,\"n\":3}"), TROUPE_OK, NULL);
-    hands_kill(&hands, &t, N1, 0);
+    fake_workers_kill(&fakes, &t, N1, 0);
     testcluster_run(&t, 5200);
-    hands_start(&hands, &t, N1, 0);
+    fake_workers_start(&fakes, &t, N1, 0);
     testcluster_run(&t, 150);
     expect_in("a", "[1,2]");
     expect_in("b", "[3,3]");
@@ -223,12 +223,12 @@ static void nothing_is_forgotten_while_the_store_is_away(void **state)
     testcluster_run(&t, 10000);
     t.store_down = true;
     testcluster_run(&t, 9000);
-    hands.answer_ns = 6000 * TESTCLUSTER_MS;
+    fakes.answer_ns = 6000 * TESTCLUSTER_MS;
     testcluster_run(&t, 5000); /* both are with the worker */
     assert_false(serves(&t, N1));
     testcluster_run(&t, 4000);
     t.store_down = false;
-    hands.answer_ns = 1000;
+    fakes.answer_ns = 1000;
     assert_true(testcluster_until(&t, serves, N1, 10000));
     testcluster_run(&t, 1000);
     expect_in("a", "[1]");
@@ -249,7 +249,7 @@ static void a_request_that_is_no_json_is_refused(void **state)
     t.traceparent = "00-\xff\xff\xff";
     expect(call("a", "put", "{\"n\":1}"), TROUPE_OK, "1");
     t.traceparent = NULL;
-    assert_int_equal(hands.deaths_n, 0);
+    assert_int_equal(fakes.deaths_n, 0);
 }
 
 /* A text that is too long is cut, and not in the middle of a character. */
@@ -288,7 +288,7 @@ static void a_large_state_can_be_worked_on(void **state)
 static void no_two_calls_have_the_same_number(void **state)
 {
     (void)state;
-    begin_anew((struct hands){.looks_at_random = true}, 1);
+    begin_anew((struct fake_workers){.looks_at_random = true}, 1);
     char request[80];
     for (int n = 0; n < 80; n++) { /* a volatile change leaves the version as it is */
         static const char *const methods[] = {"tick",     "tick", "remind", "pass",
@@ -304,30 +304,30 @@ static void no_two_calls_have_the_same_number(void **state)
         expect(call("c", "tell", request), TROUPE_OK, NULL);
     }
     testcluster_run(&t, 1000);
-    assert_int_equal(hands.shared_n, 0);
-    assert_int_equal(hands.changed_n, 0);
+    assert_int_equal(fakes.shared_n, 0);
+    assert_int_equal(fakes.changed_n, 0);
 }
 
 /* By it other entities know what they have done. */
 static void a_call_that_comes_again_has_its_number(void **state)
 {
     (void)state;
-    begin_anew((struct hands){.looks_at_random = true}, 1);
+    begin_anew((struct fake_workers){.looks_at_random = true}, 1);
     expect(call("a", "tick", "{\"ms\":10,\"n\":1}"), TROUPE_OK, NULL);
     expect(call("a", "remind", "{\"ms\":100,\"n\":2}"), TROUPE_OK, NULL);
     expect(call("a", "pass", "{\"to\":\"b\",\"n\":3}"), TROUPE_OK, NULL);
-    hands.fails_n = 2; /* a timer does not come again, a reminder does */
+    fakes.fails_n = 2; /* a timer does not come again, a reminder does */
     testcluster_run(&t, 200);
     expect(call("a", "soon", "{\"n\":4}"), TROUPE_OK, NULL); /* is lost */
-    hands.answer_ns = 1000 * TESTCLUSTER_MS;
+    fakes.answer_ns = 1000 * TESTCLUSTER_MS;
     testcluster_run(&t, 1000);
     testcluster_crash(&t, N1); /* the reminder is with the worker */
-    hands.answer_ns = 1000;
+    fakes.answer_ns = 1000;
     start(1);
     testcluster_run(&t, 5000);
     expect_in("a", "[2]");
     expect_in("b", "[3]");
-    assert_int_equal(hands.changed_n, 0);
+    assert_int_equal(fakes.changed_n, 0);
 }
 
 int main(void)

@@ -9,19 +9,19 @@
 
 #include <cmocka.h>
 
-#include "tests/sim/fixtures/hand.h"
+#include "tests/sim/fixtures/fake_worker.h"
 
 enum { JARS = 40, CALL_MS = 5000 };
 
 static struct testcluster t;
-static struct hands hands;
+static struct fake_workers fakes;
 static uint64_t sequence;
 static bool is_ready[TESTCLUSTER_NODES_MAX];
 
 static void tune(struct testcluster *tc, uint32_t n, struct runtime_config *config)
 {
     (void)tc, (void)n;
-    hands_tune(&hands, config);
+    fake_workers_tune(&fakes, config);
 }
 
 static void collected(struct testcluster *tc, uint32_t n)
@@ -63,17 +63,17 @@ static bool unready(struct testcluster *tc, uint32_t n)
 static void start(uint32_t n)
 {
     testcluster_start(&t, n);
-    hands_begin(&hands, &t, n, 1);
+    fake_workers_begin(&fakes, &t, n, 1);
     assert_true(testcluster_until(&t, ready, n, 20000));
 }
 
 static int set_up(void **state)
 {
     (void)state;
-    hands = (struct hands){.dice = {.state = 1}};
+    fakes = (struct fake_workers){.dice = {.state = 1}};
     sequence = 0;
-    testcluster_open(&t, hands.kinds, 1);
-    hands_init(&hands, &t);
+    testcluster_open(&t, fakes.kinds, 1);
+    fake_workers_init(&fakes, &t);
     t.trace = getenv("TROUPE_SIM_LOG") != NULL;
     t.tune = tune;
     t.collected = collected;
@@ -88,7 +88,7 @@ static int tear_down(void **state)
 {
     (void)state;
     testcluster_close(&t);
-    hands_close(&hands);
+    fake_workers_close(&fakes);
     return 0;
 }
 
@@ -126,7 +126,7 @@ static void its_partitions_go_to_who_has_workers(void **state)
 {
     (void)state;
     put_into_all(0);
-    hands_kill(&hands, &t, 0, 0);
+    fake_workers_kill(&fakes, &t, 0, 0);
     testcluster_run(&t, 8000);
     assert_true(is_ready[0]); /* a worker that comes back soon changes nothing */
     assert_true(owned(0) > 0);
@@ -134,7 +134,7 @@ static void its_partitions_go_to_who_has_workers(void **state)
     assert_true(testcluster_until(&t, has_none, 0, 20000));
     put_into_all(0);
     expect_in_all(2);
-    hands_start(&hands, &t, 0, 0);
+    fake_workers_start(&fakes, &t, 0, 0);
     assert_true(testcluster_until(&t, ready, 0, 1000));
     assert_true(testcluster_until(&t, has_share, 0, 20000));
     put_into_all(0);
@@ -147,7 +147,7 @@ static void without_any_worker_nothing_moves(void **state)
     (void)state;
     put_into_all(0);
     for (uint32_t n = 0; n < 2; n++)
-        hands_kill(&hands, &t, n, 0);
+        fake_workers_kill(&fakes, &t, n, 0);
     testcluster_run(&t, 15000);
     assert_false(is_ready[0] || is_ready[1]);
     assert_int_equal(owned(0) + owned(1), 256);
@@ -155,10 +155,10 @@ static void without_any_worker_nothing_moves(void **state)
     assert_int_equal(a.status, TROUPE_UNAVAILABLE);
     assert_non_null(strstr(a.message, "workers have died"));
     assert_true(a.took_ns < 1000 * TESTCLUSTER_MS);
-    hands_start(&hands, &t, 1, 0);
+    fake_workers_start(&fakes, &t, 1, 0);
     assert_true(testcluster_until(&t, has_none, 0, 20000));
     expect_in_all(1);
-    hands_start(&hands, &t, 0, 0);
+    fake_workers_start(&fakes, &t, 0, 0);
     assert_true(testcluster_until(&t, has_share, 0, 20000));
     put_into_all(1);
     expect_in_all(2);

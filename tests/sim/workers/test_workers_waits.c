@@ -20,14 +20,14 @@ static void one_asks_the_next_one(void **state)
 {
     (void)state;
     expect_in("a", "[]");
-    hands.answer_ns = 50 * TESTCLUSTER_MS;
+    fakes.answer_ns = 50 * TESTCLUSTER_MS;
     struct testcluster_peer *p = begin((told[]){{"a", "ask", "{\"to\":\"b\",\"own\":1,\"n\":2}"},
                                                 {"b", "put", "{\"n\":3}"},
                                                 {NULL}},
                                        5000);
     testcluster_run(&t, 20);
-    hands_kill(&hands, &t, N1, 0);
-    hands_start(&hands, &t, N1, 0);
+    fake_workers_kill(&fakes, &t, N1, 0);
+    fake_workers_start(&fakes, &t, N1, 0);
     end_soon(p);
     expect_in("a", "[1]");
     expect_in("b", "[3,2]");
@@ -38,9 +38,9 @@ static void one_asks_somebody_new(void **state)
 {
     (void)state;
     expect_in("a", "[]");
-    hands.dies_n = 1;
+    fakes.dies_n = 1;
     end_soon(begin((told[]){{"a", "ask", "{\"to\":\"b\",\"own\":1,\"n\":2}"}, {NULL}}, 5000));
-    assert_int_equal(hands.deaths_n, 1);
+    assert_int_equal(fakes.deaths_n, 1);
     expect_in("b", "[2]");
 }
 
@@ -48,19 +48,20 @@ static void one_asks_somebody_new(void **state)
 static void the_only_worker_left_waits_for_one(void **state)
 {
     (void)state;
-    begin_anew(
-        (struct hands){.answer_ns = 50 * TESTCLUSTER_MS, .restart_ns = 5000 * TESTCLUSTER_MS}, 2);
+    begin_anew((struct fake_workers){.answer_ns = 50 * TESTCLUSTER_MS,
+                                     .restart_ns = 5000 * TESTCLUSTER_MS},
+               2);
     expect_in("a", "[]");
     expect_in("b", "[]");
-    uint64_t frames_n[] = {hands.all[N1][0].frames_n, hands.all[N1][1].frames_n};
+    uint64_t frames_n[] = {fakes.all[N1][0].frames_n, fakes.all[N1][1].frames_n};
     struct testcluster_peer *b = begin((told[]){{"b", "put", "{\"n\":3}"}, {NULL}}, 5000);
     testcluster_run(&t, 2);
-    uint32_t has_b = hands.all[N1][0].frames_n > frames_n[0] ? 0 : 1;
+    uint32_t has_b = fakes.all[N1][0].frames_n > frames_n[0] ? 0 : 1;
     struct testcluster_peer *a =
         begin((told[]){{"a", "ask", "{\"to\":\"b\",\"own\":1,\"n\":2}"}, {NULL}}, 5000);
     testcluster_run(&t, 20);
-    assert_int_equal(hands.all[N1][1 - has_b].frames_n, frames_n[1 - has_b] + 1);
-    hands_kill(&hands, &t, N1, has_b);
+    assert_int_equal(fakes.all[N1][1 - has_b].frames_n, frames_n[1 - has_b] + 1);
+    fake_workers_kill(&fakes, &t, N1, has_b);
     end_soon(b);
     end(a, ALL_OK);
     expect_in("b", "[3,2]");
@@ -73,18 +74,18 @@ static void long_ones_do_not_wait_for_each_other(void **state)
     struct testcluster_peer *all[N];
     char ids[N][24];
     (void)state;
-    hands.answer_ns = 1000 * TESTCLUSTER_MS;
+    fakes.answer_ns = 1000 * TESTCLUSTER_MS;
     for (int i = 0; i < N; i++) {
         snprintf(ids[i], sizeof ids[i], "%d", i);
         all[i] = begin((told[]){{ids[i], "put", "{\"n\":1}"}, {NULL}}, 5000);
     }
     testcluster_run(&t, 100);
-    hands_kill(&hands, &t, N1, 0);
-    hands_start(&hands, &t, N1, 0);
+    fake_workers_kill(&fakes, &t, N1, 0);
+    fake_workers_start(&fakes, &t, N1, 0);
     testcluster_run(&t, 2500);
     for (int i = 0; i < N; i++)
         end(all[i], ALL_OK);
-    assert_int_equal(hands.deaths_n, 1);
+    assert_int_equal(fakes.deaths_n, 1);
 }
 
 /* ---- several questions of one handler ---- */
@@ -93,7 +94,7 @@ static void long_ones_do_not_wait_for_each_other(void **state)
 static void two_questions_are_no_circle(void **state)
 {
     (void)state;
-    hands.answer_ns = 50 * TESTCLUSTER_MS;
+    fakes.answer_ns = 50 * TESTCLUSTER_MS;
     expect(call("a", "ask", "{\"to\":\"b\",\"n\":1,\"own\":9,\"also\":2}"), TROUPE_OK, NULL);
     testcluster_run(&t, SOON_MS);
     expect_in("b", "[1,2]");
@@ -111,14 +112,14 @@ static void a_circle_is_found_after_a_death(void **state)
 {
     (void)state;
     expect_in("a", "[]");
-    hands.answer_ns = 50 * TESTCLUSTER_MS;
+    fakes.answer_ns = 50 * TESTCLUSTER_MS;
     struct testcluster_peer *b = begin((told[]){{"b", "put", "{\"n\":1}"}, {NULL}}, 5000);
     testcluster_run(&t, 2);
     struct testcluster_peer *a = begin(
         (told[]){{"a", "ask", "{\"to\":\"b\",\"then\":{\"to\":\"a\",\"n\":5}}"}, {NULL}}, 5000);
     testcluster_run(&t, 18);
-    hands_kill(&hands, &t, N1, 0);
-    hands_start(&hands, &t, N1, 0);
+    fake_workers_kill(&fakes, &t, N1, 0);
+    fake_workers_start(&fakes, &t, N1, 0);
     end_soon(b);
     assert_non_null(testcluster_answered(a));
     end(a, (enum troupe_status[]){TROUPE_FAILED_PRECONDITION});
@@ -137,14 +138,14 @@ static void a_question_leaves_when_all_before_it_is_saved(void **state)
     (void)state;
     expect_in("a", "[]");
     expect_in("b", "[]");
-    uint64_t ran_n = hands.ran_n;
+    uint64_t ran_n = fakes.ran_n;
     t.on_store = delay;
     struct testcluster_peer *put = begin((told[]){{"a", "put", "{\"n\":1}"}, {NULL}}, 5000);
     testcluster_run(&t, 10);
     struct testcluster_peer *ask =
         begin((told[]){{"a", "ask", "{\"to\":\"b\",\"own\":2,\"n\":3}"}, {NULL}}, 5000);
     testcluster_run(&t, 100);
-    assert_int_equal(hands.ran_n - ran_n, 1); /* only `put` */
+    assert_int_equal(fakes.ran_n - ran_n, 1); /* only `put` */
     end(put, ALL_OK);
     end(ask, ALL_OK);
     expect_in("b", "[3]");
@@ -156,7 +157,7 @@ static void a_question_leaves_when_all_before_it_is_saved(void **state)
 static void who_hangs_holds_up_nobody(void **state)
 {
     (void)state;
-    begin_anew((struct hands){.answer_ns = 1000}, 1);
+    begin_anew((struct fake_workers){.answer_ns = 1000}, 1);
     expect_in("a", "[]");
     struct testcluster_peer *hangs = begin((told[]){{"bad", "hang", "{}"}, {NULL}}, 30000);
     struct testcluster_peer *behind = begin((told[]){{"a", "put", "{\"n\":1}"}, {NULL}}, 5000);
@@ -164,8 +165,8 @@ static void who_hangs_holds_up_nobody(void **state)
     struct testcluster_peer *later = begin((told[]){{"b", "put", "{\"n\":1}"}, {NULL}}, 5000);
     end_soon(later);
     end_soon(behind);
-    assert_int_equal(hands.ended_n, 0); /* the handler may yet return */
-    assert_int_equal(hands.helped_n, 1);
+    assert_int_equal(fakes.ended_n, 0); /* the handler may yet return */
+    assert_int_equal(fakes.helped_n, 1);
     end(hangs, (enum troupe_status[]){TROUPE_INTERNAL});
     expect_in("a", "[1]");
     expect_in("b", "[1]");
@@ -176,16 +177,16 @@ static void who_leaves_holds_up_nobody(void **state)
 {
     (void)state;
     expect_in("a", "[]");
-    hands.answer_ns = 150 * TESTCLUSTER_MS;
+    fakes.answer_ns = 150 * TESTCLUSTER_MS;
     struct testcluster_peer *a = begin((told[]){{"a", "put", "{\"n\":1}"}, {NULL}}, 5000);
     testcluster_run(&t, 2);
-    hands_leave(&hands, &t, N1, 0);
+    fake_workers_leave(&fakes, &t, N1, 0);
     testcluster_run(&t, 2);
     struct testcluster_peer *b = begin((told[]){{"b", "put", "{\"n\":2}"}, {NULL}}, 5000);
     end_soon(b);
     end(a, ALL_OK);
-    assert_int_equal(hands.helped_n, 1);
-    assert_int_equal(hands.unwanted_n, 0);
+    assert_int_equal(fakes.helped_n, 1);
+    assert_int_equal(fakes.unwanted_n, 0);
 }
 
 int main(void)

@@ -1,4 +1,4 @@
 foreach(name test_workers test_workers_unavailable test_workers_life test_workers_moves test_workers_random
     test_workers_rules test_workers_waits)
-  troupe_test(${name} LABELS sim SOURCES ${name}.c LIBS sim_hand)
+  troupe_test(${name} LABELS sim SOURCES ${name}.c LIBS sim_fake_worker)
 endforeach()

@@ -8,9 +8,9 @@
 #include "tools/sim/copies.h"
 #include "tools/sim/faults/deposed.h"
 #include "tools/sim/faults/disk.h"
-#include "tools/sim/faults/doubts.h"
-#include "tools/sim/faults/graves.h"
-#include "tools/sim/faults/traps.h"
+#include "tools/sim/faults/fatal_callbacks.h"
+#include "tools/sim/faults/store_faults.h"
+#include "tools/sim/faults/trails.h"
 #include "tools/sim/mutants/pairs.h"
 #include "tools/sim/workloads/keepers.h"
 
@@ -334,7 +334,7 @@ static enum store_fate fate_of(struct world *w, const char *name, const struct s
     bool wrong =
         w->wrong_proofs && holder != NULL && w->now_ns - holder->renewed_ns < WRONG_MS * WORLD_MS;
     uint64_t how = dice_below(&w->dice, 4);
-    if (gone != NULL && (graves_is_pending(gone) ? w->mutant == MUTANT_REGISTER_EARLY : how == 0))
+    if (gone != NULL && (trails_is_pending(gone) ? w->mutant == MUTANT_REGISTER_EARLY : how == 0))
         return STORE_FATE_BURIED;
     return (gone != NULL || wrong) && how == 1 ? STORE_FATE_GONE : STORE_FATE_UNKNOWN;
 }
@@ -409,7 +409,7 @@ static void answer(struct world *w, void *data)
     if (f->buries) {
         f->request = NULL;
         run->flights--;
-        graves_answer(run, r);
+        trails_answer(run, r);
         nodes_bury(w);
     } else {
         hear(f, r);

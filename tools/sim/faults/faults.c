@@ -1,6 +1,6 @@
 /* What goes wrong, and when it is over. */
-#include "tools/sim/faults/doubts.h"
-#include "tools/sim/faults/poison.h"
+#include "tools/sim/faults/false_owners.h"
+#include "tools/sim/faults/store_faults.h"
 #include "tools/sim/world.h"
 
 #include <stdlib.h>

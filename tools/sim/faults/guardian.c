@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "common/base/invariant.h"
-#include "tools/sim/workloads/telling.h"
+#include "tools/sim/workloads/failure_report.h"
 
 /* Waits for the child; true: it was ended because a callback does not return. */
 static bool wait_for(pid_t child, const struct plugin *plugin, const sigset_t *signals, int *status)

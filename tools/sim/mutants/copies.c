@@ -1,5 +1,5 @@
 /* See copies.h. The trail that frees a record too early is in records.c, and the run that
- * registers too early in graves.c. */
+ * registers too early in trails.c. */
 #include "tools/sim/mutants/copies.h"
 
 #include "node/entities/copies/copies_impl.h"

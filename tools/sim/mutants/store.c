@@ -4,7 +4,7 @@
 
 #include "common/base/invariant.h"
 #include "tools/sim/faults/disk.h"
-#include "tools/sim/faults/traps.h"
+#include "tools/sim/faults/fatal_callbacks.h"
 #include "tools/sim/mutants/copies.h"
 #include "tools/sim/mutants/keeper.h"
 #include "tools/sim/mutants/pairs.h"

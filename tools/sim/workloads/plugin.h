@@ -6,7 +6,7 @@
  *   - known.h knows all entities, and what their clients were promised,
  *   - ending.h lets the cluster rest, starts it again, and loads every entity,
  *   - verdict.h hands that to the author's own check (troupe/check.h),
- *   - telling.h prints what happened when something was wrong. */
+ *   - failure_report.h prints what happened when something was wrong. */
 #ifndef TROUPE_TOOLS_SIM_WORKLOADS_PLUGIN_H
 #define TROUPE_TOOLS_SIM_WORKLOADS_PLUGIN_H
 

@@ -1,5 +1,5 @@
 /* A kind for the simulation that is watched: posts. A post counts its calls, publishes each number,
- * and shows the last one. audience.c knows what must be seen. */
+ * and shows the last one. watchers.c knows what must be seen. */
 #ifndef TROUPE_TOOLS_SIM_WORKLOADS_POST_H
 #define TROUPE_TOOLS_SIM_WORKLOADS_POST_H
 

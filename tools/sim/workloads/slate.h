@@ -1,7 +1,7 @@
 /* A kind for the simulation whose entities are wiped and go wrong: slates. A slate has the tokens
  * that were put on it, in their order. To wipe it deletes it; to spoil it puts a token on it and
  * crashes, so that it starts again from what was persisted, which is all but that token, unless
- * something was jotted down at level memory. scribes.c knows what must be on it. */
+ * something was jotted down at level memory. slate_clients.c knows what must be on it. */
 #ifndef TROUPE_TOOLS_SIM_WORKLOADS_SLATE_H
 #define TROUPE_TOOLS_SIM_WORKLOADS_SLATE_H
 
@@ -14,7 +14,7 @@ enum slate_method {
     SLATE_PUT,
     SLATE_WIPE,
     SLATE_SPOIL,
-    SLATE_SPRING, /* ends the process, see traps.c */
+    SLATE_SPRING, /* ends the process, see fatal_callbacks.c */
     SLATE_JOT,    /* a put that is as safe as its caller asks for */
     SLATE_METHODS
 };

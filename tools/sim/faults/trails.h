@@ -2,26 +2,26 @@
  * redo (node/rescue/redo.h) writes the trail over the same bad way to the store that the run
  * had, and the node's next run starts only after that. A machine that dies takes its trail along,
  * also in the middle of a crash recovery. */
-#ifndef TROUPE_TOOLS_SIM_FAULTS_GRAVES_H
-#define TROUPE_TOOLS_SIM_FAULTS_GRAVES_H
+#ifndef TROUPE_TOOLS_SIM_FAULTS_TRAILS_H
+#define TROUPE_TOOLS_SIM_FAULTS_TRAILS_H
 
 #include "tools/sim/world.h"
 
 /* Gives a run that is about to start its trail, in stories that have trails. */
-void graves_give_trail(struct run *run, struct runtime_config *config);
+void trails_make(struct run *run, struct runtime_config *config);
 /* Takes the trail as it is now: whatever the run does to it later, it does after its death. */
-void graves_freeze(struct run *run);
+void trails_freeze(struct run *run);
 /* Begins the crash recovery of a run whose process has just ended. */
-void graves_dig(struct run *run);
+void trails_recover(struct run *run);
 /* Ends the crash recovery that is under way on a machine which dies. */
-void graves_abandon(struct node *n);
+void trails_abandon(struct node *n);
 /* Takes the store's answer to a request of the crash recovery. */
-void graves_answer(struct run *run, struct store_request *request);
-bool graves_is_pending(const struct run *run);
+void trails_answer(struct run *run, struct store_request *request);
+bool trails_is_pending(const struct run *run);
 /* Returns why the partition, which is claimed from that run, may lack what the run has
  * acknowledged from memory. */
-enum loss graves_loss(const struct run *run, uint32_t pid);
+enum loss trails_loss(const struct run *run, uint32_t pid);
 /* Frees what is kept of the run, at the end of the story. */
-void graves_free(struct run *run);
+void trails_free(struct run *run);
 
 #endif

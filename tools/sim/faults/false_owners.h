@@ -1,6 +1,6 @@
-/* Wrong words about owners, and whether they are forgotten. See poison.c. */
-#ifndef TROUPE_TOOLS_SIM_FAULTS_POISON_H
-#define TROUPE_TOOLS_SIM_FAULTS_POISON_H
+/* Wrong words about owners, and whether they are forgotten. See false_owners.c. */
+#ifndef TROUPE_TOOLS_SIM_FAULTS_FALSE_OWNERS_H
+#define TROUPE_TOOLS_SIM_FAULTS_FALSE_OWNERS_H
 
 #include <stdbool.h>
 

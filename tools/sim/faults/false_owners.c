@@ -1,7 +1,7 @@
 /* A node hears of owners that no store has given anything: by epochs that are too high, which its
  * map would keep for ever if higher ones were all that counts. In the calm that follows, no map has
  * an epoch that the store has not. */
-#include "tools/sim/faults/poison.h"
+#include "tools/sim/faults/false_owners.h"
 
 #include <inttypes.h>
 

@@ -1,7 +1,7 @@
 /* Faults that aim at the copies of one partition: deaths of its owner and its backup, alone or
  * close together, of the process or of the machine. Every story with trails or backups has some. */
-#ifndef TROUPE_TOOLS_SIM_FAULTS_STRIKES_H
-#define TROUPE_TOOLS_SIM_FAULTS_STRIKES_H
+#ifndef TROUPE_TOOLS_SIM_FAULTS_PAIR_DEATHS_H
+#define TROUPE_TOOLS_SIM_FAULTS_PAIR_DEATHS_H
 
 #include "tools/sim/world.h"
 

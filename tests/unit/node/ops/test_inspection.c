@@ -528,5 +528,5 @@ int main(void)
         STORY(troubles_name_their_kind_or_node),
         STORY(the_end_of_a_certificate_is_told),
     };
-    return cmocka_run_group_tests_name("onlookers", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("inspection", tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
-/* Entities whose callbacks end the process of their node. See traps.c. */
-#ifndef TROUPE_TOOLS_SIM_FAULTS_TRAPS_H
-#define TROUPE_TOOLS_SIM_FAULTS_TRAPS_H
+/* Entities whose callbacks end the process of their node. See fatal_callbacks.c. */
+#ifndef TROUPE_TOOLS_SIM_FAULTS_FATAL_CALLBACKS_H
+#define TROUPE_TOOLS_SIM_FAULTS_FATAL_CALLBACKS_H
 
 #include <stdbool.h>
 

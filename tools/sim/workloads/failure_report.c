@@ -1,5 +1,5 @@
-/* See telling.h. */
-#include "tools/sim/workloads/telling.h"
+/* See failure_report.h. */
+#include "tools/sim/workloads/failure_report.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* See audience.h. Somebody puts numbers on a post (post.h), one after the other. Watchers poll its
+/* See watchers.h. Somebody puts numbers on a post (post.h), one after the other. Watchers poll its
  * topic, each with the token of its last news, at any node each time:
  *   - the events that follow a token are the next numbers, without a gap and without a repetition;
  *   - what comes with `resync` is a view that is not older than what the watcher has seen.
@@ -8,7 +8,7 @@
  *
  * With the commits that a failover loses numbers may come back: then the post is given up, and
  * there is a new one. */
-#include "tools/sim/workloads/audience.h"
+#include "tools/sim/workloads/watchers.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -60,7 +60,7 @@ struct post {
     struct caller_of_post putter, watchers[WATCHERS_N], readers[READERS_N];
 };
 
-struct audience {
+struct watchers {
     struct post posts[POSTS_N];
     uint64_t sequences;
     bool is_calm; /* each watcher stays at one node, which has to tell it everything */
@@ -119,9 +119,9 @@ static uint32_t pick_node(const struct caller_of_post *c)
 {
     struct world *w = c->post->w;
     uint32_t n = (uint32_t)dice_below(&w->dice, w->nodes_n);
-    if (w->audience->is_calm)
+    if (w->watchers->is_calm)
         n = c->home % w->nodes_n;
-    while (w->audience->is_calm && w->nodes[n].is_twin)
+    while (w->watchers->is_calm && w->nodes[n].is_twin)
         n = (n + 1) % w->nodes_n;
     return n;
 }
@@ -172,7 +172,7 @@ static void put(struct caller_of_post *c)
 {
     struct post *p = c->post;
     struct world *w = p->w;
-    if (w->audience->rests)
+    if (w->watchers->rests)
         return;
     if (p->timeline != w->timeline || p->acked_n == NUMBERS_MAX || p->life == 0) {
         if (!is_safe(w)) {
@@ -184,7 +184,7 @@ static void put(struct caller_of_post *c)
     }
     if (c->last == 0) /* else it tries again */
         c->last = ((UINT64_C(1800000000000) + w->now_ns / WORLD_MS) << RPC_SEQUENCE_COUNTER_BITS) |
-                  (++w->audience->sequences & 0xFFFFF);
+                  (++w->watchers->sequences & 0xFFFFF);
     struct rpc_call call = {.kind = troupe_bytes_of("post"),
                             .id = troupe_bytes_of(p->id),
                             .method = troupe_bytes_of("put"),
@@ -307,7 +307,7 @@ static void read_view(struct caller_of_post *c)
     static const uint32_t ages[] = {0, 300, 700, 1000, 1000, 2000};
     struct post *p = c->post;
     uint8_t packed[PACKED_BYTES];
-    if (p->w->audience->rests)
+    if (p->w->watchers->rests)
         return;
     if (p->life == 0 || p->timeline != p->w->timeline) {
         think(c);
@@ -334,13 +334,13 @@ static void begin(struct post *p, struct caller_of_post *c, uint32_t home,
     think(c);
 }
 
-void audience_open(struct world *w)
+void watchers_open(struct world *w)
 {
-    w->audience = calloc(1, sizeof *w->audience);
-    INVARIANT(w->audience != NULL);
+    w->watchers = calloc(1, sizeof *w->watchers);
+    INVARIANT(w->watchers != NULL);
     /* Where a name may be robbed, two answer for a while (docs/ownership.md). */
     for (uint32_t i = 0; i < POSTS_N && group_is_on(w, GROUP_TOPICS) && !w->wrong_proofs; i++) {
-        struct post *p = &w->audience->posts[i];
+        struct post *p = &w->watchers->posts[i];
         p->w = w;
         p->number = i;
         begin(p, &p->putter, 0, put);
@@ -351,15 +351,15 @@ void audience_open(struct world *w)
     }
 }
 
-void audience_close(struct world *w)
+void watchers_close(struct world *w)
 {
-    free(w->audience);
+    free(w->watchers);
 }
 
 static const struct caller_of_post *behind(const struct world *w)
 {
     for (uint32_t i = 0; i < POSTS_N; i++) {
-        const struct post *p = &w->audience->posts[i];
+        const struct post *p = &w->watchers->posts[i];
         if (p->life == 0 || p->timeline != w->timeline)
             continue;
         for (uint32_t k = 0; k < WATCHERS_N; k++) {
@@ -370,13 +370,13 @@ static const struct caller_of_post *behind(const struct world *w)
     return NULL;
 }
 
-void audience_settle(struct world *w)
+void watchers_settle(struct world *w)
 {
     if (w->failed || !group_is_on(w, GROUP_TOPICS))
         return;
-    w->audience->is_calm = true;
+    w->watchers->is_calm = true;
     world_run(w, w->now_ns + CALM_S * WORLD_S);
-    w->audience->rests = true;
+    w->watchers->rests = true;
     uint64_t end_ns = w->now_ns + SETTLE_S * WORLD_S;
     const struct caller_of_post *c;
     while (!w->failed && (c = behind(w)) != NULL) {

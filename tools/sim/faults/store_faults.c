@@ -1,5 +1,5 @@
-/* See doubts.h. */
-#include "tools/sim/faults/doubts.h"
+/* See store_faults.h. */
+#include "tools/sim/faults/store_faults.h"
 
 #include "tools/sim/faults/groups.h"
 #include "tools/sim/workloads/keepers.h"

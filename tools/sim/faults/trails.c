@@ -1,5 +1,5 @@
-/* See graves.h. */
-#include "tools/sim/faults/graves.h"
+/* See trails.h. */
+#include "tools/sim/faults/trails.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -18,7 +18,7 @@ enum {
     ROWS_MAX = 8,       /* of one save, so that a crash recovery takes several */
 };
 
-struct grave {
+struct run_trail {
     void *trail;
     uint64_t epochs[PARTITIONS]; /* under which the run had its entities */
     struct redo *redo;
@@ -29,7 +29,7 @@ struct grave {
     struct arena arena;
 };
 
-void graves_give_trail(struct run *run, struct runtime_config *config)
+void trails_make(struct run *run, struct runtime_config *config)
 {
     struct world *w = run->node->w;
     if (!group_is_on(w, GROUP_TRAIL))
@@ -42,11 +42,11 @@ void graves_give_trail(struct run *run, struct runtime_config *config)
     config->trail_bytes = run->trail_bytes;
 }
 
-void graves_freeze(struct run *run)
+void trails_freeze(struct run *run)
 {
-    if (run->grave != NULL || run->trail == NULL)
+    if (run->run_trail != NULL || run->trail == NULL)
         return;
-    struct grave *g = run->grave = calloc(1, sizeof *g);
+    struct run_trail *g = run->run_trail = calloc(1, sizeof *g);
     INVARIANT(g != NULL);
     g->trail = malloc(run->trail_bytes);
     INVARIANT(g->trail != NULL);
@@ -78,7 +78,7 @@ static void let_start(struct node *n)
 /* A guardian that does not start the next run at once marks the lease as dead. */
 static void mark_dead(struct run *run)
 {
-    struct grave *g = run->grave;
+    struct run_trail *g = run->run_trail;
     g->leave = (struct store_request){.op = STORE_LEAVE, .arena = &g->arena};
     g->leave.u.leave =
         (struct store_leave){.name = run->node->name, .generation = g->generation, .dead = true};
@@ -88,7 +88,7 @@ static void mark_dead(struct run *run)
 static void finish(struct run *run)
 {
     struct world *w = run->node->w;
-    struct grave *g = run->grave;
+    struct run_trail *g = run->run_trail;
     struct redo_report report;
     redo_report(g->redo, &report);
     if (report.outcome != REDO_SETTLED && report.outcome != REDO_EMPTY)
@@ -105,7 +105,7 @@ static void finish(struct run *run)
     g->redo = NULL;
     g->trail = NULL;
     g->pending = false;
-    bool blames = run->blamed.kind.len > 0; /* traps.c tells the store of that death */
+    bool blames = run->blamed.kind.len > 0; /* fatal_callbacks.c tells the store of that death */
     if (g->generation != 0 && !blames && dice_below(&w->dice, 2) == 0)
         mark_dead(run);
     if (run->node->buried == run)
@@ -117,7 +117,7 @@ static void wake(struct world *w, void *data);
 static void drive(struct run *run)
 {
     struct world *w = run->node->w;
-    struct grave *g = run->grave;
+    struct run_trail *g = run->run_trail;
     for (struct store_request *r; (r = redo_next(g->redo, w->now_ns)) != NULL;)
         disk_submit_for_dead(run, r);
     if (redo_is_done(g->redo)) {
@@ -134,28 +134,28 @@ static void drive(struct run *run)
 static void wake(struct world *w, void *data)
 {
     struct run *run = data;
-    if (!run->grave->pending || run->grave->wake_ns != w->now_ns)
+    if (!run->run_trail->pending || run->run_trail->wake_ns != w->now_ns)
         return;
-    run->grave->wake_ns = 0;
+    run->run_trail->wake_ns = 0;
     drive(run);
 }
 
-void graves_answer(struct run *run, struct store_request *request)
+void trails_answer(struct run *run, struct store_request *request)
 {
-    if (request == &run->grave->leave)
+    if (request == &run->run_trail->leave)
         return;
-    redo_answer(run->grave->redo, request, run->node->w->now_ns);
+    redo_answer(run->run_trail->redo, request, run->node->w->now_ns);
     drive(run);
 }
 
-void graves_dig(struct run *run)
+void trails_recover(struct run *run)
 {
     struct world *w = run->node->w;
     struct redo_report report;
     if (run->trail == NULL)
         return;
-    graves_freeze(run);
-    struct grave *g = run->grave;
+    trails_freeze(run);
+    struct run_trail *g = run->run_trail;
     g->redo = redo_open(&(struct redo_options){.name = run->node->name,
                                                .trail = g->trail,
                                                .trail_bytes = run->trail_bytes,
@@ -174,27 +174,27 @@ void graves_dig(struct run *run)
         world_at(w, w->now_ns, start_next, run->node);
 }
 
-void graves_abandon(struct node *n)
+void trails_abandon(struct node *n)
 {
     struct run *run = n->buried;
     world_trace(n->w, "%s's machine dies while run %" PRIu64 " is buried", n->client, run->number);
-    run->grave->pending = false;
-    run->grave->abandoned = true;
+    run->run_trail->pending = false;
+    run->run_trail->abandoned = true;
     disk_forget(run);
     let_start(n);
 }
 
 /* ---- for the judge ---- */
 
-bool graves_is_pending(const struct run *run)
+bool trails_is_pending(const struct run *run)
 {
-    return run->grave != NULL && run->grave->pending;
+    return run->run_trail != NULL && run->run_trail->pending;
 }
 
-enum loss graves_loss(const struct run *run, uint32_t pid)
+enum loss trails_loss(const struct run *run, uint32_t pid)
 {
     const struct owner *owner = &run->node->w->owners[pid];
-    const struct grave *g = run->grave;
+    const struct run_trail *g = run->run_trail;
     if (!run->dead || run->gave_up)
         return LOSS_EVICTED;
     if (g == NULL || g->abandoned)
@@ -208,9 +208,9 @@ enum loss graves_loss(const struct run *run, uint32_t pid)
     return g->pending && !run->succeeded ? LOSS_OVERTAKEN : LOSS_NONE;
 }
 
-void graves_free(struct run *run)
+void trails_free(struct run *run)
 {
-    struct grave *g = run->grave;
+    struct run_trail *g = run->run_trail;
     free(run->trail);
     if (g == NULL)
         return;

@@ -1,7 +1,7 @@
 /* Why a story of an author's kinds has failed, for the author: the calls of the entity that it is
  * about, and between them what has befallen the cluster. */
-#ifndef TROUPE_TOOLS_SIM_WORKLOADS_TELLING_H
-#define TROUPE_TOOLS_SIM_WORKLOADS_TELLING_H
+#ifndef TROUPE_TOOLS_SIM_WORKLOADS_FAILURE_REPORT_H
+#define TROUPE_TOOLS_SIM_WORKLOADS_FAILURE_REPORT_H
 
 #include <stdint.h>
 #include <stdio.h>

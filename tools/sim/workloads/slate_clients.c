@@ -1,7 +1,7 @@
-/* See scribes.h. Each has a slate of its own (slate.h), and one call to it under way at a time,
- * which it sends again under its request id until it is answered. So it knows exactly what is on
- * it: a deleted slate is empty, a crash leaves no trace, and a call that was answered does not take
- * effect once more, though copies of its attempts arrive late, and the slate has been deleted
+/* See slate_clients.h. Each has a slate of its own (slate.h), and one call to it under way at a
+ * time, which it sends again under its request id until it is answered. So it knows exactly what is
+ * on it: a deleted slate is empty, a crash leaves no trace, and a call that was answered does not
+ * take effect once more, though copies of its attempts arrive late, and the slate has been deleted
  * since.
  *
  * With a call that was given up it gives up the slate, and takes a new one. So it does when the
@@ -10,7 +10,7 @@
  * Where there are backups, a scribe also jots tokens down at level replica, which a crash must not
  * lose. Some slates have a last act that leaves them unknown, and is left to copies.h to judge: a
  * token from memory and a crash, or a purge. */
-#include "tools/sim/workloads/scribes.h"
+#include "tools/sim/workloads/slate_clients.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -18,14 +18,14 @@
 
 #include "common/base/invariant.h"
 #include "common/base/name.h"
-#include "tools/sim/faults/strikes.h"
+#include "tools/sim/faults/pair_deaths.h"
 #include "tools/sim/workloads/slate.h"
 #include "tools/sim/world.h"
 
 enum {
-    SCRIBES_N = 3,
-    SCRIBE_CLIENT = 3000, /* their client ids, from here on */
-    CALLS_MAX = 50,       /* of one slate */
+    SLATE_CLIENTS_N = 3,
+    SLATE_CLIENT_CLIENT = 3000, /* their client ids, from here on */
+    CALLS_MAX = 50,             /* of one slate */
     THINK_MS_MAX = 800,
     TIMEOUT_MS_MAX = 3000,
     GIVE_UP_MS = 20000,
@@ -39,7 +39,7 @@ enum ending { ENDING_NONE, ENDING_SPOIL, ENDING_JOT, ENDING_PURGE, ENDING_OVER }
 
 /* A copy of an attempt. */
 struct late {
-    struct scribe *s; /* NULL: none */
+    struct slate_client *s; /* NULL: none */
     char slate[16];
     uint64_t sequence, token;
     enum slate_method method;
@@ -47,7 +47,7 @@ struct late {
     bool purges;
 };
 
-struct scribe {
+struct slate_client {
     struct world *w;
     struct late late[LATE_MAX];
     uint32_t number, slates;
@@ -65,22 +65,22 @@ struct scribe {
     uint64_t ticket, give_up_ns, waits_until_ns;
 };
 
-struct scribes {
-    struct scribe all[SCRIBES_N];
+struct slate_clients {
+    struct slate_client all[SLATE_CLIENTS_N];
     uint64_t tokens;
 };
 
 static void next_call(struct world *w, void *data);
-static void attempt(struct scribe *s);
+static void attempt(struct slate_client *s);
 
 /* ---- slates ---- */
 
-static bool is_lost(const struct scribe *s)
+static bool is_lost(const struct slate_client *s)
 {
     return s->calls == 0 || s->timeline != s->w->timeline;
 }
 
-static void take_another(struct scribe *s)
+static void take_another(struct slate_client *s)
 {
     snprintf(s->slate, sizeof s->slate, "s%u-%u", s->number, s->slates++);
     s->calls = s->n = 0;
@@ -92,13 +92,13 @@ static void take_another(struct scribe *s)
 }
 
 /* Returns whether what is on the slate cannot be known any more. */
-static bool is_unknown(const struct scribe *s)
+static bool is_unknown(const struct slate_client *s)
 {
     return s->ending != ENDING_NONE ||
            (s->jotted_ns != 0 && s->w->owners[s->pid].uncopied_ns >= s->jotted_ns);
 }
 
-static void finish(struct scribe *s)
+static void finish(struct slate_client *s)
 {
     struct world *w = s->w;
     s->busy = false;
@@ -110,7 +110,7 @@ static void finish(struct scribe *s)
     world_at(w, w->now_ns + 1 + world_while(w, THINK_MS_MAX * WORLD_MS), next_call, s);
 }
 
-static void give_up(struct scribe *s)
+static void give_up(struct slate_client *s)
 {
     s->calls = 0;
     finish(s);
@@ -118,7 +118,7 @@ static void give_up(struct scribe *s)
 
 /* ---- what must be on it ---- */
 
-static void apply(struct scribe *s)
+static void apply(struct slate_client *s)
 {
     if (s->method == SLATE_PUT || s->method == SLATE_JOT)
         s->on_it[s->n++] = s->token;
@@ -126,7 +126,7 @@ static void apply(struct scribe *s)
         s->n = 0;
 }
 
-static void compare(struct scribe *s, struct troupe_bytes got)
+static void compare(struct slate_client *s, struct troupe_bytes got)
 {
     struct world *w = s->w;
     size_t len = s->n * sizeof s->on_it[0];
@@ -144,7 +144,7 @@ static void compare(struct scribe *s, struct troupe_bytes got)
 
 /* ---- answers ---- */
 
-static void done(struct scribe *s, const struct rpc_result *result)
+static void done(struct slate_client *s, const struct rpc_result *result)
 {
     struct world *w = s->w;
     apply(s);
@@ -160,12 +160,12 @@ static void done(struct scribe *s, const struct rpc_result *result)
     finish(s);
 }
 
-static void wait_until(struct scribe *s, uint64_t ns);
+static void wait_until(struct slate_client *s, uint64_t ns);
 
 static void answered(void *data, uint64_t ticket, const struct rpc_reply *reply,
                      uint64_t let_out_ns)
 {
-    struct scribe *s = data;
+    struct slate_client *s = data;
     struct world *w = s->w;
     const struct rpc_result *result = &reply->results[0];
     (void)let_out_ns;
@@ -213,7 +213,7 @@ static void answered(void *data, uint64_t ticket, const struct rpc_reply *reply,
 
 static void go_on(struct world *w, void *data)
 {
-    struct scribe *s = data;
+    struct slate_client *s = data;
     if (!s->busy || s->waits_until_ns != w->now_ns)
         return;
     if (s->timeline != w->timeline || w->now_ns >= s->give_up_ns)
@@ -222,13 +222,13 @@ static void go_on(struct world *w, void *data)
         attempt(s);
 }
 
-static void wait_until(struct scribe *s, uint64_t ns)
+static void wait_until(struct slate_client *s, uint64_t ns)
 {
     s->waits_until_ns = ns;
     world_at(s->w, ns, go_on, s);
 }
 
-static void ask(struct scribe *s, const struct late *what, uint32_t timeout_ms,
+static void ask(struct slate_client *s, const struct late *what, uint32_t timeout_ms,
                 ports_answered_cb cb, uint64_t ticket)
 {
     struct world *w = s->w;
@@ -243,7 +243,7 @@ static void ask(struct scribe *s, const struct late *what, uint32_t timeout_ms,
     if (what->purges)
         call = (struct rpc_call){
             .kind = call.kind, .id = call.id, .method = troupe_bytes_of("$purge")};
-    struct rpc_request rpc = {.client = SCRIBE_CLIENT + s->number,
+    struct rpc_request rpc = {.client = SLATE_CLIENT_CLIENT + s->number,
                               .calls = &call,
                               .calls_n = 1,
                               .timeout_ms = timeout_ms};
@@ -266,7 +266,7 @@ static void arrive_late(struct world *w, void *data)
     late->s = NULL;
 }
 
-static void attempt(struct scribe *s)
+static void attempt(struct slate_client *s)
 {
     struct world *w = s->w;
     struct late what = {
@@ -283,14 +283,14 @@ static void attempt(struct scribe *s)
 }
 
 /* While some may not have heard of a failover, what they acknowledge may be lost. */
-static bool may_begin(const struct scribe *s)
+static bool may_begin(const struct slate_client *s)
 {
     const struct world *w = s->w;
     return w->deposed == NULL && w->now_ns > w->strays_until_ns && w->now_ns > w->outage_until_ns;
 }
 
 /* Purges the slate while a backup may be about to write it, and leaves it. */
-static void purge(struct scribe *s)
+static void purge(struct slate_client *s)
 {
     struct late what = {.s = s, .purges = true};
     memcpy(what.slate, s->slate, sizeof what.slate);
@@ -301,7 +301,7 @@ static void purge(struct scribe *s)
 }
 
 /* Changes the call that was drawn into one that tries backups, now and then. */
-static void draw_jot(struct scribe *s)
+static void draw_jot(struct slate_client *s)
 {
     struct world *w = s->w;
     if (s->ending == ENDING_SPOIL) {
@@ -327,7 +327,7 @@ static void draw_jot(struct scribe *s)
 
 static void next_call(struct world *w, void *data)
 {
-    struct scribe *s = data;
+    struct slate_client *s = data;
     static const enum slate_method methods[] = {SLATE_PUT,  SLATE_PUT,  SLATE_PUT,  SLATE_READ,
                                                 SLATE_READ, SLATE_WIPE, SLATE_SPOIL};
     if (w->clients_rest || s->busy)
@@ -349,7 +349,7 @@ static void next_call(struct world *w, void *data)
     s->ack = s->method == SLATE_READ ? TROUPE_ACK_MEMORY : TROUPE_ACK_DURABLE;
     if (group_is_on(w, GROUP_REPLICAS))
         draw_jot(s);
-    s->token = ++w->scribes->tokens;
+    s->token = ++w->slate_clients->tokens;
     bool has_id = s->method == SLATE_PUT || s->method == SLATE_WIPE || s->method == SLATE_JOT;
     s->sequence =
         has_id ? ((UINT64_C(1800000000000) + w->now_ns / WORLD_MS) << RPC_SEQUENCE_COUNTER_BITS) |
@@ -359,18 +359,18 @@ static void next_call(struct world *w, void *data)
     attempt(s);
 }
 
-void scribes_open(struct world *w)
+void slate_clients_open(struct world *w)
 {
-    w->scribes = calloc(1, sizeof *w->scribes);
-    INVARIANT(w->scribes != NULL);
-    for (uint32_t i = 0; i < SCRIBES_N && group_is_on(w, GROUP_WIPES); i++) {
-        struct scribe *s = &w->scribes->all[i];
-        *s = (struct scribe){.w = w, .number = i};
+    w->slate_clients = calloc(1, sizeof *w->slate_clients);
+    INVARIANT(w->slate_clients != NULL);
+    for (uint32_t i = 0; i < SLATE_CLIENTS_N && group_is_on(w, GROUP_WIPES); i++) {
+        struct slate_client *s = &w->slate_clients->all[i];
+        *s = (struct slate_client){.w = w, .number = i};
         world_at(w, w->now_ns + dice_below(&w->dice, WORLD_S), next_call, s);
     }
 }
 
-void scribes_close(struct world *w)
+void slate_clients_close(struct world *w)
 {
-    free(w->scribes);
+    free(w->slate_clients);
 }

@@ -1,5 +1,5 @@
-/* See haste.h. */
-#include "tools/sim/faults/haste.h"
+/* See busy_loop.h. */
+#include "tools/sim/faults/busy_loop.h"
 
 #include "tools/sim/peek.h"
 #include "tools/sim/workloads/callers.h"
@@ -15,7 +15,7 @@ static void last_callback(const struct world *w, char what[BLACK_BOX_TEXT_BYTES]
         black_box_describe(&last, what);
 }
 
-void haste_look(struct run *run)
+void busy_loop_check(struct run *run)
 {
     const struct node *n = run->node;
     char what[BLACK_BOX_TEXT_BYTES];

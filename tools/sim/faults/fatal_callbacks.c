@@ -1,13 +1,13 @@
-/* See traps.h. A trap is a slate that is told to end the process, again and again, as by a client
- * that does not give up. The first time it does; its node's next run tells the store with its
- * registration. From then on nobody may run the trap for 10 s, whoever has it: it would cost one
- * node after the other.
+/* See fatal_callbacks.h. A trap is a slate that is told to end the process, again and again, as by
+ * a client that does not give up. The first time it does; its node's next run tells the store with
+ * its registration. From then on nobody may run the trap for 10 s, whoever has it: it would cost
+ * one node after the other.
  *
  * That holds for whoever has loaded it since. So it is not asked of a trap whose partition had
  * another owner already when the store was told: the node was silent for too long, or gave it away
  * just then. Nor after a failover of the store, which may have lost what was told, or when its
  * clock was set. */
-#include "tools/sim/faults/traps.h"
+#include "tools/sim/faults/fatal_callbacks.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

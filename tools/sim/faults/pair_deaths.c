@@ -1,5 +1,5 @@
-/* See strikes.h. */
-#include "tools/sim/faults/strikes.h"
+/* See pair_deaths.h. */
+#include "tools/sim/faults/pair_deaths.h"
 
 #include "tools/sim/copies.h"
 

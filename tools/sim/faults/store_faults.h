@@ -1,8 +1,8 @@
 /* Requests of the store that go wrong by their kind, while all others do well: loads that are
  * answered after seconds, transfers whose outcome is unknown. What strikes all of them alike
  * (disk.c) soon costs a node its lease, and hides what comes after. */
-#ifndef TROUPE_TOOLS_SIM_FAULTS_DOUBTS_H
-#define TROUPE_TOOLS_SIM_FAULTS_DOUBTS_H
+#ifndef TROUPE_TOOLS_SIM_FAULTS_STORE_FAULTS_H
+#define TROUPE_TOOLS_SIM_FAULTS_STORE_FAULTS_H
 
 #include "tools/sim/world.h"
 
