@@ -287,10 +287,12 @@ uint64_t remote__next_ns(const struct world *w);
 /* Lets the worker go on at the present time. */
 void remote__wake(struct world *w);
 
-/* ---- checks.c ---- */
+/* ---- take.c ---- */
 
 /* Takes the state as it would be saved, in the arena. False: it cannot be. */
 bool check__take(struct troupe_ctx *ctx, struct arena *arena, struct troupe_bytes *state);
+
+/* ---- checks.c ---- */
 
 /* Returns what a node needs to tell the world of its entities. */
 struct entities_watch check__watch(struct witness *by);

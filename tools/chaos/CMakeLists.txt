@@ -21,4 +21,5 @@ install(TARGETS troupe-chaos-net troupe-chaos-clients RUNTIME COMPONENT dev)
 install(PROGRAMS troupe-chaos TYPE BIN COMPONENT dev)
 install(FILES ${CMAKE_SOURCE_DIR}/node/dashboard/style/troupe.css DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe/chaos COMPONENT dev)
 install(DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/ DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe/chaos COMPONENT dev
-  USE_SOURCE_PERMISSIONS FILES_MATCHING PATTERN "*.py" PATTERN "*.css" PATTERN "hooks/*" PATTERN "__pycache__" EXCLUDE)
+  USE_SOURCE_PERMISSIONS FILES_MATCHING PATTERN "*.py" PATTERN "*.css" PATTERN "hooks/*"
+  PATTERN "__pycache__" EXCLUDE PATTERN clients EXCLUDE)

@@ -7,7 +7,7 @@ target_compile_definitions(troupe_cli_parts PRIVATE TROUPE_VERSION="${PROJECT_VE
 
 # Files of a folder that the command has compiled in, as the list `name` of embedded.h.
 function(embed name folder)
-  set(out ${CMAKE_CURRENT_BINARY_DIR}/${name}.c)
+  set(out ${CMAKE_CURRENT_BINARY_DIR}/common/${name}.c)
   set(folder ${CMAKE_SOURCE_DIR}/${folder})
   list(TRANSFORM ARGN PREPEND ${folder}/)
   add_custom_command(OUTPUT ${out}

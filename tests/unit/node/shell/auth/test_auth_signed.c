@@ -214,7 +214,7 @@ static void many_users_take_bounded_memory(void **state)
         const char *name = arena_printf(&arena, "user%d", i);
         assert_int_equal(book(sign(0, name, 600, padding), name), TROUPE_OK);
     }
-    assert_in_range(auth->passes.bytes, TOKEN_CACHE_BYTES_MAX / 2, TOKEN_CACHE_BYTES_MAX);
+    assert_in_range(auth->token_cache.bytes, TOKEN_CACHE_BYTES_MAX / 2, TOKEN_CACHE_BYTES_MAX);
 }
 
 static enum troupe_status as_user(const char *user, const char *kind, const char *method)

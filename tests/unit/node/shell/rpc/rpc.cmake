@@ -1,5 +1,5 @@
 foreach(name test_listener test_listener_limits test_listener_slots test_stream_end)
-  troupe_test(${name} LABELS unit SOURCES ${name}.c LIBS shell_fixture)
+  troupe_test(${name} LABELS unit SOURCES ${name}.c LIBS shell_fixture troupe_client)
 endforeach()
 foreach(wrapped nng_stream_recv nng_stream_send nng_stream_free nng_aio_free)
   target_link_options(test_stream_end PRIVATE -Wl,--wrap=${wrapped})
