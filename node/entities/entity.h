@@ -160,15 +160,6 @@ struct entity {
 
 _Static_assert(offsetof(struct entity, mailbox) == 64, "the first cache line");
 
-/* Returns whether handlers may run in a partition: it is ours, nothing in it is on its way to
- * another node, and the lease stands. Everything that runs one asks this first. */
-static inline bool entity__may_run(const struct entities *es, uint32_t pid)
-{
-    const struct ownership_entry *entry = &es->ownership->entries[pid];
-    bool ready = es->self->phase == RUNTIME_SERVING || es->self->phase == RUNTIME_STOPPING;
-    return ready && entry->state >= OWNERSHIP_OWNED && !entry->going;
-}
-
 /* Returns whether nothing has changed since the entity's last save. */
 static inline bool entity__is_clean(const struct entity *e)
 {

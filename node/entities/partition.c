@@ -65,7 +65,7 @@ static struct outcall *waited_since(const struct entity *e, uint64_t waited_ns)
 static void expire_outcalls(struct entities *es, struct entity *e, uint64_t waited_ns)
 {
     struct outcall *call;
-    while ((call = waited_since(e, waited_ns)) != NULL && entity__may_run(es, entity__pid(es, e)))
+    while ((call = waited_since(e, waited_ns)) != NULL && entity__stops(es, e, INPUT_TIMEOUT) == 0)
         entity__outcall_expired(es, call);
 }
 

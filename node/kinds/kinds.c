@@ -114,7 +114,6 @@ static void find_worker(struct kind *k, const struct runtime_config *config)
                 continue;
             k->worker = &p->kinds[j];
             k->program = (uint16_t)i;
-            k->slow.many = true; /* all that comes for its entities takes turns */
         }
     }
 }

@@ -196,9 +196,9 @@ static int run(struct import *im)
     return TROUPE_UNCHANGED;
 }
 
-void import__run(struct entities *es, struct entity *e, struct message *m)
+void import__run(struct entities *es, struct entity *e, struct message *m, enum entity_input input)
 {
-    INVARIANT(e->phase == ENTITY_ACTIVE && entity__may_run(es, m->pid));
+    INVARIANT(entity__admits(es, e, input));
     INVARIANT(m->type == MESSAGE_REQUEST); /* node/routing has refused letters */
     struct import im;
     troupe__rpc__import__init(&im.reply);

@@ -100,7 +100,7 @@ bool entities_save_one(struct entities *es, struct troupe_bytes kind, struct tro
 bool entities_stop_one(struct entities *es, struct troupe_bytes kind, struct troupe_bytes id)
 {
     struct entity *e = find(es, kind, id);
-    if (e == NULL || e->phase != ENTITY_ACTIVE || !entity__may_run(es, entity__pid(es, e)))
+    if (e == NULL || entity__stops(es, e, INPUT_STOP) != 0)
         return false;
     entity__stop_soon(es, e);
     return true;

@@ -221,7 +221,8 @@ static bool must_wait(struct entities *es, struct message *m, struct entity *e)
                        (unsigned long long)((DOUBT_MS - since_ms) / 1000 + 1));
         return true;
     }
-    if (free_purge(es) != NULL && entity__may_run(es, m->pid) &&
+    unsigned waits = e == NULL ? partition__waits(es, m->pid) : entity__waits(es, e);
+    if (free_purge(es) != NULL && (waits & input_stopped_by[INPUT_PURGE]) == 0 &&
         (e == NULL || (!copies__holds_purge(es, e) && !is_busy(e))))
         return false;
     calls_park(es->calls, m);

@@ -90,6 +90,6 @@ bool errands__keep_offer(struct troupe_ctx *ctx, const struct offer *o);
 /* Returns whether the message is an $import that only asks what the kind makes of a state. */
 bool import__only_judges(const struct message *m);
 /* Runs a call of $import on an active entity. */
-void import__run(struct entities *es, struct entity *e, struct message *m);
+void import__run(struct entities *es, struct entity *e, struct message *m, enum entity_input input);
 
 #endif

@@ -20,7 +20,7 @@ static void run_todo(struct entities *es, struct worker_entity *a)
     char why[160];
     snprintf(why, sizeof why, "its %s fails: %.*s", upgrades ? "upgrade" : "start",
              (int)errands__cut(text, 120), (const char *)text.data);
-    handler__info(es, a->e, &none, troupe_bytes(NULL, 0));
+    handler__info(es, a->e, &none, troupe_bytes(NULL, 0), INPUT_RESULT);
     if (es->worker_entity != a)
         return;
     if (a->undone) {
@@ -60,7 +60,7 @@ static bool run_next(struct entities *es, struct worker_entity *a,
         if (m == NULL || m->errand != errands__mark(a, i))
             return false;
         a->random = m->random;
-        runqueue__run(es, e, mailbox__pop(es, e));
+        runqueue__run(es, e, mailbox__pop(es, e), INPUT_RESULT);
     }
     return es->worker_entity == a && a->result == NULL && !a->undone && e->phase == ENTITY_ACTIVE;
 }
@@ -88,11 +88,6 @@ static bool take_results(struct entities *es, struct worker_entity *a, struct tr
     return good;
 }
 
-static bool may_run(const struct entities *es, const struct entity *e)
-{
-    return e->phase == ENTITY_ACTIVE && entity__may_run(es, entity__pid(es, e));
-}
-
 /* Looks for what is next, unless the entity is gone. */
 static void end_errand(struct entities *es, struct worker_entity *a)
 {
@@ -110,7 +105,7 @@ bool errands__answered(void *entities, struct errand *r, struct troupe_bytes res
     struct entities *es = entities;
     struct worker_entity *a = worker_entity_of(r);
     es->worker_entity = a;
-    bool good = !may_run(es, a->e) || take_results(es, a, results);
+    bool good = entity__stops(es, a->e, INPUT_RESULT) != 0 || take_results(es, a, results);
     end_errand(es, a);
     return good;
 }
@@ -133,7 +128,7 @@ void errands__failed(void *entities, struct errand *r, enum errand_failure why)
         end_errand(es, a);
         return;
     }
-    if (may_run(es, a->e) && (!deadly || a->todo == 0))
+    if (entity__stops(es, a->e, INPUT_RESULT) == 0 && (!deadly || a->todo == 0))
         run_next(es, a, &result);
     if (es->worker_entity == a && deadly && a->e->phase == ENTITY_ACTIVE)
         entity__quarantine(es, a->e, "a call has ended its worker twice");

@@ -14,9 +14,8 @@ static bool has_import_next(const struct entity *e)
 static bool go_one_step(struct entities *es, struct worker_entity *a)
 {
     struct entity *e = a->e;
-    uint32_t pid = entity__pid(es, e);
     errands__end_offering(a);
-    if (!entity__may_run(es, pid) || !ownership_is_owned(es->ownership, pid)) {
+    if (!entity__admits(es, e, INPUT_MESSAGE)) {
         mailbox__return(es, e); /* messages find out where the entity goes */
         if (e->due || a->todo != 0 || a->reread != NULL)
             entity__wake(es, e); /* looks again in a while */
@@ -38,7 +37,7 @@ static bool go_one_step(struct entities *es, struct worker_entity *a)
     }
     struct message *m = mailbox__pop(es, e);
     if (m != NULL)
-        runqueue__run(es, e, m);
+        runqueue__run(es, e, m, INPUT_MESSAGE);
     return m != NULL;
 }
 

@@ -42,10 +42,14 @@ static void refuse_newer(struct entities *es, struct entity *e, uint32_t version
 static void run_mailbox(struct entities *es, struct entity *e)
 {
     while (e->phase == ENTITY_ACTIVE && !list_is_empty(&e->mailbox)) {
-        bool now = !runqueue__has_to_wait(es, e) && turn_has_time(&es->fx->turn, TURN_STARTS, 1);
+        unsigned stops = entity__stops(es, e, INPUT_MESSAGE);
+        bool now = stops == 0 && turn_has_time(&es->fx->turn, TURN_STARTS, 1);
         if (!now && runqueue__wait(es, e))
             return;
-        runqueue__run(es, e, mailbox__pop(es, e));
+        if (!entity__admits(es, e, INPUT_MESSAGE)) /* frozen, with no memory to wait in */
+            mailbox__return(es, e);
+        else
+            runqueue__run(es, e, mailbox__pop(es, e), INPUT_MESSAGE);
     }
 }
 
@@ -61,7 +65,7 @@ void entity__start(struct entities *es, struct entity *e, const struct store_row
                    uint64_t purged)
 {
     INVARIANT(e->phase == ENTITY_LOADING && e->state == NULL);
-    INVARIANT(entity__may_run(es, entity__pid(es, e)));
+    INVARIANT((partition__waits(es, entity__pid(es, e)) & WAIT_LEASE) == 0);
     struct troupe_ctx ctx;
     bool is_new = row == NULL || row->deleted, warm = e->warm;
     uint64_t used_ns = e->used_ns;

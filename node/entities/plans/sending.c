@@ -43,7 +43,7 @@ void sending__flush(struct entities *es, struct entity *e)
     uint64_t now_ms = es->fx->now.wall_ms;
     struct plan_send *s;
     if (p == NULL || p->sends_n == 0 || es->self->phase != RUNTIME_SERVING ||
-        !entity__may_run(es, entity__pid(es, e)))
+        (partition__waits(es, entity__pid(es, e)) & WAIT_LEASE) != 0)
         return;
     while ((s = plans_next_send(p, now_ms, e->saved)) != NULL) {
         struct letter *l = make_letter(es, e, MESSAGE_CALL, s);

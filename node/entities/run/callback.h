@@ -3,22 +3,18 @@
 #ifndef TROUPE_NODE_ENTITIES_RUN_CALLBACK_H
 #define TROUPE_NODE_ENTITIES_RUN_CALLBACK_H
 
-#include "node/entities/entity.h"
+#include "node/entities/run/admit.h"
 
 /* ---- runqueue.c: entities of kinds whose callbacks take long ---- */
 
 /* A callback begins or ends whose time is taken. */
 void runqueue__time(struct entities *es, const struct entity *e);
 void runqueue__timed(struct entities *es);
-/* Whether messages and timers of the entity, which is active, have to wait for its turn. */
-static inline bool runqueue__has_to_wait(const struct entities *es, const struct entity *e)
-{
-    return es->kinds->all[e->kind].slow.many || e->queued;
-}
 /* An active entity waits for its turn, if it does not already. False: out of memory. */
 bool runqueue__wait(struct entities *es, struct entity *e);
 /* Runs a message that was taken out of the mailbox. */
-void runqueue__run(struct entities *es, struct entity *e, struct message *m);
+void runqueue__run(struct entities *es, struct entity *e, struct message *m,
+                   enum entity_input input);
 /* Runs two messages of an active entity, as another one has come, unless its kind takes long. So it
  * gets rid of what gathered while it was loaded, however many come. Returns whether that one may
  * run now. */
@@ -148,24 +144,28 @@ const char *api__why_barred(uint8_t barred);
 /* ---- subscriber.c ---- */
 
 /* Tells the entity, if it is there, of the event that m brings. */
-void hear__run(struct entities *es, struct entity *e, struct message *m);
+void subscriber__run(struct entities *es, struct entity *e, struct message *m,
+                     enum entity_input input);
 
 /* ---- handler.c ---- */
 
 /* Runs a message on an active entity, and does what the handler's outcome says. */
-void handler__run(struct entities *es, struct entity *e, struct message *m);
+void handler__run(struct entities *es, struct entity *e, struct message *m,
+                  enum entity_input input);
 /* Sees to a message for an entity that its tables keep, or to a call of $keeper: see keeper.h.
  * False: the message is left to handler__run. */
-bool keeper__meets(struct entities *es, struct entity *e, struct message *m);
+bool keeper__meets(struct entities *es, struct entity *e, struct message *m,
+                   enum entity_input input);
 /* Runs a message as handler__run does, unless the entity's keeper is in the way. What it causes
  * belongs to the message's trace. */
-static inline void handler__run_traced(struct entities *es, struct entity *e, struct message *m)
+static inline void handler__run_traced(struct entities *es, struct entity *e, struct message *m,
+                                       enum entity_input input)
 {
     struct troupe_bytes trace = message_trace(m);
     if (trace.len > 0)
         trace_begin(es->fx, trace);
-    if ((!e->tabled && m->method != METHOD_KEEPER) || !keeper__meets(es, e, m))
-        handler__run(es, e, m);
+    if ((!e->tabled && m->method != METHOD_KEEPER) || !keeper__meets(es, e, m, input))
+        handler__run(es, e, m, input);
     trace_end(es->fx);
 }
 /* Does what the outcome of a callback says, and closes its context. */
@@ -175,7 +175,7 @@ int handler__call_info(struct troupe_ctx *ctx, struct troupe_info *info);
 /* Tells an active entity of a timer, or of the answer to a call of its own, and does what the
  * outcome says. The bytes of behalf (proto/behalf.h) last until the callback has returned. */
 void handler__info(struct entities *es, struct entity *e, struct troupe_info *info,
-                   struct troupe_bytes behalf);
+                   struct troupe_bytes behalf, enum entity_input input);
 
 /* Returns whether another entity has sent the message: its handler here, in a worker, or on another
  * node. */

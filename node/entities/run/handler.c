@@ -134,12 +134,12 @@ void handler__conclude(struct troupe_ctx *ctx, int outcome)
 
 /* ---- running ---- */
 
-/* The one way to a handler. Nobody else may be running this entity: whoever comes here has looked
- * whether its partition is ours, now, and not when the message came or the row was asked for. */
+/* The one way to a handler. The assertion finds any path that has not asked run/admit.h just now.
+ */
 static inline void begin(struct troupe_ctx *ctx, struct entities *es, struct entity *e,
-                         struct message *m, uint32_t pid)
+                         struct message *m, enum entity_input input)
 {
-    INVARIANT(e->phase == ENTITY_ACTIVE && entity__may_run(es, pid));
+    INVARIANT(entity__admits(es, e, input));
     context__open(ctx, es, e, m);
 }
 
@@ -164,26 +164,28 @@ static void run_get(struct troupe_ctx *ctx)
     conclude(ctx, TROUPE_UNCHANGED);
 }
 
-static void run_reply(struct entities *es, struct entity *e, struct message *m)
+static void run_reply(struct entities *es, struct entity *e, struct message *m,
+                      enum entity_input input)
 {
     struct letter *l = letter_of(m);
     struct outcall *call = timers__take_outcall(es, e, l->call_id);
     if (call != NULL) {
         struct troupe_info info =
             timers__reply_info(es, call, (enum troupe_status)l->status, l->payload);
-        handler__info(es, e, &info, outcall_behalf(call));
+        handler__info(es, e, &info, outcall_behalf(call), input);
     }
     free(call);
     letter_free(l);
 }
 
 /* A durable send, or what nodes tell each other of one. Whether no handler is to run for it. */
-static bool run_sent(struct entities *es, struct entity *e, struct message *m)
+static bool run_sent(struct entities *es, struct entity *e, struct message *m,
+                     enum entity_input input)
 {
     struct given_up g;
     if (m->type == MESSAGE_REQUEST || m->type == MESSAGE_CALL) {
         struct troupe_ctx ctx;
-        begin(&ctx, es, e, m, m->pid);
+        begin(&ctx, es, e, m, input);
         if (!receiving__knows(&ctx)) {
             context__close(&ctx);
             return false;
@@ -199,7 +201,7 @@ static bool run_sent(struct entities *es, struct entity *e, struct message *m)
         errands__keep(es, e, m);
         return true;
     } else if (sending__answered(es, e, letter_of(m), &g)) {
-        handler__info(es, e, &g.info, g.behalf);
+        handler__info(es, e, &g.info, g.behalf, input);
         free(g.send);
     }
     letter_free(letter_of(m));
@@ -266,19 +268,19 @@ static inline int run_callback(struct troupe_ctx *ctx, struct message *m,
     return outcome;
 }
 
-void handler__run(struct entities *es, struct entity *e, struct message *m)
+void handler__run(struct entities *es, struct entity *e, struct message *m, enum entity_input input)
 {
     INVARIANT(!m->waiting && !m->gated);
     if (m->method == METHOD_IMPORT && m->type == MESSAGE_REQUEST) {
-        import__run(es, e, m);
+        import__run(es, e, m, input);
         return;
     }
-    if (m->sent && run_sent(es, e, m))
+    if (m->sent && run_sent(es, e, m, input))
         return;
     entity__use(es, e);
     m->ran_at = message_ticks(e->used_ns);
     if (m->type == MESSAGE_REPLY) {
-        run_reply(es, e, m);
+        run_reply(es, e, m, input);
         return;
     }
     if (m->method == METHOD_VIEW) {
@@ -288,7 +290,7 @@ void handler__run(struct entities *es, struct entity *e, struct message *m)
     if (e->owes && deferred__joins(es, e, m))
         return;
     struct troupe_ctx ctx;
-    begin(&ctx, es, e, m, m->pid);
+    begin(&ctx, es, e, m, input);
     if (m->method >= METHOD_PLANS) {
         run_own(&ctx);
         return;
@@ -324,10 +326,10 @@ int handler__call_info(struct troupe_ctx *ctx, struct troupe_info *info)
 }
 
 void handler__info(struct entities *es, struct entity *e, struct troupe_info *info,
-                   struct troupe_bytes behalf)
+                   struct troupe_bytes behalf, enum entity_input input)
 {
     struct troupe_ctx ctx;
-    begin(&ctx, es, e, NULL, entity__pid(es, e));
+    begin(&ctx, es, e, NULL, input);
     ctx.behalf = behalf;
     if (info->type == TROUPE_INFO_REMINDER || info->type == TROUPE_INFO_SENT)
         ctx.planned = true; /* that it is done is a change of them */

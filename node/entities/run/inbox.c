@@ -124,8 +124,9 @@ void entities_deliver(struct entities *es, struct message *m)
     struct entity *e = entity_for(es, m);
     if (e == NULL || is_refused(es, e, m))
         return;
-    if (e->phase == ENTITY_ACTIVE && (!runqueue__has_to_wait(es, e) || runqueue__catch_up(es, e)))
-        handler__run_traced(es, e, m);
+    unsigned stops = entity__stops(es, e, INPUT_MESSAGE);
+    if (stops == 0 || (stops == WAIT_RUNQUEUE && runqueue__catch_up(es, e)))
+        handler__run_traced(es, e, m, INPUT_MESSAGE);
     else
         enqueue(es, e, m);
 }
@@ -144,10 +145,10 @@ bool entities_have_active(const struct entities *es, const struct message *m)
 bool entities_deliver_frozen(struct entities *es, struct message *m)
 {
     struct entity *e = active(es, m);
-    if (e == NULL || !entity__may_run(es, m->pid) || es->kinds->all[e->kind].worker != NULL)
+    if (e == NULL || entity__stops(es, e, INPUT_FROZEN) != 0)
         return false;
     if (!is_refused(es, e, m))
-        handler__run_traced(es, e, m);
+        handler__run_traced(es, e, m, INPUT_FROZEN);
     return true;
 }
 

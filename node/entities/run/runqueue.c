@@ -59,7 +59,7 @@ void runqueue__tick(struct entities *es)
         struct kind *k = &es->kinds->all[i];
         k->slow.last_ns = k->slow.ns - k->slow.from_ns;
         k->slow.from_ns = k->slow.ns;
-        k->slow.many = k->worker != NULL || k->slow.last_ns >= KIND_SLOW_MS * NS_PER_MS;
+        k->slow.many = k->slow.last_ns >= KIND_SLOW_MS * NS_PER_MS;
     }
 }
 
@@ -118,12 +118,13 @@ bool runqueue__are_due(const struct entities *es)
 
 /* ---- running the entities of the queue ---- */
 
-void runqueue__run(struct entities *es, struct entity *e, struct message *m)
+void runqueue__run(struct entities *es, struct entity *e, struct message *m,
+                   enum entity_input input)
 {
     if (m->type == MESSAGE_EVENT)
-        hear__run(es, e, m);
+        subscriber__run(es, e, m, input);
     else
-        handler__run_traced(es, e, m);
+        handler__run_traced(es, e, m, input);
 }
 
 bool runqueue__catch_up(struct entities *es, struct entity *e)
@@ -131,19 +132,18 @@ bool runqueue__catch_up(struct entities *es, struct entity *e)
     if (es->kinds->all[e->kind].slow.many)
         return false;
     for (int i = 0; i < 2 && e->phase == ENTITY_ACTIVE && !list_is_empty(&e->mailbox); i++)
-        runqueue__run(es, e, mailbox__pop(es, e));
+        runqueue__run(es, e, mailbox__pop(es, e), INPUT_MESSAGE);
     return e->phase == ENTITY_ACTIVE && list_is_empty(&e->mailbox);
 }
 
 static void take(struct entities *es, struct entity *e)
 {
     bool due = e->due;
-    uint32_t pid = entity__pid(es, e);
     e->queued = e->due = false;
-    if (e->phase != ENTITY_ACTIVE) /* the mailbox is run when it has started, or was returned */
+    unsigned stops = entity__stops(es, e, INPUT_MESSAGE) & ~WAITS_TURN;
+    if ((stops & WAIT_PHASE) != 0) /* the mailbox is run when it has started, or was returned */
         return;
-    bool stands = entity__may_run(es, pid) && ownership_is_owned(es->ownership, pid);
-    if (!stands)
+    if (stops != 0)
         mailbox__return(es, e); /* messages find out where the entity goes */
     if (due) {
         if (!list_is_empty(&e->mailbox))
@@ -156,7 +156,7 @@ static void take(struct entities *es, struct entity *e)
         return;
     if (!list_is_empty(&e->mailbox)) /* before it runs: that may end the entity */
         runqueue__wait(es, e);
-    runqueue__run(es, e, m);
+    runqueue__run(es, e, m, INPUT_MESSAGE);
 }
 
 void runqueue__go_on(struct entities *es)

@@ -27,31 +27,28 @@ void entities_hear(struct entities *es, struct message *m)
 {
     struct letter *l = letter_of(m);
     struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, l->id);
-    /* An event does not wait for its partition: that could not come to rest. */
-    bool stands = entity__may_run(es, m->pid) && ownership_is_owned(es->ownership, m->pid);
-    if (!stands && subscription(e, l) != NULL && es->kinds->all[e->kind].worker != NULL) {
-        miss(subscription(e, l)); /* no errand is sent while the partition moves */
-        letter_free(l);
+    /* An event never waits in a frozen partition, which would then not come to rest. */
+    enum entity_input input =
+        (partition__waits(es, m->pid) & WAIT_FROZEN) != 0 ? INPUT_FROZEN : INPUT_EVENT;
+    unsigned stops = subscription(e, l) == NULL ? 0 : entity__stops(es, e, input);
+    if (stops == 0 || (stops == WAIT_RUNQUEUE && runqueue__catch_up(es, e))) {
+        subscriber__run(es, e, m, input);
         return;
     }
-    bool waits = stands && subscription(e, l) != NULL && runqueue__has_to_wait(es, e) &&
-                 !runqueue__catch_up(es, e);
-    struct subscription *s = waits ? subscription(e, l) : NULL; /* which may have ended */
-    if (s == NULL) {
-        hear__run(es, e, m);
-    } else if (!wait(es, e, m)) {
+    struct subscription *s = subscription(e, l); /* catching up may have ended it */
+    if (s != NULL && input == INPUT_EVENT && (stops & ~WAITS_TURN) == 0 && wait(es, e, m))
+        return;
+    if (s != NULL)
         miss(s);
-        letter_free(l);
-    }
+    letter_free(l);
 }
 
-void hear__run(struct entities *es, struct entity *e, struct message *m)
+void subscriber__run(struct entities *es, struct entity *e, struct message *m,
+                     enum entity_input input)
 {
     struct letter *l = letter_of(m);
     struct subscription *s = subscription(e, l);
-    if (s != NULL && !entity__may_run(es, m->pid)) {
-        miss(s);
-    } else if (s != NULL) {
+    if (s != NULL) {
         bool unknown = l->call_id == TROUPE_MISSED_SOME || s->missed == TROUPE_MISSED_SOME;
         char topic[NAME_ID_BYTES_MAX + 1]; /* the subscription may go while the entity runs */
         struct troupe_info info = {.type = TROUPE_INFO_EVENT,
@@ -65,7 +62,7 @@ void hear__run(struct entities *es, struct entity *e, struct message *m)
             return;
         }
         s->missed = 0;
-        handler__info(es, e, &info, troupe_bytes(NULL, 0));
+        handler__info(es, e, &info, troupe_bytes(NULL, 0), input);
     }
     letter_free(l);
 }

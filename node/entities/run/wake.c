@@ -28,7 +28,7 @@ static void fire_timers(struct entities *es, struct entity *e)
     timers__take(x, i);
     e->used_ns = es->fx->now.mono_ns;
     timers__rearm(es, e);
-    handler__info(es, e, &info, troupe_bytes(NULL, 0));
+    handler__info(es, e, &info, troupe_bytes(NULL, 0), INPUT_TIMER);
     free(timer.label);
 }
 
@@ -43,9 +43,7 @@ void entity__wake(struct entities *es, struct entity *e)
         entity__load(es, e); /* has paused, as it could not be taken: see keeper.h */
     if (e->phase != ENTITY_ACTIVE)
         return;
-    uint32_t pid = entity__pid(es, e);
-    if (!entity__may_run(es, pid) || !ownership_is_owned(es->ownership, pid)) {
-        /* The lease is in doubt, or the partition is, or it is moving. */
+    if (!entity__admits(es, e, INPUT_TIMER)) {
         wheel_set(&es->fx->wheel, &e->wake, es->fx->now.mono_ns + 100 * NS_PER_MS);
         return;
     }
@@ -78,8 +76,8 @@ void entity__wake(struct entities *es, struct entity *e)
 
 void entity__wake_in_turn(struct entities *es, struct entity *e)
 {
-    bool waits = e->phase == ENTITY_ACTIVE && runqueue__has_to_wait(es, e) && runqueue__wait(es, e);
-    if (waits)
+    unsigned stops = entity__stops(es, e, INPUT_TIMER);
+    if ((stops & WAIT_PHASE) == 0 && (stops & WAITS_TURN) != 0 && runqueue__wait(es, e))
         e->due = true;
     else
         entity__wake(es, e);
@@ -90,15 +88,16 @@ void entity__wake_in_turn(struct entities *es, struct entity *e)
 void entity__outcall_expired(struct entities *es, struct outcall *call)
 {
     struct entity *e = call->caller;
-    if (e->phase == ENTITY_ACTIVE && !entity__may_run(es, entity__pid(es, e))) {
+    unsigned stops = entity__stops(es, e, INPUT_TIMEOUT);
+    if (stops != 0 && (stops & WAIT_PHASE) == 0) {
         wheel_set(&es->fx->wheel, &call->timer, es->fx->now.mono_ns + 100 * NS_PER_MS);
         return;
     }
     INVARIANT(timers__take_outcall(es, e, call->call_id) == call);
-    if (e->phase == ENTITY_ACTIVE) {
+    if (stops == 0) {
         struct troupe_info info = timers__reply_info(es, call, TROUPE_DEADLINE_EXCEEDED,
                                                      troupe_bytes_of("no answer in time"));
-        handler__info(es, e, &info, outcall_behalf(call));
+        handler__info(es, e, &info, outcall_behalf(call), INPUT_TIMEOUT);
     }
     free(call);
 }

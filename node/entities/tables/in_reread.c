@@ -20,6 +20,7 @@ static bool run(struct entities *es, struct entity *e, struct troupe_bytes saved
 {
     struct troupe_ctx ctx;
     char why[WORKER_WHY_BYTES];
+    INVARIANT(entity__admits(es, e, INPUT_ROWS));
     context__open(&ctx, es, e, NULL);
     struct offer o = {.given = saved,
                       .version = ctx.kind->def->state_version,
@@ -52,7 +53,7 @@ bool replace__go_on(struct entities *es, struct entity *e)
 void replace__reread(struct entities *es, struct entity *e, const struct troupe_bytes *saved,
                      reread_cb done)
 {
-    INVARIANT(e->phase == ENTITY_ACTIVE && entity__may_run(es, entity__pid(es, e)));
+    INVARIANT((entity__stops(es, e, INPUT_ROWS) & ~WAIT_WORKER) == 0);
     struct troupe_bytes bytes = saved == NULL ? troupe_bytes(NULL, 0) : *saved;
     struct worker_entity *a = errands__worker_entity(es, e);
     if (a == NULL) {

@@ -111,9 +111,10 @@ static void run(struct entities *es, struct entity *e, struct message *m)
         give_back(es, e, m, discard);
 }
 
-bool keeper__meets(struct entities *es, struct entity *e, struct message *m)
+bool keeper__meets(struct entities *es, struct entity *e, struct message *m,
+                   enum entity_input input)
 {
-    INVARIANT(e->phase == ENTITY_ACTIVE && !m->waiting);
+    INVARIANT(entity__admits(es, e, input) && !m->waiting);
     /* Letters that ask for $keeper have been refused by node/routing. */
     bool asked = m->method == METHOD_KEEPER && m->type == MESSAGE_REQUEST;
     if (e->tabled && ((e->purged && purge__refuses(es, e, m)) || tables_in__refuses(es, e, m)))
@@ -126,7 +127,6 @@ bool keeper__meets(struct entities *es, struct entity *e, struct message *m)
         tables_in__forget_fresh(e);
     if (!asked && !takes)
         return false;
-    INVARIANT(entity__may_run(es, m->pid));
     breaker__not_tried(es, e);
     if (asked)
         run(es, e, m);

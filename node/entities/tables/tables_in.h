@@ -75,8 +75,8 @@ static inline bool tables_in__applies(const struct entities *es, uint8_t kind)
 /* Returns whether entities of the partition may be given states now. */
 static inline bool tables_in__stands(const struct entities *es, uint32_t pid)
 {
-    return es->self->phase == RUNTIME_SERVING && entity__may_run(es, pid) &&
-           ownership_is_owned(es->ownership, pid);
+    return es->self->phase == RUNTIME_SERVING &&
+           (partition__waits(es, pid) & input_stopped_by[INPUT_ROWS]) == 0;
 }
 
 /* Returns whether an entity with the mark refuses calls at present, as its rows make no state. */

@@ -1,0 +1,114 @@
+/* Decides whether an entity may run. Part of entities_impl.h.
+ *
+ * entity__waits returns the reasons for which an entity has to wait, one bit each. The table below
+ * says which reasons stop which input. Each path to a handler asks entity__stops, and reacts in its
+ * own way: it queues the input, returns it to routing, retries later, or counts it as missed. The
+ * functions that start a callback assert the same table, so a path that forgets to ask aborts.
+ *
+ * A new reason is one more bit and one more column. A new path is one more row. */
+#ifndef TROUPE_NODE_ENTITIES_RUN_ADMIT_H
+#define TROUPE_NODE_ENTITIES_RUN_ADMIT_H
+
+#include "node/entities/entity.h"
+
+enum entity_wait {
+    /* The entity is not active: it is loading, stopping, crashed or quarantined. */
+    WAIT_PHASE = 1 << 0,
+    /* Another node may own the entity: the lease is in doubt, the partition is not this node's, or
+     * its entities are being sent to their next owner. */
+    WAIT_LEASE = 1 << 1,
+    /* The partition is frozen for a handoff. New work would keep it from coming to rest. */
+    WAIT_FROZEN = 1 << 2,
+    /* The kind is slow, or the entity is in the run queue already (runqueue.c). */
+    WAIT_RUNQUEUE = 1 << 3,
+    /* The kind runs in a worker, and the errand code is not running this entity now (errand.h). */
+    WAIT_WORKER = 1 << 4,
+
+    /* The reasons that runqueue__wait ends, by giving the entity a turn. */
+    WAITS_TURN = WAIT_RUNQUEUE | WAIT_WORKER,
+};
+
+enum entity_input {
+    INPUT_MESSAGE, /* a call, a cast or a reply */
+    INPUT_EVENT,   /* of a topic that the entity subscribes to */
+    INPUT_FROZEN,  /* a reply or an event that arrives while the partition is frozen */
+    INPUT_TIMER,   /* or a reminder */
+    INPUT_TIMEOUT, /* of a call that the entity has made */
+    INPUT_ROWS,    /* the entity's rows in the application's tables have changed */
+    INPUT_RESULT,  /* a worker has answered the entity's errand */
+    INPUT_STOP,    /* an operator stops the entity */
+    INPUT_PURGE,   /* an operator purges the entity */
+    INPUTS_N,
+};
+
+/* Each row that lacks a reason says why that is safe. */
+static const uint8_t input_stopped_by[INPUTS_N] = {
+    [INPUT_MESSAGE] = WAIT_PHASE | WAIT_LEASE | WAIT_FROZEN | WAIT_RUNQUEUE | WAIT_WORKER,
+    [INPUT_EVENT] = WAIT_PHASE | WAIT_LEASE | WAIT_FROZEN | WAIT_RUNQUEUE | WAIT_WORKER,
+    [INPUT_TIMER] = WAIT_PHASE | WAIT_LEASE | WAIT_FROZEN | WAIT_RUNQUEUE | WAIT_WORKER,
+    /* Frozen: the handoff waits for open calls, so their replies must run. An event is not
+     * forwarded, so it runs here or is missed. Run queue: it would return both to routing, and
+     * neither has an order relative to calls. */
+    [INPUT_FROZEN] = WAIT_PHASE | WAIT_LEASE | WAIT_WORKER,
+    /* Frozen: the handoff ends open calls by timing them out. Run queue: there is at most one
+     * timeout per call, and it has no order relative to messages. */
+    [INPUT_TIMEOUT] = WAIT_PHASE | WAIT_LEASE | WAIT_WORKER,
+    /* Run queue: the reader of the tables limits its own time per turn, and waiting messages are to
+     * see the new rows. */
+    [INPUT_ROWS] = WAIT_PHASE | WAIT_LEASE | WAIT_FROZEN | WAIT_WORKER,
+    /* Frozen: the handoff waits for the mailbox, which the results empty. Run queue: the slow part
+     * has run in the worker. */
+    [INPUT_RESULT] = WAIT_PHASE | WAIT_LEASE | WAIT_WORKER,
+    /* No handler runs. Frozen: the handoff waits until the entity is saved and gone. Run queue,
+     * worker: waiting messages stay in the mailbox for the next start, and an errand is recalled.
+     */
+    [INPUT_STOP] = WAIT_PHASE | WAIT_LEASE,
+    /* No handler runs. Phase: a purge needs no state; it waits for loads and saves by
+     * PENDING_FOR_PURGE. Run queue, worker: as for INPUT_STOP. */
+    [INPUT_PURGE] = WAIT_LEASE | WAIT_FROZEN,
+};
+
+/* Returns the reasons that hold for all entities of a partition: WAIT_LEASE and WAIT_FROZEN. */
+static inline unsigned partition__waits(const struct entities *es, uint32_t pid)
+{
+    const struct ownership_entry *entry = &es->ownership->entries[pid];
+    unsigned waits = 0;
+    if (es->self->phase != RUNTIME_SERVING && es->self->phase != RUNTIME_STOPPING)
+        waits = WAIT_LEASE;
+    if (entry->state == OWNERSHIP_OWNED)
+        return waits;
+    if (entry->state != OWNERSHIP_FROZEN)
+        return WAIT_LEASE;
+    return waits | WAIT_FROZEN | (entry->going ? WAIT_LEASE : 0);
+}
+
+/* Returns all reasons for which the entity has to wait, as bits of enum entity_wait. */
+static inline unsigned entity__waits(const struct entities *es, const struct entity *e)
+{
+    const struct kind *k = &es->kinds->all[e->kind];
+    unsigned waits = partition__waits(es, entity__pid(es, e));
+    if (e->phase != ENTITY_ACTIVE)
+        waits |= WAIT_PHASE;
+    if (k->slow.many || e->queued)
+        waits |= WAIT_RUNQUEUE;
+    if (k->worker != NULL && (e->state == NULL || e->state != es->worker_entity))
+        waits |= WAIT_WORKER;
+    return waits;
+}
+
+/* Returns the reasons that stop this input now. 0: the entity may run it. */
+static inline unsigned entity__stops(const struct entities *es, const struct entity *e,
+                                     enum entity_input input)
+{
+    return entity__waits(es, e) & input_stopped_by[input];
+}
+
+/* Returns whether a callback may start for this input; callers assert it. The run queue does not
+ * count: it is about fairness, and an entity whose turn has come runs in spite of it. */
+static inline bool entity__admits(const struct entities *es, const struct entity *e,
+                                  enum entity_input input)
+{
+    return (entity__stops(es, e, input) & ~(unsigned)WAIT_RUNQUEUE) == 0;
+}
+
+#endif
