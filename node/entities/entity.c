@@ -102,7 +102,7 @@ void entity__forget_state(struct entities *es, struct entity *e, enum troupe_sto
     deferred__forget(es, e);
     planning__forget(es, e);
     wheel_cancel(&es->fx->wheel, &e->wake);
-    list_remove(&e->ready);
+    entity__dequeue(e);
 }
 
 static const struct sm_state phases[] = {
@@ -176,7 +176,7 @@ void entity__free(struct entities *es, struct entity *e)
 
 void entity__remove(struct entities *es, struct entity *e)
 {
-    INVARIANT(!e->loading && e->saving == 0);
+    INVARIANT(e->io == IO_NONE && e->saving == 0);
     table_remove(&es->partitions[name_partition(e->hash, es->self->partition_bits)], e);
     entity__move(es, e, ENTITY_DROPPED);
     entity__free(es, e);
@@ -184,15 +184,14 @@ void entity__remove(struct entities *es, struct entity *e)
 
 void entity__load(struct entities *es, struct entity *e)
 {
-    INVARIANT(e->saving == 0 && !e->loading);
+    INVARIANT(e->saving == 0 && e->io == IO_NONE);
     entity__move(es, e, ENTITY_LOADING);
     e->tabled = e->reading = false;
     if (e->extra != NULL) {
         free(e->extra->rows_error);
         e->extra->rows_error = NULL;
     }
-    list_remove(&e->ready);
-    list_push(&es->load_queue, &e->ready);
+    entity__enqueue(e, QUEUE_LOAD, &es->load_queue, false);
     if (es->self->phase == RUNTIME_STOPPING) /* nothing is loaded any more */
         mailbox__return(es, e);
 }
@@ -211,7 +210,7 @@ void entity__drop(struct entities *es, struct entity *e, bool uncertain)
     mailbox__return(es, e);
     entity__forget_state(es, e, TROUPE_STOP_MOVED);
     entity__move(es, e, ENTITY_DROPPED);
-    if (!e->loading && e->saving == 0)
+    if (e->io == IO_NONE && e->saving == 0)
         entity__free(es, e);
 }
 

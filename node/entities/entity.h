@@ -35,6 +35,28 @@ enum entity_phase {
     ENTITY_DROPPED,     /* out of the table; freed when the load or save under way comes back */
 };
 
+/* The request to the store, other than a save, that refers to the entity. */
+enum entity_io {
+    IO_NONE,
+    IO_LOAD,
+    IO_PURGE,
+    IO_KEEPER, /* a change of keeper: see tables/keeper.h */
+};
+
+/* The queue that holds the entity by its link `ready`. */
+enum entity_queue {
+    QUEUE_NONE,
+    QUEUE_LOAD,      /* es->load_queue */
+    QUEUE_DIRTY,     /* kind->dirty: to be saved within the persist interval */
+    QUEUE_DUE,       /* es->due_queue: to be saved now */
+    QUEUE_DURABLE,   /* es->durable_queue: to be saved now, and a reply waits for that */
+    QUEUE_LOCKED,    /* es->locked.queue: to be saved when its row is unlocked */
+    QUEUE_STOP,      /* es->stop_queue */
+    QUEUE_READ,      /* to be read from the application's tables: see tables/in_read.c */
+    QUEUE_GIVE_BACK, /* es->keepers->stopped: to be given back to its tables */
+    QUEUE_DISMISS,   /* to be dropped because its kind's map has changed */
+};
+
 struct entity_timer {
     uint64_t tag, due_ns;
     struct timer_label *label; /* instead of a tag; NULL: it has none */
@@ -108,7 +130,8 @@ struct entity {
     struct dedup *dedup;
     uint8_t kind, phase;
     uint8_t id_len;
-    bool loading;       /* in a load on its way */
+    uint8_t io : 2;     /* enum entity_io */
+    uint8_t queue : 6;  /* enum entity_queue */
     bool tombstone : 1; /* deleted by its handler, not yet stopped */
     bool absent : 1;    /* nothing was ever written to it, or not since it was deleted */
     bool transient : 1; /* has changed since in what may be lost: see TROUPE_TRANSIENT */
@@ -122,7 +145,7 @@ struct entity {
 
     struct list mailbox; /* messages that wait for it to be active */
     struct list gate;    /* replies and letters that wait for a commit, by gate_version */
-    struct list ready;   /* in the load, due, durable or stop queue, or in its kind's dirty list */
+    struct list ready;   /* link in the queue that `queue` names */
     uint64_t saving;     /* version of the row on its way to the store; 0 = none is */
     /* When version first went past what is saved or being saved. Of one that is clean: when it was
      * last committed, 0 = not since it was loaded. */
@@ -159,6 +182,38 @@ struct entity {
 };
 
 _Static_assert(offsetof(struct entity, mailbox) == 64, "the first cache line");
+_Static_assert(sizeof(struct entity) == 200, "every resident entity costs this much");
+
+/* ---- queues: only these three functions change `ready` and `queue` ---- */
+
+/* Takes the entity out of its queue, if it is in one. */
+static inline void entity__dequeue(struct entity *e)
+{
+    INVARIANT((e->queue == QUEUE_NONE) == list_is_empty(&e->ready));
+    list_remove(&e->ready);
+    e->queue = QUEUE_NONE;
+}
+
+/* Moves the entity to the end of the list, or with `first` to its front. */
+static inline void entity__enqueue(struct entity *e, enum entity_queue queue, struct list *list,
+                                   bool first)
+{
+    entity__dequeue(e);
+    list_push(first ? list->next : list, &e->ready);
+    e->queue = queue;
+}
+
+/* Takes the first entity out of the list. Returns NULL if the list is empty. */
+static inline struct entity *entity__pop(struct list *list)
+{
+    struct list *node = list_pop(list);
+    if (node == NULL)
+        return NULL;
+    struct entity *e = LIST_ENTRY(node, struct entity, ready);
+    INVARIANT(e->queue != QUEUE_NONE);
+    e->queue = QUEUE_NONE;
+    return e;
+}
 
 /* Returns whether nothing has changed since the entity's last save. */
 static inline bool entity__is_clean(const struct entity *e)

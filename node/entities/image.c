@@ -116,8 +116,7 @@ static bool has_sane_versions(const Troupe__Peer__Entity *from)
 
 bool image_may_be_left(const struct entity *e)
 {
-    return entity__is_clean(e) && !e->transient && !e->owes &&
-           (e->extra == NULL || (e->extra->timers_n == 0 && e->extra->subscriptions_n == 0));
+    return entity__pending(e, PENDING_FOR_LEAVING) == 0;
 }
 
 /* Returns the addressee's kind by number, and its hash; NULL: none that this node can run. */

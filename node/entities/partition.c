@@ -15,7 +15,7 @@ void partition_resume(struct entities *es, uint32_t pid)
         struct entity *e = t->slots[i];
         if (e == NULL)
             continue;
-        if (e->phase == ENTITY_LOADING && !e->loading)
+        if (e->phase == ENTITY_LOADING && e->io == IO_NONE)
             entity__load(es, e);
         if (e->phase == ENTITY_ACTIVE && es->kinds->all[e->kind].worker != NULL)
             errands__want(es, e);
@@ -78,14 +78,6 @@ static void expire_all(struct entities *es, const struct table *t, uint64_t wait
         if (e != NULL && e->phase == ENTITY_ACTIVE)
             expire_outcalls(es, e, waited_ns);
     }
-}
-
-/* Whether nothing refers to the entity but its table. */
-static bool is_quiet(const struct entity *e)
-{
-    return e->phase == ENTITY_ACTIVE && e->saving == 0 && list_is_empty(&e->gate) &&
-           e->durable <= e->saved && list_is_empty(&e->mailbox) &&
-           (e->extra == NULL || list_is_empty(&e->extra->outcalls));
 }
 
 static void drop_all(struct entities *es, uint32_t pid, bool uncertain)
@@ -217,6 +209,6 @@ bool partition_rest(struct entities *es, uint32_t pid, uint64_t waited_ns)
             errands__give_up(es, e);
     }
     for (uint32_t s = 0; s < table_slots(t) && quiet; s++)
-        quiet = t->slots[s] == NULL || is_quiet(t->slots[s]);
+        quiet = t->slots[s] == NULL || entity__pending(t->slots[s], PENDING_FOR_HANDOFF) == 0;
     return quiet;
 }

@@ -81,7 +81,7 @@ static void tell(struct entities *es, const struct purge *p, struct message *m)
 /* Frees the entity as if it had never been there. What has waited for it looks for it anew. */
 static void let_go(struct entities *es, struct entity *e)
 {
-    e->loading = false;
+    e->io = IO_NONE;
     if (e->phase == ENTITY_DROPPED) {
         entity__free(es, e);
         return;
@@ -117,7 +117,7 @@ static void release(struct entities *es, struct purge *p)
     const struct table *t = &es->partitions[p->slot.request.u.purge.key.pid];
     struct entity *e = table_find(t, p->hash, p->kind, troupe_bytes(p->id, p->id_len));
     p->doubt_until_ns = 0;
-    if (e != NULL && e->phase == ENTITY_LOADING && !e->loading)
+    if (e != NULL && e->phase == ENTITY_LOADING && e->io == IO_NONE)
         entity__load(es, e);
 }
 
@@ -174,12 +174,6 @@ static void done(void *owner, struct store_slot *slot)
     arena_reset(&slot->arena);
 }
 
-/* Something of it is on its way to or from the store. */
-static bool is_busy(const struct entity *e)
-{
-    return e->loading || e->saving != 0 || e->phase == ENTITY_CRASHED;
-}
-
 /* Drops what the entity has in memory, and keeps it from being loaded. */
 static void clear(struct entities *es, struct entity *e)
 {
@@ -190,8 +184,8 @@ static void clear(struct entities *es, struct entity *e)
     }
     if (e->phase != ENTITY_LOADING)
         entity__move(es, e, ENTITY_LOADING);
-    list_remove(&e->ready);
-    e->loading = true;
+    entity__dequeue(e);
+    e->io = IO_PURGE;
 }
 
 /* ---- beginning ---- */
@@ -223,7 +217,7 @@ static bool must_wait(struct entities *es, struct message *m, struct entity *e)
     }
     unsigned waits = e == NULL ? partition__waits(es, m->pid) : entity__waits(es, e);
     if (free_purge(es) != NULL && (waits & input_stopped_by[INPUT_PURGE]) == 0 &&
-        (e == NULL || (!copies__holds_purge(es, e) && !is_busy(e))))
+        (e == NULL || (!copies__holds_purge(es, e) && entity__pending(e, PENDING_FOR_PURGE) == 0)))
         return false;
     calls_park(es->calls, m);
     calls_retry_at(es->calls, es->fx->now.mono_ns + LOOK_AGAIN_MS * NS_PER_MS);

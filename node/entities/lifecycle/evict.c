@@ -77,8 +77,8 @@ static struct entity *draw(struct entities *es)
 
 static bool can_go(const struct entities *es, const struct entity *e)
 {
-    return e->phase == ENTITY_ACTIVE && !e->stop_idle && !timers__has_business(es, e) &&
-           list_is_empty(&e->gate) && list_is_empty(&e->mailbox) && !deferred__is_awaited(es, e);
+    return entity__pending(e, PENDING_FOR_EVICTION) == 0 && !e->stop_idle &&
+           !timers__has_business(es, e) && !deferred__is_awaited(es, e);
 }
 
 static bool evict_one(struct entities *es)

@@ -144,7 +144,7 @@ bool entity__build(struct entities *es, uint8_t kind, uint64_t hash,
     if (e == NULL)
         return false;
     INVARIANT(!ownership_is_held(es->ownership, entity__pid(es, e)));
-    list_remove(&e->ready); /* not to be loaded */
+    entity__dequeue(e); /* not to be loaded */
     struct troupe_ctx ctx;
     struct troupe_bytes saved = troupe_bytes(from->state.data, from->state.len);
     e->version = from->version;

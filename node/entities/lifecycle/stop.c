@@ -5,18 +5,17 @@
 /* The entity keeps its memory until its keeper is settled: see keeper.h. */
 static void stop_to_give_back(struct entities *es, struct entity *e)
 {
-    INVARIANT(!e->loading);
+    INVARIANT(e->io == IO_NONE);
     if (e->phase == ENTITY_ACTIVE)
         entity__move(es, e, ENTITY_STOPPING);
     e->moving = true;
-    list_remove(&e->ready);
-    list_push(&es->keepers->stopped, &e->ready);
+    entity__enqueue(e, QUEUE_GIVE_BACK, &es->keepers->stopped, false);
 }
 
 bool entity__try_stop(struct entities *es, struct entity *e, enum troupe_stop_reason reason)
 {
     INVARIANT(e->phase == ENTITY_ACTIVE || e->phase == ENTITY_STOPPING);
-    if (!entity__is_clean(e) || e->saving != 0 || !list_is_empty(&e->gate))
+    if (entity__pending(e, PENDING_FOR_STOP) != 0)
         return false;
     if (entity__quarantine_stopped(es, e))
         return false;
@@ -44,8 +43,7 @@ void entity__stop_soon(struct entities *es, struct entity *e)
         save__want_soon(es, e);
         return;
     }
-    list_remove(&e->ready); /* the entity may wait for a read of its tables */
-    list_push(&es->stop_queue, &e->ready);
+    entity__enqueue(e, QUEUE_STOP, &es->stop_queue, false);
 }
 
 void entity__end_visit(struct entities *es, struct entity *e)
@@ -56,17 +54,16 @@ void entity__end_visit(struct entities *es, struct entity *e)
 
 void entities_reap(struct entities *es)
 {
-    struct list *node;
     if (es->breaker_stops)
         breaker__stop(es);
-    while ((node = list_pop(&es->stop_queue)) != NULL)
-        entity__try_stop(es, LIST_ENTRY(node, struct entity, ready), TROUPE_STOP_REQUEST);
+    for (struct entity *e; (e = entity__pop(&es->stop_queue)) != NULL;)
+        entity__try_stop(es, e, TROUPE_STOP_REQUEST);
 }
 
 bool entity__abandon(struct entities *es, struct entity *e)
 {
-    INVARIANT(e->phase == ENTITY_LOADING && !e->loading);
-    if (!list_is_empty(&e->mailbox) || e->extra != NULL || e->saving != 0 || e->warm || e->woken)
+    INVARIANT(e->phase == ENTITY_LOADING && e->io == IO_NONE);
+    if (entity__pending(e, PENDING_FOR_ABANDON) != 0)
         return false;
     entity__remove(es, e);
     return true;
@@ -74,8 +71,8 @@ bool entity__abandon(struct entities *es, struct entity *e)
 
 void entity__end(struct entities *es, struct entity *e)
 {
-    INVARIANT(entity__is_clean(e) && e->saving == 0 && !e->loading);
+    INVARIANT(entity__is_clean(e) && e->saving == 0 && e->io == IO_NONE);
     entity__end_state(es, e, TROUPE_STOP_SHUTDOWN);
-    list_remove(&e->ready);
+    entity__dequeue(e);
     entity__remove(es, e);
 }

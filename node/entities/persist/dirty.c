@@ -15,17 +15,16 @@ void save__enqueue(struct entities *es, struct entity *e)
     INVARIANT(!entity__is_clean(e));
     if (e->saving != 0)
         return;
-    list_remove(&e->ready);
     e->waiting_ms = dirty__low_ms(es);
     if (e->locked)
-        list_push(&es->locked.queue, &e->ready);
+        entity__enqueue(e, QUEUE_LOCKED, &es->locked.queue, false);
     else if ((e->durable > e->saved && !e->late) || copies__is_due(e))
-        list_push(&es->durable_queue, &e->ready);
+        entity__enqueue(e, QUEUE_DURABLE, &es->durable_queue, false);
     else if (e->late || e->phase != ENTITY_ACTIVE || e->stop_idle ||
              es->self->phase == RUNTIME_STOPPING)
-        list_push(&es->due_queue, &e->ready);
+        entity__enqueue(e, QUEUE_DUE, &es->due_queue, false);
     else
-        list_push(&es->kinds->all[e->kind].dirty, &e->ready);
+        entity__enqueue(e, QUEUE_DIRTY, &es->kinds->all[e->kind].dirty, false);
 }
 
 void locked__over(struct entities *es, struct entity *e)
@@ -70,8 +69,7 @@ void save__want_soon(struct entities *es, struct entity *e)
     INVARIANT(!entity__is_clean(e));
     if (e->saving != 0 || e->durable > e->saved || e->locked || copies__is_due(e))
         return;
-    list_remove(&e->ready);
-    list_push(&es->due_queue, &e->ready);
+    entity__enqueue(e, QUEUE_DUE, &es->due_queue, false);
 }
 
 void save__want_first(struct entities *es, struct entity *e)
@@ -79,14 +77,16 @@ void save__want_first(struct entities *es, struct entity *e)
     INVARIANT(!entity__is_clean(e));
     if (e->saving != 0 || (e->durable > e->saved && !e->late) || e->locked)
         return;
-    list_remove(&e->ready);
-    list_push(es->due_queue.next, &e->ready);
+    entity__enqueue(e, QUEUE_DUE, &es->due_queue, true);
 }
 
 void entities_persist_all(struct entities *es)
 {
-    for (size_t i = 0; i < es->kinds->n; i++)
-        list_splice(&es->due_queue, &es->kinds->all[i].dirty);
+    struct entity *e;
+    for (size_t i = 0; i < es->kinds->n; i++) {
+        while ((e = entity__pop(&es->kinds->all[i].dirty)) != NULL)
+            entity__enqueue(e, QUEUE_DUE, &es->due_queue, false);
+    }
 }
 
 /* How long before its interval is over a change becomes due: the time the backlog takes, twice
@@ -114,8 +114,7 @@ void save__tick(struct entities *es)
             struct entity *e = LIST_ENTRY(k->dirty.next, struct entity, ready);
             if (dirty__due_ns(es, k, e) > es->fx->now.mono_ns)
                 break;
-            list_remove(&e->ready);
-            list_push(&es->due_queue, &e->ready);
+            entity__enqueue(e, QUEUE_DUE, &es->due_queue, false);
         }
     }
 }

@@ -54,15 +54,14 @@ static bool load_is_held(struct entities *es, struct entity *e)
 static uint32_t load_fill(struct entities *es, struct load_batch *b)
 {
     uint32_t n = 0;
-    struct list *node;
-    while (n < es->load_batch_size && (node = list_pop(&es->load_queue)) != NULL) {
-        struct entity *e = LIST_ENTRY(node, struct entity, ready);
-        INVARIANT(e->phase == ENTITY_LOADING && !e->loading && e->saving == 0);
+    struct entity *e;
+    while (n < es->load_batch_size && (e = entity__pop(&es->load_queue)) != NULL) {
+        INVARIANT(e->phase == ENTITY_LOADING && e->io == IO_NONE && e->saving == 0);
         uint32_t pid = entity__pid(es, e);
         if (entity__abandon(es, e) || !ownership_is_owned(es->ownership, pid) ||
             load_is_held(es, e))
             continue;
-        e->loading = true;
+        e->io = IO_LOAD;
         b->entities[n] = e;
         b->epochs[n] = es->ownership->entries[pid].epoch;
         b->keys[n] = (struct store_key){
@@ -154,7 +153,7 @@ static void load_return(struct entities *es, struct load_batch *b)
     b->used = false;
     for (; b->done_n < b->keys_n; b->done_n++) {
         struct entity *e = b->entities[b->done_n];
-        e->loading = false;
+        e->io = IO_NONE;
         if (e->warm)
             warm__load_failed(es, e);
         if (e->phase == ENTITY_DROPPED)
@@ -217,7 +216,7 @@ static void loaded(struct entities *es, struct entity *e, const struct store_row
 static void row_refused(struct entities *es, struct load_batch *b)
 {
     struct entity *e = b->entities[b->done_n++];
-    e->loading = false;
+    e->io = IO_NONE;
     if (e->warm)
         warm__loaded(es, e, NULL); /* once is enough */
     if (e->phase == ENTITY_DROPPED)
@@ -252,7 +251,7 @@ static void start_some(struct entities *es, struct load_batch *b)
     while (b->done_n < end && turn_has_time(&es->fx->turn, TURN_STARTS, 1)) {
         uint32_t at = b->done_n++, i = at - b->from;
         struct entity *e = b->entities[at];
-        e->loading = false;
+        e->io = IO_NONE;
         es->rows_loaded_n += load->found[i];
         bool stands = es->self->phase == RUNTIME_SERVING &&
                       ownership_is_owned(es->ownership, b->keys[at].pid) &&

@@ -56,7 +56,7 @@ void entities_resave(struct entities *es)
         for (uint32_t i = 0; i < table_slots(t); i++) {
             struct entity *e = t->slots[i];
             /* An entity that is on its way to the tables is written if it stays: see keeper.h. */
-            if (e != NULL && !e->loading &&
+            if (e != NULL && e->io == IO_NONE &&
                 (e->phase == ENTITY_ACTIVE || e->phase == ENTITY_STOPPING))
                 resave(es, e);
         }

@@ -83,10 +83,8 @@ int save__capture(struct entities *es, struct entity *e, struct arena *arena, st
 /* The next entity to persist, taken out of its queue; NULL when there is none. */
 static struct entity *next_entity(struct entities *es, const struct save_batch *b)
 {
-    struct list *node = list_pop(b->around ? &es->locked.queue : &es->durable_queue);
-    if (node == NULL && !b->around)
-        node = list_pop(&es->due_queue);
-    return node == NULL ? NULL : LIST_ENTRY(node, struct entity, ready);
+    struct entity *e = entity__pop(b->around ? &es->locked.queue : &es->durable_queue);
+    return e != NULL || b->around ? e : entity__pop(&es->due_queue);
 }
 
 /* States whose kind takes long to write them leave with several commits, so that the node has time
@@ -115,7 +113,7 @@ static void save_fill(struct entities *es, struct save_batch *b)
         int rc = crashed ? copies__row(es, e, &b->arena, row)
                          : save__capture(es, e, &b->arena, row, why, sizeof why);
         if (rc != 0 && crashed) { /* out of memory: with the locked rows, a little later */
-            list_push(&es->locked.queue, &e->ready);
+            entity__enqueue(e, QUEUE_LOCKED, &es->locked.queue, false);
             break;
         }
         if (rc != 0) {

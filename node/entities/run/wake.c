@@ -39,7 +39,7 @@ void entity__wake(struct entities *es, struct entity *e)
             entity__remove(es, e);
         return;
     }
-    if (e->phase == ENTITY_LOADING && !e->loading && !e->reading && list_is_empty(&e->ready))
+    if (e->phase == ENTITY_LOADING && e->io == IO_NONE && !e->reading && e->queue == QUEUE_NONE)
         entity__load(es, e); /* has paused, as it could not be taken: see keeper.h */
     if (e->phase != ENTITY_ACTIVE)
         return;

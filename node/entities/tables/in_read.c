@@ -31,8 +31,7 @@ void tables_in__want(struct entities *es, struct entity *e, bool urgent)
     struct tables_kind *k = &es->tables_in->kinds[e->kind];
     struct list *queue = e->phase == ENTITY_LOADING ? &k->first.queue : &k->again.queue;
     es->tables_in->used = true;
-    list_remove(&e->ready);
-    list_push(urgent ? queue->next : queue, &e->ready);
+    entity__enqueue(e, QUEUE_READ, queue, urgent);
 }
 
 /* ---- asking ---- */
@@ -57,7 +56,7 @@ static void add(struct entities *es, struct tables_reader *r, struct entity *e)
     if (id.data == NULL) {
         if (list_is_empty(&r->aside))
             r->aside_ns = es->fx->now.mono_ns + ASIDE_MS * NS_PER_MS;
-        list_push(&r->aside, &e->ready);
+        entity__enqueue(e, QUEUE_READ, &r->aside, false);
         return;
     }
     e->reading = true;
@@ -68,7 +67,7 @@ static void add(struct entities *es, struct tables_reader *r, struct entity *e)
 
 static void begin(struct entities *es, struct tables_reader *r)
 {
-    struct list *node;
+    struct entity *e;
     arena_reset(&r->names);
     r->keys = arena_alloc(&r->names, r->keys_max * sizeof *r->keys);
     r->epochs = arena_alloc(&r->names, r->keys_max * sizeof *r->epochs);
@@ -78,8 +77,7 @@ static void begin(struct entities *es, struct tables_reader *r)
         slot_failed(es->fx, &r->slot);
         return;
     }
-    while (r->keys_n < r->keys_max && (node = list_pop(&r->queue)) != NULL) {
-        struct entity *e = LIST_ENTRY(node, struct entity, ready);
+    while (r->keys_n < r->keys_max && (e = entity__pop(&r->queue)) != NULL) {
         if (r->again || !entity__abandon(es, e))
             add(es, r, e);
     }
@@ -137,7 +135,7 @@ static struct entity *take(struct entities *es, struct tables_reader *r)
     e->reading = false;
     bool waits =
         e->phase == ENTITY_LOADING || e->phase == ENTITY_ACTIVE || e->phase == ENTITY_QUARANTINED;
-    return waits && !e->loading && entity__is_clean(e) && e->saving == 0 ? e : NULL;
+    return waits && e->io == IO_NONE && entity__is_clean(e) && e->saving == 0 ? e : NULL;
 }
 
 /* Settles the next key: by that state, or else by the request's error. */
@@ -152,11 +150,11 @@ static void settle(struct entities *es, struct tables_reader *r,
         return;
     if (!stands && !r->again)
         entity__load(es, e);
-    else if (!stands || (e->phase == ENTITY_QUARANTINED && !list_is_empty(&e->ready)))
+    else if (!stands || (e->phase == ENTITY_QUARANTINED && e->queue == QUEUE_READ))
         tables_in__want(es, e, false); /* a start would forget that there is later news */
     else if (state != NULL)
         tables_in__settle(es, e, state);
-    else if (!list_is_empty(&e->ready))
+    else if (e->queue == QUEUE_READ)
         tables_in__want(es, e, true);
     else
         tables_in__unread(es, e, r->slot.request.errmsg);

@@ -38,7 +38,7 @@ static bool is_unsettled(const struct entities *es, const struct entity *e)
     const struct tables_kind *k = &es->tables_in->kinds[e->kind];
     return e->absent && entity__is_clean(e) &&
            (k->asks || k->map != es->kinds->all[e->kind].map || e->reading ||
-            !list_is_empty(&e->ready));
+            e->queue == QUEUE_READ);
 }
 
 /* Answers a take of what Troupe keeps. */

@@ -76,7 +76,7 @@ static void keep(uint8_t **at, struct troupe_bytes *bytes)
 struct keeper_move *keeper__queue(struct entities *es, struct entity *e, struct message *m,
                                   const struct store_row *row, struct troupe_bytes was)
 {
-    INVARIANT(!e->loading && e->saving == 0 && list_is_empty(&e->gate));
+    INVARIANT(e->io == IO_NONE && e->saving == 0 && list_is_empty(&e->gate));
     struct keeper_move *mv = malloc(sizeof *mv + row->state.len + row->dedup.len + row->plans.len +
                                     row->json.len + was.len);
     if (mv == NULL)
@@ -105,6 +105,6 @@ struct keeper_move *keeper__queue(struct entities *es, struct entity *e, struct 
     list_push(m == NULL ? es->keepers->queue.next : &es->keepers->queue, &mv->link);
     es->keepers->moves_n++;
     es->keepers->may_send = true;
-    e->loading = true;
+    e->io = IO_KEEPER;
     return mv;
 }

@@ -69,7 +69,7 @@ static void try_later(struct entities *es, struct entity *e, const struct keeper
 void keeper__lost(struct entities *es, struct keeper_move *mv)
 {
     struct entity *e = mv->e;
-    e->loading = false;
+    e->io = IO_NONE;
     if (e->phase == ENTITY_DROPPED) {
         entity__free(es, e);
     } else {
@@ -135,7 +135,7 @@ void keeper__moved(struct entities *es, struct keeper_move *mv)
         request_finish_packed(es->calls, m, troupe_bytes(NULL, 0));
     else if (m != NULL)
         keeper__reply(es, NULL, m, &reply);
-    e->loading = false;
+    e->io = IO_NONE;
     if (e->extra != NULL)
         e->extra->move_attempts = 0;
     if (e->phase == ENTITY_DROPPED)
@@ -213,7 +213,7 @@ void keeper__not_moved(struct entities *es, struct keeper_move *mv, enum store_k
         e->extra->move_attempts = 0;
     if (mv->m != NULL && again) /* before the entity is looked at: it is wanted */
         mailbox__put_back(es, e, take_call(es, mv));
-    e->loading = false;
+    e->io = IO_NONE;
     if (!mv->to_troupe)
         go_on(es, e, mv);
     else if (mv->asked || again || list_is_empty(&e->mailbox))

@@ -214,9 +214,8 @@ static void told_why(void *owner, struct store_slot *slot)
 void keeper__flush(struct entities *es)
 {
     struct keepers *ks = es->keepers;
-    struct list *node;
-    while ((node = list_pop(&ks->stopped)) != NULL)
-        keeper__give_back(es, LIST_ENTRY(node, struct entity, ready));
+    for (struct entity *e; (e = entity__pop(&ks->stopped)) != NULL;)
+        keeper__give_back(es, e);
     if (ks->moves_n == 0)
         return;
     if (es->fx->now.mono_ns >= ks->again_ns && !list_is_empty(&ks->again)) {

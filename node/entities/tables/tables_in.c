@@ -67,8 +67,8 @@ bool tables_in__takes(struct entities *es, struct entity *e, const struct store_
     e->ours = false;
     if (ours || blame != NULL)
         run_purges(es, e);
-    if (ours || e->loading)
-        return e->loading;
+    if (ours || e->io != IO_NONE)
+        return e->io != IO_NONE;
     e->looked = tables_in__note_tombstone(e, row, mark);
     if (!e->looked)
         tables_in__fail(es, e, true, "the node is out of memory");
@@ -158,7 +158,7 @@ bool tables_in__start_judge(struct entities *es, struct entity *e, struct messag
     if (!mailbox__push(es, e, m))
         return true;
     entity__move(es, e, ENTITY_LOADING);
-    list_remove(&e->ready);
+    entity__dequeue(e);
     e->reading = false;
     entity__start(es, e, NULL, 0);
     return true;
@@ -216,7 +216,7 @@ static void give(struct entities *es, struct entity *e, struct troupe_bytes json
         entity__load(es, e);
         if (!e->looked) /* has come from another node, and lost its request ids with its state */
             return;
-        list_remove(&e->ready);
+        entity__dequeue(e);
     } else if (tables_in__is_judge(e)) {
         free(e->extra->rows_error);
         e->extra->rows_error = NULL;
@@ -256,7 +256,7 @@ void tables_in__settle(struct entities *es, struct entity *e, const struct store
 
 bool tables_in__is_behind(const struct entities *es, const struct entity *e)
 {
-    return e->reading || !list_is_empty(&e->ready) || awaits_worker(es, e);
+    return e->reading || e->queue == QUEUE_READ || awaits_worker(es, e);
 }
 
 /* ---- all of a kind ---- */
@@ -286,7 +286,7 @@ static bool may_go_at_once(const struct entities *es, const struct entity *e)
 
 void tables_in__reread_all(struct entities *es, uint8_t kind)
 {
-    struct list going, *node;
+    struct list going;
     list_init(&going);
     for (uint32_t pid = 0; pid < es->self->config.partitions; pid++) {
         const struct table *t = &es->partitions[pid];
@@ -302,14 +302,13 @@ void tables_in__reread_all(struct entities *es, uint8_t kind)
             } else if (has_read || (is_blank(e) && tables_in__applies(es, kind))) {
                 tables_in__want(es, e, false);
                 if (may_go_at_once(es, e)) { /* not yet: that would move others in the table */
-                    list_remove(&e->ready);
-                    list_push(&going, &e->ready);
+                    entity__enqueue(e, QUEUE_DISMISS, &going, false);
                 }
             }
         }
     }
-    while ((node = list_pop(&going)) != NULL)
-        dismiss(es, LIST_ENTRY(node, struct entity, ready));
+    for (struct entity *e; (e = entity__pop(&going)) != NULL;)
+        dismiss(es, e);
     tables_in__tell_topic(es, kind, troupe_bytes_of(""), TOPIC_REREAD_ALL);
 }
 
@@ -330,7 +329,7 @@ void tables_in__fail(struct entities *es, struct entity *e, bool unread, const c
                 "an entity cannot be made from its rows: mend them, the map or the node's rights",
                 "entity", entity__name(es, e), "why", why, NULL);
     breaker__not_tried(es, e);
-    list_remove(&e->ready);
+    entity__dequeue(e);
     if (x != NULL) {
         free(x->rows_error);
         x->rows_error = strdup(why);

@@ -37,7 +37,7 @@ void __wrap_partition_drop(struct entities *es, uint32_t pid, bool uncertain)
         return;
     }
     for (uint32_t i = table_slots(t); i-- > 0;) {
-        while (i < table_slots(t) && t->slots[i] != NULL && !t->slots[i]->loading)
+        while (i < table_slots(t) && t->slots[i] != NULL && t->slots[i]->io == IO_NONE)
             entity__drop(es, t->slots[i], uncertain);
     }
 }
@@ -129,7 +129,7 @@ static bool pretend_saved(struct entities *es, struct entity *e)
     if (entity__is_clean(e) || e->saving != 0 || e->durable > e->saved || !list_is_empty(&e->gate))
         return false;
     save__end_resave(es, e);
-    list_remove(&e->ready);
+    entity__dequeue(e);
     e->saved = e->version;
     es->dirty_n--;
     return true;
