@@ -80,26 +80,31 @@ static inline bool is_valid(int outcome)
            (outcome & OUTCOME_MASK) <= TROUPE_TRANSIENT;
 }
 
-/* The callback has returned `outcome`. m is answered, letters leave, the change is noted. */
-static void conclude(struct troupe_ctx *ctx, int outcome)
+/* Returns whether the callback has run to its end. Otherwise the context is closed: the message
+ * waits for a worker, or the entity has crashed. */
+static inline bool outcome_check(struct troupe_ctx *ctx, int outcome)
+{
+    if (is_valid(outcome))
+        return true;
+    if (outcome == ERRAND_ASKED) {
+        context__close(ctx);
+        errands__keep(ctx->es, ctx->e, ctx->m);
+        return false;
+    }
+    if (outcome >= 0)
+        snprintf(ctx->crash, sizeof ctx->crash, "its handler returned %d, which is no outcome",
+                 outcome);
+    crash(ctx);
+    return false;
+}
+
+/* Records the change in the entity: its version, request id, plans, and when it is to be saved.
+ * Nothing leaves the entity yet. Returns the outcome that was recorded, which tables and plans may
+ * have changed. */
+static inline int outcome_record(struct troupe_ctx *ctx, int what)
 {
     struct entities *es = ctx->es;
     struct entity *e = ctx->e;
-    int what = outcome & OUTCOME_MASK;
-    if (!is_valid(outcome)) {
-        if (outcome == ERRAND_ASKED) {
-            struct message *m = ctx->m;
-            context__close(ctx);
-            errands__keep(es, e, m);
-            return;
-        }
-        if (outcome >= 0)
-            snprintf(ctx->crash, sizeof ctx->crash, "its handler returned %d, which is no outcome",
-                     outcome);
-        crash(ctx);
-        return;
-    }
-    bool stop = (outcome & TROUPE_STOP) != 0 || what == TROUPE_DELETE;
     if (e->tabled)
         what = tables_in__conclude(ctx, what);
     if (ctx->planned || what == TROUPE_DELETE)
@@ -117,14 +122,31 @@ static void conclude(struct troupe_ctx *ctx, int outcome)
     }
     if (asked_for(ctx->m) != TROUPE_ACK_MEMORY && e->durable != e->version)
         copies__want(es, e, asked_for(ctx->m));
+    return what;
+}
+
+/* Passes the callback's outputs to the entity's gate: deferred replies, view, messages and reply.
+ * Closes the context. */
+static inline void outcome_release(struct troupe_ctx *ctx, int recorded, bool stop)
+{
     if (ctx->deferred_replies != NULL)
-        deferred__conclude(ctx, what);
+        deferred__conclude(ctx, recorded);
     send_letters(ctx);
     if (ctx->m != NULL)
         answer(ctx);
     context__close(ctx);
     if (stop)
-        entity__stop_soon(es, e);
+        entity__stop_soon(ctx->es, ctx->e);
+}
+
+/* Does what the outcome of a callback says. */
+static void conclude(struct troupe_ctx *ctx, int outcome)
+{
+    if (!outcome_check(ctx, outcome))
+        return;
+    int what = outcome & OUTCOME_MASK;
+    bool stop = (outcome & TROUPE_STOP) != 0 || what == TROUPE_DELETE;
+    outcome_release(ctx, outcome_record(ctx, what), stop);
 }
 
 void handler__conclude(struct troupe_ctx *ctx, int outcome)
