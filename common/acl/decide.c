@@ -5,21 +5,11 @@
 #include <string.h>
 
 #include "common/acl/acl_impl.h"
+#include "common/base/built_in.h"
 #include "common/base/invariant.h"
 #include "troupe/error.h"
 
 enum reads { READS_NOT, READS, READS_MAYBE };
-
-/* Every kind has them. */
-static const char *const BUILT_IN[] = {"$get", "$view"};
-
-static bool is_built_in(struct troupe_bytes method)
-{
-    for (size_t i = 0; i < sizeof BUILT_IN / sizeof BUILT_IN[0]; i++)
-        if (troupe_bytes_equal(method, troupe_bytes_of(BUILT_IN[i])))
-            return true;
-    return false;
-}
 
 /* ---- the table ---- */
 
@@ -116,10 +106,18 @@ static bool add(struct acl *acl, char **names, const char *kind, const char *met
 
 int acl_compile(struct acl *acl, const struct acl_method *methods, size_t n)
 {
-    size_t bytes = 1, places = 16;
+    size_t bytes = 1, places = 16, reads_n = 0, reads_bytes = 0;
+    for (int b = BUILT_IN_FIRST; b < BUILT_IN_END; b++) {
+        if (!method_has(b, BUILT_IN_READS))
+            continue;
+        reads_n++;
+        reads_bytes += strlen(method_built_in(b)->name);
+    }
+    /* Each method may bring the reading built-in ones of its kind. The table is half full at most.
+     */
     for (size_t i = 0; i < n; i++)
-        bytes += 3 * strlen(methods[i].kind) + strlen(methods[i].method) + 2 * sizeof "$view";
-    while (places < 6 * n) /* each may bring the built-in ones of its kind; half full at most */
+        bytes += (1 + reads_n) * strlen(methods[i].kind) + strlen(methods[i].method) + reads_bytes;
+    while (places < 2 * (1 + reads_n) * n)
         places *= 2;
     char *names = malloc(bytes);
     struct acl_cell *cells = calloc(places, sizeof *cells);
@@ -137,8 +135,10 @@ int acl_compile(struct acl *acl, const struct acl_method *methods, size_t n)
     bool all = true;
     for (size_t i = 0; i < n && all; i++) {
         all = add(acl, &names, methods[i].kind, methods[i].method, methods[i].reads);
-        for (size_t k = 0; k < sizeof BUILT_IN / sizeof BUILT_IN[0] && all; k++)
-            all = add(acl, &names, methods[i].kind, BUILT_IN[k], true);
+        for (int b = BUILT_IN_FIRST; b < BUILT_IN_END && all; b++) {
+            if (method_has(b, BUILT_IN_READS))
+                all = add(acl, &names, methods[i].kind, method_built_in(b)->name, true);
+        }
     }
     return all ? 0 : TROUPE_ENOMEM;
 }
@@ -162,7 +162,7 @@ static enum reads reads_of(const struct acl_cell *cell, const struct acl_call *c
     if (call->kind.len > 0 && call->kind.data[0] == '$')
         return READS_NOT;
     if (call->method.len > 0 && call->method.data[0] == '$')
-        return is_built_in(call->method) ? READS : READS_NOT;
+        return method_has(built_in_named(call->method), BUILT_IN_READS) ? READS : READS_NOT;
     return READS_MAYBE;
 }
 

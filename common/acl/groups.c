@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/acl/acl_impl.h"
+#include "common/base/built_in.h"
 #include "common/base/name.h"
 
 static uint64_t hash_name(struct troupe_bytes name)
@@ -68,9 +69,7 @@ void acl__groups_close(struct acl *acl)
 static bool is_too_much(const struct acl_rule *r, struct troupe_bytes method)
 {
     return !r->denies && r->method[0] != '$' &&
-           (troupe_bytes_equal(method, troupe_bytes_of("$purge")) ||
-            troupe_bytes_equal(method, troupe_bytes_of("$import")) ||
-            troupe_bytes_equal(method, troupe_bytes_of("$keeper")));
+           method_has(built_in_named(method), BUILT_IN_OPERATES);
 }
 
 bool acl__is_for(const struct acl_rule *r, struct troupe_bytes kind, struct troupe_bytes method)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/acl/acl_impl.h"
+#include "common/base/built_in.h"
 #include "common/base/nearest.h"
 #include "common/base/text.h"
 
@@ -125,12 +126,12 @@ static bool is_for_no_kind(const struct lint *d, const struct acl_rule *r)
 
 static bool is_for_all_kinds(const char *method)
 {
-    static const char *const built_in[] = {"@read",  "$get",    "$view",  "$plans",
-                                           "$purge", "$import", "$keeper"};
-    for (size_t i = 0; i < sizeof built_in / sizeof built_in[0]; i++)
-        if (acl__glob(method, NULL, troupe_bytes_of(built_in[i])))
+    for (int b = BUILT_IN_FIRST; b < BUILT_IN_END; b++) {
+        if (!method_has(b, BUILT_IN_CONTINUES) &&
+            acl__glob(method, NULL, troupe_bytes_of(method_built_in(b)->name)))
             return true;
-    return false;
+    }
+    return acl__glob(method, NULL, troupe_bytes_of("@read"));
 }
 
 /* Returns whether the kind has no such method: perhaps it is an id, and the method was left out. */

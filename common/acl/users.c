@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "common/acl/acl_impl.h"
+#include "common/base/built_in.h"
 #include "common/base/utf8.h"
 
 static bool begins(struct troupe_bytes name, const char *with)
@@ -47,15 +48,23 @@ static uint64_t role_named(const struct acl *acl, struct troupe_bytes name)
     return 0;
 }
 
+static bool matches_operators_method(const char *pattern)
+{
+    for (int b = BUILT_IN_FIRST; b < BUILT_IN_END; b++) {
+        if (method_has(b, BUILT_IN_OPERATES) &&
+            acl__glob(pattern, NULL, troupe_bytes_of(method_built_in(b)->name)))
+            return true;
+    }
+    return false;
+}
+
 static bool is_mighty(const struct acl_rule *r)
 {
     static const char *const harmless[] = {"status", "methods", "poll", "publish", "@read"};
     if (r->denies || r->roles == UINT64_MAX)
         return false;
     if (r->kind[0] != '$')
-        return r->method[0] == '$' && (acl__glob(r->method, NULL, troupe_bytes_of("$purge")) ||
-                                       acl__glob(r->method, NULL, troupe_bytes_of("$import")) ||
-                                       acl__glob(r->method, NULL, troupe_bytes_of("$keeper")));
+        return r->method[0] == '$' && matches_operators_method(r->method);
     for (size_t i = 0; i < sizeof harmless / sizeof harmless[0]; i++)
         if (strcmp(r->method, harmless[i]) == 0)
             return false;

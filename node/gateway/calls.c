@@ -1,6 +1,7 @@
 /* Requests that become a call: of an entity, its state or its view. */
 #include <strings.h>
 
+#include "common/base/built_in.h"
 #include "common/base/name.h"
 #include "node/gateway/gateway_impl.h"
 
@@ -25,7 +26,7 @@ bool gateway__call_reads(const struct work *w)
     if (text_is(kind, "$node"))
         return gateway_node_reads(name);
     const struct troupe_kind *k = gateway__kind(w->config, kind);
-    if (text_is(name, "$get") || text_is(name, "$view"))
+    if (method_has(built_in_named(name), BUILT_IN_READS))
         return true;
     for (size_t i = 0; k != NULL && i < k->methods_n; i++) {
         if (text_is(name, k->methods[i].name))
@@ -88,7 +89,7 @@ static bool check_name(struct work *w, struct troupe_bytes kind, struct troupe_b
     if (method.len == 0 || method.len > NAME_KIND_BYTES_MAX)
         return gateway__refuse(w, TROUPE_UNIMPLEMENTED, "there is no method '%s'",
                                gateway__show(w->arena, method));
-    if (text_is(kind, "$peer") || text_is(method, "$later"))
+    if (text_is(kind, "$peer") || method_has(built_in_named(method), BUILT_IN_CONTINUES))
         return gateway__refuse(w, TROUPE_PERMISSION_DENIED, "not executed: '%s' is for nodes only",
                                gateway__show(w->arena, text_is(kind, "$peer") ? kind : method));
     /* It may wait for an hour, and some clients could take all the places of calls so. Streams have

@@ -22,6 +22,7 @@
 #define TROUPE_NODE_KINDS_H
 
 #include "cluster/lease.h"
+#include "common/base/built_in.h"
 #include "common/base/list.h"
 #include "node/calls/calls.h"
 #include "node/kinds/slow.h"
@@ -31,31 +32,13 @@
 enum {
     KINDS_MAX = 250,
     METHODS_MAX = 250,
-    METHOD_IMPORT = 250,        /* $import; from here on every kind has them */
-    METHOD_PURGE = 251,         /* $purge */
-    METHOD_VIEW = 252,          /* $view */
-    METHOD_PLANS = 253,         /* $plans */
-    METHOD_LATER = 254,         /* $later, by which nodes ask for an answer that is owed */
-    METHOD_GET = 255,           /* $get */
-    METHOD_KEEPER = 256,        /* $keeper */
-    METHODS_END = 257,          /* behind the last number */
     RESTARTS_REMEMBERED = 16,   /* crash times of one entity */
     REQUEST_WINDOW_MS = 600000, /* for how long an entity remembers request ids, by default */
     KINDS_WHY_BYTES = 400,
 };
 
-_Static_assert((int)KINDS_MAX < (int)KIND_TOPIC && (int)METHODS_MAX <= (int)METHOD_IMPORT,
+_Static_assert((int)KINDS_MAX < (int)KIND_TOPIC && (int)METHODS_MAX <= (int)BUILT_IN_FIRST,
                "kinds are bytes, as are their own methods");
-
-/* A method that every kind has. */
-struct built_in {
-    const char *name;
-    const ProtobufCMessageDescriptor *request, *response; /* NULL: none, or the kind says which */
-    const char *operators_do; /* in "only operators … entities"; NULL: entities may call it, too */
-    const char *too_old;      /* ends "the node is too old to …"; NULL: that node's word stands */
-};
-
-extern const struct built_in methods_built_in[]; /* from METHOD_IMPORT on */
 
 struct borrowed_layout;
 struct kinds;
@@ -123,18 +106,12 @@ void kinds_close(struct kinds *kinds);
 struct kind *kinds_named(const struct kinds *kinds, struct troupe_bytes name);
 /* Returns the index of a method, the number of one that every kind has, or -1. */
 int kind_method(const struct kind *kind, struct troupe_bytes name);
-/* Returns the name of the method with that index. "": METHOD_LATER, whose name is routing's own. */
+/* Returns the name of the method with that number. */
 const char *kind_method_name(const struct kind *kind, uint16_t method);
-/* Returns whether the method is $get, $view and so on: no handler runs. */
-static inline bool method_is_built_in(int method)
-{
-    return method >= METHOD_IMPORT;
-}
-/* Returns the description of a method that every kind has; NULL: the method is a kind's own. */
-static inline const struct built_in *method_built_in(int method)
-{
-    return method_is_built_in(method) ? &methods_built_in[method - METHOD_IMPORT] : NULL;
-}
+/* Finds the message types of a method's request and reply; NULL: it has none. */
+void kind_method_types(const struct kind *kind, uint16_t method,
+                       const ProtobufCMessageDescriptor **request,
+                       const ProtobufCMessageDescriptor **response);
 /* Notes whether this node can run the kind from now on, as it can at first. The others are told;
  * calls go to a node that can, or are refused. Its entities in memory are the caller's business. */
 void kinds_serve(struct kinds *kinds, struct kind *kind, bool serves);

@@ -80,7 +80,7 @@ static void describe(const struct kinds *kinds, const struct message *m, char *t
     char id[256];
     name_escape(message_id(m), id, sizeof id);
     const char *method = kind_method_name(k, m->method);
-    snprintf(text, bytes, "%s/%s %s", k->def->name, id, method[0] == '\0' ? "$later" : method);
+    snprintf(text, bytes, "%s/%s %s", k->def->name, id, method);
 }
 
 void slow__note(struct kinds *kinds, const struct runtime_request *r, uint64_t came_ns)

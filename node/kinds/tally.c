@@ -10,13 +10,13 @@ size_t tally_methods(const struct kind *kind)
 
 static inline int row_of(int method)
 {
-    return method_is_built_in(method) ? method - METHOD_IMPORT : method + TALLY_BUILT_IN;
+    return method_is_built_in(method) ? method - BUILT_IN_FIRST : method + TALLY_BUILT_IN;
 }
 
 const char *tally_method(const struct kind *kind, size_t i)
 {
-    uint16_t method = (uint16_t)(i < TALLY_BUILT_IN ? i + METHOD_IMPORT : i - TALLY_BUILT_IN);
-    return method == METHOD_LATER ? "$later" : kind_method_name(kind, method);
+    uint16_t method = (uint16_t)(i < TALLY_BUILT_IN ? i + BUILT_IN_FIRST : i - TALLY_BUILT_IN);
+    return kind_method_name(kind, method);
 }
 
 bool tally__init(struct kinds *kinds, struct kind *kind)

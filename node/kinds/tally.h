@@ -10,7 +10,7 @@
 
 /* Methods that every kind has come first; a power of two is there for statuses, so that no number
  * can lead out of it. */
-enum { TALLY_STATUSES = 32, TALLY_BUILT_IN = METHODS_END - METHOD_IMPORT };
+enum { TALLY_STATUSES = 32, TALLY_BUILT_IN = BUILT_IN_END - BUILT_IN_FIRST };
 
 /* A call that took so long, and the trace in which one can see why. */
 struct tally_example {

@@ -5,16 +5,14 @@
 #include "peer.pb-c.h"
 #include "proto/unpack.h"
 
-static const char method_name[] = "$later";
-
 static bool has_name(const struct rpc_call *call)
 {
-    return troupe_bytes_equal(call->method, troupe_bytes_of(method_name));
+    return built_in_named(call->method) == METHOD_LATER;
 }
 
 bool follow__came(const struct message *m)
 {
-    return m->type == MESSAGE_REQUEST && m->method == METHOD_LATER &&
+    return m->type == MESSAGE_REQUEST && method_has(m->method, BUILT_IN_CONTINUES) &&
            has_name(&m->request->rpc->calls[m->index]);
 }
 
@@ -33,14 +31,14 @@ bool follow__pack(struct arena *a, const struct message *m, struct rpc_call *cal
 {
     Troupe__Peer__Owed owed = TROUPE__PEER__OWED__INIT;
     owed.number = m->later;
-    call->method = troupe_bytes_of(method_name);
+    call->method = troupe_bytes_of(method_built_in(METHOD_LATER)->name);
     call->payload = pack_message(a, &owed.base);
     return call->payload.data != NULL;
 }
 
 bool follow__is_unknown(const struct message *m, const struct rpc_result *result)
 {
-    return m->method == METHOD_LATER && result->status == TROUPE_UNIMPLEMENTED &&
+    return method_has(m->method, BUILT_IN_CONTINUES) && result->status == TROUPE_UNIMPLEMENTED &&
            result->version == 0;
 }
 

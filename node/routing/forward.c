@@ -62,7 +62,7 @@ static uint32_t successor(const struct router *router, uint32_t pid)
 uint32_t forward__target_suspended(struct router *router, const struct message *m)
 {
     if (router->self->phase != RUNTIME_SUSPENDED || m->type != MESSAGE_REQUEST ||
-        m->method == METHOD_LATER)
+        method_has(m->method, BUILT_IN_CONTINUES))
         return NODE_NONE;
     uint32_t node = successor(router, m->pid);
     if (node == NODE_NONE || health_is_away(router->view))
@@ -228,7 +228,8 @@ static struct rpc_call call_of(const struct router *router, const struct message
         .kind = k->name,
         .id = message_id(m),
         .method = troupe_bytes_of(kind_method_name(k, m->method)),
-        .payload = m->method == METHOD_LATER ? troupe_bytes(NULL, 0) : message_payload(m),
+        .payload =
+            method_has(m->method, BUILT_IN_CONTINUES) ? troupe_bytes(NULL, 0) : message_payload(m),
         .ack = m->ack,
         .behalf = message_relayed_behalf(m),
     };
@@ -251,7 +252,7 @@ static bool fill_in(struct forward *f, const struct message *m, struct rpc_call 
 {
     if (m->type == MESSAGE_CAST)
         return pack_cast(&f->arena, call);
-    return (m->method != METHOD_LATER || follow__pack(&f->arena, m, call)) &&
+    return (!method_has(m->method, BUILT_IN_CONTINUES) || follow__pack(&f->arena, m, call)) &&
            copy_all(&f->arena, call);
 }
 
@@ -295,13 +296,13 @@ void forward__message(struct router *router, struct message *m, uint32_t node)
     struct runtime_request *of = m->type == MESSAGE_REQUEST ? m->request : NULL;
     INVARIANT((m->type == MESSAGE_REQUEST) == (of != NULL));
     struct rpc_call call = call_of(router, m);
-    bool wrapped = m->type == MESSAGE_CAST || m->method == METHOD_LATER;
+    bool wrapped = m->type == MESSAGE_CAST || method_has(m->method, BUILT_IN_CONTINUES);
     size_t bytes = rpc_call_size(&call) + (wrapped ? CAST_BYTES : 0);
     if (RPC_REQUEST_HEAD_BYTES_MAX + bytes > RPC_FRAME_BYTES_MAX) {
         refuse_large(router, m, node);
         return;
     }
-    struct forward *f = of == NULL && m->method == METHOD_LATER
+    struct forward *f = of == NULL && method_has(m->method, BUILT_IN_CONTINUES)
                             ? lone(router, node, m)
                             : find_filling(router, node, of, message_trace(m), bytes);
     if (f == NULL || !fill_in(f, m, &call)) {

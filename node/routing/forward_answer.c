@@ -65,7 +65,7 @@ static void answer_request(struct router *router, const struct forward *f, struc
                            const struct rpc_result *from)
 {
     struct rpc_result *to = &m->request->reply.results[m->index];
-    if (m->method == METHOD_VIEW && m->kind < router->kinds->n)
+    if (method_has(m->method, BUILT_IN_FROM_COPY) && m->kind < router->kinds->n)
         topics_view_was_read(router->topics, m);
     m->elsewhere = true;
     to->version = from->version;
@@ -125,7 +125,7 @@ static void answer(struct router *router, const struct forward *f, struct messag
 /* The other node may have executed the message, or not. */
 static void answer_unknown(struct router *router, struct message *m, const char *node)
 {
-    bool safe = m->method == METHOD_LATER || m->method == METHOD_KEEPER ||
+    bool safe = method_has(m->method, BUILT_IN_IDEMPOTENT) ||
                 (m->type == MESSAGE_REQUEST && m->request->rpc->client != 0 &&
                  m->request->rpc->calls[m->index].sequence != 0);
     m->unsure = true;

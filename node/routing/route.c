@@ -45,11 +45,7 @@ bool route_method(const struct router *router, struct troupe_bytes kind, struct 
     int at = k == NULL ? -1 : kind_method(k, method);
     if (at < 0)
         return false;
-    const struct built_in *b = method_built_in(at);
-    *request = b != NULL ? b->request : k->def->methods[at].request;
-    *response = b != NULL ? b->response : k->def->methods[at].response;
-    if (at == METHOD_GET || at == METHOD_VIEW)
-        *response = at == METHOD_GET ? k->def->state : k->def->view;
+    kind_method_types(k, (uint16_t)at, request, response);
     return true;
 }
 
@@ -62,7 +58,7 @@ static bool has_waited(struct router *router, struct message *m)
     if (m->type == MESSAGE_REQUEST)
         return false;
     struct letter *l = letter_of(m);
-    if (m->method == METHOD_LATER)
+    if (method_has(m->method, BUILT_IN_CONTINUES))
         return router->fx->now.mono_ns >= l->until_ns;
     if (l->parked_until_ns == 0)
         l->parked_until_ns = router->fx->now.mono_ns + LETTER_PARKED_MS * NS_PER_MS;
@@ -161,11 +157,10 @@ static void deliver_topic(struct router *router, struct message *m, bool ready)
 /* Refuses an entity's letter for a method of operators: at the owner it would be a node's call. */
 static bool refuse_from_entity(struct router *router, struct message *m)
 {
-    const struct built_in *b = method_built_in(m->method);
-    if (m->type == MESSAGE_REPLY || b == NULL || b->operators_do == NULL)
+    if (m->type == MESSAGE_REPLY || !method_has(m->method, BUILT_IN_OPERATES))
         return false;
     message_refuse(router->calls, m, TROUPE_PERMISSION_DENIED, "only operators %s entities",
-                   b->operators_do);
+                   method_built_in(m->method)->operators_do);
     return true;
 }
 
@@ -219,9 +214,9 @@ static bool refuse_durable(struct router *router, struct message *m, const struc
 {
     if (health_takes_writes(router->view) ||
         calls_gated(router->calls) < router->self->config.calls_gated_max ||
-        (method_is_built_in(m->method) && m->method != METHOD_IMPORT))
+        (method_is_built_in(m->method) && !method_has(m->method, BUILT_IN_DURABLE)))
         return false;
-    if (m->method != METHOD_IMPORT &&
+    if (!method_has(m->method, BUILT_IN_DURABLE) &&
         (k->def->methods[m->method].flags & TROUPE_METHOD_DURABLE) == 0 &&
         (m->ack == TROUPE_ACK_MEMORY ||
          (m->ack == TROUPE_ACK_REPLICA && copies_are_taken(router->entities, m->pid))))
@@ -269,7 +264,8 @@ static bool resolve(struct router *router, struct message *m)
     m->pid = name_partition(m->hash, router->self->partition_bits);
     if (call->sender != 0)
         m->sent = m->request->from_peer;
-    if (k != NULL && m->method == METHOD_VIEW && topics_read_view(router->topics, m))
+    if (k != NULL && method_has(m->method, BUILT_IN_FROM_COPY) &&
+        topics_read_view(router->topics, m))
         return false;
     return k == NULL || !refuse_durable(router, m, k);
 }

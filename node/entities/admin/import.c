@@ -202,7 +202,6 @@ void import__run(struct entities *es, struct entity *e, struct message *m, enum 
     INVARIANT(m->type == MESSAGE_REQUEST); /* node/routing has refused letters */
     struct import im;
     troupe__rpc__import__init(&im.reply);
-    m->ran_at = message_ticks(es->fx->now.mono_ns);
     context__open(&im.ctx, es, e, m);
     int outcome = run(&im);
     if (outcome == TROUPE_UNCHANGED && (e->stop_idle || tables_in__is_judge(e)) &&

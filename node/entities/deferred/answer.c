@@ -110,7 +110,7 @@ static void answer(struct entities *es, struct entity *e, const struct deferred 
 
 bool deferred__joins(struct entities *es, struct entity *e, struct message *m)
 {
-    bool comes = m->method == METHOD_LATER;
+    bool comes = method_has(m->method, BUILT_IN_CONTINUES);
     struct deferred *l = comes ? deferred__find(e, m->later) : find_retried(e, m);
     if (l == NULL)
         return false;

@@ -3,10 +3,11 @@
 #include "node/entities/errands/errand.h"
 
 /* An import does not wait for `start`, as it may be all that the entity is there for. */
-static bool has_import_next(const struct entity *e)
+static bool next_goes_before_start(const struct entity *e)
 {
     return !list_is_empty(&e->mailbox) &&
-           LIST_ENTRY(e->mailbox.next, struct message, link)->method == METHOD_IMPORT;
+           method_has(LIST_ENTRY(e->mailbox.next, struct message, link)->method,
+                      BUILT_IN_BEFORE_START);
 }
 
 /* Does the next thing, or finds that it is for the worker. The entity may be gone then. False:
@@ -26,7 +27,7 @@ static bool go_one_step(struct entities *es, struct worker_entity *a)
             a->found = true;
         return true;
     }
-    if (a->todo != 0 && !has_import_next(e)) {
+    if (a->todo != 0 && !next_goes_before_start(e)) {
         a->found = true;
         return true;
     }

@@ -164,7 +164,7 @@ static inline void handler__run_traced(struct entities *es, struct entity *e, st
     struct troupe_bytes trace = message_trace(m);
     if (trace.len > 0)
         trace_begin(es->fx, trace);
-    if ((!e->tabled && m->method != METHOD_KEEPER) || !keeper__meets(es, e, m, input))
+    if ((!e->tabled && !method_has(m->method, BUILT_IN_MOVES)) || !keeper__meets(es, e, m, input))
         handler__run(es, e, m, input);
     trace_end(es->fx);
 }

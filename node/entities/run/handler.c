@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "node/entities/admin/hot.h"
+#include "node/entities/admin/purge.h"
 #include "node/entities/admin/replace.h"
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/deferred/deferred.h"
@@ -230,17 +231,50 @@ static bool run_sent(struct entities *es, struct entity *e, struct message *m,
     return true;
 }
 
-/* A method that every kind has. */
-static void run_own(struct troupe_ctx *ctx)
+static void run_plans(struct troupe_ctx *ctx)
 {
-    if (ctx->m->method == METHOD_GET) {
-        run_get(ctx);
-    } else if (ctx->m->method == METHOD_LATER) {
-        dedup_call__lost(ctx);
-        conclude(ctx, TROUPE_UNCHANGED);
-    } else {
-        conclude(ctx, plans_call__run(ctx));
+    conclude(ctx, plans_call__run(ctx));
+}
+
+/* Answers a $later for a reply that the entity does not owe. */
+static void run_lost(struct troupe_ctx *ctx)
+{
+    dedup_call__lost(ctx);
+    conclude(ctx, TROUPE_UNCHANGED);
+}
+
+static void run_built_in(struct entities *es, struct entity *e, struct message *m,
+                         enum entity_input input)
+{
+    void (*run)(struct troupe_ctx *) = NULL;
+    switch ((enum built_in_method)m->method) {
+    case METHOD_IMPORT:
+        import__run(es, e, m, input);
+        return;
+    case METHOD_VIEW:
+        view__answer(es, e, m);
+        return;
+    case METHOD_PURGE: /* it has waited in the mailbox while the entity was taken from its tables */
+        purge__run(es, m);
+        return;
+    case METHOD_GET:
+        run = run_get;
+        break;
+    case METHOD_PLANS:
+        run = run_plans;
+        break;
+    case METHOD_LATER:
+        run = run_lost;
+        break;
+    case METHOD_KEEPER: /* keeper__meets has run it */
+        break;
     }
+    INVARIANT(run != NULL);
+    if (e->owes && deferred__joins(es, e, m))
+        return;
+    struct troupe_ctx ctx;
+    begin(&ctx, es, e, m, input);
+    run(&ctx);
 }
 
 /* As callback_begin, with the method and the request's id. */
@@ -293,30 +327,23 @@ static inline int run_callback(struct troupe_ctx *ctx, struct message *m,
 void handler__run(struct entities *es, struct entity *e, struct message *m, enum entity_input input)
 {
     INVARIANT(!m->waiting && !m->gated);
-    if (m->method == METHOD_IMPORT && m->type == MESSAGE_REQUEST) {
-        import__run(es, e, m, input);
-        return;
-    }
     if (m->sent && run_sent(es, e, m, input))
         return;
-    entity__use(es, e);
-    m->ran_at = message_ticks(e->used_ns);
+    if (m->type == MESSAGE_REPLY || !method_has(m->method, BUILT_IN_VISITS))
+        entity__use(es, e);
+    m->ran_at = message_ticks(es->fx->now.mono_ns);
     if (m->type == MESSAGE_REPLY) {
         run_reply(es, e, m, input);
         return;
     }
-    if (m->method == METHOD_VIEW) {
-        view__answer(es, e, m);
+    if (method_is_built_in(m->method)) {
+        run_built_in(es, e, m, input);
         return;
     }
     if (e->owes && deferred__joins(es, e, m))
         return;
     struct troupe_ctx ctx;
     begin(&ctx, es, e, m, input);
-    if (m->method >= METHOD_PLANS) {
-        run_own(&ctx);
-        return;
-    }
     const struct troupe_kind *def = ctx.kind->def;
     bool read = (def->methods[m->method].flags & TROUPE_METHOD_READ) != 0;
     if (dedup_call__has_id(&ctx, TROUPE_METHOD_READ | TROUPE_METHOD_NO_IDS) &&

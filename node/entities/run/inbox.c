@@ -27,7 +27,7 @@ static struct entity *entity_for(struct entities *es, struct message *m)
     if (e == NULL)
         message_shed(es->calls, m, "the node is out of memory: retry later");
     else
-        e->stop_idle = m->method == METHOD_IMPORT || m->method == METHOD_KEEPER; /* see import.c */
+        e->stop_idle = method_has(m->method, BUILT_IN_VISITS);
     return e;
 }
 
@@ -115,7 +115,8 @@ static inline bool is_refused(struct entities *es, struct entity *e, struct mess
 
 void entities_deliver(struct entities *es, struct message *m)
 {
-    if (m->method == METHOD_PURGE && m->type != MESSAGE_REPLY && !tables_in__guards(es, m)) {
+    if (method_has(m->method, BUILT_IN_NO_STATE) && m->type != MESSAGE_REPLY &&
+        !tables_in__guards(es, m)) {
         purge__run(es, m);
         return;
     }

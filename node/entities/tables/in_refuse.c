@@ -10,7 +10,7 @@ static bool would_change(const struct kind *k, const struct message *m)
         (m->type == MESSAGE_CAST && m->sent))
         return false;
     if (method_is_built_in(m->method))
-        return m->method == METHOD_PURGE || (m->method == METHOD_IMPORT && !import__only_judges(m));
+        return method_has(m->method, BUILT_IN_CHANGES) && !import__only_judges(m);
     return (k->def->methods[m->method].flags & TROUPE_METHOD_READ) == 0;
 }
 
@@ -19,7 +19,7 @@ static bool would_change(const struct kind *k, const struct message *m)
 static bool may_take(const struct entities *es, const struct message *m)
 {
     const struct tables_kind *k = &es->tables_in->kinds[m->kind];
-    return m->method != METHOD_PURGE &&
+    return !method_has(m->method, BUILT_IN_NO_STATE) &&
            (k->takes || !tables_in__knows_map(k) || (k->writes && message_is_of_entity(m)));
 }
 
@@ -71,7 +71,7 @@ bool tables_in__has_taker(const struct entities *es, const struct entity *e)
 {
     for (struct list *l = e->mailbox.next; l != &e->mailbox; l = l->next) {
         const struct message *m = LIST_ENTRY(l, struct message, link);
-        if (m->method == METHOD_KEEPER ||
+        if (method_has(m->method, BUILT_IN_MOVES) ||
             (would_change(&es->kinds->all[e->kind], m) && may_take(es, m)))
             return true;
     }
@@ -94,7 +94,7 @@ static void refuse_change(struct entities *es, const struct entity *e, struct me
         log_add(es->fx, RUNTIME_WARN,
                 "a message of an entity is refused: tables keep its receiver, which only reads",
                 "entity", entity__name(es, e), "method", method, NULL);
-    if (m->method == METHOD_PURGE)
+    if (method_has(m->method, BUILT_IN_NO_STATE))
         message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
                        "nothing was removed: %.200s is kept by its tables. Delete its rows by SQL",
                        entity__name(es, e));
@@ -134,7 +134,7 @@ static void refuse_failed(struct entities *es, const struct entity *e, struct me
 static void answer_failed(struct entities *es, const struct entity *e, struct message *m)
 {
     bool changes = would_change(&es->kinds->all[e->kind], m);
-    if (m->method == METHOD_KEEPER && m->type == MESSAGE_REQUEST &&
+    if (method_has(m->method, BUILT_IN_MOVES) && m->type == MESSAGE_REQUEST &&
         keeper__side(m, NULL) == TROUPE__RPC__KEEPER_REQUEST__SIDE__TABLES)
         keeper__answer(es, NULL, m, TROUPE__RPC__KEEPER__OUTCOME__ALREADY, NULL);
     else if (changes && was_executed(es, e, m))
@@ -155,8 +155,8 @@ bool tables_in__refuses(struct entities *es, struct entity *e, struct message *m
         return false; /* the message is judged when the entity has started again */
     failed |= tables_in__is_judge(e) && !import__only_judges(m);
     bool changes = is_new_change(es, e, m) && !may_take(es, m);
-    bool missing =
-        m->method == METHOD_GET && m->type != MESSAGE_REPLY && e->absent && !e->transient;
+    bool missing = method_has(m->method, BUILT_IN_MUST_EXIST) && m->type != MESSAGE_REPLY &&
+                   e->absent && !e->transient;
     if (!changes && !failed && !missing)
         return false;
     breaker__not_tried(es, e);

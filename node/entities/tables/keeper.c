@@ -116,7 +116,7 @@ bool keeper__meets(struct entities *es, struct entity *e, struct message *m,
 {
     INVARIANT(entity__admits(es, e, input) && !m->waiting);
     /* Letters that ask for $keeper have been refused by node/routing. */
-    bool asked = m->method == METHOD_KEEPER && m->type == MESSAGE_REQUEST;
+    bool asked = method_has(m->method, BUILT_IN_MOVES) && m->type == MESSAGE_REQUEST;
     if (e->tabled && ((e->purged && purge__refuses(es, e, m)) || tables_in__refuses(es, e, m)))
         return true;
     bool takes =

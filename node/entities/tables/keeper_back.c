@@ -96,7 +96,7 @@ static struct message *take_call(struct entities *es, struct entity *e, bool *di
     if (list_is_empty(&e->mailbox))
         return NULL;
     const struct message *m = LIST_ENTRY(e->mailbox.next, struct message, link);
-    bool is_it = m->method == METHOD_KEEPER && m->type == MESSAGE_REQUEST &&
+    bool is_it = method_has(m->method, BUILT_IN_MOVES) && m->type == MESSAGE_REQUEST &&
                  keeper__side(m, discard) == TROUPE__RPC__KEEPER_REQUEST__SIDE__TABLES;
     return is_it ? mailbox__pop(es, e) : NULL;
 }

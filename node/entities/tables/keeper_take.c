@@ -29,7 +29,7 @@ static void refuse(struct troupe_ctx *ctx, struct message *m)
         es->calls, m, status,
         "%s%.100s stays with its tables, as its kind refuses to take the state: %s. Mend "
         "the rows, or the map of %s (`troupe map check`)",
-        m->method == METHOD_KEEPER ? "" : "not executed: ", entity__name(es, ctx->e),
+        method_has(m->method, BUILT_IN_MOVES) ? "" : "not executed: ", entity__name(es, ctx->e),
         ctx->text == NULL ? "no reason is given" : ctx->text, ctx->kind->def->name);
 }
 
@@ -63,7 +63,7 @@ static bool begin_move(struct entities *es, struct entity *e, struct message *m,
                        const struct store_row *row)
 {
     const struct fresh_rows *rows = e->extra->fresh;
-    bool asked = m->method == METHOD_KEEPER;
+    bool asked = method_has(m->method, BUILT_IN_MOVES);
     struct keeper_move *mv = keeper__queue(es, e, asked ? m : NULL, row, rows->json);
     if (mv == NULL)
         return false;
@@ -102,8 +102,8 @@ static void offer(struct entities *es, struct entity *e, struct message *m)
                       .keeps = true};
     enum offer_end end = o.gone ? OFFER_TAKEN : replace__offer(&ctx, &o);
     if (end == OFFER_CRASHED ||
-        (end == OFFER_TAKEN &&
-         !(make_row(&ctx, &o, m->method == METHOD_KEEPER, &row) && begin_move(es, e, m, &row)))) {
+        (end == OFFER_TAKEN && !(make_row(&ctx, &o, method_has(m->method, BUILT_IN_MOVES), &row) &&
+                                 begin_move(es, e, m, &row)))) {
         crash(&ctx, m);
         return;
     }
@@ -124,7 +124,7 @@ void keeper__take(struct entities *es, struct entity *e, struct message *m)
     const struct fresh_rows *rows = e->extra == NULL ? NULL : e->extra->fresh;
     if (rows == NULL) {
         read_anew(es, e, m);
-    } else if (rows->json.len == 0 && m->method == METHOD_KEEPER) {
+    } else if (rows->json.len == 0 && method_has(m->method, BUILT_IN_MOVES)) {
         tables_in__forget_fresh(e);
         keeper__answer(es, e, m, TROUPE__RPC__KEEPER__OUTCOME__NO_ROWS, NULL);
         entity__end_visit(es, e);

@@ -53,7 +53,7 @@ static void run_purges(struct entities *es, struct entity *e)
     for (struct list *l = e->mailbox.next, *next; l != &e->mailbox; l = next) {
         struct message *m = LIST_ENTRY(l, struct message, link);
         next = l->next;
-        if (m->method == METHOD_PURGE && m->type != MESSAGE_REPLY) {
+        if (method_has(m->method, BUILT_IN_NO_STATE) && m->type != MESSAGE_REPLY) {
             message_unlink(es->calls, m);
             purge__run(es, m);
         }

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "common/acl/acl.h"
+#include "common/base/built_in.h"
 #include "common/base/name.h"
 #include "node/gateway/gateway.h"
 #include "node/shell/log/log.h"
@@ -160,13 +161,6 @@ void audit_no_proof(struct audit *a, const struct audit_who *who, const char *wh
 
 /* ---- calls ---- */
 
-static bool is_one_of(struct troupe_bytes name, const char *const *names)
-{
-    while (*names != NULL && !troupe_bytes_equal(name, troupe_bytes_of(*names)))
-        names++;
-    return *names != NULL;
-}
-
 static bool declares_reading(const struct audit *a, const struct rpc_call *call)
 {
     for (size_t i = 0; i < a->kinds->n; i++) {
@@ -183,13 +177,13 @@ static bool declares_reading(const struct audit *a, const struct rpc_call *call)
 /* What is not known to read counts as a change. */
 static enum audit_level level_of(const struct audit *a, const struct rpc_call *call)
 {
-    static const char *const reads[] = {"$get", "$view", "poll", NULL};
-    static const char *const operates[] = {"$purge", "$import", "$keeper", NULL};
+    int method = built_in_named(call->method);
     if (troupe_bytes_equal(call->kind, troupe_bytes_of("$node")))
         return gateway_node_reads(call->method) ? AUDIT_NONE : AUDIT_OPERATE;
-    if (is_one_of(call->method, operates))
+    if (method_has(method, BUILT_IN_OPERATES))
         return AUDIT_OPERATE;
-    if (a->level < AUDIT_WRITE || is_one_of(call->method, reads) || declares_reading(a, call))
+    if (a->level < AUDIT_WRITE || method_has(method, BUILT_IN_READS) ||
+        troupe_bytes_equal(call->method, troupe_bytes_of("poll")) || declares_reading(a, call))
         return AUDIT_NONE;
     return AUDIT_WRITE;
 }

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/built_in.h"
 #include "common/base/name.h"
 #include "node/shell/auth/auth_impl.h"
 #include "proto/unpack.h"
@@ -154,7 +155,7 @@ static bool is_poll(const struct rpc_call *call)
 /* The call was allowed and has been executed; this only fetches the answer. */
 static bool is_answer(const struct runtime_request *r, const struct rpc_call *call)
 {
-    return r->from_peer && troupe_bytes_equal(call->method, troupe_bytes_of("$later"));
+    return r->from_peer && method_has(built_in_named(call->method), BUILT_IN_CONTINUES);
 }
 
 /* Leaves the name in rpc. Returns false if there is no memory. */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/built_in.h"
 #include "common/os/text_file.h"
 #include "node/ops/names.h"
 #include "troupe/error.h"
@@ -53,7 +54,7 @@ int auth_compile(struct acl *acl, const struct kinds *kinds, char doubts[AUTH_ER
         n++;
     n += 2; /* of $topic */
     for (size_t i = 0; i < kinds->n; i++)
-        n += kinds->all[i]->methods_n + 4;
+        n += kinds->all[i]->methods_n + BUILT_IN_END - BUILT_IN_FIRST;
     struct acl_method *methods = calloc(n, sizeof *methods);
     if (methods == NULL)
         return TROUPE_ENOMEM;
@@ -63,16 +64,16 @@ int auth_compile(struct acl *acl, const struct kinds *kinds, char doubts[AUTH_ER
     methods[at++] = (struct acl_method){"$topic", "poll", false};
     for (size_t i = 0; i < kinds->n; i++) {
         const struct troupe_kind *k = kinds->all[i];
-        methods[at++] = (struct acl_method){k->name, "$plans", false};
-        methods[at++] = (struct acl_method){k->name, "$purge", false};
-        methods[at++] = (struct acl_method){k->name, "$import", false};
-        methods[at++] = (struct acl_method){k->name, "$keeper", false};
+        for (int b = BUILT_IN_FIRST; b < BUILT_IN_END; b++) { /* acl_compile adds those that read */
+            if (!method_has(b, BUILT_IN_READS | BUILT_IN_CONTINUES))
+                methods[at++] = (struct acl_method){k->name, method_built_in(b)->name, false};
+        }
         for (size_t m = 0; m < k->methods_n; m++)
             methods[at++] = (struct acl_method){k->name, k->methods[m].name,
                                                 (k->methods[m].flags & TROUPE_METHOD_READ) != 0};
     }
-    int rc = acl_compile(acl, methods, n);
-    collect_doubts(acl, methods, n, doubts);
+    int rc = acl_compile(acl, methods, at);
+    collect_doubts(acl, methods, at, doubts);
     free(methods);
     return rc;
 }

@@ -162,7 +162,8 @@ static void kinds_and_methods_are_found_by_name(void **state)
     assert_int_equal(kind_method(k, troupe_bytes_of("$purge")), METHOD_PURGE);
     assert_int_equal(kind_method(k, troupe_bytes_of("$view")), METHOD_VIEW);
     assert_int_equal(kind_method(k, troupe_bytes_of("")), -1);
-    assert_string_equal(kind_method_name(k, METHOD_LATER), "");
+    assert_string_equal(kind_method_name(k, METHOD_LATER), "$later");
+    assert_int_equal(kind_method(k, troupe_bytes_of("$later")), -1); /* clients cannot call it */
     node_parts_close(&p);
 }
 
