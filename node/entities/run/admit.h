@@ -72,21 +72,18 @@ static const uint8_t input_stopped_by[INPUTS_N] = {
 static inline unsigned partition__waits(const struct entities *es, uint32_t pid)
 {
     const struct ownership_entry *entry = &es->ownership->entries[pid];
-    unsigned waits = 0;
-    if (es->self->phase != RUNTIME_SERVING && es->self->phase != RUNTIME_STOPPING)
-        waits = WAIT_LEASE;
-    if (entry->state == OWNERSHIP_OWNED)
-        return waits;
-    if (entry->state != OWNERSHIP_FROZEN)
-        return WAIT_LEASE;
-    return waits | WAIT_FROZEN | (entry->going ? WAIT_LEASE : 0);
+    bool serves = es->self->phase == RUNTIME_SERVING || es->self->phase == RUNTIME_STOPPING;
+    if (serves && entry->state == OWNERSHIP_OWNED)
+        return 0;
+    bool frozen = entry->state == OWNERSHIP_FROZEN;
+    return (frozen ? WAIT_FROZEN : 0) | (serves && frozen && !entry->going ? 0 : WAIT_LEASE);
 }
 
-/* Returns all reasons for which the entity has to wait, as bits of enum entity_wait. */
-static inline unsigned entity__waits(const struct entities *es, const struct entity *e)
+/* Returns the other reasons, which lie in the entity and its kind. */
+static inline unsigned entity__own_waits(const struct entities *es, const struct entity *e)
 {
     const struct kind *k = &es->kinds->all[e->kind];
-    unsigned waits = partition__waits(es, entity__pid(es, e));
+    unsigned waits = 0;
     if (e->phase != ENTITY_ACTIVE)
         waits |= WAIT_PHASE;
     if (k->slow.many || e->queued)
@@ -94,6 +91,12 @@ static inline unsigned entity__waits(const struct entities *es, const struct ent
     if (k->worker != NULL && (e->state == NULL || e->state != es->worker_entity))
         waits |= WAIT_WORKER;
     return waits;
+}
+
+/* Returns all reasons for which the entity has to wait, as bits of enum entity_wait. */
+static inline unsigned entity__waits(const struct entities *es, const struct entity *e)
+{
+    return partition__waits(es, entity__pid(es, e)) | entity__own_waits(es, e);
 }
 
 /* Returns the reasons that stop this input now. 0: the entity may run it. */
@@ -108,7 +111,8 @@ static inline unsigned entity__stops(const struct entities *es, const struct ent
 static inline bool entity__admits(const struct entities *es, const struct entity *e,
                                   enum entity_input input)
 {
-    return (entity__stops(es, e, input) & ~(unsigned)WAIT_RUNQUEUE) == 0;
+    unsigned waits = entity__waits(es, e) & ~(unsigned)WAIT_RUNQUEUE;
+    return waits == 0 || (waits & input_stopped_by[input]) == 0;
 }
 
 #endif

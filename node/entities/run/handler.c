@@ -81,21 +81,27 @@ static inline bool is_valid(int outcome)
            (outcome & OUTCOME_MASK) <= TROUPE_TRANSIENT;
 }
 
-/* Returns whether the callback has run to its end. Otherwise the context is closed: the message
- * waits for a worker, or the entity has crashed. */
-static inline bool outcome_check(struct troupe_ctx *ctx, int outcome)
+/* Ends a callback without a valid outcome: its message waits for a worker, or the entity crashes.
+ */
+__attribute__((noinline)) static void break_off(struct troupe_ctx *ctx, int outcome)
 {
-    if (is_valid(outcome))
-        return true;
     if (outcome == ERRAND_ASKED) {
         context__close(ctx);
         errands__keep(ctx->es, ctx->e, ctx->m);
-        return false;
+        return;
     }
     if (outcome >= 0)
         snprintf(ctx->crash, sizeof ctx->crash, "its handler returned %d, which is no outcome",
                  outcome);
     crash(ctx);
+}
+
+/* Returns whether the callback has run to its end. If not, the context has been closed. */
+static inline bool outcome_check(struct troupe_ctx *ctx, int outcome)
+{
+    if (is_valid(outcome))
+        return true;
+    break_off(ctx, outcome);
     return false;
 }
 
@@ -141,7 +147,7 @@ static inline void outcome_release(struct troupe_ctx *ctx, int recorded, bool st
 }
 
 /* Does what the outcome of a callback says. */
-static void conclude(struct troupe_ctx *ctx, int outcome)
+__attribute__((noinline)) static void conclude(struct troupe_ctx *ctx, int outcome)
 {
     if (!outcome_check(ctx, outcome))
         return;
@@ -159,8 +165,9 @@ void handler__conclude(struct troupe_ctx *ctx, int outcome)
 
 /* The one way to a handler. The assertion finds any path that has not asked run/admit.h just now.
  */
-static inline void begin(struct troupe_ctx *ctx, struct entities *es, struct entity *e,
-                         struct message *m, enum entity_input input)
+__attribute__((always_inline)) static inline void begin(struct troupe_ctx *ctx, struct entities *es,
+                                                        struct entity *e, struct message *m,
+                                                        enum entity_input input)
 {
     INVARIANT(entity__admits(es, e, input));
     context__open(ctx, es, e, m);
@@ -247,6 +254,8 @@ static void run_built_in(struct entities *es, struct entity *e, struct message *
                          enum entity_input input)
 {
     void (*run)(struct troupe_ctx *) = NULL;
+    if (!method_has(m->method, BUILT_IN_VISITS))
+        entity__use(es, e);
     switch ((enum built_in_method)m->method) {
     case METHOD_IMPORT:
         import__run(es, e, m, input);
@@ -329,15 +338,14 @@ void handler__run(struct entities *es, struct entity *e, struct message *m, enum
     INVARIANT(!m->waiting && !m->gated);
     if (m->sent && run_sent(es, e, m, input))
         return;
-    if (m->type == MESSAGE_REPLY || !method_has(m->method, BUILT_IN_VISITS))
-        entity__use(es, e);
     m->ran_at = message_ticks(es->fx->now.mono_ns);
-    if (m->type == MESSAGE_REPLY) {
-        run_reply(es, e, m, input);
+    if (method_is_built_in(m->method) && m->type != MESSAGE_REPLY) {
+        run_built_in(es, e, m, input);
         return;
     }
-    if (method_is_built_in(m->method)) {
-        run_built_in(es, e, m, input);
+    entity__use(es, e);
+    if (m->type == MESSAGE_REPLY) {
+        run_reply(es, e, m, input);
         return;
     }
     if (e->owes && deferred__joins(es, e, m))

@@ -125,7 +125,8 @@ void entities_deliver(struct entities *es, struct message *m)
     struct entity *e = entity_for(es, m);
     if (e == NULL || is_refused(es, e, m))
         return;
-    unsigned stops = entity__stops(es, e, INPUT_MESSAGE);
+    /* Routing has just looked at the partition, and this is the path of every call. */
+    unsigned stops = entity__own_waits(es, e) & input_stopped_by[INPUT_MESSAGE];
     if (stops == 0 || (stops == WAIT_RUNQUEUE && runqueue__catch_up(es, e)))
         handler__run_traced(es, e, m, INPUT_MESSAGE);
     else
