@@ -41,6 +41,9 @@ static struct position last_of(const Troupe__Peer__TopicNews *news)
 static bool take_events(struct topics *ts, struct topic *t, const Troupe__Peer__TopicNews *news)
 {
     struct position after = {news->after->epoch, news->after->seq};
+    /* A former owner may be behind this node. Going back to its events would repeat later ones. */
+    if (news->moved && t->heard && position_is_above(t->last, last_of(news)))
+        return true;
     /* Subscribers are told what is new since the topic was heard last, or nothing of the past. */
     struct position told = t->heard ? t->last : last_of(news);
     if (news->anew || !t->heard)

@@ -153,6 +153,8 @@ static inline const Troupe__Peer__Listen *asked(struct runtime_peer_request **pe
     return (const Troupe__Peer__Listen *)(const void *)message;
 }
 
+static bool tells_as_former_owner; /* for `tell` */
+
 /* One event, behind that number of epoch 5, or none; the view, unless it is NULL. */
 static inline void tell(struct runtime_peer_request *peer, const char *topic, bool anew,
                         uint64_t after, const char *event, const char *view, bool more)
@@ -166,6 +168,7 @@ static inline void tell(struct runtime_peer_request *peer, const char *topic, bo
     news.more = more;
     of.topic = pack_binary(troupe_bytes_of(topic));
     of.anew = anew;
+    of.moved = tells_as_former_owner;
     of.after = &at;
     at.epoch = e.epoch = 5;
     at.seq = after;
