@@ -146,6 +146,8 @@ const char *api__why_barred(uint8_t barred);
 /* Tells the entity, if it is there, of the event that m brings. */
 void subscriber__run(struct entities *es, struct entity *e, struct message *m,
                      enum entity_input input);
+/* Takes the events out of the mailbox, and counts them as missed. */
+void subscriber__miss_waiting(struct entities *es, struct entity *e);
 
 /* ---- handler.c ---- */
 

@@ -43,5 +43,6 @@ struct message *mailbox__pop(struct entities *es, struct entity *e)
 
 void mailbox__return(struct entities *es, struct entity *e)
 {
+    subscriber__miss_waiting(es, e); /* later events would overtake them */
     calls_return(es->calls, &e->mailbox);
 }

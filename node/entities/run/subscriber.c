@@ -1,4 +1,8 @@
-/* Events of topics that an entity has subscribed to. */
+/* Delivers events of topics to the entities that subscribe to them.
+ *
+ * An event that an entity cannot run is lost, and the next event tells how many were. Each event
+ * carries that number in `call_id`, also while it waits in the mailbox; a subscription's `missed`
+ * counts the losses behind the last event that has arrived. */
 #include <stdlib.h>
 
 #include "node/entities/entities_impl.h"
@@ -9,9 +13,45 @@ static struct subscription *subscription(struct entity *e, const struct letter *
     return hears ? *publish__subscription(e, l->caller_id) : NULL;
 }
 
-static void miss(struct subscription *s)
+static uint64_t add_missed(uint64_t a, uint64_t b)
 {
-    s->missed += s->missed != TROUPE_MISSED_SOME; /* the next event will tell */
+    return a == TROUPE_MISSED_SOME || b == TROUPE_MISSED_SOME ? TROUPE_MISSED_SOME : a + b;
+}
+
+/* Frees a lost event, and adds it and the losses before it to *missed. */
+static void miss(uint64_t *missed, struct letter *l)
+{
+    *missed = add_missed(*missed, add_missed(l->call_id, 1));
+    letter_free(l);
+}
+
+/* Loses an event that was ahead of all those in the mailbox. */
+static void miss_first(struct entity *e, struct letter *l)
+{
+    struct subscription *s = subscription(e, l);
+    for (struct list *at = e->mailbox.next; s != NULL && at != &e->mailbox; at = at->next) {
+        struct message *m = LIST_ENTRY(at, struct message, link);
+        if (m->type == MESSAGE_EVENT && troupe_bytes_equal(letter_of(m)->caller_id, l->caller_id)) {
+            miss(&letter_of(m)->call_id, l);
+            return;
+        }
+    }
+    if (s != NULL)
+        miss(&s->missed, l);
+    else
+        letter_free(l);
+}
+
+void subscriber__miss_waiting(struct entities *es, struct entity *e)
+{
+    for (struct list *at = e->mailbox.next, *next; at != &e->mailbox; at = next) {
+        struct message *m = LIST_ENTRY(at, struct message, link);
+        next = at->next;
+        if (m->type != MESSAGE_EVENT)
+            continue;
+        message_unlink(es->calls, m);
+        miss_first(e, letter_of(m));
+    }
 }
 
 /* Puts the event into the mailbox of an entity that takes turns. False: there is no room. */
@@ -30,39 +70,46 @@ void entities_hear(struct entities *es, struct message *m)
     /* An event never waits in a frozen partition, which would then not come to rest. */
     enum entity_input input =
         (partition__waits(es, m->pid) & WAIT_FROZEN) != 0 ? INPUT_FROZEN : INPUT_EVENT;
-    unsigned stops = subscription(e, l) == NULL ? 0 : entity__stops(es, e, input);
-    if (stops == 0 || (stops == WAIT_RUNQUEUE && runqueue__catch_up(es, e))) {
-        subscriber__run(es, e, m, input);
+    struct subscription *s = subscription(e, l);
+    if (s == NULL) {
+        letter_free(l);
         return;
     }
-    struct subscription *s = subscription(e, l); /* catching up may have ended it */
-    if (s != NULL && input == INPUT_EVENT && (stops & ~WAITS_TURN) == 0 && wait(es, e, m))
-        return;
-    if (s != NULL)
-        miss(s);
-    letter_free(l);
+    l->call_id = add_missed(l->call_id, s->missed);
+    s->missed = 0;
+    unsigned stops = entity__stops(es, e, input);
+    if (stops == 0 || (stops == WAIT_RUNQUEUE && runqueue__catch_up(es, e)))
+        subscriber__run(es, e, m, input);
+    else if ((s = subscription(e, l)) == NULL) /* catching up has ended it */
+        letter_free(l);
+    else if (input != INPUT_EVENT || (stops & ~WAITS_TURN) != 0 || !wait(es, e, m))
+        miss(&s->missed, l);
 }
 
 void subscriber__run(struct entities *es, struct entity *e, struct message *m,
                      enum entity_input input)
 {
     struct letter *l = letter_of(m);
-    struct subscription *s = subscription(e, l);
-    if (s != NULL) {
-        bool unknown = l->call_id == TROUPE_MISSED_SOME || s->missed == TROUPE_MISSED_SOME;
-        char topic[NAME_ID_BYTES_MAX + 1]; /* the subscription may go while the entity runs */
-        struct troupe_info info = {.type = TROUPE_INFO_EVENT,
-                                   .name = memcpy(topic, s->topic, l->caller_id.len + 1),
-                                   .payload = l->payload,
-                                   .kind = "",
-                                   .method = "",
-                                   .missed = unknown ? TROUPE_MISSED_SOME : l->call_id + s->missed};
-        if (!errands__may_tell(es, e, &info, troupe_bytes(NULL, 0))) {
-            errands__keep(es, e, m);
-            return;
-        }
-        s->missed = 0;
-        handler__info(es, e, &info, troupe_bytes(NULL, 0), input);
+    const struct subscription *s = subscription(e, l);
+    if (s == NULL) {
+        letter_free(l);
+        return;
     }
-    letter_free(l);
+    char topic[NAME_ID_BYTES_MAX + 1]; /* the subscription may go while the entity runs */
+    /* The event may have waited while the entity has started again, and subscribed anew. */
+    struct troupe_info info = {.type = TROUPE_INFO_EVENT,
+                               .name = memcpy(topic, s->topic, l->caller_id.len + 1),
+                               .payload = l->payload,
+                               .kind = "",
+                               .method = "",
+                               .missed = s->missed == TROUPE_MISSED_SOME ? s->missed : l->call_id};
+    if (!errands__may_tell(es, e, &info, troupe_bytes(NULL, 0))) {
+        errands__keep(es, e, m);
+        return;
+    }
+    handler__info(es, e, &info, troupe_bytes(NULL, 0), input);
+    if (errands__has_undone(es)) /* the worker's handler has failed, or has not answered */
+        miss_first(e, l);
+    else
+        letter_free(l);
 }

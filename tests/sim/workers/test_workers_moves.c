@@ -249,6 +249,19 @@ static void events_are_missed_while_a_partition_is_frozen(void **state)
     assert_true(has_half(&t, 1)); /* the events have not held up the moves */
 }
 
+static void an_event_whose_handler_fails_is_missed(void **state)
+{
+    (void)state;
+    const struct troupe_bytes news = troupe_bytes_of("{\"topic\":\"news\",\"n\":4}");
+    for (int k = 0; k < 3; k++) {
+        fakes.fails_n = k == 1;
+        assert_int_equal(testcluster_call(&t, 0, "jar", "a", "tell", news, 0, 5000).status,
+                         TROUPE_OK);
+        testcluster_run(&t, 100);
+    }
+    assert_int_equal(fakes.missed, 1);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -258,6 +271,7 @@ int main(void)
         TEST(a_move_that_is_given_up_changes_nothing),
         TEST(whoever_is_told_of_a_send_waits_for_its_turn),
         TEST(events_are_missed_while_a_partition_is_frozen),
+        TEST(an_event_whose_handler_fails_is_missed),
     };
     return cmocka_run_group_tests_name("workers_moves", tests, NULL, NULL);
 }
