@@ -53,6 +53,16 @@ static enum troupe_outcome tally_call(struct troupe_ctx *ctx, void *state, size_
     return (enum troupe_outcome)outcomes[method];
 }
 
+struct tally_infos tally_infos;
+
+static enum troupe_outcome tally_info(struct troupe_ctx *ctx, void *state,
+                                      const struct troupe_info *info)
+{
+    tally_infos.n++;
+    tally_infos.missed = info->missed;
+    return TROUPE_UNCHANGED;
+}
+
 static int tally_save(struct troupe_ctx *ctx, const void *state, struct troupe_buffer *out)
 {
     uint8_t *room = troupe_buffer_add(out, sizeof(uint64_t));
@@ -84,6 +94,7 @@ static const struct troupe_kind tally = {.name = "tally",
                                          .methods_n = sizeof methods / sizeof methods[0],
                                          .start = tally_start,
                                          .call = tally_call,
+                                         .info = tally_info,
                                          .save = tally_save,
                                          .stop = tally_stop};
 
@@ -91,10 +102,19 @@ static const struct troupe_kind tally = {.name = "tally",
 
 void alone_open(struct alone *a)
 {
-    static const struct troupe_kind *const kinds[] = {&tally};
+    alone_open_with(a, NULL);
+}
+
+void alone_open_with(struct alone *a, const struct worker_hello *worker)
+{
+    static const struct troupe_kind *kinds[1];
+    static const struct worker_hello *programs[1];
+    kinds[0] = worker == NULL ? &tally : &worker->kinds[0].kind;
+    programs[0] = worker;
     char errmsg[STORE_ERRMSG_BYTES];
     memset(a, 0, sizeof *a);
     memset(stops, 0, sizeof stops);
+    tally_infos = (struct tally_infos){0};
     node_parts_open_lower(&a->p);
     a->workers.self = &a->p.self;
     a->workers.fx = &a->p.fx;
@@ -106,6 +126,9 @@ void alone_open(struct alone *a)
     a->es.kinds = &a->p.kinds;
     a->p.self.config.kinds = kinds;
     a->p.self.config.kinds_n = 1;
+    a->p.self.config.programs = programs;
+    a->p.self.config.programs_n = worker != NULL;
+    a->p.self.config.worker_timeout_ms = 10000;
     a->p.self.config.warm_off = false;
     a->p.self.config.warm_entities_max = 100;
     for (uint32_t pid = 0; pid < a->p.self.config.partitions; pid++)

@@ -20,6 +20,12 @@ enum tally_method {
     TALLY_GET = METHOD_GET,
 };
 
+/* Callbacks for events, timers and replies since alone_open, and `missed` of the last one. */
+extern struct tally_infos {
+    uint32_t n;
+    uint64_t missed;
+} tally_infos;
+
 enum { ALONE_ROWS = 8 };
 
 struct alone_row {
@@ -47,6 +53,8 @@ struct caller {
 };
 
 void alone_open(struct alone *a);
+/* Opens with the first kind of a worker as `tally`; NULL: with the kind in C. */
+void alone_open_with(struct alone *a, const struct worker_hello *worker);
 void alone_close(struct alone *a);
 /* A call for tally/id. request_id 0: it has none. */
 void alone_call(struct alone *a, struct caller *c, const char *id, enum tally_method method,
