@@ -12,6 +12,8 @@
 #include "tools/sim/faults/deposed.h"
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/peek.h"
+#include "tools/sim/workers/processes.h"
+#include "tools/sim/workers/script.h"
 #include "tools/sim/workloads/callers.h"
 
 enum {
@@ -252,12 +254,25 @@ static void judge_row(struct world *w, const struct run *run, const struct store
                    (const char *)key->id.data, new->version, new->epoch, run->node->client,
                    old->version, old->epoch);
     else if (w->callers == NULL && troupe_bytes_equal(key->kind, troupe_bytes_of("ledger")) &&
-             !continues(old->state, new->state) && !is_revenant(w, key))
+             !continues(processes_decode(w, key->kind, old->state),
+                        processes_decode(w, key->kind, new->state)) &&
+             !is_revenant(w, key))
         world_fail(w,
                    "ledger/%.*s (partition %u): what %s (run %" PRIu64
                    ") saves forgets what was committed before",
                    (int)key->id.len, (const char *)key->id.data, key->pid, run->node->client,
                    run->number);
+}
+
+/* Fails the story if a scripted handler has seen a broken promise. */
+static void judge_complaint(struct world *w, const struct store_key *key,
+                            const struct store_row *row)
+{
+    struct troupe_bytes text = script_complaint(row->state);
+    if (w->processes != NULL && text.len > 0)
+        world_fail(w, "%.*s/%.*s: %.*s", (int)key->kind.len, (const char *)key->kind.data,
+                   (int)key->id.len, (const char *)key->id.data, (int)text.len,
+                   (const char *)text.data);
 }
 
 static uint64_t last_token(struct troupe_bytes state)
@@ -290,6 +305,7 @@ static void saved(struct world *w, const struct run *run, const struct store_sav
             if (key->id.data == row->key.id.data && before->load.u.load.found[k])
                 judge_row(w, run, key, &before->load.u.load.rows[k], now);
         }
+        judge_complaint(w, &row->key, now);
         struct owner *owner = &w->owners[row->key.pid];
         if (row->epoch == owner->epoch) /* it knows that it has been given it */
             owner->given_by = 0;

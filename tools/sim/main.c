@@ -61,7 +61,9 @@ static void help(FILE *out)
         bool asked = (GROUP_BIT(g) & GROUPS_ON_REQUEST) != 0;
         fprintf(out, "  --%-15s %s: %s, in %s\n", group_infos[g].name,
                 asked ? "off (default) or on" : "on (default) or off", group_infos[g].what,
-                asked ? "all" : "most");
+                asked                                  ? "all"
+                : (GROUP_BIT(g) & GROUPS_IN_HALF) != 0 ? "half"
+                                                       : "most");
     }
     fputs("                   from --slow-loads on, each can be `always`: in all stories\n"
           "  --mutant NAME    without a safety check, see below\n"
@@ -247,6 +249,11 @@ static void print_story(const struct world *w, uint64_t seed)
            s->undecided, s->starts, s->crashes, s->pauses, s->evictions, s->claims, s->transfers,
            s->failovers, s->strays, s->behind, s->guarded, s->commits_lost, s->overlaps,
            s->calm_ms);
+    if (group_is_on(w, GROUP_WORKERS))
+        printf("           workers: %" PRIu64 " errands, %" PRIu64 " faults, %" PRIu64
+               " questions, %" PRIu64 " deferred replies, %" PRIu64 " events, %" PRIu64
+               " after a gap\n",
+               s->errands, s->worker_faults, s->questions, s->tickets, s->heard, s->gaps);
     if (group_is_on(w, GROUP_KEEPERS))
         printf("           shelves: %" PRIu64 " writes by SQL, %" PRIu64 " by calls; %" PRIu64
                " taken, %" PRIu64 " given back; %" PRIu64 " writes overwritten after a failover\n",

@@ -12,6 +12,7 @@
 #include "tools/sim/kinds.h"
 #include "tools/sim/mutants/product.h"
 #include "tools/sim/peek.h"
+#include "tools/sim/workers/processes.h"
 #include "tools/sim/workloads/callers.h"
 #include "tools/sim/world.h"
 
@@ -179,6 +180,7 @@ static void start(struct node *n)
         config.kinds_n = SIM_KINDS_FEW;
     }
     config.kinds_n += group_is_on(w, GROUP_KEEPERS);
+    processes_start(run, &config);
     trails_make(run, &config);
     if (group_is_on(w, GROUP_REPLICAS) && dice_below(&w->dice, 5) == 0)
         config.copies_bytes_max = 1 + dice_below(&w->dice, SMALL_COPIES_BYTES);
@@ -366,6 +368,7 @@ static void perform(struct run *run)
     ports_reply(run, run->fx.replies);
     ports_send_frames(run, run->fx.frames);
     ports_send_peers(run, run->fx.peers);
+    processes_send(run, run->fx.workers);
     if (run->fx.phase == RUNTIME_FAILED || run->fx.phase == RUNTIME_STOPPED) {
         world_trace(w, "%s has %s%s", n->client,
                     run->fx.phase == RUNTIME_FAILED ? "failed: " : "stopped",

@@ -6,6 +6,7 @@
 #include "common/base/invariant.h"
 #include "tools/sim/copies.h"
 #include "tools/sim/mutants/wire.h"
+#include "tools/sim/workers/processes.h"
 #include "tools/sim/world.h"
 
 enum {
@@ -227,8 +228,10 @@ static void answer_arrives(struct world *w, void *data)
 {
     struct exchange *x = data;
     if (x->answered != NULL) {
-        if (x->error == 0)
+        if (x->error == 0) {
+            processes_decode_reply(w, &x->rpc, &x->request.reply, &x->arena);
             x->answered(x->data, x->ticket, &x->request.reply, x->let_out_ns);
+        }
     } else if (is_awaited(x) && node_is_paused(x->asker->node)) {
         world_at(w, x->asker->node->paused_until_ns, answer_arrives, x);
         return;
@@ -290,7 +293,11 @@ void ports_ask(struct world *w, uint32_t node, const struct rpc_request *rpc,
                ports_answered_cb answered, void *data, uint64_t ticket)
 {
     uint64_t at;
-    struct exchange *x = exchange_new(w, node, rpc);
+    struct arena arena;
+    arena_init(&arena, 0, 0);
+    const struct rpc_request encoded = processes_encode_request(w, rpc, &arena);
+    struct exchange *x = exchange_new(w, node, &encoded);
+    arena_close(&arena);
     x->answered = answered;
     x->data = data;
     x->ticket = ticket;
@@ -430,8 +437,10 @@ void ports_settle(struct run *run)
     late.mono_ns += SETTLE_S * WORLD_S;
     late.wall_ms += SETTLE_S * 1000;
     struct runtime_peer_request *peers = run->unperformed ? run->fx.peers : NULL;
-    if (run->unperformed)
+    if (run->unperformed) {
         ports_drop_frames(run->fx.frames);
+        processes_send(NULL, run->fx.workers);
+    }
     run->unperformed = false;
     for (struct runtime_peer_request *p; (p = run->unsettled) != NULL;) {
         run->unsettled = p->next;
@@ -455,6 +464,7 @@ void ports_settle(struct run *run)
         struct runtime_effects fx;
         runtime_collect(run->rt, late, &fx);
         ports_drop_frames(fx.frames);
+        processes_send(NULL, fx.workers);
         peers = fx.peers;
     }
     runtime_step(run->rt, late, &(struct runtime_event){.type = RUNTIME_WAKE});

@@ -7,6 +7,7 @@
 #include "tools/sim/workloads/accounts.h"
 #include "tools/sim/workloads/keepers.h"
 #include "tools/sim/workloads/planners.h"
+#include "tools/sim/workloads/tickets.h"
 #include "tools/sim/workloads/watchers.h"
 #include "tools/sim/world.h"
 
@@ -120,6 +121,7 @@ bool story_tell(struct world *w, const struct world_options *options)
     if (!w->failed)
         calm_down(w);
     w->ledgers_rest = true;
+    tickets_settle(w);
     watchers_settle(w);
     accounts_settle(w);
     planners_settle(w);

@@ -9,12 +9,15 @@
 #include "common/base/invariant.h"
 #include "tools/sim/copies.h"
 #include "tools/sim/faults/fatal_callbacks.h"
+#include "tools/sim/workers/processes.h"
 #include "tools/sim/workloads/accounts.h"
 #include "tools/sim/workloads/batches.h"
 #include "tools/sim/workloads/callers.h"
 #include "tools/sim/workloads/keepers.h"
+#include "tools/sim/workloads/listeners.h"
 #include "tools/sim/workloads/planners.h"
 #include "tools/sim/workloads/slate_clients.h"
+#include "tools/sim/workloads/tickets.h"
 #include "tools/sim/workloads/watchers.h"
 
 void world_note(struct world *w, uint64_t what)
@@ -90,6 +93,7 @@ void world_run(struct world *w, uint64_t until_ns)
         }
         w->now_ns = next.at_ns;
         w->stats.events++;
+        processes_next_event(w);
         next.happen(w, next.data);
     }
     if (!w->failed)
@@ -122,6 +126,7 @@ void world_open(struct world *w, const struct world_options *options)
     failover_open(w);
     disk_open(w);
     nodes_open(w, options->nodes);
+    processes_open(w);
     callers_open(w, options->plugin);
     clients_open(w);
     accounts_open(w);
@@ -131,11 +136,15 @@ void world_open(struct world *w, const struct world_options *options)
     watchers_open(w);
     traps_open(w);
     keepers_open(w);
+    tickets_open(w);
+    listeners_open(w);
 }
 
 void world_close(struct world *w)
 {
     nodes_close(w);
+    processes_close(w);
+    tickets_close(w);
     batches_close(w);
     slate_clients_close(w);
     planners_close(w);

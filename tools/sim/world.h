@@ -24,6 +24,7 @@
  *   - watchers.c watches topics and reads views;
  *   - fatal_callbacks.c has entities that end the process.
  *   - keepers.h has entities that an old application writes, too, and an operator who moves them.
+ *   - workers/processes.h runs most kinds in scripted workers, in half of the stories.
  *   - plugin.h runs an author's kinds in place of all these.
  *   - trails.h buries processes that had a trail; pair_deaths.h kills owners and their backups.
  *   - faults.c draws what goes wrong, store_faults.c what does with one kind of the store's
@@ -83,7 +84,7 @@ enum {
     CLAIMS_KEPT = 64,
     OWNERS_BEFORE = 8,
     TRACE_LINES = 400,
-    TRACE_LINE_BYTES = 160,
+    TRACE_LINE_BYTES = 320,
 };
 
 /* ---- processes ---- */
@@ -304,6 +305,10 @@ struct world_stats {
     uint64_t replicated, no_room;      /* replies at level replica; Copies that found no room */
     uint64_t rescued, awaited;         /* rows written in another's name; claims that have waited */
     uint64_t purged;
+    uint64_t errands, questions, worker_faults;
+    uint64_t tickets; /* deferred replies */
+    uint64_t heard,
+        gaps; /* events that listeners were asked about; those that follow missed ones */
     uint64_t lost[LOSSES]; /* entities */
 };
 
@@ -364,7 +369,9 @@ struct world {
     struct traps *traps;
     struct copies_judge *copies; /* NULL: the story has neither trails nor backups */
     struct keepers *keepers;     /* NULL: the story has none */
-    struct callers *callers;     /* of an author's kinds; NULL: the nodes run the simulator's own */
+    struct processes *processes; /* NULL: the story has no workers */
+    struct tickets *tickets;
+    struct callers *callers; /* of an author's kinds; NULL: the nodes run the simulator's own */
 
     /* clients */
     bool clients_rest;

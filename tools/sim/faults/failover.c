@@ -26,6 +26,7 @@
 #include "tools/sim/faults/deposed.h"
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/peek.h"
+#include "tools/sim/workers/processes.h"
 
 enum { WATCHES_MAX = KEYS_N + VENUES_N, LEASE_MS = 5000 };
 
@@ -184,6 +185,12 @@ static void lose_bookings(struct world *w, uint32_t venue, bool found, struct tr
         gigbook__venue_state__free_unpacked(v, NULL);
 }
 
+/* Returns the tokens of a ledger's row. */
+static struct troupe_bytes tokens_of(const struct world *w, struct troupe_bytes state)
+{
+    return processes_decode(w, troupe_bytes_of("ledger"), state);
+}
+
 static void lose_commits(struct world *w, struct watch *watch, bool found,
                          const struct store_row *row)
 {
@@ -196,10 +203,10 @@ static void lose_commits(struct world *w, struct watch *watch, bool found,
     struct history *h = &key->history;
     if (h->losses_n == HISTORY_LOSSES_MAX)
         return; /* judge_key sees that there were too many */
-    h->losses[h->losses_n++] =
-        (struct history_loss){.at_ns = w->now_ns,
-                              .of_commits = true,
-                              .kept = found ? (uint32_t)(row->state.len / sizeof(uint64_t)) : 0};
+    h->losses[h->losses_n++] = (struct history_loss){
+        .at_ns = w->now_ns,
+        .of_commits = true,
+        .kept = found ? (uint32_t)(tokens_of(w, row->state).len / sizeof(uint64_t)) : 0};
 }
 
 /* ---- going back ---- */
@@ -484,13 +491,14 @@ void failover_stray(struct world *w, struct run *run, const struct store_request
 
 /* ---- what comes after ---- */
 
-static bool is_whole(const struct watch *watch, const struct store_key *key,
+static bool is_whole(const struct world *w, const struct watch *watch, const struct store_key *key,
                      const struct store_row *now)
 {
     if (!troupe_bytes_equal(key->kind, troupe_bytes_of("ledger")))
         return now->version >= watch->lost_version;
-    return now->state.len >= watch->lost_len &&
-           (watch->lost_len == 0 || memcmp(now->state.data, watch->lost, watch->lost_len) == 0);
+    struct troupe_bytes lost = tokens_of(w, troupe_bytes(watch->lost, watch->lost_len));
+    struct troupe_bytes saved = tokens_of(w, now->state);
+    return saved.len >= lost.len && (lost.len == 0 || memcmp(saved.data, lost.data, lost.len) == 0);
 }
 
 void failover_saved(struct world *w, const struct run *run, const struct store_key *key,
@@ -502,14 +510,14 @@ void failover_saved(struct world *w, const struct run *run, const struct store_k
     watch->holder = rescue ? 0 : run->number;
     if (!watch->behind)
         return;
-    bool whole = is_whole(watch, key, now), guarded = guards(w, watch);
+    bool whole = is_whole(w, watch, key, now), guarded = guards(w, watch);
     if (w->trace_all)
         world_trace(w, "%.*s is written %s", (int)key->id.len, (const char *)key->id.data,
                     whole ? "again" : "as it goes on from the older state");
     struct key *ledger = key_of(w, watch);
     if (rescue && ledger != NULL && ledger->history.losses_n > 0) {
         ledger->history.copy_ns = w->now_ns;
-        ledger->history.copy_changes = (uint32_t)(now->state.len / sizeof(uint64_t));
+        ledger->history.copy_changes = (uint32_t)(tokens_of(w, now->state).len / sizeof(uint64_t));
     }
     if (!whole && guarded)
         return; /* by one that is deposed: the guard has a higher epoch, or will have one */

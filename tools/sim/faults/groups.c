@@ -19,6 +19,7 @@ const struct group_info group_infos[GROUPS] = {
     [GROUP_KEEPERS] = {"keepers", "entities that an old application writes, too"},
     [GROUP_TRAIL] = {"trail", "nodes with a trail, which is written after a death"},
     [GROUP_REPLICAS] = {"replicas", "calls at level replica, zones, deaths of owner and backup"},
+    [GROUP_WORKERS] = {"workers", "kinds in scripted workers, which fail, too"},
     [GROUP_DEPOSED] = {"deposed-servers", "old servers that live on after a failover of the store"},
     [GROUP_UNTOLD] = {"untold-nodes", "nodes none of whose connections to such a server breaks"},
 };
@@ -26,7 +27,8 @@ const struct group_info group_infos[GROUPS] = {
 /* Three in four, so that many stories have several together, and many lack each. */
 void groups_draw(struct world *w, uint64_t on, uint64_t off)
 {
-    uint64_t drawn = dice_throw(&w->dice) | dice_throw(&w->dice);
+    uint64_t drawn = dice_throw(&w->dice);
+    drawn |= dice_throw(&w->dice) & ~GROUPS_IN_HALF;
     w->groups = ((drawn & ~GROUPS_ON_REQUEST) | on) & ~off;
 }
 

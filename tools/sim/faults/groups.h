@@ -24,6 +24,7 @@ enum group {
     GROUP_KEEPERS,      /* entities with a map, which are taken and given back */
     GROUP_TRAIL,        /* nodes have a trail, and processes that end are buried */
     GROUP_REPLICAS,     /* clients ask for level replica, too; nodes are in zones */
+    GROUP_WORKERS,      /* most kinds run in workers: see workers/processes.h */
     GROUPS,
 };
 
@@ -38,11 +39,14 @@ struct group_info {
     (GROUP_BIT(GROUP_LETTERS) | GROUP_BIT(GROUP_BATCHES) | GROUP_BIT(GROUP_KINDS) |                \
      GROUP_BIT(GROUP_STOPS) | GROUP_BIT(GROUP_WIPES) | GROUP_BIT(GROUP_TRAPS) |                    \
      GROUP_BIT(GROUP_PLANS) | GROUP_BIT(GROUP_TOPICS) | GROUP_BIT(GROUP_KEEPERS) |                 \
-     GROUP_BIT(GROUP_REPLICAS))
+     GROUP_BIT(GROUP_REPLICAS) | GROUP_BIT(GROUP_WORKERS))
 
 /* Groups that a story has only if they are asked for. A map has every node look for changes ten
  * times a second, which makes stories slower. */
 #define GROUPS_ON_REQUEST GROUP_BIT(GROUP_KEEPERS)
+
+/* Groups that half of the stories have, not three in four: kinds in C need their share, too. */
+#define GROUPS_IN_HALF GROUP_BIT(GROUP_WORKERS)
 
 extern const struct group_info group_infos[GROUPS];
 

@@ -68,4 +68,7 @@ const char *const mutant_names[MUTANTS] = {
     [MUTANT_REGISTER_EARLY] = "register-early",
     [MUTANT_TRAIL_LATE] = "trail-late",
     [MUTANT_FREED_FIRST] = "freed-first",
+    [MUTANT_ERRAND_KEPT] = "errand-kept",
+    [MUTANT_ASK_NO_KEY] = "ask-no-key",
+    [MUTANT_MISSED_UNTOLD] = "missed-untold",
 };

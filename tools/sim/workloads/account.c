@@ -13,19 +13,37 @@ static size_t head_bytes(void)
     return offsetof(struct account_state, paid);
 }
 
+void account_unpack(struct account_state *a, struct troupe_bytes saved)
+{
+    memset(a, 0, head_bytes());
+    if (saved.len == 0)
+        return;
+    const uint8_t *at = saved.data + head_bytes();
+    memcpy(a, saved.data, head_bytes());
+    memcpy(a->paid, at, a->paid_n * sizeof a->paid[0]);
+    memcpy(a->credited, at + a->paid_n * sizeof a->paid[0], a->credited_n * sizeof a->credited[0]);
+}
+
+size_t account_saved_bytes(const struct account_state *a)
+{
+    return head_bytes() + a->paid_n * sizeof a->paid[0] + a->credited_n * sizeof a->credited[0];
+}
+
+void account_pack(const struct account_state *a, uint8_t *saved)
+{
+    size_t paid = a->paid_n * sizeof a->paid[0];
+    memcpy(saved, a, head_bytes());
+    memcpy(saved + head_bytes(), a->paid, paid);
+    memcpy(saved + head_bytes() + paid, a->credited, a->credited_n * sizeof a->credited[0]);
+}
+
 static int account_start(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is_new,
                          void **state)
 {
     struct account_state *a = calloc(1, sizeof *a);
     if (a == NULL)
         return -1;
-    if (!is_new) {
-        const uint8_t *at = saved.data + head_bytes();
-        memcpy(a, saved.data, head_bytes());
-        memcpy(a->paid, at, a->paid_n * sizeof a->paid[0]);
-        memcpy(a->credited, at + a->paid_n * sizeof a->paid[0],
-               a->credited_n * sizeof a->credited[0]);
-    }
+    account_unpack(a, is_new ? troupe_bytes(NULL, 0) : saved);
     bool open = false;
     for (uint32_t i = 0; i < a->paid_n; i++)
         open |= a->paid[i].open != 0;
@@ -130,14 +148,10 @@ static enum troupe_outcome account_info(struct troupe_ctx *ctx, void *state,
 static int account_save(struct troupe_ctx *ctx, const void *state, struct troupe_buffer *out)
 {
     (void)ctx;
-    const struct account_state *a = state;
-    size_t paid = a->paid_n * sizeof a->paid[0], credited = a->credited_n * sizeof a->credited[0];
-    uint8_t *room = troupe_buffer_add(out, head_bytes() + paid + credited);
+    uint8_t *room = troupe_buffer_add(out, account_saved_bytes(state));
     if (room == NULL)
         return -1;
-    memcpy(room, a, head_bytes());
-    memcpy(room + head_bytes(), a->paid, paid);
-    memcpy(room + head_bytes() + paid, a->credited, credited);
+    account_pack(state, room);
     return 0;
 }
 

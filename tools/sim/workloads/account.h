@@ -49,6 +49,15 @@ struct account_state {
 
 extern const struct troupe_kind account_kind;
 
+/* Converts between a state and its saved form. No bytes are a new account. */
+void account_unpack(struct account_state *a, struct troupe_bytes saved);
+size_t account_saved_bytes(const struct account_state *a);
+void account_pack(const struct account_state *a, uint8_t *saved);
+
+/* Fails the story if the payer has not committed this payment. */
+void account_check_committed(const struct account_request *r);
+/* Returns whether notes between the two accounts have to arrive in their order at present. */
+bool account_keeps_order(const struct account_request *r);
 /* accounts.c is told what runs. seen: the last note of that pair that this account knows of. */
 void account_runs(enum account_method method, const struct account_request *r, uint64_t seen);
 

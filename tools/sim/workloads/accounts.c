@@ -15,6 +15,7 @@
 #include "common/base/invariant.h"
 #include "common/base/name.h"
 #include "tools/sim/faults/disk.h"
+#include "tools/sim/workers/processes.h"
 #include "tools/sim/workloads/account.h"
 
 enum {
@@ -72,8 +73,11 @@ static bool is_paid(const struct account_state *head, struct troupe_bytes state,
     return false;
 }
 
-static void check_committed(struct world *w, const struct account_request *r)
+void account_check_committed(const struct account_request *r)
 {
+    struct world *w = the_world;
+    if (is_spared(w))
+        return;
     struct accounts *a = w->accounts;
     struct account_state head;
     struct store_row row;
@@ -82,8 +86,10 @@ static void check_committed(struct world *w, const struct account_request *r)
     key.pid = name_partition(name_hash(key.kind, key.id), PARTITION_BITS);
     arena_reset(&a->arena);
     bool found = disk_load(w, &key, &a->arena, &row) && !row.deleted;
-    if (found)
+    if (found) {
+        row.state = processes_decode(w, key.kind, row.state);
         memcpy(&head, row.state.data, offsetof(struct account_state, paid));
+    }
     if (!found || !is_paid(&head, row.state, r->token))
         world_fail(w,
                    "account/%u hears of payment %" PRIu64 " of account/%u, which is not committed",
@@ -108,18 +114,23 @@ static bool is_still(const struct world *w, uint32_t account)
            w->break_per_mille == 0;
 }
 
+bool account_keeps_order(const struct account_request *r)
+{
+    return is_still(the_world, r->from) && is_still(the_world, r->to);
+}
+
 void account_runs(enum account_method method, const struct account_request *r, uint64_t seen)
 {
     struct world *w = the_world;
     if (is_spared(w) || w->failed || (method != ACCOUNT_CREDIT && method != ACCOUNT_NOTE))
         return;
-    check_committed(w, r);
+    account_check_committed(r);
     if (method != ACCOUNT_NOTE || r->sequence >= NOTES_MAX)
         return;
     if (w->accounts->runs[r->from][r->to][r->sequence]++ > 0)
         world_fail(w, "account/%u: note %" PRIu64 " of account/%u runs twice", r->to, r->sequence,
                    r->from);
-    if (r->sequence <= seen && is_still(w, r->from) && is_still(w, r->to))
+    if (r->sequence <= seen && account_keeps_order(r))
         world_fail(w, "account/%u: note %" PRIu64 " of account/%u comes after %" PRIu64, r->to,
                    r->sequence, r->from, seen);
 }

@@ -10,6 +10,7 @@
 #include "gigbook.pb-c.h"
 #include "slot.h"
 #include "tools/chaos/clients/ledger.h"
+#include "tools/sim/workers/processes.h"
 #include "tools/sim/workloads/batches.h"
 #include "tools/sim/workloads/callers.h"
 #include "tools/sim/world.h"
@@ -386,9 +387,12 @@ void clients_forwarded(struct world *w, const struct rpc_request *rpc)
     for (size_t i = 0; w->callers == NULL && i < rpc->calls_n; i++) {
         const struct rpc_call *call = &rpc->calls[i];
         struct key *key = key_called(w, call);
-        if (key == NULL || rpc->client == 0 || call->sequence == 0 || call->payload.len != sizeof r)
+        if (key == NULL || rpc->client == 0 || call->sequence == 0)
             continue;
-        memcpy(&r, call->payload.data, sizeof r);
+        struct troupe_bytes payload = processes_decode(w, call->kind, call->payload);
+        if (payload.len != sizeof r)
+            continue;
+        memcpy(&r, payload.data, sizeof r);
         for (uint32_t k = 0; k < key->history.ops_n; k++)
             key->history.ops[k].again |= key->history.ops[k].token == r.token;
     }

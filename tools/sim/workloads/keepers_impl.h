@@ -34,6 +34,8 @@ struct record {
     uint64_t changed_ns; /* the keeper did */
     uint32_t floor;      /* tokens in the truth when Troupe last kept it */
     bool shaken;         /* by a failover */
+    uint64_t
+        refused_by; /* a bit for each shelf that has refused a token which this one passed on */
     uint32_t writes;
     uint32_t leaving; /* operators that wait for it to be given back */
     struct debt debts[SHELF_TOKENS_MAX];

@@ -57,6 +57,18 @@ struct record *keepers__find(const struct world *w, const struct store_key *key)
     return w->keepers->records[number];
 }
 
+static uint64_t refusal_bit(const struct record *receiver)
+{
+    return UINT64_C(1) << strtoul(receiver->id, NULL, 10) % 64;
+}
+
+void keepers_pass_refused(struct world *w, const char *sender, const char *receiver)
+{
+    struct record **records = w->keepers->records;
+    records[strtoul(sender, NULL, 10)]->refused_by |=
+        refusal_bit(records[strtoul(receiver, NULL, 10)]);
+}
+
 void keepers_retire(struct world *w, const struct store_key *key)
 {
     struct record *r = keepers__find(w, key);
@@ -68,12 +80,11 @@ void keepers_retire(struct world *w, const struct store_key *key)
 
 bool keepers__rows(struct world *w, const struct record *r, struct shelf *rows)
 {
-    char json[32 + 12 * SHELF_TOKENS_MAX] = "", *at = json;
+    char json[32 + 12 * SHELF_TOKENS_MAX] = "";
     bool found = store_memory_get_rows(w->store, "shelf", r->id, json, sizeof json);
-    for (rows->n = 0; (at = strpbrk(at, "0123456789")) != NULL; rows->n++) {
-        INVARIANT(rows->n < SHELF_TOKENS_MAX);
-        rows->tokens[rows->n] = (uint32_t)strtoul(at, &at, 10);
-    }
+    rows->n = 0;
+    if (strcmp(json, "null") != 0) /* a worker's shelf that has never had a state */
+        INVARIANT(shelf_unpack(rows, troupe_bytes_of(json)));
     return found;
 }
 
@@ -146,7 +157,8 @@ static bool is_due(const struct world *w, const struct record *r, const struct d
         return (at_rest || !r->troupe) && debt->claims_n == w->owners[r->key.pid].claims_n &&
                !w->wrong_proofs;
     case TOKEN_PASS:
-        return at_rest && !debt->sender->shaken && !shelf_has(&debt->sender->truth, debt->token);
+        return at_rest && !debt->sender->shaken && !shelf_has(&debt->sender->truth, debt->token) &&
+               (debt->sender->refused_by & refusal_bit(r)) == 0;
     default:
         return true;
     }

@@ -8,8 +8,28 @@
 
 enum { SAVED_BYTES_MAX = 8 + 5 * SHELF_TOKENS_MAX };
 
+/* Reads {"tokens": [1, 2]}. */
+static bool read_json(struct shelf *s, struct troupe_bytes json)
+{
+    bool in_number = false;
+    s->n = 0;
+    for (size_t i = 0; i < json.len; i++) {
+        bool digit = json.data[i] >= '0' && json.data[i] <= '9';
+        if (digit && !in_number && s->n == SHELF_TOKENS_MAX)
+            return false;
+        if (digit && !in_number)
+            s->tokens[s->n++] = 0;
+        if (digit)
+            s->tokens[s->n - 1] = s->tokens[s->n - 1] * 10 + (uint32_t)(json.data[i] - '0');
+        in_number = digit;
+    }
+    return true;
+}
+
 bool shelf_unpack(struct shelf *s, struct troupe_bytes saved)
 {
+    if (saved.len > 0 && saved.data[0] == '{')
+        return read_json(s, saved);
     Troupe__Sim__Shelf *message = troupe__sim__shelf__unpack(NULL, saved.len, saved.data);
     bool good = message != NULL && message->n_tokens <= SHELF_TOKENS_MAX;
     for (s->n = 0; good && s->n < message->n_tokens; s->n++)

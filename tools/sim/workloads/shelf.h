@@ -28,7 +28,8 @@ struct shelf {
 
 extern const struct troupe_kind shelf_kind;
 
-/* Reads a saved state. False: it is none. */
+/* Reads a saved state: protobuf, or JSON as the tables and workers have it. False: it is neither.
+ */
 bool shelf_unpack(struct shelf *s, struct troupe_bytes saved);
 bool shelf_has(const struct shelf *s, uint32_t token);
 

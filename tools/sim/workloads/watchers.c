@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "common/base/invariant.h"
+#include "tools/sim/workers/processes.h"
 #include "tools/sim/world.h"
 #include "topic.pb-c.h"
 
@@ -195,11 +196,19 @@ static void put(struct caller_of_post *c)
 
 /* ---- watching ---- */
 
+/* Returns the number in an event or a view that a poll has brought. */
+static uint64_t number_shown(const struct world *w, ProtobufCBinaryData shown)
+{
+    struct troupe_bytes n =
+        processes_decode(w, troupe_bytes_of("post"), troupe_bytes(shown.data, shown.len));
+    return number_in(n.data, n.len);
+}
+
 static void see(struct caller_of_post *c, const Troupe__Rpc__News *news)
 {
     struct world *w = c->post->w;
     const char *id = c->post->id;
-    uint64_t shown = number_in(news->view.data, news->view.len);
+    uint64_t shown = number_shown(w, news->view);
     if (news->resync && !news->has_view)
         world_fail(w, "post/%s: a watcher is told nothing in place of what is missing", id);
     else if (news->resync && shown < c->last)
@@ -208,7 +217,7 @@ static void see(struct caller_of_post *c, const Troupe__Rpc__News *news)
     if (news->resync)
         c->last = shown;
     for (size_t i = 0; i < news->n_events; i++) {
-        uint64_t n = number_in(news->events[i]->payload.data, news->events[i]->payload.len);
+        uint64_t n = number_shown(w, news->events[i]->payload);
         if (n != c->last + 1)
             world_fail(w, "post/%s: a watcher has seen %" PRIu64 ", and hears %" PRIu64 " then", id,
                        c->last, n);

@@ -1,0 +1,534 @@
+/* See processes.h. */
+#include "tools/sim/workers/processes.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/built_in.h"
+#include "common/base/invariant.h"
+#include "node/entities/entities.h"
+#include "tools/sim/kinds.h"
+#include "tools/sim/workers/script.h"
+#include "tools/sim/world.h"
+
+enum {
+    PROCESSES_MAX = 4,
+    WORKER_SILENT_MS = 2000, /* the setting worker-timeout */
+    RESTART_MS = 100,
+    LEAVE_MS_MAX = 500,
+    HANDLER_US_MAX = 20000, /* in the slowest of stories */
+    SLOW_MS_MAX = 600,      /* of one errand, in a slow spell */
+    LATE_MS_MAX = 9000,     /* beyond the time after which the node cancels a call */
+    SPELL_MS_MAX = 8000,
+    ABSENT_MS_MAX = 2 * WORKERS_AWAY_MS,
+    FAULT_EVERY_MS_MIN = 2000,
+};
+
+struct process {
+    struct process *next; /* all of the story */
+    struct run *run;
+    uint64_t id;
+    bool gone, hangs, leaves;
+    bool extra;         /* is not started again: it has been replaced, or was started to help */
+    struct list asking; /* errands that wait for the answer to a question */
+};
+
+/* A frame on its way to the node, or an errand that a worker keeps. */
+struct parcel {
+    struct list link; /* in `pending`, in a run's inbox, or in a process's `asking` */
+    struct process *process;
+    uint64_t number; /* of the errand */
+    struct worker_frame *frame;
+};
+
+struct processes {
+    struct process *all;
+    uint64_t last_id;
+    struct list pending;            /* parcels on the agenda */
+    struct list inboxes[NODES_MAX]; /* parcels that have arrived at a paused node */
+    uint64_t handler_ns, fault_every_ms, fault_kinds;
+    uint64_t slow_until_ns[NODES_MAX], absent_until_ns[NODES_MAX], erring_until_ns;
+    uint32_t erring_per_mille;
+    bool has_erred;
+
+    struct arena story, event; /* freed at the end of the story, and of each event */
+    struct troupe_bytes hello_frame;
+    struct worker_hello hello;
+    const struct worker_hello *programs[1];
+};
+
+static void start_process(struct run *run, bool extra, uint64_t in_ns);
+
+static bool lives(const struct process *p)
+{
+    return !p->gone && !p->run->dead;
+}
+
+/* ---- from a worker to its node ---- */
+
+static struct parcel *parcel_new(struct process *p, enum worker_frame_what what,
+                                 struct troupe_bytes bytes, struct list *list)
+{
+    struct parcel *parcel = calloc(1, sizeof *parcel);
+    INVARIANT(parcel != NULL);
+    parcel->process = p;
+    parcel->frame = worker_frame_new(p->id, what, bytes);
+    INVARIANT(parcel->frame != NULL);
+    list_push(list, &parcel->link);
+    return parcel;
+}
+
+static void parcel_free(struct parcel *parcel)
+{
+    list_remove(&parcel->link);
+    free(parcel->frame);
+    free(parcel);
+}
+
+static void parcels_free(struct list *list)
+{
+    for (struct list *l; (l = list_pop(list)) != NULL;)
+        parcel_free(LIST_ENTRY(l, struct parcel, link));
+}
+
+static void empty_inbox(struct world *w, void *data)
+{
+    struct node *n = data;
+    struct list *inbox = &w->processes->inboxes[n->index], *l;
+    while (!node_is_paused(n) && (l = list_pop(inbox)) != NULL) {
+        struct parcel *parcel = LIST_ENTRY(l, struct parcel, link);
+        struct run *run = parcel->process->run;
+        if (!run->dead)
+            run_step(run,
+                     &(struct runtime_event){.type = RUNTIME_WORKER, .u.worker = parcel->frame});
+        parcel_free(parcel);
+    }
+    if (!list_is_empty(inbox))
+        world_at(w, n->paused_until_ns, empty_inbox, n);
+}
+
+/* The worker writes the frame now, unless it has ended or hangs. */
+static void write_frame(struct world *w, void *data)
+{
+    struct parcel *parcel = data;
+    struct process *p = parcel->process;
+    struct list *inbox = &w->processes->inboxes[p->run->node->index];
+    enum worker_frame_what what = parcel->frame->what;
+    if (!lives(p) || (p->hangs && what == WORKER_FRAME)) {
+        parcel_free(parcel);
+        return;
+    }
+    if (w->trace_all)
+        world_trace(w, "worker %" PRIu64 " to %s: %s%.*s", p->id, p->run->node->client,
+                    what == WORKER_GONE    ? "gone"
+                    : what == WORKER_LEAVE ? "is to leave"
+                                           : "",
+                    (int)parcel->frame->len, (const char *)parcel->frame->bytes);
+    p->gone = what == WORKER_GONE;
+    if (p->gone && !p->extra)
+        start_process(p->run, false, RESTART_MS * WORLD_MS);
+    bool first = list_is_empty(inbox);
+    list_remove(&parcel->link);
+    list_push(inbox, &parcel->link);
+    if (first)
+        empty_inbox(w, p->run->node);
+}
+
+static void say(struct process *p, enum worker_frame_what what, struct troupe_bytes bytes,
+                uint64_t in_ns)
+{
+    struct world *w = p->run->node->w;
+    world_at(w, w->now_ns + 1 + in_ns, write_frame,
+             parcel_new(p, what, bytes, &w->processes->pending));
+}
+
+static void end_process(struct process *p, uint64_t in_ns)
+{
+    say(p, WORKER_GONE, troupe_bytes("", 0), in_ns);
+}
+
+/* ---- starting ---- */
+
+static uint32_t count_processes(const struct run *run)
+{
+    uint32_t n = 0;
+    for (const struct process *p = run->node->w->processes->all; p != NULL; p = p->next)
+        n += p->run == run && !p->gone;
+    return n;
+}
+
+static void connect_process(struct world *w, void *data)
+{
+    struct process *p = data;
+    if (!lives(p))
+        return;
+    if (!w->quiet && w->now_ns < w->processes->absent_until_ns[p->run->node->index])
+        world_at(w, w->now_ns + WORLD_S, connect_process, p);
+    else
+        say(p, WORKER_FRAME, w->processes->hello_frame, 0);
+}
+
+static void start_process(struct run *run, bool extra, uint64_t in_ns)
+{
+    struct world *w = run->node->w;
+    struct processes *ps = w->processes;
+    struct process *p = arena_calloc(&ps->story, 1, sizeof *p);
+    INVARIANT(p != NULL);
+    *p = (struct process){.next = ps->all, .run = run, .id = ++ps->last_id, .extra = extra};
+    list_init(&p->asking);
+    ps->all = p;
+    world_at(w, w->now_ns + in_ns, connect_process, p);
+}
+
+/* Returns the kind as the workers have it, or NULL if it runs in C in this story. */
+static const struct troupe_kind *in_worker(const struct world *w, struct troupe_bytes name)
+{
+    if (w->processes == NULL ||
+        (group_is_on(w, GROUP_TRAPS) && troupe_bytes_equal(name, troupe_bytes_of("slate"))))
+        return NULL;
+    const struct worker_hello *hello = &w->processes->hello;
+    for (size_t i = 0; i < hello->kinds_n; i++) {
+        if (troupe_bytes_equal(name, troupe_bytes_of(hello->kinds[i].kind.name)))
+            return &hello->kinds[i].kind;
+    }
+    return NULL;
+}
+
+void processes_start(struct run *run, struct runtime_config *config)
+{
+    static const char *const only_in_workers[] = {"ticket", "tally", "listener"};
+    enum { MORE = sizeof only_in_workers / sizeof only_in_workers[0] };
+    struct world *w = run->node->w;
+    struct processes *ps = w->processes;
+    if (ps == NULL)
+        return;
+    const struct troupe_kind **kinds =
+        arena_calloc(&ps->story, config->kinds_n + MORE, sizeof(struct troupe_kind *));
+    INVARIANT(kinds != NULL);
+    for (size_t i = 0; i < config->kinds_n; i++) {
+        const struct troupe_kind *k = in_worker(w, troupe_bytes_of(config->kinds[i]->name));
+        kinds[i] = k != NULL ? k : config->kinds[i];
+    }
+    for (size_t i = 0; i < MORE; i++)
+        kinds[config->kinds_n++] = in_worker(w, troupe_bytes_of(only_in_workers[i]));
+    config->kinds = kinds;
+    config->programs = ps->programs;
+    config->programs_n = 1;
+    config->worker_timeout_ms = WORKER_SILENT_MS;
+    for (uint64_t n = 1 + dice_below(&w->dice, 2); n > 0; n--)
+        start_process(run, false, world_while(w, RESTART_MS * WORLD_MS));
+}
+
+/* ---- errands ---- */
+
+enum misdeed {
+    MISDEED_LATE,
+    MISDEED_TWICE,
+    MISDEED_NEVER,
+    MISDEED_DIES,
+    MISDEED_GARBAGE,
+    MISDEED_RESULT,
+    MISDEEDS
+};
+
+/* Returns MISDEEDS for an errand that goes well. */
+static enum misdeed draw_misdeed(struct world *w)
+{
+    struct processes *ps = w->processes;
+    if (w->quiet || w->now_ns >= ps->erring_until_ns || !world_chance(w, ps->erring_per_mille))
+        return MISDEEDS;
+    static const enum misdeed shares[] = {MISDEED_LATE,    MISDEED_LATE,   MISDEED_TWICE,
+                                          MISDEED_TWICE,   MISDEED_NEVER,  MISDEED_DIES,
+                                          MISDEED_GARBAGE, MISDEED_RESULT, MISDEED_RESULT,
+                                          MISDEED_RESULT,  MISDEED_RESULT};
+    w->stats.worker_faults++;
+    return shares[dice_below(&w->dice, sizeof shares / sizeof shares[0])];
+}
+
+static uint64_t draw_handler_ns(const struct process *p)
+{
+    struct world *w = p->run->node->w;
+    bool slow = !w->quiet && w->now_ns < w->processes->slow_until_ns[p->run->node->index];
+    return world_while(w, slow ? SLOW_MS_MAX * WORLD_MS : w->processes->handler_ns);
+}
+
+static void run_errand(struct process *p, struct troupe_bytes errand,
+                       const struct script_answer *answer)
+{
+    struct world *w = p->run->node->w;
+    struct json_text t = {.arena = &w->processes->event};
+    enum misdeed misdeed = draw_misdeed(w);
+    enum script_fault fault =
+        misdeed != MISDEED_RESULT
+            ? SCRIPT_WELL
+            : (enum script_fault)(1 + dice_below(&w->dice, SCRIPT_FAULTS - 1));
+    uint64_t in_ns =
+        misdeed == MISDEED_LATE ? world_while(w, LATE_MS_MAX * WORLD_MS) : draw_handler_ns(p);
+    bool asks = script_run(w, errand, answer, fault, &t);
+    INVARIANT(!t.is_full);
+    w->stats.errands++;
+    w->stats.questions += asks;
+    if (asks) /* the number follows the errand's bracket */
+        parcel_new(p, WORKER_FRAME, errand, &p->asking)->number =
+            strtoull((const char *)errand.data + 1, NULL, 10);
+    if (misdeed == MISDEED_DIES)
+        end_process(p, in_ns);
+    else if (misdeed != MISDEED_NEVER)
+        say(p, WORKER_FRAME, troupe_bytes(t.data, misdeed == MISDEED_GARBAGE ? t.len / 2 : t.len),
+            in_ns);
+    if (misdeed == MISDEED_TWICE && !asks)
+        say(p, WORKER_FRAME, troupe_bytes(t.data, t.len),
+            in_ns + world_while(w, SLOW_MS_MAX * WORLD_MS));
+}
+
+/* Takes [number, status, reply], and goes on with the errand that has asked. */
+static void take_answer(struct process *p, struct troupe_bytes json)
+{
+    struct json_scan s = json_scan(json);
+    struct troupe_bytes status, reply;
+    uint64_t number;
+    bool good = json_scan_enter(&s, '[') && json_scan_next(&s, ']') &&
+                json_scan_uint(&s, &number) && json_scan_next(&s, ']') &&
+                json_scan_value(&s, &status) && json_scan_next(&s, ']') &&
+                json_scan_value(&s, &reply);
+    INVARIANT(good);
+    struct script_answer answer = {.ok = troupe_bytes_equal(status, troupe_bytes_of("\"OK\""))};
+    if (answer.ok)
+        answer.reply = script_decode(&p->run->node->w->processes->event, reply);
+    for (struct list *l = p->asking.next; l != &p->asking; l = l->next) {
+        struct parcel *errand = LIST_ENTRY(l, struct parcel, link);
+        if (errand->number == number) {
+            run_errand(p, troupe_bytes(errand->frame->bytes, errand->frame->len), &answer);
+            parcel_free(errand);
+            return;
+        }
+    }
+}
+
+/* `cancel` is ignored, which the protocol allows: the node has to drop those answers. */
+static void read_frame(struct process *p, struct troupe_bytes frame)
+{
+    struct world *w = p->run->node->w;
+    struct troupe_bytes list, item;
+    bool errands = worker_frame_is(frame, "do", &list);
+    if (errands || worker_frame_is(frame, "answer", &list)) {
+        struct json_scan s = json_scan(list);
+        for (json_scan_enter(&s, '['); json_scan_next(&s, ']') && json_scan_value(&s, &item);) {
+            if (errands)
+                run_errand(p, item, NULL);
+            else
+                take_answer(p, item);
+        }
+    } else if (worker_frame_is(frame, "ping", &list)) {
+        say(p, WORKER_FRAME, troupe_bytes_of("{\"pong\":[]}"), 0);
+    } else if (worker_frame_is(frame, "leave", &list)) {
+        end_process(p,
+                    world_while(w, LEAVE_MS_MAX * WORLD_MS)); /* perhaps before all is answered */
+    } else if (worker_frame_is(frame, "refused", &list)) {
+        world_fail(w, "%s refuses a worker: %.*s", p->run->node->client, (int)list.len,
+                   (const char *)list.data);
+    }
+}
+
+static void deliver(struct run *run, const struct worker_frame *f)
+{
+    struct world *w = run->node->w;
+    struct process *p = w->processes->all;
+    while (p->id != f->worker)
+        p = p->next;
+    world_note(w, f->worker * 31 + f->len);
+    if (w->trace_all)
+        world_trace(w, "%s to worker %" PRIu64 ": %.*s", run->node->client, p->id, (int)f->len,
+                    (const char *)f->bytes);
+    if (f->what == WORKER_END || f->what == WORKER_CLOSE)
+        end_process(p, 0);
+    else if (f->what == WORKER_HELP && count_processes(run) < PROCESSES_MAX)
+        start_process(run, true, RESTART_MS * WORLD_MS);
+    else if (f->what == WORKER_FRAME && lives(p) && !p->hangs)
+        read_frame(p, troupe_bytes(f->bytes, f->len));
+}
+
+void processes_send(struct run *run, struct worker_frame *frames)
+{
+    for (struct worker_frame *f = frames, *next; f != NULL; f = next) {
+        next = f->next;
+        if (run != NULL)
+            deliver(run, f);
+        free(f);
+    }
+}
+
+/* ---- faults ---- */
+
+enum fault {
+    FAULT_KILL,
+    FAULT_HANG,
+    FAULT_RELOAD,
+    FAULT_ABSENCE,
+    FAULT_SLOW,
+    FAULT_ERRING,
+    FAULTS
+};
+
+/* Strikes one of the run's workers, or all of them. */
+static void strike(struct run *run, enum fault fault)
+{
+    struct world *w = run->node->w;
+    for (struct process *p = w->processes->all; p != NULL; p = p->next) {
+        if (p->run != run || p->gone || p->leaves)
+            continue;
+        w->stats.worker_faults++;
+        p->hangs |= fault == FAULT_HANG;
+        if (fault == FAULT_KILL || fault == FAULT_ABSENCE)
+            end_process(p, 0);
+        if (fault == FAULT_RELOAD && !p->extra) {
+            p->leaves = p->extra = true;
+            start_process(run, false, 0);
+            say(p, WORKER_LEAVE, troupe_bytes("", 0), RESTART_MS * WORLD_MS);
+        }
+        if (fault == FAULT_KILL || fault == FAULT_HANG)
+            return;
+    }
+}
+
+static void something_happens(struct world *w, void *data)
+{
+    static const char *const names[FAULTS] = {"one is killed",     "one hangs",
+                                              "they are reloaded", "they stay away",
+                                              "they are slow",     "all workers make mistakes"};
+    struct processes *ps = w->processes;
+    if (w->quiet)
+        return;
+    world_at(w, w->now_ns + 1 + world_while(w, ps->fault_every_ms * WORLD_MS), something_happens,
+             data);
+    enum fault fault = (enum fault)dice_below(&w->dice, FAULTS);
+    struct node *n = &w->nodes[dice_below(&w->dice, w->nodes_n)];
+    if ((ps->fault_kinds >> fault & 1) == 0 || n->run == NULL)
+        return;
+    world_trace(w, "workers of %s: %s", n->client, names[fault]);
+    uint64_t until_ns =
+        w->now_ns +
+        world_while(w, (fault == FAULT_ABSENCE ? ABSENT_MS_MAX : SPELL_MS_MAX) * WORLD_MS);
+    if (fault == FAULT_ABSENCE)
+        ps->absent_until_ns[n->index] = until_ns;
+    if (fault == FAULT_SLOW) {
+        ps->slow_until_ns[n->index] = until_ns;
+    } else if (fault == FAULT_ERRING) {
+        ps->erring_until_ns = until_ns;
+        ps->erring_per_mille = 1 + (uint32_t)dice_below(&w->dice, 200);
+    } else {
+        strike(n->run, fault);
+    }
+    ps->has_erred = true;
+}
+
+/* ---- the story ---- */
+
+void processes_open(struct world *w)
+{
+    if (!group_is_on(w, GROUP_WORKERS))
+        return;
+    char why[WORKER_WHY_BYTES];
+    struct processes *ps = w->processes = calloc(1, sizeof *ps);
+    INVARIANT(ps != NULL);
+    arena_init(&ps->story, 16 << 10, 0);
+    arena_init(&ps->event, 64 << 10, 0);
+    list_init(&ps->pending);
+    for (size_t i = 0; i < NODES_MAX; i++)
+        list_init(&ps->inboxes[i]);
+    struct json_text t = {.arena = &ps->story};
+    script_hello(&t);
+    int rc = worker_hello_read(&ps->story, troupe_bytes(t.data, t.len), &errand_callbacks,
+                               &ps->hello, why);
+    INVARIANT(rc == 0);
+    ps->programs[0] = &ps->hello;
+    ps->hello_frame =
+        troupe_bytes_of(arena_printf(&ps->story, "{\"hello\":%.*s}", (int)t.len, t.data));
+    ps->handler_ns = HANDLER_US_MAX * UINT64_C(1000) >> 2 * dice_below(&w->dice, 4);
+    ps->fault_kinds = dice_throw(&w->dice);
+    ps->fault_kinds |= dice_throw(&w->dice);
+    ps->fault_every_ms = (uint64_t)FAULT_EVERY_MS_MIN << dice_below(&w->dice, 4);
+    world_at(w, w->now_ns + 2 * WORLD_S, something_happens, NULL);
+}
+
+void processes_close(struct world *w)
+{
+    struct processes *ps = w->processes;
+    if (ps == NULL)
+        return;
+    parcels_free(&ps->pending);
+    for (size_t i = 0; i < NODES_MAX; i++)
+        parcels_free(&ps->inboxes[i]);
+    for (struct process *p = ps->all; p != NULL; p = p->next)
+        parcels_free(&p->asking);
+    arena_close(&ps->story);
+    arena_close(&ps->event);
+    free(ps);
+}
+
+/* ---- for clients and checks ---- */
+
+struct rpc_request processes_encode_request(struct world *w, const struct rpc_request *rpc,
+                                            struct arena *arena)
+{
+    struct rpc_request encoded = *rpc;
+    if (w->processes == NULL)
+        return encoded;
+    encoded.calls = arena_calloc(arena, rpc->calls_n, sizeof *rpc->calls);
+    INVARIANT(encoded.calls != NULL);
+    for (size_t i = 0; i < rpc->calls_n; i++) {
+        struct rpc_call *call = &encoded.calls[i];
+        *call = rpc->calls[i];
+        if (in_worker(w, call->kind) != NULL && built_in_named(call->method) < 0)
+            call->payload = script_encode(arena, call->payload);
+    }
+    return encoded;
+}
+
+static bool mentions(struct troupe_bytes text, const char *words)
+{
+    return text.len > 0 && memmem(text.data, text.len, words, strlen(words)) != NULL;
+}
+
+/* Returns whether docs/workers.md promises this error for one of the injected faults. */
+static bool is_workers_fault(const struct rpc_result *r)
+{
+    static const char *const causes[] = {SCRIPT_FAILURE, "no_such_kind", "what is no result",
+                                         "ends its worker", "its start fails"};
+    bool found = false;
+    for (size_t i = 0; i < sizeof causes / sizeof causes[0]; i++)
+        found |= mentions(r->message, causes[i]);
+    return found && (r->status == TROUPE_INTERNAL || r->status == TROUPE_DATA_LOSS ||
+                     r->status == TROUPE_FAILED_PRECONDITION);
+}
+
+void processes_decode_reply(struct world *w, const struct rpc_request *rpc, struct rpc_reply *reply,
+                            struct arena *arena)
+{
+    for (size_t i = 0; w->processes != NULL && i < reply->results_n; i++) {
+        const struct rpc_call *call = &rpc->calls[i];
+        struct rpc_result *r = &reply->results[i];
+        int built_in = built_in_named(call->method);
+        if (in_worker(w, call->kind) == NULL)
+            continue;
+        if (r->status == TROUPE_OK && (built_in < 0 || built_in == METHOD_VIEW))
+            r->payload = script_decode(arena, r->payload);
+        /* A slate's `spoil` is meant to fail. */
+        if (w->processes->has_erred && is_workers_fault(r) &&
+            !troupe_bytes_equal(call->method, troupe_bytes_of("spoil")))
+            r->status = TROUPE_UNAVAILABLE;
+    }
+}
+
+struct troupe_bytes processes_decode(const struct world *w, struct troupe_bytes kind,
+                                     struct troupe_bytes bytes)
+{
+    return in_worker(w, kind) == NULL ? bytes : script_decode(&w->processes->event, bytes);
+}
+
+void processes_next_event(struct world *w)
+{
+    if (w->processes != NULL)
+        arena_reset(&w->processes->event);
+}

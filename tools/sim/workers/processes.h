@@ -1,0 +1,39 @@
+/* Worker processes. In a story with GROUP_WORKERS, the simulator's own kinds run in scripted
+ * workers (script.h), and the nodes reach them by the real protocol and the real errand code.
+ * Gigbook's kinds stay in C, and so do slates in a story with GROUP_TRAPS.
+ *
+ * Each run of a node has up to PROCESSES_MAX workers, which this file starts and restarts as the
+ * node's shell does. Until the story's quiet phase, workers are slow, answer late, twice, never or
+ * wrongly, hang, die, stay away, and are reloaded. */
+#ifndef TROUPE_TOOLS_SIM_WORKERS_PROCESSES_H
+#define TROUPE_TOOLS_SIM_WORKERS_PROCESSES_H
+
+#include "node/runtime/runtime.h"
+
+struct run;
+struct world;
+
+void processes_open(struct world *w);
+void processes_close(struct world *w);
+/* Replaces kinds of the configuration by those of the workers, and starts the run's workers. */
+void processes_start(struct run *run, struct runtime_config *config);
+/* Delivers the frames of a run's effects, and frees them. run NULL: only frees them. */
+void processes_send(struct run *run, struct worker_frame *frames);
+
+/* ---- for clients and checks, which know only the C kinds' formats ---- */
+
+/* Returns a request whose payloads are encoded for workers where they have to be. */
+struct rpc_request processes_encode_request(struct world *w, const struct rpc_request *rpc,
+                                            struct arena *arena);
+/* Decodes the payloads of a reply. An error that a worker's fault has caused becomes UNAVAILABLE.
+ */
+void processes_decode_reply(struct world *w, const struct rpc_request *rpc, struct rpc_reply *reply,
+                            struct arena *arena);
+/* Returns a state, payload, event or view of the kind as the C kind would have it. The bytes are
+ * valid until the agenda's next event. */
+struct troupe_bytes processes_decode(const struct world *w, struct troupe_bytes kind,
+                                     struct troupe_bytes bytes);
+/* Frees what processes_decode has returned. */
+void processes_next_event(struct world *w);
+
+#endif

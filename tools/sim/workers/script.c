@@ -1,0 +1,350 @@
+/* See script.h. The node's messages are trusted to be well formed: anything else aborts. */
+#include "tools/sim/workers/script.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include "common/base/invariant.h"
+#include "proto/json/scan.h"
+#include "tools/sim/world.h"
+
+enum { METHOD_TIMEOUT_MS = 1000, TEXT_BYTES_MAX = 400 };
+
+static const char STATE[] = "{\"bytes\":", COMPLAINT[] = "{\"complaint\":\"";
+
+static bool begins_with(struct troupe_bytes text, const char *prefix)
+{
+    return text.len >= strlen(prefix) && memcmp(text.data, prefix, strlen(prefix)) == 0;
+}
+
+static const char *print_list(struct arena *arena, const char *format, va_list args)
+    __attribute__((format(printf, 2, 0)));
+static const char *print_list(struct arena *arena, const char *format, va_list args)
+{
+    char text[TEXT_BYTES_MAX];
+    int len = vsnprintf(text, sizeof text, format, args);
+    INVARIANT(len >= 0 && (size_t)len < sizeof text);
+    return (const char *)arena_copy(arena, troupe_bytes_of(text)).data;
+}
+
+/* ---- the encoding ---- */
+
+struct troupe_bytes script_encode(struct arena *arena, struct troupe_bytes bytes)
+{
+    static const char digits[] = "0123456789abcdef";
+    size_t len = 2 * bytes.len + 2;
+    char *text = arena_alloc(arena, len + 1);
+    INVARIANT(text != NULL);
+    text[0] = text[len - 1] = '"';
+    text[len] = '\0';
+    for (size_t i = 0; i < bytes.len; i++) {
+        text[1 + 2 * i] = digits[bytes.data[i] >> 4];
+        text[2 + 2 * i] = digits[bytes.data[i] & 15];
+    }
+    return troupe_bytes(text, len);
+}
+
+static unsigned digit_value(uint8_t digit)
+{
+    return digit <= '9' ? digit - (unsigned)'0' : digit - (unsigned)'a' + 10;
+}
+
+struct troupe_bytes script_decode(struct arena *arena, struct troupe_bytes json)
+{
+    if (begins_with(json, STATE))
+        json = troupe_bytes(json.data + strlen(STATE), json.len - strlen(STATE) - 1);
+    if (!begins_with(json, "\""))
+        return troupe_bytes(NULL, 0);
+    size_t len = json.len / 2 - 1;
+    uint8_t *bytes = arena_alloc(arena, len + 1);
+    INVARIANT(bytes != NULL);
+    for (size_t i = 0; i < len; i++)
+        bytes[i] =
+            (uint8_t)(digit_value(json.data[1 + 2 * i]) << 4 | digit_value(json.data[2 + 2 * i]));
+    return troupe_bytes(bytes, len);
+}
+
+struct troupe_bytes script_complaint(struct troupe_bytes state)
+{
+    if (!begins_with(state, COMPLAINT))
+        return troupe_bytes(NULL, 0);
+    return troupe_bytes(state.data + strlen(COMPLAINT), state.len - strlen(COMPLAINT) - 2);
+}
+
+/* ---- for handlers ---- */
+
+void script_request(const struct script_call *c, void *request, size_t bytes)
+{
+    INVARIANT(c->request.len == bytes);
+    memcpy(request, c->request.data, bytes);
+}
+
+void script_reply(struct script_call *c, const void *reply, size_t bytes)
+{
+    c->reply = arena_copy(c->arena, troupe_bytes(reply, bytes));
+}
+
+void script_effect(struct script_call *c, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    json_text_put_literal(&c->effects, c->effects.len == 0 ? "" : ",");
+    json_text_put_literal(&c->effects, print_list(c->arena, format, args));
+    va_end(args);
+}
+
+const char *script_json(struct script_call *c, const void *data, size_t bytes)
+{
+    return (const char *)script_encode(c->arena, troupe_bytes(data, bytes)).data;
+}
+
+bool script_ask(struct script_call *c, const char *kind, const char *id, const char *method,
+                struct troupe_bytes request, uint32_t timeout_ms)
+{
+    if (c->answer != NULL)
+        return true;
+    uint64_t key = c->w->mutant == MUTANT_ASK_NO_KEY ? c->w->now_ns : c->random;
+    json_text_put_literal(&c->question,
+                          arena_printf(c->arena, "\"%" PRIu64 ".1\",\"%s\",\"%s\",\"%s\",%s,%u",
+                                       key, kind, id, method,
+                                       script_json(c, request.data, request.len), timeout_ms));
+    return false;
+}
+
+enum script_outcome script_complain(struct script_call *c, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    c->complaint = print_list(c->arena, format, args);
+    va_end(args);
+    return SCRIPT_DURABLE;
+}
+
+/* ---- hello ---- */
+
+static void put_kind(struct json_text *t, const struct script_kind *k)
+{
+    const struct troupe_kind *def = k->def;
+    const char *comma = "";
+    json_text_put_literal(t, arena_printf(t->arena,
+                                          "{\"name\":\"%s\",\"options\":{\"idle_timeout_ms\":%u,"
+                                          "\"persist_interval_ms\":%u},\"handles\":[",
+                                          def->name, def->options.idle_timeout_ms,
+                                          def->options.persist_interval_ms));
+    for (int type = 0; type < WORKER_TYPES_N; type++) {
+        if ((k->handles & 1U << type) == 0)
+            continue;
+        json_text_put_literal(t,
+                              arena_printf(t->arena, "%s\"%s\"", comma, worker_type_names[type]));
+        comma = ",";
+    }
+    json_text_put_literal(t, "],\"methods\":[");
+    for (size_t i = 0; i < def->methods_n; i++) {
+        unsigned flags = def->methods[i].flags;
+        const char *keep = (flags & TROUPE_METHOD_READ) != 0      ? "read"
+                           : (flags & TROUPE_METHOD_DURABLE) != 0 ? "durable"
+                                                                  : "soon";
+        json_text_put_literal(
+            t, arena_printf(t->arena, "%s{\"name\":\"%s\",\"keep\":\"%s\",\"timeout_ms\":%d}",
+                            i == 0 ? "" : ",", def->methods[i].name, keep, METHOD_TIMEOUT_MS));
+    }
+    json_text_put_literal(t, "]}");
+}
+
+void script_hello(struct json_text *t)
+{
+    json_text_put_literal(t, "{\"protocol\":1,\"program\":\"troupe-sim\",\"kinds\":[");
+    for (size_t i = 0; i < SCRIPT_KINDS; i++) {
+        json_text_put_literal(t, i == 0 ? "" : ",");
+        put_kind(t, &script_kinds[i]);
+    }
+    json_text_put_literal(t, "]}");
+}
+
+/* ---- reading an errand ---- */
+
+static struct troupe_bytes next_value(struct json_scan *s)
+{
+    struct troupe_bytes value;
+    bool good = json_scan_next(s, ']') && json_scan_value(s, &value);
+    INVARIANT(good);
+    return value;
+}
+
+static uint64_t next_number(struct json_scan *s)
+{
+    uint64_t number;
+    bool good = json_scan_next(s, ']') && json_scan_uint(s, &number);
+    INVARIANT(good);
+    return number;
+}
+
+/* The workloads' names need no escapes. */
+static const char *unquote(struct arena *arena, struct troupe_bytes string)
+{
+    return (const char *)arena_copy(arena, troupe_bytes(string.data + 1, string.len - 2)).data;
+}
+
+static struct json_scan enter(struct troupe_bytes json, char bracket)
+{
+    struct json_scan s = json_scan(json);
+    bool good = json_scan_enter(&s, bracket);
+    INVARIANT(good);
+    return s;
+}
+
+static void read_extra(struct script_call *c, struct troupe_bytes extra)
+{
+    struct json_scan s = enter(extra, '{');
+    struct troupe_bytes name, value;
+    while (json_scan_next(&s, '}') && json_scan_name(&s, &name) && json_scan_value(&s, &value)) {
+        struct json_scan number = json_scan(value);
+        if (troupe_bytes_equal(name, troupe_bytes_of("id")))
+            c->peer_id = unquote(c->arena, value);
+        else if (troupe_bytes_equal(name, troupe_bytes_of("missed")) &&
+                 !json_scan_uint(&number, &c->missed))
+            c->missed = TROUPE_MISSED_SOME;
+    }
+    if (c->w->mutant == MUTANT_MISSED_UNTOLD)
+        c->missed = 0;
+}
+
+static void read_call(struct script_call *c, const struct script_kind *k, struct troupe_bytes call)
+{
+    struct json_scan s = enter(call, '[');
+    const char *type = unquote(c->arena, next_value(&s));
+    c->name = unquote(c->arena, next_value(&s));
+    c->request = script_decode(c->arena, next_value(&s));
+    c->now_ms = next_number(&s);
+    c->random = next_number(&s);
+    read_extra(c, next_value(&s));
+    while (c->type < WORKER_TYPES_N && strcmp(type, worker_type_names[c->type]) != 0)
+        c->type++;
+    INVARIANT(c->type == WORKER_TYPES_N || (k->handles & 1U << c->type) != 0);
+    while (c->type == WORKER_TYPES_N && strcmp(c->name, k->def->methods[c->method].name) != 0)
+        INVARIANT(++c->method < k->def->methods_n);
+}
+
+static const struct script_kind *find_kind(const char *name)
+{
+    const struct script_kind *k = script_kinds;
+    while (strcmp(k->def->name, name) != 0)
+        INVARIANT(++k < script_kinds + SCRIPT_KINDS);
+    return k;
+}
+
+/* ---- running an errand ---- */
+
+struct errand_run {
+    const struct script_kind *kind;
+    struct troupe_bytes state; /* decoded, after the calls so far */
+    const char *complaint;     /* stays in all later states; NULL: there is none */
+    struct json_text results;
+};
+
+static void put_bytes(struct json_text *t, struct troupe_bytes bytes)
+{
+    json_text_put(t, (const char *)bytes.data, bytes.len);
+}
+
+static void put_state(struct errand_run *r)
+{
+    struct json_text *t = &r->results;
+    if (r->complaint != NULL) {
+        json_text_put_literal(t, arena_printf(t->arena, "%s%s\"}", COMPLAINT, r->complaint));
+    } else if (r->kind->plain_state) {
+        put_bytes(t, r->state);
+    } else {
+        json_text_put_literal(t, STATE);
+        put_bytes(t, script_encode(t->arena, r->state));
+        json_text_put_literal(t, "}");
+    }
+}
+
+static void put_result(struct errand_run *r, struct script_call *c, enum script_outcome outcome,
+                       enum script_fault fault)
+{
+    static const char *const keeps[] = {"[\"read\",", "[\"volatile\",", "[\"soon\",",
+                                        "[\"durable\",", "[\"delete\","};
+    struct json_text *t = &r->results;
+    json_text_put_literal(t, t->len == 0 ? "" : ",");
+    if (fault == SCRIPT_NO_RESULT) {
+        json_text_put_literal(t, "[\"perhaps\",1]");
+        return;
+    }
+    if (outcome == SCRIPT_FAILED || fault == SCRIPT_THROWS) {
+        json_text_put_literal(t, "[\"failed\",\"" SCRIPT_FAILURE "\"]");
+        return;
+    }
+    if (fault == SCRIPT_BAD_EFFECT)
+        script_effect(c, "[\"cast\",\"no_such_kind\",\"1\",\"put\",null]");
+    bool changed = c->state.data != r->state.data || c->complaint != NULL;
+    r->state = c->state;
+    r->complaint = r->complaint != NULL ? r->complaint : c->complaint;
+    json_text_put_literal(t, keeps[outcome]);
+    put_bytes(t, script_encode(t->arena, c->reply));
+    json_text_put_literal(t, changed ? "," : ",null");
+    if (changed)
+        put_state(r);
+    json_text_put_literal(t, ",[");
+    put_bytes(t, troupe_bytes(c->effects.data, c->effects.len));
+    json_text_put_literal(t, "]]");
+}
+
+static void begin_errand(struct errand_run *r, struct arena *arena, struct troupe_bytes state)
+{
+    struct troupe_bytes complaint = script_complaint(state);
+    r->results.arena = arena;
+    r->state = r->kind->plain_state ? state : script_decode(arena, state);
+    if (complaint.len > 0)
+        r->complaint = (const char *)arena_copy(arena, complaint).data;
+}
+
+bool script_run(struct world *w, struct troupe_bytes errand, const struct script_answer *answer,
+                enum script_fault fault, struct json_text *t)
+{
+    struct arena *arena = t->arena;
+    struct json_scan s = enter(errand, '[');
+    uint64_t number = next_number(&s);
+    struct errand_run r = {.kind = find_kind(unquote(arena, next_value(&s)))};
+    const char *id = unquote(arena, next_value(&s));
+    begin_errand(&r, arena, next_value(&s));
+    next_number(&s); /* the state's version */
+    bool again = troupe_bytes_equal(next_value(&s), troupe_bytes_of("true"));
+    struct json_scan calls = enter(next_value(&s), '[');
+    struct troupe_bytes call;
+    bool ran_all = true;
+    for (bool more = json_scan_next(&calls, ']'); more && json_scan_value(&calls, &call);
+         answer = NULL) {
+        struct script_call c = {.w = w,
+                                .arena = arena,
+                                .id = id,
+                                .state = r.state,
+                                .answer = answer,
+                                .effects.arena = arena,
+                                .question.arena = arena};
+        read_call(&c, r.kind, call);
+        more = json_scan_next(&calls, ']') && fault != SCRIPT_FEWER;
+        if (again && w->mutant == MUTANT_ERRAND_KEPT && r.kind->def == script_kinds[0].def)
+            r.kind->run(&c); /* the run that was not answered has left its change */
+        enum script_outcome outcome = r.kind->run(&c);
+        if (outcome != SCRIPT_WAITS) {
+            put_result(&r, &c, outcome, more ? SCRIPT_WELL : fault);
+        } else if (r.results.len > 0) {
+            ran_all = false;
+            break; /* the node asks anew for this call, which is then the first */
+        } else {
+            json_text_put_literal(
+                t, arena_printf(arena, "{\"call\":[[%" PRIu64 ",%" PRIu64 ",%.*s]]}", number,
+                                number, (int)c.question.len, c.question.data));
+            return true;
+        }
+    }
+    json_text_put_literal(t, arena_printf(arena, "{\"done\":[[%" PRIu64 ",[", number));
+    put_bytes(t, troupe_bytes(r.results.data, r.results.len));
+    if (fault == SCRIPT_MORE && ran_all) /* else the node would take it for the next call's */
+        json_text_put_literal(t, ",[\"delete\",null,null,[]]");
+    json_text_put_literal(t, "]]]}");
+    return false;
+}

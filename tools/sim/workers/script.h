@@ -1,0 +1,115 @@
+/* The scripted worker's side of docs/workers.md: it runs the calls of an errand, as an SDK does.
+ *
+ * The workloads use C structs as payloads and states, and workers take JSON. So a payload travels
+ * as a JSON string of hexadecimal digits, and a state as {"bytes": such a string}.
+ *
+ * A handler may run more than once, and for a call whose result the node drops. So it cannot fail
+ * the story when it sees a broken promise. It calls script_complain, which puts the text into the
+ * state; the story fails if that state is ever saved. */
+#ifndef TROUPE_TOOLS_SIM_WORKERS_SCRIPT_H
+#define TROUPE_TOOLS_SIM_WORKERS_SCRIPT_H
+
+#include "node/workers/hello.h"
+#include "proto/json/text.h"
+
+struct world;
+
+/* The first five are the values of `keep`. */
+enum script_outcome {
+    SCRIPT_READ,
+    SCRIPT_VOLATILE,
+    SCRIPT_SOON,
+    SCRIPT_DURABLE,
+    SCRIPT_DELETE,
+    SCRIPT_FAILED, /* as if the handler had thrown an exception */
+    SCRIPT_WAITS,  /* script_ask has returned false */
+};
+
+struct script_answer {
+    bool ok;
+    struct troupe_bytes reply;
+};
+
+/* One call of an errand. All bytes are decoded, and live in `arena` until the errand is answered.
+ */
+struct script_call {
+    struct world *w;
+    struct arena *arena;
+    const char *id;
+    int type;         /* enum worker_type; WORKER_TYPES_N for a method */
+    size_t method;    /* its index in the kind */
+    const char *name; /* of the method, timer, reminder or topic */
+    struct troupe_bytes request;
+    uint64_t now_ms, random;
+    uint64_t missed;     /* of an event; TROUPE_MISSED_SOME: unknown */
+    const char *peer_id; /* of `sent`: the receiver */
+
+    struct troupe_bytes state; /* empty for a new entity. The handler replaces it to change it */
+    struct troupe_bytes reply;
+
+    /* For script.c. */
+    const char *complaint;
+    struct json_text effects, question;
+    const struct script_answer *answer; /* NULL: the question has not been asked yet */
+};
+
+struct script_kind {
+    const struct troupe_kind *def; /* gives the name, the methods and the options */
+    unsigned handles;              /* bits of enum worker_type */
+    bool plain_state;              /* the handler reads and writes the state's JSON itself */
+    enum script_outcome (*run)(struct script_call *c);
+};
+
+enum { SCRIPT_KINDS = 9 };
+extern const struct script_kind script_kinds[SCRIPT_KINDS];
+
+/* ---- for handlers ---- */
+
+/* Copies the request, which must have exactly this size. */
+void script_request(const struct script_call *c, void *request, size_t bytes);
+void script_reply(struct script_call *c, const void *reply, size_t bytes);
+/* Adds an effect, given as JSON. */
+void script_effect(struct script_call *c, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+/* Returns the bytes as a JSON string, for script_effect. */
+const char *script_json(struct script_call *c, const void *data, size_t bytes);
+/* Calls another entity. Returns false at first: the handler returns SCRIPT_WAITS, and is run again
+ * from its beginning when c->answer is there. A call can ask one question. */
+bool script_ask(struct script_call *c, const char *kind, const char *id, const char *method,
+                struct troupe_bytes request, uint32_t timeout_ms);
+/* Reports a broken promise. Returns the outcome by which the report is saved. */
+enum script_outcome script_complain(struct script_call *c, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* ---- for the worker process ---- */
+
+/* How the worker spoils its answer to an errand. */
+enum script_fault {
+    SCRIPT_WELL,
+    SCRIPT_FEWER,      /* leaves out the results behind the first */
+    SCRIPT_MORE,       /* adds a result for which there is no call */
+    SCRIPT_THROWS,     /* the last handler fails */
+    SCRIPT_BAD_EFFECT, /* the last result ends with an effect that the node must refuse */
+    SCRIPT_NO_RESULT,  /* the last result is none of the protocol's */
+    SCRIPT_FAULTS,
+};
+
+#define SCRIPT_FAILURE "not executed: the handler has thrown an exception"
+
+/* Writes the value of the message `hello`. */
+void script_hello(struct json_text *t);
+/* Runs an errand, and writes the message that the worker sends next: `done`, or `call` with a
+ * question that bears the errand's number. Returns whether it is a question; the errand is then to
+ * be run again with the answer. */
+bool script_run(struct world *w, struct troupe_bytes errand, const struct script_answer *answer,
+                enum script_fault fault, struct json_text *t);
+
+/* ---- the encoding ---- */
+
+struct troupe_bytes script_encode(struct arena *arena, struct troupe_bytes bytes);
+/* Decodes a payload or a state. Returns no bytes for `null` and for no text. */
+struct troupe_bytes script_decode(struct arena *arena, struct troupe_bytes json);
+/* Returns the complaint that a state carries; len 0: it has none. */
+struct troupe_bytes script_complaint(struct troupe_bytes state);
+
+#endif

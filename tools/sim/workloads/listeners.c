@@ -1,0 +1,39 @@
+/* See listeners.h. The listeners' handler is in workers/kinds.c. */
+#include "tools/sim/workloads/listeners.h"
+
+#include "tools/sim/world.h"
+
+enum { LISTENERS_N = 6, THINK_MS_MAX = 400, TIMEOUT_MS = 2000 };
+
+static void ignore(void *data, uint64_t ticket, const struct rpc_reply *reply, uint64_t let_out_ns)
+{
+    (void)data;
+    (void)ticket;
+    (void)reply;
+    (void)let_out_ns;
+}
+
+static void call(struct world *w, const char *kind, const char *id, const char *method)
+{
+    struct rpc_call one = {.kind = troupe_bytes_of(kind),
+                           .id = troupe_bytes_of(id),
+                           .method = troupe_bytes_of(method)};
+    struct rpc_request rpc = {.calls = &one, .calls_n = 1, .timeout_ms = TIMEOUT_MS};
+    ports_ask(w, (uint32_t)dice_below(&w->dice, w->nodes_n), &rpc, ignore, NULL, 0);
+}
+
+static void go_on(struct world *w, void *data)
+{
+    char id[2] = {(char)('0' + dice_below(&w->dice, LISTENERS_N)), '\0'};
+    if (w->ledgers_rest)
+        return;
+    call(w, "post", LISTENERS_POST, "put");
+    call(w, "listener", id, "ping");
+    world_at(w, w->now_ns + 1 + world_while(w, THINK_MS_MAX * WORLD_MS), go_on, data);
+}
+
+void listeners_open(struct world *w)
+{
+    if (group_is_on(w, GROUP_WORKERS) && group_is_on(w, GROUP_TOPICS))
+        world_at(w, w->now_ns + WORLD_S, go_on, NULL);
+}
