@@ -1,15 +1,18 @@
-/* Entities, the OTP part: started on first use, run one message at a time, persisted in batches,
- * stopped when idle, started again when they crash, lost or moved together with their partition.
+/* Runs entities, much as OTP runs processes. An entity starts on first use, handles one message at
+ * a time, is saved in batches, stops when idle and restarts after a crash. An entity moves to
+ * another node, or is lost, together with its partition.
  *
- * This part runs what it is given. Which partitions are this node's is in the ownership, which
- * others write; whether the node serves at all is its phase. An entity runs only while both allow
- * it: else it stands still, with its messages, until its partition is resumed or dropped. What
- * happens to a partition is decided above (node/ownership, node/handoff) and told here by
- * partition_*. If the store says that a partition belongs to another node, that is told to them by
- * an upcall (fenced).
+ * An entity runs only while this node owns its partition (es->ownership) and the node's phase
+ * allows serving. Otherwise the entity and its messages wait until the partition is resumed or
+ * dropped. node/ownership and node/handoff decide that, and call the partition_* functions. When
+ * the store rejects a save because another node owns the partition, this module makes the upcall
+ * `fenced`.
  *
- * Kinds' callbacks are called from here, and only from here. They may end any entity, so nobody
- * above keeps a pointer to one. */
+ * Only this module calls the callbacks of kinds. A callback may free any entity, so higher layers
+ * must not keep pointers to entities.
+ *
+ * "Step" and "collect" are the calls of the node's event loop (node/runtime/runtime.h). A "turn" of
+ * the node is all steps up to the next collect. A `pid` is a partition number. */
 #ifndef TROUPE_NODE_ENTITIES_H
 #define TROUPE_NODE_ENTITIES_H
 
@@ -23,237 +26,237 @@
 struct entities;
 struct entity;
 
-/* Zeroed before; self, fx, calls, kinds and ownership are set by node/runtime/wire.c, with the
- * configuration read. TROUPE_ENOMEM; entities_close is due all the same. */
+/* Initializes a zeroed struct in which node/runtime/wire.c has set self, fx, calls, kinds, workers
+ * and ownership. The configuration must have been read. Returns 0 or an error such as
+ * TROUPE_ENOMEM; call entities_close in either case. */
 int entities_init(struct entities *es);
-/* Frees all of them, without persisting anything. No request may be at the store that will still be
- * answered. */
+/* Frees all entities without saving them. No store request may complete after this call. */
 void entities_close(struct entities *es);
 
 /* ---- messages and timers ---- */
 
-/* Gives a message to its entity, whose partition is ours: it runs the message, now or when it can,
- * or refuses it. */
+/* Delivers a message in a partition that this node owns. The message is run, queued or refused. */
 void entities_deliver(struct entities *es, struct message *m);
-/* Gives a message to its entity, whose partition is frozen: only one that is in memory and may
- * still run takes it. Returns whether it has. */
+/* Delivers a message in a frozen partition, if the entity is active and may still run. Returns
+ * false if the message was not consumed. */
 bool entities_deliver_frozen(struct entities *es, struct message *m);
-/* Gives an event of a topic to an entity that has subscribed. One that cannot run now misses it. */
+/* Delivers a topic's event to a subscribed entity. If the entity can neither run nor queue the
+ * event, the event is counted as missed. */
 void entities_hear(struct entities *es, struct message *m);
-/* Returns whether the addressee is in memory, and runs what comes. */
+/* Returns whether the message's entity is in memory and active. */
 bool entities_have_active(const struct entities *es, const struct message *m);
-/* Does what a timer of type TIMER_ENTITY or TIMER_OUTCALL, which has fired, is for. */
+/* Handles an expired timer of type TIMER_ENTITY or TIMER_OUTCALL. */
 void entities_fire(struct entities *es, struct timer *timer);
-/* Once in a turn, last: goes on with entities that were loaded, and with those that take turns. */
+/* Starts loaded entities, sends workers' calls and serves the run queue. Call last in each turn. */
 void entities_go_on(struct entities *es);
-/* There is something left for that: another turn is due at once. */
+/* Returns whether work is left that needs another turn immediately. */
 bool entities_have_work(const struct entities *es);
-/* Frees entities that have been asked to stop and have nothing to persist. To be called at the end
- * of a step. */
+/* Stops the entities that were asked to stop and have nothing to save. Call after each step. */
 void entities_reap(struct entities *es);
 
-/* ---- plans ---- */
+/* ---- plans: reminders and durable sends ---- */
 
 enum entity_woken {
-    ENTITY_AWAKE,     /* it is in memory, or will be soon, and sees to its plans */
-    ENTITY_NOT_WOKEN, /* it cannot run at present: later */
+    ENTITY_AWAKE,     /* the entity is in memory or loading, and will run its plans */
+    ENTITY_NOT_WOKEN, /* the entity cannot run now; try again later */
 };
-/* Wakes an entity that has plans that are due. Its partition is ours. */
+/* Wakes an entity whose plans are due. This node must own the entity's partition. */
 enum entity_woken entities_wake(struct entities *es, const struct store_key *key);
-/* Returns how much is under way because entities were woken. At ENTITIES_WAKING_MAX no more of them
- * should be. */
+/* Returns the load caused by waking: woken entities plus 1/16 of the durable sends in flight.
+ * Callers should wake no more entities once the result reaches ENTITIES_WAKING_MAX. */
 uint32_t entities_waking(const struct entities *es);
 enum { ENTITIES_WAKING_MAX = 256 };
 
 /* ---- at each collect ---- */
 
-/* Asks the store to save what is due and to load what is wanted; stops the coldest entities when
- * there are too many. */
+/* Sends due saves, queued loads and errands. Evicts entities if the node is over its limits. */
 void entities_collect(struct entities *es);
-/* Writes the records of what has changed since entities_collect. Behind the last callback of a
- * collect, and before its replies are taken. */
+/* Writes trail records for changes since entities_collect, and sends saves that became urgent. Call
+ * after the last callback of a collect and before its replies are taken. */
 void entities_before_replies(struct entities *es);
-/* Returns when the next collect has something to do; UINT64_MAX: not before something else happens.
- */
+/* Returns when the next collect has work to do, or UINT64_MAX if nothing is scheduled. */
 uint64_t entities_next_ns(const struct entities *es);
 
 /* ---- partitions ---- */
 
-/* Warms a partition that is ours, and of which nothing is in memory: those of its entities that
- * were in use lately are loaded before they are called. */
+/* Schedules warming: loads the partition's recently saved entities before they are called. For an
+ * owned partition that has no entities in memory. */
 void entities_warm(struct entities *es, uint32_t pid);
-/* Lets entities go on that stood still: the partition is ours again, or still. */
+/* Resumes the loads, saves and errands of a partition that this node may serve again. */
 void partition_resume(struct entities *es, uint32_t pid);
-/* Returns whether a frozen partition can move: none of its entities has a load, a save or a message
- * under way. Entities that have waited for an answer since waited_ns, or longer, get none any more;
- * 0: all go on waiting. */
+/* Quiesces a frozen partition for a handoff. Returns true once no entity has a load, save, message
+ * or call in progress. Times out the entities' calls made at or before waited_ns, and recalls their
+ * errands. With waited_ns 0, calls and errands keep running. */
 bool partition_rest(struct entities *es, uint32_t pid, uint64_t waited_ns);
-/* Saves those changes of a frozen partition that must not move unsaved: a record counts only under
- * the epoch that it was made in, which a move ends. Returns whether none is left; to be repeated
- * until then. */
+/* Saves the changes of a frozen partition that must not move unsaved: a trail or backup record is
+ * valid only in its own epoch, which the move ends. Call repeatedly until the result is true. */
 bool partition_save(struct entities *es, uint32_t pid);
-/* Returns whether the partition cannot move now because one of its rows is locked in the database,
- * or cannot be written, and somebody waits for that commit, or partition_save does. */
+/* Returns whether a locked or unwritable row blocks the partition's handoff, because an output or
+ * partition_save waits for the row's commit. */
 bool partition_is_held(const struct entities *es, uint32_t pid);
-/* Makes the records of a partition that is no longer held tell the versions in memory. If it is
- * claimed again, they may be written under the new epoch, and so over any row that there is. */
+/* Updates the trail records of a partition that this node is losing to the versions in memory. If
+ * the node claims the partition again, crash recovery may write the records under the new epoch,
+ * and a stale record would overwrite a newer row. */
 void partition_set_aside(struct entities *es, uint32_t pid);
-/* Drops the entities of a partition that is lost. What was not persisted is refused, and replies
- * that tell of them and have not left yet become UNKNOWN. uncertain: a change may be persisted all
- * the same. */
+/* Drops the entities of a lost partition. Outputs that wait for a commit fail, and unsent replies
+ * from these entities become UNKNOWN. uncertain: an unconfirmed change may have been saved, so the
+ * waiting outputs fail with UNKNOWN instead of ABORTED. */
 void partition_drop(struct entities *es, uint32_t pid, bool uncertain);
-/* Drops the entities of a partition that another node has now, with all that was in memory. Replies
- * that tell of them stay true. */
+/* Drops the entities of a partition after a handoff, which has transferred their memory. Unsent
+ * replies from these entities stay valid. */
 void partition_drop_moved(struct entities *es, uint32_t pid);
-/* Drops only entities that have no state yet. Their messages look for their way again. */
+/* Drops the partition's loading and quarantined entities, except those that are changing their
+ * keeper. Their messages return to routing. */
 void partition_drop_stateless(struct entities *es, uint32_t pid);
-/* Return how many entities are in memory, and how much memory their states take, by estimate. */
+/* Return the number of the partition's entities in memory, and their estimated memory use. */
 uint32_t partition_entities(const struct entities *es, uint32_t pid);
 uint64_t partition_bytes(const struct entities *es, uint32_t pid);
 
-/* ---- images: entities on their way between nodes ---- */
+/* ---- images: snapshots of entities for a handoff ---- */
 
-/* Returns all of an entity that is in memory, as a message in the arena. The partition is at rest.
- * NULL: out of memory, or the state cannot be taken. */
+/* Returns an image of an active entity, allocated in the arena. The partition must be at rest.
+ * Returns NULL if out of memory or if the state cannot be captured. */
 Troupe__Peer__Entity *image_capture(struct entities *es, struct arena *a, struct entity *e);
-/* Returns whether nothing of the entity is lost if the other node reads it from the store instead.
- */
+/* Returns whether the next owner can load the entity from the store without losing anything. */
 bool image_may_be_left(const struct entity *e);
-/* Finds the partition in which an image belongs. False: this node cannot run it. */
+/* Sets *pid to the image's partition. Returns false for an unknown kind or an invalid id. */
 bool image_find_partition(const struct entities *es, const Troupe__Peer__Entity *from,
                           uint32_t *pid);
-/* Makes the entity as the other node had it, in a partition that is not ours yet: nothing runs
- * before partition_resume. failed_over: the store has failed over since the other node took the
- * image. False: it could not be made, and nothing has changed. */
+/* Creates an entity from an image, in a partition that this node does not own yet. No handler runs
+ * before partition_resume. failed_over: the store has failed over since the image was captured.
+ * Returns false on failure; the entity remains in the table if only its timers or deferred replies
+ * could not be restored. */
 bool image_build(struct entities *es, const Troupe__Peer__Entity *from, bool failed_over);
 
 /* ---- after a failover of the store ---- */
 
-/* Writes again what was committed lately, and is in memory; all of it if a backup was restored: the
- * copy of the data that took over may lack the last commits. Replies that tell of it wait until
- * then. */
+/* Saves recently committed entities again, because the new primary may lack the last commits. After
+ * a restore from a backup, saves all entities in memory. Their replies wait for the save. */
 void entities_resave(struct entities *es);
-/* Returns whether something that entities_resave has asked for is still to be written. */
+/* Returns whether a recent commit that entities_resave has queued is still unsaved. */
 bool entities_are_resaving(const struct entities *es);
-/* Ends writing again in a partition that is not ours any more: nobody waits for that. Returns
- * whether there was anything to write. */
+/* Stops waiting for the resaves of a partition that this node no longer owns. Returns whether any
+ * were pending. */
 bool partition_stop_resaving(struct entities *es, uint32_t pid);
 
-/* ---- the node stops ---- */
+/* ---- shutdown ---- */
 
-/* Makes all changes due now. */
+/* Makes all unsaved changes due now. */
 void entities_persist_all(struct entities *es);
-/* Makes all changes due, and returns whether some change from since_ns or before is not saved. To
- * be repeated until none is: an entity that is being saved queues its next change afterwards. */
+/* Makes all changes due, and returns whether a change made at or before since_ns is unsaved. Call
+ * repeatedly until the result is false: an entity with a save in flight queues its next change only
+ * afterwards. */
 bool entities_hurry(struct entities *es, uint64_t since_ns);
-/* Refuses calls that wait for an entity, and letters to those that have to start: they have not
- * been executed. all: letters that wait for the turn of an active entity, too. */
+/* Refuses messages in mailboxes with TROUPE_UNAVAILABLE; they have not been executed. Unless `all`
+ * is set, an active entity keeps its letters, and all messages if its kind runs in a worker. */
 void entities_refuse_waiting(struct entities *es, bool all);
-/* Returns whether no change waits, and nothing is asked of the store, warming aside: see
- * warm_is_out. */
+/* Returns whether all changes are saved and no load, purge or change of keeper is in flight.
+ * Ignores the warming query: see warm_is_out. */
 bool entities_are_persisted(const struct entities *es);
-/* Changes wait, and nothing is on its way: their partitions are not ours at present. */
+/* Returns whether changes are unsaved while no save is in progress. During shutdown this means that
+ * the node does not own their partitions at present. */
 bool save_waits_for_partitions(const struct entities *es);
-/* Returns whether callbacks are still to run for what has come: those of slow kinds, or of kinds
- * whose workers are asked. */
+/* Returns whether callbacks are still pending in the run queue or for workers. */
 bool entities_are_behind(const struct entities *es);
-/* Ends the entities, of which all are persisted. What they are behind with is refused. */
+/* Stops and frees all entities, which must be saved. Refuses the messages in their mailboxes. */
 void entities_end(struct entities *es);
 
-/* ---- entities that are held back ---- */
+/* ---- circuit breakers and quarantine ---- */
 
-/* Returns why calls of a kind are refused on this node at present; "": they are not. */
+/* Returns why the kind's circuit breaker on this node has tripped, or "" if it has not. */
 const char *breaker_why(const struct kind *k);
-/* Lets all calls of a kind through again. False: this node did not hold it back. */
+/* Resets the kind's circuit breaker. Returns false if the breaker had not tripped. */
 bool breaker_release(struct entities *es, struct troupe_bytes kind);
 
-/* An entity that is quarantined here because it has crashed too often. */
+/* An entity that this node has quarantined, as listed for operators. */
 struct quarantined {
-    struct troupe_bytes kind, id, why; /* in the entity: valid until the next step */
+    struct troupe_bytes kind, id, why; /* borrowed from the entity until the next step */
     uint32_t crashes;
     uint64_t age_ms, left_ms;
 };
 
-/* Lists up to `max` quarantined entities. Returns how many. */
+/* Lists up to `max` quarantined entities, except blamed ones. Returns the number listed. */
 size_t entities_list_quarantined(const struct entities *es, struct quarantined *all, size_t max);
-/* Releases an entity: its next call is executed, whatever it is quarantined for, unless the store
- * says otherwise. False: it was not quarantined for its crashes. */
+/* Ends an entity's quarantine, so that the next call loads it. A blame record in the store still
+ * applies. Returns false if the entity was not quarantined, or was quarantined by blame. */
 bool entities_release(struct entities *es, struct troupe_bytes kind, struct troupe_bytes id);
 
-/* How long the calls of an entity are still refused that has ended a node, as the store tells. 0:
- * not any more. BLAME_FOR_EVER: until it is released, or its kind has another version. */
+/* blame_left_ms returns how much longer calls are refused for an entity that has killed a node's
+ * process, according to the store's blame record. 0: calls are allowed. BLAME_FOR_EVER: until an
+ * operator releases the entity or the kind's version changes. */
 #define BLAME_FOR_EVER UINT64_MAX
 uint64_t blame_left_ms(const struct entities *es, struct troupe_bytes kind,
                        const struct store_blame *blame);
 
-/* Takes the answers to what entities have asked others, and returns the other replies. */
+/* Consumes the replies to calls that handlers in workers have made. Returns the remaining list. */
 struct runtime_request *entities_take_answers(struct entities *es, struct runtime_request *replies);
-/* The callbacks of kinds whose handlers run in a worker: for worker_hello_read. */
+/* The callbacks of every kind that runs in a worker. Passed to worker_hello_read. */
 extern const struct troupe_kind errand_callbacks;
 
-/* ---- what others may ask ---- */
+/* ---- statistics and health ---- */
 
 uint64_t entities_resident(const struct entities *es);
 uint64_t entities_dirty(const struct entities *es);
-/* Returns how much memory an entity takes, on average and by estimate. */
+/* Returns the estimated average memory per entity. */
 uint64_t entities_bytes_each(const struct entities *es);
-/* Fills in all figures of entities, rows and memory. */
+/* Fills in the statistics on entities, rows and memory. */
 void entities_stats(const struct entities *es, struct runtime_stats *stats);
 
-/* So many messages that wait for one entity are a crowd, and it is named; "": there was none in the
- * last minute or two. */
+/* entities_crowded returns the name of the last entity whose mailbox grew to ENTITIES_CROWD
+ * messages, or "" if no mailbox was that long in the current or the previous minute. */
 enum { ENTITIES_CROWD = 500 };
 const char *entities_crowded(const struct entities *es);
 
-/* Returns who had the last locked row that was found, as long as there are any; else "". */
+/* Returns the holder of the last row lock found, or "" if no row is locked. */
 const char *entities_locked_by(const struct entities *es);
-/* Returns for how long there have been locked rows; 0: there are none. */
+/* Returns for how long at least one row has been locked, or 0 if no row is locked. */
 uint64_t entities_locked_ms(const struct entities *es);
-/* Returns who has locked the row for which the message's entity waits, or NULL. Valid until the
- * next step. */
+/* Returns the holder of the last row lock found if the row of the message's entity is locked;
+ * otherwise NULL. The text is valid until the next step. */
 const char *entities_why_locked(const struct entities *es, const struct message *m);
-/* Returns for how long the store may still remove the message's entity, as nobody knows what has
- * become of a purge; else 0. */
+/* Returns how much longer a purge of unknown outcome may still delete the message's entity, or 0 if
+ * there is no such purge. */
 uint32_t entities_purge_left_ms(const struct entities *es, const struct message *m);
 
-/* Returns whether a load is wanted of the store: see store_wants. */
+/* Returns whether a load is queued or in progress: see struct store_wants. */
 bool load_is_wanted(const struct entities *es);
-/* Returns when the oldest load under way was sent; 0: there is none. */
+/* Returns when the oldest load in flight was sent, or 0 if there is none. */
 uint64_t load_sent_ns(const struct entities *es);
 bool save_is_out(const struct entities *es);
-/* Returns when the oldest save under way was sent; 0: there is none. */
+/* Returns when the oldest save in flight was sent, or 0 if there is none. */
 uint64_t save_sent_ns(const struct entities *es);
-/* Returns whether another commit than this one is tried again and again. */
+/* Returns whether a save other than `request` has failed and is being retried. */
 bool save_fails_besides(const struct entities *es, const struct store_request *request);
-/* Returns when something should have been saved that is not: a change within its kind's interval, a
- * commit that is waited for at once. 0: nothing waits. */
+/* Returns the earliest deadline of an unsaved change, or 0 if there is none. A durable change is
+ * due immediately; any other change is due within its kind's persist interval. */
 uint64_t save_due_ns(const struct entities *es);
-/* Returns whether the store is being asked which entities were in use. */
+/* Returns whether a warming query is in flight. */
 bool warm_is_out(const struct entities *es);
-/* Returns whether the store is being asked about rows of tables that are behind. */
+/* Returns whether a request about the backlog of the application's tables is in flight. */
 bool behind_is_out(const struct entities *es);
-/* Returns entity, table and reason, if rows of kinds->all[kind] have been refused for a minute;
- * else "". Valid until the next step. */
+/* Returns a text with entity, table and reason if an application's table has been refusing rows of
+ * kinds->all[kind] for a minute; otherwise "". The text is valid until the next step. */
 const char *behind_refusal(const struct entities *es, size_t kind);
 
-/* ---- who watches the messages between entities: a test of kinds ---- */
+/* ---- hooks through which the test kit observes entities ---- */
 
 struct entities_watch {
     void *data;
-    /* An entity wants to send; known: the node has that kind with that method. What it returns, if
-     * not 0, is what the entity is told, and nothing is sent. */
+    /* Called before an entity sends a message. known: this node has the kind and the method. A
+     * non-zero result cancels the send and is returned to the entity. */
     int (*sends)(void *data, struct troupe_bytes kind, struct troupe_bytes id,
                  struct troupe_bytes method, bool known);
-    /* A letter leaves its entity. True: the watch has taken it, to post or to free it. */
+    /* Called when a letter leaves its entity. True: the hook now owns the letter, and must post or
+     * free it. */
     bool (*takes)(void *data, const struct entity *from, struct letter *letter);
-    /* A function of troupe/entity.h refuses a callback with rc. Returns what the callback is told.
-     * Both texts are static. */
+    /* Called when a function of troupe/entity.h fails with rc. Returns the code that the entity's
+     * callback gets. Both strings are static. */
     int (*refuses)(void *data, int rc, const char *function, const char *why);
-    /* Something has happened to an entity whose kind has no `info`. */
+    /* Called when an `info` callback is due but the entity's kind has none. */
     void (*unheard)(void *data, const char *entity, enum troupe_info_type type);
 };
 
-/* ---- the part: all of it is its own ---- */
+/* ---- the module's state; private to node/entities ---- */
 
 struct entities {
     const struct self *self;
@@ -261,107 +264,109 @@ struct entities {
     struct calls *calls;
     struct kinds *kinds;
     struct ownership *ownership;
-    struct table *partitions;           /* the entities, by partition */
-    struct stray *strays;               /* likewise: see planning.h */
-    struct lost_versions *lost;         /* by partition: see persist/versions.c */
-    struct black_box *box;              /* where callbacks are written down … */
-    void *own_box;                      /* … made here if the driver has given none */
-    const struct entities_watch *watch; /* NULL in a node */
-    struct hot *hot;                    /* what calls cost; NULL: nobody asks. See hot.h */
+    struct table *partitions;           /* the entities, one table per partition */
+    struct stray *strays;               /* per partition: see plans/planning.h */
+    struct lost_versions *lost;         /* per partition: see persist/versions.c */
+    struct black_box *box;              /* records the running callback for the guardian */
+    void *own_box;                      /* `box`, if entities_init had to allocate it */
+    const struct entities_watch *watch; /* NULL except in the test kit */
+    struct hot *hot;                    /* cost profile (admin/hot.h); NULL while off */
 
-    /* Entities, by `ready`: to be loaded; to be persisted, with or without somebody who waits for
-     * it; to be stopped. */
+    /* Entities linked by `ready`: see enum entity_queue. */
     struct list load_queue, durable_queue, due_queue, stop_queue;
-    uint64_t full_told_ns; /* the log has told of messages without room; 0: never */
-    /* Entities whose rows somebody has locked: see locked.c. */
+    uint64_t full_told_ns; /* time of the last warning about too many letters; 0: never */
+    /* Entities whose rows another database session has locked: see persist/locked.c. */
     struct {
-        struct list queue; /* by `ready`: those with changes */
-        uint32_t n;        /* all of them */
-        uint64_t retry_ns; /* no save of them before */
-        uint64_t told_ns;  /* since then, this many lines about them are in the log */
+        struct list queue; /* entities that wait for a retry, linked by `ready` */
+        uint32_t n;        /* entities with `locked` set */
+        uint64_t retry_ns; /* earliest time of the next retry */
+        uint64_t told_ns;  /* start of the rate-limit period that told_n counts log lines in */
         uint32_t told_n;
-        uint64_t since_ns; /* there have been any; valid while n > 0 */
-        char by[128];      /* the holder of the last lock that was found */
+        uint64_t since_ns; /* when n last rose from 0; valid while n > 0 */
+        char by[128];      /* the holder of the last lock found */
     } locked;
 
-    /* See run/runqueue.c: a ring of active entities that have something to do. */
+    /* The run queue: a ring buffer of active entities that wait for a turn (run/runqueue.c). */
     struct {
         struct entity **ring;
-        uint32_t mask, first, end;    /* counted on; a place is that number and the mask */
-        const struct entity *timed;   /* the entity whose callback is being timed, or NULL */
-        uint64_t began_ns, second_ns; /* the callback; the second in which slow ones are counted */
+        uint32_t mask, first, end;  /* first and end run freely; index = counter & mask */
+        const struct entity *timed; /* the entity whose callback is being timed, or NULL */
+        /* The start of the timed callback, and of the second over which slow callbacks are
+         * summed. */
+        uint64_t began_ns, second_ns;
     } runqueue;
 
-    /* See errand.h. */
+    /* Kinds that run in workers: see errands/errand.h. */
     struct workers *workers;
-    struct list worker_queue; /* entities that look for what is next */
-    struct worker_entity
-        *worker_entity;       /* of the entity that runs; NULL: none does, or it has ended */
-    struct list questions;    /* see errands/ask.c */
-    uint64_t errands_written; /* errands that were written, so far */
-    uint32_t saved_version;   /* of the state that is being started from */
+    struct list worker_queue; /* worker entities whose next input errands__flush will process */
+    /* The state of the entity that the errand code is running; NULL if none, or if it has
+     * stopped. */
+    struct worker_entity *worker_entity;
+    struct list questions;    /* calls made by handlers in workers: see errands/ask.c */
+    uint64_t errands_written; /* counts the errands written for workers */
+    uint32_t saved_version;   /* state version of the saved state that `start` is given */
 
-    struct load_batch *loads; /* loads_in_flight_max of them */
-    uint32_t loads_came_n;    /* of these: the store has answered, not all is started */
-    uint64_t load_retry_ns;   /* no load before */
-    uint32_t load_failures;   /* in a row */
-    uint32_t load_batch_size; /* keys of one request at most: see persist/batch_size.c */
-    struct save_batch *saves; /* saves_in_flight_max of them */
+    struct load_batch *loads; /* array of loads_in_flight_max batches */
+    uint32_t loads_came_n;    /* batches with `came` set */
+    uint64_t load_retry_ns;   /* after a failure, no load is sent before this time */
+    uint32_t load_failures;   /* consecutive failed loads */
+    uint32_t load_batch_size; /* current limit of keys per request: see persist/batch_size.c */
+    struct save_batch *saves; /* array of saves_in_flight_max batches */
     uint32_t saves_used;
-    bool hurried;             /* saves have become due behind entities_collect */
+    bool hurried;             /* a save became urgent after entities_collect flushed */
     uint8_t kinds_held_n;     /* kinds with a tripped breaker */
-    bool breaker_stops;       /* entities of some kind are to be stopped */
-    uint32_t save_batch_size; /* rows of one request at most: see persist/batch_size.c */
+    bool breaker_stops;       /* a breaker has tripped, and breaker__stop has yet to run */
+    uint32_t save_batch_size; /* current limit of rows per request: see persist/batch_size.c */
     struct warm *warm;
-    struct tables_in *tables_in; /* see tables_in.h */
-    struct behind *behind;       /* see tables_out.h */
-    struct keepers *keepers;     /* see keeper.h */
-    struct purge *purges;        /* see purge.h */
-    struct trailing *trailing;   /* see trail.h; NULL: the node has no trail */
-    struct copies *copies;       /* see copies.h */
-    struct arena record_arena;   /* of the last record that was made */
-    uint64_t doubt_ns; /* when the store last did not say what became of a change; 0: never */
-    uint64_t
-        doubted_ns; /* when replies from before a failover were given up: see persist/resave.c */
+    struct tables_in *tables_in; /* see tables/tables_in.h */
+    struct behind *behind;       /* see tables/tables_out.h */
+    struct keepers *keepers;     /* see tables/keeper.h */
+    struct purge *purges;        /* see admin/purge.h */
+    struct trailing *trailing;   /* see copies/trail.h; NULL: the node has no trail */
+    struct copies *copies;       /* see copies/copies.h */
+    struct arena record_arena;   /* holds the latest trail or backup record */
+    uint64_t doubt_ns;           /* time of the last write with an unknown outcome; 0: never */
+    /* When save__go_on_without last turned unsent replies into UNKNOWN. */
+    uint64_t doubted_ns;
 
-    uint32_t callbacks;   /* under way, one inside the other: save within $get */
-    struct arena scratch; /* of one callback */
+    uint32_t callbacks;   /* open contexts; they nest, e.g. `save` within $get */
+    struct arena scratch; /* rewound when the outermost context closes */
     uint64_t next_call_id;
-    char name[NAME_KIND_BYTES_MAX + 2 + NAME_ID_BYTES_MAX]; /* see entity__name */
+    char name[NAME_KIND_BYTES_MAX + 2 + NAME_ID_BYTES_MAX]; /* buffer of entity__name */
 
-    /* Figures. */
-    uint64_t resave_n;           /* entities that are being written again */
-    uint32_t woken_n;            /* entities with the mark `woken` */
-    uint32_t sends_out_n;        /* durable sends under way */
-    uint64_t reminded_n, sent_n; /* reminders that were done, durable sends that were executed */
-    uint64_t warmed_n;           /* entities that were started before anybody asked for them */
-    uint64_t tables_given_n;     /* states that were saved with their JSON */
+    /* Counters and statistics. */
+    uint64_t resave_n;           /* entities with `resave` set */
+    uint32_t woken_n;            /* entities with `woken` set */
+    uint32_t sends_out_n;        /* durable sends in flight */
+    uint64_t reminded_n, sent_n; /* reminders run; durable sends executed */
+    uint64_t warmed_n;           /* entities started by warming */
+    uint64_t tables_given_n;     /* states saved with JSON for the application's tables */
     uint64_t entities_n, dirty_n, loading_n, quarantined_n, entity_bytes;
     uint64_t crashes_n, rows_saved_n, rows_loaded_n;
     uint64_t evicted_n, quarantines_n, blamed_n, commit_failures_n;
     uint64_t refused_entities_n, refused_memory_n; /* see evict__refuse */
-    struct histogram commits;                      /* how long they took, in µs */
+    struct histogram commits;                      /* commit latency in µs */
     struct {
-        uint64_t minute; /* that `highest` is of; `before` is of the one before it */
+        uint64_t minute; /* the minute that `highest` covers; `before` covers the previous one */
         uint32_t highest, before;
-        char name[NAME_KIND_BYTES_MAX + 2 + 256]; /* for whom ENTITIES_CROWD have waited last */
-    } crowd;                                      /* the longest mailbox */
+        char name[NAME_KIND_BYTES_MAX + 2 + 256]; /* see entities_crowded */
+    } crowd;                                      /* maximum mailbox length */
     uint64_t commit_us;
-    uint64_t committed_ns; /* when the commit was sent that the store has answered last */
-    uint64_t rows_per_s;   /* persisted, smoothed: how long a backlog will take */
-    uint32_t unwritten_n;  /* entities with the mark `unwritten` */
+    uint64_t committed_ns; /* when the last successful commit was sent */
+    uint64_t rows_per_s;   /* smoothed save rate; predicts how long the backlog will take */
+    uint32_t unwritten_n;  /* entities with `unwritten` set */
 };
 
 /* ---- inline, for speed ---- */
 
-/* Returns the partition's table, for a walk over its entities: see table_slots. */
+/* Returns the partition's table, for iterating over its entities: see table_slots. */
 static inline struct table *entities_table(const struct entities *es, uint32_t pid)
 {
     return &es->partitions[pid];
 }
 
-/* Have the processor fetch the entities of messages that will be delivered soon: see table.h. First
- * each message's slot, then up to PREFETCH_GROUP messages together. */
+/* Prefetch the entities of messages that will be delivered soon (see table.h). First call
+ * entities_prefetch_slot for each message, then entities_prefetch for up to PREFETCH_GROUP. */
 static inline void entities_prefetch_slot(const struct entities *es, const struct message *m)
 {
     table_prefetch_slot(&es->partitions[m->pid], m->hash);
