@@ -1,4 +1,7 @@
-/* An entity in memory: its phases, its state and its versions. Part of entities_impl.h. */
+/* An entity in memory: its phases, its state and its versions. Part of entities_impl.h.
+ *
+ * The "store" is Troupe's database. A "table-backed" entity gets its state from the application's
+ * own tables instead (tables/tables_in.h). A `pid` is a partition number. */
 #ifndef TROUPE_NODE_ENTITIES_ENTITY_H
 #define TROUPE_NODE_ENTITIES_ENTITY_H
 
@@ -7,35 +10,35 @@
 #include "proto/pack.h"
 
 enum {
-    SENDS_MAX = 10000, /* of one callback */
-    TIMERS_MAX = 1000, /* of one entity */
+    SENDS_MAX = 10000, /* letters per callback */
+    TIMERS_MAX = 1000, /* timers per entity */
     TIMER_NAME_BYTES_MAX = 64,
     TIMER_PAYLOAD_BYTES_MAX = 4096,
-    BLANK_IDLE_MS = 10000, /* an entity that was never changed stops after this */
+    BLANK_IDLE_MS = 10000, /* upper limit on the idle timeout of a blank entity */
     QUARANTINE_MS_MIN = 1000,
     QUARANTINE_MS_MAX = 300000,
-    SAVE_ROWS_PER_FLIGHT = 32, /* rows that justify each further commit in flight … */
-    SAVE_AWAY_MS = 100,        /* … but one that is away for longer holds up none */
-    FULL_TOLD_MS = 60000,      /* between two lines about messages for which there is no room */
-    LOCKED_RETRY_MS = 250,     /* between two looks whether locked rows are free again */
-    WARM_PIDS_MAX = 64,        /* partitions of one look at what was in use */
-    GIVEN_BITS = 48,           /* as many as fit beside an entity's marks */
+    SAVE_ROWS_PER_FLIGHT = 32, /* queued rows needed for each further concurrent commit */
+    SAVE_AWAY_MS = 100,        /* an older commit in flight no longer delays new commits */
+    FULL_TOLD_MS = 60000,      /* minimum interval between warnings about too many letters */
+    LOCKED_RETRY_MS = 250,     /* interval between attempts to save locked rows */
+    WARM_PIDS_MAX = 64,        /* partitions per warming query */
+    GIVEN_BITS = 48,           /* width of entity.given: fits in one word with the flags */
     STATE_LARGE_BYTES = 1 << 20,
-    PAYLOAD_LARGE_BYTES = 1024, /* see limit.c */
+    PAYLOAD_LARGE_BYTES = 1024, /* run/limit.c counts payloads from this size on */
 };
 
 enum entity_phase {
-    ENTITY_NEW,     /* being made */
-    ENTITY_LOADING, /* its state is to be loaded; messages wait */
-    ENTITY_ACTIVE,  /* has its state; runs messages as they come */
-    /* Asked to stop, or deleted: persists what it has; messages wait for the next start. */
+    ENTITY_NEW,     /* only inside entity__new */
+    ENTITY_LOADING, /* the state is not loaded yet; messages wait */
+    ENTITY_ACTIVE,  /* the state is in memory; messages run */
+    /* Asked to stop, or deleted. Changes are saved first; messages wait for the next start. */
     ENTITY_STOPPING,
-    ENTITY_CRASHED,     /* waits for a save under way, then loads again */
-    ENTITY_QUARANTINED, /* crashed too often, or ended a node: refuses calls for a while */
-    ENTITY_DROPPED,     /* out of the table; freed when the load or save under way comes back */
+    ENTITY_CRASHED,     /* waits for its last save, then is reloaded or quarantined */
+    ENTITY_QUARANTINED, /* refuses calls for a while, e.g. after repeated crashes */
+    ENTITY_DROPPED,     /* out of the table; freed when its store request completes */
 };
 
-/* The request to the store, other than a save, that refers to the entity. */
+/* The store request in flight, other than a save, that refers to the entity. */
 enum entity_io {
     IO_NONE,
     IO_LOAD,
@@ -43,13 +46,13 @@ enum entity_io {
     IO_KEEPER, /* a change of keeper: see tables/keeper.h */
 };
 
-/* The queue that holds the entity by its link `ready`. */
+/* The queue that the entity's `ready` link is in. */
 enum entity_queue {
     QUEUE_NONE,
     QUEUE_LOAD,      /* es->load_queue */
     QUEUE_DIRTY,     /* kind->dirty: to be saved within the persist interval */
     QUEUE_DUE,       /* es->due_queue: to be saved now */
-    QUEUE_DURABLE,   /* es->durable_queue: to be saved now, and a reply waits for that */
+    QUEUE_DURABLE,   /* es->durable_queue: to be saved now, because an output waits */
     QUEUE_LOCKED,    /* es->locked.queue: to be saved when its row is unlocked */
     QUEUE_STOP,      /* es->stop_queue */
     QUEUE_READ,      /* to be read from the application's tables: see tables/in_read.c */
@@ -59,25 +62,25 @@ enum entity_queue {
 
 struct entity_timer {
     uint64_t tag, due_ns;
-    struct timer_label *label; /* instead of a tag; NULL: it has none */
+    struct timer_label *label; /* replaces the tag of a named timer; otherwise NULL */
 };
 
-/* Of a timer with a name; on the heap. */
+/* The name and payload of a named timer. Heap-allocated. */
 struct timer_label {
-    struct troupe_bytes payload;     /* in data, behind the name */
-    char name[TIMER_NAME_BYTES_MAX]; /* with NUL */
+    struct troupe_bytes payload;     /* points into `data` */
+    char name[TIMER_NAME_BYTES_MAX]; /* NUL-terminated */
     uint8_t data[];
 };
 
-/* A call that an entity has made and waits for. */
+/* An unanswered call from one entity to another. Heap-allocated. */
 struct outcall {
     struct timer timer;
     struct list link;
     struct entity *caller;
     uint64_t call_id, tag, made_ns;
     uint16_t method;
-    uint8_t kind, id_len; /* whom it has called */
-    uint16_t behalf_len;  /* on whose behalf: those bytes follow the id */
+    uint8_t kind, id_len; /* the callee */
+    uint16_t behalf_len;  /* length of the on-behalf-of identity, which follows the id */
     uint8_t id[];
 };
 
@@ -86,98 +89,105 @@ static inline struct troupe_bytes outcall_behalf(const struct outcall *call)
     return troupe_bytes(call->id + call->id_len, call->behalf_len);
 }
 
-/* The part of an entity that few need. */
+/* Fields that few entities need. entity__extra allocates them on first use. */
 struct entity_extra {
     struct list outcalls;
-    struct list deferred_replies; /* answers that it owes: deferred/deferred.h */
-    uint64_t deferred_newest;     /* no request id of theirs has a higher sequence */
-    uint64_t deferred_tidy_ns;    /* when deferred__tidy is due, while there are any */
+    struct list deferred_replies; /* replies still owed: see deferred/deferred.h */
+    uint64_t deferred_newest;     /* no deferred reply's request id has a higher sequence */
+    uint64_t deferred_tidy_ns;    /* when deferred__tidy is due; valid while entity.owes */
     uint32_t deferred_n;
     struct entity_timer *timers;
     uint32_t timers_n, timers_cap;
-    uint64_t crash_ns[RESTARTS_REMEMBERED]; /* a ring */
+    uint64_t crash_ns[RESTARTS_REMEMBERED]; /* ring buffer of the latest crash times */
     uint32_t crashes;
     uint32_t quarantines;
-    uint64_t counted_ns;       /* by its kind's breaker, in the window since then */
-    bool quarantine;           /* the last crash was one too many */
-    bool damaged;              /* … and its saved state is why: it cannot start */
+    uint64_t counted_ns;       /* start of the breaker window that last counted this entity */
+    bool quarantine;           /* quarantine the entity instead of restarting it */
+    bool damaged;              /* the entity cannot start from its saved state */
     bool unread;               /* quarantined because the store cannot read its row */
-    struct letter *view;       /* what others may see of it; NULL: nothing */
-    struct letter *gated_view; /* … from the next commit on; NULL: that does not change */
-    struct subscription *subscriptions; /* topics whose events it wants */
+    struct letter *view;       /* the published view; NULL: none */
+    struct letter *gated_view; /* the newest view that waits in the gate; NULL: none */
+    struct subscription *subscriptions; /* linked list of subscribed topics */
     uint32_t subscriptions_n;
     uint64_t quarantined_until_ns;
-    uint64_t
-        purged_version;  /* the highest that its name had before a purge: see persist/versions.c */
-    struct blame *blame; /* quarantined for that, not for its crashes */
-    struct planning *planning;   /* see planning.h */
-    char *rows_error;            /* quarantined for that: see tables_in.h; on the heap */
-    struct tombstone *tombstone; /* see tables_in.h; NULL: the store has nothing of it */
-    struct fresh_rows *fresh;    /* see keeper.h; NULL: no message is about to take it */
-    uint8_t move_attempts;       /* to change its keeper, which have failed in a row */
+    /* The entity's highest version before a purge: see persist/versions.c. */
+    uint64_t purged_version;
+    struct blame *blame;       /* set if quarantined for killing a node's process */
+    struct planning *planning; /* reminders and durable sends: see plans/planning.h */
+    /* Why the entity's rows in the application's tables yield no state. Heap-allocated, or NULL. */
+    char *rows_error;
+    struct tombstone *tombstone; /* see tables/tables_in.h; NULL: the store has none */
+    /* Rows read for a waiting message that will take the entity (tables/keeper.h), or NULL. */
+    struct fresh_rows *fresh;
+    uint8_t move_attempts; /* consecutive failed attempts to change the keeper */
     char crash_text[160];
 };
 
-/* In the order in which a call touches it: a cache line for running, one for queues and persisting,
- * one for the rest. */
+/* Fields are in the order in which a call touches them: one cache line for running, one for queues
+ * and saving, and then the rest. */
 struct entity {
     uint64_t hash;
-    void *state;      /* the kind's; NULL unless ACTIVE or STOPPING */
-    uint64_t version; /* of the state in memory */
-    uint64_t saved;   /* of the row in the store */
-    uint64_t durable; /* the highest version somebody waits for */
-    uint64_t used_ns; /* 0: by nobody since it was loaded */
+    void *state;      /* made by the kind; NULL unless ACTIVE or STOPPING */
+    uint64_t version; /* version of the state in memory */
+    uint64_t saved;   /* version of the row in the store */
+    uint64_t durable; /* outputs wait in the gate until this version is saved */
+    uint64_t used_ns; /* time of the last use; 0: unused since the load */
     struct dedup *dedup;
     uint8_t kind, phase;
     uint8_t id_len;
     uint8_t io : 2;     /* enum entity_io */
     uint8_t queue : 6;  /* enum entity_queue */
-    bool tombstone : 1; /* deleted by its handler, not yet stopped */
-    bool absent : 1;    /* nothing was ever written to it, or not since it was deleted */
-    bool transient : 1; /* has changed since in what may be lost: see TROUPE_TRANSIENT */
-    bool large : 1;     /* its state has STATE_LARGE_BYTES at least */
-    bool owes : 1;      /* answers to calls that came before: see deferred/deferred.h */
-    bool locked : 1;    /* somebody has its row: see locked.c … */
-    bool told : 1;      /* … and the log says so */
-    bool has_copy : 1;  /* see copies.h */
-    bool stop_idle;     /* stops when it is persisted, unless it is used before */
+    bool tombstone : 1; /* deleted by a handler, and not stopped yet */
+    bool absent : 1;    /* never written, or not written since its deletion */
+    bool transient : 1; /* has an unsaved TROUPE_TRANSIENT change */
+    bool large : 1;     /* the saved state has at least STATE_LARGE_BYTES */
+    bool owes : 1;      /* has deferred replies: see deferred/deferred.h */
+    bool locked : 1;    /* another database session has locked this entity's row */
+    bool told : 1;      /* the row lock has been logged */
+    bool has_copy : 1;  /* `copy` is valid */
+    bool stop_idle;     /* stop once saved, unless the entity is used first */
     uint16_t mailbox_n;
 
-    struct list mailbox; /* messages that wait for it to be active */
+    struct list mailbox; /* messages that wait for the entity to start or to get a turn */
     struct list gate;    /* replies and letters that wait for a commit, by gate_version */
     struct list ready;   /* link in the queue that `queue` names */
-    uint64_t saving;     /* version of the row on its way to the store; 0 = none is */
-    /* When version first went past what is saved or being saved. Of one that is clean: when it was
-     * last committed, 0 = not since it was loaded. */
+    uint64_t saving;     /* version of the save in flight; 0: none */
+    /* Dirty entity: the time of the oldest change that no save has captured. Clean entity: the time
+     * of the last commit, or 0 if there was none since the load. */
     uint64_t dirty_ns;
 
-    struct timer wake; /* the earliest of: idle, its own timers */
+    struct timer wake; /* fires for the earliest deadline: see timers__rearm */
     struct entity_extra *extra;
-    uint32_t bytes;       /* estimated memory of state and dedup */
-    uint32_t state_bytes; /* of its state as it is saved, and what calls have brought since */
-    uint32_t waiting_ms;  /* since when in durable_queue, by the low bits of the clock */
-    uint32_t turn;        /* place in the queue of run/runqueue.c */
-    bool resave : 1; /* was committed before a failover of the store, and is being written again */
-    bool late : 1;   /* is written last of those, as its change is old and nobody asks */
-    bool unsure : 1; /* a save of it was fenced that an earlier attempt may have applied */
-    bool warm : 1;   /* in a load that nobody asked for; see warm.c */
-    bool woken : 1;  /* started for its plans, which are not seen to yet */
-    bool queued : 1; /* waits for its turn */
-    bool due : 1;    /* has a timer that has fired, and waits for its turn */
-    bool unwritten : 1;          /* the store could not write its row, and has not since */
-    bool purged : 1;             /* the name has a mark: see purge.h */
-    uint64_t given : GIVEN_BITS; /* hash of the state that the tables have: see tables_out.h */
-    bool tabled : 1;             /* kept by tables: see tables_in.h */
-    bool reading : 1;            /* in a read of the tables that is under way */
-    bool ours : 1;               /* not kept by tables, as the last read has said */
-    bool looked : 1;             /* was loaded on this node, so `tombstone` tells the truth */
-    bool moving : 1;             /* stands still to change its keeper: see keeper.h */
-    bool skips : 1;              /* skips lost versions when it changes: see persist/versions.c */
-    struct copy *copy;           /* see copies.h */
-    uint32_t slot;               /* of its record in the trail; 0: it has none. See trail.h */
-    uint32_t changed_at : 30;    /* place in the list of records to be written, from 1; 0: none */
-    bool missing : 1;            /* has an acknowledged change that is in neither trail nor store */
-    bool missing_late : 1;       /* the save under way lacks that change, too */
+    uint32_t bytes;       /* estimated memory of state, plans and request ids */
+    uint32_t state_bytes; /* last saved size of the state, plus payloads counted since */
+    uint32_t waiting_ms;  /* dirty__low_ms when the entity was last queued for a save */
+    uint32_t turn;        /* position in the run queue; valid while `queued` */
+    /* A store failover may have lost a recent commit. The node waits for the new save. */
+    bool resave : 1;
+    /* An old commit is saved again after a restore, at low priority: no output waits. */
+    bool late : 1;
+    /* A save was fenced or superseded, but an attempt may have been applied. */
+    bool unsure : 1;
+    bool warm : 1;      /* being loaded ahead of any call: see persist/warm.c */
+    bool woken : 1;     /* started for due plans that have not all run yet */
+    bool queued : 1;    /* in the run queue */
+    bool due : 1;       /* a timer has fired and waits for the entity's turn */
+    bool unwritten : 1; /* the store keeps failing to write this entity's row */
+    bool purged : 1;    /* the name has a purge mark: see admin/purge.h */
+    /* Hash of the state last written to the application's tables; 0: unknown
+     * (tables/tables_out.h). */
+    uint64_t given : GIVEN_BITS;
+    bool tabled : 1;          /* table-backed: see tables/tables_in.h */
+    bool reading : 1;         /* a read of the application's tables is in flight */
+    bool ours : 1;            /* the last table read found that Troupe is the keeper */
+    bool looked : 1;          /* loaded on this node, so extra->tombstone is reliable */
+    bool moving : 1;          /* paused for a change of keeper: see tables/keeper.h */
+    bool skips : 1;           /* the next change skips lost versions: see versions__skip */
+    struct copy *copy;        /* replication to a backup: see copies/copies.h */
+    uint32_t slot;            /* slot of the entity's trail record; 0: none */
+    uint32_t changed_at : 30; /* 1-based index in es->trailing->changed; 0: not listed */
+    bool missing : 1;         /* an acknowledged change is in neither trail nor store */
+    bool missing_late : 1;    /* the save in flight does not include the missing change */
     uint8_t id[];
 };
 
@@ -186,7 +196,7 @@ _Static_assert(sizeof(struct entity) == 200, "every resident entity costs this m
 
 /* ---- queues: only these three functions change `ready` and `queue` ---- */
 
-/* Takes the entity out of its queue, if it is in one. */
+/* Removes the entity from its queue, if any. */
 static inline void entity__dequeue(struct entity *e)
 {
     INVARIANT((e->queue == QUEUE_NONE) == list_is_empty(&e->ready));
@@ -194,7 +204,7 @@ static inline void entity__dequeue(struct entity *e)
     e->queue = QUEUE_NONE;
 }
 
-/* Moves the entity to the end of the list, or with `first` to its front. */
+/* Moves the entity to the end of the list, or to the front if `first` is set. */
 static inline void entity__enqueue(struct entity *e, enum entity_queue queue, struct list *list,
                                    bool first)
 {
@@ -203,7 +213,7 @@ static inline void entity__enqueue(struct entity *e, enum entity_queue queue, st
     e->queue = queue;
 }
 
-/* Takes the first entity out of the list. Returns NULL if the list is empty. */
+/* Removes and returns the first entity of the list. Returns NULL if the list is empty. */
 static inline struct entity *entity__pop(struct list *list)
 {
     struct list *node = list_pop(list);
@@ -232,7 +242,7 @@ static inline uint32_t entity__pid(const struct entities *es, const struct entit
     return name_partition(e->hash, es->self->partition_bits);
 }
 
-/* For the entity's window of request ids. */
+/* Returns the wall clock and the kind's limits for the entity's dedup window. */
 static inline struct dedup_time dedup_time(const struct entities *es, const struct entity *e)
 {
     const struct troupe_kind_options *options = &es->kinds->all[e->kind].options;
@@ -241,66 +251,68 @@ static inline struct dedup_time dedup_time(const struct entities *es, const stru
                                .ids_max = options->request_ids_max};
 }
 
-/* ---- entity.c: made, moved from phase to phase, freed ---- */
+/* ---- entity.c: creation, phase changes, destruction ---- */
 
-/* Adds an entity to its partition's table, in phase LOADING. NULL: out of memory. */
+/* Creates an entity in its partition's table and queues its load. Returns NULL if out of memory. */
 struct entity *entity__new(struct entities *es, uint8_t kind, uint64_t hash,
                            struct troupe_bytes id);
-/* Changes the entity's phase; there is no other way. The state must be there already, or be gone,
- * as the phase has it. */
+/* Changes the phase; no other code may. For a phase other than ACTIVE or STOPPING, e->state must
+ * already be NULL. */
 void entity__move(struct entities *es, struct entity *e, enum entity_phase phase);
 const char *entity__phase_name(const struct entity *e);
-/* Queues the entity to be loaded, for the first time or again. */
+/* Moves the entity to LOADING and queues its load. No store request may refer to the entity. */
 void entity__load(struct entities *es, struct entity *e);
-/* Sets how much memory the entity's state and its window of request ids take, by estimate. */
+/* Sets e->bytes, the entity's memory estimate, and updates the node's total. */
 void entity__set_bytes(struct entities *es, struct entity *e, size_t bytes);
-/* Returns "venue/42" for logs and messages; valid until the next call. */
+/* Returns the name ("venue/42") for logs and errors. The text is valid until the next call. */
 const char *entity__name(struct entities *es, const struct entity *e);
-/* Drops everything in memory but the messages, as if the entity had never been loaded. */
+/* Discards the state, versions, timers and plans, as if the entity had never been loaded. Keeps the
+ * mailbox and the gate. */
 void entity__forget_state(struct entities *es, struct entity *e, enum troupe_stop_reason reason);
-/* Takes the entity out of its table, and frees it: neither a load nor a save refers to it. */
+/* Removes the entity from its table and frees it. No store request may refer to the entity. */
 void entity__remove(struct entities *es, struct entity *e);
-/* Frees an entity that is in no table any more, or when all of them go. */
+/* Frees an entity that is in no table, or whose table is being closed. */
 void entity__free(struct entities *es, struct entity *e);
-/* Forgets what the store blames the entity for, which the next load tells anew. */
+/* Frees the cached blame record. The next load reads the record again. */
 void entity__forget_blame(struct entity *e);
-/* Drops an entity whose partition is lost, without persisting it. uncertain: see partition_drop. It
- * is freed when the load or save under way has come back. */
+/* Drops an entity without saving it: fails the outputs in its gate and returns its mailbox to
+ * routing. uncertain: see partition_drop. A store request in flight delays the freeing. */
 void entity__drop(struct entities *es, struct entity *e, bool uncertain);
-/* Returns the entity's `extra`, which is made on first use. NULL: out of memory. */
+/* Returns e->extra, allocating it on first use. Returns NULL if out of memory. */
 struct entity_extra *entity__extra(struct entity *e);
 
-/* ---- state.c: callbacks about the state, or what the node does if it is a message ---- */
+/* ---- run/state.c: creating, measuring and freeing the state ---- */
 
-/* Makes the state. If that fails, nothing is left of it. */
+/* Creates e->state from the saved bytes: unpacks a protobuf state and calls the kind's `start`. On
+ * an error the state has been freed, and the caller must clear e->state. */
 int entity__run_start(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is_new);
-/* Returns how much heap a state that is a message may take, in bytes. */
+/* Returns the heap limit for a protobuf state, in bytes. */
 static inline size_t state_heap_max(const struct entities *es)
 {
     enum { HEAP_PER_SAVED_BYTE = 64 };
     return (size_t)es->self->config.state_bytes_max * HEAP_PER_SAVED_BYTE;
 }
-/* Ends the state, if there is one. */
+/* Calls the kind's `stop` and frees the state. Does nothing if there is no state. */
 void entity__end_state(struct entities *es, struct entity *e, enum troupe_stop_reason reason);
-/* Does entity__set_bytes by the kind's `memory`. saved_bytes: of the saved state, if the kind does
- * not say. */
+/* Updates e->bytes from the state, plans and request ids. saved_bytes is the estimate for a state
+ * that is not protobuf and whose kind has no `memory` callback. */
 void entity__measure(struct entities *es, struct entity *e, size_t saved_bytes);
 
-/* ---- persist/versions.c ---- */
+/* ---- persist/versions.c: version numbers that must not be reused ---- */
 
 struct lost_versions {
     uint64_t epoch, version;
 };
 
-/* Notes that a state of that version may have left the memory, and that no row may have it. */
+/* Records a lost version: one that was never saved, but may have appeared in a reply or record. */
 void versions__lose(struct entities *es, uint32_t pid, uint64_t epoch, uint64_t version);
-/* Returns the highest such version of the partition's present epoch, or 0. */
+/* Returns the highest lost version of the partition's current epoch, or 0. */
 uint64_t versions__lost(const struct entities *es, uint32_t pid);
-/* Sets e->skips of an entity that starts with its row's version. purged: see entity__start. */
+/* Sets e->skips for an entity that starts at its row's version. purged: see entity__start. */
 void versions__start(struct entities *es, struct entity *e, uint64_t purged);
-/* Returns the version above which the entity's next one has to be. */
+/* Returns the version that the entity's next version must exceed. */
 uint64_t versions__last(const struct entities *es, const struct entity *e);
-/* Gives the entity that version; the caller has to count on at once. */
+/* Advances e->version to versions__last. The caller must increment the version immediately. */
 void versions__skip(struct entities *es, struct entity *e);
 
 #endif
