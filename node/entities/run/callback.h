@@ -1,96 +1,105 @@
-/* The callbacks of a kind: whose turn it is, the context that a callback is given, and what it may
- * set, tell and take back. Part of entities_impl.h. */
+/* Running the callbacks of a kind: scheduling, the context that a callback gets, its effects
+ * (timers, views, subscriptions), and undoing those effects. Part of entities_impl.h.
+ *
+ * An "outcome" is a callback's result (enum troupe_outcome). `info` is the kind's callback for
+ * inputs other than calls, such as timers, replies and events. An `input` parameter names the row
+ * of admit.h that the caller has checked. */
 #ifndef TROUPE_NODE_ENTITIES_RUN_CALLBACK_H
 #define TROUPE_NODE_ENTITIES_RUN_CALLBACK_H
 
 #include "node/entities/run/admit.h"
 
-/* ---- runqueue.c: entities of kinds whose callbacks take long ---- */
+/* ---- runqueue.c: entities of slow kinds take turns ---- */
 
-/* A callback begins or ends whose time is taken. */
+/* Start and stop timing a callback, to detect slow kinds. */
 void runqueue__time(struct entities *es, const struct entity *e);
 void runqueue__timed(struct entities *es);
-/* An active entity waits for its turn, if it does not already. False: out of memory. */
+/* Adds an active entity to the run queue unless it is queued already. An entity that runs in a
+ * worker goes to errands__want instead. Returns false if out of memory. */
 bool runqueue__wait(struct entities *es, struct entity *e);
-/* Runs a message that was taken out of the mailbox. */
+/* Runs a message or event that was taken from the mailbox. */
 void runqueue__run(struct entities *es, struct entity *e, struct message *m,
                    enum entity_input input);
-/* Runs two messages of an active entity, as another one has come, unless its kind takes long. So it
- * gets rid of what gathered while it was loaded, however many come. Returns whether that one may
- * run now. */
+/* Runs up to two messages from the mailbox when a new message arrives, so that the backlog from a
+ * load shrinks at any arrival rate. Does nothing for a slow kind. Returns whether the new message
+ * may run now. */
 bool runqueue__catch_up(struct entities *es, struct entity *e);
-/* Lets entities take their turns, as many as there is time for. */
+/* Gives queued entities one callback each, in rotation, while the node's turn has time left. */
 void runqueue__go_on(struct entities *es);
 bool runqueue__are_due(const struct entities *es);
-/* At each collect: judges anew, each second, which kinds are slow. */
+/* Decides once per second which kinds are slow. Called at each collect. */
 void runqueue__tick(struct entities *es);
-/* The entity is about to be freed. */
+/* Removes an entity that is about to be freed from the run queue. */
 void runqueue__forget(struct entities *es, struct entity *e);
 void runqueue__close(struct entities *es);
 
-/* ---- errand.c: entities of kinds whose callbacks run in a worker; see errand.h ---- */
+/* ---- errands/keep.c: kinds whose callbacks run in a worker; see errands/errand.h ---- */
 
-enum { ERRAND_ASKED = -100 }; /* outcome of a callback that has not run: its worker is asked */
+enum { ERRAND_ASKED = -100 }; /* pseudo-outcome: the callback needs a worker's result first */
 
-/* Returns whether a worker has to be asked what this comes to, which it is then. */
+/* Returns whether this `info` callback needs a worker's result that has not arrived. If so, makes
+ * the callback the entity's next errand. */
 bool errands__has_to_ask(struct entities *es, struct entity *e, const struct troupe_info *info,
                          struct troupe_bytes behalf);
-/* Returns whether `info` can be called with this now. Whoever is about to take a timer, a reminder
- * or the like out of where it waits has to ask first. */
+/* Returns whether the `info` callback can run now. Call this before dequeuing a timer, reminder or
+ * event: on false, the input must stay queued until the worker has answered. */
 static inline bool errands__may_tell(struct entities *es, struct entity *e,
                                      const struct troupe_info *info, struct troupe_bytes behalf)
 {
     return es->kinds->all[e->kind].worker == NULL || !errands__has_to_ask(es, e, info, behalf);
 }
-/* Returns whether the callback that has just ended has taken no effect: its worker has failed. */
+/* Returns whether the callback that just ended had no effect, because it failed in the worker or
+ * the node could not apply its result. */
 bool errands__has_undone(const struct entities *es);
-/* Has the entity look for what is next, at the end of the turn. */
+/* Schedules a worker's entity to process its next input at the end of the node's turn. */
 void errands__want(struct entities *es, struct entity *e);
-/* Puts a message back whose worker has been asked. */
+/* Puts a message back at the front of the mailbox until the worker has answered. */
 void errands__keep(struct entities *es, struct entity *e, struct message *m);
-/* Returns the time by which the entity's plans are due: that of the errand, while its results are
- * taken. */
+/* Returns the wall-clock time that decides which plans are due. While a worker's result is being
+ * applied, this is the time at which the errand's callback was chosen. */
 uint64_t errands__now_ms(const struct entities *es, const struct entity *e);
-/* Returns whether a worker is asked for the entity, or will be. */
+/* Returns whether the entity has an errand outstanding, or is scheduled by errands__want. */
 bool errands__is_busy(const struct entities *es, const struct entity *e);
-/* Returns the number by which the call under way will be answered later; 0: any will do. */
+/* Returns the number that the worker uses for the current call's deferred reply. Returns 0 for a
+ * kind in C, where the node chooses the number. */
 uint64_t errands__deferred_number(const struct troupe_ctx *ctx);
-/* Returns the version of the state in memory, for what is saved. */
+/* Returns the state version (format version) to save with the entity's current state. */
 uint32_t errands__state_version(const struct entities *es, const struct entity *e);
 
 /* ---- callbacks ---- */
 
-/* Things that a callback may not do though it is `callable`: see replace.h. */
+/* Actions that a context forbids even though it is `callable`: see admin/replace.h. */
 enum context_bar { BAR_REMIND = 1, BAR_SEND = 2, BAR_CAST = 4, BAR_PUBLISH = 8 };
 
 struct troupe_ctx {
     struct entities *es;
     struct entity *e;
     struct kind *kind;
-    struct message *m;     /* NULL in start, save, stop, info */
-    struct arena *replies; /* where the reply's payload goes */
-    struct list letters;   /* sent by this callback */
+    struct message *m;     /* the message being handled; NULL in start, save, stop and info */
+    struct arena *replies; /* arena for the reply's payload */
+    struct list letters;   /* sent by this callback; held back until it ends */
     uint32_t letters_n;
-    struct letter *view; /* that it has set; NULL: none */
+    struct letter *view; /* the view that this callback has set; NULL: none */
     enum troupe_status status;
     struct troupe_bytes payload;
     const char *text;
     bool callable;  /* sends and timers are allowed */
-    bool starts;    /* views and subscriptions are allowed, which concern the entity alone */
-    bool resumes;   /* `start` runs, of an entity that has been there before */
-    uint8_t barred; /* of enum context_bar */
-    /* Answers that this callback has put off, or given to calls that came before. */
+    bool starts;    /* views and subscriptions are allowed even if not `callable` */
+    bool resumes;   /* `start` is running for an entity that is not new */
+    uint8_t barred; /* bits of enum context_bar */
+    /* Replies that this callback has deferred, and deferred replies that it has given. */
     struct deferred *deferred_replies;
     bool planned;   /* the callback has changed the entity's plans */
     bool scratched; /* the callback has asked for scratch memory */
     char crash[160];
-    struct troupe_bytes behalf;  /* on whose behalf `info` runs; see context__behalf */
-    struct troupe_caller caller; /* filled in when the callback asks, as is caller_room */
+    struct troupe_bytes behalf;  /* the identity that `info` runs for: see context__behalf */
+    struct troupe_caller caller; /* filled in on demand, as is caller_room */
     uint8_t caller_room[BEHALF_BYTES_MAX];
 };
 
-/* Marks where a callback of a kind begins. Directly around each one, never one inside the other: if
- * the process dies there, its guardian knows whose it was (common/base/black_box.h). */
+/* Records in the black box that a callback begins, so that the guardian can blame the entity if the
+ * process dies (common/base/black_box.h). Put callback_begin and callback_end directly around each
+ * callback. The pairs must not nest. */
 static inline void callback_begin(struct entities *es, const struct entity *e,
                                   enum black_box_callback callback)
 {
@@ -112,19 +121,21 @@ struct troupe_buffer {
     struct arena *arena;
     uint8_t *data;
     size_t len, cap, max;
-    bool full; /* something did not fit */
+    bool full; /* a write failed: over `max`, or out of memory */
 };
 
 /* ---- context.c ---- */
 
-/* Begin and end each callback. With `callable` set to false, it can neither send nor set timers. */
+/* Open and close the context of a callback. m may be NULL. Clear ctx->callable to forbid sends and
+ * timers. Closing frees the letters and the view that were not released. */
 void context__open(struct troupe_ctx *ctx, struct entities *es, struct entity *e,
                    struct message *m);
 void context__close(struct troupe_ctx *ctx);
-/* Returns on whose behalf the callback runs (proto/behalf.h), valid until it returns. */
+/* Returns the identity on whose behalf the callback runs (proto/behalf.h). The bytes are valid
+ * until the callback returns. */
 struct troupe_bytes context__behalf(struct troupe_ctx *ctx);
-/* Takes the state of an active entity as bytes in the arena: 0, or a crash text in *why.
- * TROUPE_ELIMIT: it is too large. */
+/* Serializes the entity's state into the arena. Returns 0, or an error with its reason in `why`.
+ * TROUPE_ELIMIT: the state is too large. */
 int context__capture(struct entities *es, struct entity *e, struct arena *arena,
                      struct troupe_bytes *bytes, char *why, size_t why_bytes);
 
@@ -133,33 +144,33 @@ int context__capture(struct entities *es, struct entity *e, struct arena *arena,
 #define API_NO_METHOD        "this node has no such kind, or the kind no such method"
 #define API_TOO_MANY_LETTERS "a callback can send 10,000 messages and events at most"
 
-/* Tells that a function of troupe/entity.h refuses the callback, and returns what that function
- * has to return. Both texts are static. */
+/* Reports that a function of troupe/entity.h fails with rc: logs the reason, rate-limited, and
+ * informs the test kit. Returns the code that the function must return. Both strings are static. */
 int api__refuse(struct troupe_ctx *ctx, int rc, const char *function, const char *why);
-/* The same for a function that is not allowed in the callback under way. */
+/* Reports, like api__refuse, that the function is not allowed in the current callback. */
 int api__refuse_here(struct troupe_ctx *ctx, const char *function);
-/* Returns what a callback with these bars can do, for people. */
+/* Returns the error text for a callback with these bits of enum context_bar. */
 const char *api__why_barred(uint8_t barred);
 
 /* ---- subscriber.c ---- */
 
-/* Tells the entity, if it is there, of the event that m brings. */
+/* Passes the event in m to `info`, if e is not NULL and still subscribed. Consumes m. */
 void subscriber__run(struct entities *es, struct entity *e, struct message *m,
                      enum entity_input input);
 /* Takes the events out of the mailbox, and counts them as missed. */
 void subscriber__miss_waiting(struct entities *es, struct entity *e);
 
-/* ---- handler.c ---- */
+/* ---- handler.c; keeper__meets is in tables/keeper.c ---- */
 
-/* Runs a message on an active entity, and does what the handler's outcome says. */
+/* Runs a message on an active entity and applies the handler's outcome. Consumes m. */
 void handler__run(struct entities *es, struct entity *e, struct message *m,
                   enum entity_input input);
-/* Sees to a message for an entity that its tables keep, or to a call of $keeper: see keeper.h.
- * False: the message is left to handler__run. */
+/* Intercepts a call of $keeper, or a message for a table-backed entity (tables/keeper.h). Returns
+ * false if the caller must pass the message to handler__run. */
 bool keeper__meets(struct entities *es, struct entity *e, struct message *m,
                    enum entity_input input);
-/* Runs a message as handler__run does, unless the entity's keeper is in the way. What it causes
- * belongs to the message's trace. */
+/* Runs a message through keeper__meets, if that applies, and then through handler__run. The effects
+ * belong to the message's trace. */
 static inline void handler__run_traced(struct entities *es, struct entity *e, struct message *m,
                                        enum entity_input input)
 {
@@ -170,17 +181,17 @@ static inline void handler__run_traced(struct entities *es, struct entity *e, st
         handler__run(es, e, m, input);
     trace_end(es->fx);
 }
-/* Does what the outcome of a callback says, and closes its context. */
+/* Applies a callback's outcome: records the change and passes the outputs to the gate, or crashes
+ * the entity. Closes the context. */
 void handler__conclude(struct troupe_ctx *ctx, int outcome);
-/* Calls the kind's `info`, which it has, and returns the outcome. */
+/* Calls the kind's `info`, which must exist, and returns the outcome. */
 int handler__call_info(struct troupe_ctx *ctx, struct troupe_info *info);
-/* Tells an active entity of a timer, or of the answer to a call of its own, and does what the
- * outcome says. The bytes of behalf (proto/behalf.h) last until the callback has returned. */
+/* Runs `info` on an active entity, if the kind has that callback, and applies the outcome. The
+ * bytes of behalf (proto/behalf.h) must stay valid until the callback returns. */
 void handler__info(struct entities *es, struct entity *e, struct troupe_info *info,
                    struct troupe_bytes behalf, enum entity_input input);
 
-/* Returns whether another entity has sent the message: its handler here, in a worker, or on another
- * node. */
+/* Returns whether the sender is an entity, on this node, in a worker or on another node. */
 static inline bool message_is_of_entity(const struct message *m)
 {
     const struct runtime_request *r = m->request;
@@ -189,15 +200,15 @@ static inline bool message_is_of_entity(const struct message *m)
     return m->sent || r->from_entity || (r->from_peer && (r->rpc->letters || r->rpc->chain != 0));
 }
 
-/* ---- dedup/call.c ---- */
+/* ---- dedup/call.c: deduplication by request id ---- */
 
 static inline bool message_bears_id(const struct message *m)
 {
     const struct rpc_request *rpc = m->request->rpc;
     return rpc->client != 0 && rpc->calls[m->index].sequence != 0;
 }
-/* Returns whether the call has a request id, and a method whose ids are remembered: it has none of
- * the flags in `without`. */
+/* Returns whether the current call has a request id and its method is deduplicated: the method is
+ * not built in, and has none of the flags in `without`. */
 static inline bool dedup_call__has_id(const struct troupe_ctx *ctx, unsigned without)
 {
     const struct message *m = ctx->m;
@@ -205,78 +216,81 @@ static inline bool dedup_call__has_id(const struct troupe_ctx *ctx, unsigned wit
            !method_is_built_in(m->method) &&
            (ctx->kind->def->methods[m->method].flags & without) == 0;
 }
-/* Makes the reply of a change part of the state, under the request's id. */
+/* Stores the reply under the request id in the dedup window, which is saved with the state. */
 void dedup_call__remember(struct troupe_ctx *ctx, bool durable);
-/* Answers a retry of what has been executed with its reply, or with why there is none. Returns
- * whether it was one. */
+/* Sets the stored reply in ctx if the call is a retry, or an error if the reply is gone or the id
+ * is outside the window. Returns false if the call is new and must be executed. */
 bool dedup_call__answer(struct troupe_ctx *ctx);
-/* Returns whether dedup_call__answer would answer the call, which bears an id, by that window. */
+/* Returns whether `window` has the call's request id, or finds the id too old. The call must have a
+ * request id. */
 bool dedup_call__knows(const struct entities *es, const struct entity *e,
                        const struct dedup *window, const struct message *m);
-/* Answers a $later for an answer that this entity does not owe: it has been given, and may be
- * remembered, or it was lost. */
+/* Answers a $later call for a deferred reply that the entity does not owe. Sets the stored reply if
+ * the dedup window has one, and TROUPE_UNKNOWN otherwise. */
 void dedup_call__lost(struct troupe_ctx *ctx);
 
-/* ---- timers.c ---- */
+/* ---- timers.c; timers__named is in api/timers.c ---- */
 
-/* Takes the call to which an answer has come out of those that are waited for; the caller frees it.
- * NULL: it was not waited for. */
+/* Unlinks and returns the unanswered call with this id, and cancels its timeout. The caller frees
+ * the call. Returns NULL if there is no such call. */
 struct outcall *timers__take_outcall(struct entities *es, struct entity *e, uint64_t call_id);
-/* Returns what `info` is told of the answer; valid as long as the call. */
+/* Returns the `info` argument for the reply to a call. The result points into the call. */
 struct troupe_info timers__reply_info(const struct entities *es, const struct outcall *call,
                                       enum troupe_status status, struct troupe_bytes payload);
-/* Takes a timer out of the list; its label, if it has one, is the caller's to free. */
+/* Removes and returns timer i. The caller frees the timer's label, if any. */
 struct entity_timer timers__take(struct entity_extra *x, uint32_t i);
-/* Makes a label with copies of both; NULL: out of memory. */
+/* Allocates a label with copies of name and payload. Returns NULL if out of memory. */
 struct timer_label *timers__new_label(struct troupe_bytes name, struct troupe_bytes payload);
-/* Forgets the timers and calls of an entity that stops. */
+/* Discards the timers and unanswered calls of an entity that loses its state. */
 void timers__forget(struct entities *es, struct entity *e);
-/* Sets the entity's one timer to whatever comes first; see wake.c. */
+/* Sets e->wake to the earliest of: the entity's timers, its plans, its idle timeout and
+ * deferred__tidy. wake.c handles the expiry. */
 void timers__rearm(struct entities *es, struct entity *e);
-/* Returns the timer of that name; there is one. */
+/* Returns the timer with this name, which must exist. */
 struct entity_timer *timers__named(const struct entity_extra *x, const char *name);
-/* Notes that somebody wants the entity, so that it does not stop for being idle. */
+/* Marks the entity as used now, and cancels a pending idle stop. */
 static inline void entity__use(struct entities *es, struct entity *e)
 {
     e->used_ns = es->fx->now.mono_ns;
     if (!e->stop_idle)
         return;
     e->stop_idle = false;
-    timers__rearm(es, e); /* the timer has fired when it became idle */
+    timers__rearm(es, e); /* e->wake expired when the entity became idle */
 }
-/* Returns the place of the entity's next timer; there is one. */
+/* Returns the index of the timer that is due first. The entity must have a timer. */
 uint32_t timers__earliest(const struct entity_extra *x);
-/* Returns from when on the entity is idle, if nobody uses it. */
+/* Returns the time at which the entity becomes idle unless it is used again. */
 uint64_t timers__idle_ns(const struct entities *es, const struct entity *e);
-/* Returns whether the entity waits for a timer, for an answer, or for a plan that is due soon. */
+/* Returns whether a timer, subscription, unanswered call, errand or imminent plan keeps the entity
+ * in memory. */
 bool timers__has_business(const struct entities *es, const struct entity *e);
 
-/* ---- view.c: what entities have told, and want to be told ---- */
+/* ---- view.c: views and subscriptions ---- */
 
 /* A topic that the entity has subscribed to. */
 struct subscription {
     struct subscription *next;
-    uint64_t missed; /* events that came when it could not run */
+    uint64_t missed; /* events dropped because the entity could not run */
     char topic[];
 };
 
-/* Writes the entity's own topic, KIND:ID, into the buffer. len 0: that is too long for a topic, or
- * has a zero byte. */
+/* Writes the entity's own topic, KIND:ID, into `name` and returns it. Returns length 0 if the topic
+ * would be too long or contain a zero byte. */
 struct troupe_bytes publish__own_topic(const struct entities *es, const struct entity *e,
                                        char name[NAME_ID_BYTES_MAX]);
-/* Makes a letter to node/topics, which is not sent yet. NULL: out of memory. */
+/* Creates a letter to node/topics without sending it. Returns NULL if out of memory. */
 struct letter *publish__letter(struct entities *es, const struct entity *e,
                                enum topic_method method, struct troupe_bytes topic,
                                struct troupe_bytes payload);
 
-/* Shows this view to others from now on. */
+/* Publishes the view and notifies its watchers. Takes ownership of the letter. */
 void view__show(struct entities *es, struct entity *e, struct letter *view);
-/* Shows no view any more, not the one behind the gate either. */
+/* Removes the published view and all views that wait in the gate. */
 void view__withdraw(struct entities *es, struct entity *e);
-/* Tells those who watch the entity's topic that its events hold no more: it is purged, or has
- * gone back to its row. */
+/* Notifies the watchers of the entity's topic that earlier events are void, because the entity was
+ * purged or has reverted to its saved state. */
 void view__reset(struct entities *es, const struct entity *e);
-/* Takes back the view in a message that will not be let out of the entity's gate. */
+/* Clears extra->gated_view if that view is m, a message being dropped from the gate. */
 void view__aborted(const struct entity *e, const struct message *m);
 static inline bool message_is_view(const struct message *m)
 {
@@ -285,20 +299,21 @@ static inline bool message_is_view(const struct message *m)
 /* Answers a call of $view. */
 void view__answer(struct entities *es, const struct entity *e, struct message *m);
 
-/* Returns where that subscription is, or would be added. The entity has its `extra`. */
+/* Returns the link that points to the topic's subscription, or the NULL link at the end of the
+ * list. e->extra must exist. */
 struct subscription **publish__subscription(const struct entity *e, struct troupe_bytes topic);
 void publish__unsubscribe(struct entities *es, struct entity *e, struct subscription **at);
-/* Forgets the view and the subscriptions of an entity that stops. view_is_right: copies of the view
- * that others have tell the truth until it starts again. */
+/* Discards the view and the subscriptions of an entity that loses its state. view_is_right: cached
+ * copies of the view stay correct until the next start, so watchers are not notified. */
 void publish__forget(struct entities *es, struct entity *e, bool view_is_right);
 
-/* ---- limit.c ---- */
+/* ---- limit.c: limits on state size and on letters ---- */
 
-/* Notes how many bytes the state had when it was written. */
+/* Records the size of the serialized state. Logs a rate-limited warning if the state is large. */
 void limit__saved(struct entities *es, struct entity *e, size_t bytes);
-/* Counts what a call brings. Returns whether its change may make the state too large. */
+/* Adds a call's payload size to e->state_bytes. Returns whether the sum exceeds state_bytes_max. */
 bool limit__may_exceed(const struct entities *es, struct entity *e, size_t payload_bytes);
-/* Returns whether there is room for another message to that kind. */
+/* Returns whether the node has room for another letter to the kind. Logs a warning if not. */
 bool limit__has_room(struct troupe_ctx *ctx, uint8_t kind);
 static inline bool limit__is_near(const struct entities *es, struct entity *e, size_t payload_bytes)
 {
@@ -306,28 +321,29 @@ static inline bool limit__is_near(const struct entities *es, struct entity *e, s
            limit__may_exceed(es, e, payload_bytes);
 }
 typedef int (*limit_run_cb)(struct troupe_ctx *ctx, struct message *m, struct troupe_bytes payload);
-/* Runs the callback, and takes its change back if that makes the state too large. Returns its
- * outcome. */
+/* Calls `run` and returns its outcome. If the state has become too large, undoes the callback and
+ * sets the reply to TROUPE_RESOURCE_EXHAUSTED. */
 int limit__run(struct troupe_ctx *ctx, struct message *m, struct troupe_bytes payload,
                limit_run_cb run);
 
 /* ---- undo.c ---- */
 
-/* An entity before a callback; in an arena. */
+/* A snapshot of an entity before a callback. The pointers lead into the caller's arena. */
 struct undo {
     struct troupe_bytes state;
     bool is_new;
     struct undo__timer *timers;
-    const char **topics; /* subscriptions */
+    const char **topics; /* subscribed topics */
     uint32_t timers_n, topics_n;
 };
 
-/* Notes how the entity is, before a callback. Not 0: it cannot be noted, and ctx->crash may say
- * why. */
+/* Snapshots the state, timers and subscriptions before a callback. Returns non-zero on failure;
+ * ctx->crash may then hold the reason. */
 int undo__begin(struct undo *u, struct troupe_ctx *ctx, struct arena *arena);
-/* Takes all back that the callback has done. Not 0: the entity has crashed over it. */
+/* Undoes all effects of the callback, and restarts the state from the snapshot. Returns non-zero on
+ * failure; the caller must then crash the entity. */
 int undo__all(const struct undo *u, struct troupe_ctx *ctx);
-/* The same without the state. */
+/* Work like undo__begin and undo__all, but leave the state alone. */
 int undo__begin_effects(struct undo *u, struct troupe_ctx *ctx, struct arena *arena);
 int undo__effects(const struct undo *u, struct troupe_ctx *ctx);
 
