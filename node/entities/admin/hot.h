@@ -1,9 +1,9 @@
-/* Which entities and methods cost a node most. That is looked at only while somebody asks: a node
- * without onlookers spends one comparison on it for each call.
+/* Profiles which entities and methods cost the node most. Profiling runs only on request; while
+ * profiling is off, the overhead is one comparison per call.
  *
- * What a call costs is the time in its handler, by the driver's clock, and the bytes that come and
- * go. Entities compete for the slots of a sketch (common/base/topk.h); of methods there are few, so
- * each has its sum. Every second all sums lose a fifth, so that they tell of the last seconds. */
+ * A call's cost is its handler time, by the driver's clock, and its request and reply bytes.
+ * Entities compete for the slots of a top-k sketch (common/base/topk.h); each method has its own
+ * sums. All sums decay by a fifth per second, so they describe the last few seconds. */
 #ifndef TROUPE_NODE_ENTITIES_ADMIN_HOT_H
 #define TROUPE_NODE_ENTITIES_ADMIN_HOT_H
 
@@ -12,7 +12,7 @@
 
 enum {
     HOT_ENTITIES_MAX = 512,
-    HOT_WATCHED_MS = 15000, /* it goes on for so long after a question */
+    HOT_WATCHED_MS = 15000, /* profiling lasts this long after the last request */
 };
 
 struct hot_cost {
@@ -20,31 +20,31 @@ struct hot_cost {
 };
 
 struct hot_entity {
-    struct hot_cost cost; /* at least */
+    struct hot_cost cost; /* a lower bound: counted since the entity got its slot */
     uint8_t kind, id_len;
     uint8_t id[NAME_ID_BYTES_MAX];
 };
 
 struct hot {
     struct topk top;
-    struct hot_entity entities[HOT_ENTITIES_MAX]; /* by slot of `top` */
-    struct hot_cost all, **methods;               /* by kind, and method */
+    struct hot_entity entities[HOT_ENTITIES_MAX]; /* indexed by slot of `top` */
+    struct hot_cost all, **methods;               /* total; methods[kind][method] */
     uint64_t begun_ns, until_ns, faded_ns;
-    double seconds; /* that the sums stand for, up to faded_ns */
+    double seconds; /* time that the sums cover, as of faded_ns */
 };
 
-/* Looks for another while. NULL: out of memory, or the driver has no clock for it. */
+/* Starts profiling, or extends it by HOT_WATCHED_MS. Returns NULL if out of memory or if the driver
+ * has no clock_ns. */
 struct hot *entities_watch_costs(struct entities *es);
-/* Returns for how many seconds the sums stand now. */
+/* Returns how many seconds the decayed sums cover at now_ns. */
 double hot_seconds(const struct hot *hot, uint64_t now_ns);
 
-/* ---- for handler.c ---- */
+/* ---- for the rest of node/entities ---- */
 
-/* Counts a callback that has run, and began at begun_ns by turn_clock_ns. */
+/* Adds the cost of a finished handler. begun_ns is its start by turn_clock_ns. */
 void hot__note(struct entities *es, const struct entity *e, uint8_t method, size_t bytes,
                uint64_t begun_ns);
-/* Fades the sums, and ends counting when nobody has asked for long. To be called at each collect.
- */
+/* Decays the sums, and ends profiling at until_ns. Call at each collect while es->hot is set. */
 void hot__tick(struct entities *es);
 void hot__close(struct entities *es);
 

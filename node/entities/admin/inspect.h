@@ -1,46 +1,47 @@
-/* What an operator can see of an entity from outside, and have done to it: nothing of it runs the
- * entity. */
+/* Lets an operator inspect, save or stop an entity. No function here runs a handler. */
 #ifndef TROUPE_NODE_ENTITIES_ADMIN_INSPECT_H
 #define TROUPE_NODE_ENTITIES_ADMIN_INSPECT_H
 
 #include "node/entities/entities.h"
 
 struct entity_look_timer {
-    const char *name; /* or its tag, as a number */
+    const char *name; /* for an unnamed timer: its tag, in decimal */
     uint64_t due_ns;
 };
 
 struct entity_look {
-    const char *phase; /* "absent": it is not in memory, and nothing else is set */
+    const char *phase; /* "absent": not in memory; all other fields are zero */
     uint64_t version, saved;
-    uint64_t dirty_ns, used_ns; /* 0: there is no change; it was not used yet */
+    uint64_t dirty_ns, used_ns; /* 0: no unsaved change; 0: not used since it was loaded */
     uint32_t mailbox, gated;
     uint64_t bytes;
     const struct entity_look_timer *timers;
     size_t timers_n;
     uint32_t calls_out, owed, reminders, sends, subscriptions, crashes;
-    const char *held;       /* why its calls are refused; NULL: they are not */
-    uint64_t held_until_ns; /* UINT64_MAX: until it is released */
+    const char *held;       /* why the entity is quarantined; NULL if it is not */
+    uint64_t held_until_ns; /* end of the quarantine; UINT64_MAX: until it is released */
 };
 
-/* Texts are in the arena, or live until the next step. False: out of memory. */
+/* Describes an entity in *out. Strings are in the arena, or valid until the node's next step.
+ * Returns false if out of memory. */
 bool entities_look(const struct entities *es, struct troupe_bytes kind, struct troupe_bytes id,
                    struct arena *arena, struct entity_look *out);
 
-/* Has the entity's changes saved with the next commit. False: it has none, or is not in memory. */
+/* Schedules the entity's changes for the next commit. Returns false if the entity is not active on
+ * this node or has no unsaved changes. */
 bool entities_save_one(struct entities *es, struct troupe_bytes kind, struct troupe_bytes id);
-/* Saves the entity and takes it out of memory, as if it had asked for that itself; its next call
- * starts it again. False: it does not run here. */
+/* Saves and passivates the entity, as if a handler had returned TROUPE_STOP. The next call starts
+ * the entity again. Returns false if the entity is not running on this node. */
 bool entities_stop_one(struct entities *es, struct troupe_bytes kind, struct troupe_bytes id);
 
-/* What a row of the store says, for people. */
+/* A stored row, decoded for display. */
 struct entity_saved {
-    uint32_t version, kind_version; /* of the state, and of the kind on this node; 0: none */
-    struct troupe_bytes json;       /* NULL data: it cannot be shown that way … */
-    const char *why;                /* … for this reason */
+    uint32_t version, kind_version; /* state versions: the row's, and the kind's here; 0: none */
+    struct troupe_bytes json;       /* the state; data is NULL if it cannot be shown as JSON */
+    const char *why;                /* the reason, if json.data is NULL */
 };
 
-/* Texts are in the arena, or constant. False: out of memory. */
+/* Decodes a row into *out. Strings are in the arena or static. Returns false if out of memory. */
 bool entities_read_saved(const struct entities *es, struct troupe_bytes kind,
                          const struct store_row *row, struct arena *arena,
                          struct entity_saved *out);

@@ -1,45 +1,43 @@
-/* An entity is removed with all that there is of it: the method $purge, which every kind has.
+/* The built-in method $purge removes an entity from memory and from the store.
  *
- * Its memory goes first, without being saved. Then the store removes its rows, and meanwhile the
- * entity stands in its table as one that is being loaded: whoever calls it waits, and nobody can
- * load what is about to go. Afterwards it is as if it had never been there; calls that have waited
- * find it new.
+ * The state in memory is dropped first, unsaved. While the store deletes the rows, the entity stays
+ * in its table in phase LOADING, so calls wait and no load can read the rows. The waiting calls
+ * then find a new entity.
  *
- * Nothing must bring it back. A save that is under way is waited for. One of which nobody knows
- * what has become of it may still be executed by the store, so after such a save nothing is purged
- * for a while. Saves of other nodes are kept off by the epoch, as ever. What a backup may have is
- * saved first, so that the mark keeps a late write of it off, too.
+ * No late write may restore the entity. A purge waits for a save in flight. The store may still
+ * execute a save of unknown outcome, so purges are refused for DOUBT_MS after such a save. The
+ * epoch fences other nodes' saves. A record that a backup may hold is saved first, so that the
+ * purge mark also fences a late write of that record.
  *
- * Nor must it take what comes after it. If nobody knows what has become of the purge, the store may
- * still execute it. So for as long as that can be, the entity is not loaded under the same epoch:
- * its calls wait, or are refused at their deadlines.
+ * No late purge may delete the entity's successor. After a purge of unknown outcome, the entity is
+ * not loaded under the same epoch for DOUBT_MS. Its calls wait, or are refused at their deadlines.
  *
- * Other entities may still know the name, and a message of theirs would make it anew. So the store
- * keeps a mark (struct store_mark), which loads bring; while the entity is absent, such messages
- * are refused. A client's call is taken as ever. */
+ * A message from another entity would recreate the purged entity. So the store keeps a *purge mark*
+ * (struct store_mark), which loads return. While a marked entity is absent, such messages are
+ * refused. Calls from clients are accepted. */
 #ifndef TROUPE_NODE_ENTITIES_ADMIN_PURGE_H
 #define TROUPE_NODE_ENTITIES_ADMIN_PURGE_H
 
 #include "node/entities/entities_impl.h"
 
-/* TROUPE_ENOMEM; purge__close is due all the same. */
+/* Returns 0 or TROUPE_ENOMEM. Call purge__close even after a failure. */
 int purge__init(struct entities *es);
 void purge__close(struct entities *es);
-/* Runs a call of $purge for a partition that is ours. */
+/* Runs a $purge call. This node must own the partition. */
 void purge__run(struct entities *es, struct message *m);
 bool purge__is_out(const struct entities *es);
-/* Returns whether the store may still remove the entity, which must not be loaded then. purge__tick
- * has it loaded, at purge__next_ns, if it is still wanted. */
+/* Returns whether a purge of the entity is in flight or in doubt; the entity must not be loaded
+ * then. When the doubt ends (purge__next_ns), purge__tick loads the entity if calls wait. */
 bool purge__holds(const struct entities *es, const struct entity *e);
-/* Notes whether an entity that is about to start from this row, or from NULL, has a mark; then the
- * messages of other entities in its mailbox are refused. Returns true if nothing is left to start
- * it for, and it is gone. */
+/* Sets e->purged for an entity that is about to start from `row` (NULL: no row). If set, refuses
+ * the other entities' messages in the mailbox. Returns true if no reason to start remained and the
+ * entity was freed. */
 bool purge__keeps_away(struct entities *es, struct entity *e, const struct store_row *row,
                        bool marked);
-/* Refuses a message of another entity to one that runs, but is absent and has a mark. Returns
- * whether it did. */
+/* Refuses another entity's message that would recreate the active entity `e`, or take it from its
+ * tables. Call only if e->purged is set. Returns whether the message was refused. */
 bool purge__refuses(struct entities *es, const struct entity *e, struct message *m);
-/* Returns the secret of the hashes by which the store knows marks. */
+/* Returns the secret for store_mark_hash, by which the store finds purge marks. */
 uint64_t purge__mark_secret(const struct entities *es);
 void purge__tick(struct entities *es);
 uint64_t purge__next_ns(const struct entities *es);

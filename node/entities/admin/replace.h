@@ -1,11 +1,11 @@
-/* A running entity is given another state: by $import, or because its rows have changed.
+/* Replaces the state of a running entity, for $import or because its table rows have changed.
  *
- * The state is an *offer*: the kind upgrades it, starts from it and is told of it, while the
- * entity's own state stands aside. Then one of the two is kept. An offer that is not kept leaves
- * nothing behind, and a state that the kind refuses crashes nothing.
+ * The candidate state is an *offer*. The entity's own state is set aside while the kind runs
+ * `upgrade`, `start` and `info` on the offer. Then one of the two states is kept. A discarded offer
+ * has no side effects, and a state that the kind refuses does not crash the entity.
  *
- * A worker has to be asked about an offer (errands/offer.c). As with all that a worker runs,
- * whoever makes the offer begins anew when the answer is there. */
+ * For a worker's kind, an errand asks the worker about the offer (errands/offer.c). When the answer
+ * arrives, the operation that made the offer runs again from its beginning. */
 #ifndef TROUPE_NODE_ENTITIES_ADMIN_REPLACE_H
 #define TROUPE_NODE_ENTITIES_ADMIN_REPLACE_H
 
@@ -13,83 +13,86 @@
 
 /* ---- tables/in_reread.c ---- */
 
-/* Takes the outcome of a reread. why: what the kind has said, if the status is not OK; then nothing
- * has changed. May stop or crash the entity. */
+/* Receives the outcome of a reread. If status is not OK, nothing has changed and `why` is the
+ * kind's reason. The callback may stop or crash the entity. */
 typedef void (*reread_cb)(struct entities *es, struct entity *e, enum troupe_status status,
                           const char *why);
 
-/* Gives an active entity that may run the state that its rows make now, and tells the kind by
- * TROUPE_INFO_REREAD. saved: of the kind's own version, copied if need be; NULL: the rows are gone,
- * and the entity is as new. The view and events leave through the gate. Sets `absent`; the version
- * stays, and nothing is to be saved.
+/* Gives an entity the state made from its current rows, and notifies the kind with
+ * TROUPE_INFO_REREAD. The entity must be active and allowed to run. `saved` is in the kind's
+ * current version, and is copied if needed; NULL means that the rows are gone and the entity starts
+ * as new. The view and events pass through the gate. Updates e->absent, keeps the version, and
+ * saves nothing.
  *
- * For a kind in C, `done` is called before this returns; for a worker's, when that has answered,
- * and calls wait until then. It is not called if the entity loses its state before, or is given a
- * newer one. */
+ * For a kind in C, `done` is called before this function returns. For a worker's kind, `done` is
+ * called when the worker has answered, and calls wait until then. `done` is not called if the
+ * entity first loses its state or is given a newer state. */
 void replace__reread(struct entities *es, struct entity *e, const struct troupe_bytes *saved,
                      reread_cb done);
 
-/* Has a worker judge the state from which its entity has just started, before any call gets it: as
- * replace__reread, but the kind is not told. */
+/* Has the worker validate the state from which the entity has just started, before any call sees
+ * that state. Works like replace__reread, but without TROUPE_INFO_REREAD. */
 void replace__judge_first(struct entities *es, struct entity *e, struct troupe_bytes saved,
                           reread_cb done);
 
-/* A reread that waits for a worker; on the heap. */
+/* A reread that waits for a worker. Heap-allocated; `gone` and `first` are as in struct offer. */
 struct reread {
     reread_cb done;
     bool gone, first;
     size_t len;
     uint8_t saved[];
 };
-/* Runs the reread that waits in the entity. False: the worker has to be asked first. */
+/* Runs the entity's pending reread. Returns false if the worker must be asked first. */
 bool replace__go_on(struct entities *es, struct entity *e);
 
 /* ---- replace.c ---- */
 
 struct offer {
-    struct troupe_bytes given;  /* as it is saved */
-    uint32_t version;           /* of `given` */
-    bool gone;                  /* there is no state: the entity starts as new */
-    bool first;                 /* a worker's entity has had no state before, and is not told */
+    struct troupe_bytes given;  /* the offered state, in saved form */
+    uint32_t version;           /* state version of `given` */
+    bool gone;                  /* no state is offered: the entity starts as new */
+    bool first;                 /* first state of a worker's entity: skip the reread callback */
     enum troupe_info_type news; /* TROUPE_INFO_TAKEN or TROUPE_INFO_REREAD */
-    struct troupe_bytes before; /* the entity's own state, for the kind to compare; or no bytes */
-    bool keeps;                 /* the entity goes on with the state, if the kind takes it */
+    struct troupe_bytes before; /* the entity's own state, for the kind to compare; may be empty */
+    bool keeps;                 /* adopt the state if the kind accepts it; false: dry run */
 
-    /* The saved state before the kind is told (unless `keeps`), and after; valid until the
-     * context is closed. */
+    /* Output: the state in saved form before `info` runs (only without `keeps`) and after. Valid
+     * until the context is closed. */
     struct troupe_bytes read, told;
 };
 
 enum offer_end {
     OFFER_TAKEN,
     OFFER_REFUSED, /* ctx->status and ctx->text say why */
-    OFFER_ASKED,   /* the worker has to be asked first */
-    OFFER_CRASHED, /* the entity has to crash: ctx->crash says why */
+    OFFER_ASKED,   /* the worker must be asked first */
+    OFFER_CRASHED, /* the caller must crash the entity; ctx->crash says why */
 };
 
-/* Offers a state, within an open context of the entity. If the state is kept, the context has the
- * view, letters and plans for its end. */
+/* Offers a state to the entity of an open context. If the state is kept, the new view, letters and
+ * plans stay in the context until the context is concluded. */
 enum offer_end replace__offer(struct troupe_ctx *ctx, struct offer *o);
-/* Sets o->before. False: the entity has to crash, and ctx->crash says why. */
+/* Serializes the entity's own state into o->before, unless the entity is absent. Returns false if
+ * the entity must crash; ctx->crash says why. */
 bool replace__look_before(struct troupe_ctx *ctx, struct offer *o);
-/* Returns what the callback that tells of the state may not do: bits of enum context_bar. */
+/* Returns the actions forbidden to the offer's `info` callback, as bits of enum context_bar. */
 uint8_t replace__bars(const struct offer *o);
 
 /* ---- errands/offer.c ---- */
 
-/* Returns whether the worker has said what it makes of the offer. If not, the entity's next errand
- * asks that. */
+/* Returns whether the worker's verdict on the offer is known. If not, the entity's next errand asks
+ * for the verdict. */
 bool errands__know_offer(struct entities *es, struct entity *e, const struct offer *o);
-/* Does what the worker has said; only the state is left to errands__keep_offer. False: refused. */
+/* Runs the effects that the worker returned for the offer, and sets o->read and o->told. Does not
+ * install the state. Returns false if the offer is refused. */
 bool errands__run_offer(struct troupe_ctx *ctx, struct offer *o);
-/* False: out of memory, and nothing has changed. */
+/* Installs o->told as the entity's state. Returns false, with nothing changed, if out of memory. */
 bool errands__keep_offer(struct troupe_ctx *ctx, const struct offer *o);
 
 /* ---- import.c ---- */
 
-/* Returns whether the message is an $import that only asks what the kind makes of a state. */
+/* Returns whether the message is an $import that only validates a state (judge_only). */
 bool import__only_judges(const struct message *m);
-/* Runs a call of $import on an active entity. */
+/* Runs an $import call on an active entity. */
 void import__run(struct entities *es, struct entity *e, struct message *m, enum entity_input input);
 
 #endif
