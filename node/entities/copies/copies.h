@@ -1,33 +1,34 @@
-/* Ack level `replica`, as far as entities are concerned: which of them have a record to send to a
- * backup, and what the backup has confirmed. Who the backup is, and the way to it, is
- * node/replicas'.
+/* The entities' side of ack level `replica`: which entities have a record to send to a backup, and
+ * which versions the backup has confirmed. node/replicas chooses the backup and sends the records.
  *
- * A change that somebody waits for at that level is safe when the backup has confirmed it or the
- * store has it, whichever is first. So every doubt has one answer: the entity is saved at once. Of
- * an entity one record is under way at a time; what changes meanwhile goes with the next one.
+ * At this level, a change is safe once the backup has confirmed it or the store has committed it.
+ * So the fallback for every problem is to save the entity at once. Each entity has at most one
+ * record in flight; later changes go into the next record.
  *
- * A record that has left may reach the store by the backup, confirmed or not. So its changes are
- * never called aborted, an entity that crashes saves that record before it starts again, and
- * neither a move nor a purge begins before the store has it, but for a locked row of a node that
- * stops (partition.c). */
+ * The backup may write any sent record to the store, confirmed or not. Therefore:
+ * - The changes in a sent record are never reported as aborted.
+ * - A crashed entity saves its sent record before it restarts.
+ * - A handoff or purge waits until the store has the record. The exception is a locked row on a
+ *   stopping node (node/entities/partition.c). */
 #ifndef TROUPE_NODE_ENTITIES_COPIES_COPIES_H
 #define TROUPE_NODE_ENTITIES_COPIES_COPIES_H
 
 #include "node/entities/entities.h"
 
-enum { COPY_STATE_BYTES_MAX = 64 << 10 }; /* larger states are saved instead */
+enum { COPY_STATE_BYTES_MAX = 64 << 10 }; /* larger states are saved, not replicated */
 
-/* Entities with a record for one backup. The caller's. */
+/* The entities that have a record to send to one backup. Owned by the caller. */
 struct copy_queue {
     struct list waiting;
-    /* Why no record is taken at present, so that entities are saved; FALLBACKS: they are taken. */
+    /* Why the backup accepts no records now, so entities are saved. FALLBACKS: it accepts them. */
     enum fallback closed;
-    /* Tells that the store has all records of an entity that were taken. */
+    /* Called when the store has every record of an entity that copies_take has returned. */
     void (*saved)(struct copy_queue *queue, const struct store_key *key, uint64_t epoch,
                   uint64_t version);
 };
 
-/* Returns whether somebody has called at that level. The functions below are for after that. */
+/* Returns whether any call has used level `replica` yet. The functions below require this, unless
+ * they say otherwise. */
 static inline bool copies_are_asked(const struct entities *es)
 {
     return es->copies != NULL;
@@ -35,25 +36,27 @@ static inline bool copies_are_asked(const struct entities *es)
 
 /* ---- partitions ---- */
 
-/* Lets a backup's word count for a partition, of which copies_are_saved holds. */
+/* Pairs a partition with the backup that `queue` feeds. copies_are_saved must be true. */
 void copies_pair(struct entities *es, uint32_t pid, struct copy_queue *queue);
-/* Ends that, if it is so, and saves what the backup may have. why: for the figures. */
+/* Ends the partition's pairing, if any: discards the backup's confirmations, and saves the entities
+ * that relied on the backup. `why` is counted in the metrics. */
 void copies_unpair(struct entities *es, uint32_t pid, enum fallback why);
-/* Returns whether the store has every record of the partition that has left. At any time. */
+/* Returns whether the store has every sent record of the partition. May be called at any time. */
 bool copies_are_saved(const struct entities *es, uint32_t pid);
-/* Returns whether a call at that level needs no store in the partition. At any time. */
+/* Returns whether the partition has a backup that accepts records, so that `replica` calls need no
+ * store. May be called at any time. */
 bool copies_are_taken(const struct entities *es, uint32_t pid);
 
-/* ---- records; a `flight` is the caller's list of the entities in one message ---- */
+/* ---- records; a `flight` is the caller's list of the entities in one message to a backup ---- */
 
-/* Returns the next record, valid until the next call, and puts its entity into the flight. len 0:
- * the queue is empty. */
+/* Returns the next record, valid until the next call, and moves its entity to the flight. Returns
+ * len 0 if the queue is empty. */
 struct troupe_bytes copies_take(struct entities *es, struct copy_queue *queue, struct list *flight);
-/* Lets out what has waited for the records of the flight, which is empty afterwards. */
+/* Marks the flight's records as confirmed, releases the gated outputs, and empties the flight. */
 void copies_confirm(struct entities *es, struct list *flight);
-/* Queues the entities of a flight that was not confirmed again. */
+/* Requeues the entities of a flight that the backup did not confirm. */
 void copies_return(struct entities *es, struct list *flight);
-/* Saves the entities of a flight or of queue.waiting; they stay in that list until then. */
+/* Saves the entities of a flight or of queue.waiting at once. They stay in the list until saved. */
 void copies_hurry(struct entities *es, const struct list *list, enum fallback why);
 
 /* Fills in stats->copies: replies and fallbacks. */

@@ -1,72 +1,73 @@
-/* The node's side of the trail (common/base/trail.h): no reply tells of a change before the trail
- * has it, or the store. An entity's record is written at the end of each turn in which it has
- * changed, whatever its size, and freed when the store has that version, or the entity loses its
- * memory.
+/* Writes entities to the trail, the journal of unsaved changes (common/base/trail.h). No reply
+ * reveals a change before the trail or the store has that change. A changed entity's record, of any
+ * size, is written at the end of the turn (one iteration of the node's loop). The record is freed
+ * when the store has its version or the entity's state is dropped.
  *
- * Replies are complete before the record is made. So each change books room, and time, by what the
- * entity's last record took. A change that gets neither becomes a durable one. If the estimate was
- * wrong and the record cannot be written, the replies of that partition which have not left say
- * UNKNOWN, and the entity is saved at once. It is *missing* until then, and the trail says so,
- * since letters may have told of the change. */
+ * Replies are built before the record. So each change *books* (reserves) space and time, estimated
+ * from earlier records. If booking fails, the change becomes durable: its reply waits for the
+ * commit. If the estimate was wrong and the record cannot be written, the partition's unsent
+ * replies become UNKNOWN, and the entity is saved at once. Until that save the entity is *missing*.
+ * The trail flags this, because letters may already have revealed the change. */
 #ifndef TROUPE_NODE_ENTITIES_COPIES_TRAIL_H
 #define TROUPE_NODE_ENTITIES_COPIES_TRAIL_H
 
 #include "common/base/trail.h"
 #include "node/entities/entities_impl.h"
 
-/* TROUPE_ENOMEM, TROUPE_EINVAL; trail__close is due all the same. */
+/* Returns 0, TROUPE_ENOMEM or TROUPE_EINVAL. Call trail__close even after a failure. */
 int trail__init(struct entities *es);
-/* Leaves the trail as it is, whatever becomes of the entities. */
+/* Detaches from the trail. Its records stay, whatever happens to the entities afterwards. */
 void trail__close(struct entities *es);
-/* Erases the trail of a node that stops with everything saved. */
+/* Erases and closes the trail of a stopping node, unless a record or a missing entity remains. */
 void trail__end(struct entities *es);
 void trail__stats(const struct entities *es, struct trail_figures *figures);
 
-/* Books the record of a change that nobody waits for; there is a trail. False: the change has to
- * wait for its commit. */
+/* Books the record for a change whose reply waits for no commit. Requires a trail. Returns false if
+ * booking fails; the reply must then wait for the commit. */
 bool trail__changed(struct entities *es, struct entity *e);
-/* Has the record written anew, of an entity whose unsaved changes may have been acknowledged. */
+/* Books a rewrite of the record of an entity whose unsaved changes may have been acknowledged.
+ * Marks the entity as missing if booking fails. */
 void trail__renew(struct entities *es, struct entity *e);
-/* Writes the records that are booked; there is a trail. Runs callbacks, but ends no entity. */
+/* Writes the booked records. Requires a trail. Runs the kinds' callbacks, but frees no entity. */
 void trail__flush(struct entities *es);
-/* Frees the record if e->saved, which has grown, covers it. */
+/* Frees the entity's record if the store has its version. Call after e->saved has grown. */
 void trail__saved(struct entities *es, struct entity *e);
-/* Forgets the changes of an entity that loses its memory, and frees its record unless that is to be
- * kept. */
+/* Cancels the booking of an entity whose state is dropped. Frees its record unless keeps_record. */
 void trail__forget(struct entities *es, struct entity *e, bool keeps_record);
-/* Makes these bytes the entity's record, whatever version it had. */
+/* Replaces the entity's record with `record`, even if the current record is newer. */
 void trail__keep(struct entities *es, struct entity *e, struct troupe_bytes record);
 
-/* ---- trail_record.c; these work without a trail, too ---- */
+/* ---- trail_record.c; these functions also work without a trail ---- */
 
-/* Makes the record of the version in memory, which changes nothing of the next save. Its members
- * are valid until the next record is made. Not 0: a save would fail, too. */
+/* Builds the record of the entity's current version, without affecting the next save. The members
+ * are valid until the next record is built. After an error (not 0), a save would fail too. */
 int trail__make(struct entities *es, struct entity *e, struct record *record);
-/* Returns that record as bytes, likewise, out of the trail if it is there. */
+/* Returns in *bytes the serialized record of the current version, from the trail if the trail has
+ * it. Lifetime and errors are those of trail__make. */
 int trail__record(struct entities *es, struct entity *e, struct troupe_bytes *bytes);
 
-/* ---- the part ---- */
+/* ---- the node's state ---- */
 
-enum { TRAIL_QUICK_NS = 20000 }; /* a record that takes longer is of a slow kind */
+enum { TRAIL_QUICK_NS = 20000 }; /* a kind whose records take longer counts as slow */
 
-/* How long the records of a kind take. */
+/* The time needed to write one record of a kind. */
 struct trail_cost {
-    uint64_t ns, last_ns; /* the lesser of the last two that were timed; the last one */
-    uint32_t untimed_n;   /* so many more are written before the next is timed */
+    uint64_t ns, last_ns; /* the smaller of the last two measurements; the last measurement */
+    uint32_t untimed_n;   /* records to write before the next measurement */
 };
 
 struct trailing {
     struct trail trail;
-    uint64_t generation; /* in the trail's head; 0: the trail is not begun */
-    /* Entities whose records are to be written, by changed_at; NULL where one has gone. */
+    uint64_t generation; /* the generation in the trail's header; 0: no header is written yet */
+    /* Entities with a booked record, at index changed_at - 1; NULL for a cancelled booking. */
     struct entity **changed;
     uint32_t changed_n, changed_cap;
     uint64_t booked_bytes, booked_ns;
-    uint64_t room_bytes; /* so many can be booked without asking the trail */
+    uint64_t room_bytes; /* booked_bytes may grow to this without a check for free space */
     uint64_t missing_n, full_n;
-    uint64_t shrink_ns;                     /* the trail is not shrunk before */
-    uint64_t told_ns;                       /* the log has told that the trail is full; 0: never */
-    struct trail_cost costs[UINT8_MAX + 1]; /* by kind */
+    uint64_t shrink_ns;                     /* earliest time to shrink the trail again */
+    uint64_t told_ns;                       /* when "trail full" was last logged; 0: never */
+    struct trail_cost costs[UINT8_MAX + 1]; /* indexed by kind */
 };
 
 #endif
