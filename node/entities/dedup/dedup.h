@@ -1,40 +1,39 @@
-/* Exactly-once effect: the window of request ids that an entity has executed, with their replies.
- * It lives inside the entity's row, so that the state and the memory of what made it are one
- * version and one write.
+/* Request deduplication, for exactly-once effects. The *window* holds the request ids that an
+ * entity has executed, with their replies. The window is part of the entity's row, so the state and
+ * the ids that produced it share one version and one write.
  *
- * A request id is (client, sequence); sequences of a client grow (ms since 1970 << 20 | counter).
- * What is forgotten is never executed again, whatever anybody's clock says, because there are only
- * two ways to be forgotten:
- *   1. A request tells up to where its client has got its answers (`acked`). Nobody waits for what
- *      is below: it is dropped at once, and the client's *floor* stays in its entry, below which
- *      everything is refused (RIFL, SOSP 2015, §3). A client that calls one after the other costs
- *      one entry.
- *   2. What is old, or too much, is dropped, and the *horizon*, the highest sequence of all that
- * was dropped so, stays for ever. Up to it, what is not known is refused.
- * So an id is new only if it is not in the window, not below its client's floor and above the
- * horizon; and nothing that was executed ever is, be it a retry or a first attempt that was held up
- * until after its own retry was forgotten.
- * A third one spares the horizon when DEDUP_BYTES_MAX is reached: of a client with many calls that
- * it has not acked the lower half goes, and raises its floor as if it had acked them.
+ * A request id is (client, sequence). A client's sequences grow: ms since 1970 << 20 | counter. A
+ * forgotten id is never executed again, whatever any clock says, because each way of forgetting
+ * leaves a bound:
+ * - A request says below which sequence its client has all replies (`acked`). Those entries are
+ *   dropped at once. The bound stays in the client's entry as its *floor*, and ids below the floor
+ *   are refused (RIFL, SOSP 2015, §3). A client that calls sequentially costs one entry.
+ * - Old or excess entries are dropped. The highest sequence dropped this way is the *horizon*,
+ *   which is kept forever. Unknown ids up to the horizon are refused.
+ * - At DEDUP_BYTES_MAX, a client with many unacked calls loses the lower half of its entries, and
+ *   its floor rises as if it had acked them. This avoids raising the horizon.
  *
- * Clocks decide only how early something is refused. Everything is kept for the kind's window (10
- * min) while that is small, for 30 s while it is beyond its budget, and for as long as it fits into
- * DEDUP_BYTES_MAX beyond that; and until its own sequence is past by as long as 30 s, while that
- * fits. So the horizon stays behind the clock by that, and closes nothing to those whose clock is
- * right within that. For it to stay so, sequences that are ahead of the node's clock by more than
- * half of the window, or, when that is nearly full, half of the time for which it reaches back, are
- * refused at once. Whoever is refused is told from where on to draw.
+ * So an id is new only if it is not in the window, not below its client's floor, and above the
+ * horizon. No executed id is ever new: neither a retry, nor a first attempt that arrives after its
+ * retry was forgotten.
  *
- * Clients that ack nothing, as those of the protocol's first version, do not go on by what they are
- * told. So no clock decides about them as long as there is room: their sequences may be ahead, and
- * their latest replies are kept however old they are. What is forgotten of such a client raises its
- * floor, not the horizon. Floors are dropped last: beyond the budget, and when they are past.
+ * Clocks only decide how early an id is refused. An entry is kept for the kind's window_ms (10 min)
+ * while the window is within DEDUP_BUDGET_BYTES, for 30 s beyond that budget, and for less only at
+ * DEDUP_BYTES_MAX or ids_max. Space permitting, an entry also stays until its sequence is 30 s in
+ * the past. So the horizon lags the clock by 30 s, and refuses no client whose clock is off by
+ * less. To preserve that lag, sequences too far ahead of the node's clock are refused
+ * (dedup__ahead_ms). A refusal tells the client from which sequence to continue.
  *
- * An id that is made of a key (proto/rpc.h) has no sequence of its own: each attempt has another
- * one. It is known by its client as long as it is in the window, and new afterwards: the horizon
- * means nothing to it, and it does not raise that.
+ * *Silent* clients, such as those of protocol version 1, never ack, and ignore the sequence in a
+ * refusal. So no clock applies to them while there is space: their sequences may be ahead, and
+ * their latest replies are kept at any age. Forgetting a silent client's entry raises its floor,
+ * not the horizon. Floors are dropped last: only beyond the budget, and once they are in the past.
  *
- * Pure; no allocation while a steady load fits. */
+ * An id made from an idempotency key (proto/rpc.h) has a different sequence in each attempt, so it
+ * is matched by `client`. Such an id is known while it is in the window, and new afterwards. It is
+ * not checked against the horizon and does not raise the horizon.
+ *
+ * The module is pure. It does not allocate under a steady load that fits. */
 #ifndef TROUPE_NODE_ENTITIES_DEDUP_DEDUP_H
 #define TROUPE_NODE_ENTITIES_DEDUP_DEDUP_H
 
@@ -47,73 +46,74 @@
 #include "troupe/bytes.h"
 
 enum {
-    DEDUP_WINDOW_MS = 600000,     /* a kind's window, unless it says otherwise */
-    DEDUP_TOMBSTONE_MS = 3600000, /* at least, of an entity that was deleted */
-    DEDUP_KEEP_MS = 30000,        /* everything is kept so long while it fits into BYTES_MAX */
-    DEDUP_BUDGET_BYTES = 1024,    /* what is older than KEEP_MS is dropped beyond it */
+    DEDUP_WINDOW_MS = 600000,     /* a kind's default window_ms */
+    DEDUP_TOMBSTONE_MS = 3600000, /* minimum window_ms when a deleted entity's row is loaded */
+    DEDUP_KEEP_MS = 30000,        /* minimum time for which an entry is kept, within BYTES_MAX */
+    DEDUP_BUDGET_BYTES = 1024,    /* above this size, entries older than KEEP_MS are dropped */
     DEDUP_BYTES_MAX = 64 << 10,
-    DEDUP_REPLY_BYTES_MAX = 4096,   /* larger replies are remembered as "done" only */
-    DEDUP_SILENT_REPLIES = 64,      /* of all clients that ack nothing, however old */
-    DEDUP_CLIENT_REPLIES = 64,      /* of one client, at least, when BYTES_MAX is reached */
-    DEDUP_BLOCK_BYTES_MAX = 4 << 20 /* of a persisted window, whoever wrote it */
+    DEDUP_REPLY_BYTES_MAX = 4096,   /* of a larger reply, only the id and status are kept */
+    DEDUP_SILENT_REPLIES = 64,      /* replies kept at any age, for all silent clients together */
+    DEDUP_CLIENT_REPLIES = 64,      /* at BYTES_MAX, a client with more entries loses half */
+    DEDUP_BLOCK_BYTES_MAX = 4 << 20 /* largest persisted window that dedup_parse accepts */
 };
 
-/* The status of a reply that is still to come: the id has been executed, and its entity answers
- * later. An earlier version takes it for one whose reply is not kept. */
+/* The status of an executed id whose reply is deferred and not yet given. Nodes of older versions
+ * read this status as "reply not kept". */
 enum { DEDUP_OWED = 31 };
 
 struct dedup; /* NULL = empty */
 
 struct dedup_id {
     uint64_t client, sequence;
-    uint64_t acked; /* the client has all answers below it, or has given them up; 0: unknown */
+    uint64_t acked; /* the client has received or abandoned all replies below this; 0: unknown */
 };
 
-/* The node's, and the kind's window. */
+/* The node's wall clock, and the kind's limits for the window. */
 struct dedup_time {
     uint64_t now_ms, window_ms;
-    uint32_t ids_max; /* of all clients together; 0: as many as fit */
+    uint32_t ids_max; /* limit for all clients together; 0: as many as fit */
 };
 
 struct dedup_reply {
     uint8_t status;
-    bool kept;                   /* false: the reply was too large to keep, or is dropped by now */
-    bool durable;                /* the change was acknowledged, or is to be, when committed */
-    struct troupe_bytes payload; /* or the message, with a status other than OK */
+    bool kept;                   /* false: the payload was too large or has been dropped */
+    bool durable;                /* the reply waited, or must wait, for the change's commit */
+    struct troupe_bytes payload; /* the error message if status is not OK */
 };
 
 enum dedup_verdict {
-    DEDUP_NEW,   /* execute it */
-    DEDUP_DONE,  /* executed: its reply, valid until the next call */
-    DEDUP_OLD,   /* it may have been executed, and forgotten */
-    DEDUP_AHEAD, /* its sequence is of a time to come */
+    DEDUP_NEW,   /* not executed yet: execute the request */
+    DEDUP_DONE,  /* executed; found->reply is valid until the window next changes */
+    DEDUP_OLD,   /* may have been executed and forgotten */
+    DEDUP_AHEAD, /* the sequence is too far in the future */
 };
 
 struct dedup_found {
     struct dedup_reply reply;
-    uint64_t from;     /* OLD, AHEAD: an id above this is new; of another client, if this one has
-                        * drawn higher ones already */
-    uint64_t ahead_ms; /* AHEAD: of the node's clock */
-    bool own;          /* OLD: because of later calls of its own client */
+    /* For OLD and AHEAD: sequences above this are new. A client that has already used higher
+     * sequences needs a new client id. */
+    uint64_t from;
+    uint64_t ahead_ms; /* AHEAD: how far ahead of the node's clock */
+    bool own;          /* OLD: because of the client's own floor, not the horizon */
 };
 
 enum dedup_verdict dedup_look(const struct dedup *d, const struct dedup_id *id,
                               const struct dedup_time *time, struct dedup_found *found);
-/* Remembers an executed id that dedup_look called new; reply->kept is ignored. 0, or TROUPE_ENOMEM:
- * nothing has changed then. */
+/* Adds an executed id for which dedup_look returned DEDUP_NEW. Ignores reply->kept. Returns 0, or
+ * TROUPE_ENOMEM with nothing changed. */
 int dedup_add(struct dedup **d, const struct dedup_id *id, const struct dedup_time *time,
               const struct dedup_reply *reply);
-/* Answers an id that dedup_look has found with the status DEDUP_OWED; reply->kept is ignored. 0, or
- * TROUPE_ENOMEM: it stays owed. */
+/* Stores the reply of an id that dedup_look found with status DEDUP_OWED. Ignores reply->kept.
+ * Returns 0, or TROUPE_ENOMEM with the id still owed. */
 int dedup_answer(struct dedup **d, const struct dedup_id *id, const struct dedup_time *time,
                  const struct dedup_reply *reply);
-/* Writes the persisted form into the arena: empty when there is nothing to keep. data NULL and a
- * len: out of memory. */
+/* Serializes the window into the arena. Returns no bytes if there is nothing to keep, and NULL data
+ * with a nonzero len if out of memory. */
 struct troupe_bytes dedup_write(const struct dedup *d, struct arena *arena);
-/* Reads the persisted form, also that of earlier versions; checks all of it. What is past its time
- * is dropped. 0, TROUPE_EMALFORMED, TROUPE_ENOMEM. */
+/* Parses and fully validates a persisted window, also in older formats, and drops expired entries.
+ * Returns 0, TROUPE_EMALFORMED or TROUPE_ENOMEM. */
 int dedup_parse(struct dedup **d, struct troupe_bytes bytes, const struct dedup_time *time);
-/* Has the processor fetch the head of the window and its first entry: most have no other. */
+/* Prefetches the window's header and first entry; most windows have only one entry. */
 static inline void dedup_prefetch(const struct dedup *d)
 {
     prefetch_bytes(d, PREFETCH_SMALL_BYTES);

@@ -1,6 +1,5 @@
-/* The window in memory: entries in the order in which they were executed, one after the other in
- * one block. Shared by dedup.c (what is asked of it), forget.c (what goes) and code.c
- * (how it is persisted). */
+/* The window in memory: one block of variable-size entries, in execution order. Shared by dedup.c
+ * (lookup and insertion), forget.c (eviction) and code.c (serialization). */
 #ifndef TROUPE_NODE_ENTITIES_DEDUP_DEDUP_IMPL_H
 #define TROUPE_NODE_ENTITIES_DEDUP_DEDUP_IMPL_H
 
@@ -11,12 +10,12 @@
 enum { ENTRY_KEPT = 1, ENTRY_DURABLE = 2, ENTRY_STATUS_MAX = 31 };
 
 struct entry {
-    uint64_t client; /* 0: a hole */
+    uint64_t client; /* 0: the entry was removed and is a hole */
     uint64_t sequence;
-    uint64_t floor; /* of its client, when this was executed; the highest of its entries counts */
-    uint64_t at_ms; /* executed, by the clock of the node that did */
-    uint32_t slot;  /* bytes, with this head */
-    uint16_t len;   /* of the reply */
+    uint64_t floor; /* the client's floor; the highest floor among a client's entries applies */
+    uint64_t at_ms; /* execution time, by the executing node's wall clock */
+    uint32_t slot;  /* size in bytes, including this header */
+    uint16_t len;   /* length of `reply` */
     uint8_t status, flags;
     uint8_t reply[];
 };
@@ -29,19 +28,19 @@ _Static_assert(ENTRY_BYTES % ENTRY_ALIGN == 0, "entries follow each other");
 _Static_assert(DEDUP_REPLY_BYTES_MAX <= UINT16_MAX, "len holds it");
 
 struct dedup {
-    uint64_t newest;  /* no sequence in here is higher, and no floor by more than one */
+    uint64_t newest;  /* every sequence is <= newest, every floor <= newest + 1 */
     uint64_t horizon; /* never above `newest`; 0: there is none */
-    /* The last floor that was swept to: it need not be done again. */
+    /* The arguments of the last dedup__sweep, so that a repeated sweep is skipped. */
     uint64_t swept_client, swept_floor;
-    uint32_t n;        /* entries */
-    uint32_t bytes;    /* of them, about, when persisted */
-    uint32_t silent_n; /* of these, those of clients that ack nothing */
+    uint32_t n;        /* number of entries */
+    uint32_t bytes;    /* estimated persisted size of the entries */
+    uint32_t silent_n; /* entries for which dedup__is_silent is true */
     uint32_t silent_bytes;
-    uint32_t holes;    /* bytes of the block that are none */
-    uint32_t head;     /* the first entry, or a hole before it */
-    uint32_t last;     /* the last one; of n > 0 */
-    uint32_t end;      /* of the block */
-    uint32_t capacity; /* of it */
+    uint32_t holes;    /* bytes of removed entries in the block */
+    uint32_t head;     /* offset of the first entry, or of a hole before it */
+    uint32_t last;     /* offset of the last entry; valid if n > 0 */
+    uint32_t end;      /* bytes of the block in use, including holes */
+    uint32_t capacity; /* bytes allocated for the block */
     _Alignas(ENTRY_ALIGN) uint8_t block[];
 };
 
@@ -50,12 +49,12 @@ static inline struct entry *dedup__entry(const struct dedup *d, uint32_t at)
     return (struct entry *)(void *)(uintptr_t)(d->block + at);
 }
 
-/* For each entry, holes left out. */
+/* Iterates over the entries, skipping holes. */
 #define DEDUP_EACH(d, at, e)                                                                       \
     for (uint32_t at = (d)->head; at < (d)->end; at += dedup__entry(d, at)->slot)                  \
         for (struct entry *e = dedup__entry(d, at); e != NULL && e->client != 0; e = NULL)
 
-/* Returns about how many bytes an entry takes when it is persisted. */
+/* Returns the estimated persisted size of an entry whose reply has `len` bytes. */
 static inline uint32_t dedup__weight(uint32_t len)
 {
     return 16 + len;
@@ -66,13 +65,14 @@ static inline bool dedup__acks_nothing(const struct dedup_id *id)
     return id->acked == 0 && !rpc_id_is_key(id->client, id->sequence);
 }
 
-/* Returns whether the entry is of a client that acks nothing, and more than its floor. */
+/* Returns whether the entry belongs to a silent client and has not been reduced to a floor. */
 static inline bool dedup__is_silent(const struct entry *e)
 {
     return e->floor == 0 && !rpc_id_is_key(e->client, e->sequence);
 }
 
-/* Adds an entry to the sums. What they depend on may change only while it is out of them. */
+/* Adds an entry to the window's counters. Change an entry's len or floor only between
+ * dedup__discount and dedup__count. */
 static inline void dedup__count(struct dedup *d, const struct entry *e)
 {
     uint32_t weight = dedup__weight(e->len);
@@ -94,7 +94,7 @@ static inline void dedup__discount(struct dedup *d, const struct entry *e)
     d->silent_bytes -= silent ? weight : 0;
 }
 
-/* Raises the floor that the entry holds to this one, unless it is higher. */
+/* Raises the entry's floor to `floor`; never lowers it. */
 static inline void dedup__raise(struct dedup *d, struct entry *e, uint64_t floor)
 {
     dedup__discount(d, e);
@@ -117,23 +117,22 @@ static inline uint32_t dedup__slot(uint32_t len)
     return ENTRY_BYTES + (len + ENTRY_ALIGN - 1) / ENTRY_ALIGN * ENTRY_ALIGN;
 }
 
-/* Returns how far ahead of the clock a sequence may be: half of the window or, when that is nearly
- * full, half of the time for which it reaches back. Of a client that acks nothing: as far as it
- * likes, unless the window is nearly full. */
+/* Returns how far a sequence may be ahead of the clock: half of window_ms or, if the window is
+ * nearly full, at most half the age of its oldest entry. A silent client has no limit unless the
+ * window is nearly full. */
 uint64_t dedup__ahead_ms(const struct dedup *d, const struct dedup_time *time, bool silent);
 /* Removes the entry, leaving a hole. */
 void dedup__remove(struct dedup *d, struct entry *e);
-/* Removes what is below the client's floor. */
+/* Removes the client's entries below `floor`. Out-of-order entries may stay until a later sweep. */
 void dedup__sweep(struct dedup *d, uint64_t client, uint64_t floor);
-/* Removes what need not, or cannot, be kept when an id with an entry of that weight is to be added.
- */
+/* Evicts expired and excess entries before `id` is added with an entry of `weight` bytes. */
 void dedup__forget(struct dedup *d, const struct dedup_id *id, const struct dedup_time *time,
                    uint32_t weight);
-/* Removes what is older than the window, at the front. */
+/* Removes the entries older than window_ms, except those of silent clients and bare floors. */
 void dedup__expire(struct dedup *d, const struct dedup_time *time);
-/* Makes room for an entry with a reply of that length; 0 or TROUPE_ENOMEM. */
+/* Makes room for an entry with a reply of `len` bytes. Returns 0 or TROUPE_ENOMEM. */
 int dedup__reserve(struct dedup **d, uint32_t len);
-/* Adds an entry at the end, for which there is room. It is to be filled, and then counted. */
+/* Appends an entry in reserved space. The caller fills the entry, then calls dedup__count. */
 struct entry *dedup__append(struct dedup *d, uint32_t len);
 
 #endif
