@@ -1,74 +1,75 @@
-/* Entities of kinds whose callbacks run in a worker (docs/workers.md). Their state is JSON, which
- * the node keeps as it keeps all states; what a callback would do, the worker says.
+/* Entities whose callbacks run in a worker process (docs/workers.md). The node stores their JSON
+ * state like any other state. An *errand* is one request to the worker, with the state and the next
+ * calls. The worker returns one result per call.
  *
- * Such an entity runs nothing when something comes for it. At the end of the turn it looks at what
- * is there, in the order in which others run it: what the node can do alone, it does; for the first
- * thing that needs the worker it asks, and leaves everything as it is. When the answer is there,
- * the same thing is run again from its beginning, as for any kind; only that its callback now has a
- * result, and does what that says. So an errand that comes to nothing has changed nothing. */
+ * Input for such an entity is queued, not run on arrival. At the end of the turn, the node
+ * processes the input in the same order as for other kinds, until an item needs the worker. The
+ * node leaves that item queued and sends an errand. When the answer arrives, the item runs again
+ * from its beginning, on the path that all kinds use, and its callback applies the worker's result.
+ * So a lost or recalled errand changes nothing. */
 #ifndef TROUPE_NODE_ENTITIES_ERRANDS_ERRAND_H
 #define TROUPE_NODE_ENTITIES_ERRANDS_ERRAND_H
 
 #include "node/entities/entities_impl.h"
 #include "node/entities/plans/plans.h"
 
-/* One result of an errand. Texts are in the worker's answer. */
+/* The result of one call of an errand. Strings point into the worker's answer or the arena. */
 struct errand_result {
     enum { ERRAND_WORKED, ERRAND_REFUSED, ERRAND_FAILED } what;
     enum troupe_outcome keep;
-    struct troupe_bytes reply, state, effects; /* state.len 0: as before */
-    enum troupe_status status;                 /* of a call that was refused, or has failed */
-    struct troupe_bytes text;                  /* says why */
+    struct troupe_bytes reply, state, effects; /* state.len 0: the state is unchanged */
+    enum troupe_status status;                 /* set for a refused or failed call */
+    struct troupe_bytes text;                  /* the error message for `status` */
 };
 
-/* The state of such an entity. */
+/* The node's state (e->state) for an entity whose kind runs in a worker. */
 struct worker_entity {
     struct errand errand;
-    struct list wants; /* among those that look, at the end of the turn, for what is next */
+    struct list wants; /* link in es->worker_queue, which errands__flush processes */
     struct entities *es;
     struct entity *e;
-    struct troupe_bytes state; /* on the heap; len 0: it has none yet */
-    uint32_t version;          /* of the state: below the kind's until `upgrade` has run */
-    unsigned todo;             /* 1 << WORKER_UPGRADE and WORKER_START: they come first */
-    bool resumes;              /* the entity was not new when it came into memory */
-    uint64_t begun;            /* drawn then */
+    struct troupe_bytes state; /* JSON, heap-allocated; len 0: no state yet */
+    uint32_t version;          /* state version; below the kind's until `upgrade` has run */
+    unsigned todo;  /* bits 1 << WORKER_UPGRADE, 1 << WORKER_START: due before any call */
+    bool resumes;   /* the entity started from a saved state */
+    uint64_t begun; /* random seed, drawn when the entity started */
 
-    /* The next thing to do. */
-    bool found;               /* the worker has to be asked */
-    uint64_t found_ms;        /* the time by which info was next */
-    struct troupe_info *info; /* the callback to run, if not that of a message; on the heap */
-    struct troupe_bytes info_behalf; /* in the block of info */
-    struct reread *reread;           /* comes before all messages; NULL: none waits */
-    struct offers *offers;           /* see offer.c; NULL: none is under way */
+    /* The next item to process. */
+    bool found;                      /* the item needs the worker */
+    uint64_t found_ms;               /* wall-clock time at which `info` became the next item */
+    struct troupe_info *info;        /* heap copy of the pending info callback; NULL for a call */
+    struct troupe_bytes info_behalf; /* caller identity for `info`; in the same allocation */
+    struct reread *reread;           /* pending reread, runs before all messages; or NULL */
+    struct offers *offers;           /* offers being evaluated (offer.c); or NULL */
 
-    /* Of the errand that was written last. */
-    uint64_t asked;       /* counts the errands of this node */
-    uint32_t taken_n;     /* results that have been taken */
-    uint64_t chain;       /* of the calls that wait for the errand; 0: none was made by it */
-    uint32_t questions_n; /* calls that it has made, and that are not over */
+    /* The errand that was written last. */
+    uint64_t asked;       /* the errand's serial number on this node */
+    uint32_t taken_n;     /* results applied so far */
+    uint64_t chain;       /* the call chain (ask.c) that the errand's calls belong to; 0: none */
+    uint32_t questions_n; /* unfinished calls from the entity's handlers to other entities */
 
-    /* Of the callback that runs. */
-    const struct errand_result *result; /* NULL: nobody knows yet what the callback comes to */
-    uint64_t random;                    /* the number of the call */
-    int stops;                          /* TROUPE_STOP: the entity is to leave memory */
+    /* The running callback. */
+    const struct errand_result *result; /* the worker's result; NULL: not known yet */
+    uint64_t random;                    /* the call's `random` number (docs/workers.md) */
+    int stops;                          /* TROUPE_STOP if the entity asked to stop, else 0 */
     bool undone;                        /* see errands__apply */
 };
 
-/* In place of a mark: no worker can be asked this. */
+/* Value of message.errand for a call that cannot go to a worker: its payload is not JSON. */
 #define ERRAND_STRANGE UINT64_MAX
-/* Returns what a message has in `errand` that is call i of the errand written last. */
+/* Returns the value of message.errand that identifies call i of the errand written last. */
 static inline uint64_t errands__mark(const struct worker_entity *a, uint32_t i)
 {
     return a->asked * ERRAND_CALLS_MAX + i;
 }
 
-/* Returns whether the callback waits in the entity itself, and not in its mailbox. */
+/* Returns whether the callback is a timer or reminder, which waits outside the mailbox. */
 static inline bool errands__is_timed(const struct troupe_info *i)
 {
     return i->type == TROUPE_INFO_TIMER || i->type == TROUPE_INFO_REMINDER;
 }
 
-/* Returns the state of an entity whose kind runs in a worker; NULL: of any other. */
+/* Returns the entity's state if its kind runs in a worker, else NULL. */
 static inline struct worker_entity *errands__worker_entity(const struct entities *es,
                                                            const struct entity *e)
 {
@@ -77,18 +78,19 @@ static inline struct worker_entity *errands__worker_entity(const struct entities
 
 /* ---- errand.c ---- */
 
-/* TROUPE_ENOMEM. */
+/* Initializes the workers, and registers their callbacks. Returns 0 or TROUPE_ENOMEM. */
 int errands__init(struct entities *es);
 
 /* ---- next.c ---- */
 
-/* Looks, for each entity that wants it, for what is next. */
+/* Processes the input of each entity in es->worker_queue, and requests the errands needed. */
 void errands__flush(struct entities *es);
 
-/* ---- keep.c; entities_impl.h has the rest ---- */
+/* ---- keep.c; more functions are declared in run/callback.h ---- */
 
 void errands__forget_info(struct worker_entity *a);
-/* Takes the errand back, as the entity's partition moves and cannot wait: the next owner asks. */
+/* Recalls the entity's errand, and returns its messages to routing, because a handoff cannot wait.
+ * The next owner repeats the errand. */
 void errands__give_up(struct entities *es, struct entity *e);
 
 /* ---- answer.c: see struct errand_owner ---- */
@@ -98,9 +100,9 @@ void errands__failed(void *entities, struct errand *r, enum errand_failure why);
 void errands__says(void *entities, struct errand *r, enum runtime_log_level level,
                    struct troupe_bytes line);
 
-/* ---- offer.c; replace.h has the rest ---- */
+/* ---- offer.c; more functions are declared in admin/replace.h ---- */
 
-/* The errand that is about an offer. */
+/* The contents of an errand that evaluates an offer. */
 struct errand_offer {
     struct troupe_bytes state;
     uint32_t version, calls_n;
@@ -112,21 +114,21 @@ struct errand_offer {
     } calls[WORKER_TYPES_N];
 };
 
-/* Returns whether the entity's errand is about an offer. */
+/* Returns whether the entity's current errand evaluates an offer. */
 bool errands__is_offering(const struct worker_entity *a);
 void errands__tell_offer(const struct worker_entity *a, struct errand_offer *out);
-/* Notes the next result of that errand. Returns whether another one is wanted. */
+/* Records the next result of the offer's errand. Returns whether more results are needed. */
 bool errands__note_offer(struct worker_entity *a, const struct errand_result *r);
-/* Notes that no offer is asked about any more; what is known of them stays. */
+/* Ends the offer's errand. The results recorded so far are kept. */
 void errands__end_offering(struct worker_entity *a);
 void errands__forget_offers(struct worker_entity *a);
 
 /* ---- write.c ---- */
 
 bool errands__write(void *entities, struct errand *r, struct json_text *t, uint64_t *time_ms);
-/* Returns the number of the callback that is next, if that is for no message. */
+/* Returns the `random` number of the next callback, for a callback without a message. */
 uint64_t errands__number(const struct worker_entity *a);
-/* Returns a number that follows from these three, and fits into a double. */
+/* Hashes three numbers to a value from 1 to 2^53 - 1, which a double represents exactly. */
 static inline uint64_t errands__mix(uint64_t a, uint64_t b, uint64_t c)
 {
     const uint64_t all[] = {a, b, c};
@@ -136,52 +138,56 @@ static inline uint64_t errands__mix(uint64_t a, uint64_t b, uint64_t c)
 
 /* ---- caller.c ---- */
 
-/* Writes a comma, and the object that tells a worker who calls; behalf is not empty. */
+/* Writes a comma and the JSON object that describes the caller. `behalf` must not be empty. */
 void errands__put_caller(struct json_text *t, struct troupe_bytes behalf, bool on_behalf);
-/* Returns whether a worker would be told the same of both, each of which has a caller. */
+/* Returns whether two messages have the same caller identity. Both must have a caller. */
 bool errands__same_caller(const struct message *a, const struct message *b);
-/* Finds on whose behalf call i of the errand that is out runs; the bytes may be in `room`. False:
- * the errand has no such call, or not any more. */
+/* Sets *behalf to the caller identity of call i of the errand in flight; the bytes may be in
+ * `room`. Returns false if the errand has no such call or its caller has given up. */
 bool errands__behalf_of(const struct worker_entity *a, uint64_t i, uint8_t room[BEHALF_BYTES_MAX],
                         struct troupe_bytes *behalf);
 
 /* ---- apply.c ---- */
 
-/* Returns how much of a text, which is UTF-8, fits into so many bytes without half a character. */
+/* Returns the length of the longest prefix of whole UTF-8 characters that fits in `max` bytes. */
 size_t errands__cut(struct troupe_bytes text, size_t max);
-/* Reads the next result. False: it is none. */
+/* Parses the next result. Returns false if the result is malformed. */
 bool errands__read_result(struct json_scan *s, struct arena *arena, struct errand_result *r);
-/* Does what the result says, within a callback, or nothing of it: then a->undone, unless a worker
- * that was called has refused, and goes on from the state before. Returns the callback's outcome.
- */
+/* Applies a result inside a callback, entirely or not at all, and returns the callback's outcome.
+ * Sets a->undone if nothing was applied. The exception is a message that the worker itself refused
+ * or failed: the worker then continues from the previous state too. */
 enum troupe_outcome errands__apply(struct troupe_ctx *ctx, struct worker_entity *a,
                                    const struct errand_result *r);
 
-/* ---- ask.c ---- */
+/* ---- ask.c: a *question* is a call from a worker's handler to another entity ---- */
 
-/* A handler asks another entity; s: what it asks, from the key on. False: it is no question. */
+/* Starts a question; `s` is positioned at its key. Returns false if the question is malformed. */
 bool errands__asks(void *entities, struct errand *r, uint64_t number, struct json_scan *s);
-/* Whether questions can be sent that waited for a commit; and sends them. */
+/* Returns whether errands__send_questions has work. */
 bool errands__have_questions(const struct entities *es);
+/* Sends the questions whose entity's earlier changes are now saved or replicated. Frees unsent
+ * questions whose errand has ended. */
 void errands__send_questions(struct entities *es);
-/* Nobody waits for the answers any more. */
+/* Cancels the entity's questions. Answers that arrive later are discarded. */
 void errands__forget_questions(struct entities *es, struct worker_entity *a);
 void errands__close_questions(struct entities *es);
-/* Returns whether the entity waits for an answer that the message is made for. */
+/* Returns whether the message would deadlock: the entity awaits an answer in the same call
+ * chain. */
 bool errands__is_circle(const struct entities *es, const struct entity *e, const struct message *m);
 
 /* ---- effects.c ---- */
 
-/* Turns JSON into the payload that the method wants. TROUPE_EINVAL: why says what is wrong. */
+/* Converts *payload from JSON to the method's request type. Returns 0, or TROUPE_EINVAL with the
+ * reason in `why`. */
 int errands__convert(const struct entities *es, struct arena *arena, struct troupe_bytes kind,
                      struct troupe_bytes method, struct troupe_bytes *payload,
                      char why[WORKER_WHY_BYTES]);
-/* Does the effects of a result. TROUPE_EINVAL and the like: one cannot be done, and why says which
- * one; what those before it did is still to be undone. */
+/* Runs the effects of a result. If an effect fails, returns its error, such as TROUPE_EINVAL, and
+ * describes it in `why`. The caller must then undo the earlier effects. */
 int errands__run_effects(struct troupe_ctx *ctx, struct worker_entity *a,
                          struct troupe_bytes effects, char why[WORKER_WHY_BYTES]);
 
-/* ---- limits.c: why the function has refused that does the effect ---- */
+/* ---- limits.c: each function writes to `why` which limit a refused effect exceeded ---- */
 
 void errands__why_not_sent(const struct troupe_ctx *ctx, const struct plan_message *m,
                            uint64_t delay_ms, char why[WORKER_WHY_BYTES]);
