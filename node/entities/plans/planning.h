@@ -1,29 +1,29 @@
-/* What happens with the plans of an entity (plans.h), and where the rest of this part calls it.
+/* Executes an entity's plans (plans.h), and connects them to the rest of node/entities.
  *
- * Plans are read and written with the row, and a callback that changes them ends durable. A
- * reminder takes its turn in the plans before its callback runs, so both are one version. If the
- * callback crashes, the entity goes back to its last row, in which the reminder is still due; that
- * it has failed is noted beside the row, and written then.
+ * Plans are loaded and saved with the row, and a callback that changes them becomes durable. A
+ * reminder is advanced before its callback runs, so both changes share one version. If the callback
+ * crashes, the entity reloads its last row, in which the reminder is still due. The failure is
+ * remembered in struct planning, and saved after the restart.
  *
- * A durable send is a letter like any call between entities (MESSAGE_CALL with `sent`), which asks
- * for the ack level durable. It bears its sender's hash and its number. The receiver notes these in
- * the version that its handler makes, and answers a repetition from there. */
+ * A durable send is a letter like any call between entities: MESSAGE_CALL with `sent`, at ack level
+ * durable. The letter carries the sender's hash and a sequence number. The receiver stores both as
+ * a receipt, in the version that its handler produces, and answers duplicates from that receipt. */
 #ifndef TROUPE_NODE_ENTITIES_PLANS_PLANNING_H
 #define TROUPE_NODE_ENTITIES_PLANS_PLANNING_H
 
 #include "node/entities/entities_impl.h"
 #include "node/entities/plans/plans.h"
 
-/* Of an entity that has plans, or had some. */
+/* Exists for an entity that has or had plans. */
 struct planning {
-    struct plans *plans;       /* NULL: there is nothing in memory, or nothing planned yet */
-    struct store_wake told;    /* what the store knows of them, if that is sure … */
-    struct store_wake telling; /* … and what the row on its way tells */
+    struct plans *plans;       /* NULL: not loaded, or nothing planned yet */
+    struct store_wake told;    /* the wake time and counts that the store has; valid if `sure` */
+    struct store_wake telling; /* the wake time and counts in the save in flight */
     bool sure;
-    /* The plan whose callback is under way, has crashed, or is not saved yet; 0: none. What it has
-     * made of the entity may be more than can be saved. */
+    /* The key of the plan whose callback is running, has crashed, or is not saved yet; 0: none. An
+     * unsaved callback counts because its state may prove too large to save. */
     uint64_t trying;
-    uint64_t tried_version; /* of the entity; 0: it is under way, or has crashed */
+    uint64_t tried_version; /* entity version that the callback produced; 0: running or crashed */
 };
 
 static inline struct plans *entity__plans(const struct entity *e)
@@ -31,21 +31,22 @@ static inline struct plans *entity__plans(const struct entity *e)
     return e->extra == NULL || e->extra->planning == NULL ? NULL : e->extra->planning->plans;
 }
 
-/* Per partition: the last time, by the monotonic clock, at which a durable send may have left that
- * no entity in memory remembers. It may arrive twice. */
+/* Per partition: the latest monotonic time at which a durable send may have left that no entity in
+ * memory remembers. Such a send may arrive twice. */
 struct stray {
-    uint64_t epoch; /* at which the partition is ours; others may have sent before */
+    uint64_t epoch; /* a new epoch resets at_ms to now, since other owners may have sent */
     uint64_t at_ms;
 };
 
-/* ---- planning.c: beginning ---- */
+/* ---- planning.c: creating and loading plans ---- */
 
-/* Returns the entity's plans, which are made on first use. NULL: out of memory. */
+/* Returns the entity's plans, creating them on first use. Returns NULL if out of memory. */
 struct plans *planning__plans(struct entity *e);
-/* Reads the plans of the row, or of an image. Errors of plans_parse. */
+/* Parses the plans of a row or handoff image. Returns 0 or an error of plans_parse. */
 int planning__read(struct entities *es, struct entity *e, struct troupe_bytes bytes);
-/* Ends a callback that has planned something, or deletes the entity. Returns the outcome (enum
- * troupe_outcome without TROUPE_STOP) that this needs. */
+/* Finishes a callback that changed the plans or deleted the entity: keeps the changes, or undoes
+ * them if the handler refused the call. Returns the outcome to use (enum troupe_outcome without
+ * TROUPE_STOP). */
 int planning__conclude(struct troupe_ctx *ctx, int outcome);
 
 static inline void planning__try(struct entity *e, uint64_t plan)
@@ -54,83 +55,85 @@ static inline void planning__try(struct entity *e, uint64_t plan)
     e->extra->planning->tried_version = 0;
 }
 
-/* Makes one stray for each partition, in the node's arena. NULL: out of memory. */
+/* Allocates one struct stray per partition, in the node's arena. Returns NULL if out of memory. */
 struct stray *planning__new_strays(const struct entities *es);
-/* Returns the stray of a partition that is ours, or comes to us. */
+/* Returns the struct stray of a partition that this node owns or is receiving. */
 struct stray *planning__stray(struct entities *es, uint32_t pid);
 
-/* ---- planning_row.c: a part of the entity ---- */
+/* ---- planning_row.c: saving plans, and keeping their entity in memory ---- */
 
-/* Fills in the row's plans, and what the store is told. TROUPE_ENOMEM. */
+/* Fills in row->plans and row->wake. Returns 0 or TROUPE_ENOMEM. */
 int planning__write(struct entity *e, struct arena *arena, struct store_row *row);
-/* Waits again for what was saved, and may be lost. */
+/* Makes all sends wait until the current version is saved, as earlier commits may be lost. */
 void planning__unsave(struct entity *e);
-/* Lets an entity go that was woken for its plans, when none is due: nobody waits for it any more.
- */
+/* Clears e->woken once no plan is due, so that an entity loaded only for its plans can stop. */
 void planning__rest(struct entities *es, struct entity *e);
-/* Sends are under way, or something is due so soon that the entity had better stay in memory. */
+/* Returns whether the entity should stay in memory: sends are in flight or a plan is due soon. */
 bool planning__is_busy(const struct entities *es, const struct entity *e);
-/* Returns when there is something to do, by the monotonic clock; UINT64_MAX: never. */
+/* Returns when to call planning__wake next, by the monotonic clock; UINT64_MAX: never. */
 uint64_t planning__next_ns(const struct entities *es, const struct entity *e);
-/* Ends the plans in memory, as the entity loses it. Somebody else has to see to them in time. */
+/* Frees the plans when the entity loses its state. If plans remain on a partition that this node
+ * serves, requests a wake-up by the must_wake upcall. */
 void planning__forget(struct entities *es, struct entity *e);
 void planning__free(struct entity *e);
 
-/* ---- planning_wake.c: doing what is due ---- */
+/* ---- planning_wake.c: running due plans ---- */
 
-/* Goes on with the plans of an entity that is active now. Counts the attempt that has ended in a
- * crash. */
+/* Resumes the plans of an entity that has become active. Counts a failure for the plan whose
+ * callback crashed the entity. */
 void planning__started(struct entities *es, struct entity *e);
-/* Lets what waited for the row go on: it is saved. */
+/* Runs sending__settle and sending__flush after a save of the entity has committed. */
 void planning__saved(struct entities *es, struct entity *e);
-/* Does what is due. True: a callback has run, and the entity may be gone. */
+/* Sends due messages and runs one due reminder. Returns true if a reminder was due; the entity may
+ * then have been freed. */
 bool planning__wake(struct entities *es, struct entity *e);
 
 /* ---- sending.c ---- */
 
-/* Returns whether the receiver's kind is known here, and has that method. */
+/* Returns whether this node has the receiver's kind, and the kind has the send's method. */
 bool sending__has_method(const struct entities *es, const struct plan_send *s);
-/* Sends what may leave. */
+/* Posts every send that plans_next_send allows. */
 void sending__flush(struct entities *es, struct entity *e);
-/* Receivers may drop their receipts of what is executed and saved. */
+/* Tells receivers to drop the receipts of sends whose completion the sender has saved. */
 void sending__settle(struct entities *es, struct entity *e);
 
 /* ---- sending_answer.c ---- */
 
-/* A send that was given up, for the sender's `info`. */
+/* An abandoned send, as reported to the sender's `info` callback. */
 struct given_up {
     struct troupe_info info;
-    struct troupe_bytes behalf; /* the send's */
-    struct plan_send *send;     /* to be freed afterwards; NULL: it is still in the plans */
+    struct troupe_bytes behalf; /* caller identity of the send */
+    struct plan_send *send;     /* the caller frees it after `info`; NULL: still in the plans */
     char kind[NAME_KIND_BYTES_MAX + 1], method[NAME_KIND_BYTES_MAX + 1];
 };
 
-/* Returns whether sending__answered would have the sender told; of *g only info and behalf are
- * filled in. */
+/* Returns whether sending__answered would return true, without changing the plans. Fills in *g
+ * except for g->send. */
 bool sending__gives_up(const struct entities *es, const struct entity *e,
                        const struct letter *reply, struct given_up *g);
-/* Takes the answer of the receiver, or of somebody in its place. True: the sender is to be told of
- * *g. */
+/* Handles the reply to a durable send, from the receiver or from a node that refused the send.
+ * Returns true if the send is abandoned and *g must be passed to the sender's `info`. */
 bool sending__answered(struct entities *es, struct entity *e, const struct letter *reply,
                        struct given_up *g);
-/* Returns whether such an answer ends a send: it is not sent again. */
+/* Returns whether a reply with this status ends the send, so that the send is not retried. */
 bool sending__is_final(enum troupe_status status);
 
 /* ---- call.c ---- */
 
-/* Runs a call of $plans: changes what was asked for, and leaves the answer in the context. Returns
- * the outcome. */
+/* Runs a $plans call: retries or drops plans as requested, and puts the reply into the context.
+ * Returns the callback's outcome. */
 int plans_call__run(struct troupe_ctx *ctx);
 
 /* ---- receiving.c ---- */
 
-/* Looks a durable send up that has come. True: it is not to be executed, and ctx has the answer. */
+/* Checks the incoming durable send against the receipts. Returns true if the send must not be
+ * executed; ctx then holds the reply. */
 bool receiving__knows(struct troupe_ctx *ctx);
-/* Returns whether receiving__knows would answer the durable send by the receipts in p. */
+/* Returns whether receiving__knows would answer the send `m`, given the receipts in `p`. */
 bool receiving__has_answer(const struct entities *es, struct plans *p, const struct message *m);
-/* Notes a durable send that has changed the entity. */
+/* Stores the receipt of a durable send that changed the entity, if its status is final. */
 void receiving__note(struct troupe_ctx *ctx);
-/* Forgets a durable send: the sender asks about it no more. */
+/* Settles a receipt (plans_settle) when the sender reports that it will not retry the send. */
 void receiving__settled(const struct entities *es, struct entity *e, const struct letter *l);
 
 #endif

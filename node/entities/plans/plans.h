@@ -1,14 +1,14 @@
-/* The plans of an entity: its reminders, the durable sends that are not executed yet, and receipts
- * of those that it has executed itself. They are part of its row, as the window of request ids is:
- * one version, one write.
+/* An entity's *plans*: its reminders, its outbox of durable sends not yet executed, and the
+ * receipts of the sends that it has executed as a receiver. Like the dedup window, the plans are
+ * part of the entity's row: one version, one write.
  *
- * This is the structure only; node/entities/plans/planning.h has what happens with it. Times are in
- * ms since 1970.
+ * This header has the data structure; planning.h executes the plans. Times are in ms since 1970,
+ * unless stated otherwise.
  *
- * Numbers of sends grow, and begin with the time: so they go on growing when the sender's row is
- * gone back in time. A delayed send gets its number when it is due, so that the sends of one entity
- * to another leave in the order of their numbers, and the highest number that the receiver has
- * executed says it all. */
+ * Sequence numbers of sends grow and are derived from the clock, so they keep growing even if the
+ * sender's row is rolled back. A delayed send is numbered when it becomes due. So the sends from
+ * one entity to another leave in sequence order, and the receiver only needs to remember the
+ * highest number executed. */
 #ifndef TROUPE_NODE_ENTITIES_PLANS_PLANS_H
 #define TROUPE_NODE_ENTITIES_PLANS_PLANS_H
 
@@ -23,237 +23,243 @@
 
 enum {
     PLAN_NAME_BYTES_MAX = 63,
-    PLAN_PAYLOAD_BYTES_MAX = 4096, /* of a reminder */
+    PLAN_PAYLOAD_BYTES_MAX = 4096, /* payload of a reminder */
     PLAN_PERIOD_MS_MIN = 1000,
     REMINDERS_MAX = 64,
     PLANNED_SENDS_MAX = 64,
     PLANNED_SENDS_BYTES_MAX = 256 << 10,
-    PLAN_ATTEMPTS_MAX = 16,   /* then it is parked */
-    PLAN_PAUSE_MS_MIN = 1000, /* after a reminder's first failure; then twice as long each time */
-    SEND_PAUSE_MS_MIN = 100,  /* after a send's */
+    PLAN_ATTEMPTS_MAX = 16,   /* failures after which a plan is parked for an operator */
+    PLAN_PAUSE_MS_MIN = 1000, /* a reminder's first retry delay; doubles with each failure */
+    SEND_PAUSE_MS_MIN = 100,  /* a send's first retry delay; doubles with each failure */
     PLAN_PAUSE_MS_MAX = 300000,
-    PLAN_TURNS_MAX = 1000, /* missed periods that get a call each */
+    PLAN_TURNS_MAX = 1000, /* most missed periods that TROUPE_CATCH_UP_EACH replays */
     RECEIPTS_MAX = 1024,
-    RECEIPTS_MANY = 64,       /* each save writes all of them: senders are asked to hurry */
-    RECEIPT_S = 86400,        /* how long a receipt is kept … */
-    RECEIPT_CROWDED_S = 3600, /* … if there is no room for a new one … */
-    RECEIPT_SETTLED_S = 120,  /* … and if only a message that comes late can need it */
+    /* From this count on, senders are asked to settle at once, since each save writes all
+     * receipts. */
+    RECEIPTS_MANY = 64,
+    RECEIPT_S = 86400,        /* lifetime of a receipt */
+    RECEIPT_CROWDED_S = 3600, /* lifetime of a receipt when RECEIPTS_MAX is reached */
+    RECEIPT_SETTLED_S = 120,  /* lifetime of a settled receipt, kept for a late duplicate */
     PLAN_SEQUENCE_SHIFT = 20,
 };
 
 #define PLAN_TIME_MS_MAX (UINT64_C(1) << 53)
 
-/* On the heap, as are sends; owned by the plans. */
+/* Reminders and sends are heap-allocated, and owned by struct plans. */
 struct plan_reminder {
     struct list link;
-    uint64_t due_ms, period_ms; /* period 0: once */
-    uint64_t not_before_ms;     /* the pause after a failure ends then; 0: there is none */
-    uint64_t tag;               /* of whoever has set it; 0: it needs none */
-    uint32_t attempts;          /* that have failed */
+    uint64_t due_ms, period_ms; /* period_ms 0: fires once */
+    uint64_t not_before_ms;     /* end of the retry delay; 0: none */
+    uint64_t tag;               /* chosen by the code that set the reminder; 0: none */
+    uint32_t attempts;          /* failed attempts */
     uint8_t catch_up;           /* enum troupe_catch_up */
     bool parked;
-    bool fresh;                          /* of the callback under way */
-    struct troupe_bytes payload, behalf; /* in data */
+    bool fresh;                          /* added by the running callback */
+    struct troupe_bytes payload, behalf; /* point into `data` */
     char name[PLAN_NAME_BYTES_MAX + 1];
     uint8_t data[];
 };
 
 struct plan_send {
     struct list link;
-    uint64_t sequence;      /* 0: it is delayed */
-    uint64_t numbered_ms;   /* that does not tell it: the clock may have been ahead once */
-    uint64_t not_before_ms; /* its delay, or the pause after a failure, ends then; 0: at once */
-    uint64_t tag;           /* of the sender, who gets it back if the send is given up */
-    uint64_t pair;          /* a hash of the receiver's name */
-    uint64_t version;       /* of the entity; it leaves when this is saved */
-    uint32_t attempts;      /* that were answered, and did not succeed … */
-    uint32_t faults;        /* … because of a fault */
-    uint8_t status;         /* of the last attempt */
+    uint64_t sequence;      /* 0: delayed, not numbered yet */
+    uint64_t numbered_ms;   /* time of numbering; `sequence` may be ahead if the clock once was */
+    uint64_t not_before_ms; /* end of the initial delay or the retry delay; 0: none */
+    uint64_t tag;           /* the sender's tag, passed back if the send is abandoned */
+    uint64_t pair;          /* hash of the receiver's name */
+    uint64_t version;       /* the send leaves once this version of the entity is saved */
+    uint32_t attempts;      /* attempts that were answered with an error */
+    uint32_t faults;        /* attempts that failed with TROUPE_INTERNAL or TROUPE_DATA_LOSS */
+    uint8_t status;         /* status of the last attempt */
     bool parked;
     bool fresh;
-    bool again;            /* it may have reached the receiver before */
-    uint64_t out_until_ms; /* under way, and lost if there is no answer by then; 0: it is not */
-    struct troupe_bytes kind, id, method, payload, behalf; /* in data */
+    bool again;            /* an earlier attempt may have reached the receiver */
+    uint64_t out_until_ms; /* timeout of the attempt in flight; 0: none is in flight */
+    struct troupe_bytes kind, id, method, payload, behalf; /* point into `data` */
     uint8_t data[];
 };
 
-/* What the caller of plans_send fills in. */
+/* The arguments of plans_send. */
 struct plan_message {
     struct troupe_bytes kind, id, method, payload;
     uint64_t tag;
-    struct troupe_bytes behalf; /* see proto/behalf.h; it counts toward no limit */
+    struct troupe_bytes behalf; /* caller identity (proto/behalf.h); counts toward no limit */
 };
 
-/* The last send of an entity to this one that was executed. */
+/* The last send from one sender that this entity has executed. */
 struct plan_receipt {
     uint64_t sender, sequence;
     uint32_t at_s;
     uint8_t status;
-    bool settled; /* the sender asks no more, but its message may still come a second time */
+    bool settled; /* the sender will not retry, but a duplicate may still arrive */
 };
 
 struct plans {
     struct list reminders;
-    struct list sends; /* those with a number first, ascending */
-    struct list gone;  /* reminders that the callback under way has taken out */
-    /* Sends that are executed, until that is saved: then the receivers can drop their receipts. */
+    struct list sends; /* numbered sends in ascending order, then delayed sends */
+    struct list gone;  /* reminders removed by the running callback, kept for plans_undo */
+    /* Executed sends whose removal is not saved yet. After the save, receivers may drop
+     * receipts. */
     struct list settled;
     uint32_t reminders_n, sends_n;
     size_t sends_bytes;
     uint64_t last_sequence;
-    /* A send was lately made that may come twice, to whomever. When, by the caller's clock; 0: when
-     * that became known here. */
+    /* `again`: a recent send, to any receiver, may arrive twice. again_ms: since when, by the
+     * caller's clock; 0: plans_sent_again sets the time. */
     bool again;
     uint64_t again_ms;
 
     struct plan_receipt *receipts;
     uint32_t receipts_n, receipts_cap;
-    uint64_t receipts_from; /* up to this number some may have been forgotten */
+    uint64_t receipts_from; /* receipts up to this sequence number may have expired */
 };
 
-/* Makes empty plans. NULL: out of memory. */
+/* Allocates empty plans. Returns NULL if out of memory. */
 struct plans *plans_new(void);
-void plans_free(struct plans *p); /* may be NULL */
-/* Returns whether nothing is planned, and nothing has to be remembered. */
+void plans_free(struct plans *p); /* p may be NULL */
+/* Returns whether there is nothing to save: no plans, receipts or used sequence numbers. */
 bool plans_are_empty(const struct plans *p);
 
-/* Drops all reminders and sends, of which none is under way. Receipts stay. */
+/* Drops all reminders and sends, and keeps the receipts. No send may be in flight. */
 void plans_drop_planned(struct plans *p);
 
 /* ---- reminders ---- */
 
-/* Sets or replaces a reminder; the name is well-formed. TROUPE_ELIMIT, TROUPE_ENOMEM: nothing has
- * changed. */
+/* Sets or replaces a reminder. The name must be valid. Returns 0, or TROUPE_ELIMIT or TROUPE_ENOMEM
+ * with nothing changed. */
 int plans_remind(struct plans *p, struct troupe_bytes name, uint64_t due_ms, uint64_t period_ms,
                  uint8_t catch_up, struct troupe_bytes payload, struct troupe_bytes behalf);
-/* Cancels a reminder. False: there is none of that name. */
+/* Cancels a reminder. Returns false if no reminder has this name. */
 bool plans_cancel(struct plans *p, struct troupe_bytes name);
 struct plan_reminder *plans_find_reminder(const struct plans *p, struct troupe_bytes name);
-/* Returns the reminder that is due first; NULL: none is due. */
+/* Returns the earliest of the reminders that are due, or NULL. */
 struct plan_reminder *plans_due(const struct plans *p, uint64_t now_ms);
 
+/* One firing of a reminder. */
 struct plan_turn {
-    uint64_t due_ms, missed; /* for the call */
+    uint64_t due_ms, missed; /* passed to the callback */
     uint32_t attempts;       /* failures before this turn */
-    bool call;               /* false: this turn is skipped */
+    bool call;               /* false: the catch-up policy skips the callback */
 };
-/* Returns what the next turn of a reminder that is due will be, by its policy. */
+/* Computes the next turn of a due reminder, according to its catch-up policy. */
 struct plan_turn plans_turn(const struct plan_reminder *r, uint64_t now_ms);
-/* Takes that turn. It moves to its next period, or is taken
- * out of the plans; then it is the caller's to free, and *done is true. */
+/* Advances the reminder past its next turn, and returns that turn. A periodic reminder moves to its
+ * next period. A one-shot reminder is removed: *done is then true, and the caller frees it. */
 struct plan_turn plans_take_turn(struct plans *p, struct plan_reminder *r, uint64_t now_ms,
                                  bool *done);
-/* Takes back a turn that was taken out of this reminder, which was due then, and counts it as a
- * failure. done: as plans_take_turn has said. */
+/* Undoes plans_take_turn, and counts the turn as a failure. Pass `turn` and `done` as that function
+ * returned them. */
 void plans_return_turn(struct plans *p, struct plan_reminder *r, const struct plan_turn *turn,
                        bool done, uint64_t now_ms);
-/* Drops all reminders, for the entity is deleted. */
+/* Drops all reminders, without undo. Used when the entity is deleted. */
 void plans_drop_reminders(struct plans *p);
 
 /* ---- sends ---- */
 
-/* Plans a send. TROUPE_ELIMIT, TROUPE_ENOMEM: nothing has changed. */
+/* Adds a send. Returns 0, or TROUPE_ELIMIT or TROUPE_ENOMEM with nothing changed. */
 int plans_send(struct plans *p, const struct plan_message *message, uint64_t delay_ms,
                uint64_t now_ms);
-/* Gives delayed sends that are due their numbers; they wait for that version to be saved. Returns
- * whether there were any. */
+/* Numbers the delayed sends that are due; they leave once `version` is saved. Returns whether any
+ * send was numbered. */
 bool plans_number_due(struct plans *p, uint64_t now_ms, uint64_t version);
-/* Returns a send that may leave now: its version is saved, and no earlier one to the same receiver
- * is still to be executed. NULL: none. */
+/* Returns a send that may leave now, or NULL. The send's version must be saved, and no earlier send
+ * to the same receiver may be pending. */
 struct plan_send *plans_next_send(const struct plans *p, uint64_t now_ms, uint64_t saved);
 struct plan_send *plans_find_send(const struct plans *p, uint64_t sequence);
 void plans_drop_send(struct plans *p, struct plan_send *s);
-/* Takes out what plans_next_send would return; it is the caller's to free. */
+/* Removes a send from the plans. The caller frees the send. */
 void plans_take_send(struct plans *p, struct plan_send *s);
-/* Notes that a message may be on its way of which nobody awaits an answer. */
+/* Records that an attempt whose reply is no longer awaited may still reach its receiver. */
 void plans_note_again(struct plans *p, uint64_t now_ms);
-/* Returns whether plans_note_again was called so lately that such a message may still be on its
- * way. */
+/* Returns whether plans_note_again was called within the last RECEIPT_SETTLED_S, so that a
+ * duplicate may still be in transit. */
 bool plans_sent_again(struct plans *p, uint64_t now_ms);
-/* Moves a send that is executed, which will be saved with that version, to `settled`. */
+/* Moves an executed send to `settled`. `version` is the entity version that saves the removal. */
 void plans_settle_send(struct plans *p, struct plan_send *s, uint64_t version);
-/* Returns how many sends are under way. */
+/* Returns the number of sends in flight. */
 uint32_t plans_out(const struct plans *p);
-/* Sends that are lost are not under way any more. How many there were. */
+/* Makes the sends in flight that have timed out eligible for a retry. Returns their number. */
 uint32_t plans_find_lost(struct plans *p, uint64_t now_ms);
 
 /* ---- failures ---- */
 
-/* Counts an attempt that has failed; with PLAN_ATTEMPTS_MAX of them, the reminder is parked. */
+/* Counts a failed attempt, and sets the retry delay. Parks the reminder at PLAN_ATTEMPTS_MAX. */
 void plans_reminder_failed(struct plan_reminder *r, uint64_t now_ms);
-/* Notes what an attempt to send has come to, if that is no end. */
+/* Counts a retryable failure, and sets the retry delay. Parks the send at PLAN_ATTEMPTS_MAX
+ * faults. */
 void plans_send_failed(struct plan_send *s, uint8_t status, uint64_t now_ms);
-/* Tries again at once what is parked, or pauses. A parked send gets a new number, since later ones
- * may have been executed. */
+/* Resets a parked or failing reminder, so that it is retried at once. */
 void plans_retry_reminder(struct plan_reminder *r);
+/* Resets a parked or failing send, so that it is retried at once. A parked send is renumbered,
+ * since later sends may have been executed, and leaves once `version` is saved. */
 void plans_retry_send(struct plans *p, struct plan_send *s, uint64_t now_ms, uint64_t version);
 
-/* Gives all sends to the receiver of s new numbers, above that one and in their order, to be saved
- * with that version: the receiver has executed sends of an earlier entity of this name, which was
- * purged, and whose clock was ahead. */
+/* Renumbers the pending sends to the receiver of `s`, in order, starting above `above`. They leave
+ * once `version` is saved. Needed when the receiver has a higher receipt from a purged entity of
+ * the same name whose clock was ahead. */
 void plans_number_above(struct plans *p, const struct plan_send *s, uint64_t above, uint64_t now_ms,
                         uint64_t version);
-/* Ends pauses that would last longer than any does: the clock was ahead when they began. */
+/* Ends retry delays longer than PLAN_PAUSE_MS_MAX, which were set while the clock was ahead. */
 void plans_mend_pauses(struct plans *p, uint64_t now_ms);
 
-/* ---- a callback, which happens as a whole or not at all ---- */
+/* ---- commit and rollback of a callback's changes ---- */
 
-/* Keeps what the callback has planned, to be saved with that version. */
+/* Commits the running callback's changes. Its sends leave once `version` is saved. */
 void plans_keep(struct plans *p, uint64_t version);
-/* Takes back what the callback has planned. */
+/* Rolls back the running callback's changes. */
 void plans_undo(struct plans *p);
 
 /* ---- receipts ---- */
 
 enum plans_verdict {
-    PLANS_NEW,       /* to be executed */
-    PLANS_KNOWN,     /* executed before, with that status */
-    PLANS_FORGOTTEN, /* it may have been executed before */
-    PLANS_FULL,      /* it could not be remembered: not now */
+    PLANS_NEW,       /* not executed yet: execute the send */
+    PLANS_KNOWN,     /* already executed; *status is the result */
+    PLANS_FORGOTTEN, /* may have been executed; the receipts cannot tell */
+    PLANS_FULL,      /* no room for a receipt: the sender must retry later */
 };
-/* Looks a durable send up. again: the sender has sent it before, perhaps. *above, if it is
- * forgotten: a sender that knows that it has not sent this before can give it a number above that.
- */
+/* Checks an incoming send against the receipts. `again`: the sender may have sent it before. With
+ * PLANS_FORGOTTEN, a sender that knows this was its first attempt may renumber the send above
+ * *above. */
 enum plans_verdict plans_look(struct plans *p, uint64_t sender, uint64_t sequence, bool again,
                               uint64_t now_ms, uint8_t *status, uint64_t *above);
-/* Notes that a durable send is executed. TROUPE_ENOMEM. */
+/* Stores the receipt of an executed send. Returns 0 or TROUPE_ENOMEM. */
 int plans_note(struct plans *p, uint64_t sender, uint64_t sequence, uint8_t status,
                uint64_t now_ms);
-/* Forgets a number about which the sender will not ask again. again: it has sent it, or an earlier
- * one, more than once. */
+/* Drops the receipt of a send that its sender will not retry. With `again` (this or an earlier send
+ * was sent more than once), keeps the receipt for another RECEIPT_SETTLED_S. */
 void plans_settle(struct plans *p, uint64_t sender, uint64_t sequence, bool again, uint64_t now_ms);
 
 /* ---- when the entity must wake ---- */
 
-/* Returns when something is to be done, as long as no later version than that is saved; UINT64_MAX:
- * never. A time that is past: now. */
+/* Returns when the next plan needs attention, ignoring sends that wait for a version above `saved`.
+ * A time in the past means now; UINT64_MAX means never. */
 uint64_t plans_next_ms(const struct plans *p, uint64_t saved);
-/* Returns when something is to be done, for the store, with nothing under way: a pure function of
- * what plans_write writes. `changed` is false. */
+/* Returns the wake time and counts for the store. Ignores whether sends are in flight, so the
+ * result depends only on what plans_write writes. `changed` is false. */
 struct store_wake plans_wake(const struct plans *p);
 
-/* ---- as bytes ---- */
+/* ---- serialization ---- */
 
-/* Writes the plans into the arena. No bytes for empty plans; a length without data: out of memory.
- */
+/* Serializes the plans into the arena. Returns no bytes for empty plans, and NULL data with a
+ * nonzero len if out of memory. */
 struct troupe_bytes plans_write(const struct plans *p, struct arena *arena);
-/* Reads plans; p is NULL for no bytes. Errors: TROUPE_EMALFORMED, TROUPE_EVERSION (a newer program
- * wrote it), TROUPE_ENOMEM. */
+/* Parses plans; sets *p to NULL for empty input. Returns 0, TROUPE_EMALFORMED, TROUPE_EVERSION
+ * (written by a newer node) or TROUPE_ENOMEM. */
 int plans_parse(struct plans **p, struct troupe_bytes bytes);
-/* Returns about how much memory the plans take. */
+/* Returns the estimated memory use of the plans, in bytes. */
 size_t plans_memory(const struct plans *p);
 
-/* ---- what the files of plans share ---- */
+/* ---- internal to this folder ---- */
 
 void plans__free_reminders(struct list *l);
 void plans__take_reminder(struct plans *p, struct plan_reminder *r);
-/* Returns when it is the reminder's turn; UINT64_MAX: it is parked. */
+/* Returns when the reminder fires next; UINT64_MAX if it is parked. */
 uint64_t plans__reminder_next_ms(const struct plan_reminder *r);
-/* Returns whether an earlier send to the same receiver is still to be executed. */
+/* Returns whether an earlier send to the same receiver is pending and not parked. */
 bool plans__has_to_wait(const struct plans *p, const struct plan_send *s);
-/* Returns the pause after so many failures. */
+/* Returns the retry delay after `attempts` failures: exponential backoff from `least` ms. */
 uint64_t plans__pause_ms(uint32_t attempts, uint64_t least);
-/* Makes room for one more receipt. TROUPE_ENOMEM. */
+/* Makes room for one more receipt. Returns 0 or TROUPE_ENOMEM. */
 int plans__reserve_receipts(struct plans *p);
 
 #endif
