@@ -1,19 +1,22 @@
-/* An entity changes its keeper (storage/store_tables.h): by the method $keeper, or as a message
- * needs it to be Troupe's.
+/* Changes an entity's *keeper*, the side that may write it: Troupe or the application's tables
+ * (storage/store_tables.h). Such a *move* is started by the method $keeper, or by a message that
+ * would change an entity kept by tables.
  *
- * Taking begins with a new start from the tables, which notes the rows (struct fresh_rows). The
- * kind is offered their state, and what it makes of that becomes a row. Then the entity's memory is
- * dropped, so nothing of that state can leave: it stands in its table as one that is being loaded,
- * until the store has answered. It starts from that row, or from its tables again.
+ * *Taking* moves an entity to Troupe. The entity restarts from its tables, and its rows are
+ * recorded (struct fresh_rows). The kind is offered their state, and the result becomes a store
+ * row. The state in memory is then dropped, so that no output can reveal it. The entity waits in
+ * phase LOADING for the store's answer, then starts from the new row or from its tables again.
  *
- * Giving back begins when no message of the entity is under way. It stops as any entity does, with
- * a last save, but keeps its memory until the store has answered: after a refusal it goes on.
+ * *Giving back* moves an entity to its tables, once none of its messages is in flight. The entity
+ * stops with a last save, but keeps its state until the store answers, so it can resume after a
+ * refusal.
  *
- * Either way the entity has the mark `moving`, and `loading` as long as a *move* refers to it.
- * Calls wait in its mailbox, and its partition does not come to rest.
+ * In both directions, e->moving is set, and e->io is IO_KEEPER while a move refers to the entity.
+ * Calls wait in the mailbox, and a handoff of the partition waits too.
  *
- * An entity is *provisional* while Troupe keeps it for nothing: it was taken for a message that has
- * not changed it, or is deleted and its map only takes names. It goes back by itself. */
+ * An entity is *provisional* while Troupe keeps it without need: it was taken for a message that
+ * did not change it, or it is deleted and its map has `changes: take` but no `out`. A provisional
+ * entity is given back automatically. */
 #ifndef TROUPE_NODE_ENTITIES_TABLES_KEEPER_H
 #define TROUPE_NODE_ENTITIES_TABLES_KEEPER_H
 
@@ -21,34 +24,35 @@
 #include "node/entities/entities_impl.h"
 
 enum {
-    KEEPER_FLIGHTS = 4, /* requests under way */
-    PROVISIONAL_IDLE_MS =
-        50, /* a provisional entity goes back when nobody has used it for so long */
-    PROVISIONAL_MS_MAX = 1000, /* after its commit it goes back in any case */
+    KEEPER_FLIGHTS = 4, /* most store requests in flight */
+    /* Idle time after which a provisional entity is given back. */
+    PROVISIONAL_IDLE_MS = 50,
+    /* Time after its commit at which even a busy provisional entity is given back. */
+    PROVISIONAL_MS_MAX = 1000,
 };
 
-/* The rows of an entity that a waiting message will take; on the heap. */
+/* The table rows of an entity that a waiting message will take. Heap-allocated. */
 struct fresh_rows {
     uint32_t revision;
-    struct troupe_bytes json, saved; /* in data; json.len 0: it has no rows */
+    struct troupe_bytes json, saved; /* point into `data`; json.len 0: the entity has no rows */
     uint8_t data[];
 };
 
-/* An entity on its way to the other keeper; on the heap. */
+/* One entity's change of keeper. Heap-allocated. */
 struct keeper_move {
     struct list link;
-    struct entity *e;  /* NULL: it goes on, and only the call waits for a reason */
-    struct message *m; /* the call of $keeper; NULL: there is none, or not any more */
+    struct entity *e;  /* NULL: the move was refused, and only the call waits for the reason */
+    struct message *m; /* the $keeper call; NULL: none, or its caller has given up */
     struct store_row row;
     struct store_keeper_move to;
     uint32_t revision;
-    uint32_t rows_max;       /* of a request with it: less after each that was refused */
-    uint64_t made_ns;        /* the row was taken from memory then */
-    uint64_t doubt_until_ns; /* an attempt may still be executed until then; 0: none was in doubt */
+    uint32_t rows_max;       /* most rows in a request with this move; halved after each refusal */
+    uint64_t made_ns;        /* when `row` was built from the entity */
+    uint64_t doubt_until_ns; /* an attempt of unknown outcome may execute until then; 0: none */
     uint8_t kind;
     bool to_troupe;
-    bool asked;   /* for a call of $keeper */
-    bool visitor; /* the entity has come into memory only for this */
+    bool asked;   /* a $keeper call started the move */
+    bool visitor; /* the entity was loaded only for this move */
     uint8_t data[];
 };
 
@@ -59,84 +63,94 @@ struct keeper_flight {
 };
 
 struct keepers {
-    struct list stopped; /* entities, by `ready`: saved, and to be given back */
-    struct list queue;   /* moves to be sent */
-    struct list again;   /* moves to be repeated, at again_ns */
+    struct list stopped; /* saved entities that wait to be given back, linked by `ready` */
+    struct list queue;   /* moves that wait to be sent */
+    struct list again;   /* moves to retry at again_ns */
     uint64_t again_ns;
-    uint32_t failures; /* in a row */
-    uint32_t window;   /* rows of one request */
+    uint32_t failures; /* consecutive retry rounds, for the backoff */
+    uint32_t window;   /* batch size: rows per request */
     uint32_t moves_n;
-    bool may_send; /* a move has come, or a request is back, since the queue was looked at */
+    bool may_send; /* a move was queued or a request finished since the last keeper__flush */
     struct keeper_flight flights[KEEPER_FLIGHTS];
-    /* Calls that were refused as rows are behind wait for the store to say why. */
+    /* Moves refused because the entity's table rows are behind its state. Their calls wait until
+     * the request `why` has fetched the reason from the store. */
     struct list refused;
     struct keeper_flight why;
     store_pid why_pid;
     uint64_t taken_n, given_back_n;
 };
 
-/* ---- keeper_call.c: what $keeper is asked, and answers ---- */
+/* ---- keeper_call.c: parsing and answering $keeper calls ---- */
 
-/* Returns to which side a call of $keeper wants its entity; UNSPECIFIED: it is malformed. */
+/* Returns the keeper that a $keeper call asks for, or UNSPECIFIED if the call is malformed. Sets
+ * *discard to the call's flag, unless `discard` is NULL. */
 Troupe__Rpc__KeeperRequest__Side keeper__side(const struct message *m, bool *discard);
 /* Answers the call, through the entity's gate unless e is NULL. */
 void keeper__reply(struct entities *es, struct entity *e, struct message *m,
                    const Troupe__Rpc__Keeper *reply);
-/* The same with only an outcome; why may be NULL. */
+/* Answers like keeper__reply, with only an outcome and a reason. `why` may be NULL. */
 void keeper__answer(struct entities *es, struct entity *e, struct message *m,
                     Troupe__Rpc__Keeper__Outcome outcome, const char *why);
-/* Refuses to give back an entity whose map has no `out`. */
+/* Refuses a call to give back an entity, because the kind's map has no `out`. */
 void keeper__refuse_without_out(struct entities *es, struct message *m);
-/* Queues a move for an entity that stands still. The bytes of the row and `was` are copied. m may
- * be NULL. Returns NULL if out of memory, and nothing has changed. */
+/* Queues a move for an entity that has no load, save or gated output pending. Copies the bytes of
+ * `row` and of `was` (the JSON of the table rows). `m` may be NULL. Returns NULL, with nothing
+ * changed, if out of memory. */
 struct keeper_move *keeper__queue(struct entities *es, struct entity *e, struct message *m,
                                   const struct store_row *row, struct troupe_bytes was);
 
 /* ---- keeper_take.c ---- */
 
-/* Takes an active entity that its tables keep, for that message. */
+/* Starts taking an active entity from its tables, for message `m`. */
 void keeper__take(struct entities *es, struct entity *e, struct message *m);
 
 /* ---- keeper_back.c ---- */
 
-/* Returns for people what the entity waits for, or owes; NULL: nothing is under way. */
+/* Returns, as text for users, which unfinished call, reply or send prevents giving the entity back;
+ * NULL if none does. */
 const char *keeper__under_way(const struct entity *e);
-/* Makes the move of an entity that has stopped to be given back, or lets the entity go on. */
+/* Queues the move of an entity that has stopped to be given back. Resumes the entity instead if the
+ * move is no longer wanted or possible. */
 void keeper__give_back(struct entities *es, struct entity *e);
-/* Lets an entity go on that has stopped to be given back. */
+/* Resumes an entity that had stopped to be given back. */
 void keeper__resume(struct entities *es, struct entity *e);
-/* Lists in the arena what the entity has planned. False: out of memory. */
+/* Lists the entity's reminders and sends in reply->dropped, in the arena. Returns false if out of
+ * memory. */
 bool keeper__list_plans(const struct entities *es, const struct entity *e, struct arena *arena,
                         Troupe__Rpc__Keeper *reply);
 
 /* ---- keeper_provisional.c ---- */
 
-/* Marks the entity's present version as provisional; without memory it stays firm. */
+/* Marks the entity's current version as provisional. Does nothing if the mark cannot be stored. */
 void keeper__loosen(struct entities *es, struct entity *e);
-/* Returns whether the entity is provisional, and has nothing under way. */
+/* Returns whether the entity is provisional and has no unfinished call, reply or send. */
 bool keeper__is_provisional(const struct entities *es, const struct entity *e);
-/* Takes the mark out of plans. */
+/* Removes the provisional mark, which is stored as a receipt, from the plans. */
 struct plans;
 void keeper__unmark(struct plans *p);
-/* As planning__write, for a kind with a map: the store is to wake an entity that is provisional. */
+/* Does planning__write for a kind with a map. Also updates the provisional mark, and sets a wake
+ * time in the row of a provisional entity. */
 int keeper__write_plans(struct entities *es, struct entity *e, struct arena *arena,
                         struct store_row *row);
 
-/* ---- keeper_end.c: the store has answered; each frees the move, or keeps it for a reason ---- */
+/* ---- keeper_end.c: ending a move; each function frees it or adds it to `refused` ---- */
 
 void keeper__moved(struct entities *es, struct keeper_move *mv);
-/* The entity has not moved, and never will by this move. why: for BUSY, instead of the usual. */
+/* Ends a move that has failed and can no longer take effect. `why`, unless NULL, replaces the
+ * default text of the BUSY reply. */
 void keeper__not_moved(struct entities *es, struct keeper_move *mv, enum store_keeper_end end,
                        const char *why);
-/* Only a new load can tell who keeps the entity, or it is gone. The call is made anew. */
+/* Ends a move whose entity was dropped, or whose outcome only a new load can tell. Routes the
+ * $keeper call again. */
 void keeper__lost(struct entities *es, struct keeper_move *mv);
-/* Refuses the call of an entity whose rows are behind. answer NULL: the store has not said why. */
+/* Refuses the $keeper call because the entity's table rows are behind its state. `answer` is NULL
+ * if the store gave no reason. */
 void keeper__tell_behind(struct entities *es, struct keeper_move *mv,
                          const struct store_behind *answer);
 
-/* ---- keeper_flights.c: requests ---- */
+/* ---- keeper_flights.c: store requests ---- */
 
-/* TROUPE_ENOMEM; keeper__close is due all the same. */
+/* Returns 0 or TROUPE_ENOMEM. Call keeper__close even after a failure. */
 int keeper__init(struct entities *es);
 void keeper__close(struct entities *es);
 void keeper__flush(struct entities *es);

@@ -1,13 +1,14 @@
-/* Entities that their tables keep (storage/store_tables.h): they have the mark `tabled`.
+/* *Table-backed* entities (e->tabled): their keeper is the application's tables
+ * (storage/store_tables.h).
  *
- * An entity of a kind with a map, of which the store has no row, is made from what the map's `in`
- * says of it. Its version stays 0, so nothing of it is ever saved. It is read again when a note
- * says that its rows have changed, and whenever notes may have been missed. It knows the request
- * ids and receipts of its tombstone, and answers late retries from those.
+ * If a kind has a map and the store has no live row for an entity, the map's `in` query provides
+ * the state. The entity's version stays 0, so the entity is never saved. The state is reread when a
+ * *note* (a trigger's change record) reports changed rows, and whenever notes may have been missed.
+ * The entity answers late retries from the request ids and receipts in its tombstone.
  *
- * Each kind has two readers, each with a queue (by `ready`) and one batch under way: for entities
- * that are to start, and for those that have. A batch knows names, not entities. It counts for an
- * entity only while that has the mark `reading`, which every new start clears. */
+ * Each kind has two readers: one for first reads and one for rereads. Each reader has a queue
+ * (linked by `ready`) and at most one batch in flight. A batch holds keys, not entity pointers. Its
+ * result applies to an entity only while e->reading is set; every restart clears that flag. */
 #ifndef TROUPE_NODE_ENTITIES_TABLES_TABLES_IN_H
 #define TROUPE_NODE_ENTITIES_TABLES_TABLES_IN_H
 
@@ -18,38 +19,38 @@
 struct tables_reader {
     struct store_slot slot;
     uint8_t kind;
-    bool again; /* for entities that have started */
+    bool again; /* this reader rereads entities that have started */
     struct list queue;
-    struct list aside; /* their partitions are in doubt, or on the move */
-    uint64_t aside_ns; /* they are looked at again then */
+    struct list aside; /* entities whose partition is in doubt or being handed off */
+    uint64_t aside_ns; /* when `aside` returns to `queue` */
 
-    /* The batch, in `names`. */
+    /* The current batch, allocated in `names`. */
     struct arena names;
     struct store_key *keys;
-    uint64_t *epochs; /* at which the keys' partitions were ours */
+    uint64_t *epochs; /* per key: its partition's epoch when the key was added */
     uint32_t keys_n, done_n;
-    uint32_t from, window; /* the keys of the request */
-    uint32_t keys_max;     /* of a batch: see persist/batch_size.c */
-    bool came;             /* the store has answered, and not all of it is settled */
-    bool sound;            /* the query runs without any key: a failure is that of rows */
+    uint32_t from, window; /* first index and count of the keys in the current request */
+    uint32_t keys_max;     /* batch size: see persist/batch_size.c */
+    bool came;             /* the store has answered, and some results are not applied yet */
+    bool sound;            /* the query has worked in this batch, so a failure is due to rows */
 };
 
 struct tables_kind {
     struct tables_reader first, again;
-    uint32_t map;       /* the revision that its entities in memory were checked for */
-    uint32_t no_in;     /* a revision that has been found to have no `in` */
-    bool asks;          /* nobody knows yet whether the map has one */
-    uint32_t revision;  /* of the map by which the store has last answered; 0: it has not */
+    uint32_t map;       /* map revision for which the entities in memory were checked */
+    uint32_t no_in;     /* a map revision known to have no `in` */
+    bool asks;          /* the store must be asked whether the current map has an `in` */
+    uint32_t revision;  /* map revision in the store's last answer; 0: none yet */
     bool writes, takes; /* the map has an `out`; the map says `changes: take` */
-    uint32_t notes_n;   /* held notes: see in_follow.c */
+    uint32_t notes_n;   /* notes being processed: see in_follow.c */
     uint64_t failed_told_ns, refused_told_ns, plans_told_ns, slow_told_ns;
 };
 
-/* The tombstone, or the mark, of an entity that its tables keep. On the heap. */
+/* The store's tombstone or purge mark of a table-backed entity. Heap-allocated. */
 struct tombstone {
     uint64_t version;
-    bool stored, marked;                  /* there is a tombstone; there is a mark */
-    struct troupe_bytes window, receipts; /* in data: see dedup.h and plans.h */
+    bool stored, marked;                  /* the store has a tombstone; it has a purge mark */
+    struct troupe_bytes window, receipts; /* in `data`: see dedup/dedup.h and plans/plans.h */
     uint8_t data[];
 };
 
@@ -61,90 +62,95 @@ static inline bool tables_in__knows_map(const struct tables_kind *k)
 struct tables_in {
     struct tables_kind *kinds;
     struct tables_follow *follow;
-    uint32_t maps_changes_n; /* of the kinds, as last seen */
-    bool used;               /* there has been a map; else there is nothing to do */
+    uint32_t maps_changes_n; /* kinds->maps_changes_n, as last seen */
+    bool used;               /* false until a map is first used; there is no work before */
 };
 
-/* Returns whether the tables may keep entities of that kind. */
+/* Returns whether entities of the kind may be table-backed. */
 static inline bool tables_in__applies(const struct entities *es, uint8_t kind)
 {
     uint32_t map = es->kinds->all[kind].map;
     return map != 0 && map != es->tables_in->kinds[kind].no_in;
 }
 
-/* Returns whether entities of the partition may be given states now. */
+/* Returns whether the partition's entities may receive states from the tables now. */
 static inline bool tables_in__stands(const struct entities *es, uint32_t pid)
 {
     return es->self->phase == RUNTIME_SERVING &&
            (partition__waits(es, pid) & input_stopped_by[INPUT_ROWS]) == 0;
 }
 
-/* Returns whether an entity with the mark refuses calls at present, as its rows make no state. */
+/* Returns whether a table-backed entity now refuses calls because its rows gave no valid state. */
 static inline bool tables_in__has_failed(const struct entities *es, const struct entity *e)
 {
     return e->phase == ENTITY_QUARANTINED && e->extra->rows_error != NULL &&
            es->fx->now.mono_ns < e->extra->quarantined_until_ns;
 }
 
-/* Returns whether the entity runs only for the kind to judge a state: see tables_in__start_judge.
- */
+/* Returns whether the entity runs only to validate a state: see tables_in__start_judge. */
 static inline bool tables_in__is_judge(const struct entity *e)
 {
     return e->phase == ENTITY_ACTIVE && e->extra != NULL && e->extra->rows_error != NULL;
 }
 
-/* ---- tables_in.c: what becomes of an entity ---- */
+/* ---- tables_in.c: applying the results of reads ---- */
 
-/* Takes an entity whose load has come (row NULL: the store has none) to be read from the tables, or
- * to be purged. False: it starts as ever. */
+/* Intercepts a finished load (row NULL: the store has no row) if the entity must be read from its
+ * tables or purged. Returns false if the caller should start the entity normally. */
 bool tables_in__takes(struct entities *es, struct entity *e, const struct store_row *row,
                       const struct store_blame *blame, const struct store_mark *mark);
-/* Gives an entity that was waiting for it what the tables say. */
+/* Applies the result of a read: starts or updates the entity, or reloads or stops it if its keeper
+ * has changed. */
 void tables_in__settle(struct entities *es, struct entity *e, const struct store_tables_state *s);
-/* Leaves an entity without a state for a moment, as the query fails for it. */
+/* Handles a failed query for the entity: calls tables_in__fail, or stops a blank entity that is not
+ * table-backed. */
 void tables_in__unread(struct entities *es, struct entity *e, const char *why);
-/* Leaves an entity without a state, for that reason. unread: the query has failed, not the kind. */
+/* Drops the entity's state, and briefly refuses its calls with `why`. `unread`: the query failed;
+ * false: the state was rejected. */
 void tables_in__fail(struct entities *es, struct entity *e, bool unread, const char *why);
-/* Takes the crash of an entity with the mark, if it is that the kind refuses its state. */
+/* Handles the crash of a table-backed entity by tables_in__fail, if the entity crashed while
+ * starting from its rows. Returns whether the crash was handled. */
 bool tables_in__takes_crash(struct entities *es, struct entity *e, const char *why);
-/* Starts an entity whose rows make no state as a new one, for an $import that only judges: `troupe
- * map check` tries the mended map so. All other calls are refused as before. False: it does not. */
+/* Starts an entity whose rows gave no valid state as a new entity, to run a judge_only $import.
+ * `troupe map check` tests a corrected map this way. Other calls are still refused. Returns false
+ * if this case does not apply and the caller still owns `m`. */
 bool tables_in__start_judge(struct entities *es, struct entity *e, struct message *m);
-/* Has all entities of a kind read anew that the tables keep, or may keep now. */
+/* Queues a reread of all the kind's entities that are table-backed or may have become so. */
 void tables_in__reread_all(struct entities *es, uint8_t kind);
-/* Has an entity checked that has come from another node. */
+/* Queues a read of an entity received in a handoff, if the entity is or may be table-backed. */
 void tables_in__arrived(struct entities *es, struct entity *e);
-/* Returns whether an entity with the mark has still to get a state that was asked for. */
+/* Returns whether a requested read of a table-backed entity has not been applied yet. */
 bool tables_in__is_behind(const struct entities *es, const struct entity *e);
-/* Tells node/topics of an entity, which need not be in memory. */
+/* Sends `method` to the entity's topic (node/topics). The entity need not be in memory. */
 void tables_in__tell_topic(struct entities *es, uint8_t kind, struct troupe_bytes id,
                            enum topic_method method);
 
 /* ---- in_refuse.c ---- */
 
-/* Refuses a message that an entity with the mark cannot take. Returns whether it did. */
+/* Refuses a message that a table-backed entity cannot run. Returns whether it was refused. */
 bool tables_in__refuses(struct entities *es, struct entity *e, struct message *m);
-/* Returns whether a message that is not refused has to take the entity first: see keeper.h. */
+/* Returns whether Troupe must take the entity (keeper.h) before it runs this accepted message. */
 bool tables_in__is_taken_by(const struct entities *es, const struct entity *e,
                             const struct message *m);
-/* Returns whether a message in the mailbox may take the entity. */
+/* Returns whether a message in the mailbox may cause Troupe to take the entity. */
 bool tables_in__has_taker(const struct entities *es, const struct entity *e);
-/* Returns whether the handler of one of the kind's own methods may run for the message. */
+/* Returns whether the kind's handler may run the message while the entity is table-backed. */
 bool tables_in__lets_run(const struct entities *es, const struct entity *e,
                          const struct message *m);
-/* Returns whether a $purge has to wait until it is known who keeps the entity. */
+/* Returns whether a $purge must queue at the entity, because its keeper is or may be the tables. */
 bool tables_in__guards(const struct entities *es, const struct message *m);
-/* Takes back what a callback has planned. Returns its outcome as one that saves nothing. */
+/* Undoes the plans made by a table-backed entity's callback. Returns an outcome that saves nothing:
+ * TROUPE_TRANSIENT if that was the outcome, else TROUPE_UNCHANGED. */
 int tables_in__conclude(struct troupe_ctx *ctx, int outcome);
-/* Returns whether the log may tell again what it has told at *told_ns, which is now then. */
+/* Limits a log line to one per minute. If it may be logged, sets *told_ns and returns true. */
 bool tables_in__may_tell(const struct entities *es, uint64_t *told_ns);
 
-/* ---- in_keep.c; false: out of memory ---- */
+/* ---- in_keep.c; both functions return false if out of memory ---- */
 
-/* Notes what a load has brought; row and mark may be NULL. */
+/* Stores the loaded tombstone and purge mark in the entity. `row` and `mark` may be NULL. */
 bool tables_in__note_tombstone(struct entity *e, const struct store_row *row,
                                const struct store_mark *mark);
-/* Notes the rows for a message that will take the entity: see struct fresh_rows. */
+/* Stores the rows for a message that will take the entity: see struct fresh_rows. */
 bool tables_in__note_fresh(struct entity *e, uint32_t revision, struct troupe_bytes json,
                            struct troupe_bytes saved);
 
@@ -166,20 +172,21 @@ static inline void tables_in__forget_fresh(struct entity *e)
 
 /* ---- in_read.c: batches ---- */
 
-/* TROUPE_ENOMEM; tables_in__close is due all the same. */
+/* Returns 0 or TROUPE_ENOMEM. Call tables_in__close even after a failure. */
 int tables_in__init(struct entities *es);
 void tables_in__close(struct entities *es);
-/* Has an entity read, for the first time or again as its phase says. urgent: before others. */
+/* Queues the entity for a first read if it is loading, else for a reread. `urgent`: at the
+ * front. */
 void tables_in__want(struct entities *es, struct entity *e, bool urgent);
 void tables_in__flush(struct entities *es);
-/* Goes on with what has come and is not settled yet, as far as there is time. */
+/* Applies the remaining results of answered reads, as far as the turn's time budget allows. */
 void tables_in__go_on(struct entities *es);
 uint64_t tables_in__next_ns(const struct entities *es);
 bool tables_in__is_out(const struct entities *es);
 
-/* ---- in_follow.c: notes ---- */
+/* ---- in_follow.c: polling the notes of changed rows ---- */
 
-/* TROUPE_ENOMEM; tables_follow__close is due all the same. */
+/* Returns 0 or TROUPE_ENOMEM. Call tables_follow__close even after a failure. */
 int tables_follow__init(struct entities *es);
 void tables_follow__close(struct entities *es);
 void tables_follow__tick(struct entities *es);

@@ -1,11 +1,11 @@
-/* Rows of an application's tables follow from the states of entities (storage/store_tables.h).
+/* Writes entities' states to the application's tables (storage/store_tables.h).
  *
- * tables_out.c gives the rows of a save their JSON. An entity remembers a hash of the state that
- * was last committed together with its JSON, and the same state goes without. The hash is forgotten
- * as soon as other JSON is on its way, whatever becomes of that, and when a commit may be lost.
+ * tables_out.c adds the state as JSON to the rows of a save. e->given is a hash of the last state
+ * committed with its JSON, so an unchanged state is saved without JSON. The hash is cleared as soon
+ * as other JSON is sent, whatever the outcome, and when a commit may have been lost.
  *
- * out_backlog.c writes what the store has noted as behind: rows that a table has refused, and all
- * of a kind after `troupe map rebuild`. */
+ * out_backlog.c writes the entities that the store lists as *behind*: those whose rows a table
+ * refused, and all entities of a kind after `troupe map rebuild`. */
 #ifndef TROUPE_NODE_ENTITIES_TABLES_TABLES_OUT_H
 #define TROUPE_NODE_ENTITIES_TABLES_TABLES_OUT_H
 
@@ -13,15 +13,17 @@
 
 /* ---- tables_out.c ---- */
 
-/* Fills in `tables` and `json` of the batch's window, which is about to be sent. again: an earlier
- * attempt has been made. */
+/* Fills in `tables` and `json` of the batch's rows that are about to be sent. `again`: this is a
+ * retry, so e->given is not trusted. */
 void tables_out__fill(struct entities *es, struct save_batch *b, bool again);
-/* Returns whether the node has learnt of a map since the window was sent without JSON for it. */
+/* Returns whether the maps have changed since the batch was sent, and a row of a kind with a map
+ * was sent without JSON. The rows must then be sent again. */
 bool tables_out__was_early(const struct entities *es, const struct save_batch *b);
-/* Notes that the row of an entity that is alive has been committed with its JSON. */
+/* Sets e->given after a live entity's row has been committed with its JSON. */
 void tables_out__given(struct entities *es, struct entity *e, const struct store_row *row);
-/* Fills in `tables` and `json` of a row of kind k, in the arena; NULL: this node lacks the kind.
- * e: the entity, if it is active. Returns TROUPE_EVERSION if the state has to be upgraded first. */
+/* Fills in `tables` and `json` of a row, in the arena. `k` is NULL if this node lacks the kind. `e`
+ * is the entity if it is running, else NULL. On an error, marks the row as behind, with the reason
+ * in `json`. Returns TROUPE_EVERSION if the state must be upgraded first. */
 int tables_out__say(struct entities *es, const struct kind *k, struct entity *e,
                     struct arena *arena, struct store_row *row);
 
@@ -29,12 +31,12 @@ int tables_out__say(struct entities *es, const struct kind *k, struct entity *e,
 
 enum { REFUSAL_BYTES = 800 /* of the text that says why a table refuses */ };
 
-/* TROUPE_ENOMEM; behind__close is due all the same. */
+/* Returns 0 or TROUPE_ENOMEM. Call behind__close even after a failure. */
 int behind__init(struct entities *es);
 void behind__close(struct entities *es);
-/* Asks the store what is behind, if it is time. */
+/* Polls the store for entities that are behind, if a poll is due. */
 void behind__tick(struct entities *es);
-/* Writes for people which entity of a kind has been refused for longest, by what, and why. */
+/* Formats for users the kind's oldest refusal: the entity, the table and the reason. */
 void behind__write_refusal(const struct store_behind_kind *from, char text[REFUSAL_BYTES]);
 uint64_t behind__next_ns(const struct entities *es);
 void behind__stats(const struct entities *es, struct runtime_stats *stats);
