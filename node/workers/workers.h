@@ -1,17 +1,17 @@
-/* Workers: programs beside the node that run the callbacks of kinds (docs/workers.md). This part
- * knows which there are, hands errands out to them, and reads what they answer. What an errand
- * asks, and what its results do, is up to who owns it: node/entities.
+/* Workers are external processes that run the callbacks of kinds (docs/workers.md). An *errand* is
+ * one request to a worker: an entity's state and its next calls. This module tracks the workers,
+ * assigns errands to them and parses their answers. The errand's owner, node/entities, writes the
+ * request and applies the results.
  *
- * It starts no process and touches no socket: the driver carries frames, and tells who comes and
- * goes.
+ * The module does no I/O. The driver (node/shell/workers) starts processes, carries frames and
+ * reports closed connections.
  *
- * Whoever is with a worker that dies may be why. So these errands are asked again one after the
- * other, on one worker in which nothing else begins for a moment; who ends that one, too, is to
- * blame.
+ * When a worker dies, each of its errands is a *suspect*: it may have caused the crash. Suspects
+ * are retried one at a time, each on a worker that briefly gets no other errand. A suspect that
+ * keeps killing workers fails with ERRAND_DEADLY.
  *
- * An errand whose handler has asked another entity waits, and what it waits for may need the same
- * worker. So whatever is kept from a worker until others have been answered counts only those that
- * run. */
+ * A handler that has called another entity waits, and the callee may need the same worker. To avoid
+ * a deadlock, the limits on a worker's load count only running errands, not waiting ones. */
 #ifndef TROUPE_NODE_WORKERS_H
 #define TROUPE_NODE_WORKERS_H
 
@@ -24,36 +24,37 @@
 enum {
     WORKER_FRAME_BYTES_MAX = 16 << 20,
     ERRAND_CALLS_MAX = 64,
-    WORKERS_AWAY_MS = 10000, /* a node without workers for so long does not serve their kinds */
+    WORKERS_AWAY_MS = 10000, /* the node stops serving kinds that have had no worker this long */
 };
 
 /* ---- for the driver ---- */
 
 enum worker_frame_what {
-    WORKER_FRAME, /* both ways: bytes, without their length */
-    WORKER_GONE,  /* in: the connection has ended. It comes once, also after WORKER_END */
-    WORKER_LEAVE, /* in: other workers have come in its place. It gets no more errands */
-    WORKER_END,   /* out: it hangs. Ends the process, or closes the connection; text says why */
-    WORKER_CLOSE, /* out: closes the connection when everything before has been sent */
-    WORKER_HELP,  /* out: one more of its program is wanted: this one is held up, as all others are
-                   */
+    WORKER_FRAME, /* in and out: a protocol message, without its length prefix */
+    WORKER_GONE,  /* in: the connection has closed; comes exactly once, also after WORKER_END */
+    WORKER_LEAVE, /* in: the worker has been replaced and must get no more errands */
+    WORKER_END,   /* out: end a hung worker's process or connection; `bytes` gives the reason */
+    WORKER_CLOSE, /* out: close the connection after sending all earlier frames */
+    WORKER_HELP,  /* out: start another worker of this program, because all are blocked */
 };
 
-/* On the heap; each side frees what it has been given. */
+/* A message or an event between this module and the driver. Heap-allocated; the receiving side
+ * frees it. */
 struct worker_frame {
     struct worker_frame *next;
-    uint64_t worker; /* the connection, by the driver's number: never 0, and never used again */
+    uint64_t worker; /* the driver's connection id: never 0, never reused */
     enum worker_frame_what what;
     uint32_t len;
     uint8_t bytes[];
 };
-/* Copies the bytes, unless their data is NULL: then the caller fills them in. NULL: out of memory.
- */
+/* Allocates a frame with a copy of `bytes`. If bytes.data is NULL, the caller fills in the
+ * bytes.len bytes. Returns NULL if out of memory. */
 struct worker_frame *worker_frame_new(uint64_t worker, enum worker_frame_what what,
                                       struct troupe_bytes bytes);
-/* Returns whether the frame is that message; *text: what stands behind its name. */
+/* Returns whether the frame is the message {"name": value}, and sets *text to the value. */
 bool worker_frame_is(struct troupe_bytes frame, const char *name, struct troupe_bytes *text);
-/* Writes a string that anybody may have written: what is no UTF-8 would spoil the whole frame. */
+/* Appends untrusted text as a JSON string. If the text is invalid UTF-8, which would invalidate the
+ * whole frame, its non-ASCII bytes become '?'. */
 void worker_put_text(struct json_text *t, struct troupe_bytes text);
 
 /* ---- errands ---- */
@@ -61,73 +62,79 @@ void worker_put_text(struct json_text *t, struct troupe_bytes text);
 struct worker;
 struct workers;
 
-/* Embedded in what owns it; zeroed before errand_init. */
+/* Embedded in a struct of the owner, and zeroed before errand_init. */
 struct errand {
-    /* For the owner. */
-    uint16_t program; /* the one whose workers can run it */
-    uint8_t single_n; /* so many calls are still to be asked one at a time; 0: as many as fit */
+    /* Fields for the owner. */
+    uint16_t program; /* index of the program whose workers can run the errand */
+    uint8_t single_n; /* calls still to be sent one per errand; 0: send as many as fit */
 
-    /* For all to read. */
-    uint8_t calls_n;       /* calls in it */
-    bool again;            /* a worker may have run them before */
-    uint64_t number;       /* by which its worker knows it; 0: no worker has it */
-    struct worker *worker; /* the one that has it; NULL: none */
+    /* Fields that any module may read. */
+    uint8_t calls_n;       /* calls in the errand */
+    bool again;            /* a worker may have run these calls before */
+    uint64_t number;       /* the errand's id in the protocol; 0: not at a worker */
+    struct worker *worker; /* the worker that has the errand, or NULL */
 
-    /* Of this part. */
-    struct list link; /* among errands that wait, or that the worker has */
-    uint32_t bytes;   /* in its frame */
-    uint64_t time_ms; /* for the answer */
-    uint32_t asks_n;  /* questions of its handlers that have no answer yet */
-    bool suspect;     /* some worker has died that had it */
-    uint8_t charges;  /* see CHARGE_ALONE */
-    uint8_t moves_n;  /* to other workers, while a handler held up the one that had it */
+    /* Private to node/workers. */
+    struct list link; /* in a queue of the program, or in the worker's `out` list */
+    uint32_t bytes;   /* size of the errand in its frame */
+    uint64_t time_ms; /* time allowed for the answer */
+    uint32_t asks_n;  /* unanswered calls from the errand's handlers to other entities */
+    bool suspect;     /* a worker died while it had the errand */
+    uint8_t charges;  /* penalty points for worker deaths; see CHARGE_ALONE */
+    uint8_t moves_n;  /* times moved away from a worker that was blocked and silent */
 };
 
 enum errand_failure {
-    ERRAND_DEADLY, /* workers have died of it */
-    ERRAND_LATE,   /* there was no answer in time */
+    ERRAND_DEADLY, /* the errand has killed workers repeatedly */
+    ERRAND_LATE,   /* the worker did not answer in time */
 };
 
-/* The owner's part; called from workers_step and workers_flush. The errand is not out any more
- * when it is answered or has failed; it is the owner's to ask again. */
+/* Callbacks of the errands' owner, called from workers_step and workers_flush. When `answered` or
+ * `failed` is called, the errand is neither queued nor at a worker; the owner may pass it to
+ * errand_ask again. */
 struct errand_owner {
     void *owner;
-    /* Writes what is asked, from the kind on: "counter","42",…,[calls]; and calls_n. *time_ms: how
-     * long the answer may take. False: there is nothing to ask any more. */
+    /* Appends the errand's JSON, starting at the kind: "counter","42",…,[calls]. Sets r->calls_n,
+     * and *time_ms to the time allowed for the answer. Returns false if nothing is left to send. */
     bool (*write)(void *owner, struct errand *r, struct json_text *t, uint64_t *time_ms);
-    /* Takes the results, a list in JSON. False: they are none. */
+    /* Receives the results as a JSON array. Returns false if they are malformed. */
     bool (*answered)(void *owner, struct errand *r, struct troupe_bytes results);
     void (*failed)(void *owner, struct errand *r, enum errand_failure why);
-    /* A handler asks something, and waits; s: what, up to the end of the question. False: it is
-     * none. workers_answer has the answer. */
+    /* Receives a call from a waiting handler to another entity; `s` is positioned at the call's
+     * remaining fields. The owner replies with workers_answer and `number`. Returns false if the
+     * call is malformed. */
     bool (*asks)(void *owner, struct errand *r, uint64_t number, struct json_scan *s);
-    /* Takes a line for the log. */
+    /* Receives a log line about the errand. */
     void (*says)(void *owner, struct errand *r, enum runtime_log_level level,
                  struct troupe_bytes line);
 };
 
 void errand_init(struct errand *r);
-/* Has the errand asked of a worker, as soon as one is free. It does not wait already. */
+/* Queues the errand for the next free worker. The errand must not be queued or at a worker. */
 void errand_ask(struct workers *ws, struct errand *r);
-/* Takes the errand back, wherever it is: it is about to go, or to be written anew. */
+/* Removes the errand from its queue or cancels it at its worker, so that the owner can free or
+ * rewrite it. Requires errand_is_asked. */
 void errand_recall(struct workers *ws, struct errand *r);
+/* Returns whether the errand is queued or at a worker. */
 static inline bool errand_is_asked(const struct errand *r)
 {
     return r->link.next != &r->link;
 }
 
-/* ---- the part ---- */
+/* ---- the module ---- */
 
-/* Of workers that can run each other's errands. */
+/* A group of workers that declare the same kinds and can run each other's errands. */
 struct worker_program {
     const struct worker_hello *hello;
     struct list workers;
-    struct list waiting;  /* errands, first come, first served */
-    struct list suspects; /* errands that were with a worker which has died */
-    uint64_t empty_ns;    /* since when there is no worker; 0: there is one, or none has come yet */
-    bool away;            /* there has been none for WORKERS_AWAY_MS */
+    struct list waiting;  /* FIFO queue of errands */
+    struct list suspects; /* queue of errands whose worker has died */
+    /* Since when the program has had no worker; 0: it has one, or not checked yet. */
+    uint64_t empty_ns;
+    bool away; /* the program has had no worker for WORKERS_AWAY_MS */
 
-    /* Figures. */
+    /* Statistics: current workers, errands at workers and queued errands; totals of retried
+     * errands, discarded answers and worker deaths. */
     uint32_t workers_n, out_n, waiting_n;
     uint64_t again_n, dropped_n, deaths_n;
 };
@@ -137,32 +144,34 @@ struct workers {
     struct effects *fx;
     struct errand_owner owner;
 
-    struct worker_program *programs; /* as many as the configuration has */
-    struct list strangers;           /* workers that have not said hello, or are to go */
+    struct worker_program *programs; /* one per configured program */
+    struct list strangers;           /* workers before their `hello`, or refused or ended */
     struct worker_frame *frames, **frames_tail;
-    struct arena arena; /* of the frame that is being written */
+    struct arena arena; /* scratch memory for the current frame */
     uint64_t last_number, looked_ns;
-    bool has_news; /* some program is away, or is not any more */
+    bool has_news; /* a program's `away` has changed; see workers_take_news */
 };
 
-/* TROUPE_ENOMEM. The owner is set by then. */
+/* Initializes the module; self, fx and owner must be set. Returns 0 or TROUPE_ENOMEM. */
 int workers_init(struct workers *ws);
 void workers_close(struct workers *ws);
-/* Takes what has come from a worker, or of it. */
+/* Handles a message or a connection event from the driver. Does not free the frame. */
 void workers_step(struct workers *ws, const struct worker_frame *frame);
-/* Answers a question of an errand that some worker has; bytes: JSON, or a text if the status is not
- * OK. */
+/* Sends the reply to call `number` of a handler (errand_owner.asks). The errand must be at a
+ * worker. `bytes` is JSON if the status is OK, and an error text otherwise. */
 void workers_answer(struct workers *ws, struct errand *r, uint64_t number,
                     enum troupe_status status, struct troupe_bytes bytes);
-/* Sends errands to workers that are free; to be called at the end of each turn. */
+/* Checks the workers' health if due, and sends queued errands to workers with free slots. Call at
+ * the end of each turn of the loop. */
 void workers_flush(struct workers *ws);
+/* Returns when workers_flush is next due; UINT64_MAX: no program is configured. */
 uint64_t workers_next_ns(const struct workers *ws);
-/* For the driver: takes what is to be sent, in order; NULL: nothing. */
+/* Removes and returns all outgoing frames in order, linked by `next`, for the driver; NULL:
+ * none. */
 struct worker_frame *workers_take(struct workers *ws);
-/* Returns whether some worker serves the program's kinds at present. */
+/* Returns whether the program currently has a worker. */
 bool workers_has_any(const struct workers *ws, size_t program);
-/* Returns whether some program is away that was not, or the other way round, since the last call.
- */
+/* Returns whether any program's `away` has changed since the last call. */
 bool workers_take_news(struct workers *ws);
 
 #endif

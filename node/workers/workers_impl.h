@@ -1,4 +1,4 @@
-/* The parts of workers, as the files of this folder share them. */
+/* Declarations shared by the files of node/workers. */
 #ifndef TROUPE_NODE_WORKERS_IMPL_H
 #define TROUPE_NODE_WORKERS_IMPL_H
 
@@ -7,77 +7,84 @@
 #include "node/workers/workers.h"
 
 enum {
-    /* Charges against errands whose worker dies. */
-    CHARGE_ALONE = 4,  /* nothing else ran or began, or it held up all others */
-    CHARGE_OTHERS = 1, /* the worker was to find out who is deadly */
-    CHARGES_MAX = 8,   /* then it is to blame; the last worker has died of a single call */
+    /* Penalty points that an errand gets when its worker dies. */
+    CHARGE_ALONE = 4,  /* the errand ran alone, started last in a trial, or blocked the worker */
+    CHARGE_OTHERS = 1, /* any other errand of a worker that was testing suspects */
+    CHARGES_MAX = 8,   /* the errand fails as ERRAND_DEADLY; its last attempt had a single call */
 };
 
 struct worker {
-    struct list link; /* among its program's, or the strangers */
+    struct list link; /* in program->workers, or in workers.strangers */
     uint64_t id;
-    struct worker_program *program; /* NULL: it has not said hello, or counts as dead */
+    struct worker_program *program; /* NULL before `hello`, and once the worker counts as dead */
     uint32_t slots, out_n;
-    uint32_t asks_n;     /* errands that wait for answers of other entities */
-    uint32_t suspects_n; /* if any, others get in one at a time */
-    uint64_t out_bytes;  /* of the others */
-    struct list out;     /* all its errands, the oldest first */
-    bool leaves;         /* gets no more errands */
-    bool ended;          /* is not listened to any more */
-    uint64_t first_ns;   /* since when the oldest is that, or since when there is none */
+    uint32_t asks_n;     /* errands that wait for replies from other entities */
+    uint32_t suspects_n; /* suspects in `out`; while nonzero, errands are sent one at a time */
+    uint64_t out_bytes;  /* total size of the errands that are not waiting for replies */
+    struct list out;     /* errands at the worker, oldest first */
+    bool leaves;         /* the worker is leaving and gets no more errands */
+    bool ended;          /* the worker was refused or ended; its messages are ignored */
+    uint64_t first_ns;   /* when the head of `out` last changed, or `out` became empty */
     uint64_t heard_ns, pinged_ns;
-    /* See watch.c. */
-    uint32_t silent_n, quiet_n, held_n; /* looks in a row; held_n 0: no handler holds it up */
-    uint64_t holder;                    /* the errand that does, by its word; 0: it has not said */
-    uint32_t said_n;                    /* looks for which its word counts */
-    bool was_heard;                     /* since the last look */
-    /* Of the last two frames: the first errand in each, the later one first, and when that was
-       sent. And the last errand that it has answered: see errands.c. */
+    /* State of the periodic health check (watch.c). silent_n, quiet_n and held_n count consecutive
+     * checks that found the worker silent beyond worker-timeout, silent with running errands, and
+     * blocked by a handler. */
+    uint32_t silent_n, quiet_n, held_n; /* held_n 0: not blocked */
+    uint64_t holder; /* the blocking errand, as reported by `busy`; 0: no report */
+    uint32_t said_n; /* checks until the `busy` report expires */
+    bool was_heard;  /* a frame has arrived since the last check */
+    /* Flow control (errands.c). frames: the first errand number of each of the last two frames,
+     * newest first. sent_ns: when the newest was sent. answered: the highest answered number. */
     uint64_t frames[2], sent_ns;
     uint64_t answered;
 };
 
 /* ---- workers.c ---- */
 
+/* Queues a frame for the driver. Drops the frame if out of memory; its errands then time out. */
 void workers__send(struct workers *ws, const struct worker *w, enum worker_frame_what what,
                    struct troupe_bytes bytes);
-/* Ends a worker that does not do what it should, and has its errands asked again. */
+/* Ends a misbehaving worker and requeues its errands as suspects. `how` is WORKER_END or
+ * WORKER_CLOSE. */
 void workers__end(struct workers *ws, struct worker *w, enum worker_frame_what how,
                   const char *why);
 
-/* Notes whether the program has been without workers for too long. */
+/* Updates p->away: whether the program has had no worker for WORKERS_AWAY_MS. */
 void workers__review(struct workers *ws, struct worker_program *p);
 
 /* ---- watch.c ---- */
 
-/* Returns how often workers are asked whether they are there, at least. */
+/* Returns the interval between regular pings to a worker. */
 uint64_t workers__ping_ms(const struct workers *ws);
-/* Looks after all workers, if it is time to. */
+/* Checks all workers for timeouts and blocking handlers, if a check is due. */
 void workers__look(struct workers *ws);
 uint64_t workers__next_look_ns(const struct workers *ws);
-/* Takes a message `busy`: which errand the worker has been in for a while, or none. False: it is no
- * such message. */
+/* Handles a `busy` message, which names the errand that blocks the worker, or none. Returns false
+ * if the message is malformed. */
 bool workers__note_busy(struct worker *w, struct troupe_bytes text);
-/* Returns the errand that holds up the worker; NULL: none does, or one that counts no more. */
+/* Returns the errand that blocks the worker: the reported one, or else the oldest running one.
+ * Returns NULL if the worker is not blocked or no longer has that errand. */
 struct errand *workers__holder(const struct worker *w);
 
 /* ---- errands.c ---- */
 
-/* Returns the worker's errand of that number; NULL: it has none. */
+/* Returns the worker's errand with this number, or NULL. */
 struct errand *errands__find(const struct worker *w, uint64_t number);
-/* Notes that the errand's handler waits for one more answer, or for one less. */
+/* Counts a call from the errand's handler to another entity. The errand now counts as waiting. */
 void errands__note_question(struct errand *r);
+/* Counts the reply to a handler's call. After the last reply, the errand counts as running. */
 void errands__note_answer(struct errand *r);
-/* Notes that the errand is not with its worker any more. */
+/* Detaches the errand from its worker and updates the counters, without telling the worker. */
 void errands__drop(struct workers *ws, struct errand *r);
-/* Has the worker forget the errand, too. */
+/* Sends `cancel` for the errand to its worker, then calls errands__drop. */
 void errands__cancel(struct workers *ws, struct errand *r);
-/* Returns the errand that is alone in the worker, to find out whether it is deadly, or was when it
- * began a moment ago. NULL: there is none. */
+/* Returns the errand to blame if a worker that is testing suspects dies now: the only running
+ * errand, or else the newest one during its trial period. Returns NULL if there is none. */
 const struct errand *errands__on_trial(const struct workers *ws, const struct worker *w);
-/* Forgets what an errand was suspected of. */
+/* Clears the errand's suspect status, penalty points and retry state. */
 void errands__forgive(struct errand *r);
-/* Takes a message `done`. False: it is none. */
+/* Handles a `done` message: passes each errand's results to the owner. Returns false if the message
+ * is malformed. */
 bool errands__done(struct workers *ws, struct worker *w, struct troupe_bytes text);
 
 #endif
