@@ -1,5 +1,6 @@
-/* The functions that each implementation provides to store_open and store_migrate: an open for each
- * scheme and, where there is a schema, a migrate. They keep the contracts of store.h. */
+/* The entry points of each implementation, which store.c selects by the URL's scheme. Every scheme
+ * has an open function; schemes with a schema also have migrate and maintenance functions. The
+ * contracts in store.h apply. */
 #ifndef TROUPE_STORAGE_STORE_IMPL_H
 #define TROUPE_STORAGE_STORE_IMPL_H
 
@@ -14,8 +15,8 @@ int store_postgres_open(struct store **store, const struct store_options *option
 
 typedef void (*store_report_cb)(void *data, const char *line);
 struct maintenance_db;
-/* maintenance_recover or maintenance_drop, see storage/maintenance.h: called with the database that
- * the url names. */
+/* The type of maintenance_recover and maintenance_drop (storage/maintenance.h). An implementation
+ * calls the function with the database that the URL names. */
 typedef int store_maintenance_fn(const struct maintenance_db *maintenance, const char *cluster,
                                  store_report_cb report, void *data,
                                  char errmsg[STORE_ERRMSG_BYTES]);

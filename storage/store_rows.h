@@ -1,58 +1,58 @@
-/* Loading, saving and removing entities: part of the specification in store.h, which includes this
+/* Loading, saving and removing entities. Part of the specification in store.h, which includes this
  * file. */
 #ifndef TROUPE_STORAGE_STORE_ROWS_H
 #define TROUPE_STORAGE_STORE_ROWS_H
 
-/* A blame is held against an entity. Strikes count as long as no two of them are more than
- * STORE_STRIKES_MS apart, and the version of the program is the same. */
+/* A blame records that a node died in a callback of an entity. Each such death is a strike. The
+ * count restarts when two strikes are more than STORE_STRIKES_MS apart, or when the program's
+ * version differs. */
 struct store_blame {
-    struct store_key key; /* only BLAMES fills it in */
+    struct store_key key; /* set only by BLAMES */
     const char *why, *version;
     uint32_t strikes;
-    uint64_t age_ms; /* since the last one */
+    uint64_t age_ms; /* since the last strike */
 };
 
-/* When an entity must wake because of its plans, and what they are, so that this is found without
- * reading the plans. The store has one such row for each entity that has any.
+/* A summary of an entity's plans (reminders and durable sends): when the entity must wake, and how
+ * many plans it has. The store keeps one wake row per entity with plans, so that due entities are
+ * found without decoding the plans.
  *
- * Times are in ms since 1970 by the clocks of the nodes. The store compares them with what it is
- * asked for, and never with its own clock.
+ * Times are in ms since 1970 by the nodes' clocks. The store compares them only with times in
+ * requests, never with its own clock.
  *
- * SAVE writes the row if `changed` is set, in the transaction that writes the entity's row, and
- * only if that is applied. So both are always of the same version, also after a failover that has
- * lost commits. Without `changed` the row stays as it was last told, also that of a tombstone.
- * Whoever does not know for sure what was committed last (a save of unknown outcome, a failover, a
- * partition that was just taken over) sets it with the next save; to tell the same again does no
- * harm. */
+ * SAVE writes the wake row if `changed` is set and the entity's row is applied, in the same
+ * transaction. So both rows are always of the same version, even after a failover that lost
+ * commits. Without `changed` the wake row stays as it is, even for a tombstone. A caller that is
+ * unsure what was last committed (after an unknown outcome, a failover or a partition takeover)
+ * sets `changed` in its next save. Writing the same values again is harmless. */
 struct store_wake {
     bool changed;
-    /* 0: nothing is planned, and there is no row any more; the other numbers are 0, too. At most
-     * STORE_WAKE_NEVER. */
+    /* At most STORE_WAKE_NEVER. 0: the entity has no plans and no wake row; the counts must be
+     * 0. */
     uint64_t due_ms;
-    uint32_t reminders_n, sends_n; /* that are pending */
-    uint32_t parked_n;             /* of both: given up until somebody sees to them */
+    uint32_t reminders_n, sends_n; /* pending reminders and sends */
+    uint32_t parked_n;             /* reminders and sends given up until an operator acts */
 };
 
 struct store_row {
-    void *data; /* the caller's */
+    void *data; /* private to the caller */
     struct store_key key;
     uint64_t epoch;
     uint64_t version; /* grows with every change; compared as (epoch, version) */
-    bool
-        deleted; /* a tombstone: its state is empty, its window and plans are kept as any other's */
-    /* SAVE only: the caller believes that the store has a row of it, which is cheaper to write. If
-     * that is wrong, either way, it costs only time. */
+    bool deleted;     /* a tombstone: the state is empty; dedup and plans are stored as usual */
+    /* SAVE only: a hint that the store already has a row for the entity, which allows a cheaper
+     * write. A wrong hint costs only time. */
     bool stored;
     struct troupe_bytes state;
-    struct troupe_bytes dedup; /* the state's version, and the window of request ids and replies */
-    /* Reminders, sends and receipts; only nodes interpret them. A program that knows nothing of
-     * plans leaves those of a row as they are when it saves it, and its wake, too. */
+    struct troupe_bytes dedup; /* the state's version, and the remembered request ids and replies */
+    /* Reminders, sends and receipts; opaque to the store. A save by a program that predates plans
+     * leaves the row's plans and its wake row unchanged. */
     struct troupe_bytes plans;
-    struct store_wake wake; /* LOAD does not fill it in */
-    /* SAVE only, out: the row was left out because somebody else has locked it: who, as far as the
-     * store can tell, or "". In the arena. NULL: it was not left out for that. */
+    struct store_wake wake; /* not set by LOAD */
+    /* Output of SAVE. Non-NULL: the row was not written because another database session has locked
+     * it. The text, in the arena, describes that session, or is "" if the store cannot tell. */
     const char *locked_by;
-    /* For the application's tables, see store_tables.h. LOAD does not fill them in. */
+    /* Data for the application's tables; see store_tables.h. Not set by LOAD. */
     uint8_t tables; /* enum store_tables_what */
     struct troupe_bytes json;
 };
@@ -77,125 +77,132 @@ static inline void store_sort_rows(struct store_row *rows, size_t n)
         qsort(rows, n, sizeof *rows, store_compare_rows);
 }
 
-/* The rest that PURGE leaves of a name, for STORE_MARK_DAYS by the store's clock. The store has not
- * the name itself, but store_mark_hash of it. Later purges remove marks that are older. */
+/* The marker that PURGE leaves for an entity's name, valid for STORE_MARK_DAYS by the store's
+ * clock. The store keeps only store_mark_hash of the name. Later purges remove expired marks. */
 struct store_mark {
-    uint64_t epoch; /* of the purge */
-    /* The highest of the removed row's, store_purge.version, and that of an earlier mark. */
+    uint64_t epoch; /* the epoch of the purge */
+    /* The maximum of the removed row's version, store_purge.version and an earlier mark's
+     * version. */
     uint64_t version;
 };
 
-/* Returns the hash by which a mark is found. secret: name_text_hash of the cluster's uid. */
+/* Returns the key under which a mark is stored. `secret` is name_text_hash of the cluster's uid. */
 uint64_t store_mark_hash(uint64_t secret, const struct store_key *key);
 
-/* LOAD: many entities at once. rows[i] answers keys[i]; found[i] tells whether there is a row.
- * blames[i] is what is held against it, of the same moment, whether or not there is a row. */
+/* LOAD: reads many entities at once. found[i] says whether keys[i] has a row, and rows[i] is that
+ * row. blames[i] is the entity's blame from the same snapshot, whether or not a row exists. */
 struct store_load {
     /* in */
-    const struct store_key *keys; /* distinct; the caller's until done */
+    const struct store_key *keys; /* distinct; must stay valid until done */
     size_t keys_n;
     uint64_t mark_secret;
     /* out: arrays of keys_n in the arena; rows[i].key is not filled in */
     struct store_row *rows;
     bool *found;
-    const struct store_blame **blames; /* NULL, as nearly always: nothing against any of them */
+    const struct store_blame **blames; /* NULL if no entity is blamed, which is the usual case */
     const struct store_mark **marks;   /* NULL if none of the names has been purged */
 };
 
-/* BLAMES: everything that is held against entities, the latest first. */
+/* BLAMES: lists the blames of all entities, newest first. */
 struct store_blames {
     /* out: in the arena */
     struct store_blame *blames;
     size_t blames_n; /* at most STORE_BLAMES_MAX */
 };
 
-/* RELEASE: nothing is held against this entity any more. */
+/* RELEASE: removes an entity's blame. */
 struct store_release {
     /* in */
     struct store_key key;
     /* out */
-    bool released; /* false: there was nothing */
+    bool released; /* false: the entity had no blame */
 };
 
-/* SAVE: one transaction that checks the fence and writes. A row is applied only when partition
- * row.pid is owned by (name, generation) at exactly row.epoch, and the stored (epoch, version) is
- * <= the row's (equal: the same write again, idempotent). All rows of one pid bear the same epoch.
- * Pids that fail the first test are returned as fenced, and none of their rows is applied; the
- * other pids' rows are. A claim or transfer waits for the save, or the save sees it. Rows come in
- * the order of store_sort_rows, in which they are locked; any other, or two rows of one entity, are
- * TROUPE_EINVAL. The time of it, by the store's clock, is kept with each row that
- * is applied (RECENT), and so is when the entity must wake (store_wake).
+/* SAVE: checks the fence and writes the rows in one transaction. A row is applied only if:
  *
- * Somebody may have locked a row and forgotten it. After a moment the save goes around such rows:
- * nothing of them is changed, and row.locked_by says so; all others are written as ever. A row of a
- * partition whose own row is locked may be such a row, too.
+ * - (name, generation) owns the row's partition at exactly row.epoch, and
+ * - the stored (epoch, version) is <= the row's. Equality is an idempotent repeat of a write.
  *
- * With `rescue` the rows are copies that somebody writes in the name of another run, which may be
- * dead, or may live and have gone on. The fence is the same, and whether that run is active does
- * not matter. Besides older rows, these are skipped: a row whose name has a mark at or above its
- * (epoch, version); and a row that is not deleted while the tables keep its name (store_tables.h),
- * which would undo a give-back. A purge or a change of keeper waits for the rescue, or the rescue
- * sees it. Every row's wake is written, as if `changed` were set. row.tables is
- * STORE_TABLES_NOTHING: if the kind has a map with `out`, a row that is newer than the store's is
- * noted as behind, due at once and not refused. */
+ * A partition that fails the first test is returned in `fenced`, and none of its rows is applied;
+ * the rows of other partitions still are. A concurrent claim or transfer either waits for the save
+ * or is visible to it. With each applied row the store records the time by its own clock (for
+ * RECENT) and the wake row (store_wake).
+ *
+ * All rows of one partition must have the same epoch. Rows must be in the order of store_sort_rows,
+ * which is also the locking order. Any other order, or two rows of one entity, is TROUPE_EINVAL.
+ *
+ * Another session may hold a row lock indefinitely. After a short wait the save leaves such rows
+ * unchanged, sets their locked_by, and writes all other rows. A lock on a partition's row may have
+ * the same effect on the partition's entities.
+ *
+ * With `rescue`, the caller writes copies of rows on behalf of another run, which may be dead, or
+ * alive with newer changes. The fence is the same; the run need not be active. Besides outdated
+ * rows, a rescue skips a row whose name has a mark at or above the row's (epoch, version). A rescue
+ * also skips a non-deleted row whose keeper is the tables (store_tables.h), since writing it would
+ * undo a give-back. A concurrent purge or keeper change either waits for the rescue or is visible
+ * to it. Every wake row is written as if `changed` were set. row.tables must be
+ * STORE_TABLES_NOTHING. If the kind has a map with `out`, a row that is newer than the stored row
+ * is recorded as behind, due at once and with no refusal. */
 struct store_save {
     /* in */
     const char *name;
     uint64_t generation;
     bool around; /* do not wait for locked rows at all */
     bool rescue;
-    uint64_t mark_secret;   /* with rescue */
-    struct store_row *rows; /* the caller's until done */
+    uint64_t mark_secret;   /* with rescue; see store_mark_hash */
+    struct store_row *rows; /* must stay valid until done */
     size_t rows_n;
     /* out */
     size_t applied;  /* rows written */
     size_t locked_n; /* rows with locked_by */
-    size_t skipped;  /* rows not written because the store has a newer (epoch, version). Which ones,
-                        the caller finds by saving some of them again: it is idempotent */
+    /* Rows not written because the store has a newer (epoch, version). To identify them, the caller
+     * saves subsets again, which is idempotent. */
+    size_t skipped;
     store_pid *fenced; /* ascending, in the arena */
     size_t fenced_n;
-    /* Somebody keeps a lock of the whole run, without which its saves are slower and its partitions
-     * cannot move: who, in the arena. NULL: nobody, or the save has not looked. */
+    /* Describes another session that holds the lock on all saves of this run; in the arena. While
+     * that lock is held, the run's saves are slower and its partitions cannot move. NULL: no such
+     * session, or this save did not check. */
     const char *lock_holder;
 };
 
-/* A saved row, without its bytes. */
+/* The metadata of a saved row. */
 struct store_listed {
     struct store_key key;
     uint64_t epoch, version;
-    /* When it was saved, by the store's clock: since then, and since 1970. Nobody knows: UINT64_MAX
-     * and 0. */
+    /* The time of the save by the store's clock, as an age and as ms since 1970. If unknown:
+     * UINT64_MAX and 0. */
     uint64_t age_ms, saved_ms;
     uint32_t state_bytes, dedup_bytes, plans_bytes;
 };
 
-/* PURGE: an entity is removed with all that the store has of it: row, wake and blame. Nothing is
- * left that could keep an older write from bringing it back, so only the run may do it that owns
- * the partition at that epoch, which is checked as by SAVE, and only while no save of the entity is
- * under way, or may be. A rescue is kept out by the mark; so the owner gives an entity that has
- * this name later only versions above the mark's. */
+/* PURGE: removes an entity's row, wake row and blame. No tombstone remains to stop an older write
+ * from restoring the entity. Therefore only the run that owns the partition at `epoch` may purge
+ * (checked as in SAVE), and only while no save of the entity can be in flight. The mark blocks
+ * rescues, so the owner must give a later entity of this name only versions above the mark's. */
 struct store_purge {
     /* in */
     const char *name;
     uint64_t generation;
     uint64_t epoch;
     struct store_key key;
-    uint64_t mark_secret; /* a mark is left, whether or not there was a row */
-    uint64_t version; /* the highest of which a copy may exist outside the owner's memory; or 0 */
+    uint64_t mark_secret; /* see store_mark_hash; a mark is left even if there was no row */
+    uint64_t version; /* highest version that may have a copy outside the owner's memory, or 0 */
     /* out */
-    bool fenced; /* the partition is not ours: nothing was removed */
-    bool found;  /* there was a row … */
+    bool fenced; /* the caller does not own the partition; nothing was removed */
+    bool found;  /* the entity had a row, which `was` describes */
     struct store_listed was;
-    bool deleted;           /* … of an entity that had been deleted */
-    struct store_wake wake; /* its plans; due_ms 0: none */
-    bool blamed;            /* something was held against it */
+    bool deleted;           /* the removed row was a tombstone */
+    struct store_wake wake; /* the removed wake row; due_ms 0: none */
+    bool blamed;            /* the entity had a blame */
 };
 
-/* SWEEP: removes those of these rows that LIST would name still, as deleted for older_ms. Any run
- * may do it: what such a row remembers, nobody asks for any more, if it is old enough. */
+/* SWEEP: removes those of the given rows that LIST with `deleted` and the same older_ms would still
+ * return. Any run may sweep, because the contents of a sufficiently old tombstone are no longer
+ * needed. */
 struct store_sweep {
     /* in */
-    const struct store_key *keys; /* distinct, at most STORE_LIST_MAX; the caller's until done */
+    const struct store_key *keys; /* distinct, at most STORE_LIST_MAX; valid until done */
     size_t keys_n;
     uint64_t older_ms;
     /* out */

@@ -1,48 +1,50 @@
-/* The store and an application's own tables: part of the specification in store.h, which includes
+/* The store and an application's own tables. Part of the specification in store.h, which includes
  * this file. docs/tables.md is for users.
  *
- * A *map* says for one kind how rows are a state (`in`), how a state is rows (`out`), or both.
- * `troupe map use` puts it into the database, with triggers on the tables of `in`, and adds
- * `$map.KIND:REVISION` to the cluster's kinds. Nodes never see its SQL: they give and take states
- * as JSON, by the requests below, and the store runs the map that is in use at that moment.
+ * A *map* defines, for one kind, how table rows become a state (`in`), how a state becomes table
+ * rows (`out`), or both. `troupe map use` installs the map in the database, with triggers on the
+ * tables of `in`, and adds `$map.KIND:REVISION` to the cluster's kinds. Nodes never see the map's
+ * SQL. They exchange states as JSON through the requests below, and the store runs the map that is
+ * currently installed.
  *
- * Each entity of such a kind has one *keeper*, who may change it. Troupe keeps what the store has a
- * row of that is not deleted, and what the table `keeper` gives to Troupe; of a map without `in`,
- * everything. The tables keep all other names, also those of which they have no rows. The triggers
- * refuse a change of rows whose entity Troupe keeps, and leave a *note* of any other. */
+ * Each entity of a mapped kind has one *keeper*, the side that may change it: Troupe or the tables.
+ * Troupe keeps an entity if the store has a non-deleted row for it, if the table `keeper` assigns
+ * it to Troupe, or if the map has no `in`. The tables keep all other names, even names without
+ * table rows. The triggers reject a change to the table rows of an entity that Troupe keeps, and
+ * record any other change as a *note*. */
 #ifndef TROUPE_STORAGE_STORE_TABLES_H
 #define TROUPE_STORAGE_STORE_TABLES_H
 
 enum {
-    STORE_NOTES_MAX = 4096,             /* of one look at the changes, and of one drop */
-    STORE_BEHIND_MAX = 1000,            /* entities of one look at what is behind */
-    STORE_BEHIND_RETRY_MS_MIN = 1000,   /* after a refusal; twice as long after each further one */
-    STORE_BEHIND_RETRY_MS_MAX = 300000, /* the longest wait */
+    STORE_NOTES_MAX = 4096,             /* notes per CHANGES or CHANGES_DROP */
+    STORE_BEHIND_MAX = 1000,            /* entities per BEHIND */
+    STORE_BEHIND_RETRY_MS_MIN = 1000,   /* retry delay after a refusal; doubles each time */
+    STORE_BEHIND_RETRY_MS_MAX = 300000, /* upper limit of the retry delay */
 };
 
-/* TABLES_READ: the states that `in` makes of the rows of these entities, all of one snapshot.
- * states[i] answers ids[i]. An id that the key's column cannot hold, or would write otherwise
- * ("abc" or "007" for a number), has no rows. If the query fails, the request is `refused`. */
+/* TABLES_READ: runs `in` for the given entities, in one snapshot. states[i] belongs to keys[i]. An
+ * id has no table rows if the key column cannot hold it or would spell it differently ("abc" or
+ * "007" for a number). If the query fails, the request is `refused`. */
 struct store_tables_state {
     bool kept_by_tables;      /* false also if the kind has no map */
-    struct troupe_bytes json; /* with kept_by_tables; len 0: it has no rows */
+    struct troupe_bytes json; /* with kept_by_tables: the state; len 0: no table rows */
 };
 
 struct store_tables_read {
     /* in */
     struct troupe_bytes kind;
-    const struct store_key *keys; /* of that kind, distinct, at most STORE_KEYS_MAX */
+    const struct store_key *keys; /* all of `kind`, distinct, at most STORE_KEYS_MAX */
     size_t keys_n;
     /* out */
     struct store_tables_state *states; /* in the arena */
-    uint32_t revision;                 /* of the map; 0: there is none */
+    uint32_t revision;                 /* the map's revision; 0: the kind has no map */
     bool reads;                        /* the map has an `in` */
     bool writes;                       /* the map has an `out` */
-    bool takes;                        /* `-- changes: take`: a change takes the entity first */
+    bool takes; /* `-- changes: take`: a modifying call first makes Troupe the keeper */
 };
 
-/* CHANGES: notes of all kinds and partitions, by number. Notes become visible in the order of
- * commits, not of numbers: so begin at 0 again when `more` is false. */
+/* CHANGES: lists the notes of all kinds and partitions, ordered by number. Notes become visible in
+ * commit order, not in number order, so restart with after = 0 once `more` is false. */
 struct store_note {
     uint64_t number;
     struct troupe_bytes kind, id; /* id.len 0: any entity of the kind, as after TRUNCATE */
@@ -59,99 +61,106 @@ struct store_changes {
     bool more;
 };
 
-/* CHANGES_DROP: removes these notes, as far as they are there. The owner of an entity does so when
- * nothing is left in its memory that was read before it saw the note. */
+/* CHANGES_DROP: removes the given notes, ignoring missing ones. An entity's owner drops a note once
+ * its memory holds no data that was read before it saw the note. */
 struct store_changes_drop {
-    const uint64_t *numbers; /* at most STORE_NOTES_MAX; the caller's until done */
+    const uint64_t *numbers; /* at most STORE_NOTES_MAX; must stay valid until done */
     size_t numbers_n;
 };
 
-/* The work of a SAVE, or TABLES_WRITE, on the tables for one row: store_row.tables.
+/* Values of store_row.tables: what SAVE or TABLES_WRITE does to the application's tables for a row.
  *
- * It happens in the transaction that writes the entity, and only if the store then has this very
- * (epoch, version) of it, which is locked until the commit. So an older state never replaces the
- * rows of a newer one. It never fails the save. An entity whose rows a table refuses, also by a
- * deferred constraint or a lock, is noted as *behind*, with table and reason; the others' rows are
- * written. A success ends its being behind. Troupe becomes its keeper. Without a map: nothing.
+ * The table write happens in the transaction that writes the entity, and only if the store then has
+ * exactly this (epoch, version) of the entity, locked until the commit. So an older state never
+ * replaces the table rows of a newer state. A failed table write never fails the save. If a table
+ * refuses an entity's rows, even through a deferred constraint or a lock, the entity is recorded as
+ * *behind*, with the table and the reason; the other entities' rows are still written. A successful
+ * write clears that record. Troupe becomes the entity's keeper. Without a map, nothing happens.
  *
- * An old tombstone must not delete rows that the tables keep: with `in`, a deleted row is `gone`
- * only if `keeper` gives the name to Troupe; without, unless an earlier map has given it back and
- * no rows were written since. Version 0 is written only while behind, and removes the keeper. */
+ * An old tombstone must not delete table rows that the tables keep. If the map has `in`, a deleted
+ * row counts as `gone` only if the table `keeper` assigns the name to Troupe. Without `in`, a
+ * deleted row counts as `gone` unless the entity was given back under an earlier map and no table
+ * rows were written since. A row of version 0 is written only while the entity is behind, and
+ * removes the entity's `keeper` entry. */
 enum store_tables_what {
-    STORE_TABLES_NOTHING, /* the kind has no map, or the tables have been given this state */
-    STORE_TABLES_STATE,   /* `json` is the state; of a row that is deleted: the entity is gone */
-    STORE_TABLES_BEHIND,  /* the caller cannot say it in JSON; `json` is a text that says why */
+    STORE_TABLES_NOTHING, /* the kind has no map, or this state was already passed to the tables */
+    STORE_TABLES_STATE,   /* `json` is the state; for a deleted row, the entity is `gone` */
+    STORE_TABLES_BEHIND,  /* the caller cannot encode the state as JSON; `json` is the reason */
 };
 
-/* TABLES_WRITE: as above, for rows that are saved already. Of each, key, epoch, version, deleted,
- * tables and json count. Deleted and of version 0 stands for an entity of which the store has no
- * row. Any run may do it. Rows that are locked are left out, and stay behind. */
+/* TABLES_WRITE: writes the table rows of entities that are already saved; see enum
+ * store_tables_what. Uses each row's key, epoch, version, deleted, tables and json. A deleted row
+ * of version 0 stands for an entity that has no row in the store. Any run may submit the request.
+ * Locked rows are skipped and stay behind. */
 struct store_tables_write {
     /* in */
-    struct store_row *rows; /* distinct, at most STORE_ROWS_MAX; the caller's until done */
+    struct store_row *rows; /* distinct, at most STORE_ROWS_MAX; must stay valid until done */
     size_t rows_n;
 };
 
-/* BEHIND: entities of these partitions whose rows are not written and are due by the store's clock,
- * those that are due longest first, as LOAD would give them, with their keys. One of which the
- * store has no row (PURGE notes those of kinds with a map) is deleted, and of version 0. Fewer than
- * rows_max may come if their states are large. `troupe map rebuild` notes all of a kind. */
+/* BEHIND: lists the entities of the given partitions whose table rows are unwritten and due for a
+ * retry by the store's clock, longest overdue first. The rows are as LOAD returns them, plus their
+ * keys. An entity without a row in the store is returned as deleted with version 0; PURGE records
+ * such entities for mapped kinds. Fewer than rows_max rows may be returned if the states are large.
+ * `troupe map rebuild` records all entities of a kind as behind. */
 struct store_behind_kind {
     const char *kind;
-    uint64_t entities_n, refused_n; /* in all partitions; the latter have been tried */
-    /* Of the one that has been refused for longest; 0 and "": none has. */
+    /* entities_n: entities behind, in all partitions. refused_n: those whose write was refused. */
+    uint64_t entities_n, refused_n;
+    /* The entity whose write has been refused for the longest time; 0 and "" if there is none. */
     uint64_t age_ms;
     struct troupe_bytes id;
-    const char *table, *why; /* table: "" if it is not known */
+    const char *table, *why; /* table: "" if unknown */
 };
 
 struct store_behind {
     /* in */
-    const store_pid *pids; /* ascending, distinct; the caller's until done */
+    const store_pid *pids; /* ascending, distinct; must stay valid until done */
     size_t pids_n;
     uint32_t rows_max; /* 1 to STORE_BEHIND_MAX */
-    bool counts;       /* fill in kinds, which costs as much as there is behind */
+    bool counts;       /* fill in `kinds`; the cost grows with the number of entities behind */
     /* out: in the arena */
     struct store_row *rows;
     size_t rows_n;
-    struct store_behind_kind *kinds; /* only kinds of which anything is behind */
+    struct store_behind_kind *kinds; /* only kinds that have entities behind */
     size_t kinds_n;
 };
 
-/* KEEPER: entities of one kind change their keeper, in one transaction, and are written as by SAVE,
- * under its fence. Each is moved and written, or neither. The request waits for no transaction of
- * the application, and runs no `out`, which could wait for a writer that waits for the keeper.
+/* KEEPER: changes the keeper of entities of one kind and writes their rows as SAVE does, under the
+ * same fence, in one transaction. Each entity is both moved and written, or neither. The request
+ * waits for no transaction of the application. It also runs no `out`, which could wait for a writer
+ * that is itself waiting for the `keeper` entry.
  *
- * To Troupe: the keeper's row is locked, and made if there is none. In a later statement the rows
- * must still make `was`, the JSON that TABLES_READ has given. Notes would not do for that: a node
- * that does not know yet that it is deposed may drop one. An entity whose row.tables is not NOTHING
- * is noted as behind.
+ * To Troupe: the entity's `keeper` entry is locked, and created if missing. In a later statement,
+ * `in` must still yield `was`, the JSON that TABLES_READ returned. Notes cannot replace this check,
+ * because a node that does not yet know that it has lost the partition may drop a note. An entity
+ * whose row.tables is not STORE_TABLES_NOTHING is recorded as behind.
  *
- * To the tables: the row is a tombstone with nothing planned (its wake is 0); its `plans` may have
- * receipts. The store must have the entity at `saved_version`, or not at all if that is 0, and
- * unless `discard` the tables must have that state: the map has an `out`, and the entity is not
- * behind. It is not behind afterwards.
+ * To the tables: the row must be a tombstone with wake.due_ms 0; its `plans` may hold receipts. The
+ * store must have the entity at `saved_version`, or have no row if that is 0. Unless `discard` is
+ * set, the tables must have that state: the map has an `out`, and the entity is not behind. The
+ * entity is not behind afterwards.
  *
- * Either way the row is newer than what the store has, also than a tombstone; else it is CHANGED.
- * If `in` fails, the request is `refused`. SQLite has one writer at a time, so there the request
- * does wait for the application, as a save does.
+ * In both directions the row must be newer than the stored row, even a tombstone; otherwise the
+ * result is STORE_KEEPER_CHANGED. If `in` fails, the request is `refused`. SQLite allows one writer
+ * at a time, so there the request does wait for the application, as a save does.
  *
- * An entity that the store has at this very (epoch, version), with that keeper, counts as moved: a
- * retry after an unknown outcome is safe, also while the first attempt still runs, for which it
- * waits or fails as a whole. */
+ * An entity that the store already has at exactly this (epoch, version), with the requested keeper,
+ * counts as moved. So a retry after an unknown outcome is safe. If the first attempt is still
+ * running, the retry waits for it or fails as a whole. */
 enum store_keeper_end {
     STORE_KEEPER_MOVED,
-    STORE_KEEPER_BUSY,    /* somebody has locked its keeper or its row, or the map is changing */
-    STORE_KEEPER_CHANGED, /* the rows, the saved row or the map are not what the caller has seen */
-    STORE_KEEPER_BEHIND,  /* the tables lack its state */
-    STORE_KEEPER_FENCED,  /* the partition is not the caller's at that epoch */
+    STORE_KEEPER_BUSY,    /* the `keeper` entry or row is locked, or the map is changing */
+    STORE_KEEPER_CHANGED, /* the table rows, saved row or map differ from what the caller saw */
+    STORE_KEEPER_BEHIND,  /* the tables lack the entity's state */
+    STORE_KEEPER_FENCED,  /* the caller does not own the partition at the row's epoch */
 };
 
 struct store_keeper_move {
     /* in */
-    struct troupe_bytes was; /* to Troupe; len 0: it had no rows */
-    uint64_t saved_version;  /* to the tables */
-    bool discard;            /* to the tables */
+    struct troupe_bytes was; /* to Troupe: the state from TABLES_READ; len 0: no table rows */
+    uint64_t saved_version;  /* to the tables: the version that the store must have */
+    bool discard;            /* to the tables: move even if the tables lack the state */
     /* out */
     uint8_t end; /* enum store_keeper_end */
 };
@@ -160,10 +169,10 @@ struct store_keeper {
     /* in */
     const char *name;
     uint64_t generation;
-    uint32_t revision; /* of the map, as the caller knows it */
+    uint32_t revision; /* the map's revision, as the caller knows it */
     bool to_troupe;
-    struct store_row *rows;          /* of one kind, as for SAVE; the caller's until done */
-    struct store_keeper_move *moves; /* moves[i] is of rows[i]; likewise the caller's */
+    struct store_row *rows;          /* of one kind, as for SAVE; must stay valid until done */
+    struct store_keeper_move *moves; /* moves[i] belongs to rows[i]; must stay valid until done */
     size_t rows_n;
 };
 
