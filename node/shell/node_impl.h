@@ -1,5 +1,5 @@
-/* What the node's files share: node_open.c makes its parts, node.c runs and ends it, node_runs.c
- * looks at other runs, node_ready.c has the file that others wait for. */
+/* Shared by the node's files. node_open.c creates the node's parts, node.c runs and stops the node,
+ * and node_runs.c checks on other runs. */
 #ifndef TROUPE_SHELL_NODE_IMPL_H
 #define TROUPE_SHELL_NODE_IMPL_H
 

@@ -1,5 +1,5 @@
-/* What this machine knows of runs of nodes and the store does not: how the one before has ended,
- * and whether those that are silent are gone (proof.h). */
+/* Facts about runs of nodes that this machine knows and the store does not: how the previous run
+ * ended, and whether silent runs are gone (system/proof.h). */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -17,9 +17,9 @@ enum {
     HOLD_MS = 2000, /* then the registration fails, so that log and status tell why it waits */
 };
 
-/* The guardian can bury this run from now on. The pipe does not block: when it is full, of
- * thousands of registrations in one run, what does not fit is lost, and the lease ends by itself.
- */
+/* Sends the generation to the guardian, which needs it for the crash recovery of this run. The pipe
+ * does not block. If thousands of registrations in one run have filled it, the report is lost and
+ * the lease expires by itself. */
 static void report_generation(const struct node *n, uint64_t generation)
 {
     int fd = n->guardian_link.report_fd;

@@ -242,7 +242,7 @@ static void tell(struct audit *a, const struct audit_who *who, const struct rpc_
         write_line(a, is_refusal(status) ? "refused" : "call", f);
 }
 
-/* Returns the server's slot, or else the one that was told of longest ago. */
+/* Returns the server's entry. If it has none, reuses the entry that was logged longest ago. */
 static struct server *find_server(struct audit *a, const char *name)
 {
     struct server *oldest = a->servers;

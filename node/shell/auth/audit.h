@@ -26,7 +26,7 @@ struct audit;
 /* A caller: who it was, and from where. */
 struct audit_who {
     const char *caller;  /* as in common/acl/acl.h */
-    const uint8_t *host; /* SLOTS_HOST_BYTES, see places.h */
+    const uint8_t *host; /* SLOTS_HOST_BYTES, see common/tls/slots.h */
 };
 
 /* Opens a file, which is appended to, or a descriptor as /dev/fd/3. Returns TROUPE_EINVAL or

@@ -1,12 +1,15 @@
-/* The guard at the door: who asks, and whether he may (common/acl/acl.h). Every call is looked at
- * on the thread that brought it, before the core sees it; without an ACL that costs a comparison.
+/* Authentication and authorization: who the caller is, and whether the ACL (common/acl/acl.h)
+ * allows the call. Every call is checked on the thread that received it, before the core sees it.
+ * Without an ACL the check costs one comparison.
  *
- * A client proves who he is by a token in his request, one of the ACL or a signed one; or else by
- * his connection: a certificate, the cluster's secret, or the user that his program runs as (ipc).
- * With the role `impersonate` he may call in a user's name. Forwarded calls bear what the first
- * node has found, and the node that owns the entity looks again.
+ * A client authenticates with a token in its request, either a token of the ACL or a signed one.
+ * Otherwise its connection identifies it: by a certificate, the cluster's secret, or the user that
+ * its program runs as (ipc). With the role `impersonate` a client may call in a user's name. A
+ * forwarded call carries the caller that the first node has found, and the entity's owner checks
+ * the call again.
  *
- * The files are read again when they have changed; a bad one leaves the old one in force. */
+ * The files are reloaded when they change. If a file is invalid, its previous version stays in
+ * force. */
 #ifndef TROUPE_NODE_SHELL_AUTH_AUTH_H
 #define TROUPE_NODE_SHELL_AUTH_AUTH_H
 
@@ -24,7 +27,7 @@ struct auth;
 /* What a connection has shown so far. Belongs to the connection's receiver. */
 struct auth_session;
 
-/* How signed tokens are checked. The texts live longer than the guard. */
+/* How signed tokens are checked. The strings must outlive the struct auth. */
 struct auth_signed {
     const char *keys; /* the path of a JWKS */
     struct jwt_policy policy;
@@ -34,7 +37,7 @@ struct auth_signed {
  * errmsg says what is wrong with a file. kinds lives longer. */
 int auth_open(struct auth **auth, const char *path, const struct auth_signed *tokens,
               const struct kinds *kinds, char errmsg[AUTH_ERRMSG_BYTES]);
-/* Frees the guard, when all sessions are closed. NULL is fine. */
+/* Frees `auth`. All its sessions must be closed first. NULL is fine. */
 void auth_close(struct auth *auth);
 /* Reads the file again. *changed: another one is in force. After an error, as of auth_open, the
  * old one stays. One thread at a time. */
@@ -51,7 +54,7 @@ struct auth_keys_news {
     char bad[AUTH_ERRMSG_BYTES];     /* the file's mistake; "": the file is in force */
 };
 
-/* Reads the keys of a guard that has some again. Any thread. */
+/* Reloads the keys of signed tokens. `auth` must have been opened with keys. Any thread. */
 void auth_reload_keys(struct auth *auth, struct auth_keys_news *news);
 
 /* Returns another number after each change of the rules or the keys. Any thread. */

@@ -1,5 +1,6 @@
-/* Shared by the guard's files. auth.c has the rules, keys.c the keys of signed tokens;
- * token_cache.c finds whose a token is, check.c decides; claimed_caller.c needs no ACL. */
+/* Shared by the files that implement auth.h. auth.c has the rules, and keys.c the keys of signed
+ * tokens. token_cache.c finds a token's owner, and check.c authorizes requests. claimed_caller.c
+ * works without an ACL. */
 #ifndef TROUPE_NODE_SHELL_AUTH_AUTH_IMPL_H
 #define TROUPE_NODE_SHELL_AUTH_AUTH_IMPL_H
 
@@ -18,7 +19,7 @@ enum {
 
 struct auth_rules {
     struct acl *acl;
-    unsigned refs; /* under guard.lock */
+    unsigned refs; /* under auth.lock */
 };
 
 /* Somebody whom the rules know: his name, and what follows from it. */
@@ -32,7 +33,7 @@ struct auth_caller {
 /* A token that has been accepted, and whose it is. Never changes, but for refs. */
 struct cached_token {
     atomic_uint refs;
-    unsigned version; /* the guard's, by which it was checked */
+    unsigned version; /* auth.version when the token was checked */
     int64_t ends_ms;  /* since 1970; 0: never */
     struct auth_caller caller;
     struct troupe_bytes token; /* in texts */
@@ -42,8 +43,8 @@ struct cached_token {
     uint8_t texts[];
 };
 
-/* The passes that were shown last, so that a signature is checked once and not with each request.
- * Who has dropped out is checked again. */
+/* The most recently used tokens, so that a signature is checked once and not with each request. An
+ * evicted token is checked again. */
 struct token_cache {
     struct cached_token *sets[TOKEN_CACHE_SETS][TOKEN_CACHE_WAYS]; /* the latest first */
     size_t bytes;
@@ -94,12 +95,14 @@ enum troupe_proof auth__proof_of(const char *name);
 
 /* ---- token_cache.c ---- */
 
-/* Makes the token's pass the session's. Returns false if it is nobody's, and refusal says why. */
+/* Checks the token and makes it the session's cached token. Returns false if the token is refused;
+ * `refusal` says why. */
 bool auth__show(struct auth *g, struct auth_session *s, struct troupe_bytes token,
                 char refusal[JWT_ERRMSG_BYTES]);
-/* Notes that a poll waits with the session's pass, and has it wait no longer than that lasts. */
+/* Records that a poll waits with the session's cached token, and limits the poll's timeout to the
+ * token's lifetime. */
 void auth__note_poll(struct auth_session *s, struct rpc_request *rpc);
-/* Returns whether the session's passes hold by its rules, or have ended by themselves. */
+/* Returns whether each cached token of the session is valid under its rules, or has expired. */
 bool auth__cached_tokens_hold(struct auth *g, const struct auth_session *s);
 void auth__drop_cached_tokens(struct auth_session *s);
 void auth__close_token_cache(struct auth *g);

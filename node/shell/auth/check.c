@@ -1,4 +1,4 @@
-/* The guard's look at a request: who calls, and whether he may. */
+/* Checks a request: authenticates the caller and authorizes each call. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,4 +1,4 @@
-/* The file of the guard's rules, and the methods that they are compiled for. */
+/* The ACL file, and the methods that its rules are compiled for. */
 #ifndef TROUPE_NODE_SHELL_AUTH_FILE_H
 #define TROUPE_NODE_SHELL_AUTH_FILE_H
 

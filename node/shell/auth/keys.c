@@ -15,12 +15,12 @@
 
 struct key_set {
     struct jwt_keys *keys;
-    unsigned refs; /* under guard.lock */
+    unsigned refs; /* under auth.lock */
 };
 
 struct auth_keys {
     const char *path;
-    struct key_set *set;     /* under guard.lock */
+    struct key_set *set;     /* under auth.lock */
     pthread_mutex_t reading; /* for what follows */
     struct auth_text text;
     uint64_t asked_ns; /* when a token last had the file read */

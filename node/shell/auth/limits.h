@@ -1,4 +1,4 @@
-/* The guard's memory, for the table of the node's. */
+/* Memory limits of authentication, for the node's memory table. */
 #ifndef TROUPE_NODE_SHELL_AUTH_LIMITS_H
 #define TROUPE_NODE_SHELL_AUTH_LIMITS_H
 

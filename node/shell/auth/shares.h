@@ -41,9 +41,9 @@ struct shares *shares_open(const struct shares_options *options);
 /* Frees the table, when nothing is held any more. NULL is fine. */
 void shares_close(struct shares *shares);
 
-/* Counts the calls of a request that the guard has let through, and refuses those beyond the
- * caller's share: the last ones, so that a repetition keeps their order. seat: that of the
- * connection, or NULL; it saves a look into the table. */
+/* Counts the authorized calls of a request, and refuses those beyond the caller's share. It refuses
+ * the last calls, so that a retry keeps their order. seat: the connection's share, or NULL; it
+ * saves a table lookup. */
 void shares_take_calls(struct shares *shares, struct share *seat, struct runtime_request *request,
                        struct share_calls *calls);
 /* Gives the calls back. Call it before the reply leaves, for the next call may come at once. */

@@ -1,7 +1,8 @@
-/* Passes. Finding a token's owner takes a hash for a token of the ACL, and a signature's check
- * for a signed one; the result is a pass. A connection keeps its last pass, and the guard those
- * that were shown last on all of them, so a token that comes again costs a comparison. A pass holds
- * until its token ends, or the rules or the keys change. */
+/* The token cache. Finding a token's owner takes a hash for a token of the ACL, and a signature
+ * check for a signed token. The result is a struct cached_token. Each connection keeps its last
+ * one, and struct auth keeps the most recently used ones of all connections. So a repeated token
+ * costs one comparison. A cached token is valid until it expires, or the rules or the keys
+ * change. */
 #include <openssl/sha.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,7 +31,7 @@ static int64_t coarse_now_ms(void)
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-/* ---- a pass ---- */
+/* ---- a cached token ---- */
 
 static struct cached_token *hold(struct cached_token *p)
 {
@@ -198,7 +199,7 @@ static struct cached_token *check(struct auth *g, const struct auth_session *s,
     return NULL;
 }
 
-/* ---- the passes of all connections; under guard.lock ---- */
+/* ---- the cache of all connections; under auth.lock ---- */
 
 static struct cached_token **set_of(struct token_cache *all, struct troupe_bytes token)
 {
@@ -259,7 +260,8 @@ void auth__close_token_cache(struct auth *g)
 
 /* ---- sessions ---- */
 
-/* Returns a pass that the caller drops, or NULL. */
+/* Finds the token in the cache, or checks and caches it. Returns a reference that the caller drops,
+ * or NULL if the token is refused. */
 static struct cached_token *get(struct auth *g, const struct auth_session *s,
                                 struct troupe_bytes token, char refusal[JWT_ERRMSG_BYTES])
 {

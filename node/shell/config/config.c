@@ -1,6 +1,6 @@
-/* See config.h. Here: the environment, the flags, and in which order what wins. table.c has
- * the options, value.c what values they take, file.c the file, security.c who
- * is kept out, print.c the output. */
+/* See config.h. This file reads the environment and the flags, and decides which source wins.
+ * table.c lists the options, value.c parses their values, and file.c reads the settings file.
+ * security.c has the security settings, and print.c the output. */
 #include "node/shell/config/config.h"
 
 #include <ctype.h>

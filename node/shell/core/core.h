@@ -76,7 +76,7 @@ struct core {
     atomic_ullong news_dropped;
     atomic_bool wake, stop, left_over;
     /* These two belong to the thread that steps. */
-    struct slow_callbacks slow_callbacks; /* its box is to be set before the first core_run */
+    struct slow_callbacks slow_callbacks; /* set its `box` before the first core_run */
     struct runtime_request *taken;        /* out of the inbox, oldest first */
 
     uv_loop_t *loop;

@@ -1,4 +1,4 @@
-/* What core.c and inbox.c share. */
+/* Shared by core.c and inbox.c. */
 #ifndef TROUPE_NODE_SHELL_CORE_CORE_IMPL_H
 #define TROUPE_NODE_SHELL_CORE_CORE_IMPL_H
 

@@ -1,11 +1,9 @@
-/* Callbacks that take long, found without a clock of their own: the core reads the clock now and
- * then anyway, at the ends of its turns and every few calls between. When much time has passed
- * between two such readings, a lap, the callbacks of that lap are told: mostly it is one, or the
- * last of a few.
+/* Finds slow callbacks without extra clock readings. The core reads the clock anyway, at the end of
+ * each turn and every few calls. If the interval between two readings is long, the callbacks of
+ * that interval are logged: usually there is one, or the last of a few.
  *
- * A machine that is overloaded makes laps long, too. On the thread that steps, but for
- * slow_callbacks_blame.
- */
+ * An overloaded machine causes long intervals, too. All functions but slow_callbacks_blame run on
+ * the thread that steps the core. */
 #ifndef TROUPE_NODE_SHELL_CORE_SLOW_CALLBACKS_H
 #define TROUPE_NODE_SHELL_CORE_SLOW_CALLBACKS_H
 
@@ -18,14 +16,14 @@ enum {
 
 struct slow_callbacks {
     struct black_box *box; /* NULL: nobody is watched */
-    uint64_t at_ns, turn;  /* when the present lap began, and the box's turn then */
+    uint64_t at_ns, turn;  /* when the current interval began, and the box's turn then */
     uint64_t told_ns;
     unsigned untold;
 };
 
-/* Begins a lap; nothing has run since the last one. */
+/* Begins an interval. No callback has run since the last interval. */
 void slow_callbacks_begin(struct slow_callbacks *l, uint64_t now_ns);
-/* Reports a lap that has been too long: see slow_callbacks_read. */
+/* Reports an interval that was too long: see slow_callbacks_read. */
 void slow_callbacks_tell(struct slow_callbacks *l, uint64_t now_ns);
 
 /* Names the callback that held everything up within the last within_ms: the one under way, if it
@@ -33,7 +31,7 @@ void slow_callbacks_tell(struct slow_callbacks *l, uint64_t now_ns);
 void slow_callbacks_blame(const struct slow_callbacks *l, uint64_t now_ns, uint64_t within_ms,
                           char text[BLACK_BOX_TEXT_BYTES]);
 
-/* Ends a lap, and begins the next, whenever the clock was read. */
+/* Ends an interval and begins the next. Call it whenever the clock was read. */
 static inline void slow_callbacks_read(struct slow_callbacks *l, uint64_t now_ns)
 {
     if (l->box == NULL)

@@ -192,8 +192,9 @@ struct gossip_conn *gossip__conn_new(struct gossip *g, bool incoming)
 
 /* ---- slots for those who dial us ---- */
 
-/* places.h has the rules. A node brings a frame at once, as it dials only when it has something to
- * say. Known are this machine, and where a node of ours is: we have a connection to it. */
+/* Sets up the slots (common/tls/slots.h). A node sends a frame at once, because it dials only when
+ * it has something to send. The known addresses are this machine and the nodes that we have a
+ * connection to. */
 void gossip__slots_init(struct gossip *g)
 {
     const struct gossip_options *o = &g->options;

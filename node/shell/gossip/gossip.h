@@ -4,7 +4,8 @@
  * A connection is a one-way stream: the side that dials writes, as nng's PUSH protocol, and the
  * other side reads, as PULL. So each node has a listener, and one outgoing connection for each peer
  * that it writes to, kept as long as it is used. The protocol is spoken over nng's streams, as the
- * clients' RPC is (rpc.h says why not over its sockets); docs/protocol.md has the bytes.
+ * clients' RPC is (node/shell/rpc/rpc.h says why not over its sockets); docs/protocol.md has the
+ * bytes.
  *
  * Gossip is datagrams: a frame may be lost, a late one is worthless, and nobody may be waited for.
  * Happy path: gossip_send copies the frame into its peer's queue and dials if there is no
@@ -25,9 +26,9 @@
  * done. A connection has at most one operation of each kind under way, and reads on only when the
  * last frames were taken. So a flood stays in the sender's socket.
  *
- * Files: gossip.c opens, wakes up and closes; conn.c is one connection's operations, and who
- * has a slot; in.c accepted connections; out.c dialled connections; peer.c
- * peers and their queues. */
+ * Files: gossip.c opens, wakes up and closes. conn.c has one connection's operations and the slots.
+ * in.c has accepted connections, out.c dialled connections, and peer.c the peers and their
+ * queues. */
 #ifndef TROUPE_NODE_SHELL_GOSSIP_GOSSIP_H
 #define TROUPE_NODE_SHELL_GOSSIP_GOSSIP_H
 
@@ -77,7 +78,7 @@ struct gossip_options {
     uint32_t idle_ms; /* a peer that nothing is sent to for so long is forgotten */
     uint32_t first_frame_ms; /* an incoming connection has so long for a whole frame */
     uint32_t peers_max, incoming_max;
-    uint32_t strangers_max, host_max, known_host_max; /* see places.h */
+    uint32_t strangers_max, host_max, known_host_max; /* see common/tls/slots.h */
     struct tls_context *tls; /* NULL: without TLS; lives longer than this */
     void *data;
     /* Gets a frame; both are valid until it returns. speaker: the node whose certificate the other
@@ -86,8 +87,8 @@ struct gossip_options {
     /* Gets what was noticed about a peer. May call anything here; never called from within
      * gossip_send. */
     void (*on_evidence)(void *data, const char *address, enum gossip_evidence what);
-    /* Comes when a node of this cluster has accepted a connection at that address (places.h); may
-     * be NULL. */
+    /* Called when a node of this cluster has accepted a connection at that address, which makes the
+     * address known (common/tls/slots.h). May be NULL. */
     void (*on_met)(void *data, const uint8_t *host);
 };
 

@@ -183,6 +183,4 @@ void gossip__peer_unget(struct gossip_peer *p, struct gossip_queued *f);
 void gossip__peers_due(struct gossip *g);
 void gossip__peers_free(struct gossip *g);
 
-/* ---- gossip_address.c ---- */
-
 #endif

@@ -1,6 +1,6 @@
-/* The crash recovery of a run that has ended: the guardian has the run's trail written to the store
- * (node/rescue/redo.h), and tells the store how the run has died. Both happen in a process of
- * their own, as the guardian never opens the store, and allocates nothing.
+/* Crash recovery after a run has ended: the guardian has the run's trail written to the store
+ * (node/rescue/redo.h), and tells the store how the run died. Each of the two happens in its own
+ * process, because the guardian never opens the store and allocates nothing.
  *
  * The guardian does not wait for the trail. It starts the next run at once, which holds its
  * registration back while the board says so. The trail waits for a store that is away, and a

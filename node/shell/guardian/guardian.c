@@ -272,7 +272,7 @@ static bool ended_by_itself(struct guardian *g, int code)
         return false;
     }
     if (code != NODE_EXIT_OK)
-        recover(g); /* it may not have left; if it has, nothing changes */
+        recover(g); /* the node may not have left the cluster; if it has, this does nothing */
     return true;
 }
 

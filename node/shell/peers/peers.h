@@ -21,8 +21,9 @@
  *   nobody waits until each deadline for a link that has lost one direction, or for a process that
  *   stands still.
  *
- * Files: peers.c is the loop's side, from open to close; peer.c a peer's life; flight.c
- * its requests; ping.c its silence; send.c sends requests and takes replies. */
+ * Files: peers.c is the loop's side, from open to close. peer.c has a peer's life cycle, flight.c
+ * its requests in flight, and ping.c the pings of a silent peer. send.c sends requests and receives
+ * replies. */
 #ifndef TROUPE_NODE_SHELL_PEERS_PEERS_H
 #define TROUPE_NODE_SHELL_PEERS_PEERS_H
 

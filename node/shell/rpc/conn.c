@@ -22,7 +22,7 @@ static struct rpc_conn *conn_new(struct rpc_server *s, nng_stream *stream)
     atomic_init(&c->refs, 1);
     list_init(&c->link);
     list_init(&c->pause_link);
-    list_init(&c->slot.by_host); /* it has no slot yet */
+    list_init(&c->slot.by_host); /* the connection has no slot yet */
     if (nng_aio_alloc(&c->recv_aio, rpc__recv_done, c) != 0 ||
         nng_aio_alloc(&c->send_aio, rpc__send_done, c) != 0 ||
         !tls_stream_open(&c->stream, stream, s->options.tls,

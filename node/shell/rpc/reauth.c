@@ -1,7 +1,8 @@
-/* Who was let in is looked at again when certificates, secrets or the ACL have changed. Only a
- * connection's receiver may look at what it has shown, so its receive is cancelled: the receiver
- * finds that it is doubted, looks, and goes on or ends the connection. It ends as if the client had
- * hung up: watches end, and calls under way are still answered, within RPC_LEAVE_MS. */
+/* Reauthorizes open connections when certificates, secrets or the ACL have changed. Only a
+ * connection's receiver may read its credentials, so its receive is cancelled. The receiver finds
+ * the flag `doubted`, checks the credentials, and continues or ends the connection. The connection
+ * ends as if the client had hung up: watches end, and calls in progress are still answered within
+ * RPC_LEAVE_MS. */
 #include "node/shell/log/log.h"
 #include "node/shell/rpc/rpc_impl.h"
 

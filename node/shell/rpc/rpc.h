@@ -20,17 +20,18 @@
  *   replies: the connection is not read until there is room.
  * - TLS that does not come about, or the lack of it (common/tls/stream.h): likewise.
  * - A handshake, that of TLS included, that takes longer than RPC_HELLO_MS, or a frame or replies
- * that take longer than RPC_STALLED_MS and are slower than RPC_RATE_MIN: the connection is closed.
+ *   that take longer than RPC_STALLED_MS and are slower than RPC_RATE_MIN: the connection is
+ *   closed.
  * - A client that has closed its sending side gets its replies.
  *
- * places.h decides who has a slot when there are too many connections. Idle connections are
- * closed. When the process is out of descriptors, a silent connection is closed, and a spare
+ * common/tls/slots.h decides which connections get a slot when there are too many. Idle connections
+ * are closed. When the process is out of descriptors, a silent connection is closed, and a spare
  * descriptor serves clients on this machine.
  *
- * Files: rpc.c listens and accepts, slots.c decides who gets in, conn.c is a connection's
- * life, hold.c who holds it, in.c receives, out.c sends, exchange.c leads a request
- * from frame to frame, throttle.c has those wait who are refused again and again, reauth.c
- * ends connections of those who would not be let in any more, reaper.c frees connections. */
+ * Files: rpc.c listens and accepts, and slots.c admits connections. conn.c has a connection's life
+ * cycle, and hold.c its references. in.c receives, out.c sends, and exchange.c takes a request from
+ * its frame to its reply. throttle.c delays clients that are refused repeatedly. reauth.c ends
+ * connections whose access was revoked, and reaper.c frees connections. */
 #ifndef TROUPE_NODE_SHELL_RPC_RPC_H
 #define TROUPE_NODE_SHELL_RPC_RPC_H
 
@@ -77,8 +78,8 @@ void rpc_start(struct rpc_server *server, struct core *core);
 /* Ends connections whose owner would not be let in any more. To be called when certificates,
  * secrets or the ACL have changed. Any thread. */
 void rpc_reauthorize(struct rpc_server *server);
-/* Notes that a node of this cluster is at that address (places.h): it may take the slots that are
- * kept. */
+/* Records that a node of this cluster is at that address. Connections from there may take the
+ * reserved slots (common/tls/slots.h). */
 void rpc_met(struct rpc_server *server, const uint8_t *host);
 /* Takes finished requests, linked by next, from the core. Any thread. */
 void rpc_replies(void *server, struct runtime_request *finished);

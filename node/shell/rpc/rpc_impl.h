@@ -68,7 +68,7 @@ struct rpc_conn {
     nng_time opened_ms;
 
     char name[ACL_CALLER_BYTES];  /* see rpc__conn_name */
-    struct auth_session *session; /* NULL: the guard has not seen it yet */
+    struct auth_session *session; /* NULL: no request has been checked yet */
     struct share *seat;           /* for whom it is counted; NULL: nobody */
 
     struct slot slot; /* under server.lock */
@@ -79,7 +79,7 @@ struct rpc_conn {
     bool paused;            /* frames wait in the buffer, and nobody receives */
     atomic_bool ended;      /* the client sends no more: close it after the last reply */
     uint32_t in_flight;
-    uint32_t doubts; /* as server.doubts when it was doubted last */
+    uint32_t doubts; /* server.doubts when the last reauthorization was requested */
 
     /* Under mu. */
     pthread_mutex_t mu;
@@ -125,7 +125,7 @@ struct rpc_server {
     pthread_t reaper;
     bool reaping, reaper_ends;
     uint32_t doubts;                            /* how often rpc_reauthorize was called */
-    uint32_t conns_n;                           /* that are not freed */
+    uint32_t conns_n;                           /* connections that are not freed yet */
     struct slots slots;                         /* of those that are not closed */
     uint8_t met[RPC_MET_MAX][SLOTS_HOST_BYTES]; /* where nodes of ours are; the last ones told */
     uint32_t met_n;
@@ -189,7 +189,7 @@ bool rpc__may_have_spare(struct rpc_server *server, nng_stream *stream);
 /* Returns false if the same line was written a moment ago. Under the lock. */
 bool rpc__tell_again(uint64_t *told_ms);
 
-/* Counts the calls of the request that the guard has refused, if any. For the receiver. */
+/* Counts the calls of the request that authorization has refused, if any. For the receiver. */
 void rpc__refused(struct rpc_exchange *e);
 /* Notes that the connection has ended before it has proved anything. Returns true if so have many
  * from there, and that has been told. */

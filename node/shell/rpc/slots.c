@@ -1,11 +1,11 @@
-/* For whom the listener has a slot (places.h), and whose slot ends: idle connections, and, when
- * no descriptor is left, the one that is needed least. A timer looks around twice a second; it also
- * keeps the coarse clock by which each receive is noted, so that this costs a store.
+/* Connection slots of the listener (common/tls/slots.h). Closes idle connections, and the least
+ * needed connection when no descriptor is left. A timer checks twice a second. The timer also
+ * updates the coarse clock that stamps each receive, so a stamp costs one store.
  *
- * Out of descriptors: accept fails whether somebody waits or not. So a spare descriptor is given
- * up, and it waits; who comes then takes it, and somebody silent goes for the next one. If there is
- * nobody, who comes from this machine, an operator as a rule, is served all the same; others are
- * turned away. */
+ * When the process is out of descriptors, accept fails whether or not a client waits. So the
+ * listener closes a spare descriptor and accepts again. The next client takes that descriptor, and
+ * a silent connection is closed to make room for the one after it. If no connection is silent, a
+ * client on this machine, usually an operator, is still served; other clients are refused. */
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>

@@ -45,8 +45,8 @@ static void finish(struct web *w, struct web_job *e)
     e->on_done(e);
 }
 
-/* The guard has looked. Who is refused again and again has to wait, as on the RPC port
- * (rpc/throttle.c), and is told so. */
+/* Throttles a client that authorization refuses repeatedly, as on the RPC port (rpc/throttle.c),
+ * and says so in the reply. Returns how long the client has to wait. */
 static uint32_t wait_for(struct web *w, struct runtime_request *r, const uint8_t *host)
 {
     struct rpc_result *result = &r->reply.results[0];
@@ -106,7 +106,7 @@ void web__ask(struct web_job *e, struct arena *arena, const atomic_bool *left)
     w->pushed = true;
 }
 
-/* The guard looks at a call that is not made. */
+/* Authorizes a call without making it. */
 void web__look(struct web_call *c)
 {
     struct web *w = c->job.web;

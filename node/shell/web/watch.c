@@ -1,6 +1,7 @@
-/* What streams watch. Streams that stand at the same slot share one poll of `$topic`: so an event
- * that ten thousand browsers wait for is read and written as JSON once, and a browser that waits
- * costs no more than its connection. As the slot is a text, they find each other by that text. */
+/* The topics that streams watch. Streams at the same position share one poll of `$topic`. So an
+ * event that ten thousand browsers wait for is read and written as JSON once, and a waiting browser
+ * costs no more than its connection. The position is a text, which serves as the key of the
+ * group. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -114,8 +115,9 @@ static void ask(struct web_group *g)
     web__ask(&g->poll, &g->arena, &g->left);
 }
 
-/* Somebody has read all that he was told. Else more would only pile up, as when a client catches up
- * on much that it has missed: by itself, as a rule, for hardly anybody stands at the same slot. */
+/* Returns whether a stream of the group has read all its output. Otherwise more news would only
+ * pile up, as when a client catches up on many missed events. Such a client is usually alone in its
+ * group, because hardly any other is at the same position. */
 static bool is_awaited(const struct web_group *g)
 {
     for (struct list *l = g->streams.next; l != &g->streams; l = l->next)

@@ -2,14 +2,14 @@
  *
  * It has a thread and a loop of its own. So a thousand browsers, a TLS handshake or a large JSON
  * text never keep the node's loop from renewing the lease. Requests go into the core as those of
- * the RPC port do, by the same guard and the same record for auditors, and often this thread steps
- * the core itself (core.h). Replies come from whichever thread stepped, and wait for this one.
+ * the RPC port do, with the same authorization and audit log, and often this thread steps the core
+ * itself (core/core.h). Replies come from whichever thread stepped, and wait for this one.
  *
  * What a request means, and how an answer looks, is decided in node/gateway.
  *
- * Files: web.c is the thread's life; requests.c answers requests; ask.c leads calls into
- * the core and back; streams.c has the streams and WebSockets, watch.c what they watch;
- * files.c has the pages. All of them stand on answer.c. */
+ * Files: web.c has the thread's life cycle, and requests.c answers requests. ask.c passes calls to
+ * the core and replies back. streams.c has the streams and WebSockets, watch.c the topics that they
+ * watch, and files.c the pages. All of them use answer.c. */
 #ifndef TROUPE_NODE_SHELL_WEB_WEB_H
 #define TROUPE_NODE_SHELL_WEB_WEB_H
 

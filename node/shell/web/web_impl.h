@@ -34,9 +34,9 @@ struct web_job {
     struct web *web;
     struct rpc_request *rpc;
     const char *caller;  /* the connection's, as in common/acl/acl.h */
-    bool trusted;        /* the guard need not look */
+    bool trusted;        /* needs no authorization */
     const uint8_t *host; /* for auditors; NULL: it concerns none */
-    bool of_streams;     /* a poll, whose streams are counted in its slot */
+    bool of_streams;     /* a poll: the caller's share counts its streams instead */
     struct share_calls counted;
     void (*on_done)(struct web_job *job);
     uint32_t wait_ms; /* its client has been refused too often, see throttle.h */
@@ -59,8 +59,8 @@ struct web_call {
     struct list link;          /* its calls */
 };
 
-/* All streams that stand at the same place of the same topics, for the same caller. They share one
- * poll, and the text of its news. */
+/* All streams of one caller at the same position of the same topics. They share one poll, and the
+ * text of its news. */
 struct web_group {
     struct web_job poll; /* first */
     struct arena arena;
@@ -97,7 +97,7 @@ struct web_origin {
     uint8_t host[HTTP_HOST_BYTES];
     struct troupe_bytes token; /* in texts */
     int64_t token_ends_ms;     /* since 1970; 0: never */
-    unsigned rules;            /* the guard's version by which the token was looked at */
+    unsigned rules;            /* auth_version when the token was last checked */
     unsigned lost_n;           /* looks since it is refused */
     struct troupe_bytes state; /* while it watches nothing */
     struct list calls;
@@ -136,7 +136,7 @@ struct web {
     struct list streams, again;
     struct web_group *groups[WEB_GROUPS];
     uint32_t streams_n, streams_max;
-    unsigned rules;        /* the guard's version by which all polls were looked at */
+    unsigned rules;        /* auth_version when all polls were last checked */
     uint64_t tokens_ms;    /* when those of idle sockets are looked at next */
     uint64_t leave_end_ms; /* by then all streams have been sent elsewhere */
     uint64_t random;

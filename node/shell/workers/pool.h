@@ -12,9 +12,9 @@
  * One that says no hello, does not read, or that the core wants ended, gets SIGABRT, so that it can
  * print where it is, and then SIGKILL. When the node dies, its workers go with it (spawner.h).
  *
- * Files: pool.c is the thread's life, supervisor.c says which processes there have to be,
- * conns.c carries frames, programs.c learns what workers serve. They stand on
- * spawner.h, socket.h and output.h. */
+ * Files: pool.c has the thread's life cycle, and supervisor.c starts and restarts the processes.
+ * conns.c carries frames, and programs.c learns which kinds the workers serve. They use spawner.h,
+ * socket.h and output.h. */
 #ifndef TROUPE_NODE_SHELL_WORKERS_POOL_H
 #define TROUPE_NODE_SHELL_WORKERS_POOL_H
 

@@ -50,7 +50,7 @@ struct pool_conn {
 struct pool_process {
     struct list link;
     struct worker_pool *pool;
-    struct pool_child *child; /* NULL: another one has its place */
+    struct pool_child *child; /* NULL: another process has replaced this one */
     uint32_t number, command;
     pid_t pid; /* 0: not known yet */
     struct worker_output output;
@@ -63,7 +63,7 @@ struct pool_process {
     uint64_t abort_ms, kill_ms; /* when it gets SIGABRT, and SIGKILL; 0: never */
 };
 
-/* A place for one copy of a command. */
+/* A child of the supervisor: one copy of a command, which successive processes run. */
 struct pool_child {
     uint32_t command;
     struct pool_process *now;    /* NULL: it has none, and gets one at start_ms */
@@ -161,18 +161,18 @@ void pool__tell_core(struct worker_pool *p, struct worker_frame *frame);
 void pool__read_news(struct worker_pool *p);
 /* Returns the process that has started the one of that number; NULL: it is none of ours. */
 struct pool_process *pool__find_process(struct worker_pool *p, pid_t pid);
-/* The core has taken the worker: whose place it gets has to leave. */
+/* Records that the core has accepted the worker, and retires the process that it replaces. */
 void pool__welcome(struct pool_process *process);
 /* All workers of the process's command are held up: starts a helper, unless one is on its way. */
 void pool__help(const struct pool_process *process);
 /* Ends the process, first in a way in which it can tell what it does. */
 void pool__abort(struct pool_process *process);
-/* Has each place get a new process. */
+/* Replaces the process of each child with a new one. */
 void pool__renew(struct worker_pool *p);
 /* Does what is due, and returns when the next thing is. */
 uint64_t pool__look_at_children(struct worker_pool *p, uint64_t now_ms);
 
-/* Ends processes that cannot be told to leave; nobody gets their places. */
+/* Ends the processes that cannot be told to leave, and starts no replacements. */
 void pool__leave_children(struct worker_pool *p);
 /* Forgets processes that are left: they end with the spawner. */
 void pool__end_children(struct worker_pool *p);

@@ -1,11 +1,12 @@
-/* Which processes there have to be: each copy of each command has a place, and a place has a
- * process. One that ends is followed by the next. New code comes with a second process for the
- * place, which gets it when the core has taken its worker; until then the first one goes on.
+/* Supervises the worker processes. Each copy of each command is a child (struct pool_child), and a
+ * child has a process. A process that ends is restarted. To load new code, the child starts a
+ * second process, which takes over when the core has accepted its worker. Until then the first
+ * process keeps serving.
  *
- * A process that a handler holds up may yet answer, so it stays, and gets a helper beside it. The
- * helper stays for a while, as the next handler may take as long, and gets the place if the first
- * one ends. There is one at most for each place, and they come one after the other: if it is the
- * machine that is slow, more processes would not help. */
+ * A process that is stuck in a handler may still answer, so it stays and gets a helper process. The
+ * helper stays for a while, because the next handler may take as long, and it takes over if the
+ * first process ends. Each child has at most one helper, and helpers start one at a time: if the
+ * machine is slow, more processes would not help. */
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -81,7 +82,7 @@ static void plan_start(struct worker_pool *p, struct pool_child *child)
     p->changed = true;
 }
 
-/* Starts a process for the place. Returns NULL if there is too little of something. */
+/* Starts a process for the child. Returns NULL if memory or descriptors run out. */
 static struct pool_process *start(struct worker_pool *p, struct pool_child *child)
 {
     int ends[2];
@@ -258,7 +259,7 @@ struct pool_process *pool__find_process(struct worker_pool *p, pid_t pid)
 
 /* ---- helpers ---- */
 
-/* Has a process leave, whose place is for another one. NULL: there is none. */
+/* Detaches a process from its child and tells it to leave. `old` may be NULL. */
 static void retire(struct pool_process *old)
 {
     if (old == NULL)
