@@ -1,4 +1,4 @@
-/* What EmbedAssets.cmake generates out of node/dashboard/dist. */
+/* The table of files that EmbedAssets.cmake generates from node/dashboard/dist. */
 #ifndef TROUPE_NODE_DASHBOARD_ASSETS_TABLE_H
 #define TROUPE_NODE_DASHBOARD_ASSETS_TABLE_H
 

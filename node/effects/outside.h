@@ -15,7 +15,7 @@ enum outside_port { PORT_CLIENTS, PORT_NODES, PORT_WEB, PORTS_N };
 
 struct outside_port_figures {
     uint64_t open;              /* connections, now */
-    uint64_t accepted, refused; /* so far; refused: for want of a place, or because of TLS */
+    uint64_t accepted, refused; /* so far; refused: no slot was free, or TLS failed */
     uint64_t tls_failures;      /* of these: handshakes that came to nothing */
 };
 

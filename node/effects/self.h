@@ -75,9 +75,8 @@ struct runtime_config {
      * NULL: there is none, and no step takes any time. See node/effects/turn.h. */
     uint64_t (*clock_ns)(void *data);
     void *clock_data;
-    /* Returns the memory of the plug-in that has this address, as common/os/image.h does. NULL:
-     * unknown.
-     */
+    /* Returns the memory of the plug-in that contains this address, as common/os/image.h does.
+     * Returns NULL if it is unknown. */
     struct troupe_bytes (*image_of)(const void *address);
     /* By kind: the TROUPE_ENTITY_ABI with which it was compiled. NULL: all have the present one. */
     const uint32_t *kind_interfaces;

@@ -17,11 +17,11 @@
 /* clang-format on */
 /* An entity is freed only when nothing refers to it: not in a load, not in a save.
  *
- * What a partition's loss means for callbacks (run/admit.h): handlers run only while it is
- * ours. `start` runs for a row that was read under the epoch at which it is ours now, or for a
- * partition that is being handed to us, where it may send nothing and nothing follows until it is
- * ours. `save` runs while the store has the partition as ours, whatever the lease says: the store
- * checks the epoch. `stop` may run at any time: it ends what is in memory. */
+ * What a partition's loss means for callbacks (run/admit.h): handlers run only while it is ours.
+ * `start` runs for a row that was read under the epoch at which it is ours now, or for a partition
+ * that is being handed to us, where it may send nothing and nothing follows until it is ours.
+ * `save` runs while the store has the partition as ours, whatever the lease says: the store checks
+ * the epoch. `stop` may run at any time: it ends what is in memory. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -114,7 +114,7 @@ static const struct sm_state phases[] = {
                                      SM_TO(ENTITY_CRASHED) | SM_TO(ENTITY_DROPPED)},
     [ENTITY_STOPPING] = {"stopping", SM_TO(ENTITY_LOADING) | SM_TO(ENTITY_CRASHED) |
                                          SM_TO(ENTITY_DROPPED) |
-                                         SM_TO(ENTITY_ACTIVE) /* not given back: see keeper.h */},
+                                         SM_TO(ENTITY_ACTIVE) /* stays: see tables/keeper.h */},
     [ENTITY_CRASHED] = {"crashed",
                         SM_TO(ENTITY_LOADING) | SM_TO(ENTITY_QUARANTINED) | SM_TO(ENTITY_DROPPED)},
     [ENTITY_QUARANTINED] = {"quarantined", SM_TO(ENTITY_LOADING) | SM_TO(ENTITY_DROPPED)},

@@ -92,8 +92,8 @@ static bool check_name(struct work *w, struct troupe_bytes kind, struct troupe_b
     if (text_is(kind, "$peer") || method_has(built_in_named(method), BUILT_IN_CONTINUES))
         return gateway__refuse(w, TROUPE_PERMISSION_DENIED, "not executed: '%s' is for nodes only",
                                gateway__show(w->arena, text_is(kind, "$peer") ? kind : method));
-    /* It may wait for an hour, and some clients could take all the places of calls so. Streams have
-     * places of their own. */
+    /* A poll may wait for an hour, so a few clients could take all the slots for calls. Streams
+     * have their own slots. */
     if (text_is(kind, "$topic") && text_is(method, "poll"))
         return gateway__refuse(w, TROUPE_INVALID_ARGUMENT,
                                "not executed: watch topics by /v1/watch?topic=TOPIC, or by "

@@ -1,7 +1,7 @@
 /* The gateway: what an HTTP request means to a cluster, and what the cluster's answer looks like in
  * HTTP. docs/http.md tells the same to callers.
  *
- *     gateway_route      a request  -> what to do about it: here is the answer; or make this call;
+ *     gateway_route     a request  -> what to do about it: here is the answer; or make this call;
  *                                     or begin this stream, send this file, tell the metrics
  *     gateway_answer    the result of that call -> the answer
  *
@@ -80,7 +80,7 @@ enum gateway_what {
     GATEWAY_FILE,    /* answer with the file; `response` has the headers to begin with */
     GATEWAY_METRICS, /* likewise */
     GATEWAY_PROBE,   /* likewise */
-    GATEWAY_LOOK,    /* let the guard look at `rpc`, make no call, and then gateway_answer_look */
+    GATEWAY_LOOK,    /* authorize `rpc` without making the call, then gateway_answer_look */
 };
 
 enum gateway_folder {
@@ -94,8 +94,8 @@ struct gateway_route {
     enum gateway_what what;
     struct gateway_response response;
 
-    /* CALL. One call. The guard looks at it as at any other, and leaves the caller's name in it;
-     * then gateway_bind. */
+    /* CALL. One call. The driver authorizes it like any other, which stores the caller's name in
+     * it, and then calls gateway_bind. */
     struct rpc_request rpc;
 
     /* WATCH, SOCKET. */
@@ -115,18 +115,20 @@ struct gateway_route {
     uint8_t form;
 };
 
-/* Makes a route for the request. There is one for whatever comes. */
+/* Routes the request. Every request gets a route, even an invalid one. */
 void gateway_route(const struct gateway_config *config, struct arena *arena,
                    const struct gateway_request *request, struct gateway_route *route);
-/* Mixes rpc->caller into the request id, as a key is its caller's own. To be called once for each
- * request, between the guard and the runtime; not without an ACL, where all callers share keys. */
+/* Mixes rpc->caller into the request id, because each caller has its own keys. Call it once for
+ * each request, after authorization and before the runtime. Do not call it without an ACL: then all
+ * callers share keys. */
 void gateway_bind(struct rpc_request *rpc);
 /* Writes what the cluster has answered to route->rpc. */
 void gateway_answer(const struct gateway_config *config, struct arena *arena,
                     const struct gateway_route *route, const struct rpc_reply *reply,
                     struct gateway_response *response);
-/* Writes what the gateway tells by itself to those who may make that call; its result is OK as long
- * as the guard has not refused it. Or who asks, and whether he may operate the node. */
+/* Writes an answer that the gateway makes itself, for callers who may make the route's call. The
+ * call's result is OK unless authorization has refused it. For whoami, writes who the caller is and
+ * whether he may operate the node. */
 void gateway_answer_look(const struct gateway_config *config, struct arena *arena,
                          const struct gateway_route *route, const struct rpc_reply *reply,
                          struct gateway_response *response);
@@ -184,9 +186,9 @@ struct troupe_bytes gateway_heartbeat(void);
 /* ---- what comes over a WebSocket ---- */
 
 enum gateway_message_type {
-    GATEWAY_MESSAGE_CALL,    /* make the call `call.rpc`, then gateway_socket_reply */
-    GATEWAY_MESSAGE_TOPICS,  /* other topics: poll by the new `state`; the reply to a poll that is
-                             under  way is dropped */
+    GATEWAY_MESSAGE_CALL,   /* make the call `call.rpc`, then gateway_socket_reply */
+    GATEWAY_MESSAGE_TOPICS, /* the topics change: poll with the new `state`, and drop the reply to a
+                               poll in progress */
     GATEWAY_MESSAGE_PROBLEM, /* send `text` */
 };
 

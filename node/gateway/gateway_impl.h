@@ -29,7 +29,7 @@ struct param {
     bool used;
 };
 
-/* ---- a request that is being planned ---- */
+/* ---- a request that is being routed ---- */
 
 struct work {
     const struct gateway_config *config;

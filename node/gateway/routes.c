@@ -165,7 +165,7 @@ static bool is_welcome(struct work *w)
                            gateway__show(w->arena, w->request->origin));
 }
 
-/* Plans what the node tells of itself and of how it does, without asking who wants to know. */
+/* Routes the requests for metrics and probes, without authenticating the caller here. */
 static bool route_probe(struct work *w, struct troupe_bytes path)
 {
     static const char *const probes[] = {"/livez", "/readyz", "/startupz"};

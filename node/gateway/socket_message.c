@@ -1,5 +1,5 @@
-/* What clients say over a WebSocket; socket.c has the forms. A call is planned as if it had come as
- * a request of its own. */
+/* Messages that clients send over a WebSocket; socket.c has the formats. A call is routed as if it
+ * had come as a separate request. */
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>

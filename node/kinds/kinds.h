@@ -86,7 +86,7 @@ struct kind {
         uint64_t ns;      /* in all */
         uint64_t from_ns; /* in all before this second */
         uint64_t last_ns; /* in the second before this one */
-        bool many;        /* entities of this kind take turns */
+        bool many;        /* entities of this kind go through the run queue */
     } slow;
     struct list dirty;        /* entities with changes, oldest change first */
     uint64_t newer_told_ns;   /* the log told then of an entity of a newer version; 0: never */

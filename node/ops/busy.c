@@ -7,7 +7,7 @@
 #include "node/entities/admin/hot.h"
 #include "node/ops/ops_impl.h"
 
-enum { BUSY_MS = 250 }; /* of a second: as run/runqueue.c has it */
+enum { BUSY_MS = 250 }; /* per second, as in node/entities/run/runqueue.c */
 
 /* Returns the kind whose slow callbacks have taken most of the last second; NULL: none took much.
  */

@@ -106,8 +106,8 @@ static bool read_record(const struct held *h, struct troupe_bytes *rest, struct 
     return name_partition(a->hash, h->self->partition_bits) == r->pid;
 }
 
-/* Has the processor fetch the way to each record's place, one level for the whole group at a time:
- * see table_prefetch_slot. A partition's first backup partition is nearly always its only one. */
+/* Prefetches the hash table path to each record, one level at a time for the whole group: see
+ * table_prefetch_slot. A partition nearly always has only one struct backup_partition. */
 static void prefetch(const struct held *h, const struct arrival *group, size_t n)
 {
     const struct backup_partition *partitions[GROUP];

@@ -1,6 +1,5 @@
-/* The redo of a dead run: what a crash recovery does with its trail (common/base/trail.h), as
- * requests to the store. The guardian's side and the simulator drive it as they would a rescue
- * (rescue.h).
+/* Redo: writes the trail (common/base/trail.h) of a dead run to the store during crash recovery.
+ * The guardian and the simulator drive a redo like a rescue (rescue.h).
  *
  *   1. OWNERS tells whether the store has the trail's cluster, and which partitions have a backup.
  *   2. The records are written, but for that of the entity which is blamed for the death: its state
@@ -9,10 +8,9 @@
  *      claimed again go under the new epoch. After a failover, HISTORY tells which these are.
  *   3. Partitions of which nothing is missing now lose their backup, so that no claim waits for it.
  *
- * Meanwhile the run's lease is renewed, so that nobody evicts it. Each step is repeated for as long
- * as the store is away, and all of them after a failover. Only when the redo is settled may the
- * next run register, or the lease be marked as dead. To settle the same redo again does no harm.
- */
+ * Meanwhile the run's lease is renewed, so that nobody evicts it. Each step is retried while the
+ * store is unavailable, and all steps are repeated after a failover. The next run may register, or
+ * the lease be marked as dead, only when the redo is settled. Repeating a redo is harmless. */
 #ifndef TROUPE_NODE_RESCUE_REDO_H
 #define TROUPE_NODE_RESCUE_REDO_H
 
@@ -68,7 +66,7 @@ struct redo *redo_open(const struct redo_options *options);
 /* Frees the redo, whose requests the store must not touch any more. NULL is fine. */
 void redo_close(struct redo *e);
 
-/* An redo is driven as a rescue is: see rescue_next, rescue_answer and rescue_deadline. */
+/* A redo is driven like a rescue: see rescue_next, rescue_answer and rescue_deadline. */
 struct store_request *redo_next(struct redo *e, uint64_t now_ns);
 void redo_answer(struct redo *e, struct store_request *request, uint64_t now_ns);
 uint64_t redo_deadline(const struct redo *e);

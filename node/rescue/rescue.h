@@ -1,5 +1,5 @@
 /* A rescue writes records (common/base/record.h) into the store in the name of the run that made
- * them, which may be dead. The crash recovery does so with a trail, and a backup with its copies.
+ * them, which may be dead. Crash recovery does so with a trail, and a backup with its copies.
  *
  * The caller opens a rescue, adds all records, and then submits what rescue_next returns and hands
  * each answer to rescue_answer, until rescue_is_done. Records that come later need another rescue.

@@ -3,7 +3,7 @@
  * connections breaks is told nothing by the store: it renews its lease and commits in vain, while
  * the nodes that have moved on see it fall silent, and evict it. But these know of a later
  * timeline, and say so: in what each member tells of itself, and by the epochs of what they own and
- * hand over (ownership.h).
+ * hand over (node/ownership/ownership.h).
  *
  * What others say is no proof: a record may be poisoned, and an epoch wrong. So it ends nothing,
  * but a node that does not serve does not begin to on the word of the earlier server alone. For the

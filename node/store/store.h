@@ -3,8 +3,9 @@
  * Health (health.c): whether the store does what this node needs. `troupe status` and the log tell
  * it, and calls that would wait in vain are refused at once because of it.
  *
- * Doubt (stale_primary.c): whether our connections lead to the server that counts. Other nodes may
- * know of a failover that this one has missed; then the driver looks where a new connection leads.
+ * Stale primary (stale_primary.c): whether our connections lead to the current primary. Other nodes
+ * may know of a failover that this node has missed. Then the driver checks where a new connection
+ * leads.
  *
  * This part asks the store for nothing, and repeats nothing: who asked does. Which server of the
  * store has answered is judged in node/ownership/server.c. */
@@ -76,20 +77,20 @@ bool health_takes_writes(const struct store_view *view);
 /* Fills in all that fails or is late. Returns how many. */
 size_t health_troubles(const struct store_view *view, struct store_trouble out[STORE_OPS]);
 
-/* ---- doubt: what comes in ---- */
+/* ---- stale primary: inputs ---- */
 
 /* Notes another node's word that the store has come to this timeline, or has given out this epoch.
  * It counts only if it is of a later server than the one that answers this node. */
 void stale_primary_hear(struct store_view *view, uint64_t timeline);
 void stale_primary_hear_epoch(struct store_view *view, uint64_t epoch);
-/* Ends the doubt: a later server has answered this node. */
+/* Ends the suspicion of a stale primary: a later server has answered this node. */
 void stale_primary_settled(struct store_view *view);
 
-/* ---- doubt: what follows ---- */
+/* ---- stale primary: decisions ---- */
 
 /* Returns whether it is time to look where new connections lead. */
 bool stale_primary_is_due(const struct store_view *view);
-/* Returns when to look where new connections lead; UINT64_MAX: there is no doubt. */
+/* Returns when to check where new connections lead; UINT64_MAX if no stale primary is suspected. */
 uint64_t stale_primary_next_ns(const struct store_view *view);
 /* Has the driver look, with the next effects. said, here and below: a member that lives still says
  * that there is a later server. */

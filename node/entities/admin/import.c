@@ -5,8 +5,8 @@
  * may change a state when it is told of it, by the time of day even, "already" is asked of what the
  * kind makes of both.
  *
- * An entity that has come into memory for an import has the mark `stop_idle` (inbox.c), and an
- * import is no use that would clear it: so it leaves with its commit. */
+ * An entity that was loaded for an import has the flag `stop_idle` (run/inbox.c). An import does
+ * not count as a use and leaves the flag set, so the entity stops after its commit. */
 #include "inventory.pb-c.h"
 #include "node/entities/admin/form.h"
 #include "node/entities/admin/replace.h"

@@ -2,7 +2,7 @@
 #include "node/entities/entities_impl.h"
 #include "node/entities/tables/keeper.h"
 
-/* The entity keeps its memory until its keeper is settled: see keeper.h. */
+/* Stops the entity, but keeps its memory until its keeper is settled: see tables/keeper.h. */
 static void stop_to_give_back(struct entities *es, struct entity *e)
 {
     INVARIANT(e->io == IO_NONE);

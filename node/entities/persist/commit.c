@@ -170,7 +170,7 @@ static void part_uncertain(struct save_batch *b)
         b->uncertain_n = b->done_n + b->batch_size;
 }
 
-/* The window is what is not settled yet, as far as it goes at once. */
+/* Sets the size of the next part: the unsettled rows, up to the save batch size. */
 void save__next_part(const struct entities *es, struct save_batch *b)
 {
     uint32_t left = b->rows_n - b->done_n;
@@ -191,8 +191,8 @@ static void row_locked(struct entities *es, const struct save_batch *b, struct s
     settle(es, e);
 }
 
-/* The window is settled, but for rows that are locked and have to be repeated. They go to its end,
- * where the next window begins. */
+/* Settles the part, except for locked rows that have to be repeated. Moves those rows to the end of
+ * the part, where the next part begins. */
 static void part_settled(struct entities *es, struct save_batch *b)
 {
     struct store_row *rows = b->rows + b->done_n;
@@ -228,9 +228,8 @@ static void rows_applied(struct entities *es, struct save_batch *b)
         rows_fenced(es, b, rows, b->batch_size);
 }
 
-/* Says where the next attempt at a window ends, after one of which a row may be to blame: in its
- * middle. Rows that have to be in one commit would have to stay on one side of that. False: it is
- * one row. */
+/* Halves the part after a failure that a single row may have caused. Rows that must share a commit
+ * would have to stay in the same half. Returns false if the part has only one row. */
 static bool part_cut(struct entities *es, struct save_batch *b)
 {
     return batch_size__cut(es, &b->batch_size, b->sent_ns, &es->save_batch_size);

@@ -7,7 +7,7 @@
 #include "node/entities/copies/trail.h"
 #include "node/entities/plans/planning.h"
 
-enum { RESAVE_S = 60 }; /* what was committed so lately may be missing after a failover */
+enum { RESAVE_S = 60 }; /* a failover may lose the commits of this many seconds */
 
 static bool is_recent(uint64_t committed_ns, uint64_t now_ns)
 {
@@ -55,7 +55,7 @@ void entities_resave(struct entities *es)
         copies__failed_over(es, pid);
         for (uint32_t i = 0; i < table_slots(t); i++) {
             struct entity *e = t->slots[i];
-            /* An entity that is on its way to the tables is written if it stays: see keeper.h. */
+            /* An entity on its way to the tables is saved if it stays: see tables/keeper.h. */
             if (e != NULL && e->io == IO_NONE &&
                 (e->phase == ENTITY_ACTIVE || e->phase == ENTITY_STOPPING))
                 resave(es, e);

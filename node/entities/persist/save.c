@@ -109,7 +109,7 @@ static void save_fill(struct entities *es, struct save_batch *b)
             continue; /* waits, in no queue, for its partition to be won again or dropped */
         char why[160];
         struct store_row *row = &b->rows[b->rows_n];
-        bool crashed = e->phase == ENTITY_CRASHED; /* a record is left of it: see copies.h */
+        bool crashed = e->phase == ENTITY_CRASHED; /* only its record is left: copies/copies.h */
         int rc = crashed ? copies__row(es, e, &b->arena, row)
                          : save__capture(es, e, &b->arena, row, why, sizeof why);
         if (rc != 0 && crashed) { /* out of memory: with the locked rows, a little later */

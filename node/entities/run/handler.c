@@ -81,8 +81,8 @@ static inline bool is_valid(int outcome)
            (outcome & OUTCOME_MASK) <= TROUPE_TRANSIENT;
 }
 
-/* Ends a callback without a valid outcome: its message waits for a worker, or the entity crashes.
- */
+/* Ends a callback that has no valid outcome: its message waits for a worker, or the entity
+ * crashes. */
 __attribute__((noinline)) static void break_off(struct troupe_ctx *ctx, int outcome)
 {
     if (outcome == ERRAND_ASKED) {
@@ -163,8 +163,8 @@ void handler__conclude(struct troupe_ctx *ctx, int outcome)
 
 /* ---- running ---- */
 
-/* The one way to a handler. The assertion finds any path that has not asked run/admit.h just now.
- */
+/* Opens the context for a handler; every path to a handler starts here. The assertion catches any
+ * path that has not just checked run/admit.h. */
 __attribute__((always_inline)) static inline void begin(struct troupe_ctx *ctx, struct entities *es,
                                                         struct entity *e, struct message *m,
                                                         enum entity_input input)
@@ -263,7 +263,7 @@ static void run_built_in(struct entities *es, struct entity *e, struct message *
     case METHOD_VIEW:
         view__answer(es, e, m);
         return;
-    case METHOD_PURGE: /* it has waited in the mailbox while the entity was taken from its tables */
+    case METHOD_PURGE: /* the purge was queued while the entity was taken from its tables */
         purge__run(es, m);
         return;
     case METHOD_GET:

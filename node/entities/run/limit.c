@@ -5,7 +5,7 @@
  * To know a state's size it must be written, which is too much for each call. So it is known from
  * the last time, and what calls have brought since is added, if that is much. Only a call that may
  * exceed the limit by this measure runs between two looks at the state. A handler that makes much
- * out of little is found out when its state is persisted (save.c). */
+ * out of little is detected when its state is saved (persist/save.c). */
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-/* Entities of kinds whose callbacks take long take turns.
+/* The run queue: entities of kinds with slow callbacks run one callback each, round-robin.
  *
  * Mostly a handler takes a microsecond, and runs as its message comes. One that takes milliseconds
  * would have everybody else wait: behind each other call of the same message, and behind those of
@@ -8,13 +8,13 @@
  * callback when its turn comes, at the end of the node's turn. So others wait for one callback, or
  * for TURN_MS of them, and entities of slow kinds for one callback of each other such entity.
  *
- * Entities of kinds whose callbacks run in a worker wait, too, but elsewhere: see errand.h.
+ * Entities of kinds whose callbacks run in a worker wait, too, but elsewhere: see errands/errand.h.
  *
  * An active entity with a full mailbox may also be of a kind that is not slow: when many were
  * loaded together, and there was no time for all of them.
  *
- * The ring holds entities, not messages, so that the order of an entity's messages is that of its
- * mailbox. */
+ * The run queue holds entities, not messages, so that the order of an entity's messages is that of
+ * its mailbox. */
 #include <stdlib.h>
 
 #include "node/entities/admin/hot.h"

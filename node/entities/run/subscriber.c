@@ -54,7 +54,8 @@ void subscriber__miss_waiting(struct entities *es, struct entity *e)
     }
 }
 
-/* Puts the event into the mailbox of an entity that takes turns. False: there is no room. */
+/* Puts the event into the mailbox, and the entity into the run queue. Returns false if there is no
+ * room. */
 static bool wait(struct entities *es, struct entity *e, struct message *m)
 {
     if (mailbox__is_full(es, e) || !calls_may_wait(es->calls) || !runqueue__wait(es, e))

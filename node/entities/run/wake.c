@@ -40,7 +40,7 @@ void entity__wake(struct entities *es, struct entity *e)
         return;
     }
     if (e->phase == ENTITY_LOADING && e->io == IO_NONE && !e->reading && e->queue == QUEUE_NONE)
-        entity__load(es, e); /* has paused, as it could not be taken: see keeper.h */
+        entity__load(es, e); /* paused because it could not be taken: see tables/keeper.h */
     if (e->phase != ENTITY_ACTIVE)
         return;
     if (!entity__admits(es, e, INPUT_TIMER)) {

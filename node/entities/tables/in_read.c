@@ -1,4 +1,4 @@
-/* See tables_in.h. Here entities are read in batches, as load.c loads them.
+/* See tables_in.h. Reads entities from the tables in batches, as persist/load.c loads saved ones.
  *
  * One row that the query fails on spoils its batch. So a batch that is refused is followed by a
  * request without keys: if that is refused too, the query fails for all. If not, the batch is asked

@@ -102,7 +102,7 @@ static void taken(struct entities *es, struct entity *e, const struct keeper_mov
     }
     mailbox__return(es, e); /* a $purge may be among them */
     e->moving = false;
-    e->stop_idle = mv->visitor && !mv->asked; /* see import.c */
+    e->stop_idle = mv->visitor && !mv->asked; /* see admin/import.c */
     e->dirty_ns = es->fx->now.mono_ns; /* is written again after a failover: see persist/resave.c */
     char id[NAME_ID_BYTES_MAX];        /* a start that fails may free the entity */
     struct troupe_bytes name = troupe_bytes(memcpy(id, e->id, e->id_len), e->id_len);
