@@ -1,6 +1,6 @@
 """Changes that were acknowledged from memory outlive the deaths of real nodes.
 
-    burial.py BUILD sqlite|postgres [TEST ...]
+    crash_recovery.py BUILD sqlite|postgres [TEST ...]
 
 Each test has a cluster and a folder of its own. Those of which the store makes no difference run on one store only."""
 import concurrent.futures

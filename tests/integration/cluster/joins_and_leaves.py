@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Nodes that come and go under a balancer and its probes, and whose certificates end or are revoked.
 
-    comings.py SOURCE BUILD
+    joins_and_leaves.py SOURCE BUILD
 """
 import contextlib
 import os

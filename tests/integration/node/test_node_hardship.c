@@ -318,7 +318,7 @@ static unsigned lines_with(const char *words)
     return n;
 }
 
-/* More than there are places, and then more than there are descriptors. */
+/* Opens more connections than there are slots, and then more than there are descriptors. */
 static void a_silent_crowd_keeps_nobody_out(void **state)
 {
     (void)state;

@@ -130,7 +130,7 @@ static void a_closed_terminal_does_not_stop_it(void **state)
     node_stop(&node);
 }
 
-/* ---- the guardian buries its dead ---- */
+/* ---- crash recovery by the guardian ---- */
 
 static sqlite3 *open_store(void)
 {

@@ -100,7 +100,7 @@ static uint32_t own_id(const char *kind, uint32_t from, char id[16])
     }
 }
 
-/* Returns which node is the backup of the bag; CLUSTER_NODES_MAX: none. */
+/* Returns which node is the backup of the bag; TESTCLUSTER_NODES_MAX: none. */
 static uint32_t backup_now(void)
 {
     const struct runtime *rt = t.nodes[0].rt;

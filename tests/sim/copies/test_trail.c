@@ -451,8 +451,7 @@ static void kill_while_it_claims_again(uint64_t claim_ms)
     testcluster_crash(&t, 0);
 }
 
-/* The claim takes effect before the crash recovery, between any two of its requests, and after it.
- */
+/* The claim takes effect before crash recovery, between any two of its requests, and after it. */
 static void a_run_may_be_killed_before_it_hears_that_it_has_claimed_again(void **state)
 {
     for (uint64_t claim_ms = 0; claim_ms < 60; claim_ms += 5) {

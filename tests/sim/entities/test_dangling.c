@@ -1,5 +1,5 @@
-/* A state that points into what a callback was lent crashes its entity, on a node as it runs in
- * production. */
+/* An entity crashes if its state keeps a pointer into memory that was valid only during a callback.
+ * The node runs as in production. */
 #include "common/os/image.h"
 #include "node/runtime/runtime_impl.h"
 #include "proto/pack.h"

@@ -87,7 +87,7 @@ static void a_load_from_before_an_eviction_starts_nothing(void **state)
     testcluster_run(&t, 1);
     t.load_ns = 0;
     evict_n0_unseen();
-    testcluster_run(&t, 200); /* it sees that the run is gone, and claims */
+    testcluster_run(&t, 200); /* n1 sees that n0's run is gone, and claims */
     assert_true(owned(1) > moved + 30);
     uint32_t theirs = 0;
     for (uint32_t i = 0; i < LOOKS; i++) {
@@ -97,9 +97,9 @@ static void a_load_from_before_an_eviction_starts_nothing(void **state)
     }
     assert_true(theirs > 5);
 
-    testcluster_run(&t, 1500); /* the rows have come by then … */
+    testcluster_run(&t, 1500); /* the rows arrive meanwhile */
     t.nodes[1].cut = false;
-    testcluster_run(&t, 10000); /* … and what waited has found its way */
+    testcluster_run(&t, 10000); /* the waiting calls reach their owners */
     for (uint32_t i = 0; i < LOOKS; i++) {
         const struct rpc_reply *reply = testcluster_answered(bags[i].sent);
         assert_non_null(reply);
@@ -157,7 +157,7 @@ static void a_reply_waits_for_no_lost_partition(void **state)
     uint32_t had = owned(1);
     evict_n0_unseen();
     t.owners_ns = 60000 * TESTCLUSTER_MS;
-    testcluster_run(&t, 200); /* it sees that the run is gone, and claims */
+    testcluster_run(&t, 200); /* n1 sees that n0's run is gone, and claims */
     assert_true(owned(1) > had);
     testcluster_run(&t, 2000); /* the deadline has come */
     t.load_ns = t.owners_ns = 0;
@@ -193,12 +193,12 @@ static void a_node_that_stops_in_doubt_tells_nothing(void **state)
     t.load_ns = 60000 * TESTCLUSTER_MS;
     send_pair(&pair, 1, bag, 60000);
     assert_null(testcluster_answered(pair.sent));
-    t.transfer_ns = 60000 * TESTCLUSTER_MS; /* it drains until … */
+    t.transfer_ns = 60000 * TESTCLUSTER_MS; /* n1 keeps draining until the failover */
     testcluster_stop(&t, 1);
     testcluster_run(&t, 100);
     assert_true(serves(&t, 1));
     assert_true(store_memory_keep(t.store));
-    store_memory_fail_over(t.store); /* … it hears of this */
+    store_memory_fail_over(t.store); /* ends the drain */
     assert_true(testcluster_until(&t, serves_not, 1, 5000));
     testcluster_run(&t, 100);
     t.load_ns = t.transfer_ns = 0;
@@ -233,7 +233,7 @@ static void a_failover_during_a_stop_voids_its_answers(void **state)
     assert_int_equal(t.nodes[0].phase, RUNTIME_STOPPING);
     assert_true(store_memory_keep(t.store));
     store_memory_fail_over(t.store);
-    testcluster_run(&t, 3000); /* it has renewed its lease since */
+    testcluster_run(&t, 3000); /* n0 renews its lease after the failover */
     assert_null(testcluster_answered(sent));
     t.nodes[0].saves_cut = false;
     assert_true(testcluster_until(&t, is_down, 0, 60000));
@@ -309,8 +309,8 @@ static void an_unsure_claim_does_not_make_a_batch_right(void **state)
     all(0, "put", 1);
     testcluster_start(&t, 1);
     assert_true(testcluster_until(&t, has_resident, 1, 20000)); /* a batch is coming */
-    t.nodes[0].store_cut = true;                                /* the commit fails … */
-    t.nodes[1].refuses = TROUPE_RESOURCE_EXHAUSTED;             /* … and so does Keep */
+    t.nodes[0].store_cut = true;                                /* the commit fails */
+    t.nodes[1].refuses = TROUPE_RESOURCE_EXHAUSTED;             /* Keep fails, too */
     testcluster_run(&t, 20);
     t.nodes[0].store_cut = false;
     testcluster_run(&t, 1000);
@@ -344,7 +344,7 @@ static void what_a_deposed_server_has_moved_is_not_believed(void **state)
     uint32_t had = owned(0);
     assert_true(had < 156);
     ask_node(1, "drain");
-    testcluster_run(&t, 300); /* it has given all away, as it believes */
+    testcluster_run(&t, 300); /* n1 believes that it has given all partitions away */
     assert_int_equal(owned(1), 0);
     assert_int_equal(owned(0), had);
     t.nodes[1].misled = 0;

@@ -188,7 +188,8 @@ static void restore_after_a_crash(void)
     assert_int_equal(stats_of(0).entities_dirty, 1);
 }
 
-/* Another version would end the mark of a loose entity, which is never given back then. */
+/* A new version would clear the mark of a provisional entity, which would then never be given
+ * back. */
 static void to_be_written_again_is_no_change(void **state)
 {
     (void)state;

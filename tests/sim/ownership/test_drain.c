@@ -184,7 +184,7 @@ static void the_last_node_is_not_drained(void **state)
     struct testcluster_answer a =
         testcluster_call(&t, 1, "$node", "self", "drain", troupe_bytes(NULL, 0), 0, 1000);
     assert_int_equal(a.status, TROUPE_FAILED_PRECONDITION);
-    testcluster_stop(&t, 0); /* and a drained one stops like any other */
+    testcluster_stop(&t, 0); /* a drained node stops like any other */
     assert_true(testcluster_until(&t, is_down, 0, 20000));
     assert_int_equal(owned(1), 256);
 }

@@ -31,8 +31,8 @@ static void a_lost_keep_is_said_again(void **state)
     give_all(0, 500, "add", 1);
     testcluster_start(&t, 1);
     assert_true(testcluster_until(&t, has_resident, 1, 20000)); /* a batch is coming */
-    t.nodes[0].store_cut = true;                                /* the commit fails … */
-    t.nodes[1].refuses = TROUPE_RESOURCE_EXHAUSTED;             /* … and so does Keep */
+    t.nodes[0].store_cut = true;                                /* the commit fails */
+    t.nodes[1].refuses = TROUPE_RESOURCE_EXHAUSTED;             /* Keep fails, too */
     testcluster_run(&t, 20);
     t.nodes[0].store_cut = false;
     ask_node(1, "drain");

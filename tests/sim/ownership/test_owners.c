@@ -74,7 +74,7 @@ static void wrong_epochs_are_forgotten(void **state)
         uint64_t reads[3];
         for (uint32_t i = 0; i < 3; i++)
             reads[i] = t.nodes[i].rt->ownership_part.gossip_doubts_n;
-        testcluster_run(&t, 60000); /* and there is peace */
+        testcluster_run(&t, 60000); /* no node reads the map again */
         for (uint32_t i = 0; i < 3; i++)
             assert_int_equal(t.nodes[i].rt->ownership_part.gossip_doubts_n, reads[i]);
         testcluster_start(&t, 3); /* partitions move on, at epochs that were called wrong before */
@@ -106,7 +106,7 @@ static void a_wrong_epoch_is_forgotten_after_a_batch(void **state)
     start_known(2);
     t.owners_ns = 1000 * TESTCLUSTER_MS;
     poison(1, "n0", "n0", 1000);
-    t.answer_ns = 7000 * TESTCLUSTER_MS; /* that n1 has taken it, n0 hears so late */
+    t.answer_ns = 7000 * TESTCLUSTER_MS; /* n0 hears this late that n1 has taken the batch */
     testcluster_send(&t, 0, "$node", "self", "drain", 0, 5000);
     testcluster_run(&t, 6200);
     testcluster_send(&t, 0, "$node", "self", "undrain", 0, 5000);

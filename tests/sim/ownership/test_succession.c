@@ -25,7 +25,7 @@ static void a_young_node_is_succeeded(void **state)
     start_calm(3);
     testcluster_run(&t, 1000);
     testcluster_crash(&t, 1);
-    testcluster_start(&t, 1); /* it has seen nothing of the others' earlier renewals */
+    testcluster_start(&t, 1); /* the new run has not seen the others' earlier renewals */
     assert_true(testcluster_until(&t, serves, 1, 20000));
     testcluster_run(&t, 1000);
     uint64_t killed_ns = t.now.mono_ns;

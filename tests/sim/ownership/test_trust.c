@@ -293,7 +293,7 @@ static void what_a_node_does_not_give_is_not_taken(void **state)
     }
     assert_int_equal(refused(2, REFUSED_TAKE), 10);
     assert_unmoved(ring);
-    testcluster_stop(&t, 1); /* what it really gives is taken, whatever number has been heard */
+    testcluster_stop(&t, 1); /* a real handoff is accepted, whatever epoch was heard before */
     assert_true(testcluster_until(&t, is_down, 1, 10000));
     assert_true(is_balanced(&t, 2));
     assert_tokens(2, 20, 1);

@@ -46,8 +46,8 @@ static void a_dead_holder_is_succeeded_by_proof(void **state)
         t.nodes[0].believes = fates[i].fate;
         testcluster_crash(&t, 0);
         testcluster_start(&t, 0);
-        assert_true(
-            testcluster_until(&t, serves, 0, fates[i].ms + 1100)); /* it looks for others, too */
+        assert_true(testcluster_until(&t, serves, 0,
+                                      fates[i].ms + 1100)); /* n0 also looks for other nodes */
         testcluster_crash(&t, 0);
         testcluster_run(&t, 5000); /* silent for a TTL already, by the store's clock */
         t.nodes[0].believes = STORE_FATE_GONE;
@@ -82,7 +82,7 @@ static void who_has_certainly_died_is_evicted_at_the_second_look(void **state)
 {
     (void)state;
     start_known(2);
-    testcluster_run(&t, 3000); /* it renews once a second now */
+    testcluster_run(&t, 3000); /* by now, leases are renewed once a second */
     t.nodes[1].believes = STORE_FATE_BURIED;
     testcluster_crash(&t, 0);
     assert_false(testcluster_until(&t, has_all, 1, 1000));

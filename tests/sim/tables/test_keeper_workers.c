@@ -1,6 +1,5 @@
-/* Stories of a worker's entities that change their keeper; keeper_stories.h is for those of kinds
- * in C.
- */
+/* Stories of a worker's entities that change their keeper. The helpers for kinds in C are in
+ * tests/sim/fixtures/keeper_stories.h. */
 #include "tests/sim/workers/test_workers.h"
 
 /* KeeperRequest and Keeper, packed: see keeper.proto. */

@@ -414,7 +414,7 @@ static struct growth grow(struct cast *c, uint32_t partitions)
     return g;
 }
 
-/* Names that clusters have, up to 100 members: the seed in ring.c sees to that. */
+/* Names that clusters have, up to 100 members: the seed in cluster/ring.c sees to that. */
 static void numbered_members_move_little(void **state)
 {
     (void)state;

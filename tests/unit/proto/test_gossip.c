@@ -1,4 +1,4 @@
-/* The gossip codec: the fields and limits that gossip.h promises. Random frames are in
+/* The gossip codec: the fields and limits that proto/gossip.h promises. Random frames are in
  * test_gossip_random.c. */
 #include <setjmp.h>
 #include <stdarg.h>

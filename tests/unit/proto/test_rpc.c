@@ -1,4 +1,5 @@
-/* The RPC codec: the fields and limits that rpc.h promises, and the same bytes as protobuf-c. */
+/* The RPC codec: the fields and limits that proto/rpc.h promises, and the same bytes as
+ * protobuf-c. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

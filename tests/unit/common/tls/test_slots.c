@@ -1,4 +1,4 @@
-/* Who gets a slot and who goes for it, on times that the test makes up. */
+/* Tests which connection gets a slot and which is closed for it, with made-up times. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

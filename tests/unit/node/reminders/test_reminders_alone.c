@@ -1,6 +1,6 @@
 /* Entities wake at the times that the store tells. The test is the store, and the entities are
- * notes that are not in memory. tests/sim/entities/test_reminders.c tells stories of whole nodes.
- */
+ * notes that are not in memory. tests/sim/entities/test_reminders.c tells stories of whole
+ * nodes. */
 #include "node/reminders/reminders.h"
 
 #include "tests/unit/node/node_all.h"

@@ -1,5 +1,5 @@
-/* A node's ties to others (node/shell/cluster.h): what it says last gets out, and its end comes,
- * whoever listens. */
+/* A node's connections to other nodes (node/shell/cluster.h): its last messages are sent, and it
+ * stops whether or not a peer listens. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* A state that points into what a callback was lent crashes its entity in a world, too. */
+/* A dangling pointer in the state crashes its entity in a test kit world, too. */
 #include "probe.h"
 #include "sample2.pb-c.h"
 #include "tests/sim/fixtures/dangling_kind.h"

@@ -1,4 +1,4 @@
-/* What a test sees of topics and views, with the kind `board` (tests/sim/fixtures/board.h). */
+/* Topics and views in the test kit, with the kind `board` (tests/sim/fixtures/board.h). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* A refusal that a callback ignores fails the test; one that it heeds does not. */
+/* A test fails if a callback ignores an error, and passes if the callback handles it. */
 #include "probe.h"
 #include "troupe/error.h"
 

@@ -1,5 +1,5 @@
 /* The contract against a dumb oracle: thousands of random operations on two handles, each answer
- * compared with that of a model that is a few arrays and no more than store.h says. */
+ * compared with that of a model that is a few arrays and no more than storage/store.h says. */
 #include <stdio.h>
 #include <string.h>
 

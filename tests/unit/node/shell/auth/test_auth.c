@@ -1,4 +1,4 @@
-/* The guard at the door: who is who on one connection, request after request. */
+/* Authentication: which caller each of a connection's successive requests has. */
 #include "node/shell/auth/auth.h"
 
 #include <openssl/sha.h>

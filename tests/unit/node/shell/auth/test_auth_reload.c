@@ -1,5 +1,5 @@
-/* The guard remembers callers and tokens. These tests show that nothing remembered outlasts its
- * token or the rules, or passes from one way of proving a name to another. */
+/* Authentication caches callers and tokens. These tests show that no cached entry outlasts its
+ * token or the rules, or carries over from one type of credential to another. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>

@@ -1,4 +1,4 @@
-/* The guard with signed tokens, calls in a user's name, and the word of other nodes. */
+/* Authentication with signed tokens, calls in a user's name, and callers that other nodes claim. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>

@@ -180,7 +180,7 @@ static void time_without_a_look_does_not_count(void **state)
         assert_int_equal(watchdog_look(&w, box, ms * MS), 0);
 }
 
-/* ---- laps ---- */
+/* ---- slow callbacks ---- */
 
 static void long_laps_are_told(void **state)
 {

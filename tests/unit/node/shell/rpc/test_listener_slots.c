@@ -75,7 +75,7 @@ static void a_silent_crowd_keeps_nobody_out(void **state)
         crowd[i] = i % 2 == 0 ? shell_connect(&node) : shell_dial(&node);
     int after = shell_dial(&node);
     assert_true(answers(after, 2));
-    assert_true(answers(before, 3)); /* who has spoken has a slot for good */
+    assert_true(answers(before, 3)); /* a client that has sent a frame keeps its slot */
     assert_true(slots_taken() <= SLOTS);
     close(before);
     close(after);
