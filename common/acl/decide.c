@@ -113,8 +113,7 @@ int acl_compile(struct acl *acl, const struct acl_method *methods, size_t n)
         reads_n++;
         reads_bytes += strlen(method_built_in(b)->name);
     }
-    /* Each method may bring the reading built-in ones of its kind. The table is half full at most.
-     */
+    /* Each method may add its kind's built-in read methods. The table is at most half full. */
     for (size_t i = 0; i < n; i++)
         bytes += (1 + reads_n) * strlen(methods[i].kind) + strlen(methods[i].method) + reads_bytes;
     while (places < 2 * (1 + reads_n) * n)

@@ -27,8 +27,8 @@ enum { BUILT_IN_FIRST = METHOD_IMPORT, BUILT_IN_END = METHOD_KEEPER + 1 };
 enum built_in_flag {
     /* Only reads: the ACL's @read and HTTP GET allow it, and it is not audited. */
     BUILT_IN_READS = 1 << 0,
-    /* For operators: entities may not call it, `*` in an ACL does not allow it, and it is audited.
-     */
+    /* For operators: entities may not call it, `*` in an ACL does not allow it, and it is
+     * audited. */
     BUILT_IN_OPERATES = 1 << 1,
     /* Overwrites or removes the state. */
     BUILT_IN_CHANGES = 1 << 2,

@@ -1,8 +1,7 @@
 /* Text as people save it. Editors, Windows and spreadsheets leave signs in it that nobody sees: a
  * byte-order mark, CR, no-break spaces, curly quotes. Whatever reads a small file of text does it
  * by this, so that the same file has the same meaning everywhere. Pure; common/os/text_file.h reads
- * the file.
- */
+ * the file. */
 #ifndef TROUPE_COMMON_BASE_TEXT_H
 #define TROUPE_COMMON_BASE_TEXT_H
 

@@ -117,8 +117,8 @@ struct http_answer {
 };
 void http_answer(struct http_request *request, const struct http_answer *answer);
 
-/* Returns whether an answer or a reply of that size could wait for its reader, within memory_max.
- * An answer without room ends its connection, so the user sends a refusal in its slot. */
+/* Returns whether an answer or a reply of that size could be buffered within memory_max. An answer
+ * that does not fit ends its connection, so the caller sends a refusal instead. */
 bool http_has_room(const struct http_server *server, size_t bytes);
 
 /* Before the answer: makes the client wait so long, or a second more, until its next request is

@@ -138,8 +138,8 @@ void http__say(const struct http_conn *c, const char *why);
 /* ---- slots.c ---- */
 
 void http__slots_init(struct http_server *s);
-/* Takes a slot for a connection from slot.host, at an idle one's expense if need be. Returns
- * false if there is none. */
+/* Takes a slot for a connection from slot.host, and closes an idle connection if necessary. Returns
+ * false if there is no slot. */
 bool http__slot_take(struct http_server *s, struct http_conn *c);
 
 /* ---- conn.c ---- */

@@ -1,6 +1,6 @@
-/* Who may connect (common/tls/slots.h). A connection without a request under way can be closed for
- * the next one; so nobody holds a slot by saying nothing, or by not reading, and who comes with a
- * request gets in. */
+/* Connection slots of the HTTP port (common/tls/slots.h). A connection without a request in
+ * progress can be closed to make room for a new one. So a client cannot hold a slot by staying
+ * silent or by not reading, and a client with a request gets in. */
 #include "common/http/http_impl.h"
 
 /* False: its answer is given, and all that is missing is that the client reads it, or closes. */

@@ -31,8 +31,8 @@ enum {
 struct jwt_keys;
 
 /* Reads a JWKS, or a single JWK, as it is in a file. Keys that cannot check signatures are left out
- * and become doubts. A set without keys is a set, so that the last key can be withdrawn. Errors:
- * TROUPE_EINVAL, and errmsg says what is wrong, without the file's name; TROUPE_ENOMEM. */
+ * and become lint warnings. A set without keys is a set, so that the last key can be withdrawn.
+ * Errors: TROUPE_EINVAL, and errmsg says what is wrong, without the file's name; TROUPE_ENOMEM. */
 int jwt_keys_open(struct jwt_keys **keys, struct troupe_bytes file, char errmsg[JWT_ERRMSG_BYTES]);
 /* Returns how many keys check signatures. */
 size_t jwt_keys_count(const struct jwt_keys *keys);

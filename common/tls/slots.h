@@ -75,8 +75,8 @@ void slots_take(struct slots *ps, struct slot *p, uint64_t now_ms);
 void slots_spoke(struct slots *ps, struct slot *p);
 /* Makes the connection the last of the strangers. Harmless without a slot. */
 void slots_rest(struct slots *ps, struct slot *p, uint64_t now_ms);
-/* Gives the slot up; harmless without one. Afterwards the caller may use `link` for other lists.
- */
+/* Releases the slot, if the connection has one. Afterwards the caller may use `link` for other
+ * lists. */
 void slots_leave(struct slots *ps, struct slot *p);
 /* Notes that the address is known, also for connections that are there already. */
 void slots_met(struct slots *ps, const uint8_t host[SLOTS_HOST_BYTES]);

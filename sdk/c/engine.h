@@ -123,9 +123,7 @@ void *clock_main(void *client);
 /* Looks after the routes: dials, reaps, gives up. With mu, which is let go of for the slow parts.
  * Subbatches that are lost for good go to `done`. */
 void reconnect_routes(struct troupe_client *client, struct list *done);
-/* Returns when reconnect_routes is next necessary, as far as time alone tells; UINT64_MAX: not at
- * all.
- */
+/* Returns when reconnect_routes is next due, judging by time alone; UINT64_MAX: never. */
 uint64_t reconnect_next_ms(struct troupe_client *client);
 /* Ends all routes. Without mu. */
 void reconnect_end(struct troupe_client *client);

@@ -1,4 +1,5 @@
-/* The caller of the test's calls. The world has no guard: the node takes the test's word. */
+/* The caller of the test's calls. A world has no authentication: the node trusts the caller that
+ * the test names. */
 #include "common/base/utf8.h"
 #include "proto/json/scan.h"
 #include "sdk/testkit/world_impl.h"

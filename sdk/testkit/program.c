@@ -133,8 +133,9 @@ static void look_before(struct pass *p, struct troupe_ctx *ctx)
         p->seen = &p->before;
 }
 
-/* Searches the state for blocks that were lent here, which the node does not know. A test that only
- * asserts a status would not show why its entity has crashed. */
+/* Searches the state for pointers into the blocks that the kit passed to the callback, which the
+ * node does not know. Prints the reason for a crash, because a test that only asserts a status
+ * would not show it. */
 static int search_state(const struct pass *p, struct troupe_ctx *ctx, int outcome)
 {
     if (ctx->kind->layout == NULL || !dangling__search(ctx, p->scope))

@@ -1,9 +1,9 @@
-/* Finds out whether a callback heeds that a function of troupe/entity.h has refused it. At the
- * first refusal the process forks, and the child is told that the function has succeeded. If the
- * callback ends alike in both, the result has made no difference: it was ignored.
+/* Detects a callback that ignores an error from a function of troupe/entity.h. At the first error
+ * the process forks, and the function reports success in the child. If the callback ends the same
+ * way in both processes, it has ignored the result.
  *
- * A callback that answers, logs, changes or sends anything because of the refusal is left alone, in
- * whatever way it has looked at the result. So is one whose child does not come to its end. */
+ * A callback that answers, logs, changes or sends anything because of the error is not reported,
+ * however it has checked the result. Nor is a callback whose child process does not finish. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* What the files of the test kit share. A world is a test cluster (cluster/testcluster.h) of one
+/* Shared by the files of the test kit. A world is a test cluster (cluster/testcluster.h) of one
  * node, or two while entities move, with kinds that are wrapped (program.h), and a record of what
  * has happened.
  *
@@ -117,7 +117,7 @@ struct world_private {
     uint64_t seed;
     struct remote *remote; /* runs the kinds' callbacks; NULL: this process does */
     uint32_t node,
-        second; /* places in the test cluster; second = CLUSTER_NODES_MAX: there is none */
+        second; /* node indexes; second is TESTCLUSTER_NODES_MAX if there is only one node */
     struct program *programs;
     struct witness witnesses[TESTCLUSTER_NODES_MAX];
 
@@ -279,7 +279,7 @@ void calm__leap(struct world *w, uint64_t until_ns);
 
 /* ---- remote.c ---- */
 
-/* Ends, or begins, the worker's connection to the node at that place of the test cluster. */
+/* Ends or begins the worker's connection to the node with that index in the test cluster. */
 void remote__leave(struct world *w, uint32_t n);
 void remote__join(struct world *w, uint32_t n);
 /* When the worker goes on by itself; UINT64_MAX: it does not wait for a time. */

@@ -1,28 +1,31 @@
-/* What the files of this folder share.
+/* The internal interface of the PostgreSQL store.
  *
- *   postgres.c   the store: queue, choice of a connection, deadlines
- *   log.c        its clock, and lines in the log
- *   conn.c       one connection: setting up, pipelining, reading, breaking
- *   dial.c       connecting: one host and address after the other
- *   connect_now.c    the same for operators, who wait
- *   hosts.c      which hosts there are
- *   url.c        whether the url makes sense
- *   server.c     which server a connection leads to
- *   advice.c     whether the server's settings are fit for a cluster
- *   hang.c       whether a connection hangs
- *   redial.c     which one a new connection would lead to
- *   settings.c   what each transaction sets
- *   ops.c        which statement belongs to which operation
- *   save.c save_sql.c   the statements of a save
+ *   postgres.c      the store: queue, choice of a connection, deadlines
+ *   log.c           its clock, and lines in the log
+ *   conn.c          one connection: setting up, pipelining, reading, breaking
+ *   dial.c          connecting: one host and address after the other
+ *   connect_now.c   blocking connects, for operators' commands
+ *   hosts.c         which hosts there are
+ *   url.c           whether the url makes sense
+ *   server.c        which server a connection leads to
+ *   advice.c        whether the server's settings are fit for a cluster
+ *   hang.c          whether a connection hangs
+ *   redial.c        which server a new connection would lead to
+ *   settings.c      what each transaction sets
+ *   send.c          a request as the messages of one transaction
+ *   verdict.c       what an error of the server means
+ *   restored.c      whether the database has gone back
+ *   params.c        binary parameters
+ *   migrate.c       the schema
+ *
+ * The operations are in ops/:
+ *
+ *   ops.c                            which statement belongs to which operation
+ *   save.c save_sql.c                the statements of a save
  *   tables.c tables_out.c keeper.c   the requests of store_tables.h
- *   held.c       which partitions a save need not look at
- *   send.c       a request as the messages of one transaction
- *   verdict.c    what an error of the server means
- *   lease.c partitions.c backup.c rows.c wakes.c blames.c waits.c
- *                inventory.c   parameters and results of the operations
- *   restored.c       whether the database has gone back
- *   params.c     binary parameters
- *   migrate.c    the schema */
+ *   held.c                           which partitions a save need not look at
+ *   lease.c partitions.c backup.c rows.c wakes.c blames.c waits.c inventory.c
+ *                                    parameters and results of the other operations */
 #ifndef TROUPE_POSTGRES_POSTGRES_H
 #define TROUPE_POSTGRES_POSTGRES_H
 
@@ -67,13 +70,13 @@ enum {
     PG_SAVE_LOCK_MS = 400,     /* for locked rows, before a save goes around them */
     PG_SAVE_PLANS = STORE_OPS, /* a save with anything planned: another statement … */
     PG_SAVE_AROUND,            /* … and so is one that waits for no locked row */
-    PG_SAVE_OWN,               /* a save of partitions that are known to be ours: see held.c */
+    PG_SAVE_OWN,               /* a save of partitions known to be ours: see ops/held.c */
     PG_SAVE_RESCUE,            /* a save with `rescue` */
     PG_BEFORE_PURGE,           /* waits for rescues */
     PG_FORGET,                 /* an eviction that forgets the name */
     PG_BY_KEY,                 /* before a load: see there */
     PG_TABLES_OPEN,            /* the first statement of a save that has rows for tables */
-    PG_TABLES_LIMIT,           /* before PG_TABLES, or TABLES_WRITE: see tables_out.c */
+    PG_TABLES_LIMIT,           /* before PG_TABLES, or TABLES_WRITE: see ops/tables_out.c */
     PG_TABLES,                 /* the last statement of such a save */
     PG_OPS,
     PG_SETTINGS = PG_OPS, /* the statement before each other one, see pg_settings … */
@@ -129,7 +132,7 @@ struct pg_restored {
     uint64_t tables; /* which ones these are: restored ones are others; 0: not told */
 };
 
-/* See held.c. */
+/* See ops/held.c. */
 struct pg_held {
     char name[STORE_NAME_BYTES_MAX + 1];
     uint64_t generation, takeovers; /* takeovers 0: nothing is known */
@@ -281,7 +284,7 @@ struct pg_store {
     "SET LOCAL client_encoding = 'UTF8'; SET LOCAL synchronous_commit = on;"                       \
     "SET LOCAL statement_timeout = 0; SET LOCAL lock_timeout = 0"
 
-/* ---- ops.c ---- */
+/* ---- ops/ops.c, and the operations that it lists ---- */
 struct pg_op {
     const char *name; /* of the prepared statement */
     const char *sql;
@@ -345,7 +348,7 @@ int pg_load_result(const struct pg_store *s, struct store_request *r, const PGre
 void pg_recent_params(const struct pg_store *s, const struct store_request *r, struct pg_params *p);
 int pg_recent_result(const struct pg_store *s, struct store_request *r, const PGresult *result);
 
-/* ---- save.c, save_sql.c ---- */
+/* ---- ops/save.c, ops/save_sql.c ---- */
 /* As pg_statements. */
 unsigned pg_save_statements(const struct pg_store *s, const struct store_request *r,
                             unsigned statements[PG_REQUEST_STATEMENTS_MAX]);
@@ -367,7 +370,7 @@ int pg_save_own_result(const struct pg_store *s, struct store_request *r, const 
 void pg_save_rescue_params(const struct pg_store *s, const struct store_request *r,
                            struct pg_params *p);
 
-/* ---- held.c ---- */
+/* ---- ops/held.c ---- */
 /* To be freed; NULL: out of memory. */
 struct pg_held *pg_held_new(uint32_t partitions);
 /* Whether all rows are of partitions that the run had, at their epochs, at held->takeovers. */
@@ -384,7 +387,7 @@ bool pg_send_steps(struct pg_conn *c, const struct pg_task *t, const struct pg_p
 /* Forgets what the server has not prepared, as an error at the task's present step shows. */
 void pg_send_failed(struct pg_conn *c, const struct pg_task *t, const char *sqlstate);
 
-/* ---- wakes.c ---- */
+/* ---- ops/wakes.c ---- */
 /* Whether any row has plans, or had some. */
 bool pg_save_has_plans(const struct store_save *save);
 /* As pg_save_params, with plans and wakes behind. */
@@ -396,7 +399,7 @@ void pg_planned_params(const struct pg_store *s, const struct store_request *r,
                        struct pg_params *p);
 int pg_planned_result(const struct pg_store *s, struct store_request *r, const PGresult *result);
 
-/* ---- blames.c ---- */
+/* ---- ops/blames.c ---- */
 /* Five parameters: why, version, kind, id, pid; of NULL, empty ones. */
 void pg_add_death(const struct pg_store *s, struct pg_params *p, const struct store_death *death);
 /* A row of a load that says what is held against keys[at]; 0, or store__fail. */
@@ -407,7 +410,7 @@ void pg_release_params(const struct pg_store *s, const struct store_request *r,
                        struct pg_params *p);
 int pg_release_result(const struct pg_store *s, struct store_request *r, const PGresult *result);
 
-/* ---- inventory.c ---- */
+/* ---- ops/inventory.c ---- */
 void pg_list_params(const struct pg_store *s, const struct store_request *r, struct pg_params *p);
 int pg_list_result(const struct pg_store *s, struct store_request *r, const PGresult *result);
 void pg_before_purge_params(const struct pg_store *s, const struct store_request *r,

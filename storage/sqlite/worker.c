@@ -292,7 +292,7 @@ static bool try_transaction(struct sqlite_worker *w, struct store_request *first
     return entered;
 }
 
-/* Repeats the transaction as long as the application's tables roll it back: tables_out.c. */
+/* Repeats the transaction while the application's tables roll it back: see ops/tables_out.c. */
 static bool run_transaction(struct sqlite_worker *w, struct store_request *first, size_t n)
 {
     for (;;) {

@@ -99,7 +99,7 @@ class Node:
 
     def kill_at_once(self, guardian):
         """Takes no time to look for other processes, so that two nodes can die together. The guardian goes first, or it
-        would bury the node."""
+        would start crash recovery for the node."""
         self.wanted = not guardian
         self.signal(signal.SIGKILL, self.process.pid if guardian else None, self.inner())
 

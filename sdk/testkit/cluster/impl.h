@@ -1,4 +1,4 @@
-/* What the files of the test cluster share: events on their way, and requests. */
+/* Shared by the files of the test cluster: pending events and requests. */
 #ifndef TROUPE_SDK_TESTKIT_CLUSTER_IMPL_H
 #define TROUPE_SDK_TESTKIT_CLUSTER_IMPL_H
 
@@ -39,9 +39,9 @@ struct testcluster_peer {
     bool is_client;
     struct runtime_peer_request *of; /* NULL: a client's, or of a node that is no more */
     uint32_t from, from_run;
-    uint32_t in;                /* the node that has it now, or CLUSTER_NODES_MAX */
+    uint32_t in;                /* the node that has it now, or TESTCLUSTER_NODES_MAX */
     uint64_t done_ns;           /* 0 = not yet */
-    const struct runtime *dead; /* had it when it was killed, and is not buried yet; or NULL */
+    const struct runtime *dead; /* the killed run that had it, until that is closed; or NULL */
     bool over;                  /* nobody else needs it */
 };
 

@@ -21,7 +21,7 @@ enum {
     TESTCLUSTER_LATENCY_NS = 1000000,
     TESTCLUSTER_HASTY_MAX = 1000,
     TESTCLUSTER_LOCK_MS = 400,  /* a save waits for a locked row, before it goes around it */
-    TESTCLUSTER_SAVE_MS = 5000, /* one that would take longer is given up then, and not done */
+    TESTCLUSTER_SAVE_MS = 5000, /* a longer save fails after this time, without effect */
 };
 
 struct testcluster_event;
@@ -32,12 +32,11 @@ struct testcluster;
 struct testcluster_fate {
     uint64_t to_ns; /* how long it is on its way there */
     uint64_t
-        orphan_ns; /* … and so much longer if its node is killed meanwhile; TESTCLUSTER_NEVER */
+        orphan_ns; /* extra delay if its node is killed meanwhile; TESTCLUSTER_NEVER: it is lost */
     bool lost;     /* on its way: it has no effect */
     bool refused;  /* the store cannot do it: see store_request.refused */
-    int error;     /* what the node is told, whatever has happened; 0: the truth */
-    uint64_t
-        back_ns; /* what the answer takes longer; TESTCLUSTER_NEVER: until testcluster_release */
+    int error;     /* reported to the node in place of the real result; 0: the real result */
+    uint64_t back_ns; /* extra delay of the answer; TESTCLUSTER_NEVER: until testcluster_release */
 };
 
 struct testcluster_node {
@@ -65,7 +64,7 @@ struct testcluster_node {
     uint32_t redials;    /* how often it has asked for new connections … */
     bool redials_lead;   /* … and whether these lead to the one that has succeeded it */
     bool lacks_later;    /* as an older program: it does not know the method $later */
-    bool loses_takes;    /* what it hands over comes late: see testcluster_release */
+    bool loses_takes;    /* delays the Take requests that it sends: see testcluster_release */
     uint32_t doubtful;   /* bits of operations: done, but nobody tells it */
     bool lies_of_owner;  /* its next answer to a node: not executed, another has it, for ever */
     bool lies_of_epochs; /* the next partitions that it gives bear the highest number */
@@ -116,8 +115,8 @@ struct testcluster {
     bool store_down;
     bool trace; /* the runtimes' log, to stdout */
     const struct troupe_caller
-        *caller; /* of clients' calls, as a guard would find him; NULL: nobody. With on_behalf they
-                    are an entity's, and say themselves for whom. */
+        *caller; /* of clients' calls, as authentication would find him; NULL: nobody. With
+                    on_behalf the calls are an entity's, and name their caller themselves. */
     const char *traceparent; /* of clients' calls; NULL: none */
     uint64_t spent_ns;       /* by handlers, in the step under way: they may add to it */
     uint64_t forwarded;      /* peer requests delivered */

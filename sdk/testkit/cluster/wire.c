@@ -1,5 +1,5 @@
-/* What the nodes of a test cluster send each other: gossip, requests, answers; and how tests make
- * them lie. */
+/* Messages between the nodes of a test cluster: gossip, requests and answers. Tests can make a node
+ * falsify them. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

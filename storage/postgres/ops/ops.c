@@ -53,7 +53,7 @@ static const struct pg_op OPS[PG_OPS] = {
                 " LEFT JOIN (SELECT backup_number FROM troupe.partition) p ON false",
          .params = pg_register_params,
          .result = pg_register_result},
-    /* Our own row first, with what restored.c wants to know; then everybody else who is active. */
+    /* Our own row first, with the columns for ../restored.c; then all other active nodes. */
     [STORE_RENEW] =
         {.name = "troupe_renew",
          .sql = "WITH me AS ("

@@ -27,7 +27,7 @@ struct clients {
     uint64_t seed;
     uint32_t think_ms;    /* between two calls of a thread, on average */
     uint32_t patience_ms; /* for what must come true once the cluster is well */
-    bool json_kinds;      /* the kinds are those of kinds.py, and want JSON (json_form.h) */
+    bool json_kinds;      /* the kinds are those of ../kinds.py, and take JSON (json_form.h) */
     atomic_bool over;     /* the faults are: no more rounds */
     _Atomic(uint64_t) over_ns;
     atomic_uint wrong; /* violations so far */

@@ -13,9 +13,9 @@
  * remembered.
  *
  * When the store has failed over to an older copy, and nobody has what the copy lacks in memory
- * (failover.c knows), commits may vanish as well: at the instant at which the entity is loaded,
- * down to what is loaded. They may come back if a backup writes its copy of them, unless the entity
- * has changed since. */
+ * (see tools/sim/faults/failover.c), commits may vanish as well: at the instant at which the entity
+ * is loaded, down to what is loaded. They may come back if a backup writes its copy of them, unless
+ * the entity has changed since. */
 #ifndef TROUPE_TOOLS_CHAOS_CLIENTS_HISTORY_H
 #define TROUPE_TOOLS_CHAOS_CLIENTS_HISTORY_H
 

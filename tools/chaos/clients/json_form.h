@@ -1,5 +1,5 @@
-/* The kinds of kinds.py take and give JSON, where chaos.so has the structs of ledger.h and desk.h.
- * Loads know the structs; this puts one in place of the other. */
+/* The kinds of tools/chaos/kinds.py take and give JSON, where chaos.so has the structs of ledger.h
+ * and desk.h. Loads know the structs; this puts one in place of the other. */
 #ifndef TROUPE_TOOLS_CHAOS_CLIENTS_JSON_FORM_H
 #define TROUPE_TOOLS_CHAOS_CLIENTS_JSON_FORM_H
 

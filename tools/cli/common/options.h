@@ -29,8 +29,8 @@ struct option_texts {
 struct option {
     const char *name; /* without the dashes */
     void *target;
-    const char *value; /* what to call the value in the help; NULL for flags. tools/dev/manual
-                          completes files for FILE, folders for DIR, and the words of a|b|c */
+    const char *value; /* the value's name in the help; NULL for flags. tools/dev/manual completes
+                          files for FILE, folders for DIR, and the words of a|b|c */
     const char *help;
     const char *const *choices; /* ends with NULL */
     enum option_type type;

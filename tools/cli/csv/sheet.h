@@ -1,9 +1,9 @@
 /* A text of CSV as the states of a kind: a row for each entity, a column for each field.
  *
- * The text is read twice. The first time finds the header and the separator (header.c), and
- * what the cells tell of their spelling: 1,5 says how 1,234 is meant, and 31/12/2026 how 03/04/2026
- * is. A column's own cells count first, then those of the others. So whatever is wrong with the
- * whole is known before the first state is made. */
+ * The text is read twice. The first time finds the header and the separator (header.c), and what
+ * the cells tell of their spelling: 1,5 says how 1,234 is meant, and 31/12/2026 how 03/04/2026 is.
+ * A column's own cells count first, then those of the others. So whatever is wrong with the whole
+ * is known before the first state is made. */
 #ifndef TROUPE_TOOLS_CLI_CSV_SHEET_H
 #define TROUPE_TOOLS_CLI_CSV_SHEET_H
 

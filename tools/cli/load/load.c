@@ -1,5 +1,4 @@
-/* troupe load FILE: many calls, one JSON object per line. Here: reading; run.c has the rest.
- */
+/* troupe load FILE: many calls, one JSON object per line. Reads the file; run.c does the rest. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>

@@ -1,7 +1,7 @@
-/* troupe map check: what its files share. look.c holds the map against the catalog and the
- * plan of `in`; trip.c takes entities from the tables to the kind and back, diff.c
- * compares their rows; report.c gathers and prints what all of them find. `troupe diff`
- * makes the same trips, see diff.h. */
+/* Shared by the files of `troupe map check`. look.c checks the map against the catalog and the
+ * query plan of `in`. trip.c takes entities from the tables to the kind and back, and diff.c
+ * compares their rows. report.c collects and prints the findings. `troupe diff` makes the same
+ * round trips: see tools/map/data/diff.h. */
 #ifndef TROUPE_TOOLS_MAP_CHECK_CHECK_H
 #define TROUPE_TOOLS_MAP_CHECK_CHECK_H
 

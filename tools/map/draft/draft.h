@@ -1,6 +1,6 @@
-/* A map in the making, pure. match.c pairs the fields of a state with the columns of tables
- * that exist, new.c makes tables for them; write.c writes the pairs as a map, with the
- * expressions of value.c. */
+/* A map in the making, pure. match.c pairs the fields of a state with the columns of tables that
+ * exist, new.c makes tables for them; write.c writes the pairs as a map, with the expressions of
+ * value.c. */
 #ifndef TROUPE_TOOLS_MAP_DRAFT_DRAFT_H
 #define TROUPE_TOOLS_MAP_DRAFT_DRAFT_H
 
