@@ -159,11 +159,11 @@ static int refuse_key(const struct jwt_keys *keys, const struct header *header,
             return jwt__fail(refusal, TROUPE_EINVAL,
                              "the token's alg is %s, and its key %s is for %s: have it signed so",
                              algorithm, SHOW(id), jwt__key_algorithm(&keys->keys[i])->name);
-    for (size_t i = 0; i < keys->doubts_n; i++)
-        if (id[0] != 0 && strcmp(keys->doubts[i].id, id) == 0)
+    for (size_t i = 0; i < keys->warnings_n; i++)
+        if (id[0] != 0 && strcmp(keys->warnings[i].id, id) == 0)
             return jwt__fail(refusal, TROUPE_EINVAL,
                              "have the token signed with another key; in jwt-keys, %s",
-                             keys->doubts[i].text);
+                             keys->warnings[i].text);
     return jwt__fail(refusal, TROUPE_ENOTFOUND,
                      "the token's key %s is not in jwt-keys: if it is withdrawn, log in again; if "
                      "it is new, give the nodes the login service's present keys",

@@ -30,8 +30,8 @@ struct jwt_keys {
     struct jwt_lint {
         char id[JWT_KEY_ID_BYTES_MAX + 1];
         char text[JWT_ERRMSG_BYTES];
-    } * doubts;
-    size_t doubts_n;
+    } * warnings;
+    size_t warnings_n;
 };
 
 /* ---- algorithms.c ---- */

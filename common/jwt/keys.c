@@ -191,9 +191,9 @@ static int add(struct jwt_keys *keys, json_t *json, size_t index, char errmsg[JW
         keys->keys_n++;
         return 0;
     }
-    struct jwt_lint *doubt = &keys->doubts[keys->doubts_n++];
-    memcpy(doubt->id, key->id, sizeof doubt->id);
-    snprintf(doubt->text, sizeof doubt->text, "%s is not used: %s", name, why);
+    struct jwt_lint *warning = &keys->warnings[keys->warnings_n++];
+    memcpy(warning->id, key->id, sizeof warning->id);
+    snprintf(warning->text, sizeof warning->text, "%s is not used: %s", name, why);
     return 0;
 }
 
@@ -216,8 +216,8 @@ static int add_all(struct jwt_keys *keys, json_t *json, char errmsg[JWT_ERRMSG_B
                          "the file has %zu keys, and may have %d: remove those that sign no more",
                          n, JWT_KEYS_MAX);
     keys->keys = calloc(n + 1, sizeof *keys->keys);
-    keys->doubts = calloc(n + 1, sizeof *keys->doubts);
-    if (keys->keys == NULL || keys->doubts == NULL)
+    keys->warnings = calloc(n + 1, sizeof *keys->warnings);
+    if (keys->keys == NULL || keys->warnings == NULL)
         return jwt__fail(errmsg, TROUPE_ENOMEM, "out of memory");
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < n; i++)
@@ -250,7 +250,7 @@ size_t jwt_keys_count(const struct jwt_keys *keys)
 
 const char *jwt_keys_lint(const struct jwt_keys *keys, size_t i)
 {
-    return i < keys->doubts_n ? keys->doubts[i].text : NULL;
+    return i < keys->warnings_n ? keys->warnings[i].text : NULL;
 }
 
 void jwt_keys_close(struct jwt_keys *keys)
@@ -260,6 +260,6 @@ void jwt_keys_close(struct jwt_keys *keys)
     for (size_t i = 0; i < keys->keys_n; i++)
         cjose_jwk_release(keys->keys[i].jwk);
     free(keys->keys);
-    free(keys->doubts);
+    free(keys->warnings);
     free(keys);
 }

@@ -10,7 +10,7 @@
 
 enum entity_pending {
     PENDING_PHASE = 1 << 0,         /* the entity is not active */
-    PENDING_CRASH = 1 << 1,         /* it has crashed, and waits for a save before it restarts */
+    PENDING_CRASH = 1 << 1,         /* a crashed entity waits for a save before it restarts */
     PENDING_IO = 1 << 2,            /* a load, a purge or a change of keeper is in flight */
     PENDING_SAVE = 1 << 3,          /* a save is in flight */
     PENDING_CHANGE = 1 << 4,        /* a change is not saved */
@@ -23,7 +23,7 @@ enum entity_pending {
     PENDING_TIMERS = 1 << 11,       /* timers are set */
     PENDING_SUBSCRIPTION = 1 << 12, /* the entity subscribes to topics */
     PENDING_EXTRA = 1 << 13,        /* `extra` exists, which may hold the history of crashes */
-    PENDING_START = 1 << 14, /* it is to be loaded without a message: to warm it, or for plans */
+    PENDING_START = 1 << 14,        /* a load without a message is due: to warm it, or for plans */
 
     /* A handoff sends the entity to its next owner, with unsaved changes, timers and deferred
        replies. */

@@ -166,15 +166,15 @@ static void note_speed(struct entities *es, const struct save_batch *b, uint32_t
 /* Nobody knows whether it was applied. */
 static void part_uncertain(struct save_batch *b)
 {
-    if (b->uncertain_n < b->done_n + b->batch_size)
-        b->uncertain_n = b->done_n + b->batch_size;
+    if (b->uncertain_n < b->done_n + b->part_n)
+        b->uncertain_n = b->done_n + b->part_n;
 }
 
 /* Sets the size of the next part: the unsettled rows, up to the save batch size. */
 void save__next_part(const struct entities *es, struct save_batch *b)
 {
     uint32_t left = b->rows_n - b->done_n;
-    b->batch_size = left < es->save_batch_size ? left : es->save_batch_size;
+    b->part_n = left < es->save_batch_size ? left : es->save_batch_size;
 }
 
 /* Somebody has locked the row, and nothing of it has changed. If an earlier attempt may have been
@@ -196,15 +196,15 @@ static void row_locked(struct entities *es, const struct save_batch *b, struct s
 static void part_settled(struct entities *es, struct save_batch *b)
 {
     struct store_row *rows = b->rows + b->done_n;
-    uint32_t settled = b->batch_size;
-    for (uint32_t i = b->batch_size; i-- > 0;) {
+    uint32_t settled = b->part_n;
+    for (uint32_t i = b->part_n; i-- > 0;) {
         if (rows[i].locked_by != NULL)
             rows[--settled] = rows[i];
     }
-    if (settled < b->batch_size) {
+    if (settled < b->part_n) {
         part_uncertain(b);
         b->around = true;
-        if (b->done_n + b->batch_size == b->rows_n)
+        if (b->done_n + b->part_n == b->rows_n)
             b->retry_ns = es->fx->now.mono_ns + LOCKED_RETRY_MS * NS_PER_MS;
     }
     b->done_n += settled;
@@ -214,7 +214,7 @@ static void rows_applied(struct entities *es, struct save_batch *b)
 {
     const struct store_save *save = &b->request.u.save;
     struct store_row *rows = b->rows + b->done_n;
-    for (uint32_t i = 0; i < b->batch_size; i++) {
+    for (uint32_t i = 0; i < b->part_n; i++) {
         if (save->fenced_n > 0 && is_fenced(save, rows[i].key.pid))
             continue;
         if (rows[i].locked_by != NULL)
@@ -225,14 +225,14 @@ static void rows_applied(struct entities *es, struct save_batch *b)
             row_applied(es, &rows[i]);
     }
     if (save->fenced_n > 0)
-        rows_fenced(es, b, rows, b->batch_size);
+        rows_fenced(es, b, rows, b->part_n);
 }
 
 /* Halves the part after a failure that a single row may have caused. Rows that must share a commit
  * would have to stay in the same half. Returns false if the part has only one row. */
 static bool part_cut(struct entities *es, struct save_batch *b)
 {
-    return batch_size__cut(es, &b->batch_size, b->sent_ns, &es->save_batch_size);
+    return batch_size__cut(es, &b->part_n, b->sent_ns, &es->save_batch_size);
 }
 
 static void part_applied(struct entities *es, struct save_batch *b)
@@ -241,8 +241,8 @@ static void part_applied(struct entities *es, struct save_batch *b)
     b->failures = 0;
     b->retry_ns = 0;
     b->moved_ns = es->fx->now.mono_ns;
-    if (save->skipped > 0 && b->batch_size > 1) { /* which of them, smaller ones will tell */
-        part_uncertain(b); /* till then nobody knows which ones it has written */
+    if (save->skipped > 0 && b->part_n > 1) { /* which of them, smaller ones will tell */
+        part_uncertain(b);                    /* till then nobody knows which ones it has written */
         part_cut(es, b);
         return;
     }
@@ -250,11 +250,11 @@ static void part_applied(struct entities *es, struct save_batch *b)
     batch_size__grow(es, b->sent_ns, &es->save_batch_size, es->self->config.save_rows_max);
     rows_applied(es, b);
     if (save->locked_n == 0)
-        b->done_n += b->batch_size;
+        b->done_n += b->part_n;
     else
         part_settled(es, b);
     save__next_part(es, b);
-    if (b->batch_size == 0)
+    if (b->part_n == 0)
         finish_batch(es, b);
 }
 
@@ -263,7 +263,7 @@ static void row_leaves(struct entities *es, struct save_batch *b)
 {
     b->done_n++;
     save__next_part(es, b);
-    if (b->batch_size == 0)
+    if (b->part_n == 0)
         finish_batch(es, b);
 }
 

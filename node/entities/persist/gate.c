@@ -1,8 +1,8 @@
 /* Output gates: a reply or a letter of an entity with uncommitted durable changes waits in its gate
- * until the highest version it could have seen is committed (ARCHITECTURE.md). Because whole states
- * are saved, one commit settles all versions up to its own. For changes at level `replica` a
- * backup's confirmation is enough (copies/copies.h). The gate is one queue: nothing overtakes its
- * head. */
+ * until the highest version it could have seen is committed (node/entities/README.md). Because
+ * whole states are saved, one commit settles all versions up to its own. For changes at level
+ * `replica` a backup's confirmation is enough (copies/copies.h). The gate is one queue: nothing
+ * overtakes its head. */
 #include <stdlib.h>
 
 #include "node/entities/copies/copies_impl.h"

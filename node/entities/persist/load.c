@@ -72,16 +72,16 @@ static uint32_t load_fill(struct entities *es, struct load_batch *b)
 }
 
 /* Asks for what is not settled yet, or the first part of it. */
-static void load_send(struct entities *es, struct load_batch *b, uint32_t batch_size)
+static void load_send(struct entities *es, struct load_batch *b, uint32_t part_n)
 {
-    INVARIANT(b->used && !b->came && batch_size > 0 && b->done_n + batch_size <= b->keys_n);
+    INVARIANT(b->used && !b->came && part_n > 0 && b->done_n + part_n <= b->keys_n);
     b->from = b->done_n;
-    b->batch_size = batch_size;
+    b->part_n = part_n;
     b->sent_ns = es->fx->now.mono_ns;
     arena_reset(&b->arena);
     b->request = (struct store_request){.data = es, .op = STORE_LOAD, .arena = &b->arena};
     b->request.u.load = (struct store_load){
-        .keys = b->keys + b->from, .keys_n = batch_size, .mark_secret = purge__mark_secret(es)};
+        .keys = b->keys + b->from, .keys_n = part_n, .mark_secret = purge__mark_secret(es)};
     effects_submit(es->fx, &b->request, &b->callback);
 }
 
@@ -178,7 +178,7 @@ static void load_go_on(struct entities *es, struct load_batch *b)
     if (left == 0)
         b->used = false;
     else if (es->self->phase == RUNTIME_SERVING)
-        load_send(es, b, left / 2 < b->batch_size ? left : b->batch_size * 2);
+        load_send(es, b, left / 2 < b->part_n ? left : b->part_n * 2);
     else
         load_return(es, b);
 }
@@ -229,13 +229,13 @@ static void row_refused(struct entities *es, struct load_batch *b)
  * fault, and there is no hurry. */
 static void load_refused(struct entities *es, struct load_batch *b)
 {
-    uint32_t batch_size = b->batch_size;
+    uint32_t part_n = b->part_n;
     if (es->self->phase == RUNTIME_SERVING &&
-        batch_size__cut(es, &batch_size, b->sent_ns, &es->load_batch_size)) {
-        load_send(es, b, batch_size);
+        batch_size__cut(es, &part_n, b->sent_ns, &es->load_batch_size)) {
+        load_send(es, b, part_n);
         return;
     }
-    if (b->batch_size == 1)
+    if (b->part_n == 1)
         row_refused(es, b);
     if (++b->refused_n < PART_REFUSED_MAX)
         load_go_on(es, b);
@@ -247,7 +247,7 @@ static void load_refused(struct entities *es, struct load_batch *b)
 static void start_some(struct entities *es, struct load_batch *b)
 {
     const struct store_load *load = &b->request.u.load;
-    uint32_t end = b->from + b->batch_size;
+    uint32_t end = b->from + b->part_n;
     while (b->done_n < end && turn_has_time(&es->fx->turn, TURN_STARTS, 1)) {
         uint32_t at = b->done_n++, i = at - b->from;
         struct entity *e = b->entities[at];
@@ -282,12 +282,12 @@ void load__go_on(struct entities *es)
 /* Smaller loads may do better if this one was too large, or one of its rows ends the server. */
 static void ask_for_less(struct entities *es, const struct load_batch *b)
 {
-    uint32_t batch_size = b->batch_size;
+    uint32_t part_n = b->part_n;
     bool again = es->load_failures >= PART_FAILURES_MAX;
     if ((again || batch_size__was_slow(es, b->sent_ns)) &&
-        batch_size__cut(es, &batch_size, b->sent_ns, &es->load_batch_size) &&
-        batch_size < es->load_batch_size)
-        es->load_batch_size = batch_size;
+        batch_size__cut(es, &part_n, b->sent_ns, &es->load_batch_size) &&
+        part_n < es->load_batch_size)
+        es->load_batch_size = part_n;
 }
 
 static void done(void *owner, struct store_request *request)

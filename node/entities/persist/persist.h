@@ -37,10 +37,10 @@ struct load_batch {
     uint64_t *epochs; /* per key: the partition's epoch when the batch was filled */
     struct entity **entities;
     uint32_t keys_n;
-    uint32_t done_n;     /* the first done_n keys are settled: started, requeued or refused */
-    uint32_t batch_size; /* number of keys in the current request */
-    uint32_t from;       /* index of the current request's first key */
-    uint32_t refused_n;  /* consecutive keys that the store has refused */
+    uint32_t done_n;    /* the first done_n keys are settled: started, requeued or refused */
+    uint32_t part_n;    /* number of keys in the current request */
+    uint32_t from;      /* index of the current request's first key */
+    uint32_t refused_n; /* consecutive keys that the store has refused */
     uint64_t sent_ns;
     bool used; /* the batch has unsettled keys */
     bool came; /* the store has answered, but some of the entities are not started yet */
@@ -111,7 +111,7 @@ struct save_batch {
     struct store_row *rows;  /* each row's `data` points to its entity */
     uint32_t rows_n;         /* rows captured */
     uint32_t done_n;         /* the first done_n rows are settled */
-    uint32_t batch_size;     /* number of rows in the current request, which starts at done_n */
+    uint32_t part_n;         /* number of rows in the current request, which starts at done_n */
     bool used;               /* the batch has unsettled rows */
     bool out;                /* a request is in flight */
     bool around;             /* skip locked rows without waiting: see locked.c */
@@ -153,7 +153,7 @@ bool save__is_at_risk(const struct entity *e);
 
 /* Handles the store's answer to a save. `owner` is the struct entities. */
 void save__done(void *owner, struct store_request *request);
-/* Sets b->batch_size for the next request: the unsettled rows, up to es->save_batch_size. */
+/* Sets b->part_n for the next request: the unsettled rows, up to es->save_batch_size. */
 void save__next_part(const struct entities *es, struct save_batch *b);
 
 /* ---- locked.c: rows that another database session has locked; locked__over is in dirty.c ---- */
@@ -192,11 +192,11 @@ void save__go_on_without(struct entities *es, struct entity *e);
 /* Prefixes the serialized dedup window (the last argument) with the state version, in the arena.
  * Returns the window itself for version 0. A length with NULL data means out of memory. */
 struct troupe_bytes state_version__seal(struct arena *arena, uint32_t version,
-                                        struct troupe_bytes batch_size);
+                                        struct troupe_bytes window);
 /* Splits the result of state_version__seal into the version and the dedup window (the last
  * argument), which points into `sealed`. Returns 0 or TROUPE_EMALFORMED. */
 int state_version__unseal(struct troupe_bytes sealed, uint32_t *version,
-                          struct troupe_bytes *batch_size);
+                          struct troupe_bytes *window);
 /* Upgrades *saved from `version` to the format that the kind's `start` reads. The result lives
  * until ctx is closed. Returns TROUPE_EVERSION if the state is newer than the kind. Any other error
  * is a crash, with the reason in ctx->crash. */

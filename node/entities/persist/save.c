@@ -145,19 +145,19 @@ static void tell_all(struct save_batch *b)
 
 static void send(struct entities *es, struct save_batch *b)
 {
-    INVARIANT(b->used && !b->out && b->batch_size > 0 && b->done_n + b->batch_size <= b->rows_n);
+    INVARIANT(b->used && !b->out && b->part_n > 0 && b->done_n + b->part_n <= b->rows_n);
     bool again = b->failures > 0 || b->done_n > 0 || b->uncertain_n > 0;
     if (again)
         tell_all(b);
     tables_out__fill(es, b, again);
-    store_sort_rows(b->rows + b->done_n, b->batch_size);
+    store_sort_rows(b->rows + b->done_n, b->part_n);
     arena_reset(&b->outputs);
     b->request = (struct store_request){.op = STORE_SAVE, .arena = &b->outputs};
     b->request.u.save = (struct store_save){
         .name = es->self->config.name,
         .generation = es->self->generation,
         .rows = b->rows + b->done_n,
-        .rows_n = b->batch_size,
+        .rows_n = b->part_n,
         .around = b->around,
     };
     b->out = true;

@@ -14,8 +14,8 @@
 enum entity_wait {
     /* The entity is not active: it is loading, stopping, crashed or quarantined. */
     WAIT_PHASE = 1 << 0,
-    /* Another node may own the entity: the lease is in doubt, the partition is not this node's, or
-     * its entities are being sent to their next owner. */
+    /* Another node may own the entity: the lease may have expired, the partition is not this
+     * node's, or its entities are being sent to their next owner. */
     WAIT_LEASE = 1 << 1,
     /* The partition is frozen for a handoff. New work would keep it from coming to rest. */
     WAIT_FROZEN = 1 << 2,

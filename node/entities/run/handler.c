@@ -1,6 +1,6 @@
 /* Running a callback and doing what it said. A callback changes nothing outside its entity by
  * itself: its reply and what it sends are outputs, and outputs go through the entity's gate
- * (ARCHITECTURE.md). */
+ * (node/entities/README.md). */
 #include <stdio.h>
 #include <stdlib.h>
 

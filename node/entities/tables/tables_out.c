@@ -70,7 +70,7 @@ int tables_out__say(struct entities *es, const struct kind *k, struct entity *e,
 void tables_out__fill(struct entities *es, struct save_batch *b, bool again)
 {
     b->maps_changes_n = es->kinds->maps_changes_n;
-    for (uint32_t i = b->done_n; es->kinds->maps_n > 0 && i < b->done_n + b->batch_size; i++) {
+    for (uint32_t i = b->done_n; es->kinds->maps_n > 0 && i < b->done_n + b->part_n; i++) {
         struct store_row *row = &b->rows[i];
         struct entity *e = row->data;
         const struct kind *k = &es->kinds->all[e->kind];
@@ -89,7 +89,7 @@ bool tables_out__was_early(const struct entities *es, const struct save_batch *b
 {
     if (b->maps_changes_n == es->kinds->maps_changes_n)
         return false;
-    for (uint32_t i = b->done_n; i < b->done_n + b->batch_size; i++) {
+    for (uint32_t i = b->done_n; i < b->done_n + b->part_n; i++) {
         const struct entity *e = b->rows[i].data;
         if (es->kinds->all[e->kind].map != 0 && b->rows[i].tables == STORE_TABLES_NOTHING)
             return true;

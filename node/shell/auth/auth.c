@@ -47,7 +47,7 @@ static bool would_lock_out(const struct auth *g, const struct acl *acl)
 
 static int take_file(struct auth *g, char errmsg[AUTH_ERRMSG_BYTES])
 {
-    char why[ACL_ERRMSG_BYTES], doubts[AUTH_ERRMSG_BYTES];
+    char why[ACL_ERRMSG_BYTES], warnings[AUTH_ERRMSG_BYTES];
     struct auth_rules *rules = calloc(1, sizeof *rules);
     int rc = rules == NULL ? TROUPE_ENOMEM : acl_open(&rules->acl, g->text.bytes, why);
     if (rc == 0 && would_lock_out(g, rules->acl)) {
@@ -59,7 +59,7 @@ static int take_file(struct auth *g, char errmsg[AUTH_ERRMSG_BYTES])
     if (rc == 0 && g->policy.roles_claim != NULL && g->policy.roles_claim[0] != '\0')
         acl_expect_claims(rules->acl);
     if (rc == 0)
-        rc = auth_compile(rules->acl, g->kinds, doubts);
+        rc = auth_compile(rules->acl, g->kinds, warnings);
     if (rc != 0) {
         snprintf(errmsg, AUTH_ERRMSG_BYTES, "%.200s: %s", g->path,
                  rc == TROUPE_ENOMEM ? "out of memory" : why);
@@ -68,14 +68,14 @@ static int take_file(struct auth *g, char errmsg[AUTH_ERRMSG_BYTES])
         free(rules);
         return rc;
     }
-    memcpy(g->doubts, doubts, sizeof doubts);
+    memcpy(g->warnings, warnings, sizeof warnings);
     put_in_force(g, rules);
     return 0;
 }
 
 const char *auth_lint(const struct auth *g)
 {
-    return g->doubts;
+    return g->warnings;
 }
 
 unsigned auth_version(const struct auth *g)

@@ -55,7 +55,7 @@ struct auth {
     const char *path;
     const struct kinds *kinds;
     struct auth_text text; /* the file as it was last read, good or bad */
-    char doubts[AUTH_ERRMSG_BYTES];
+    char warnings[AUTH_ERRMSG_BYTES];
     struct jwt_policy policy;
     struct auth_keys *keys; /* NULL: no signed tokens */
     atomic_ullong refused_n, checked_n;
@@ -112,7 +112,7 @@ void auth__close_token_cache(struct auth *g);
 int auth__open_keys(struct auth *g, const char *path, char errmsg[AUTH_ERRMSG_BYTES]);
 void auth__close_keys(struct auth *g);
 /* Checks a signed token by the keys in force. Returns as jwt_check. */
-int auth__check(struct auth *g, struct troupe_bytes token, struct jwt_identity *who,
-                char refusal[JWT_ERRMSG_BYTES]);
+int auth__verify_jwt(struct auth *g, struct troupe_bytes token, struct jwt_identity *who,
+                     char refusal[JWT_ERRMSG_BYTES]);
 
 #endif

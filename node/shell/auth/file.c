@@ -36,18 +36,18 @@ int auth_text_read(struct auth_text *text, const char *path, size_t bytes_max, b
 
 /* ---- methods ---- */
 
-static void collect_doubts(const struct acl *acl, const struct acl_method *methods, size_t n,
-                           char doubts[AUTH_ERRMSG_BYTES])
+static void collect_warnings(const struct acl *acl, const struct acl_method *methods, size_t n,
+                             char warnings[AUTH_ERRMSG_BYTES])
 {
     char text[ACL_ERRMSG_BYTES];
     size_t next = 0, len = 0;
-    doubts[0] = '\0';
+    warnings[0] = '\0';
     while (len < AUTH_ERRMSG_BYTES && acl_lint(acl, methods, n, &next, text))
-        len += (size_t)snprintf(doubts + len, AUTH_ERRMSG_BYTES - len, "%s%s", len == 0 ? "" : "; ",
-                                text);
+        len += (size_t)snprintf(warnings + len, AUTH_ERRMSG_BYTES - len, "%s%s",
+                                len == 0 ? "" : "; ", text);
 }
 
-int auth_compile(struct acl *acl, const struct kinds *kinds, char doubts[AUTH_ERRMSG_BYTES])
+int auth_compile(struct acl *acl, const struct kinds *kinds, char warnings[AUTH_ERRMSG_BYTES])
 {
     size_t n = 0, at = 0;
     while (ops_method_name(n) != NULL)
@@ -73,7 +73,7 @@ int auth_compile(struct acl *acl, const struct kinds *kinds, char doubts[AUTH_ER
                                                 (k->methods[m].flags & TROUPE_METHOD_READ) != 0};
     }
     int rc = acl_compile(acl, methods, at);
-    collect_doubts(acl, methods, at, doubts);
+    collect_warnings(acl, methods, at, warnings);
     free(methods);
     return rc;
 }

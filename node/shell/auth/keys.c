@@ -146,8 +146,8 @@ static int check(struct auth *g, struct troupe_bytes token, struct jwt_identity 
     return rc;
 }
 
-int auth__check(struct auth *g, struct troupe_bytes token, struct jwt_identity *who,
-                char refusal[JWT_ERRMSG_BYTES])
+int auth__verify_jwt(struct auth *g, struct troupe_bytes token, struct jwt_identity *who,
+                     char refusal[JWT_ERRMSG_BYTES])
 {
     unsigned version = atomic_load(&g->version);
     int rc = check(g, token, who, refusal);

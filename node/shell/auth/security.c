@@ -160,16 +160,16 @@ static void look_at_files(struct security *s, bool asked, char notice[RUNTIME_SE
 }
 
 /* They are in force all the same. */
-static void look_at_doubts(struct security *s, char notice[RUNTIME_SECURITY_BYTES])
+static void look_at_warnings(struct security *s, char notice[RUNTIME_SECURITY_BYTES])
 {
     char text[AUTH_ERRMSG_BYTES + 16];
-    const char *doubts = auth_lint(s->auth);
-    if (doubts[0] != '\0' && strcmp(doubts, s->doubts) != 0)
+    const char *warnings = auth_lint(s->auth);
+    if (warnings[0] != '\0' && strcmp(warnings, s->warnings) != 0)
         log_line(LOG_LEVEL_WARN, "the ACL has lines that are probably not what was meant", "why",
-                 doubts, NULL);
-    snprintf(s->doubts, sizeof s->doubts, "%s", doubts);
-    snprintf(text, sizeof text, "the ACL, %s", doubts);
-    if (doubts[0] != '\0')
+                 warnings, NULL);
+    snprintf(s->warnings, sizeof s->warnings, "%s", warnings);
+    snprintf(text, sizeof text, "the ACL, %s", warnings);
+    if (warnings[0] != '\0')
         add(notice, text);
 }
 
@@ -183,7 +183,7 @@ static void look_at_rules(struct security *s, bool asked, char notice[RUNTIME_SE
     s->changed |= changed;
     if (changed)
         log_line(LOG_LEVEL_INFO, "the ACL was read again: it is in force", NULL);
-    look_at_doubts(s, notice);
+    look_at_warnings(s, notice);
     memcpy(s->bad_rules, errmsg, sizeof s->bad_rules);
     if (errmsg[0] != '\0')
         add(notice, errmsg);

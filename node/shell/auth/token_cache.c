@@ -105,8 +105,9 @@ static struct troupe_bytes put(uint8_t **at, struct troupe_bytes text)
     return troupe_bytes(*at - text.len - 1, text.len);
 }
 
-static struct cached_token *new_cached(const struct auth_session *s, struct troupe_bytes token,
-                                       const struct finding *f, char refusal[JWT_ERRMSG_BYTES])
+static struct cached_token *new_cached_token(const struct auth_session *s,
+                                             struct troupe_bytes token, const struct finding *f,
+                                             char refusal[JWT_ERRMSG_BYTES])
 {
     size_t told_len = strlen(f->name) + f->claims.len + f->roles.len + 3;
     struct cached_token *p = calloc(1, sizeof *p + told_len + token.len + 1);
@@ -149,7 +150,7 @@ static struct cached_token *check_signed(struct auth *g, const struct auth_sessi
 {
     struct jwt_identity who;
     char roles[RPC_ROLES_BYTES_MAX + 1];
-    if (auth__check(g, token, &who, refusal) != 0)
+    if (auth__verify_jwt(g, token, &who, refusal) != 0)
         return NULL;
     if (!acl_user_is_valid(troupe_bytes_of(who.name))) {
         snprintf(refusal, JWT_ERRMSG_BYTES,
@@ -166,7 +167,7 @@ static struct cached_token *check_signed(struct auth *g, const struct auth_sessi
     }
     const struct finding f = {who.name, who.expires_ms, troupe_bytes_of(who.claims),
                               troupe_bytes_of(roles)};
-    return new_cached(s, token, &f, refusal);
+    return new_cached_token(s, token, &f, refusal);
 }
 
 static struct cached_token *check(struct auth *g, const struct auth_session *s,
@@ -183,7 +184,7 @@ static struct cached_token *check(struct auth *g, const struct auth_session *s,
     SHA256(token.data, token.len, hash);
     const struct finding f = {.name = acl_token_owner(s->rules->acl, hash)};
     if (f.name != NULL)
-        return new_cached(s, token, &f, refusal);
+        return new_cached_token(s, token, &f, refusal);
     bool is_signed = jwt_looks_like(token);
     if (is_signed && g->keys != NULL)
         return check_signed(g, s, token, refusal);

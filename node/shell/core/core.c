@@ -40,7 +40,7 @@ uint64_t core_clock(void *data)
 {
     struct core *core = data;
     uint64_t now_ns = clock_now().mono_ns;
-    slow_callbacks_read(&core->slow_callbacks, now_ns);
+    slow_callbacks_on_clock(&core->slow_callbacks, now_ns);
     return now_ns;
 }
 
@@ -48,7 +48,7 @@ static void step(struct core *core, struct events *events, const struct runtime_
 {
     if (events->n++ % CORE_CLOCK_EVERY == 0) {
         events->now = clock_now();
-        slow_callbacks_read(&core->slow_callbacks, events->now.mono_ns);
+        slow_callbacks_on_clock(&core->slow_callbacks, events->now.mono_ns);
     }
     runtime_step(core->rt, events->now, event);
 }
@@ -199,7 +199,7 @@ void core_run(struct core *core)
         struct runtime_effects fx;
         step_all(core);
         struct runtime_time now = clock_now();
-        slow_callbacks_read(&core->slow_callbacks, now.mono_ns);
+        slow_callbacks_on_clock(&core->slow_callbacks, now.mono_ns);
         runtime_collect(core->rt, now, &fx);
         write_logs(&fx);
         bool news = tell_loop(core, &fx);

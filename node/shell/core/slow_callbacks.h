@@ -10,7 +10,7 @@
 #include "common/base/black_box.h"
 
 enum {
-    SLOW_CALLBACKS_SLOW_MS = 50,
+    SLOW_CALLBACK_MS = 50,
     SLOW_CALLBACKS_TOLD_EVERY_MS = 1000, /* lines in the log; what comes between is counted */
 };
 
@@ -23,7 +23,7 @@ struct slow_callbacks {
 
 /* Begins an interval. No callback has run since the last interval. */
 void slow_callbacks_begin(struct slow_callbacks *l, uint64_t now_ns);
-/* Reports an interval that was too long: see slow_callbacks_read. */
+/* Reports an interval that was too long: see slow_callbacks_on_clock. */
 void slow_callbacks_tell(struct slow_callbacks *l, uint64_t now_ns);
 
 /* Names the callback that held everything up within the last within_ms: the one under way, if it
@@ -32,11 +32,11 @@ void slow_callbacks_blame(const struct slow_callbacks *l, uint64_t now_ns, uint6
                           char text[BLACK_BOX_TEXT_BYTES]);
 
 /* Ends an interval and begins the next. Call it whenever the clock was read. */
-static inline void slow_callbacks_read(struct slow_callbacks *l, uint64_t now_ns)
+static inline void slow_callbacks_on_clock(struct slow_callbacks *l, uint64_t now_ns)
 {
     if (l->box == NULL)
         return;
-    if (now_ns - l->at_ns >= SLOW_CALLBACKS_SLOW_MS * UINT64_C(1000000))
+    if (now_ns - l->at_ns >= SLOW_CALLBACK_MS * UINT64_C(1000000))
         slow_callbacks_tell(l, now_ns);
     slow_callbacks_begin(l, now_ns);
 }

@@ -15,9 +15,9 @@ static size_t take_some(struct rpc_server *s, struct rpc_conn *some[AT_ONCE])
     pthread_mutex_lock(&s->lock);
     for (struct list *node = s->conns.next; n < AT_ONCE && node != &s->conns; node = node->next) {
         struct rpc_conn *c = LIST_ENTRY(node, struct rpc_conn, link);
-        if (c->doubts == s->doubts || !rpc__conn_try_ref(c))
+        if (c->reauth_round == s->reauth_round || !rpc__conn_try_ref(c))
             continue;
-        c->doubts = s->doubts;
+        c->reauth_round = s->reauth_round;
         some[n++] = c;
     }
     pthread_mutex_unlock(&s->lock);
@@ -39,7 +39,7 @@ void rpc_reauthorize(struct rpc_server *s)
     struct rpc_conn *some[AT_ONCE];
     size_t n;
     pthread_mutex_lock(&s->lock);
-    s->doubts++;
+    s->reauth_round++;
     pthread_mutex_unlock(&s->lock);
     do {
         n = take_some(s, some);

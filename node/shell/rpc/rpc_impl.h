@@ -79,7 +79,7 @@ struct rpc_conn {
     bool paused;            /* frames wait in the buffer, and nobody receives */
     atomic_bool ended;      /* the client sends no more: close it after the last reply */
     uint32_t in_flight;
-    uint32_t doubts; /* server.doubts when the last reauthorization was requested */
+    uint32_t reauth_round; /* server.doubts when the last reauthorization was requested */
 
     /* Under mu. */
     pthread_mutex_t mu;
@@ -124,7 +124,7 @@ struct rpc_server {
     pthread_cond_t dies;               /* there is one, or the reaper is to end */
     pthread_t reaper;
     bool reaping, reaper_ends;
-    uint32_t doubts;                            /* how often rpc_reauthorize was called */
+    uint32_t reauth_round;                      /* how often rpc_reauthorize was called */
     uint32_t conns_n;                           /* connections that are not freed yet */
     struct slots slots;                         /* of those that are not closed */
     uint8_t met[RPC_MET_MAX][SLOTS_HOST_BYTES]; /* where nodes of ours are; the last ones told */

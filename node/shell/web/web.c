@@ -292,7 +292,7 @@ static void on_wish(uv_async_t *async)
         w->leave_end_ms = uv_now(&w->loop) + leave_ms;
         uv_timer_start(&w->tick, web__tick, 0, WEB_TICK_MS);
     }
-    if (atomic_exchange(&w->doubts, false) && w->server != NULL)
+    if (atomic_exchange(&w->reauthorize, false) && w->server != NULL)
         http_look_again(w->server);
     if (!atomic_exchange(&w->closes, false))
         return;
@@ -307,7 +307,7 @@ void web_look_again(struct web *w)
 {
     if (w == NULL)
         return;
-    atomic_store(&w->doubts, true);
+    atomic_store(&w->reauthorize, true);
     uv_async_send(&w->async);
 }
 

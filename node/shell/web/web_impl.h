@@ -146,7 +146,7 @@ struct web {
     atomic_uint jobs_n, busy;               /* under way; without those of streams */
     atomic_uint repliers_n;                 /* threads within web_replies */
     atomic_uint leave_ms;                   /* + 1; 0: the node stays */
-    atomic_bool closes, doubts, serves, started, shunned;
+    atomic_bool closes, reauthorize, serves, started, shunned;
     atomic_ullong beat_ns;
     atomic_ullong balanced_until_ns; /* see web_is_balanced */
     pthread_mutex_t lock;

@@ -144,13 +144,13 @@ int worker_socket_open(struct worker_socket *s, const char *address,
 
 /* ---- for the node's own workers ---- */
 
-static bool open_in(struct worker_socket *s, const char *child, int *why)
+static bool open_in(struct worker_socket *s, const char *parent, int *why)
 {
     char folder[WORKER_ADDRESS_BYTES];
-    size_t len = strcspn(child, ":"); /* systemd may name several */
-    int n = snprintf(folder, sizeof folder, "%.*s/troupe-XXXXXX", (int)len, child);
+    size_t len = strcspn(parent, ":"); /* systemd may name several */
+    int n = snprintf(folder, sizeof folder, "%.*s/troupe-XXXXXX", (int)len, parent);
     *why = ENAMETOOLONG;
-    if (len == 0 || child[0] != '/' || n + (int)sizeof "/workers" > (int)sizeof folder)
+    if (len == 0 || parent[0] != '/' || n + (int)sizeof "/workers" > (int)sizeof folder)
         return false;
     *why = mkdtemp(folder) == NULL ? errno : 0;
     if (*why != 0)
@@ -166,11 +166,11 @@ static bool open_in(struct worker_socket *s, const char *child, int *why)
 
 int worker_socket_open_own(struct worker_socket *s, char errmsg[WORKER_SOCKET_ERRMSG_BYTES])
 {
-    const char *children[] = {getenv("RUNTIME_DIRECTORY"), getenv("TMPDIR"), "/tmp", "/dev/shm"};
+    const char *parents[] = {getenv("RUNTIME_DIRECTORY"), getenv("TMPDIR"), "/tmp", "/dev/shm"};
     int why = 0;
     *s = (struct worker_socket){.fd = -1};
-    for (size_t i = 0; i < sizeof children / sizeof children[0]; i++) {
-        if (children[i] != NULL && open_in(s, children[i], &why))
+    for (size_t i = 0; i < sizeof parents / sizeof parents[0]; i++) {
+        if (parents[i] != NULL && open_in(s, parents[i], &why))
             return 0;
     }
     *s = (struct worker_socket){.fd = -1};

@@ -12,7 +12,7 @@ enum testcluster_what {
     TESTCLUSTER_REQUEST,
     TESTCLUSTER_PEER_ANSWER,
     TESTCLUSTER_WORKER,
-    TESTCLUSTER_RECOVERY, /* of a run that was killed with requests on their way to the store */
+    TESTCLUSTER_CLOSE_DEAD, /* of a run that was killed with requests on their way to the store */
 };
 
 struct testcluster_event {

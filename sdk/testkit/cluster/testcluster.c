@@ -159,7 +159,7 @@ static void close_dead(struct testcluster *t, struct runtime *dead)
 
 /* What a run that was killed has on its way to the store takes effect there, and its memory stays
  * until then. */
-static void recover(struct testcluster *t, struct runtime *dead, uint32_t n, uint32_t run)
+static void close_when_idle(struct testcluster *t, struct runtime *dead, uint32_t n, uint32_t run)
 {
     const struct testcluster_event *last = NULL;
     for (const struct testcluster_event *e = t->events; e != NULL; e = e->next) {
@@ -170,7 +170,7 @@ static void recover(struct testcluster *t, struct runtime *dead, uint32_t n, uin
         close_dead(t, dead);
     else
         testcluster__push(t, (struct testcluster_event){.at_ns = last->at_ns,
-                                                        .what = TESTCLUSTER_RECOVERY,
+                                                        .what = TESTCLUSTER_CLOSE_DEAD,
                                                         .node = n,
                                                         .run = run,
                                                         .dead = dead});
@@ -199,8 +199,8 @@ static void deliver(struct testcluster *t, struct testcluster_event *e)
     case TESTCLUSTER_STORE:
         testcluster__take_store(t, e);
         break;
-    case TESTCLUSTER_RECOVERY:
-        recover(t, e->dead, e->node, e->run);
+    case TESTCLUSTER_CLOSE_DEAD:
+        close_when_idle(t, e->dead, e->node, e->run);
         break;
     case TESTCLUSTER_STORE_ANSWER:
         if (there)
@@ -262,7 +262,7 @@ bool testcluster_once(struct testcluster *t, uint64_t until_ns)
         t->events = e->next;
         move_to(t, e->at_ns);
         if (t->nodes[e->node].paused && e->what != TESTCLUSTER_STORE &&
-            e->what != TESTCLUSTER_RECOVERY) {
+            e->what != TESTCLUSTER_CLOSE_DEAD) {
             e->at_ns += 5 * TESTCLUSTER_MS;
             testcluster__push(t, *e);
         } else {
@@ -389,7 +389,7 @@ void testcluster_crash(struct testcluster *t, uint32_t n)
 {
     struct testcluster_node *node = &t->nodes[n];
     settle_peers(t, n);
-    recover(t, node->rt, n, node->run);
+    close_when_idle(t, node->rt, n, node->run);
     node->rt = NULL;
     node->run++;
     node->wake_ns = UINT64_MAX;

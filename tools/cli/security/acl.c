@@ -97,7 +97,7 @@ static int read_asker(struct asker *who, const char *word)
 }
 
 /* Of kinds and methods only a node knows, which tells about them in its log and `troupe status`. */
-static void list_doubts(const struct acl *acl, const char *path)
+static void list_warnings(const struct acl *acl, const char *path)
 {
     char text[ACL_ERRMSG_BYTES];
     size_t next = 0, n = 0;
@@ -129,7 +129,7 @@ static int check(const char *path, struct asker *who, char **words, int n)
     } else {
         if (who->roles != NULL)
             acl_expect_claims(acl);
-        list_doubts(acl, path);
+        list_warnings(acl, path);
     }
     acl_close(acl);
     return rc;

@@ -37,7 +37,7 @@ struct script_call {
     struct arena *arena;
     const char *id;
     int type;         /* enum worker_type; WORKER_TYPES_N for a method */
-    size_t method;    /* its index in the kind */
+    size_t method;    /* the index in the kind */
     const char *name; /* of the method, timer, reminder or topic */
     struct troupe_bytes request;
     uint64_t now_ms, random;

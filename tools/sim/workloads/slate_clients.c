@@ -24,8 +24,8 @@
 
 enum {
     SLATE_CLIENTS_N = 3,
-    SLATE_CLIENT_CLIENT = 3000, /* their client ids, from here on */
-    CALLS_MAX = 50,             /* of one slate */
+    SLATE_CLIENT_ID_FIRST = 3000, /* their client ids, from here on */
+    CALLS_MAX = 50,               /* of one slate */
     THINK_MS_MAX = 800,
     TIMEOUT_MS_MAX = 3000,
     GIVE_UP_MS = 20000,
@@ -243,7 +243,7 @@ static void ask(struct slate_client *s, const struct late *what, uint32_t timeou
     if (what->purges)
         call = (struct rpc_call){
             .kind = call.kind, .id = call.id, .method = troupe_bytes_of("$purge")};
-    struct rpc_request rpc = {.client = SLATE_CLIENT_CLIENT + s->number,
+    struct rpc_request rpc = {.client = SLATE_CLIENT_ID_FIRST + s->number,
                               .calls = &call,
                               .calls_n = 1,
                               .timeout_ms = timeout_ms};

@@ -305,7 +305,7 @@ static void mistakes_have_a_place(void **state)
 
 /* Each line of a file that is probably not what was meant, and the others of the file, which are.
  */
-static void doubts_have_a_line(void **state)
+static void warnings_have_a_line(void **state)
 {
     (void)state;
     static const char *const cases[][2] = {
@@ -407,7 +407,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(ready_made_roles),
         cmocka_unit_test(rules_name_ids),
-        cmocka_unit_test(doubts_have_a_line),
+        cmocka_unit_test(warnings_have_a_line),
         cmocka_unit_test(blanks_of_all_kinds_part_words),
         cmocka_unit_test(ids_have_signs_that_look_like_blanks),
         cmocka_unit_test(comments_begin_words),

@@ -109,7 +109,7 @@ static void earlier_files_mean_what_they_meant(void **state)
     acl_close(acl);
 }
 
-static void doubts_know_of_claims_and_impersonation(void **state)
+static void warnings_know_of_claims_and_impersonation(void **state)
 {
     (void)state;
     struct acl *acl = open_acl("bind impersonate shop\ndeny banned * *\n");
@@ -128,7 +128,7 @@ int main(void)
         cmocka_unit_test(names_of_login_services_are_taken_and_no_others),
         cmocka_unit_test(a_chosen_name_brings_no_power),
         cmocka_unit_test(earlier_files_mean_what_they_meant),
-        cmocka_unit_test(doubts_know_of_claims_and_impersonation),
+        cmocka_unit_test(warnings_know_of_claims_and_impersonation),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

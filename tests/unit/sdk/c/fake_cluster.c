@@ -105,7 +105,7 @@ static enum fake_action handle(void *data, const struct rpc_request *request,
 
 void fake_cluster_start(struct fake_cluster *t, unsigned n)
 {
-    assert_true(n <= CLUSTER_NODES_MAX);
+    assert_true(n <= FAKE_NODES_MAX);
     memset(t, 0, sizeof *t);
     pthread_mutex_init(&t->mu, NULL);
     t->n = n;

@@ -10,7 +10,7 @@
 #include "fake_node.h"
 
 enum {
-    CLUSTER_NODES_MAX = 8,
+    FAKE_NODES_MAX = 8,
     CLUSTER_PARTITIONS = 256,
     CLUSTER_SEEN_MAX = 16384,
 };
@@ -44,7 +44,7 @@ struct fake_cluster {
     uint64_t seen[CLUSTER_SEEN_MAX]; /* sequences */
     unsigned seen_n;
     atomic_uint executed; /* distinct ids, and calls without one */
-    struct fake_member members[CLUSTER_NODES_MAX];
+    struct fake_member members[FAKE_NODES_MAX];
     unsigned n;
 };
 

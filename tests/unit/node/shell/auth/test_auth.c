@@ -205,7 +205,7 @@ static void an_empty_file_locks_nobody_out(void **state)
     assert_true(with_token(TOKEN "1", "book") != TROUPE_OK);
 }
 
-static void doubts_are_told(void **state)
+static void warnings_are_told(void **state)
 {
     (void)state;
     bool changed;
@@ -249,7 +249,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(each_forwarded_request_has_its_caller, set_up, tear_down),
         cmocka_unit_test_setup_teardown(new_rules_are_for_open_connections, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_empty_file_locks_nobody_out, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(doubts_are_told, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(warnings_are_told, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_token_that_has_gone_is_remembered, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

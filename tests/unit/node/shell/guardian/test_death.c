@@ -182,7 +182,7 @@ static void time_without_a_look_does_not_count(void **state)
 
 /* ---- slow callbacks ---- */
 
-static void long_laps_are_told(void **state)
+static void slow_callbacks_are_reported(void **state)
 {
     struct slow_callbacks l = {.box = box};
     char text[BLACK_BOX_TEXT_BYTES];
@@ -190,15 +190,15 @@ static void long_laps_are_told(void **state)
     slow_callbacks_begin(&l, 1000 * MS);
     begin();
     black_box_end(box);
-    slow_callbacks_read(&l, 1049 * MS);
+    slow_callbacks_on_clock(&l, 1049 * MS);
     assert_int_equal(box->slow.n, 0);
-    slow_callbacks_read(&l, 1149 * MS); /* long, but nothing has run */
+    slow_callbacks_on_clock(&l, 1149 * MS); /* long, but nothing has run */
     assert_int_equal(box->slow.n, 0);
     begin();
     black_box_end(box);
     slow_callbacks_blame(&l, 1150 * MS, 1000, text);
     assert_string_equal(text, "");
-    slow_callbacks_read(&l, 1269 * MS);
+    slow_callbacks_on_clock(&l, 1269 * MS);
     assert_int_equal(box->slow.n, 1);
     assert_int_equal(box->slow.ms, 120);
     slow_callbacks_blame(&l, 1300 * MS, 1000, text);
@@ -218,7 +218,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_is_told_can_be_stored, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_callback_without_an_end_is_late, set_up, tear_down),
         cmocka_unit_test_setup_teardown(time_without_a_look_does_not_count, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(long_laps_are_told, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(slow_callbacks_are_reported, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
