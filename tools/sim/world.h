@@ -1,5 +1,5 @@
-/* A whole cluster in one process: N complete runtimes, one simulated store, a network and clocks
- * that are all told by dice. One seed is one story; the same seed gives the same trace hash.
+/* The state of one story: several complete runtimes, a simulated store, a network and clocks. The
+ * same seed gives the same trace hash. README.md lists the parts of the simulator.
  *
  *   clients ──requests──▶ ports.c ──▶ nodes.c: step, collect ──▶ disk.c ──▶ storage/memory
  *      ▲                    ▲              │ frames, peers           │
@@ -7,29 +7,17 @@
  *
  * The code under test is the product's: runtime, membership, ownership, the memory store's
  * operations, gigbook's kinds. The simulator is everything around it:
- *   - time (agenda.h): a list of what happens when. Nothing waits, so an hour is seconds.
- *   - processes (nodes.c): started, killed or paused before a step, between a step and its collect,
- *     between collect and effects, and after effects; clocks that are set wrong and set
- *     anew; a pause may be the whole machine's, whose CLOCK_BOOTTIME then stands still. A killed
- * run's store requests may still take effect, for seconds (a zombie).
- *   - the network (ports.c): frames and requests take time, arrive in another order, twice, late or
- *     not at all; every direction between two nodes can be cut by itself.
- *   - the way to the store and back (disk.c): cut for one node in one direction or both, slow, lost
- *     answers (a commit of unknown outcome), a store that crashes with requests under way, and
- *     requests that take effect long after they were given up.
- *     A store that fails over comes back as a standby that lacks the last commits; the server
- *     before may live on, and be asked by some connections (deposed.c).
- *   - clients (clients.c): registers, counters and bookings, retried with their request ids;
- *     payments between entities that write to each other (accounts.c).
- *   - watchers.c watches topics and reads views;
- *   - fatal_callbacks.c has entities that end the process.
- *   - keepers.h has entities that an old application writes, too, and an operator who moves them.
- *   - workers/processes.h runs most kinds in scripted workers, in half of the stories.
- *   - plugin.h runs an author's kinds in place of all these.
- *   - trails.h buries processes that had a trail; pair_deaths.h kills owners and their backups.
- *   - faults.c draws what goes wrong, store_faults.c what does with one kind of the store's
- * requests; groups.h has what a story may do without; story.c tells a whole story and ends it in
- * calm.
+ *   - Time (agenda.h) is a list of what happens when. Nothing waits, so an hour takes seconds.
+ *   - Processes (nodes.c) are started, and killed or paused at each `enum stage`. Their clocks may
+ *     be wrong, and may jump. When a whole machine pauses, its CLOCK_BOOTTIME stands still. A
+ *     killed run's store requests may still take effect, for seconds.
+ *   - On the network (ports.c), frames and requests arrive late, out of order, twice or never.
+ *     Each direction between two nodes can be cut by itself.
+ *   - The store (disk.c) can be cut off, be slow, lose answers, crash, and execute requests long
+ *     after they were given up. After a failover it lacks the last commits, and the former primary
+ *     may still serve some connections (deposed.c).
+ *   - Workers (workers/processes.h) run most kinds in half of the stories.
+ *   - Clients (workloads/) retry with their request ids.
  *
  * What is checked, at every step (judge.c):
  *   - at most one node serves a partition: an answer that a handler gave leaves a node only while

@@ -79,17 +79,23 @@ static inline unsigned partition__waits(const struct entities *es, uint32_t pid)
     return (frozen ? WAIT_FROZEN : 0) | (serves && frozen && !entry->going ? 0 : WAIT_LEASE);
 }
 
-/* Returns the other reasons, which lie in the entity and its kind. */
+/* Returns the reasons that lie in the entity and forbid a callback: WAIT_PHASE and WAIT_WORKER. */
+static inline unsigned entity__callback_waits(const struct entities *es, const struct entity *e)
+{
+    bool in_worker = es->kinds->all[e->kind].worker != NULL;
+    if (__builtin_expect(e->phase == ENTITY_ACTIVE && !in_worker, 1))
+        return 0;
+    bool runs_now = e->state != NULL && e->state == es->worker_entity;
+    return (e->phase != ENTITY_ACTIVE ? WAIT_PHASE : 0) |
+           (in_worker && !runs_now ? WAIT_WORKER : 0);
+}
+
+/* Returns all reasons but those of the partition. */
 static inline unsigned entity__own_waits(const struct entities *es, const struct entity *e)
 {
-    const struct kind *k = &es->kinds->all[e->kind];
-    unsigned waits = 0;
-    if (e->phase != ENTITY_ACTIVE)
-        waits |= WAIT_PHASE;
-    if (k->slow.many || e->queued)
+    unsigned waits = entity__callback_waits(es, e);
+    if (__builtin_expect(es->kinds->all[e->kind].slow.many || e->queued, 0))
         waits |= WAIT_RUNQUEUE;
-    if (k->worker != NULL && (e->state == NULL || e->state != es->worker_entity))
-        waits |= WAIT_WORKER;
     return waits;
 }
 
@@ -111,7 +117,7 @@ static inline unsigned entity__stops(const struct entities *es, const struct ent
 static inline bool entity__admits(const struct entities *es, const struct entity *e,
                                   enum entity_input input)
 {
-    unsigned waits = entity__waits(es, e) & ~(unsigned)WAIT_RUNQUEUE;
+    unsigned waits = partition__waits(es, entity__pid(es, e)) | entity__callback_waits(es, e);
     return waits == 0 || (waits & input_stopped_by[input]) == 0;
 }
 
