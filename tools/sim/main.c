@@ -207,7 +207,7 @@ static void add_copies(struct world_stats *sum, const struct world_stats *s)
 {
     sum->crashes += s->crashes;
     sum->recoveries += s->recoveries;
-    sum->buried += s->buried;
+    sum->recovered += s->recovered;
     sum->torn += s->torn;
     sum->replicated += s->replicated;
     sum->no_room += s->no_room;
@@ -224,7 +224,7 @@ static void print_copies(const struct world_stats *s)
            " burials of %" PRIu64 " records; %" PRIu64 " replies at replica, %" PRIu64
            " copies without room, %" PRIu64 " rows rescued, %" PRIu64 " claims waited, %" PRIu64
            " purges; entities behind:",
-           s->crashes, s->torn, s->recoveries, s->buried, s->replicated, s->no_room, s->rescued,
+           s->crashes, s->torn, s->recoveries, s->recovered, s->replicated, s->no_room, s->rescued,
            s->awaited, s->purged);
     for (int why = LOSS_NONE + 1; why < LOSSES; why++)
         printf(" %" PRIu64 " %s%s", s->lost[why], loss_names[why], why + 1 < LOSSES ? "," : "\n");

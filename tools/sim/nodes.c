@@ -89,7 +89,7 @@ const char *__lsan_default_suppressions(void)
 }
 
 /* Nothing of it is under way any more. */
-static void bury(struct run *run)
+static void free_when_idle(struct run *run)
 {
     if (run->rt == NULL || !run->dead || run->flights > 0)
         return;
@@ -98,13 +98,13 @@ static void bury(struct run *run)
     run->rt = NULL;
     free(run->trail);
     run->trail = NULL;
-    ports_bury(run);
+    ports_free_dead(run);
 }
 
-void nodes_bury(struct world *w)
+void nodes_free_dead(struct world *w)
 {
     for (struct run *run = w->runs; run != NULL; run = run->next)
-        bury(run);
+        free_when_idle(run);
 }
 
 void nodes_close(struct world *w)
@@ -197,7 +197,7 @@ void node_start(struct node *n)
 {
     if (n->is_twin && n->w->quiet)
         return;
-    n->waits_for_recovery = n->buried != NULL;
+    n->waits_for_recovery = n->recovering != NULL;
     if (!n->waits_for_recovery)
         start(n);
 }
@@ -233,7 +233,7 @@ void node_lose(struct node *n)
 {
     if (n->run != NULL)
         kill_run(n, true);
-    else if (n->buried != NULL)
+    else if (n->recovering != NULL)
         trails_abandon(n);
 }
 

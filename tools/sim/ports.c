@@ -471,7 +471,7 @@ void ports_settle(struct run *run)
 }
 
 /* The runtime is gone, and with it whatever pointed into the requests that it worked on. */
-void ports_bury(struct run *run)
+void ports_free_dead(struct run *run)
 {
     while (!list_is_empty(&run->held)) {
         struct exchange *x = LIST_ENTRY(run->held.next, struct exchange, held);

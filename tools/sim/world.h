@@ -161,7 +161,7 @@ struct node {
     uint32_t outage_grace_ms;
     bool outage_fence;
     char zone[8];
-    struct run *buried;      /* the run that is being buried; NULL: none */
+    struct run *recovering;  /* the run whose crash recovery is under way; NULL: none */
     bool waits_for_recovery; /* the next run starts after the crash recovery */
     uint64_t copies_late_ns, copies_late_until_ns; /* Copies take so much longer, until then */
     uint64_t rescues_fail_until_ns;                /* the store takes none of its rescues before */
@@ -288,10 +288,11 @@ struct world_stats {
     uint64_t sprung, withheld;        /* traps, and calls to them that were refused */
     uint64_t written, shelved;        /* writes of shelves that were acknowledged: SQL, calls */
     uint64_t taken, given_back;
-    uint64_t overwritten;              /* writes by SQL, since a failover had lost the take */
-    uint64_t recoveries, buried, torn; /* trails written, their records; deaths inside a record */
-    uint64_t replicated, no_room;      /* replies at level replica; Copies that found no room */
-    uint64_t rescued, awaited;         /* rows written in another's name; claims that have waited */
+    uint64_t overwritten; /* writes by SQL, since a failover had lost the take */
+    uint64_t recoveries, recovered,
+        torn;                     /* trails written, their records; deaths inside a record */
+    uint64_t replicated, no_room; /* replies at level replica; Copies that found no room */
+    uint64_t rescued, awaited;    /* rows written in another's name; claims that have waited */
     uint64_t purged;
     uint64_t errands, questions, worker_faults;
     uint64_t tickets; /* deferred replies */
@@ -411,7 +412,7 @@ bool world_chance(struct world *w, uint32_t per_mille);
 /* ---- nodes.c ---- */
 void nodes_open(struct world *w, uint32_t nodes);
 void nodes_close(struct world *w);
-/* Starts a run, as soon as the last one is buried. */
+/* Starts a run, as soon as the crash recovery of the last one has ended. */
 void node_start(struct node *n);
 /* Kills the process. */
 void node_kill(struct node *n);
@@ -433,7 +434,7 @@ bool node_is_paused(const struct node *n);
 struct node *node_by_address(struct world *w, const char *address);
 
 /* Runs that are dead, and whose last store request is through. */
-void nodes_bury(struct world *w);
+void nodes_free_dead(struct world *w);
 
 /* ---- ports.c ---- */
 void ports_send_frames(struct run *from, struct runtime_frame *frames);
@@ -448,7 +449,7 @@ void ports_reply(struct run *run, struct runtime_request *replies);
 void ports_let_out(struct run *run, struct runtime_request *replies); /* … from now on */
 void ports_forget(struct run *run);                                   /* it has been killed */
 void ports_settle(struct run *run);                                   /* before it is closed */
-void ports_bury(struct run *run);                                     /* its runtime is closed */
+void ports_free_dead(struct run *run);                                /* its runtime is closed */
 void ports_drop_frames(struct runtime_frame *frames);
 bool ports_is_copy(const struct rpc_request *rpc);
 void ports_close(struct world *w);

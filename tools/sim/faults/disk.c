@@ -36,7 +36,7 @@ struct flight {
     uint64_t due_ns;        /* takes effect then, at the earliest */
     bool executes, answers; /* still to come */
     bool strays;            /* to a server that is deposed */
-    bool buries;            /* of the crash recovery of its run */
+    bool recovers;          /* of the crash recovery of its run */
     bool early;             /* answered as done before it is: a mutant */
 };
 
@@ -268,7 +268,7 @@ static void execute(struct flight *f)
     traps_before(w, r);
     if (!mutant_executes(w, f->run, r))
         disk_run(w, r);
-    if (!f->buries || r->op != STORE_RENEW) /* the run's own would tell of its generation */
+    if (!f->recovers || r->op != STORE_RENEW) /* the run's own would tell of its generation */
         judge_after(w, f->run, r);
     traps_after(w, r);
     keepers_judge(w, f->run, r);
@@ -282,7 +282,7 @@ static void landed(struct flight *f)
     if (!f->executes && !f->answers && f->run->flights > 0 && f->request != NULL) {
         f->request = NULL;
         if (--f->run->flights == 0 && f->run->dead)
-            nodes_bury(f->w);
+            nodes_free_dead(f->w);
     }
 }
 
@@ -395,7 +395,7 @@ static void answer(struct world *w, void *data)
         world_at(w, w->now_ns + WORLD_MS, answer, f);
         return;
     }
-    if (!f->buries && node_is_paused(run->node)) {
+    if (!f->recovers && node_is_paused(run->node)) {
         world_at(w, run->node->paused_until_ns, answer, f);
         return;
     }
@@ -406,11 +406,11 @@ static void answer(struct world *w, void *data)
         r->server = r->timeline = 0; /* nobody has said anything */
     }
     f->answers = false;
-    if (f->buries) {
+    if (f->recovers) {
         f->request = NULL;
         run->flights--;
         trails_answer(run, r);
-        nodes_bury(w);
+        nodes_free_dead(w);
     } else {
         hear(f, r);
     }
@@ -446,7 +446,7 @@ static void give_up(struct flight *f, uint64_t *execute_ns, uint64_t *answer_ns)
     }
 }
 
-static void take_off(struct run *run, struct store_request *request, bool buries)
+static void take_off(struct run *run, struct store_request *request, bool recovers)
 {
     struct world *w = run->node->w;
     struct node *n = run->node;
@@ -458,7 +458,7 @@ static void take_off(struct run *run, struct store_request *request, bool buries
                          .sent_ns = w->now_ns,
                          .executes = true,
                          .answers = true,
-                         .buries = buries};
+                         .recovers = recovers};
     arena_init(&f->arena, 0, 0);
     f->next = w->flights;
     f->at = &w->flights;
@@ -471,8 +471,8 @@ static void take_off(struct run *run, struct store_request *request, bool buries
     uint64_t way = w->now_ns < w->slow_until_ns ? SLOW_MS_MAX * WORLD_MS : WAY_US_MAX * 1000;
     uint64_t execute_ns = w->now_ns + dice_below(&w->dice, way);
     uint64_t answer_ns = execute_ns + 1 + dice_below(&w->dice, way);
-    bool rescues = !buries && request->op == STORE_SAVE && request->u.save.rescue;
-    f->strays = !buries && deposed_gets(run, request->op); /* a crash recovery connects anew */
+    bool rescues = !recovers && request->op == STORE_SAVE && request->u.save.rescue;
+    f->strays = !recovers && deposed_gets(run, request->op); /* a crash recovery connects anew */
     if ((w->now_ns < w->outage_until_ns && !f->strays) || n->cut_to_store ||
         (rescues && w->now_ns < n->rescues_fail_until_ns)) {
         f->executes = false;
@@ -545,7 +545,7 @@ void disk_forget(struct run *run)
         }
         landed(f);
     }
-    nodes_bury(w);
+    nodes_free_dead(w);
 }
 
 void disk_crash(struct world *w, uint64_t ns)
@@ -575,7 +575,7 @@ static void let_stray(struct world *w)
 {
     for (struct flight *f = w->flights; f != NULL; f = f->next) {
         const struct store_request *r = f->copy != NULL ? f->copy : f->request;
-        f->strays = f->executes && r != NULL && !f->buries && deposed_keeps(f->run, r->op);
+        f->strays = f->executes && r != NULL && !f->recovers && deposed_keeps(f->run, r->op);
     }
 }
 

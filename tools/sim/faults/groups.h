@@ -22,7 +22,7 @@ enum group {
     GROUP_PLANS,        /* entities with reminders, and durable messages to each other */
     GROUP_TOPICS,       /* entities that are watched, and views */
     GROUP_KEEPERS,      /* entities with a map, which are taken and given back */
-    GROUP_TRAIL,        /* nodes have a trail, and processes that end are buried */
+    GROUP_TRAIL,        /* nodes have a trail, and a crash recovery follows each death */
     GROUP_REPLICAS,     /* clients ask for level replica, too; nodes are in zones */
     GROUP_WORKERS,      /* most kinds run in workers: see workers/processes.h */
     GROUPS,

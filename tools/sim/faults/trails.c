@@ -72,7 +72,7 @@ static void let_start(struct node *n)
     if (n->waits_for_recovery)
         world_at(n->w, n->w->now_ns, start_next, n);
     n->waits_for_recovery = false;
-    n->buried = NULL;
+    n->recovering = NULL;
 }
 
 /* A guardian that does not start the next run at once marks the lease as dead. */
@@ -95,10 +95,11 @@ static void finish(struct run *run)
         world_fail(w, "the trail of run %" PRIu64 " is not written: outcome %d", run->number,
                    (int)report.outcome);
     if (report.outcome == REDO_SETTLED) {
-        world_trace(w, "run %" PRIu64 " is buried: %" PRIu64 " of %" PRIu64 " records, %u damaged",
+        world_trace(w,
+                    "run %" PRIu64 " is recovered: %" PRIu64 " of %" PRIu64 " records, %u damaged",
                     run->number, report.written_n, report.records_n, report.damaged_n);
         w->stats.recoveries++;
-        w->stats.buried += report.written_n;
+        w->stats.recovered += report.written_n;
     }
     redo_close(g->redo);
     free(g->trail);
@@ -108,7 +109,7 @@ static void finish(struct run *run)
     bool blames = run->blamed.kind.len > 0; /* fatal_callbacks.c tells the store of that death */
     if (g->generation != 0 && !blames && dice_below(&w->dice, 2) == 0)
         mark_dead(run);
-    if (run->node->buried == run)
+    if (run->node->recovering == run)
         let_start(run->node);
 }
 
@@ -169,15 +170,16 @@ void trails_recover(struct run *run)
     g->wake_ns = w->now_ns + dice_below(&w->dice, NOTICE_MS_MAX * WORLD_MS);
     world_at(w, g->wake_ns, wake, run);
     if (w->mutant != MUTANT_REGISTER_EARLY)
-        run->node->buried = run;
+        run->node->recovering = run;
     else if (!run->node->is_twin)
         world_at(w, w->now_ns, start_next, run->node);
 }
 
 void trails_abandon(struct node *n)
 {
-    struct run *run = n->buried;
-    world_trace(n->w, "%s's machine dies while run %" PRIu64 " is buried", n->client, run->number);
+    struct run *run = n->recovering;
+    world_trace(n->w, "%s's machine dies while run %" PRIu64 " is recovered", n->client,
+                run->number);
     run->run_trail->pending = false;
     run->run_trail->abandoned = true;
     disk_forget(run);
