@@ -449,7 +449,7 @@ void ports_reply(struct run *run, struct runtime_request *replies);
 void ports_let_out(struct run *run, struct runtime_request *replies); /* … from now on */
 void ports_forget(struct run *run);                                   /* it has been killed */
 void ports_settle(struct run *run);                                   /* before it is closed */
-void ports_free_dead(struct run *run);                                /* its runtime is closed */
+void ports_free_dead(struct run *run); /* the run's runtime is closed */
 void ports_drop_frames(struct runtime_frame *frames);
 bool ports_is_copy(const struct rpc_request *rpc);
 void ports_close(struct world *w);
