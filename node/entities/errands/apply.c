@@ -152,13 +152,13 @@ enum troupe_outcome errands__apply(struct troupe_ctx *ctx, struct worker_entity 
     static const char begin[] = "not executed: ";
     char why[sizeof begin + WORKER_WHY_BYTES];
     if (r->what != ERRAND_WORKED) {
-        a->undone = ctx->m == NULL;
+        ctx->undone = a->undone = ctx->m == NULL;
         return refuse(ctx, r->status, r->text);
     }
     a->stops = 0;
     memcpy(why, begin, sizeof begin);
     enum troupe_status status = take(ctx, a, r, why + sizeof begin - 1);
-    a->undone = status != TROUPE_OK;
+    ctx->undone = a->undone = status != TROUPE_OK;
     if (ctx->crash[0] != '\0')
         return TROUPE_CRASH;
     if (a->undone)

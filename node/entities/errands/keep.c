@@ -121,11 +121,6 @@ uint64_t errands__now_ms(const struct entities *es, const struct entity *e)
     return a != NULL && a->e == e && a->result != NULL ? a->found_ms : es->fx->now.wall_ms;
 }
 
-bool errands__has_undone(const struct entities *es)
-{
-    return es->worker_entity != NULL && es->worker_entity->undone;
-}
-
 bool errands__is_busy(const struct entities *es, const struct entity *e)
 {
     const struct worker_entity *a = errands__worker_entity(es, e);

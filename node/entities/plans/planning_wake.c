@@ -118,8 +118,7 @@ static void remind(struct entities *es, struct entity *e, struct plan_reminder *
     }
     planning__try(e, key_of(r));
     es->reminded_n++;
-    handler__info(es, e, &info, r->behalf, INPUT_TIMER);
-    if (errands__has_undone(es)) {
+    if (!handler__info(es, e, &info, r->behalf, INPUT_TIMER)) {
         plans_return_turn(p, r, &turn, done, es->fx->now.wall_ms);
         save__changed(es, e, false);
         timers__rearm(es, e);

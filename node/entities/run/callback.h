@@ -48,9 +48,6 @@ static inline bool errands__may_tell(struct entities *es, struct entity *e,
 {
     return es->kinds->all[e->kind].worker == NULL || !errands__has_to_ask(es, e, info, behalf);
 }
-/* Returns whether the callback that just ended had no effect, because it failed in the worker or
- * the node could not apply its result. */
-bool errands__has_undone(const struct entities *es);
 /* Schedules a worker's entity to process its next input at the end of the node's turn. */
 void errands__want(struct entities *es, struct entity *e);
 /* Puts a message back at the front of the mailbox until the worker has answered. */
@@ -89,6 +86,7 @@ struct troupe_ctx {
     uint8_t barred; /* bits of enum context_bar */
     /* Replies that this callback has deferred, and deferred replies that it has given. */
     struct deferred *deferred_replies;
+    bool undone;    /* nothing of a worker's result was applied: see errands__apply */
     bool planned;   /* the callback has changed the entity's plans */
     bool scratched; /* the callback has asked for scratch memory */
     char crash[160];
@@ -187,8 +185,9 @@ void handler__conclude(struct troupe_ctx *ctx, int outcome);
 /* Calls the kind's `info`, which must exist, and returns the outcome. */
 int handler__call_info(struct troupe_ctx *ctx, struct troupe_info *info);
 /* Runs `info` on an active entity, if the kind has that callback, and applies the outcome. The
- * bytes of behalf (proto/behalf.h) must stay valid until the callback returns. */
-void handler__info(struct entities *es, struct entity *e, struct troupe_info *info,
+ * bytes of behalf (proto/behalf.h) must stay valid until the callback returns. Returns false if
+ * the callback failed in a worker, or the node could not apply the worker's result. */
+bool handler__info(struct entities *es, struct entity *e, struct troupe_info *info,
                    struct troupe_bytes behalf, enum entity_input input);
 
 /* Returns whether the sender is an entity, on this node, in a worker or on another node. */

@@ -22,7 +22,7 @@ void context__open(struct troupe_ctx *ctx, struct entities *es, struct entity *e
     ctx->callable = true;
     ctx->barred = 0;
     ctx->deferred_replies = NULL;
-    ctx->planned = ctx->scratched = false;
+    ctx->undone = ctx->planned = ctx->scratched = false;
     ctx->starts = ctx->resumes = false;
     ctx->crash[0] = '\0';
     es->callbacks++;

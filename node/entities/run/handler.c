@@ -382,7 +382,7 @@ int handler__call_info(struct troupe_ctx *ctx, struct troupe_info *info)
     return outcome;
 }
 
-void handler__info(struct entities *es, struct entity *e, struct troupe_info *info,
+bool handler__info(struct entities *es, struct entity *e, struct troupe_info *info,
                    struct troupe_bytes behalf, enum entity_input input)
 {
     struct troupe_ctx ctx;
@@ -397,4 +397,5 @@ void handler__info(struct entities *es, struct entity *e, struct troupe_info *in
         es->watch->unheard(es->watch->data, entity__name(es, e), info->type);
     }
     conclude(&ctx, outcome);
+    return !ctx.undone;
 }

@@ -108,9 +108,8 @@ void subscriber__run(struct entities *es, struct entity *e, struct message *m,
         errands__keep(es, e, m);
         return;
     }
-    handler__info(es, e, &info, troupe_bytes(NULL, 0), input);
-    if (errands__has_undone(es)) /* the worker's handler has failed, or has not answered */
-        miss_first(e, l);
-    else
+    if (handler__info(es, e, &info, troupe_bytes(NULL, 0), input))
         letter_free(l);
+    else
+        miss_first(e, l);
 }
