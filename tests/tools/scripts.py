@@ -67,7 +67,7 @@ class Report(ScriptTest):
             ET.SubElement(case, "skipped", message="SKIP_RETURN_CODE=77")
         ET.ElementTree(case).write(self.folder / "junit.xml")
         return self.run_script(
-            sys.executable, TOOLS / "test-report", *options, "junit.xml", "0"
+            sys.executable, TOOLS / "dev" / "test-report", *options, "junit.xml", "0"
         )
 
     def run_python_tests(self, text):
@@ -140,7 +140,7 @@ class NpmPackages(ScriptTest):
         self.mock(
             "npm", f'echo "$1" >>calls; echo "npm says {npm_code}" >&2; exit {npm_code}'
         )
-        return self.run_script(TOOLS / "npm-packages", self.folder, **variables)
+        return self.run_script(TOOLS / "dev" / "npm-packages", self.folder, **variables)
 
     def test_npm_runs_once_for_each_lock_file(self):
         self.assertEqual([self.install(0), self.install(0)], [(0, "")] * 2)

@@ -28,8 +28,8 @@ def skip(why):
 def validator():
     """The folder with the validator, as its lock file names it; below the build."""
     folder = os.path.join(BUILD, "openapi")
-    shutil.copytree(os.path.join(SOURCE, "tests", "integration", "openapi"), folder, dirs_exist_ok=True)
-    if subprocess.run([os.path.join(SOURCE, "tools", "npm-packages"), folder], check=False).returncode != 0:
+    shutil.copytree(os.path.join(SOURCE, "tests", "integration", "http", "openapi"), folder, dirs_exist_ok=True)
+    if subprocess.run([os.path.join(SOURCE, "tools", "dev", "npm-packages"), folder], check=False).returncode != 0:
         skip("the packages of tests/integration/http/openapi/package-lock.json cannot be had from npm")
     return folder
 
