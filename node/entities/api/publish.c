@@ -95,6 +95,7 @@ int troupe_subscribe(struct troupe_ctx *ctx, const char *topic)
     }
     memcpy(s->topic, topic, name.len);
     s->missed = ctx->resumes ? TROUPE_MISSED_SOME : 0; /* since it was there last */
+    s->renewed = ctx->resumes;
     *at = s;
     x->subscriptions_n++;
     calls_post(ctx->es->calls, &l->m); /* it reveals nothing: no gate */

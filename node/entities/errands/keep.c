@@ -16,12 +16,13 @@ void errands__forget_info(struct worker_entity *a)
     a->info = NULL;
 }
 
-void errands__keep(struct entities *es, struct entity *e, struct message *m)
+bool errands__keep(struct entities *es, struct entity *e, struct message *m)
 {
     struct worker_entity *a = errands__worker_entity(es, e);
     a->found = mailbox__put_back(es, e, m);
     if (!a->found) /* too much waits on this node, and the message was refused */
         errands__forget_info(a);
+    return a->found;
 }
 
 static bool is_same(const struct troupe_info *a, const struct troupe_info *b)

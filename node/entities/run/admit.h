@@ -48,7 +48,7 @@ static const uint8_t input_stopped_by[INPUTS_N] = {
     [INPUT_TIMER] = WAIT_PHASE | WAIT_LEASE | WAIT_FROZEN | WAIT_RUNQUEUE | WAIT_WORKER,
     /* Frozen: the handoff waits for open calls, so their replies must run. An event is not
      * forwarded, so it runs here or is missed. Run queue: it would return both to routing, and
-     * neither has an order relative to calls. */
+     * neither has an order relative to calls; entities_hear keeps the order among events. */
     [INPUT_FROZEN] = WAIT_PHASE | WAIT_LEASE | WAIT_WORKER,
     /* Frozen: the handoff ends open calls by timing them out. Run queue: there is at most one
      * timeout per call, and it has no order relative to messages. */

@@ -50,8 +50,9 @@ static inline bool errands__may_tell(struct entities *es, struct entity *e,
 }
 /* Schedules a worker's entity to process its next input at the end of the node's turn. */
 void errands__want(struct entities *es, struct entity *e);
-/* Puts a message back at the front of the mailbox until the worker has answered. */
-void errands__keep(struct entities *es, struct entity *e, struct message *m);
+/* Puts a message back at the front of the mailbox until the worker has answered. Returns
+ * false if too many messages wait; the message is then refused. */
+bool errands__keep(struct entities *es, struct entity *e, struct message *m);
 /* Returns the wall-clock time that decides which plans are due. While a worker's result is being
  * applied, this is the time at which the errand's callback was chosen. */
 uint64_t errands__now_ms(const struct entities *es, const struct entity *e);
@@ -186,7 +187,8 @@ void handler__conclude(struct troupe_ctx *ctx, int outcome);
 int handler__call_info(struct troupe_ctx *ctx, struct troupe_info *info);
 /* Runs `info` on an active entity, if the kind has that callback, and applies the outcome. The
  * bytes of behalf (proto/behalf.h) must stay valid until the callback returns. Returns false if
- * the callback failed in a worker, or the node could not apply the worker's result. */
+ * the callback failed in a worker, or the node could not apply the worker's result: the
+ * entity is then active and unchanged. After a crash it returns true. */
 bool handler__info(struct entities *es, struct entity *e, struct troupe_info *info,
                    struct troupe_bytes behalf, enum entity_input input);
 
@@ -270,6 +272,7 @@ bool timers__has_business(const struct entities *es, const struct entity *e);
 struct subscription {
     struct subscription *next;
     uint64_t missed; /* events dropped because the entity could not run */
+    bool renewed;    /* no event has run since the entity has resumed and subscribed again */
     char topic[];
 };
 

@@ -397,5 +397,5 @@ bool handler__info(struct entities *es, struct entity *e, struct troupe_info *in
         es->watch->unheard(es->watch->data, entity__name(es, e), info->type);
     }
     conclude(&ctx, outcome);
-    return !ctx.undone;
+    return !ctx.undone || ctx.crash[0] != '\0';
 }

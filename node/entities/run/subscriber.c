@@ -18,28 +18,28 @@ static uint64_t add_missed(uint64_t a, uint64_t b)
     return a == TROUPE_MISSED_SOME || b == TROUPE_MISSED_SOME ? TROUPE_MISSED_SOME : a + b;
 }
 
-/* Frees a lost event, and adds it and the losses before it to *missed. */
-static void miss(uint64_t *missed, struct letter *l)
+/* Frees a lost event, and counts it and the losses before it for the next event that arrives. */
+static void miss(struct entity *e, struct letter *l)
 {
-    *missed = add_missed(*missed, add_missed(l->call_id, 1));
+    struct subscription *s = subscription(e, l);
+    if (s != NULL)
+        s->missed = add_missed(s->missed, add_missed(l->call_id, 1));
     letter_free(l);
 }
 
-/* Loses an event that was ahead of all those in the mailbox. */
-static void miss_first(struct entity *e, struct letter *l)
+/* Counts n losses that were ahead of all events in the mailbox. */
+static void miss_ahead(struct entity *e, struct troupe_bytes topic, uint64_t n)
 {
-    struct subscription *s = subscription(e, l);
-    for (struct list *at = e->mailbox.next; s != NULL && at != &e->mailbox; at = at->next) {
+    for (struct list *at = e->mailbox.next; at != &e->mailbox; at = at->next) {
         struct message *m = LIST_ENTRY(at, struct message, link);
-        if (m->type == MESSAGE_EVENT && troupe_bytes_equal(letter_of(m)->caller_id, l->caller_id)) {
-            miss(&letter_of(m)->call_id, l);
+        if (m->type == MESSAGE_EVENT && troupe_bytes_equal(letter_of(m)->caller_id, topic)) {
+            letter_of(m)->call_id = add_missed(letter_of(m)->call_id, n);
             return;
         }
     }
+    struct subscription *s = *publish__subscription(e, topic);
     if (s != NULL)
-        miss(&s->missed, l);
-    else
-        letter_free(l);
+        s->missed = add_missed(s->missed, n);
 }
 
 void subscriber__miss_waiting(struct entities *es, struct entity *e)
@@ -50,7 +50,7 @@ void subscriber__miss_waiting(struct entities *es, struct entity *e)
         if (m->type != MESSAGE_EVENT)
             continue;
         message_unlink(es->calls, m);
-        miss_first(e, letter_of(m));
+        miss(e, letter_of(m));
     }
 }
 
@@ -79,37 +79,41 @@ void entities_hear(struct entities *es, struct message *m)
     l->call_id = add_missed(l->call_id, s->missed);
     s->missed = 0;
     unsigned stops = entity__stops(es, e, input);
-    if (stops == 0 || (stops == WAIT_RUNQUEUE && runqueue__catch_up(es, e)))
+    if (input == INPUT_FROZEN && !list_is_empty(&e->mailbox)) /* it could overtake an event */
+        miss(e, l);
+    else if (stops == 0 || (stops == WAIT_RUNQUEUE && runqueue__catch_up(es, e)))
         subscriber__run(es, e, m, input);
-    else if ((s = subscription(e, l)) == NULL) /* catching up has ended it */
-        letter_free(l);
-    else if (input != INPUT_EVENT || (stops & ~WAITS_TURN) != 0 || !wait(es, e, m))
-        miss(&s->missed, l);
+    else if (subscription(e, l) == NULL || /* catching up has ended it */
+             input != INPUT_EVENT || (stops & ~WAITS_TURN) != 0 || !wait(es, e, m))
+        miss(e, l);
 }
 
 void subscriber__run(struct entities *es, struct entity *e, struct message *m,
                      enum entity_input input)
 {
     struct letter *l = letter_of(m);
-    const struct subscription *s = subscription(e, l);
+    struct subscription *s = subscription(e, l);
     if (s == NULL) {
         letter_free(l);
         return;
     }
     char topic[NAME_ID_BYTES_MAX + 1]; /* the subscription may go while the entity runs */
-    /* The event may have waited while the entity has started again, and subscribed anew. */
+    if (s->renewed) /* the event may have waited while the entity has started again */
+        l->call_id = TROUPE_MISSED_SOME;
+    s->renewed = false;
     struct troupe_info info = {.type = TROUPE_INFO_EVENT,
                                .name = memcpy(topic, s->topic, l->caller_id.len + 1),
                                .payload = l->payload,
                                .kind = "",
                                .method = "",
-                               .missed = s->missed == TROUPE_MISSED_SOME ? s->missed : l->call_id};
-    if (!errands__may_tell(es, e, &info, troupe_bytes(NULL, 0))) {
-        errands__keep(es, e, m);
-        return;
-    }
-    if (handler__info(es, e, &info, troupe_bytes(NULL, 0), input))
+                               .missed = l->call_id};
+    bool lost;
+    if (errands__may_tell(es, e, &info, troupe_bytes(NULL, 0))) {
+        lost = !handler__info(es, e, &info, troupe_bytes(NULL, 0), input);
         letter_free(l);
-    else
-        miss_first(e, l);
+    } else {
+        lost = !errands__keep(es, e, m);
+    }
+    if (lost)
+        miss_ahead(e, troupe_bytes_of(topic), add_missed(info.missed, 1));
 }

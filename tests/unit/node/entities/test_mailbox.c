@@ -118,11 +118,33 @@ static void a_lost_event_is_told_by_the_next_one_behind_it(void **state)
     alone_close(&a);
 }
 
+static void an_event_does_not_overtake_another_in_a_frozen_partition(void **state)
+{
+    (void)state;
+    struct alone a;
+    open_slow(&a);
+    alone_tell(&a, "a"); /* waits */
+    ownership_freeze(&a.p.ownership, alone_pid("a"));
+    alone_tell(&a, "a");
+    assert_int_equal(tally_infos.n, 0);
+    ownership_thaw(&a.p.ownership, alone_pid("a"));
+    entities_go_on(&a.es);
+    assert_int_equal(tally_infos.n, 1);
+    assert_int_equal(tally_infos.missed, 0);
+    alone_tell(&a, "a");
+    entities_go_on(&a.es);
+    alone_wait(&a, 0);
+    assert_int_equal(tally_infos.n, 2);
+    assert_int_equal(tally_infos.missed, 1);
+    alone_close(&a);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_event_that_has_waited_is_no_call),
         cmocka_unit_test(a_lost_event_is_told_by_the_next_one_behind_it),
+        cmocka_unit_test(an_event_does_not_overtake_another_in_a_frozen_partition),
         cmocka_unit_test(a_partition_comes_to_rest_whatever_is_published),
         cmocka_unit_test(calls_that_wait_go_on_before_their_partition_moves),
         cmocka_unit_test(an_entity_that_is_used_again_can_become_idle_again),
