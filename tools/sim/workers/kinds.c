@@ -363,23 +363,38 @@ static enum script_outcome run_tally(struct script_call *c)
 
 /* ---- listener ---- */
 
+struct listener {
+    uint64_t last;    /* the event before; 0: none */
+    uint64_t started; /* 1: no event has come since the entity's last start */
+};
+
+/* Returns whether `missed` tells the truth about event n. After a start, the entity may be on a
+ * node that is behind the one before. */
+static bool is_gap_told(const struct listener *l, uint64_t n, uint64_t missed)
+{
+    return missed == TROUPE_MISSED_SOME ? n > l->last || l->started : n == l->last + 1 + missed;
+}
+
 static enum script_outcome run_listener(struct script_call *c)
 {
-    uint64_t last, n = 0;
-    load(c, &last, sizeof last);
+    struct listener l;
+    load(c, &l, sizeof l);
     if (c->type == WORKER_TYPES_N)
         return SCRIPT_READ;
-    if (c->type == WORKER_START)
+    if (c->type == WORKER_START) {
         script_effect(c, "[\"subscribe\",\"post:" LISTENERS_POST "\"]");
-    else
+        l.started = 1;
+    } else {
+        uint64_t n;
         script_request(c, &n, sizeof n);
-    c->w->stats.heard += n != 0;
-    c->w->stats.gaps += n != 0 && c->missed != 0;
-    bool fits = c->missed == TROUPE_MISSED_SOME ? n > last : n == last + 1 + c->missed;
-    if (n != 0 && last != 0 && !fits && !may_repeat(c) && !c->w->wrong_proofs)
-        return script_complain(c, "event %" PRIu64 " follows %" PRIu64 ", with %" PRId64 " missed",
-                               n, last, (int64_t)c->missed);
-    store(c, &n, sizeof n);
+        c->w->stats.heard++;
+        c->w->stats.gaps += c->missed != 0 && c->missed != TROUPE_MISSED_SOME;
+        if (l.last != 0 && !is_gap_told(&l, n, c->missed) && !may_repeat(c) && !c->w->wrong_proofs)
+            return script_complain(c, "event %" PRIu64 " follows %" PRIu64 ", with %" PRId64 " missed",
+                                   n, l.last, (int64_t)c->missed);
+        l = (struct listener){.last = n};
+    }
+    store(c, &l, sizeof l);
     return SCRIPT_VOLATILE;
 }
 
