@@ -262,9 +262,265 @@ static void an_event_whose_handler_fails_is_missed(void **state)
     assert_int_equal(fakes.missed, 1);
 }
 
+/* ---- node 1 stops, and something else happens at each moment of its handoff ---- */
+
+struct story {
+    void (*run)(void);
+};
+
+static uint32_t moment_ms; /* after the stop */
+
+static bool is_down(struct testcluster *tc, uint32_t n)
+{
+    return tc->nodes[n].rt == NULL;
+}
+
+/* Runs the story once for each moment, on two new nodes whose jars have their first number. */
+static void at_each_moment(void **state)
+{
+    const struct story *story = *state;
+    static const uint32_t all_ms[] = {0, 1, 2, 4, 8, 20, 60, 150, 250, 400};
+    for (size_t i = 0; i < sizeof all_ms / sizeof all_ms[0]; i++) {
+        tear_down(NULL);
+        set_up(NULL);
+        moment_ms = all_ms[i];
+        start(1);
+        assert_true(testcluster_until(&t, has_half, 1, 20000));
+        testcluster_run(&t, 5000);
+        do_all("put", 0, "");
+        story->run();
+    }
+}
+
+/* Workers have slow errands out when the handoff begins. Returns at the story's moment. */
+static void begin_handoff(void)
+{
+    testcluster_run(&t, 10);
+    testcluster_stop(&t, 1);
+    testcluster_run(&t, moment_ms);
+}
+
+/* Node 0 gets all partitions. Then node 1 comes back, and takes its share. */
+static void end_handoff(void)
+{
+    assert_true(testcluster_until(&t, has_all, 0, 20000));
+    assert_true(testcluster_until(&t, is_down, 1, 20000));
+    fakes.answer_ns = 1000;
+    start(1);
+    assert_true(testcluster_until(&t, has_half, 1, 20000));
+    testcluster_run(&t, 10000);
+}
+
+/* A new worker comes, and the old one leaves after its answers. */
+static void reload(uint32_t n)
+{
+    if (is_down(&t, n))
+        return;
+    fake_workers_start(&fakes, &t, n, 1);
+    fake_workers_leave(&fakes, &t, n, 0);
+}
+
+static void begin_one(uint32_t jar, const char *method, const char *request)
+{
+    char id[16];
+    snprintf(id, sizeof id, "%u", jar);
+    struct rpc_call call = {.kind = troupe_bytes_of("jar"),
+                            .id = troupe_bytes_of(id),
+                            .method = troupe_bytes_of(method),
+                            .payload = troupe_bytes_of(request),
+                            .sequence = ++sequence};
+    calls[jar] = testcluster_begin(&t, 0, &call, 1, CALL_MS);
+}
+
+static size_t count_in(uint32_t jar)
+{
+    char id[16];
+    snprintf(id, sizeof id, "%u", jar);
+    struct testcluster_answer a =
+        testcluster_call(&t, 0, "jar", id, "list", troupe_bytes_of(""), 0, 5000);
+    assert_int_equal(a.status, TROUPE_OK);
+    json_t *all = json_loadb((const char *)a.payload.data, a.payload.len, 0, NULL);
+    size_t n = json_array_size(all);
+    json_decref(all);
+    return n;
+}
+
+/* The old owner's worker answers, twice, when the next owner has done the call. */
+static void a_late_result_of_the_old_owner_is_dropped(void)
+{
+    testcluster_stop(&t, 1); /* the old owner has to live on, so this story moves by a join */
+    assert_true(testcluster_until(&t, is_down, 1, 20000));
+    testcluster_run(&t, 5000);
+    do_all("put", 1, "");
+    fakes.twice_percent = 100;
+    start(1);
+    testcluster_run(&t, moment_ms);
+    uint32_t k = 2;
+    while (!has_half(&t, 1)) { /* slow calls are out nearly all the time */
+        assert_true(k < 20);
+        fakes.answer_ns = 900 * TESTCLUSTER_MS;
+        begin_all("put", k++, "");
+        testcluster_run(&t, 10);
+        fakes.answer_ns = 1000;
+        end_all();
+    }
+    do_all("put", k++, "");
+    expect_in_all(k);
+}
+
+static void a_reload_during_a_handoff_loses_no_call(void)
+{
+    fakes.answer_ns = 500 * TESTCLUSTER_MS;
+    begin_all("put", 1, "");
+    begin_handoff();
+    reload(0);
+    reload(1);
+    end_all();
+    do_all("put", 2, "");
+    end_handoff();
+    expect_in_all(3);
+}
+
+static void reminders_outlive_workers_that_die_in_a_handoff(void)
+{
+    do_all("remind", 1, ",\"ms\":1000");
+    fakes.answer_ns = 500 * TESTCLUSTER_MS;
+    testcluster_run(&t, 1000);
+    begin_handoff();
+    for (uint32_t n = 0; n < 2 && !is_down(&t, n); n++) {
+        fakes.all[n][0].last_ns = 0; /* its end overtakes its answers */
+        fake_workers_kill(&fakes, &t, n, 0);
+        fake_workers_start(&fakes, &t, n, 0);
+    }
+    end_handoff();
+    expect_in_all(2);
+}
+
+static void periods_go_on_after_a_reload_and_a_handoff(void)
+{
+    fakes.looks_at_random = false; /* each period has the same n */
+    uint64_t began_ns = t.now.mono_ns;
+    do_all("remind", 1, ",\"ms\":5000,\"period\":5000");
+    fakes.answer_ns = 500 * TESTCLUSTER_MS;
+    testcluster_run(&t, 5000);
+    begin_handoff();
+    reload(0);
+    reload(1);
+    end_handoff();
+    testcluster_run(&t, 62500 - (t.now.mono_ns - began_ns) / TESTCLUSTER_MS);
+    for (uint32_t jar = 0; jar < JARS; jar++)
+        assert_int_equal(count_in(jar), 1 + 12);
+}
+
+static void a_reminder_cancelled_in_a_handoff_stays_so(void)
+{
+    size_t had[JARS];
+    fakes.looks_at_random = false;
+    do_all("remind", 1, ",\"ms\":1000,\"period\":1000");
+    fakes.answer_ns = 500 * TESTCLUSTER_MS;
+    testcluster_run(&t, 1000);
+    begin_handoff();
+    do_all("do", 2, ",\"times\":1,\"effect\":[\"forget\",\"r\"]");
+    fakes.answer_ns = 1000;
+    for (uint32_t jar = 0; jar < JARS; jar++)
+        had[jar] = count_in(jar);
+    end_handoff();
+    for (uint32_t jar = 0; jar < JARS; jar++)
+        assert_int_equal(count_in(jar), had[jar]);
+}
+
+/* The reminder falls due before or after the result of the call that stops the entity. */
+static void an_entity_can_stop_itself_in_a_handoff(void)
+{
+    do_all("remind", 1, ",\"ms\":100");
+    do_all("tick", 9, ",\"ms\":5000");
+    fakes.answer_ns = (10 + moment_ms) * TESTCLUSTER_MS;
+    begin_all("do", 8, ",\"times\":1,\"effect\":[\"stop\"]");
+    begin_handoff();
+    end_all();
+    end_handoff();
+    expect_in_all(2); /* the timer has ended with the entity */
+}
+
+static void a_purge_in_a_handoff_ends_all_reminders(void)
+{
+    fakes.looks_at_random = false;
+    do_all("remind", 1, ",\"ms\":1000,\"period\":1000");
+    fakes.answer_ns = 500 * TESTCLUSTER_MS;
+    testcluster_run(&t, 1000);
+    begin_handoff();
+    for (uint32_t jar = 0; jar < JARS; jar++)
+        begin_one(jar, "$purge", "");
+    end_all();
+    end_handoff();
+    expect_in_all(0);
+}
+
+/* Each jar sends numbers to the next one. */
+static void sends_keep_their_order_in_a_handoff(void)
+{
+    fakes.answer_ns = 120 * TESTCLUSTER_MS;
+    for (uint32_t k = 1; k < 6; k++) {
+        for (uint32_t jar = 0; jar < JARS; jar++) {
+            char request[64];
+            uint32_t to = (jar + 1) % JARS;
+            snprintf(request, sizeof request, "{\"to\":\"%u\",\"n\":%u}", to, number(to, k));
+            begin_one(jar, "pass", request);
+        }
+        if (k == 3) {
+            testcluster_run(&t, moment_ms);
+            testcluster_stop(&t, 1);
+        }
+        end_all();
+    }
+    end_handoff();
+    expect_in_all(6);
+}
+
+/* Each jar of the first half asks one of the second half, and waits. */
+static void a_question_in_a_handoff_is_done_once(void)
+{
+    fakes.answer_ns = 200 * TESTCLUSTER_MS;
+    for (uint32_t jar = 0; jar < JARS; jar++) {
+        char request[64];
+        uint32_t to = (jar + JARS / 2) % JARS;
+        snprintf(request, sizeof request, "{\"to\":\"%u\",\"n\":%u,\"own\":%u}", to, number(to, 1),
+                 number(jar, 1));
+        begin_one(jar, jar < to ? "ask" : "list", jar < to ? request : "");
+    }
+    testcluster_run(&t, moment_ms);
+    testcluster_stop(&t, 1);
+    end_all();
+    end_handoff();
+    expect_in_all(2);
+}
+
+static void reminders_outlive_a_crash_of_the_next_owner(void)
+{
+    do_all("remind", 1, ",\"ms\":1000");
+    fakes.answer_ns = 500 * TESTCLUSTER_MS;
+    testcluster_run(&t, 1000);
+    begin_handoff();
+    testcluster_crash(&t, 0);
+    testcluster_run(&t, 100);
+    t.nodes[0].believes_own = true; /* it can prove that its earlier run has ended */
+    t.nodes[0].believes = STORE_FATE_GONE;
+    start(0);
+    assert_true(testcluster_until(&t, has_all, 0, 60000));
+    end_handoff();
+    expect_in_all(2);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+#define AT_EACH_MOMENT(name)                                                                       \
+    {                                                                                              \
+#name, at_each_moment, set_up, tear_down, &(struct story)                                  \
+        {                                                                                          \
+            name                                                                                   \
+        }                                                                                          \
+    }
     const struct CMUnitTest tests[] = {
         TEST(calls_follow_their_entities),
         TEST(timers_and_reminders_move),
@@ -272,6 +528,16 @@ int main(void)
         TEST(whoever_is_told_of_a_send_waits_for_its_turn),
         TEST(events_are_missed_while_a_partition_is_frozen),
         TEST(an_event_whose_handler_fails_is_missed),
+        AT_EACH_MOMENT(a_late_result_of_the_old_owner_is_dropped),
+        AT_EACH_MOMENT(a_reload_during_a_handoff_loses_no_call),
+        AT_EACH_MOMENT(reminders_outlive_workers_that_die_in_a_handoff),
+        AT_EACH_MOMENT(periods_go_on_after_a_reload_and_a_handoff),
+        AT_EACH_MOMENT(a_reminder_cancelled_in_a_handoff_stays_so),
+        AT_EACH_MOMENT(an_entity_can_stop_itself_in_a_handoff),
+        AT_EACH_MOMENT(a_purge_in_a_handoff_ends_all_reminders),
+        AT_EACH_MOMENT(sends_keep_their_order_in_a_handoff),
+        AT_EACH_MOMENT(a_question_in_a_handoff_is_done_once),
+        AT_EACH_MOMENT(reminders_outlive_a_crash_of_the_next_owner),
     };
     return cmocka_run_group_tests_name("workers_moves", tests, NULL, NULL);
 }
