@@ -322,6 +322,8 @@ bool purge__keeps_away(struct entities *es, struct entity *e, const struct store
             refuse(es, e, m);
         }
     }
+    es->woken_n -= e->woken; /* the purge has removed the plans that it was woken for */
+    e->woken = false;
     return entity__abandon(es, e);
 }
 

@@ -511,6 +511,18 @@ static void reminders_outlive_a_crash_of_the_next_owner(void)
     expect_in_all(2);
 }
 
+/* The entity is to be woken for its reminder soon. */
+static void a_purged_entity_is_not_woken(void **state)
+{
+    (void)state;
+    do_all("remind", 0, ",\"ms\":2000");
+    testcluster_run(&t, 200);
+    do_all("$purge", 1, "");
+    uint64_t ran_n = fakes.ran_n;
+    testcluster_run(&t, 5000);
+    assert_int_equal(fakes.ran_n, ran_n);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -522,6 +534,7 @@ int main(void)
         }                                                                                          \
     }
     const struct CMUnitTest tests[] = {
+        TEST(a_purged_entity_is_not_woken),
         TEST(calls_follow_their_entities),
         TEST(timers_and_reminders_move),
         TEST(a_move_that_is_given_up_changes_nothing),
