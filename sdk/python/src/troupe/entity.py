@@ -151,7 +151,7 @@ class Entity:
 
     @property
     def again(self) -> bool:
-        """Whether this call may have run before, without taking effect."""
+        """Whether this node may have run this call before, without effect."""
         return self._turn.again
 
     @property

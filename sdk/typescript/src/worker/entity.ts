@@ -108,7 +108,7 @@ export class Entity {
     return this.#live.call[3];
   }
 
-  /** Whether this call may have run before, without taking effect. */
+  /** Whether this node may have run this call before, without effect. */
   get again(): boolean {
     return this.#live.again;
   }
