@@ -5,7 +5,7 @@
 #include "tools/sim/faults/pair_deaths.h"
 #include "tools/sim/peek.h"
 #include "tools/sim/workloads/accounts.h"
-#include "tools/sim/workloads/keepers.h"
+#include "tools/sim/workloads/keepers/keepers.h"
 #include "tools/sim/workloads/planners.h"
 #include "tools/sim/workloads/tickets.h"
 #include "tools/sim/workloads/watchers.h"

@@ -13,7 +13,7 @@
 #include "tools/sim/workloads/accounts.h"
 #include "tools/sim/workloads/batches.h"
 #include "tools/sim/workloads/callers.h"
-#include "tools/sim/workloads/keepers.h"
+#include "tools/sim/workloads/keepers/keepers.h"
 #include "tools/sim/workloads/listeners.h"
 #include "tools/sim/workloads/planners.h"
 #include "tools/sim/workloads/slate_clients.h"

@@ -51,10 +51,10 @@
 #include "common/base/list.h"
 #include "node/runtime/runtime.h"
 #include "tools/chaos/clients/history.h"
+#include "tools/sim/agenda.h"
 #include "tools/sim/faults/groups.h"
 #include "tools/sim/mutants/mutants.h"
 #include "tools/sim/random.h"
-#include "tools/sim/workloads/agenda.h"
 
 #define WORLD_MS       UINT64_C(1000000)
 #define WORLD_S        (1000 * WORLD_MS)

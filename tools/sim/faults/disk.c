@@ -12,7 +12,7 @@
 #include "tools/sim/faults/store_faults.h"
 #include "tools/sim/faults/trails.h"
 #include "tools/sim/mutants/pairs.h"
-#include "tools/sim/workloads/keepers.h"
+#include "tools/sim/workloads/keepers/keepers.h"
 
 enum {
     WAY_US_MAX = 3000,

@@ -2,7 +2,7 @@
 #include "tools/sim/faults/store_faults.h"
 
 #include "tools/sim/faults/groups.h"
-#include "tools/sim/workloads/keepers.h"
+#include "tools/sim/workloads/keepers/keepers.h"
 
 enum {
     DOUBTS_MS_MAX = 10000,

@@ -3,7 +3,7 @@
 
 #include "common/base/invariant.h"
 #include "tools/sim/faults/disk.h"
-#include "tools/sim/workloads/keepers_impl.h"
+#include "tools/sim/workloads/keepers/keepers_impl.h"
 
 /* Returns the JSON that the shelf's rows make now, in the arena. */
 static struct troupe_bytes rows_now(struct world *w, const struct store_key *key, struct arena *a)

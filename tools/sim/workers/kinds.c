@@ -9,7 +9,7 @@
 #include "tools/chaos/clients/ledger.h"
 #include "tools/sim/workers/script.h"
 #include "tools/sim/workloads/account.h"
-#include "tools/sim/workloads/keepers.h"
+#include "tools/sim/workloads/keepers/keepers.h"
 #include "tools/sim/workloads/listeners.h"
 #include "tools/sim/workloads/planner.h"
 #include "tools/sim/workloads/post.h"
@@ -390,7 +390,8 @@ static enum script_outcome run_listener(struct script_call *c)
         c->w->stats.heard++;
         c->w->stats.gaps += c->missed != 0 && c->missed != TROUPE_MISSED_SOME;
         if (l.last != 0 && !is_gap_told(&l, n, c->missed) && !may_repeat(c) && !c->w->wrong_proofs)
-            return script_complain(c, "event %" PRIu64 " follows %" PRIu64 ", with %" PRId64 " missed",
+            return script_complain(c,
+                                   "event %" PRIu64 " follows %" PRIu64 ", with %" PRId64 " missed",
                                    n, l.last, (int64_t)c->missed);
         l = (struct listener){.last = n};
     }

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "keeper.pb-c.h"
-#include "tools/sim/workloads/keepers_impl.h"
+#include "tools/sim/workloads/keepers/keepers_impl.h"
 
 enum {
     ASKER_CLIENT = 7000, /* their client ids, from here on */

@@ -5,7 +5,7 @@
 #include "common/base/invariant.h"
 #include "common/base/name.h"
 #include "tools/sim/faults/disk.h"
-#include "tools/sim/workloads/keepers_impl.h"
+#include "tools/sim/workloads/keepers/keepers_impl.h"
 
 /* Returns whether a node may still answer by what a failover has lost. */
 static bool is_shaking(const struct world *w)

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "tools/sim/faults/disk.h"
-#include "tools/sim/workloads/keepers_impl.h"
+#include "tools/sim/workloads/keepers/keepers_impl.h"
 
 enum {
     THINK_MS_MIN = 800, /* between two transactions at most, in the busiest of stories */

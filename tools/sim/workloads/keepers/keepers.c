@@ -4,7 +4,7 @@
 
 #include "common/base/invariant.h"
 #include "tools/sim/faults/disk.h"
-#include "tools/sim/workloads/keepers_impl.h"
+#include "tools/sim/workloads/keepers/keepers_impl.h"
 
 enum {
     STEP_MS = 20,

@@ -1,8 +1,8 @@
 /* Shared by the parts of keepers.h. */
-#ifndef TROUPE_TOOLS_SIM_WORKLOADS_KEEPERS_IMPL_H
-#define TROUPE_TOOLS_SIM_WORKLOADS_KEEPERS_IMPL_H
+#ifndef TROUPE_TOOLS_SIM_WORKLOADS_KEEPERS_KEEPERS_IMPL_H
+#define TROUPE_TOOLS_SIM_WORKLOADS_KEEPERS_KEEPERS_IMPL_H
 
-#include "tools/sim/workloads/keepers.h"
+#include "tools/sim/workloads/keepers/keepers.h"
 #include "tools/sim/workloads/shelf.h"
 #include "tools/sim/world.h"
 

@@ -1,8 +1,8 @@
 /* What is going to happen in a simulated world: functions to be called at points in virtual time;
  * those of the same time in the order in which they were put down, so that a story depends on
  * nothing but its seed. A 4-ary heap: shallow, and the children of one entry lie side by side. */
-#ifndef TROUPE_TOOLS_SIM_WORKLOADS_AGENDA_H
-#define TROUPE_TOOLS_SIM_WORKLOADS_AGENDA_H
+#ifndef TROUPE_TOOLS_SIM_AGENDA_H
+#define TROUPE_TOOLS_SIM_AGENDA_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -19,8 +19,8 @@
  * asked: what the application has written since is not lost, and the end. There is one exception,
  * which is counted: if the failover has lost a take, the owner writes the entity again, over what
  * the application has written meanwhile. */
-#ifndef TROUPE_TOOLS_SIM_WORKLOADS_KEEPERS_H
-#define TROUPE_TOOLS_SIM_WORKLOADS_KEEPERS_H
+#ifndef TROUPE_TOOLS_SIM_WORKLOADS_KEEPERS_KEEPERS_H
+#define TROUPE_TOOLS_SIM_WORKLOADS_KEEPERS_KEEPERS_H
 
 struct run;
 struct store_key;

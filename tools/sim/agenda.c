@@ -1,5 +1,5 @@
 /* See agenda.h. */
-#include "tools/sim/workloads/agenda.h"
+#include "tools/sim/agenda.h"
 
 #include <stdlib.h>
 
