@@ -3,8 +3,8 @@
  *
  * One table lists their names and properties. Routing, entities, the ACL, the audit log and the
  * HTTP gateway ask for a property, not for a method. A new method needs a row in built_in.c, and a
- * case in two switches that the compiler points out: its message types, and the function that runs
- * it. */
+ * case in two switches that the compiler points out: its message types (node/kinds/methods.c), and
+ * the function that runs it (node/entities/run/handler.c). BUILT_IN_END follows the last value. */
 #ifndef TROUPE_COMMON_BASE_BUILT_IN_H
 #define TROUPE_COMMON_BASE_BUILT_IN_H
 

@@ -1,7 +1,7 @@
 /* Safety checks of the runtime itself that can be taken away: the linker lets calls of these
- * functions, from other files than their own, come here first (--wrap, see cluster.cmake), so that
- * the product is built as it is. If a function is renamed, its mutant is not caught any more, and
- * the test says so. */
+ * functions, from other files than their own, come here first (--wrap, see
+ * tools/sim/CMakeLists.txt), so that the product is built as it is. If a function is renamed, its
+ * mutant is not caught any more, and the test says so. */
 #ifndef TROUPE_TOOLS_SIM_MUTANTS_PRODUCT_H
 #define TROUPE_TOOLS_SIM_MUTANTS_PRODUCT_H
 

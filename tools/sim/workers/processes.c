@@ -195,23 +195,32 @@ static const struct troupe_kind *in_worker(const struct world *w, struct troupe_
     return NULL;
 }
 
+static bool exists_in_c(const struct troupe_kind *def)
+{
+    for (size_t i = 0; i < sizeof sim_kinds / sizeof sim_kinds[0]; i++) {
+        if (sim_kinds[i] == def)
+            return true;
+    }
+    return false;
+}
+
 void processes_start(struct run *run, struct runtime_config *config)
 {
-    static const char *const only_in_workers[] = {"ticket", "tally", "listener"};
-    enum { MORE = sizeof only_in_workers / sizeof only_in_workers[0] };
     struct world *w = run->node->w;
     struct processes *ps = w->processes;
     if (ps == NULL)
         return;
     const struct troupe_kind **kinds =
-        arena_calloc(&ps->story, config->kinds_n + MORE, sizeof(struct troupe_kind *));
+        arena_calloc(&ps->story, config->kinds_n + SCRIPT_KINDS, sizeof(struct troupe_kind *));
     INVARIANT(kinds != NULL);
     for (size_t i = 0; i < config->kinds_n; i++) {
         const struct troupe_kind *k = in_worker(w, troupe_bytes_of(config->kinds[i]->name));
         kinds[i] = k != NULL ? k : config->kinds[i];
     }
-    for (size_t i = 0; i < MORE; i++)
-        kinds[config->kinds_n++] = in_worker(w, troupe_bytes_of(only_in_workers[i]));
+    for (size_t i = 0; i < SCRIPT_KINDS; i++) {
+        if (!exists_in_c(script_kinds[i].def))
+            kinds[config->kinds_n++] = in_worker(w, troupe_bytes_of(script_kinds[i].def->name));
+    }
     config->kinds = kinds;
     config->programs = ps->programs;
     config->programs_n = 1;
