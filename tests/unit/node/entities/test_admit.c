@@ -237,11 +237,21 @@ static void a_kind_in_a_worker(void **state)
     arena_close(&arena);
 }
 
+static void rows_are_not_read_for_a_lost_partition(void **state)
+{
+    alone_open(&a);
+    assert_true(tables_in__stands(&a.es, alone_pid("a")));
+    ownership_lose(&a.p.ownership, alone_pid("a"));
+    assert_false(tables_in__stands(&a.es, alone_pid("a")));
+    alone_close(&a);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_kind_in_c),
         cmocka_unit_test(a_kind_in_a_worker),
+        cmocka_unit_test(rows_are_not_read_for_a_lost_partition),
     };
     return cmocka_run_group_tests_name("admit", tests, NULL, NULL);
 }
