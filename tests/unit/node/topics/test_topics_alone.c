@@ -253,6 +253,27 @@ static void a_former_owner_that_is_behind_sets_nothing_back(void **state)
     node_parts_peer_fail(parts, peer, TROUPE_EOUTCOME);
 }
 
+/* The owner may have lost events, in a crash. What it says counts. */
+static void an_owner_that_is_behind_is_followed(void **state)
+{
+    (void)state;
+    struct runtime_peer_request *peer;
+    give_to_n2("x");
+    poll("x", 1, 1);
+    asked(&peer);
+    tell(peer, "x", true, 7, "a", NULL, false);
+    asked(&peer);
+    tell(peer, "x", true, 2, "b", NULL, false);
+    asked(&peer);
+    node_parts_peer_fail(parts, peer, TROUPE_EOUTCOME); /* the next request says where it is */
+    poll("x", 1, 1);
+    node_parts_pass(parts, 1000);
+    const Troupe__Peer__Listen *next = asked(&peer);
+    assert_int_equal(next->n_interests, 1);
+    assert_int_equal(next->interests[0]->at->seq, 3);
+    node_parts_peer_fail(parts, peer, TROUPE_EOUTCOME);
+}
+
 /* A copy is told only as long as all is known that its owner had to tell. */
 static void a_copy_is_told_while_it_is_known_to_be_right(void **state)
 {
@@ -399,6 +420,7 @@ int main(void)
         STORY(a_view_that_was_asked_for_in_an_earlier_epoch_is_not_taken),
         STORY(what_does_not_follow_is_not_taken),
         STORY(a_former_owner_that_is_behind_sets_nothing_back),
+        STORY(an_owner_that_is_behind_is_followed),
         STORY(a_copy_is_told_while_it_is_known_to_be_right),
         STORY(a_copy_ends_when_its_owner_changes),
         STORY(a_lost_event_is_a_gap),
