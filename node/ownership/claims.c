@@ -125,6 +125,8 @@ void claims__done(void *owner, struct store_slot *slot)
         UPCALL(st->fx->upcalls, claim_unsure);
     for (size_t i = 0; i < request->u.claim.pids_n; i++)
         ownership_retry(st->ownership, request->u.claim.pids[i]);
+    if (kinds_lacks(st->kinds)) /* it may have turned out while the claim was in flight */
+        claims_kinds_changed(st);
     awaited__begin_anew(st);
     st->want_map |=
         members_is_on(st->members); /* the claim may have been executed, or may be yet */

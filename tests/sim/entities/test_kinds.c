@@ -268,6 +268,45 @@ static void a_forgotten_kind_hides_nothing(void **unused)
     assert_int_equal(a.status, TROUPE_NOT_FOUND);
 }
 
+static uint32_t claims_of_n1;
+
+static void fail_claims_of_n1(struct testcluster *tc, uint32_t n,
+                              const struct store_request *request, struct testcluster_fate *fate)
+{
+    (void)tc;
+    if (n == 1 && request->op == STORE_OWNERS && claims_of_n1 > 0) /* else it learns the owner */
+        *fate = (struct testcluster_fate){.lost = true, .error = TROUPE_EOUTCOME};
+    if (n != 1 || request->op != STORE_CLAIM)
+        return;
+    claims_of_n1++;
+    *fate = (struct testcluster_fate){
+        .lost = true, .error = TROUPE_EOUTCOME, .back_ns = 2000 * TESTCLUSTER_MS};
+}
+
+static bool n1_has_claimed(struct testcluster *tc, uint32_t n)
+{
+    (void)tc;
+    (void)n;
+    return claims_of_n1 > 0;
+}
+
+/* A node that lacks a kind claims only while no other node has the kind. */
+static void a_failed_claim_is_not_repeated_by_a_node_that_lacks_a_kind(void **unused)
+{
+    (void)unused;
+    start(0, v1, 2);
+    assert_true(testcluster_until(&t, has_all, 0, 10000));
+    start(1, few, 1);
+    assert_true(testcluster_until(&t, serves, 1, 10000));
+    t.on_store = fail_claims_of_n1;
+    stop(0);
+    assert_true(testcluster_until(&t, n1_has_claimed, 1, 20000));
+    start(0, v1, 2);
+    testcluster_run(&t, 10000);
+    assert_true(has_all(&t, 0));
+    assert_int_equal(claims_of_n1, 1);
+}
+
 /* Of two nodes each lacks a kind that has opened. One of them serves what it has. */
 static void nodes_that_lack_different_kinds_go_on(void **unused)
 {
@@ -417,6 +456,7 @@ int main(void)
         STORY(a_rolling_upgrade_loses_nothing),
         STORY(a_new_form_waits_for_the_old_nodes),
         STORY(a_forgotten_kind_hides_nothing),
+        STORY(a_failed_claim_is_not_repeated_by_a_node_that_lacks_a_kind),
         STORY(nodes_that_lack_different_kinds_go_on),
         STORY(a_kind_may_fail_on_a_running_node),
         STORY(a_new_kind_opens_when_all_have_it),
