@@ -96,17 +96,12 @@ static bool awaits_answers(const struct runtime *rt)
 }
 
 /* Letters that have come in time may wait for their entity's turn, or for a worker. */
-static bool awaits_turns(struct runtime *rt)
+static bool awaits_turns(const struct runtime *rt)
 {
-    if (!entities_are_behind(&rt->entities))
-        return false;
-    if (rt->fx.now.mono_ns < rt->self.letters_until_ns)
-        return true;
-    entities_refuse_waiting(&rt->entities, true);
-    return false;
+    return entities_are_behind(&rt->entities) && rt->fx.now.mono_ns < rt->self.letters_until_ns;
 }
 
-static bool is_busy(struct runtime *rt)
+static bool is_busy(const struct runtime *rt)
 {
     return awaits_turns(rt) || !entities_are_persisted(&rt->entities) ||
            !calls_are_delivered(&rt->calls) || !intake_is_empty(&rt->router) ||
@@ -125,7 +120,7 @@ static bool is_asking(const struct runtime *rt)
 static bool may_leave(const struct runtime *rt)
 {
     return rt->lease.held && !leave_has_failed(&rt->ownership_part) && !is_asking(rt) &&
-           !replicas_are_busy(&rt->replicas) && !held_is_busy(&rt->held);
+           !is_busy(rt);
 }
 
 static void finish(struct runtime *rt)
@@ -155,6 +150,8 @@ void stop__tick(struct runtime *rt)
     if (incoming_has_whole(&rt->handoffs) && rt->fx.now.mono_ns >= rt->incoming_until_ns)
         incoming_ask_store(&rt->handoffs);
     claims_tick_orphans(&rt->ownership_part);
+    if (entities_are_behind(&rt->entities) && !awaits_turns(rt))
+        entities_refuse_waiting(&rt->entities, true);
     if (is_busy(rt))
         return;
     entities_end(&rt->entities);
@@ -173,9 +170,7 @@ uint64_t stop__next_ns(const struct runtime *rt)
                                             ownership_part_is_rechecking(&rt->ownership_part))
                        : UINT64_MAX,
         awaits_answers(rt) ? rt->self.answers_until_ns : UINT64_MAX,
-        entities_are_behind(&rt->entities) && rt->fx.now.mono_ns < rt->self.letters_until_ns
-            ? rt->self.letters_until_ns
-            : UINT64_MAX,
+        awaits_turns(rt) ? rt->self.letters_until_ns : UINT64_MAX,
         incoming_has_whole(&rt->handoffs) && rt->fx.now.mono_ns < rt->incoming_until_ns
             ? rt->incoming_until_ns
             : UINT64_MAX,
