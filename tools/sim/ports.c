@@ -447,8 +447,9 @@ void ports_settle(struct run *run)
         p->next = peers;
         peers = p;
     }
-    while (!list_is_empty(&run->asked)) {
-        struct exchange *x = LIST_ENTRY(run->asked.next, struct exchange, asked);
+    for (struct list *l = run->asked.next, *next; l != &run->asked; l = next) {
+        next = l->next;
+        struct exchange *x = LIST_ENTRY(l, struct exchange, asked);
         list_remove(&x->asked);
         x->peer->next = peers;
         peers = x->peer;
@@ -473,8 +474,9 @@ void ports_settle(struct run *run)
 /* The runtime is gone, and with it whatever pointed into the requests that it worked on. */
 void ports_free_dead(struct run *run)
 {
-    while (!list_is_empty(&run->held)) {
-        struct exchange *x = LIST_ENTRY(run->held.next, struct exchange, held);
+    for (struct list *l = run->held.next, *next; l != &run->held; l = next) {
+        next = l->next;
+        struct exchange *x = LIST_ENTRY(l, struct exchange, held);
         list_remove(&x->held);
         exchange_unref(x);
     }
@@ -482,10 +484,13 @@ void ports_free_dead(struct run *run)
 
 void ports_close(struct world *w)
 {
-    while (!list_is_empty(&w->frames))
-        frame_free(LIST_ENTRY(w->frames.next, struct frame, all));
-    while (!list_is_empty(&w->exchanges)) {
-        struct exchange *x = LIST_ENTRY(w->exchanges.next, struct exchange, all);
+    for (struct list *l = w->frames.next, *next; l != &w->frames; l = next) {
+        next = l->next;
+        frame_free(LIST_ENTRY(l, struct frame, all));
+    }
+    for (struct list *l = w->exchanges.next, *next; l != &w->exchanges; l = next) {
+        next = l->next;
+        struct exchange *x = LIST_ENTRY(l, struct exchange, all);
         x->refs = 1;
         exchange_unref(x);
     }

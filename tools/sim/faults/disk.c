@@ -605,9 +605,10 @@ void disk_fail_over(struct world *w, uint64_t ns)
 
 void disk_close(struct world *w)
 {
-    while (w->flights != NULL) {
-        w->flights->refs = 1;
-        unref(w->flights);
+    for (struct flight *f = w->flights, *next; f != NULL; f = next) {
+        next = f->next;
+        f->refs = 1;
+        unref(f);
     }
     mutant_close(w);
     deposed_end(w);

@@ -397,7 +397,8 @@ static void something_happens(struct world *w, void *data)
 void faults_open(struct world *w)
 {
     w->quiet = false;
-    w->fault_kinds = dice_throw(&w->dice) | dice_throw(&w->dice);
+    w->fault_kinds = dice_throw(&w->dice);
+    w->fault_kinds |= dice_throw(&w->dice);
     if (dice_below(&w->dice, 2) == 0)
         w->fault_kinds &= dice_throw(&w->dice);
     w->fault_every_ms = EVERY_MS_MIN << dice_below(&w->dice, 4);
