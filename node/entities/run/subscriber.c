@@ -79,9 +79,8 @@ void entities_hear(struct entities *es, struct message *m)
     l->call_id = add_missed(l->call_id, s->missed);
     s->missed = 0;
     unsigned stops = entity__stops(es, e, input);
-    if (input == INPUT_FROZEN && !list_is_empty(&e->mailbox)) /* it could overtake an event */
-        miss(e, l);
-    else if (stops == 0 || (stops == WAIT_RUNQUEUE && runqueue__catch_up(es, e)))
+    bool may_overtake = input == INPUT_FROZEN && !list_is_empty(&e->mailbox);
+    if (!may_overtake && (stops == 0 || (stops == WAIT_RUNQUEUE && runqueue__catch_up(es, e))))
         subscriber__run(es, e, m, input);
     else if (subscription(e, l) == NULL || /* catching up has ended it */
              input != INPUT_EVENT || (stops & ~WAITS_TURN) != 0 || !wait(es, e, m))

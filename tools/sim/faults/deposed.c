@@ -64,7 +64,8 @@ void deposed_begin(struct world *w, uint64_t ns)
     w->deposed_since_ns = w->now_ns;
     w->deposed_until_ns = w->now_ns + ns;
     for (struct run *run = w->runs; run != NULL; run = run->next) {
-        run->misled = (uint8_t)((dice_throw(&w->dice) | dice_throw(&w->dice)) & ALL);
+        uint64_t some = dice_throw(&w->dice);
+        run->misled = (uint8_t)((some | dice_throw(&w->dice)) & ALL);
         run->all_misled = false;
     }
     if (group_is_on(w, GROUP_UNTOLD))

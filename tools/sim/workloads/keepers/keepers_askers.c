@@ -239,7 +239,8 @@ void keepers__ask(struct asker *a, enum ask ask, struct record *r)
         [ASK_PUT] = TOKEN_PUT, [ASK_JOT] = TOKEN_JOT, [ASK_PASS] = TOKEN_PASS};
     struct world *w = a->w;
     struct record *to = ask == ASK_PASS ? keepers__draw(w) : NULL;
-    a->now = (struct question){.asker = a, .ask = to == r ? ASK_PUT : ask, .record = r, .to = to};
+    a->now = (struct question){
+        .asker = a, .ask = ask == ASK_PASS && to == r ? ASK_PUT : ask, .record = r, .to = to};
     if (is_change(ask)) {
         uint64_t now_ms = UINT64_C(1800000000000) + w->now_ns / WORLD_MS;
         a->now.token = keepers__token(w, sorts[a->now.ask]);
