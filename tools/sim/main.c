@@ -252,7 +252,7 @@ static void print_story(const struct world *w, uint64_t seed)
     if (group_is_on(w, GROUP_WORKERS))
         printf("           workers: %" PRIu64 " errands, %" PRIu64 " faults, %" PRIu64
                " questions, %" PRIu64 " deferred replies, %" PRIu64 " events, %" PRIu64
-               " after a counted gap\n",
+               " after a gap\n",
                s->errands, s->worker_faults, s->questions, s->tickets, s->heard, s->gaps);
     if (group_is_on(w, GROUP_KEEPERS))
         printf("           shelves: %" PRIu64 " writes by SQL, %" PRIu64 " by calls; %" PRIu64

@@ -298,6 +298,7 @@ struct world_stats {
     uint64_t tickets; /* deferred replies */
     uint64_t heard,
         gaps; /* events that listeners were asked about; those that follow missed ones */
+    uint64_t counted_gaps; /* gaps whose number of missed events is known */
     uint64_t lost[LOSSES]; /* entities */
 };
 

@@ -388,7 +388,8 @@ static enum script_outcome run_listener(struct script_call *c)
         uint64_t n;
         script_request(c, &n, sizeof n);
         c->w->stats.heard++;
-        c->w->stats.gaps += c->missed != 0 && c->missed != TROUPE_MISSED_SOME;
+        c->w->stats.gaps += c->missed != 0;
+        c->w->stats.counted_gaps += c->missed != 0 && c->missed != TROUPE_MISSED_SOME;
         if (l.last != 0 && !is_gap_told(&l, n, c->missed) && !may_repeat(c) && !c->w->wrong_proofs)
             return script_complain(c,
                                    "event %" PRIu64 " follows %" PRIu64 ", with %" PRId64 " missed",
