@@ -125,7 +125,7 @@ void claims__done(void *owner, struct store_slot *slot)
         UPCALL(st->fx->upcalls, claim_unsure);
     for (size_t i = 0; i < request->u.claim.pids_n; i++)
         ownership_retry(st->ownership, request->u.claim.pids[i]);
-    if (kinds_lacks(st->kinds)) /* it may have turned out while the claim was in flight */
+    if (kinds_lacks(st->kinds)) /* the node may have learned that during the claim */
         claims_kinds_changed(st);
     awaited__begin_anew(st);
     st->want_map |=

@@ -388,7 +388,7 @@ static void reminders_outlive_workers_that_die_in_a_handoff(void)
     testcluster_run(&t, 1000);
     begin_handoff();
     for (uint32_t n = 0; n < 2 && !is_down(&t, n); n++) {
-        fakes.all[n][0].last_ns = 0; /* its end overtakes its answers */
+        fakes.all[n][0].last_ns = 0; /* the worker's end overtakes its answers */
         fake_workers_kill(&fakes, &t, n, 0);
         fake_workers_start(&fakes, &t, n, 0);
     }
@@ -503,7 +503,7 @@ static void reminders_outlive_a_crash_of_the_next_owner(void)
     begin_handoff();
     testcluster_crash(&t, 0);
     testcluster_run(&t, 100);
-    t.nodes[0].believes_own = true; /* it can prove that its earlier run has ended */
+    t.nodes[0].believes_own = true; /* n0 can prove that its earlier run has ended */
     t.nodes[0].believes = STORE_FATE_GONE;
     start(0);
     assert_true(testcluster_until(&t, has_all, 0, 60000));
