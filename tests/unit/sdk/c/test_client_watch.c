@@ -419,10 +419,13 @@ static void many_watches_share_few_polls(void **state)
     struct fixture *f = *state;
     struct seen *all = calloc(WATCHES, sizeof *all);
     char topic[16];
+    /* The server answers nothing meanwhile. Else a slow loop would get a poll for each watch. */
+    pthread_mutex_lock(&f->board.mu);
     for (unsigned i = 0; i < WATCHES; i++) {
         snprintf(topic, sizeof topic, "t%u", i % 300);
         watch(f, &all[i], topic, NULL, TROUPE_WATCH_RESYNC);
     }
+    pthread_mutex_unlock(&f->board.mu);
     for (unsigned i = 0; i < WATCHES; i++)
         wait_for(&all[i], &all[i].states, 1);
     publish(&f->board, 1);
