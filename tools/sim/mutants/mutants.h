@@ -78,7 +78,7 @@ enum mutant {
     MUTANT_REGISTER_EARLY,   /* the next run registers before the trail is written */
     MUTANT_TRAIL_LATE,       /* the trail is written after the reply */
     MUTANT_FREED_FIRST,      /* a record's place is freed before the next one is whole */
-    /* These three break the scripted worker, which then sees what a broken node would send. */
+    /* Mutants of the scripted worker, which then sees what a broken node would send. */
     MUTANT_ERRAND_KEPT,   /* an errand that was not answered has taken effect */
     MUTANT_ASK_NO_KEY,    /* a question that is asked again counts as a new one */
     MUTANT_MISSED_UNTOLD, /* a subscriber is not told of events that it has missed */
