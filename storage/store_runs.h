@@ -36,7 +36,7 @@ struct store_node {
     bool draining; /* the run has given its partitions away or is about to; see DRAIN */
     /* The lease has expired by the store's clock: renewed_at + ttl < now. A renewed_at in the
      * future was written before the clock was set back, or by a database copy whose clock is ahead.
-     * Such a time counts as now if it is at most one TTL ahead; a row that is further ahead has
+     * A future time counts as now if it is at most one TTL ahead; a row that is further ahead has
      * expired. An evicting node must also have watched the row for a TTL by its own clock. */
     bool expired;
     /* The kinds that the run reported in a renewal; "": none. Set only by RENEW, otherwise NULL. */

@@ -1,7 +1,7 @@
 /* The built-in methods, which every kind has: $get, $view and so on. No handler of the kind runs
  * for them.
  *
- * One table lists their names and properties. Routing, entities, the ACL, the audit log and the
+ * A table lists the names and properties. Routing, entities, the ACL, the audit log and the
  * HTTP gateway ask for a property, not for a method. A new method needs a row in built_in.c, and a
  * case in two switches that the compiler points out: its message types (node/kinds/methods.c), and
  * the function that runs it (node/entities/run/handler.c). BUILT_IN_END follows the last value. */

@@ -17,7 +17,7 @@
 /* clang-format on */
 /* An entity is freed only when nothing refers to it: not in a load, not in a save.
  *
- * What a partition's loss means for callbacks (run/admit.h): handlers run only while it is ours.
+ * Handlers run only while the entity's partition belongs to this node (run/admit.h).
  * `start` runs for a row that was read under the epoch at which it is ours now, or for a partition
  * that is being handed to us, where it may send nothing and nothing follows until it is ours.
  * `save` runs while the store has the partition as ours, whatever the lease says: the store checks

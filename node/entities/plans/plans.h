@@ -2,7 +2,7 @@
  * receipts of the sends that it has executed as a receiver. Like the dedup window, the plans are
  * part of the entity's row: one version, one write.
  *
- * This header has the data structure; planning.h executes the plans. Times are in ms since 1970,
+ * plans.h has the data structure; planning.h executes the plans. Times are in ms since 1970,
  * unless stated otherwise.
  *
  * Sequence numbers of sends grow and are derived from the clock, so they keep growing even if the
@@ -135,7 +135,7 @@ struct plan_reminder *plans_find_reminder(const struct plans *p, struct troupe_b
 /* Returns the earliest of the reminders that are due, or NULL. */
 struct plan_reminder *plans_due(const struct plans *p, uint64_t now_ms);
 
-/* One firing of a reminder. */
+/* A single firing of a reminder. */
 struct plan_turn {
     uint64_t due_ms, missed; /* passed to the callback */
     uint32_t attempts;       /* failures before this turn */

@@ -38,7 +38,7 @@ struct fresh_rows {
     uint8_t data[];
 };
 
-/* One entity's change of keeper. Heap-allocated. */
+/* An entity's change of keeper. Heap-allocated. */
 struct keeper_move {
     struct list link;
     struct entity *e;  /* NULL: the move was refused, and only the call waits for the reason */

@@ -24,7 +24,7 @@ enum { AUTH_ERRMSG_BYTES = 512 };
 
 struct auth;
 
-/* What a connection has shown so far. Belongs to the connection's receiver. */
+/* A connection's credentials so far. Belongs to the connection's receiver. */
 struct auth_session;
 
 /* How signed tokens are checked. The strings must outlive the struct auth. */

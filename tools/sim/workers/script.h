@@ -30,7 +30,7 @@ struct script_answer {
     struct troupe_bytes reply;
 };
 
-/* One call of an errand. All bytes are decoded, and live in `arena` until the errand is answered.
+/* A call of an errand. All bytes are decoded, and live in `arena` until the errand is answered.
  */
 struct script_call {
     struct world *w;
