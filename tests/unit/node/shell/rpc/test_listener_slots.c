@@ -159,14 +159,14 @@ static void count_pipe(nng_pipe pipe, nng_pipe_ev event, void *count)
 
 /* nng 1.5 has two leaks, which this test stays clear of: a message that is sent while nng closes
  * the pipe, and a connection that is being made while the socket is closed. So each round waits
- * until nng has removed the pipe, and after the last round nng does not dial again. */
+ * until nng has removed the pipe, and the node stops before the socket is closed. A long reconnect
+ * time would not do: nng draws a random pause below it. */
 static void nng_connects_again_without_a_word(void **state)
 {
     (void)state;
     char url[RPC_ADDRESS_BYTES + 8];
     uint8_t frame[256];
     nng_socket s;
-    nng_dialer dialer;
     static atomic_int removed;
     shell_start(&node, (struct rpc_options){.idle_ms = IDLE_MS});
     snprintf(url, sizeof url, "tcp://%s", node.address);
@@ -174,7 +174,7 @@ static void nng_connects_again_without_a_word(void **state)
     assert_int_equal(nng_socket_set_ms(s, NNG_OPT_RECVTIMEO, SHELL_WAIT_MS), 0);
     assert_int_equal(nng_socket_set_ms(s, NNG_OPT_RECONNMINT, 2 * IDLE_MS), 0); /* not at once */
     assert_int_equal(nng_pipe_notify(s, NNG_PIPE_EV_REM_POST, count_pipe, &removed), 0);
-    assert_int_equal(nng_dial(s, url, &dialer, 0), 0);
+    assert_int_equal(nng_dial(s, url, NULL, 0), 0);
     for (int i = 0; i < ROUNDS; i++) {
         size_t n, head = 12;
         uint8_t *reply;
@@ -183,15 +183,13 @@ static void nng_connects_again_without_a_word(void **state)
         assert_int_equal(nng_recv(s, &reply, &n, NNG_FLAG_ALLOC), 0);
         nng_free(reply, n);
         int before = atomic_load(&removed);
-        if (i == ROUNDS - 1)
-            assert_int_equal(nng_dialer_set_ms(dialer, NNG_OPT_RECONNMINT, INT32_MAX / 2), 0);
         for (int ms = 0; atomic_load(&removed) == before; ms++) {
             assert_true(ms < SHELL_WAIT_MS);
             poll(NULL, 0, 1);
         }
     }
-    nng_close(s);
     shell_stop(&node);
+    nng_close(s);
 }
 
 /* ---- descriptors ---- */
