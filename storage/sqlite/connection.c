@@ -210,7 +210,7 @@ void sqlite__close(struct sqlite_connection *c)
         sqlite3_db_config(c->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, NULL);
     if (!replaced)
         sqlite__note_take_away(c);
-    sqlite__names_spare_log(c);
+    sqlite__names_leave_log(c);
     int rc = sqlite3_close(c->db);
     INVARIANT(rc == SQLITE_OK); /* every statement is finalized */
     c->db = NULL;

@@ -410,10 +410,29 @@ static bool rescue(struct sqlite_connection *c)
     return rc == SQLITE_OK && pages == copied;
 }
 
-void sqlite__names_spare_log(struct sqlite_connection *c)
+/* Gives up the lock on the log if this is the last connection of the process. Closing may delete
+ * the log, and another process may make a new one before our descriptor is closed. That process
+ * would take our lock for a sign that the log was deleted while in use. */
+static void unlock_log(struct sqlite_names *n)
 {
-    int keep = c->names != NULL && c->names->has_log && !sqlite__names_has_log(c);
-    if (keep)
+    struct flock l = {
+        .l_type = F_UNLCK, .l_whence = SEEK_SET, .l_start = LOGS_AT, .l_len = REGION_BYTES};
+    pthread_mutex_lock(&lock);
+    if (n->users == 1) {
+        n->closing = true;
+        fcntl(n->fd, F_OFD_SETLK, &l);
+    }
+    pthread_mutex_unlock(&lock);
+}
+
+void sqlite__names_leave_log(struct sqlite_connection *c)
+{
+    int keep = 1;
+    if (c->names == NULL || !c->names->has_log)
+        return;
+    if (sqlite__names_has_log(c))
+        unlock_log(c->names);
+    else
         sqlite3_file_control(c->db, "main", SQLITE_FCNTL_PERSIST_WAL, &keep);
 }
 

@@ -26,9 +26,9 @@ int sqlite__names_take(struct sqlite_connection *c, struct store_request *r);
 int sqlite__names_take_log(struct sqlite_connection *c, struct store_request *r);
 /* Returns whether the log that the connection has open is under its name. */
 bool sqlite__names_has_log(struct sqlite_connection *c);
-/* Before c->db is closed: the last one to close deletes the log by its name, and what is there may
- * be somebody else's. */
-void sqlite__names_spare_log(struct sqlite_connection *c);
+/* Prepares the log for closing c->db. The last connection to close deletes the log by its name, so
+ * a log that has been replaced by somebody else's is kept. */
+void sqlite__names_leave_log(struct sqlite_connection *c);
 /* Fails the request because the log was not under its name, which has been dealt with. Returns the
  * request's error. */
 int sqlite__names_fail_log(struct sqlite_connection *c, struct store_request *r);

@@ -102,7 +102,9 @@ static int guest_main(const char *url)
     contract_free(&q);
     fenced &= contract_claim(&s, &q, "guest", 1, &(store_pid){1}, 1) == TROUPE_EFENCED;
     contract_free(&q);
-    bool told = write(STDOUT_FILENO, &byte, 1) == 1 && read(STDIN_FILENO, &byte, 1) == 0;
+    /* With all outputs closed, the test reads the end of the pipe if a guest has died. */
+    bool told = write(STDOUT_FILENO, &byte, 1) == 1 && close(STDOUT_FILENO) == 0 &&
+                read(STDIN_FILENO, &byte, 1) == 0;
     contract_close(&s);
     return rc == 0 && fenced && told ? 0 : 1;
 }
