@@ -131,7 +131,7 @@ def written(kind: Any, fields: dict[str, Any]) -> Any:
     entity = object.__new__(kind.cls)
     entity.__dict__ = fields
     try:
-        return json.loads(write(kind.state_of(entity, None)))
+        return json.loads(kind.fields.write(entity, None, {}))
     except (TypeError, ValueError, AttributeError):
         return None
 
@@ -152,7 +152,7 @@ class Compiled(unittest.TestCase):
                     result = None
                 if result is not None and "\ud83c" not in result:  # callers look at that
                     self.assertEqual(["durable", "done", wanted, []], json.loads(result))
-                    again, _ = kind.load(json.loads(result)[2])
+                    again, _ = kind.fields.load(json.loads(result)[2])
                     self.assertEqual(json.dumps(wanted), write_back(again))
                 counts[result is None] += 1
         self.assertGreater(counts[False], 3000)
@@ -166,7 +166,7 @@ class Compiled(unittest.TestCase):
                 name: value for name, value in some_fields(dice).items() if name in vars(Plain())
             }
             entity = kind.take_over(fields)
-            self.assertEqual(kind.fields.fits(fields), entity is not None)
+            self.assertEqual(kind.fields.record.fits(fields), entity is not None)
             if entity is not None:
                 self.assertIs(fields, entity.__dict__)
         self.assertIsNone(kind.take_over(None))

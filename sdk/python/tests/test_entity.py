@@ -79,7 +79,7 @@ class Entities(unittest.TestCase):
         self.assertEqual({"a": [1]}, Cart().notes)
 
     def test_fields_without_a_default_begin_empty(self) -> None:
-        blank, _ = kind_of(Blank).load(None)
+        blank, _ = kind_of(Blank).fields.load(None)
         self.assertEqual({"n": 0, "text": "", "guest": None, "seats": set()}, vars(blank))
 
     def test_a_class_inherits_fields_and_methods(self) -> None:
@@ -91,7 +91,7 @@ class Entities(unittest.TestCase):
         self.assertEqual("big_cart", kind_of(BigCart).name)
 
     def test_what_authors_may_write(self) -> None:
-        hall, _ = kind_of(Hall).load(None)
+        hall, _ = kind_of(Hall).fields.load(None)
         self.assertEqual({"seats": [Seat(1)]}, vars(hall))
         add = kind_of(Hall).methods["add"]
         for _ in range(2):  # a default that is changed is not that of the next call

@@ -5,8 +5,11 @@ import unittest
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
-from datetime import date, datetime, timedelta, timezone
+from datetime import date, datetime, time, timedelta, timezone
+from decimal import Decimal
 from typing import Annotated, Any, Literal, NamedTuple, NewType, TypedDict
+from uuid import UUID
+from zoneinfo import ZoneInfo
 
 from troupe.hints import hint_of
 from troupe.jsontext import read, write
@@ -60,6 +63,8 @@ class Seat(TypedDict, total=False):
 
 Number = NewType("Number", int)
 NOON = datetime(2030, 12, 24, 12, 0, 0, 250_000, tzinfo=timezone.utc)
+BERLIN = ZoneInfo("Europe/Berlin")
+ID = "7f3b2f6e-58a1-4c1e-9f0a-0d6b1f1f2c11"
 
 # A hint, a value in memory, and the same value in JSON.
 SAME: list[tuple[Any, Any, Any]] = [
@@ -95,6 +100,39 @@ SAME: list[tuple[Any, Any, Any]] = [
     (Seat, {}, {}),
     (Number, 5, 5),
     (Annotated[int, []], 5, 5),
+    (int | float, 5.0, 5.0),
+    (Decimal | int, 5, 5),
+    (Decimal, Decimal("12.50"), "12.50"),
+    (Decimal, Decimal("1E-8"), "0.00000001"),
+    (Decimal, Decimal("1E+40"), "1E+40"),
+    (UUID, UUID(ID), ID),
+    (dict[UUID, Decimal], {UUID(ID): Decimal(1)}, {ID: "1"}),
+    (dict[Colour, int], {Colour.RED: 1}, {"red": 1}),
+    (bytes, b"\xff\x00", "/wA="),
+    (timedelta, timedelta(0), "PT0S"),
+    (timedelta, timedelta(days=1), "P1D"),
+    (timedelta, timedelta(days=1, hours=2, minutes=30, seconds=10.5), "P1DT2H30M10.5S"),
+    (timedelta, timedelta(seconds=-10), "-PT10S"),
+    (time, time(18, 0, tzinfo=timezone.utc), "18:00:00+00:00"),
+    (Pair, Pair(1), [1]),
+    (
+        datetime,
+        datetime(2030, 10, 27, 2, 30, tzinfo=BERLIN, fold=1),
+        "2030-10-27T02:30:00+01:00[Europe/Berlin]",
+    ),
+]
+
+# A hint, another spelling that callers may use, and the value.
+SPELLINGS: list[tuple[Any, Any, Any]] = [
+    (Decimal, 19.99, Decimal("19.99")),
+    (Decimal, 10**30, Decimal(10**30)),
+    (UUID, ID.upper().replace("-", ""), UUID(ID)),
+    (bytes, "_wA", b"\xff\x00"),
+    (bytes, "/w\r\nA=\n", b"\xff\x00"),
+    (timedelta, "p1w1dt-2h0,5s", timedelta(days=8, hours=-2, seconds=0.5)),
+    (time, "18:00Z", time(18, tzinfo=timezone.utc)),
+    (datetime, "2030-07-01T10:00:00Z[Europe/Berlin]", datetime(2030, 7, 1, 12, tzinfo=BERLIN)),
+    (Pair, {"x": 1}, Pair(1)),
 ]
 
 # A hint, JSON that is not of it, and why.
@@ -119,6 +157,24 @@ WRONG: list[tuple[Any, Any, str]] = [
     (Seat, {"rwo": 1}, 'there is no field "rwo"; did you mean row?'),
     (Point, 5, "5 is not an object"),
     (str | int, ["a" * 100], "…"),
+    (int, 1e300, "is not an integer"),
+    (dict[int, str], {"7": "a", "07": "b"}, "two spellings of the same key"),
+    (dict[int, str], {"7" * 5000: ""}, "is not an integer"),
+    (set[Any], [[1]], "an item that cannot be in a set"),
+    (Decimal, "1,50", 'is not a decimal number such as "12.50"'),
+    (Decimal, "NaN", "is not a decimal number"),
+    (Decimal, "1e1000000", "is not a decimal number"),
+    (Decimal, 0.1 + 0.2, "put it in quotes"),
+    (bytes, "no base64!", "is not a text in base64"),
+    (bytes, "YQ==YQ==", "is not a text in base64"),
+    (timedelta, "P1M", "without months and years"),
+    (timedelta, "PT", "is not a duration"),
+    (timedelta, "P9999999999D", "is not a duration"),
+    (timedelta, 90, "is not a duration"),
+    (datetime, "2030-07-01T10:00:00Z[Mars/Olympus]", "is not a time"),
+    (datetime, "2030-07-01T10:00:00Z[../../etc/passwd]", "is not a time"),
+    (Pair, [1, 2], "is not a list of x (Pair)"),
+    (Pair, [], "x: is missing"),
 ]
 
 
@@ -133,6 +189,11 @@ class Hints(unittest.TestCase):
                     again = about.read(json)
                     self.assertEqual(value, again)
                     self.assertIs(type(value), type(again))
+
+    def test_other_spellings(self) -> None:
+        for hint, json, value in SPELLINGS:
+            with self.subTest(hint=hint, json=json):
+                self.assertEqual(repr(value), repr(hint_of(hint, open=False).read(json)))
 
     def test_json_that_does_not_fit(self) -> None:
         for hint, json, why in WRONG:
@@ -197,14 +258,12 @@ class Hints(unittest.TestCase):
 
     def test_what_cannot_be_json(self) -> None:
         for hint, why in (
-            (bytes, "bytes; use a str in base64"),
+            (bytearray, "bytearray; use bytes"),
             (list[complex], "complex; use a dataclass"),
             (Callable[[], None], "Callable"),
             (dict[float, int], "keys that are a number; they can be str, int, or an Enum"),
             (Sequence[int], "Sequence; use a list"),
             (defaultdict[str, int], "defaultdict; use a dict"),
-            (timedelta, "timedelta; use a float, in seconds"),
-            (Pair, "Pair; use a dataclass"),
             (Rights, "Rights, whose members can be combined"),
             (Literal[b"a"], "a Literal or Enum of other things"),
         ):

@@ -39,7 +39,7 @@ def _arguments() -> argparse.Namespace:
     parser.add_argument(
         "--strict",
         action="store_true",
-        help="have @read methods fail that change something, at the cost of time",
+        help="check more, as tests do: read each state back, and fail calls whose changes would be lost",
     )
     return parser.parse_args()
 
@@ -113,12 +113,13 @@ def main() -> int:
     faulthandler.enable()  # prints all stacks on SIGABRT, by which a node ends what hangs
     files: list[str] = arguments.files
     try:
-        kinds = load(files)
+        kinds = load(files, strict=arguments.strict)
     except Mistake as mistake:
         _say(str(mistake))
         return 1
     for kind in kinds.values():
-        kind.strict = arguments.strict
+        for warning in (*kind.warnings, *kind.shared.mistakes):
+            _say(f"warning: {warning}")
     address = os.environ.get(ADDRESS)
     if not address:
         _say(

@@ -7,6 +7,7 @@ of the state after it. What is known of the types is worked in, so nothing is le
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterable, Mapping
+from math import inf
 from typing import TYPE_CHECKING, Any, cast
 
 from .faults import CALLER
@@ -26,9 +27,12 @@ _FORMATS: dict[frozenset[type], str] = {
 
 
 def _tests(
-    members: Mapping[str, Hint], member: Callable[[str], str], names: dict[str, Any]
+    members: Mapping[str, Hint], member: Callable[[str], str], names: dict[str, Any], parsed: bool
 ) -> list[str]:
-    """Return an expression for each member that tells whether it fits, and add its ``names``."""
+    """Return an expression for each member that tells whether it fits, and add its ``names``.
+
+    ``parsed``: the values come straight from JSON, so nothing in them can get lost.
+    """
     parts: list[str] = []
     for i, (name, hint) in enumerate(members.items()):
         value = member(name)
@@ -36,7 +40,7 @@ def _tests(
             names[f"h{i}"] = next(iter(hint.types))
             parts.append(f"type({value}) is h{i}")
         else:
-            names[f"h{i}"] = hint.types or hint.fits
+            names[f"h{i}"] = hint.types or (hint.accepts if parsed else hint.fits)
             parts.append(f"type({value}) in h{i}" if hint.types else f"h{i}({value})")
     return parts
 
@@ -47,14 +51,14 @@ def _function(source: str, file: str, names: dict[str, Any]) -> Callable[..., An
 
 
 def test_of(
-    members: Mapping[str, Hint], begin: str, member: str, **names: Any
+    members: Mapping[str, Hint], begin: str, member: str, parsed: bool = False, **names: Any
 ) -> Callable[[Any], bool]:
     """Make a test of all members, in one expression.
 
     ``begin`` is tested first, and ``member`` is how a member of ``v`` is reached; ``names`` are known
     to both.
     """
-    tests = " and ".join([begin, *_tests(members, member.format, names)])
+    tests = " and ".join([begin, *_tests(members, member.format, names, parsed)])
     return _function(f"def made(v): return {tests}", __file__, names)
 
 
@@ -63,7 +67,8 @@ def maker_of(cls: type[Any], fields: Record) -> Callable[[Any], Any]:
     names: dict[str, Any] = {"cls": cls, "new": object.__new__}
     if not fields.native:
         return lambda _: None
-    tests = [f"len(v) == {len(fields.members)}", *_tests(fields.members, "v[{!r}]".format, names)]
+    tests = [f"len(v) == {len(fields.members)}"]
+    tests += _tests(fields.members, "v[{!r}]".format, names, parsed=True) or ["type(v) is dict"]
     source = f"""
 def made(v):
     try:
@@ -83,6 +88,7 @@ def caller_of(
     request: Record,
     places: Container[str],
     read: Callable[[Any], Any],
+    finite: Mapping[str, Callable[[Any], bool]],
 ) -> Callable[[Any, Any], Any]:
     """Make what calls a method of an entity with a request. For two parameters it is like this::
 
@@ -97,19 +103,24 @@ def caller_of(
             return function(entity, **read({} if request is None else request))
 
     ``places`` are the parameters that need no name. ``read`` makes arguments of any request, or raises
-    Misfit.
+    Misfit. ``finite`` has a further test for each parameter that can contain floats.
     """
-    names: dict[str, Any] = {"function": function, "read": read}
+    names: dict[str, Any] = {"function": function, "read": read, "inf": inf, "ninf": -inf}
     source = "def made(entity, request):\n"
     if request.native and request.members:
         values = {name: f"v{i}" for i, name in enumerate(request.members)}
         given = [value if name in places else f"{name}={value}" for name, value in values.items()]
-        tests = _tests(request.members, values.__getitem__, names)
+        tests = _tests(request.members, values.__getitem__, names, parsed=True)
+        for name, test in finite.items():
+            value = values[name]
+            names[f"finite_{value}"] = test
+            is_float = request.members[name].types == {float, int}
+            tests.append(f"{value} != inf and {value} != ninf" if is_float else f"finite_{value}({value})")
         source += f"""
     try:
         {"".join(f"{value}, " for value in values.values())}= {_members("request", values)}
         fits = {" and ".join([f"len(request) == {len(values)}", *tests])}
-    except (KeyError, TypeError):
+    except Exception:  # `read` says what is wrong
         fits = False
     if fits:
         return function(entity, {", ".join(given)})
@@ -168,7 +179,7 @@ def _writer(
     }
     hints = {**members, **others}
     names |= {"quote": quote, "words": _WORDS}
-    tests = [f"len(v) == {len(members)}", *_tests(hints, values.__getitem__, names)]
+    tests = [f"len(v) == {len(members)}", *_tests(hints, values.__getitem__, names, parsed=False)]
     written: dict[str, str] = {}
     for i, (name, hint) in enumerate(hints.items(), 1):
         value = values[name]

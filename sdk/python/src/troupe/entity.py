@@ -5,8 +5,10 @@ from __future__ import annotations
 import logging
 import time
 from collections.abc import Awaitable, Callable, Coroutine
-from dataclasses import field
+from contextlib import suppress
+from dataclasses import field, is_dataclass
 from datetime import datetime
+from functools import cache
 from hashlib import blake2b
 from typing import TYPE_CHECKING, Any, Literal, ParamSpec, TypeVar, cast
 
@@ -16,12 +18,14 @@ from .calls import Calls, address
 from .durations import Duration, milliseconds
 from .errors import Refused
 from .faults import caller
+from .hints import hint_of
 from .jsontext import code, write, write_line
 from .kinds import Kind, Options, snake
 from .limits import check_size
 from .methods import Method
-from .records import Misfit
+from .records import Hint, Misfit, Unsuitable
 from .turn import LATER, Call, Turn
+from .untyped import ANYTHING
 
 if TYPE_CHECKING:
     from typing_extensions import dataclass_transform
@@ -120,7 +124,7 @@ class Entity:
 
     def __init__(self, **fields: Any) -> None:
         """Make an entity by hand, to try a method of it. What it sends goes nowhere."""
-        made, _ = kind_of(type(self)).load(None)
+        made, _ = kind_of(type(self)).fields.load(None)
         self.__troupe_be__("", {**made.__dict__, **fields})
 
     def __troupe_be__(self, id: str, fields: dict[str, Any]) -> None:
@@ -318,10 +322,13 @@ class Entity:
 
     def publish(self, event: object, topic: str | None = None) -> None:
         """Tell an event to all who watch this entity, ``venue:opera``, or another topic."""
-        hint = self._turn.kind.events
-        if topic is None and not hint.fits(event):
+        turn = self._turn
+        hint = turn.kind.events
+        if topic is not None or turn.kind.options.events is None:
+            hint = _hint_of_event(event.__class__)
+        text = turn.outgoing(hint, event, f"an event of {turn.method.title}")
+        if text is None:
             raise TypeError(f"{code(event)} is not of type {hint.code}, the class's `events`")
-        text = write(event)
         check_size(text, limits.EVENT_BYTES_MAX, "the event")
         self._turn.effects.append(f'["publish",{_topic(topic)},{text}]')
 
@@ -351,7 +358,11 @@ class Entity:
 
     def answer(self, number: int, reply: object = None) -> None:
         """Answer a call that was put off. If nobody waits any more, nothing happens."""
-        self._turn.effects.append(f'["answer",{write(number)},{write(reply)}]')
+        turn = self._turn
+        hints = (method.reply for method in turn.kind.methods.values())  # of whichever was called
+        hint = next((hint for hint in hints if hint.keeps(reply)), ANYTHING)
+        text = turn.outgoing(hint, reply, f"an answer of {turn.method.title}")
+        turn.effects.append(f'["answer",{write(number)},{text}]')
 
     def refuse(self, number: int, why: Refused) -> None:
         """Refuse a call that was put off."""
@@ -404,6 +415,15 @@ class Entity:
         return state
 
 
+@cache
+def _hint_of_event(cls: type[Any]) -> Hint:
+    """Return the hint of an event without a declared type. A subscriber can name its class."""
+    with suppress(Unsuitable):
+        if is_dataclass(cls) or hasattr(cls, "model_validate") or hasattr(cls, "_fields"):
+            return hint_of(cls, open=True)
+    return ANYTHING
+
+
 def _topic(name: str | None) -> str:
     """Return a topic as JSON. Raises ValueError if it cannot be one."""
     if name is not None:
@@ -440,7 +460,7 @@ def copy_of(kind: type[E], id: str, state: dict[str, Any] | None) -> E:
     """Return an object with the state of an entity, to look at: what its methods do stays in it."""
     about = kind_of(kind)
     try:
-        fields = about.load(state)[0].__dict__
+        fields = about.fields.load(state)[0].__dict__
     except Misfit as why:
         raise TypeError(
             f"the state of {about.name}/{id} is not one of {kind.__name__}: {why}"

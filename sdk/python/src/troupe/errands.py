@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from typing import Any, TypeAlias
 
 from .errors import Refused
-from .faults import TookTooLong
+from .faults import Mistake, TookTooLong
 from .jsontext import write
 from .kinds import Kind
 from .turn import PREPARES, SURELY_FITS, Ask, Turn
@@ -37,7 +37,10 @@ class Errands:
         for call in errand[6]:
             if call[0] in PREPARES:
                 continue
-            method = kind.methods.get(call[1]) if call[0] == "call" else kind.find(call)[0]
+            try:
+                method = kind.methods.get(call[1]) if call[0] == "call" else kind.find(call)[0]
+            except Mistake:  # raised again when the call runs, and fails it
+                continue
             if method is not None and method.waits:
                 return True
         return False

@@ -5,31 +5,77 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Iterable
 from dataclasses import fields
-from datetime import date
+from datetime import date, datetime, time, timedelta
+from decimal import Decimal
 from enum import Enum
+from importlib import import_module
 from json import encoder
 from types import CoroutineType
 from typing import Any, cast
+from uuid import UUID
+
+from . import scalars
 
 _SHOWN_MAX = 60
+
+TEXT_OF: dict[type, Callable[[Any], str]] = {
+    datetime: scalars.write_datetime,
+    date: date.isoformat,
+    time: time.isoformat,
+    timedelta: scalars.write_duration,
+    Decimal: scalars.write_decimal,
+    UUID: str,
+    bytes: scalars.write_bytes,
+}
 
 
 def _stand_in(value: Any) -> Any:
     """Return what stands in JSON for a value of a type that JSON does not have."""
     if hasattr(value, "__dataclass_fields__") and not isinstance(value, type):
-        if hasattr(value, "__dict__"):
+        if not hasattr(value, "__slots__"):
             return value.__dict__
-        return {field.name: getattr(value, field.name) for field in fields(value)}
+        own = {field.name: getattr(value, field.name) for field in fields(value)}
+        return own | getattr(value, "__dict__", {})
     if isinstance(value, Enum):
         return value.value
-    if isinstance(value, date):  # a datetime is one as well
-        return value.isoformat()
     if isinstance(value, (set, frozenset)):
         return sorted(cast("set[Any]", value), key=write)  # equal sets have equal texts
+    for base in value.__class__.__mro__:
+        if base in TEXT_OF:
+            return TEXT_OF[base](value)
+    if hasattr(value, "__get_pydantic_core_schema__") and not isinstance(value, type):
+        return dump_model(value)
     if isinstance(value, CoroutineType):
         value.close()  # or Python warns that it was never awaited
         raise TypeError(f"{value.__name__}() is async: `await` is missing before its call")
     raise TypeError(f"{code(value)} cannot be JSON")
+
+
+def dump_model(value: Any, *, exclude_unset: bool = False) -> Any:
+    """Return a pydantic model, or a value of a type of pydantic, as plain JSON values."""
+    options = {"mode": "json", "by_alias": True, "round_trip": True, "warnings": False}
+    try:
+        if hasattr(value, "model_dump"):
+            return value.model_dump(exclude_unset=exclude_unset, **options)
+        return import_module("pydantic").TypeAdapter(value.__class__).dump_python(value, **options)
+    except (RuntimeError, ValueError) as error:
+        raise TypeError(f"{code(value)} cannot be JSON: {error}") from None
+
+
+def _with_text_keys(value: Any) -> Any:
+    """Return a value with keys that ``json`` takes. It has no hook for keys such as UUIDs."""
+    if value is None or isinstance(value, (str, int, float)):
+        return value
+    if isinstance(value, dict):
+        items = cast("dict[Any, Any]", value).items()
+        return {_key(key): _with_text_keys(item) for key, item in items}
+    if isinstance(value, (list, tuple)):
+        return list(map(_with_text_keys, cast("list[Any]", value)))
+    return _with_text_keys(_stand_in(value))
+
+
+def _key(key: Any) -> Any:
+    return _stand_in(key) if isinstance(key, (Enum, *TEXT_OF)) else key
 
 
 def _encoder() -> Callable[[Any, int], Iterable[str]]:
@@ -55,7 +101,12 @@ _decode = json.JSONDecoder().raw_decode
 
 def write(value: Any) -> str:
     """Return the JSON text of a value. Raises TypeError, ValueError or RecursionError."""
-    text = "".join(_encode(value, 0))
+    try:
+        text = "".join(_encode(value, 0))
+    except TypeError as error:
+        if not str(error).startswith("keys must be"):
+            raise
+        text = "".join(_encode(_with_text_keys(value), 0))
     if not text.isascii():
         _check(text)
     return text
@@ -98,7 +149,10 @@ def show(value: object) -> str:
 
 def code(value: object) -> str:
     """Return a value as messages for authors have it, who know Python."""
-    return _cut(" ".join(repr(value).split()))
+    try:
+        return _cut(" ".join(repr(value).split()))
+    except (ValueError, RecursionError):  # thousands of digits, or of levels
+        return f"a {type(value).__name__}"
 
 
 def _cut(text: str) -> str:

@@ -6,22 +6,22 @@ import inspect
 import linecache
 import re
 from collections.abc import Callable, Mapping
-from copy import copy, deepcopy
-from dataclasses import MISSING, Field, dataclass
-from functools import partial
+from dataclasses import dataclass
 from types import FunctionType
-from typing import Any, ClassVar, Final, TypeGuard, get_origin
+from typing import Any
 
-from .compiled import answerer_of, maker_of, writer_of
+from .compiled import answerer_of
 from .decorators import terms_of
 from .faults import Mistake, short
-from .hints import hint_of, hints_of
-from .jsontext import code
-from .methods import Method
-from .records import Hint, Record, Schema, Unsuitable
+from .fields import ADDED_NAMES, Fields, warnings_of
+from .hints import hint_of
+from .methods import Method, no_answer
+from .records import Schema, Unsuitable
+from .shared import SharedData
 
 _NAME = re.compile(r"[a-z][a-z0-9_]{0,62}")
 _METHODS_MAX = 250
+_HOLDS_UP = "what it awaits would hold up the entity"
 
 # Types of calls, with the methods for which a class gets them. Reminders and timers are not here:
 # they name the method that they call.
@@ -51,11 +51,6 @@ def snake(name: str) -> str:
     return re.sub(r"(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])", "_", name).lower()
 
 
-def _is_field(value: object) -> TypeGuard[Field[Any]]:
-    """Tell whether a default is ``dataclasses.field(default_factory=list)``."""
-    return isinstance(value, Field)
-
-
 def _signature(cls: type[Any], name: str) -> str:
     """Return how a method is defined, without its hints."""
     static = inspect.getattr_static(cls, name)
@@ -70,7 +65,7 @@ class Kind:
     def __init__(self, cls: type[Any], base: type[Any]) -> None:
         """Look at a subclass of ``base``, which is Entity. Raises Mistake."""
         self.options: Options = cls.__troupe_options__
-        self.strict = False  # a @read method that changes something fails, as in tests
+        self.strict = False  # see `make_strict`
         self.cls = cls
         self.base = base
         file, line = self.options.where
@@ -85,21 +80,23 @@ class Kind:
             self.events = hint_of(self.options.events or Any, open=True)
         except Unsuitable as why:
             raise self.mistake(f"has events that cannot be JSON: {why}") from None
-        self.fields, self._defaults = self._look_at_fields()
-        self.text = writer_of(self.fields.members)  # of an entity's fields, if they fit
-        self.take_over = maker_of(cls, self.fields)  # the same as `load`, of most states
+        self.fields = Fields(cls, base, self.mistake)
+        self.take_over = self.fields.take_over
+        self.mutables = self.fields.mutables
+        self.shared = SharedData(cls, self.fields.annotations, self.mistake)
         self.methods = self._look_at_methods()
         self._own: dict[str, Method] = {}
-        for name in filter(self.has, _HOOKS):
-            wanted = _signature(base, name)
-            if _signature(cls, name) != wanted:
-                mine = self._method(name, getattr(cls, name), open=True)
-                raise mine.mistake(f"has to be `{wanted}`, as in Entity")
-        self.start = self._method("on_start", cls.on_start, open=True)
-        if not self.has("on_start"):
+        self.warnings = [
+            *self.fields.warnings,
+            *(warning for method in self.methods.values() for warning in method.warnings),
+            *(self.mistake(f"has ambiguous events: {w}") for w in warnings_of(self.events)),
+        ]
+        self.blamed: set[str] = set()  # what the log has been told to lose a type
+        self.hooks = {name: self._hook(name) for name in _HOOKS if self._is_hook(name)}
+        self.start = self.hooks.get("on_start") or self._hook("on_start")
+        if "on_start" not in self.hooks:
             self.start.where = self.where
         self.view = self.has("view")
-        self._closed: Record | None = None  # the fields, where no others are allowed
         for method in self.methods.values():
             if method.reads:
                 method.answer = answerer_of("read", method.reply, {})
@@ -110,18 +107,45 @@ class Kind:
             mine = self._method("__init__", cls.__init__, open=True)
             raise mine.mistake("would not run: fields begin with their values in the class")
         self.waits = any(inspect.iscoroutinefunction(getattr(cls, name, None)) for name in dir(cls))
-        self.hooks = {name: self._hook(name) for name in ("on_taken", "on_reread")}
-        for hook in (self.start, *self.hooks.values()):
-            if hook.waits:
-                raise hook.mistake("cannot be async: what it awaits would hold up the entity")
+        if self.start.waits:
+            raise self.start.mistake(f"cannot be async: {_HOLDS_UP}")
+
+    def make_strict(self) -> None:
+        """Check more, at the cost of time, as in tests and ``troupe dev``. Raises Mistake.
+
+        Each state is read back and compared. A call fails if it changes class data, changes its
+        entity in a @read method, or gives out a value that loses its type.
+        """
+        for mistake in self.shared.mistakes:
+            raise mistake
+        self.strict = True
+        for method in self.methods.values():
+            method.answer = no_answer
+
+    def _is_hook(self, name: str) -> bool:
+        """Tell whether the class has a method that Troupe calls. Raises Mistake."""
+        if not self.has(name) or name in self.methods:
+            return False
+        wanted = _signature(self.base, name)
+        hook, wrong = self._hook(name), ""
+        if _signature(self.cls, name) != wanted:
+            wrong = f"has to be `{wanted}`, as in Entity"
+        elif hook.waits and name in ADDED_NAMES:
+            wrong = f"cannot be async: {_HOLDS_UP}"
+        if wrong and name not in ADDED_NAMES:
+            raise hook.mistake(wrong)
+        if wrong:  # the class may be older than the hook
+            self.warnings.append(hook.mistake(f"is not called by Troupe: as a hook it {wrong}"))
+        return not wrong
 
     def _hook(self, name: str) -> Method:
-        """Return what is said of a hook to people. Its arguments are no JSON, so it has no hints."""
-        hook, function = copy(self.start), getattr(self.cls, name)
+        """Return a hook's name and place, for messages. Its arguments need not be JSON."""
+        hook = self._method(name, self.base.on_start, open=True)
+        function = getattr(self.cls, name)
         made_of = inspect.unwrap(function).__code__
-        hook.name, hook.title = name, f"{self.cls.__name__}.{name}"
         hook.where = f"{short(made_of.co_filename)}:{made_of.co_firstlineno}"
         hook.waits = inspect.iscoroutinefunction(function)
+        hook.terms = terms_of(function) or hook.terms
         return hook
 
     def mistake(self, text: str, name: str = "") -> Mistake:
@@ -134,55 +158,18 @@ class Kind:
         of = f".{name}" if name else ""
         return Mistake(f"{self.cls.__name__}{of} {text}", f"{short(file)}:{line}")
 
-    def _look_at_fields(self) -> tuple[Record, dict[str, Callable[[], Any]]]:
-        members: dict[str, Hint] = {}
-        defaults: dict[str, Callable[[], Any]] = {}
-        try:
-            hints = hints_of(self.cls)
-        except Unsuitable as why:
-            raise self.mistake(f"has a field that cannot be JSON: {why}") from None
-        for name, hint in hints.items():
-            if name in self.base.__annotations__ or (get_origin(hint) or hint) in (ClassVar, Final):
-                continue
-            if hasattr(self.base, name):
-                raise self.mistake("is something that each entity has; take another name", name)
-            try:
-                members[name] = hint_of(hint, open=True)
-            except Unsuitable as why:
-                raise self.mistake(f"cannot be JSON: {why}", name) from None
-            defaults[name] = self._default(name, members[name])
-        return Record(members, (), open=True), defaults
-
-    def _default(self, name: str, hint: Hint) -> Callable[[], Any]:
-        """Return what makes the value that new entities begin with."""
-        known: dict[str, Any] = getattr(self.cls, "__dataclass_fields__", {})
-        given: Any = known.get(name, getattr(self.cls, name, MISSING))
-        make: Callable[[], Any] | None = hint.empty
-        if _is_field(given):
-            if given.default_factory is not MISSING:
-                make = given.default_factory
-            given = given.default
-        if given is not MISSING:
-            make = partial(deepcopy, given)
-        if make is None:
-            raise self.mistake(f"needs a value to begin with, such as `{name}: … = …`", name)
-        if not hint.fits(make()):
-            raise self.mistake(
-                f"begins with {code(make())}, which is not of type {hint.code}", name
-            )
-        return make
-
     def _look_at_methods(self) -> dict[str, Method]:
         methods: dict[str, Method] = {}
         for name in dir(self.cls):
-            if name.startswith("_") or name in _HOOKS or not self._is_decorated(name):
+            is_old_hook = name in _HOOKS and name not in ADDED_NAMES
+            if name.startswith("_") or is_old_hook or not self._is_decorated(name):
                 continue
             method = self._method(name, getattr(self.cls, name), open=False)
             if isinstance(inspect.getattr_static(self.cls, name), (staticmethod, classmethod)):
                 raise method.mistake(f"is called for an entity: write `def {name}(self, …)`")
             if terms_of(method.function) is None:
                 raise method.mistake("needs a decorator, as the method that it overrides has")
-            if hasattr(self.base, name):
+            if hasattr(self.base, name) and name not in ADDED_NAMES:
                 raise method.mistake("is something that each entity can do; take another name")
             if not _NAME.fullmatch(name):
                 raise method.mistake(f"cannot be called so: write `{snake(name)}`")
@@ -223,6 +210,8 @@ class Kind:
             if not self.has(name):
                 return None
             self._own[name] = self._method(name, getattr(self.cls, name), open=True)
+            if name == "on_event":
+                self._own[name].distrust_requests()
         return self._own[name]
 
     def find(self, call: list[Any]) -> tuple[Method | None, Any]:
@@ -236,76 +225,16 @@ class Kind:
             return self.own("on_given_up"), {**call[5], "method": name}
         return self.own(name.partition(" ")[0]), request  # after the method comes a label
 
-    # ---- states ----
-
-    def load(self, state: dict[str, Any] | None) -> tuple[Any, dict[str, Any] | None]:
-        """Return an entity with a state, which becomes the entity's, and what no field is for.
-
-        Raises Misfit if the state is not one of this class.
-        """
-        entity: Any = object.__new__(self.cls)
-        others = self.fields.read(state or {})
-        entity.__dict__ = {
-            name: others.pop(name) if name in others else make()
-            for name, make in self._defaults.items()
-        }
-        return entity, others or None
-
-    def judge(self, state: dict[str, Any]) -> dict[str, Any]:
-        """Return all fields of a state that comes from outside. Raises Misfit, which names one.
-
-        As in SQL, null stands for a missing value, unless the field can be None.
-        """
-        members = self.fields.members
-        if self._closed is None:
-            hints = hints_of(self.cls)
-            closed = {name: hint_of(hints[name], open=False) for name in members}
-            self._closed = Record(closed, (), open=False)
-        given = self._closed.read(
-            {
-                name: value
-                for name, value in state.items()
-                if value is not None or name not in members or members[name].fits(None)
-            }
-        )
-        return {
-            name: given[name] if name in given else make() for name, make in self._defaults.items()
-        }
-
-    def state_of(self, entity: Any, others: dict[str, Any] | None) -> dict[str, Any]:
-        """Return an entity's state. Raises TypeError if it is not one of this class."""
-        fields: dict[str, Any] = entity.__dict__
-        try:
-            fits = self.fields.test(fields)
-        except KeyError:
-            fits = False
-        if not fits:
-            raise TypeError(self._misfit(fields))
-        return {**fields, **others} if others else fields
-
-    def _misfit(self, fields: dict[str, Any]) -> str:
-        """Return which field is not what the class says."""
-        title = self.cls.__name__
-        for name, hint in self.fields.members.items():
-            if name not in fields:
-                return f"{title}.{name} is deleted; give it a value"
-            if not hint.fits(fields[name]):
-                return f"{title}.{name} = {code(fields[name])} is not of type {hint.code}"
-        name = next(iter(fields.keys() - self._defaults.keys()))
-        return f"{title} has no field {name}: write it into the class with a type, `{name}: … = …`"
-
-    # ---- hello ----
-
     def describe(self) -> Schema:
         """Return the kind as ``hello`` has it."""
-        handles = [call for call, hooks in _HANDLES.items() if any(map(self.has, hooks))]
+        handles = [call for call, hooks in _HANDLES.items() if self.hooks.keys() & hooks]
         about: Schema = {
             "name": self.name,
             "state_version": self.options.version,
             "handles": ["timer", "reminder", "judge", *handles],
             "options": self.options.limits,
             "methods": [method.describe() for method in self.methods.values()],
-            "state": self.fields.schema(),
+            "state": self.fields.record.schema(),
         }
         if self.options.events is not None:
             about["events"] = self.events.schema

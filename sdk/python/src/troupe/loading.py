@@ -14,7 +14,7 @@ from .faults import Mistake, authors_line, short
 from .kinds import Kind
 
 
-def load(names: list[str]) -> dict[str, Kind]:
+def load(names: list[str], *, strict: bool = False) -> dict[str, Kind]:
     """Return the kinds by name that files and modules define or import. Raises Mistake."""
     kinds: dict[str, Kind] = {}
     for name in names:
@@ -24,6 +24,8 @@ def load(names: list[str]) -> dict[str, Kind]:
             raise Mistake("there is no class of Entity, such as `class Counter(Entity):`", name)
         for cls in found:
             kind = kind_of(cls)
+            if strict:
+                kind.make_strict()
             other = kinds.setdefault(kind.name, kind)
             if other is not kind:
                 raise kind.mistake(

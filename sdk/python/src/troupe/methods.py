@@ -6,18 +6,54 @@ import inspect
 from collections.abc import Callable
 from copy import deepcopy
 from dataclasses import replace
-from typing import Any, TypeAlias
+from functools import partial
+from typing import Annotated, Any, TypeAlias, cast
 
+from .classes import Makers, hints_of, with_defaults
 from .compiled import caller_of
 from .decorators import Terms, terms_of
 from .durations import milliseconds
 from .examples import example_of
 from .faults import Mistake, short
-from .hints import hint_of, hints_of
-from .jsontext import code, write
-from .records import Hint, Misfit, Record, Schema, Unsuitable
+from .fields import maker_of_default, warnings_of
+from .hints import hint_of
+from .jsontext import code, dump_model, read, write
+from .models import is_field_info
+from .records import Hint, Misfit, Record, Schema, Unsuitable, Violation
+from .roundtrip import same
+from .unions import is_mutable
+from .untyped import TOO_DEEP, check_finite, takes_floats
 
 Function: TypeAlias = Callable[..., Any]
+
+
+def no_answer(_reply: Any, _fields: Any) -> str | None:
+    """Leave the result of each call to the general way."""
+    return None
+
+
+def _without_unset(hint: Hint, value: Any) -> Any:
+    """Return a pydantic model without the fields that were not set, if it reads back the same.
+
+    The receiver then knows which were set, as a method that applies a patch needs to.
+    """
+    if not hasattr(value.__class__, "__pydantic_fields_set__"):
+        return value
+    sparse = dump_model(value, exclude_unset=True)
+    try:
+        return sparse if same(value, hint.read(read(write(sparse)))) else value
+    except Misfit:
+        return value
+
+
+def _unwritable(arguments: dict[str, Any]) -> str:
+    """Return the name of the argument that cannot be JSON."""
+    for name, value in arguments.items():
+        try:
+            write(value)
+        except ValueError:
+            return name
+    return ""
 
 
 class Method:
@@ -50,36 +86,76 @@ class Method:
         members: dict[str, Hint] = {}
         required: list[str] = []
         self.places: list[str] = []  # of arguments without a name
-        shared: dict[str, Any] = {}  # defaults that a call could change for all others
+        self._defaults: Makers = {}  # of which each call gets a copy
         for parameter in list(inspect.signature(self.function).parameters.values())[1:]:
             name = parameter.name
             if parameter.kind not in (parameter.POSITIONAL_OR_KEYWORD, parameter.KEYWORD_ONLY):
                 raise self.mistake(f"has {parameter}; callers give each argument by its name")
-            hint, default = hints.get(name, Any), parameter.default
-            try:
-                members[name] = hint_of(hint | None if default is None else hint, open=open)
-            except Unsuitable as why:
-                raise self.mistake(f"has `{name}`, which cannot be JSON: {why}") from None
-            if default is parameter.empty:
+            members[name], is_required = self._parameter(parameter, hints.get(name, Any), open)
+            if is_required:
                 required.append(name)
-            elif members[name].fits(default):
-                schema = {**members[name].schema, "default": default}
-                members[name] = replace(members[name], schema=schema)
-            if isinstance(default, (list, dict, set)):
-                shared[name] = default
             if parameter.kind is parameter.POSITIONAL_OR_KEYWORD:
                 self.places.append(name)
         self.request = Record(members, required, open=open)
         self.request.example = write(example_of(self.request.schema()))
-        self._shared = shared
-        read = self._read_with_own_defaults if shared else self.request.read
-        self.call = caller_of(self.function, self.request, self.places, read)
+        self._finite = {name: check_finite for name, hint in members.items() if takes_floats(hint)}
+        reader = self._read_request if self._defaults or self._finite else self.request.read
+        self.call = caller_of(self.function, self.request, self.places, reader, self._finite)
         self.reply = hint_of(hints.get("return", Any), open=True)
+        self._reply_has_floats = takes_floats(self.reply)
         # Writes the result of a call that has nothing special, of the reply and the entity's fields.
-        self.answer: Callable[[Any, Any], str | None] = lambda _reply, _fields: None
+        self.answer: Callable[[Any, Any], str | None] = no_answer
+        named = {f"`{name}`": hint for name, hint in members.items()} | {"result": self.reply}
+        self.warnings = [
+            self.mistake(f"has an ambiguous {name}: {warning}")
+            for name, hint in named.items()
+            for warning in warnings_of(hint)
+        ]
+
+    def _parameter(self, parameter: inspect.Parameter, of: Any, open: bool) -> tuple[Hint, bool]:
+        """Return a parameter's hint, and whether it is required."""
+        name, default = parameter.name, parameter.default
+        if is_field_info(default):
+            of = cast(Any, Annotated)[of, default]
+            make = maker_of_default(default)
+            default = parameter.empty if make is None else self._defaults.setdefault(name, make)()
+        try:
+            hint = hint_of(of | None if default is None else of, open=open)
+        except Unsuitable as why:
+            raise self.mistake(f"has `{name}`, which cannot be JSON: {why}") from None
+        if default is parameter.empty:
+            return hint, True
+        is_of_type = hint.keeps(default)
+        if isinstance(default, (list, dict, set)) or (is_of_type and default and is_mutable(hint)):
+            self._defaults.setdefault(name, partial(deepcopy, default))
+        if is_of_type:
+            schema = {**hint.schema, "default": default}
+            return replace(hint, schema=schema, parts=lambda: (hint,)), False
+        return hint, False
+
+    def _read_request(self, value: Any) -> dict[str, Any]:
+        if self._finite:
+            check_finite(value)
+        return with_defaults(self.request.read(value), self._defaults)
+
+    def distrust_requests(self) -> None:
+        """Enforce constraints although the hints are open: anybody can publish an event."""
+        if not any(h.constrained for hint in self.request.members.values() for h in hint.walk()):
+            return
+
+        def call(entity: Any, request: Any) -> Any:
+            given = self._read_request(request)
+            for name, hint in self.request.members.items():
+                self._check(name, hint, given[name])
+            return self.function(entity, **given)
+
+        self.call = call
 
     def bind(self, args: tuple[Any, ...], named: dict[str, Any]) -> str:
-        """Return the request of a call with these arguments. Raises TypeError, as a call would."""
+        """Return the request of a call with these arguments.
+
+        Raises TypeError, as a call would, or InvalidArgument if a value breaks a constraint.
+        """
         given = dict(zip(self.places, args, strict=False)) if args else named
         if args and (len(args) > len(self.places) or given.keys() & named.keys()):
             raise TypeError(f"{self.title} takes {', '.join(self.request.members) or 'nothing'}")
@@ -88,17 +164,32 @@ class Method:
             hint = self.request.members.get(name)
             if hint is None:
                 raise TypeError(f"{self.title} has no parameter {name}")
-            if not hint.fits(value):
-                raise TypeError(f"{self.title}: {name}={code(value)} is not of type {hint.code}")
+            if type(value) not in hint.types:
+                self._check(name, hint, value)
+                given[name] = _without_unset(hint, value)
         for name in self.request.required - given.keys():
             raise TypeError(f"{self.title} needs {name}")
-        return write(given)
+        try:
+            return write(given)
+        except ValueError as why:
+            raise ValueError(f"{self.title}: {_unwritable(given)}: {why}") from None
 
-    def _read_with_own_defaults(self, value: Any) -> dict[str, Any]:
-        return {**deepcopy(self._shared), **self.request.read(value)}
+    def _check(self, name: str, hint: Hint, value: Any) -> None:
+        try:
+            if hint.fits(value):
+                return
+        except Violation as why:
+            raise Misfit(str(why), name) from None
+        except RecursionError:
+            raise TypeError(f"{self.title}: {name}: {TOO_DEEP}") from None
+        except TypeError as why:
+            raise TypeError(f"{self.title}: {name}: {why}") from None
+        raise TypeError(f"{self.title}: {name}={code(value)} is not of type {hint.code}")
 
     def read_reply(self, reply: Any) -> Any:
         """Return what the method has returned, out of its JSON value."""
+        if self._reply_has_floats:
+            check_finite(reply)
         try:
             return self.reply.read(reply)
         except Misfit as misfit:

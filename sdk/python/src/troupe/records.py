@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from difflib import get_close_matches
 from typing import Any, TypeAlias
@@ -33,13 +33,29 @@ class Unsuitable(Exception):
     """A type hint is of something that cannot be JSON."""
 
 
-@dataclass(frozen=True)
+class Lossy(TypeError):
+    """A value is of its type, but cannot be kept: it would not read back the same."""
+
+
+class Untyped(Lossy):
+    """A value would lose its type, because no hint says what it is."""
+
+    def __str__(self) -> str:
+        """Add what to do."""
+        return f"{super().__str__()}; give it a type hint without Any, such as dict[int, str]"
+
+
+class Violation(Lossy):
+    """A value breaks a constraint of its ``Annotated`` hint."""
+
+
+@dataclass(frozen=True, eq=False)
 class Hint:
     """A type hint, looked at."""
 
     name: str  # for callers: "a list"
     schema: Schema
-    fits: Callable[[Any], bool]  # of a value in memory
+    fits: Callable[[Any], bool]  # whether a value in memory has the type; may raise Lossy
     read: Callable[[Any], Any]  # makes a value of JSON; raises Misfit
     native: bool = False  # a value looks the same in JSON
     types: frozenset[type] = frozenset()  # if there are any, they alone decide what fits
@@ -50,6 +66,34 @@ class Hint:
     code: str = ""  # for authors: "set[int]"
     # Writes a value as JSON, quicker than `write`. None: it does not fit, or `write` has to.
     writes: Callable[[Any], str | None] | None = None
+    takes: Callable[[Any], bool] | None = None  # see `accepts`; None: `fits` does that
+    parts: Callable[[], Iterable[Hint]] = tuple  # the hints of items, members or choices
+    members: frozenset[str] = frozenset()  # that a value always has in JSON
+    warning: str = ""  # for the author, when the class is loaded
+    constrained: bool = False  # `fits` may raise Violation
+    unbounded: bool = False  # values can be nested to any depth
+
+    @property
+    def accepts(self) -> Callable[[Any], bool]:
+        """Tells whether parsed JSON is already a value of this native hint."""
+        return self.takes or self.fits
+
+    def walk(self) -> Iterator[Hint]:
+        """Yield this hint and all inside of it, each once."""
+        seen, todo = {self}, [self]
+        while todo:
+            hint = todo.pop()
+            yield hint
+            new = [part for part in hint.parts() if part not in seen]
+            seen.update(new)
+            todo += new
+
+    def keeps(self, value: Any) -> bool:
+        """Tell whether a value has the type, and reads back the same."""
+        try:
+            return self.fits(value)
+        except (TypeError, ValueError):
+            return False
 
     def text(self, value: Any) -> str | None:
         """Return a value as JSON. None: it does not fit, or `write` has to write what is around it."""
@@ -70,24 +114,29 @@ class Record:
         self.example = ""  # as JSON, for who sends something else than an object
         # Tells whether a dict has all members, no others, and each fits. Raises KeyError or
         # TypeError if one is missing, or if the value is no dict.
-        self.test = test_of(self.members, f"len(v) == {len(self.members)}", "v[{!r}]")
+        whole = f"len(v) == {len(self.members)}"
+        self.test = test_of(self.members, whole, "v[{!r}]")
+        self._test_json = test_of(self.members, whole, "v[{!r}]", parsed=True)
 
     def fits(self, value: Any) -> bool:
         """Tell whether a dict has all members, no others, and each fits."""
         try:
-            return self.test(value)
+            return self.test(value) and type(value) is dict
+        except (KeyError, TypeError):
+            return False
+
+    def takes(self, value: Any) -> bool:
+        """Tell the same of parsed JSON, if the members are native."""
+        try:
+            return self._test_json(value) and type(value) is dict
         except (KeyError, TypeError):
             return False
 
     def read(self, value: Any) -> dict[str, Any]:
         """Return the members of a JSON object. Those that may be missing, and are, are left out."""
         given: dict[str, Any] = value
-        if self.native:
-            try:
-                if self.test(value):
-                    return given
-            except (KeyError, TypeError):
-                pass  # the loop below finds out what is wrong
+        if self.native and self.takes(value):
+            return given
         if type(value) is not dict:
             such = f" such as {self.example}" if self.example else ""
             raise Misfit(f"{show(value)} is not an object{such}")

@@ -1,9 +1,8 @@
-"""Hints of values without members of their own: atoms, containers, unions, enums and dates."""
+"""Hints of values without members of their own: atoms, containers and enums."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from datetime import date, datetime
 from enum import Enum
 from functools import partial
 from inspect import formatannotation
@@ -12,6 +11,9 @@ from typing import Any, cast
 
 from .jsontext import quote, show, write
 from .records import Hint, Misfit, Schema, Unsuitable
+from .untyped import ANYTHING
+
+_EXACT_MAX = 2**53  # above it, a float may not be the integer that was written
 
 
 def _atom(name: str, schema: Schema, *kinds: type, key: type | None = None) -> Hint:
@@ -21,7 +23,7 @@ def _atom(name: str, schema: Schema, *kinds: type, key: type | None = None) -> H
     def read(value: Any) -> Any:
         if type(value) in allowed:
             return value
-        if int in allowed and type(value) is float and value.is_integer():
+        if int in allowed and type(value) is float and value.is_integer() and abs(value) <= _EXACT_MAX:
             return int(value)  # some languages write 5 as 5.0
         raise Misfit(f"{show(value)} is not {name}")
 
@@ -42,9 +44,6 @@ def _atom(name: str, schema: Schema, *kinds: type, key: type | None = None) -> H
     )
 
 
-ANYTHING = Hint(
-    "anything", {}, lambda _: True, lambda value: value, True, empty=type(None), writes=write
-)
 NULL = _atom("null", {"type": "null"}, type(None))
 ATOMS: dict[Any, Hint] = {
     Any: ANYTHING,
@@ -60,14 +59,16 @@ ATOMS: dict[Any, Hint] = {
 # ---- containers ----
 
 
-def _every(hint: Hint) -> Callable[[Iterable[Any]], bool]:
+def _every(hint: Hint, *, parsed: bool = False) -> Callable[[Iterable[Any]], bool]:
     """Return a test that all of some values fit, which is no loop in Python where it can be."""
-    if hint is ANYTHING:
+    if hint is ANYTHING and parsed:
         return lambda _: True
     if hint.types:
         superset = hint.types.issuperset
         return lambda values: superset(map(type, values))
-    fits = hint.fits
+    if hint is ANYTHING:
+        return lambda values: ANYTHING.fits(list(values))
+    fits = hint.accepts if parsed else hint.fits
     return lambda values: all(map(fits, values))
 
 
@@ -84,16 +85,19 @@ def _items(given: Any, hints: Iterable[Hint]) -> list[Any]:
 
 def list_of(item: Hint, kind: Callable[[list[Any]], Any]) -> Hint:
     """Return the hint of a list, of a set, or of a tuple of any length."""
-    every = _every(item)
+    every, every_parsed = _every(item), _every(item, parsed=True)
     write_item: Any = item.writes
     native = item.native and kind is list
 
     def fits(value: Any) -> bool:
         return type(value) is kind and every(value)
 
+    def takes(value: Any) -> bool:
+        return type(value) is list and every_parsed(cast("list[Any]", value))
+
     def read(value: Any) -> Any:
         given: list[Any] = value
-        if native and fits(value):
+        if native and takes(value):
             return given
         if type(value) is not list:
             raise Misfit(f"{show(value)} is not a list")
@@ -101,7 +105,10 @@ def list_of(item: Hint, kind: Callable[[list[Any]], Any]) -> Hint:
             made = list(map(item.read, given))
         except Misfit:
             made = _items(given, repeat(item))
-        return made if kind is list else kind(made)
+        try:
+            return made if kind is list else kind(made)
+        except TypeError:
+            raise Misfit(f"{show(value)} has an item that cannot be in a set") from None
 
     def text(value: Any) -> str | None:
         given: list[Any] = value
@@ -116,7 +123,7 @@ def list_of(item: Hint, kind: Callable[[list[Any]], Any]) -> Hint:
     if kind in (set, frozenset):
         schema["uniqueItems"] = True
     writes = text if kind is list and write_item and not item.native else None
-    return Hint("a list", schema, fits, read, native, empty=partial(kind, []), writes=writes)
+    return Hint("a list", schema, fits, read, native, empty=partial(kind, []), writes=writes, takes=takes, parts=lambda: (item,))
 
 
 def tuple_of(items: tuple[Hint, ...]) -> Hint:
@@ -140,9 +147,10 @@ def tuple_of(items: tuple[Hint, ...]) -> Hint:
 
     schemas = [item.schema for item in items]
     schema: Schema = {"type": "array", "prefixItems": schemas, "minItems": n, "maxItems": n}
-    return Hint(name, schema, fits, read)
+    return Hint(name, schema, fits, read, parts=lambda: items)
 
 
+_KEY_DIGITS_MAX = 4300  # Python converts no more
 _KEYS: dict[frozenset[type], Callable[[Any], str]] = {
     frozenset((str,)): lambda key: f"{quote(key)}:",
     frozenset((int,)): lambda key: f'"{key}":',
@@ -153,28 +161,36 @@ def dict_of(key: Hint, item: Hint) -> Hint:
     """Return the hint of a dict, whose keys are texts in JSON."""
     if key.key is None:
         raise Unsuitable(
-            f"a dict with keys that are {key.name}; they can be str, int, or an Enum of these: "
-            "`class Colour(str, Enum)`"
+            f"a dict with keys that are {key.name}; they can be str, int, or an Enum of these, "
+            "a UUID, a Decimal, a date or a time"
         )
     every_key, every_value = _every(key), _every(item)
-    write_key, write_item = cast("Any", _KEYS.get(key.types)), cast("Any", item.writes)
+    every_parsed = _every(item, parsed=True)
+    write_key: Any = _KEYS.get(key.types)
+    write_item: Any = item.writes if not item.native else None
+    if write_key is None and key.key is str:
+        write_key, write_item = (lambda name: f"{write(name)}:"), item.text
     native = key.native and key.key is str and item.native
 
     def fits(value: Any) -> bool:
         given: dict[Any, Any] = value
         return type(value) is dict and every_key(given) and every_value(given.values())
 
+    def takes(value: Any) -> bool:
+        given: dict[Any, Any] = value
+        return type(value) is dict and every_key(given) and every_parsed(given.values())
+
     def read_key(text: str) -> Any:
         if key.key is str:
             return key.read(text)
         digits = text.removeprefix("-")
-        if not digits.isascii() or not digits.isdecimal():
+        if not digits.isascii() or not digits.isdecimal() or len(digits) > _KEY_DIGITS_MAX:
             raise Misfit(f"{show(text)} is not {key.name}")
         return key.read(int(text))
 
     def read(value: Any) -> Any:
         given: dict[str, Any] = value
-        if native and fits(value):
+        if native and takes(value):
             return given
         if type(value) is not dict:
             raise Misfit(f"{show(value)} is not an object")
@@ -184,6 +200,8 @@ def dict_of(key: Hint, item: Hint) -> Hint:
                 made[read_key(text)] = item.read(member)
             except Misfit as misfit:
                 raise misfit.inside(f"[{show(text)}]") from None
+        if len(made) < len(given):
+            raise Misfit(f"{show(value)} has two spellings of the same key")
         return made
 
     def text(value: Any) -> str | None:
@@ -196,47 +214,13 @@ def dict_of(key: Hint, item: Hint) -> Hint:
             return None
 
     schema: Schema = {"type": "object", "additionalProperties": item.schema}
-    writes = text if write_key and write_item and not item.native else None
-    return Hint("an object", schema, fits, read, native, empty=dict, writes=writes)
+    if "format" in key.schema:
+        schema["propertyNames"] = {"format": key.schema["format"]}
+    writes = text if write_key and write_item else None
+    return Hint("an object", schema, fits, read, native, empty=dict, writes=writes, takes=takes, parts=lambda: (key, item))
 
 
 # ---- choices ----
-
-
-def union_of(choices: list[Hint], exact: list[Hint]) -> Hint:
-    """Return the hint of a union. JSON becomes the first choice that it fits.
-
-    ``exact`` are the choices without members that they do not know. They are tried first, so an
-    object goes to the class that has all of its members.
-    """
-    name = " or ".join(choice.name for choice in choices)
-    some = [choice for choice in choices if choice is not NULL]
-    plain = all(choice.types for choice in choices)
-
-    def fits(value: Any) -> bool:
-        return any(choice.fits(value) for choice in choices)
-
-    def read(value: Any) -> Any:
-        if value is None and NULL in choices:
-            return None
-        for choice in exact if len(some) > 1 else ():
-            try:
-                return choice.read(value)
-            except Misfit:
-                continue
-        for choice in some:
-            try:
-                return choice.read(value)
-            except Misfit:
-                if len(some) == 1 and not choice.types:
-                    raise  # this exception names the place inside the value
-        raise Misfit(f"{show(value)} is not {name}")
-
-    schema: Schema = {"anyOf": [choice.schema for choice in choices]}
-    native = all(choice.native for choice in choices)
-    types = {kind for choice in choices for kind in choice.types} if plain else ()
-    empty = type(None) if NULL in choices else None
-    return Hint(name, schema, fits, read, native, frozenset(types), empty=empty)
 
 
 def literal_of(values: tuple[Any, ...]) -> Hint:
@@ -267,19 +251,4 @@ def enum_of(kind: type[Enum]) -> Hint:
     def read(value: Any) -> Any:
         return members[type(value), values.read(value)]
 
-    key = next((base for base in (str, int) if issubclass(kind, base)), None)
-    return Hint(values.name, values.schema, lambda value: type(value) is kind, read, key=key)
-
-
-def moment_of(kind: type[date]) -> Hint:
-    """Return the hint of a date, or of a datetime. In JSON they are texts of ISO 8601."""
-    name = "a time such as 2030-12-24T18:00:00Z" if kind is datetime else "a date: 2030-12-24"
-    schema: Schema = {"type": "string", "format": "date-time" if kind is datetime else "date"}
-
-    def read(value: Any) -> Any:
-        try:
-            return kind.fromisoformat(value[:-1] + "+00:00" if value[-1:] in ("Z", "z") else value)
-        except (TypeError, ValueError):
-            raise Misfit(f"{show(value)} is not {name}") from None
-
-    return Hint(name, schema, lambda value: type(value) is kind, read)
+    return Hint(values.name, values.schema, lambda value: type(value) is kind, read, key=values.key)

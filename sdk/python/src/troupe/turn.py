@@ -11,6 +11,7 @@ import logging
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from marshal import dumps, loads
+from operator import is_
 from typing import Any, TypeAlias
 
 from .callers import Caller, caller_in
@@ -23,7 +24,9 @@ from .kinds import Kind
 from .limits import VIEW_BYTES_MAX, check_size
 from .methods import Method
 from .reading import Before, before, changed
-from .records import Misfit
+from .records import Hint, Misfit, Untyped
+from .unreadable import UNREADABLE, WHY
+from .untyped import TOO_DEEP, check_depth
 
 # Calls another entity: who asks, the other one's kind and id as JSON, the method, the request as
 # JSON, and after how many ms an answer is of no use.
@@ -34,7 +37,7 @@ SURELY_FITS = FRAME_MAX // 4 - 1000
 # Timers and subscriptions are in memory only, so what they change needs no commit each time.
 _KEEP = {"timer": "soon", "event": "soon"}
 OFFERS = frozenset(("judge", "taken", "reread"))  # types of calls about a state from outside
-PREPARES = OFFERS | {"start", "upgrade"}  # types of calls that no method runs for
+PREPARES = OFFERS | {"start", "upgrade", UNREADABLE}  # types of calls that no method runs for
 LATER = '["later"]'
 _USED: Any = object()  # in place of a state that an entity has taken over
 _REFUSED: Any = object()  # in place of a state from outside that the class does not take
@@ -80,8 +83,10 @@ class Turn:
         "_errand",
         "_first",
         "_others",
+        "_owned",
         "_saved",
         "_state",
+        "_violations",
         "ask",
         "call",
         "effects",
@@ -106,6 +111,8 @@ class Turn:
         self._errand = errand
         self._state: Any = errand[3]
         self._others: dict[str, Any] | None = None  # of the state: what the class has no field for
+        self._violations: dict[str, str]  # see Fields.violations; set if the state is converted
+        self._owned: tuple[Any, ...]  # the mutable fields as they were loaded
         self._saved = ""  # the result of the last good call, which has the state after it
         if len(errand[6]) > 1:
             self._first = dumps(self._state)  # for the others, if the first one does not end well
@@ -127,7 +134,7 @@ class Turn:
         self.call = call
         self.effects: list[str] = []
         entity = self.entity
-        if entity is None:
+        if entity is None or (self.kind.mutables is not None and self._may_share()):
             entity = self._load()
         if method is None:
             raise Unimplemented(self.kind.lacks(call[1]))
@@ -136,21 +143,34 @@ class Turn:
             self._before: Before = before(method, entity.__dict__, self.kind.strict)
         return method.call(entity, request)
 
+    def _may_share(self) -> bool:
+        """Tell whether an earlier call has assigned an object to a field.
+
+        That object may be a constant of the module, which the next call must not change.
+        """
+        mutables = self.kind.mutables
+        assert mutables is not None
+        return not all(map(is_, mutables(self.entity.__dict__), self._owned))
+
     def _load(self) -> Any:
         """Make the entity of the state: that of the errand first, then what is saved."""
         state = self._state
         if state is _USED:
             state = read(self._saved)[2] if self._saved else loads(self._first)
         self._state = _USED
-        entity = self.kind.take_over(state)
+        kind = self.kind
+        entity = kind.take_over(state)
         if entity is None:  # a new one, or one whose fields are not as JSON has them
             try:
-                entity, self._others = self.kind.load(state)
+                entity, self._others = kind.fields.load(state)
             except Misfit as misfit:
                 raise TypeError(
                     f"the saved state is not one of {self.kind.cls.__name__}: {misfit}; "
                     "give the class a higher `version`, and a method `upgrade`"
                 ) from None
+            self._violations = kind.fields.violations(entity)
+        if kind.mutables is not None:
+            self._owned = kind.mutables(entity.__dict__)
         entity._turn = self
         self.entity = entity
         self.ends = False
@@ -178,6 +198,8 @@ class Turn:
         """Do the same, whatever the call has done. Raises TypeError if something is not as its hint."""
         method, effects = self.method, self.effects
         keep = "delete" if self.ends else method.keep or _KEEP.get(self.call[0], "durable")
+        if self.kind.strict and (mistake := self.kind.shared.changed()):
+            raise TypeError(mistake.text)
         told, state = self._write_reply(reply), "null"
         if keep == "read" or keep == "delete":
             if keep == "read":
@@ -195,29 +217,46 @@ class Turn:
         return result
 
     def _write_state(self) -> str:
-        entity = self.entity
-        text = _quickly(self.kind.text, entity.__dict__) if self._others is None else None
-        if text is not None:
-            return text
-        fields = self.kind.state_of(entity, self._others)
-        try:
-            return write(fields)
-        except (TypeError, ValueError, RecursionError) as error:
-            raise TypeError(self._culprit(fields, error)) from None
+        entity, fields = self.entity, self.kind.fields
+        text = _quickly(fields.text, entity.__dict__) if self._others is None else None
+        if text is None:
+            text = fields.write(entity, self._others, getattr(self, "_violations", _NOTHING))
+        if self.kind.strict:
+            fields.verify(entity, text)
+        return text
 
     def _write_reply(self, reply: Any) -> str:
         method, hint = self.method, self.method.reply
         text = _quickly(hint.text, reply)
-        if text is not None:
-            return text
-        if not hint.fits(reply) and LATER not in self.effects:
+        text = text or self.outgoing(hint, reply, f"what {method.title} returns")
+        if text is None and LATER not in self.effects:
             raise TypeError(
                 f"{method.title} returns {code(reply)}, which is not of type {hint.code}"
             )
+        return text or "null"
+
+    def outgoing(self, hint: Hint, value: Any, what: str) -> str | None:
+        """Return a reply or an event as JSON, or None if it is not of the type. Raises TypeError.
+
+        Callers that read plain JSON rely on values under ``Any`` that lose their type, such as a tuple.
+        So outside of strict mode these leave as JSON, and the log is told once.
+        """
         try:
-            return write(reply)
-        except (TypeError, ValueError, RecursionError) as error:
-            raise TypeError(f"what {method.title} returns: {error}") from None
+            try:
+                return write(value) if hint.fits(value) else None
+            except Untyped as why:
+                if self.kind.strict:
+                    raise
+                text = write(value)
+                check_depth(text)
+                if what not in self.kind.blamed:
+                    self.kind.blamed.add(what)
+                    _logger.warning("%s: %s (%s)", what, why, self.method.where)
+                return text
+        except RecursionError:
+            raise TypeError(f"{what}: {TOO_DEEP}") from None
+        except (TypeError, ValueError) as why:
+            raise TypeError(f"{what}: {why}") from None
 
     def _view(self) -> str:
         text = write(self.entity.view())
@@ -238,20 +277,14 @@ class Turn:
         method.blamed = True
         _logger.error("%s, which is forgotten: give it another decorator (%s)", text, method.where)
 
-    def _culprit(self, state: dict[str, Any], error: Exception) -> str:
-        """Return which field cannot be JSON, and why."""
-        for name, value in state.items():
-            try:
-                write(value)
-            except (TypeError, ValueError, RecursionError) as why:
-                return f"{self.kind.cls.__name__}.{name}: {why}"
-        return str(error)
-
     def run(self, call: list[Any]) -> str:
         """Run a call that does not wait, of whatever type, and return its result."""
         reason = call[0]
         if reason not in PREPARES:
             return self.end(self.begin(call, *self.kind.find(call)))
+        if reason == UNREADABLE:
+            self.call = call
+            return f'["refused","INVALID_ARGUMENT","{WHY}"]'
         if self._state is _REFUSED:
             return '["refused","ABORTED","the state was refused before"]'
         if reason in OFFERS:
@@ -266,13 +299,14 @@ class Turn:
         self.effects = []
         self.method = self.kind.start
         entity = self._load()
-        before = write(self.kind.state_of(entity, self._others))
+        before = write(entity.__dict__)
         entity.on_start()
-        after = write(self.kind.state_of(entity, self._others))
+        after = None if _quickly(write, entity.__dict__) == before else self._write_state()
         if self.kind.view:
             self.effects.append(self._view())
         effects = ",".join(self.effects)
-        if after == before:
+        if after is None:
+            self.entity = None  # the next call starts from what is saved
             return f'["read",null,null,[{effects}]]'
         self._saved = f'["volatile",null,{after},[{effects}]]'
         return self._saved
@@ -292,7 +326,7 @@ class Turn:
         """Return the state as the class has it. Raises Misfit if it is not one of the class."""
         self.call = call
         state = read(self._saved)[2] if self._state is _USED else self._state
-        self._saved = f'["volatile",null,{write(self.kind.judge(state))},[]]'
+        self._saved = f'["volatile",null,{write(self.kind.fields.judge(state))},[]]'
         self._state = _USED
         return self._saved
 
@@ -305,7 +339,7 @@ class Turn:
         if call[0] == "taken":
             entity.on_taken()
         else:
-            before = self.kind.load(call[2])[0]
+            before = self.kind.fields.load(call[2])[0]
             before._turn = self
             entity.on_reread(before)
         if self.kind.view:

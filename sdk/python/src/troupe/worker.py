@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import itertools
+import logging
 import time
 from collections.abc import Awaitable, Mapping
 from contextlib import suppress
@@ -24,10 +25,13 @@ from .kinds import Kind
 from .logs import to_node
 from .methods import Method
 from .turn import SURELY_FITS, Turn
+from .unreadable import salvage
 from .waiting import Steps, in_time
 from .watchdog import watched
 
 _QUIET = 0.2  # s without errands, after which none is on its way any more
+
+_logger = logging.getLogger("troupe")
 
 
 def _shared_out(answers: list[str]) -> list[list[str]]:
@@ -69,6 +73,7 @@ class Worker:
         self._may_wait = any(kind.waits for kind in kinds.values())
         self._leaves = False  # when all is answered
         self._heard = 0.0  # when the last message came
+        self._pings = 0
 
     def run(self) -> None:
         """Work until the node wants no more. Raises TurnedAway, or OSError."""
@@ -88,11 +93,16 @@ class Worker:
     def _receive(self) -> None:
         for message in self._node.receive():
             self._heard = time.monotonic()
-            for name, body in read(message).items():
+            try:
+                frame = read(message)
+            except ValueError:
+                frame = salvage(message)
+            for name, body in frame.items():
                 if name == "do":
                     self._do(body)
                 elif name == "ping":
                     self._node.send('{"pong":[]}')
+                    self._look_at_constants()
                 elif name == "answer":
                     self._answered(body)
                 elif name == "cancel":
@@ -104,6 +114,13 @@ class Worker:
                     self._flush()
                 elif name == "refused":
                     raise TurnedAway(body if isinstance(body, str) else write(body))
+
+    def _look_at_constants(self) -> None:
+        """Warn of class data that has changed. Looks at the pings 1, 2, 4, 8 and so on."""
+        n = self._pings = self._pings + 1
+        for kind in self.errands.kinds.values() if n & (n - 1) == 0 else ():
+            if mistake := kind.shared.changed():
+                _logger.warning("%s", mistake)
 
     def _do(self, errands: list[list[Any]]) -> None:
         may_wait, run, answered = self._may_wait, self.errands.run, self._answers.append
@@ -194,7 +211,7 @@ class Worker:
                 continue
             try:
                 future.set_result(method.read_reply(reply))
-            except TypeError as error:
+            except Exception as error:  # noqa: BLE001  # also of a validator of the author
                 future.set_exception(error)
 
     # ---- the end ----

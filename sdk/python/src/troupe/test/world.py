@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import warnings
 from collections.abc import Callable, Coroutine, Generator
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
@@ -151,7 +152,9 @@ class World:
         self._mistakes: list[Mistake] = []
         self._kinds = {kind.name: kind for kind in map(kind_of, kinds)}
         for kind in self._kinds.values():
-            kind.strict = True
+            kind.make_strict()
+            for warning in kind.warnings:
+                warnings.warn(str(warning), stacklevel=2)
         self._faults = Faults(self._kinds)
         self._answers: list[tuple[str, Any]] = []  # of the world to the test
         self._works = False  # so it cannot be used

@@ -1,0 +1,193 @@
+"""The fields of a class of entities: their hints and defaults, and the checks of a state."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from copy import deepcopy
+from dataclasses import MISSING, Field
+from functools import partial
+from operator import itemgetter
+from typing import Annotated, Any, ClassVar, Final, TypeAlias, cast, get_origin
+
+from .classes import Makers, default_of, hints_of
+from .compiled import maker_of, writer_of
+from .faults import Mistake
+from .hints import hint_of
+from .jsontext import code, read, write
+from .models import is_field_info
+from .records import Hint, Lossy, Misfit, Record, Unsuitable, Violation
+from .roundtrip import same
+from .unions import is_mutable
+from .untyped import TOO_DEEP, check_finite
+
+Blame: TypeAlias = Callable[[str, str], Mistake]  # of a text and the name of a field
+
+# Members that Entity got after its first release. An author's member of such a name wins.
+ADDED_NAMES = frozenset(("caller", "on_taken", "on_reread"))
+
+
+def origin_of(hint: Any) -> Any:
+    """Return ``ClassVar`` of ``ClassVar[int]``, and so on."""
+    plain = hint.__origin__ if get_origin(hint) is Annotated else hint
+    return get_origin(plain) or plain
+
+
+def warnings_of(hint: Hint) -> list[str]:
+    """Return what an author should know about a hint."""
+    return sorted({part.warning for part in hint.walk() if part.warning})
+
+
+class Fields:
+    """The fields of a class, which are an entity's state."""
+
+    def __init__(self, cls: type[Any], base: type[Any], mistake: Blame) -> None:
+        """Look at a subclass of ``base``, which is Entity. Raises Mistake."""
+        self._cls, self._base, self._mistake = cls, base, mistake
+        self.warnings: list[Mistake] = []
+        try:
+            self.annotations = hints_of(cls)
+        except Unsuitable as why:
+            raise mistake(f"has a field that cannot be JSON: {why}", "") from None
+        self._types: dict[str, Any] = {}
+        self._defaults: Makers = {}
+        self.members: dict[str, Hint] = {}
+        for name, hint in self.annotations.items():
+            if name not in base.__annotations__ and origin_of(hint) not in (ClassVar, Final):
+                self._add(name, hint)
+        self.record = Record(self.members, (), open=True)
+        self.text = writer_of(self.members)  # of an entity's fields, if they fit
+        self.take_over = maker_of(cls, self.record)  # the same as `load`, of most states
+        self._constrained = [
+            name for name, hint in self.members.items() if any(h.constrained for h in hint.walk())
+        ]
+        mutable = [name for name, hint in self.members.items() if is_mutable(hint)]
+        # Returns the values of the mutable fields as a tuple. None: there are no such fields.
+        self.mutables = itemgetter(*mutable, mutable[0]) if mutable else None
+        self._closed: Record | None = None  # the fields, where no others are allowed
+
+    def _add(self, name: str, annotation: Any) -> None:
+        if hasattr(self._base, name) and name not in ADDED_NAMES:
+            raise self._mistake("is something that each entity has; take another name", name)
+        given = self._given(name)
+        self._types[name] = cast(Any, Annotated)[annotation, given] if is_field_info(given) else annotation
+        try:
+            hint = self.members[name] = hint_of(self._types[name], open=True)
+        except Unsuitable as why:
+            raise self._mistake(f"cannot be JSON: {why}", name) from None
+        self.warnings += [self._mistake(f"is ambiguous: {w}", name) for w in warnings_of(hint)]
+        make = maker_of_default(given) or hint.empty
+        if make is None:
+            raise self._mistake(f"needs a value to begin with, such as `{name}: … = …`", name)
+        self._defaults[name] = make
+        try:
+            if not hint.fits(make()):
+                raise self._mistake(
+                    f"begins with {code(make())}, which is not of type {hint.code}", name
+                )
+        except Violation:
+            pass  # see `violations`
+        except TypeError as why:
+            self.warnings.append(self._mistake(f"begins with what cannot be saved: {why}", name))
+
+    def _given(self, name: str) -> Any:
+        """Return what the class assigns to a field, or MISSING."""
+        known: dict[str, Any] = getattr(self._cls, "__dataclass_fields__", {})
+        owners = (owner for owner in self._cls.__mro__ if owner is not self._base)
+        return known.get(name, next((vars(o)[name] for o in owners if name in vars(o)), MISSING))
+
+    # ---- reading ----
+
+    def load(self, state: dict[str, Any] | None) -> tuple[Any, dict[str, Any] | None]:
+        """Return an entity with a state, which becomes the entity's, and what no field is for.
+
+        Raises Misfit if the state is not one of this class.
+        """
+        entity: Any = object.__new__(self._cls)
+        others = self.record.read(state or {})
+        entity.__dict__ = {
+            name: others.pop(name) if name in others else make()
+            for name, make in self._defaults.items()
+        }
+        return entity, others or None
+
+    def violations(self, entity: Any) -> dict[str, str]:
+        """Return the JSON of the fields that break a constraint when the entity is loaded.
+
+        Such a value is a default, or older than the constraint. It may stay until it is changed.
+        """
+        values = entity.__dict__
+        return {n: write(values[n]) for n in self._constrained if not self.members[n].keeps(values[n])}
+
+    def judge(self, state: dict[str, Any]) -> dict[str, Any]:
+        """Return all fields of a state that comes from outside. Raises Misfit, which names one.
+
+        As in SQL, null stands for a missing value, unless the field can be None.
+        """
+        members = self.members
+        if self._closed is None:
+            closed = {name: hint_of(hint, open=False) for name, hint in self._types.items()}
+            self._closed = Record(closed, (), open=False)
+        check_finite(state)
+        given = self._closed.read(
+            {
+                name: value
+                for name, value in state.items()
+                if value is not None or name not in members or members[name].keeps(None)
+            }
+        )
+        return {
+            name: given[name] if name in given else make() for name, make in self._defaults.items()
+        }
+
+    # ---- writing ----
+
+    def write(self, entity: Any, others: dict[str, Any] | None, violations: Mapping[str, str]) -> str:
+        """Return an entity's state as JSON. Raises TypeError, which names the field."""
+        values: dict[str, Any] = entity.__dict__
+        title = self._cls.__name__
+        texts = {name: self._write_field(name, values, violations) for name in self.members}
+        for name in values.keys() - self.members.keys():
+            raise TypeError(
+                f"{title} has no field {name}: write it into the class with a type, `{name}: … = …`"
+            )
+        texts |= {name: write(value) for name, value in (others or {}).items()}
+        return "{" + ",".join(f"{write(name)}:{text}" for name, text in texts.items()) + "}"
+
+    def _write_field(self, name: str, values: dict[str, Any], violations: Mapping[str, str]) -> str:
+        title, hint = f"{self._cls.__name__}.{name}", self.members[name]
+        if name not in values:
+            raise TypeError(f"{title} is deleted; give it a value")
+        try:
+            if hint.fits(values[name]):
+                return write(values[name])
+        except Violation as why:
+            if violations.get(name) == write(values[name]):
+                return violations[name]
+            raise TypeError(f"{title}: {why}") from None
+        except RecursionError:
+            raise TypeError(f"{title}: {TOO_DEEP}") from None
+        except (TypeError, ValueError) as why:
+            raise TypeError(f"{title}: {why}") from None
+        raise TypeError(f"{title} = {code(values[name])} is not of type {hint.code}")
+
+    def verify(self, entity: Any, text: str) -> None:
+        """Read a written state back. Raises TypeError if a value or a type differs."""
+        title = self._cls.__name__
+        try:
+            again = self.load(read(text))[0].__dict__
+        except Misfit as misfit:
+            raise Lossy(f"the state of {title} cannot be read back: {misfit}") from None
+        for name, value in entity.__dict__.items():
+            if not same(value, again[name]):
+                raise Lossy(f"{title}.{name} = {code(value)} would come back as {code(again[name])}")
+
+
+def maker_of_default(given: Any) -> Callable[[], Any] | None:
+    """Return what makes an entity's own copy of a default. None: there is no default."""
+    if isinstance(given, Field):
+        return default_of(cast("Field[Any]", given))
+    if is_field_info(given):
+        if given.is_required():
+            return None
+        return lambda: deepcopy(given.get_default(call_default_factory=True))
+    return None if given is MISSING else partial(deepcopy, given)

@@ -1,0 +1,102 @@
+"""Hints of pydantic's models and types. Version 2 is imported only if an author has used it."""
+
+from __future__ import annotations
+
+from importlib import import_module
+from typing import Any
+
+from .jsontext import write
+from .records import Hint, Misfit, Schema, Unsuitable
+from .roundtrip import with_trial
+
+_UNUSED_KEYWORDS = ("$defs", "$ref", "discriminator")  # these refer to definitions
+
+
+def is_pydantic(thing: Any) -> bool:
+    """Tell whether a class, or a marker in ``Annotated``, needs pydantic to be understood."""
+    origin: str = thing.__class__.__module__
+    return hasattr(thing, "__get_pydantic_core_schema__") or origin.startswith("pydantic.")
+
+
+def is_field_info(default: Any) -> bool:
+    """Tell whether a default is ``pydantic.Field(…)``."""
+    return is_pydantic(default) and default.__class__.__name__ == "FieldInfo"
+
+
+def adapter_of(hint: Any) -> Any:
+    """Return pydantic's validator of a type. Raises Unsuitable."""
+    try:
+        return import_module("pydantic").TypeAdapter(hint)
+    except (TypeError, ValueError, RuntimeError, NameError, ImportError) as error:
+        raise Unsuitable(f"pydantic cannot use it: {str(error).splitlines()[0]}") from None
+
+
+def misfit_of(error: Any) -> Misfit:
+    """Return the first finding of a ValidationError."""
+    if not hasattr(error, "errors"):
+        return Misfit(str(error))
+    first = error.errors()[0]
+    misfit = Misfit(first["msg"])
+    for place in reversed(first["loc"]):
+        misfit = misfit.inside(place if isinstance(place, str) else f"[{place}]")
+    return misfit
+
+
+def schema_of(adapter: Any) -> Schema | None:
+    """Return the JSON Schema without references, which nodes do not take. None: it has none."""
+    base = import_module("pydantic.json_schema").GenerateJsonSchema
+
+    def decimal_schema(*_: Any) -> Schema:
+        return {"type": "string", "format": "decimal"}
+
+    generator = type("Generator", (base,), {"decimal_schema": decimal_schema})
+    try:
+        schema: Schema = adapter.json_schema(schema_generator=generator)
+    except (TypeError, RuntimeError):  # PydanticInvalidForJsonSchema
+        return None
+    whole: Schema = _inline(schema, schema.get("$defs", {}), ())
+    return whole
+
+
+def _inline(value: Any, definitions: Schema, inside: tuple[str, ...]) -> Any:
+    """Replace references by their definitions. A recursive one becomes any value."""
+    if value.__class__ is list:
+        return [_inline(item, definitions, inside) for item in value]
+    if value.__class__ is not dict:
+        return value
+    name = str(value.get("$ref", "")).rpartition("/")[2]
+    known = name in definitions and name not in inside
+    schema: Schema = _inline(definitions[name], definitions, (*inside, name)) if known else {}
+    for keyword, item in value.items():
+        if keyword == "properties" and item.__class__ is dict:
+            schema[keyword] = {n: _inline(of, definitions, inside) for n, of in item.items()}
+        elif keyword not in _UNUSED_KEYWORDS:
+            schema["anyOf" if keyword == "oneOf" else keyword] = _inline(item, definitions, inside)
+    return schema
+
+
+def model_of(kind: type[Any]) -> Hint:
+    """Return the hint of a model, or of a type such as ``EmailStr``."""
+    adapter = adapter_of(kind)
+    schema = schema_of(adapter) or {}
+    is_model = hasattr(kind, "model_validate")
+
+    def read(value: Any) -> Any:
+        try:
+            return adapter.validate_json(write(value))
+        except ValueError as error:
+            raise misfit_of(error) from None
+
+    def fits(value: Any) -> bool:
+        if is_model:
+            return type(value) is kind
+        try:
+            adapter.validate_python(value, strict=True)
+        except ValueError:
+            return False
+        return True
+
+    name = f"an object ({kind.__name__})" if is_model else f"of type {kind.__name__}"
+    members = frozenset(schema.get("properties", ()))
+    hint = Hint(name, schema, fits, read, members=members, unbounded=True)
+    return with_trial(hint, f"pydantic does not write and read {kind.__name__} without a change")

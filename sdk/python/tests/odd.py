@@ -1,0 +1,69 @@
+"""Kinds for test_frames.py."""
+
+import os
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from decimal import Decimal
+from typing import Any
+
+from troupe import Entity, durable, read
+
+EMPTY: list[str] = []
+
+
+@dataclass
+class Branch:
+    below: "list[Branch | Leaf]"
+
+
+@dataclass
+class Leaf:
+    leaf: "Branch | None"
+
+
+class Odd(Entity):
+    anything: Any
+    items: list[str]
+    seen = []  # type: ignore[var-annotated]  # noqa: RUF012
+    LIMITS = [1]  # noqa: RUF012
+
+    @durable
+    def put(self, v: Any) -> Any:
+        self.anything = v
+        return v
+
+    @durable
+    def typed(
+        self, v: float | Decimal | timedelta | datetime | bytes | dict[int, float] | Branch
+    ) -> None: ...
+
+    @durable
+    def scale(self, v: float) -> None: ...
+
+    @durable
+    async def relay(self) -> Any:
+        return await self.ask(Odd, "other").pair()
+
+    @read
+    def pair(self) -> Any:
+        return 1, 2
+
+    @read
+    def pid(self) -> int:
+        return os.getpid()
+
+    @durable
+    def clear(self) -> None:
+        self.items = EMPTY
+
+    @durable
+    def add(self) -> int:
+        self.items.append("x")
+        return len(EMPTY)
+
+    @durable
+    def widen(self) -> None:
+        self.LIMITS.append(2)
+
+    def on_event(self, topic: str, event: Any) -> None:
+        self.anything = event

@@ -1,0 +1,428 @@
+"""What entities store, send and share, in a world."""
+
+import unittest
+import warnings
+from dataclasses import InitVar, dataclass, field
+from datetime import datetime, timedelta, tzinfo
+from decimal import Decimal
+from typing import Annotated, Any, ClassVar, Final, Literal, NamedTuple
+from unittest import mock
+from uuid import UUID, uuid4
+from zoneinfo import ZoneInfo
+
+import packages  # noqa: F401
+import pydantic
+from annotated_types import Ge, Gt, Interval, Len, MultipleOf, Predicate, Timezone
+
+from troupe import Entity, Internal, InvalidArgument, durable, read
+from troupe.entity import kind_of
+from troupe.faults import Mistake
+from troupe.hints import hint_of
+from troupe.jsontext import TEXT_OF
+from troupe.records import Lossy, Misfit
+from troupe.test import World
+
+BERLIN = ZoneInfo("Europe/Berlin")
+
+
+@dataclass
+class Deposit:
+    amount: int
+
+
+@dataclass
+class Withdrawal:
+    amount: int
+
+
+class Summer(tzinfo):
+    def utcoffset(self, moment):
+        return moment and timedelta(hours=2 if 4 <= moment.month <= 10 else 1)
+
+
+def kind(annotations, **members):
+    """Return a class whose method `run` calls the function in `running`."""
+
+    def run(self) -> Any:
+        return running[0](self)
+
+    body = {"__annotations__": annotations, "run": durable(run), **members}
+    return type("Box", (Entity,), body)
+
+
+running = [None]
+
+
+class Case(unittest.TestCase):
+    def start(self, cls):
+        self.world = World(cls)
+        self.addCleanup(self.world.close)
+        self.box = self.world(cls, "a")
+
+    def run_in(self, function):
+        running[0] = function
+        return self.box.run()
+
+    def store(self, value):
+        self.run_in(lambda box: setattr(box, "v", value))
+        return self.world.state(self.box).v
+
+    def assert_refused(self, text, function, *arguments):
+        with self.assertRaises(Internal) as caught:
+            function(*arguments)
+        self.assertIn(text, str(caught.exception))
+
+
+class States(Case):
+    def test_an_ambiguous_union_warns_and_refuses_what_would_change(self):
+        with self.assertWarnsRegex(UserWarning, r"Box.v is ambiguous: \S*Withdrawal can look like"):
+            self.start(kind({"v": list[Deposit | Withdrawal]}))
+        self.assertEqual([Deposit(1)], self.store([Deposit(1)]))
+        self.assert_refused(
+            "Box.v: Withdrawal(amount=3) would come back as Deposit", self.store, [Withdrawal(3)]
+        )
+        self.assertEqual([Deposit(1)], self.world.state(self.box).v)
+
+    def test_which_unions_warn(self):
+        @dataclass
+        class In:
+            amount: int
+            way: Literal["in"] = "in"
+
+        @dataclass
+        class Out:
+            amount: int
+            way: Literal["out"] = "out"
+
+        for hint, warns in (
+            (In | Out, False),
+            (Deposit | In, False),
+            (In | Deposit, True),
+            (str | datetime, True),
+            (list[int] | set[int], True),
+            (list[In] | list[Out], False),
+            (UUID | datetime | None, False),
+            (int | str | list[int], False),
+        ):
+            with self.subTest(hint):
+                self.assertEqual(warns, bool(kind_of(kind({"v": list[hint]})).warnings))
+
+    def test_the_order_of_a_union_does_not_depend_on_other_classes(self):
+        hint_of(Deposit | Withdrawal, open=True)
+        self.assertEqual(
+            Withdrawal(1), hint_of(Withdrawal | Deposit, open=True).read({"amount": 1})
+        )
+
+    def test_only_plain_json_is_kept_without_a_type(self):
+        self.start(kind({"v": Any}))
+        self.assertEqual({"a": [1, None, 0.5]}, self.store({"a": [1, None, 0.5]}))
+        deep, circle = [], []
+        circle.append(circle)
+        for _ in range(101):
+            deep = [deep]
+        for value, why in (
+            ({"q": {7: 1}}, "Box.v: the key 7 would come back as a str; give it a type hint"),
+            ([{1, 2}], "Box.v: {1, 2} would come back as a list"),
+            (Deposit(1), "would come back as a dict"),
+            (10**5000, "Box.v: Exceeds the limit"),
+            (deep, "Box.v: it is nested more than 100 levels deep"),
+            (circle, "or contains itself"),
+        ):
+            self.assert_refused(why, self.store, value)
+
+    def test_a_tree_that_is_too_deep_for_a_node(self):
+        self.start(kind({"v": Tree | None}))
+        tree = Tree([])
+        for _ in range(49):
+            tree = Tree([tree])
+        self.assertEqual(tree, self.store(tree))
+        self.assert_refused("Box.v: it is nested more", self.store, Tree([tree]))
+
+    def test_a_time_zone_is_kept_or_refused(self):
+        self.start(kind({"v": datetime | None}))
+        kept = self.store(datetime(2027, 3, 22, 7, tzinfo=BERLIN))
+        self.assertEqual(7, (kept + timedelta(days=7)).astimezone(BERLIN).hour)
+        self.assert_refused("use ZoneInfo", self.store, datetime(2027, 3, 22, tzinfo=Summer()))
+
+    def test_dataclasses_with_code_of_their_own(self):
+        @dataclass
+        class Cart:
+            prices: list[int]
+            paid: Decimal = field(init=False, default=Decimal(0))
+
+        @dataclass
+        class Cents:
+            n: int
+
+            def __post_init__(self):
+                self.n *= 100
+
+        @dataclass
+        class Login:
+            password: InitVar[str]
+
+        self.start(kind({"v": Cart | None}))
+        cart = Cart([1])
+        cart.paid = Decimal("1.50")
+        self.assertEqual(cart, self.store(cart))
+        with self.assertRaisesRegex(Misfit, "paid: is set by the class"):
+            hint_of(Cart, open=False).read({"prices": [], "paid": "9"})
+        self.start(kind({"v": Cents | None}))
+        self.assert_refused("Box.v: n = 100 would come back as 10000", self.store, Cents(1))
+        self.start(kind({"v": Login | None}))
+        self.assert_refused("Box.v: ", self.store, Login("secret"))
+
+    def test_attributes_that_are_not_fields(self):
+        self.start(kind({"v": Deposit | None}))
+        deposit = Deposit(1)
+        deposit.note = "x"
+        self.assertEqual("x", self.store(deposit).note)
+        deposit.note = (1, 2)
+        self.assert_refused("Box.v: (1, 2) would come back as a list", self.store, deposit)
+
+    def test_strict_mode_reads_each_state_back(self):
+        self.start(kind({"v": set[Decimal]}))
+        with mock.patch.dict(TEXT_OF, {Decimal: lambda _: "7"}):
+            self.assert_refused("would come back as {Decimal('7')}", self.store, {Decimal(1)})
+
+    def test_a_default_that_cannot_be_saved_warns(self):
+        with self.assertWarnsRegex(UserWarning, "Box.v begins with what cannot be saved"):
+            self.start(kind({"v": Any}, v=(1, 2), on_start=lambda self: None))
+        self.assert_refused("Box.v: (1, 2)", self.run_in, lambda box: None)
+        self.assertEqual([1], self.store([1]))
+
+
+@dataclass
+class Tree:
+    below: "list[Tree]"
+
+
+class Messages(Case):
+    def test_nothing_leaves_that_would_change(self):
+        def take(self, item: Any) -> None: ...
+
+        cls = kind({}, take=durable(take))
+        self.start(cls)
+        for text, function in (
+            ("what Box.run returns: the key 1", lambda box: {1: 2}),
+            ("an event of Box.run: the key 1", lambda box: box.publish({1: 2})),
+            ("an event of Box.run: the key 1", lambda box: box.publish({1: 2}, "topic")),
+            ("an answer of Box.run: the key 1", lambda box: box.answer(5, {1: 2})),
+            ("Box.take: item: the key 1", lambda box: box.send(cls, "b").take({1: 2})),
+            ("Box.take: item: the key 1", lambda box: box.remind(box.take, after=1, item={1: 2})),
+        ):
+            self.assert_refused(text, self.run_in, function)
+        with self.assertRaisesRegex(TypeError, "Box.take: item: the key 1"):
+            self.box.take({1: 2})
+        self.assertEqual([], self.world.published + self.world.sent)
+
+    def test_events_and_answers_of_a_known_class_leave(self):
+        def wait(self) -> dict[int, int]:
+            self.number = self.call.number
+            return self.later()
+
+        cls = kind({"number": int}, wait=durable(wait))
+        self.start(cls)
+        waiting = self.world.begin(cls, "a").wait()
+        self.run_in(lambda box: box.publish(Deposit(1)) or box.answer(box.number, {1: 2}))
+        self.assertEqual({1: 2}, self.world.wait(waiting))
+        self.assertEqual([{"amount": 1}], [p.event for p in self.world.published])
+
+
+class Wallet(Entity):
+    cents: Annotated[int, Ge(0)] = 100
+    owner: Annotated[str, Len(1, 5)]
+    heard: int
+
+    @durable
+    def spend(self, n: Annotated[int, Gt(0)]) -> int:
+        self.cents -= n
+        return self.cents
+
+    @durable
+    def rename(self, owner: str) -> None:
+        self.owner = owner
+
+    def on_start(self) -> None:
+        self.subscribe("prices")
+
+    def on_event(self, topic: str, event: Annotated[int, Gt(0)]) -> None:
+        self.heard += event
+
+
+class Constraints(unittest.TestCase):
+    def setUp(self):
+        self.world = World(Wallet)
+        self.addCleanup(self.world.close)
+        self.wallet = self.world(Wallet, "w")
+
+    def test_requests_states_imports_and_events(self):
+        with self.assertRaisesRegex(InvalidArgument, "n: -500 must be greater than 0"):
+            self.wallet.spend(-500)
+        with self.assertRaisesRegex(InvalidArgument, "n: -500 must be greater than 0"):
+            kind_of(Wallet).methods["spend"].call(Wallet(), {"n": -500})
+        with self.assertRaisesRegex(Internal, "Wallet.cents: -1 must be at least 0"):
+            self.wallet.spend(101)
+        with self.assertRaisesRegex(InvalidArgument, "cents: -1 must be at least 0"):
+            self.world.import_state(self.wallet, {"cents": -1})
+        with self.assertRaisesRegex(Internal, "event: -1 must be greater than 0"):
+            self.world.publish("prices", -1)
+        self.world.publish("prices", 2)
+        self.assertEqual(2, self.world.state(self.wallet).heard)
+        self.assertEqual(60, self.wallet.spend(40))
+
+    def test_a_value_that_is_older_than_its_constraint_stays_until_it_changes(self):
+        self.world.put(self.wallet, {"cents": -500})
+        self.wallet.rename("ann")
+        self.assertEqual(-500, self.world.state(self.wallet).cents)
+        with self.assertRaisesRegex(Internal, "Wallet.cents: -501"):
+            self.wallet.spend(1)
+
+    def test_markers(self):
+        stripped = pydantic.StringConstraints(strip_whitespace=True, pattern="^a+$")
+        for hint, good, bad in (
+            (Annotated[float, Interval(gt=0, le=1)], 1, 1.5),
+            (Annotated[float, MultipleOf(0.1)], 0.3, 0.35),
+            (Annotated[int | None, Gt(0)], None, 0),
+            (list[Annotated[str, Len(1, 2)]], ["a"], ["a", "abc"]),
+            (dict[Annotated[int, Gt(0)], int], {"1": 1}, {"0": 1}),
+            (Annotated[str, Predicate(str.islower)], "a", "A"),
+            (Annotated[datetime, Timezone(...)], "2030-12-24T18:00Z", "2030-12-24T18:00"),
+            (pydantic.PositiveInt, 1, 0),
+            (pydantic.conint(lt=5), 4, 5),
+            (Annotated[str, stripped], " a ", "b"),
+            (Annotated[Decimal, pydantic.Field(decimal_places=2)], "1.25", "1.255"),
+            (Annotated[int, pydantic.BeforeValidator(len), Gt(1)], "ab", "a"),
+            (pydantic.HttpUrl, "https://example.org/", "example"),
+        ):
+            with self.subTest(hint):
+                about = hint_of(hint, open=False)
+                self.assertTrue(about.keeps(about.read(good)) or good == "ab")
+                with self.assertRaises(Misfit):
+                    about.read(bad)
+
+    def test_schemas_and_examples(self):
+        def set(self, n: Annotated[int, Gt(5)], id: UUID = pydantic.Field(default_factory=uuid4)):  # noqa: B008
+            return id
+
+        method = kind_of(kind({}, set=durable(set))).methods["set"]
+        request = method.describe()["request"]
+        self.assertEqual({"type": "integer", "exclusiveMinimum": 5}, request["properties"]["n"])
+        self.assertEqual(6, request["examples"][0]["n"])
+        self.assertNotEqual(method.call(None, {"n": 6}), method.call(None, {"n": 6}))
+
+
+class Address(pydantic.BaseModel):
+    city: str = pydantic.Field(min_length=1)
+    rent: Decimal = Decimal(0)
+
+
+class Profile(pydantic.BaseModel):
+    name: str = pydantic.Field("", alias="fullName")
+    score: float = 0
+    homes: list[Address] = []
+    since: datetime | None = None
+    secret: pydantic.SecretStr | None = None
+    boss: "Profile | None" = None
+
+
+class User(Entity):
+    profile: Profile = Profile()
+    age: int = pydantic.Field(0, ge=0)
+
+    @durable
+    def patch(self, change: Profile) -> Profile:
+        for name in change.model_fields_set:
+            setattr(self.profile, name, getattr(change, name))
+        return self.profile
+
+
+class Models(unittest.TestCase):
+    def test_in_states_requests_and_replies(self):
+        with World(User) as world:
+            user = world(User, "ann")
+            user.patch(Profile(fullName="Ann"))
+            homes = [Address(city="Oslo", rent="12.50")]
+            got = user.patch(Profile(homes=homes))
+            self.assertEqual(("Ann", homes), (got.name, got.homes))
+            self.assertEqual("", world.state(world(User, "bob")).profile.name)
+            with self.assertRaisesRegex(InvalidArgument, r"profile.homes\[0\].city: String should"):
+                world.import_state(user, {"profile": {"homes": [{"city": ""}]}})
+            with self.assertRaisesRegex(InvalidArgument, "age: Input should be greater"):
+                world.import_state(user, {"age": -1})
+
+    def test_what_pydantic_would_change_is_refused(self):
+        changed = Profile()
+        changed.score = "high"
+        for profile, why in (
+            (Profile(secret="key"), "secret = "),
+            (Profile(since=datetime(2030, 1, 1, tzinfo=BERLIN)), "since = "),
+            (changed, "could not be read back: score"),
+        ):
+            with self.subTest(why), self.assertRaisesRegex(Lossy, why):
+                hint_of(Profile, open=True).fits(profile)
+
+    def test_the_schema_has_no_references(self):
+        schema = hint_of(Profile, open=False).schema
+        self.assertNotIn("$", str(schema))
+        home = schema["properties"]["homes"]["items"]["properties"]
+        self.assertEqual((1, "decimal"), (home["city"]["minLength"], home["rent"]["format"]))
+
+
+class Sharing(Case):
+    def test_defaults_are_copied(self):
+        shared = {"cards": []}
+
+        @dataclass
+        class Inner:
+            d: dict[str, list[int]] = field(default_factory=lambda: shared)
+
+        class Pair(NamedTuple):
+            cards: list[int] = shared["cards"]
+
+        def add(self, inner: Inner, pair: Pair, given: Inner = Inner()):  # noqa: B008
+            for cards in (self.v["cards"], inner.d["cards"], pair.cards, given.d["cards"]):
+                cards.append(1)
+
+        cls = kind({"v": dict[str, list[int]]}, v=field(default_factory=lambda: shared))
+        cls.add = durable(add)
+        kind_of(cls).methods["add"].call(cls(), {"inner": {}, "pair": []})
+        self.assertEqual({"cards": []}, shared)
+
+    def test_class_data_is_an_error_in_a_world(self):
+        for annotations, members in (({}, {"seen": [1]}), ({}, {"SEEN": {}}), ({"s": Final}, {"s": []})):
+            with self.assertRaisesRegex(Mistake, r"is shared by all entities.*: ClassVar = "):
+                World(kind(annotations, **members))
+
+    def test_a_constant_must_not_change(self):
+        cls = kind({"cache": ClassVar[list[int]]}, cache=[], PRICES={"a": 1})
+        self.start(cls)
+        self.assertEqual(1, self.run_in(lambda box: box.cache.append(1) or box.PRICES["a"]))
+        self.assert_refused("Box.PRICES has changed", self.run_in, lambda box: box.PRICES.clear())
+
+
+class AddedNames(Case):
+    """A class may be older than a member of Entity. Its own member of that name wins."""
+
+    def test_a_method_that_can_be_called(self):
+        for name in ("caller", "on_taken", "on_reread"):
+            with self.subTest(name):
+                self.start(kind({"n": int}, **{name: read(lambda self: "mine")}))
+                self.assertEqual("mine", getattr(self.box, name)())
+                self.world.import_state(self.box, {"n": 1})
+                self.world.reread(self.box, {"n": 2})
+
+    def test_a_field(self):
+        for name in ("caller", "on_taken", "on_reread"):
+            with self.subTest(name):
+                self.start(kind({name: int}))
+                self.world.import_state(self.box, {name: 5})
+                self.assertEqual(5, self.run_in(lambda box, name=name: getattr(box, name)))
+
+    def test_a_helper_with_other_parameters(self):
+        with warnings.catch_warnings(record=True) as caught:
+            warnings.simplefilter("always")
+            self.start(kind({"n": int}, on_taken=lambda self, seat: seat))
+        self.assertIn("Box.on_taken is not called by Troupe", str(caught[0].message))
+        self.world.import_state(self.box, {"n": 1})
+        self.assertEqual(7, self.run_in(lambda box: box.on_taken(7)))
