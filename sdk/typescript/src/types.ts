@@ -30,8 +30,12 @@ export interface Terms<Request = any> {
 
 type RequestOf<M> = M extends (...request: infer R) => any ? R[0] : never;
 
+// Members that Entity got after its first release. A class may have methods of these names that others call.
+type AddedName = "caller" | "onTaken" | "onReread";
+
 // `keyof Entity`, but for those that a class may override: nobody calls these from outside.
-type OwnName<E, M extends keyof E> = M extends keyof Entity ? never : E[M] extends (...request: any) => any ? M : never;
+type OwnName<E, M extends keyof E> =
+  M extends Exclude<keyof Entity, AddedName> ? never : E[M] extends (...request: any) => any ? M : never;
 
 /**
  * The methods of a class that others can call, and how safe each change is:

@@ -1,23 +1,29 @@
 /**
- * Values as JSON texts, and back. Most are what JSON has, and `JSON` itself writes and reads them. Beside these a `Date`,
- * `Map`, `Set` and `bigint` are kept, in forms that people can read; whatever else JSON would lose or change without a
- * word, such as `NaN`, is refused by its name.
+ * Values as JSON texts, and back. Most are what JSON has, and `JSON` itself writes and reads them. A few more types are
+ * kept in forms that people can read. Whatever else JSON would lose or change, such as `NaN`, is refused by its name.
  *
  * | value | its JSON |
  * | --- | --- |
  * | `Date` | `{"$date":"2030-12-24T18:00:00.000Z"}` |
  * | `Map`, `Set` | `{"$map":[["key","value"]]}`, `{"$set":["value"]}` |
+ * | `Uint8Array` | `{"$uint8array":"aGk="}` |
  * | `bigint` | `9007199254740993`; `{"$bigint":"7"}` if it could be a `number` as well |
+ * | an object without a prototype | an ordinary object, with a space and a tab after its `{` |
  *
- * A plain object that looks like one of the forms has one more `$` in JSON.
+ * The last one has no form of its own, so that other languages, SQL and older workers still see the same object. Nodes pass
+ * JSON on as it is. A plain object that looks like one of the forms has one more `$` in JSON.
  *
- * Left out are members that are `undefined`, those whose key is a symbol, and what a list has beside its items. `-0` becomes
- * `0`, and an object that is in two places becomes two equal ones.
+ * Members that are `undefined` are left out, and an object that is in two places becomes two equal ones. Keys that are
+ * symbols, and what a list has beside its items, are too slow to look for here: strict mode finds them (`difference.ts`).
  */
+import { fromBase64, toBase64 } from "./base64.ts";
 import { isWellFormed } from "./unicode.ts";
 
 const DEPTH_MAX = 100; // of objects and lists in each other; a node's frame may have 128
 const LARGE = 2 ** 53; // from there on a `number` cannot hold each whole number
+const DIGITS_MAX = 100_000; // of a bigint; converting millions of them takes many seconds
+const FAKE_DATE = /^(?:Clock|Mock)Date$/; // the subclasses that fake timers put in the place of Date
+const BARE = "{ \t"; // begins an object without a prototype
 
 /** Returns the JSON text of a value; `undefined` is `null`. Throws a TypeError that names what cannot be kept. */
 export function write(value: unknown, name: string): string {
@@ -29,7 +35,7 @@ export function write(value: unknown, name: string): string {
 
 /**
  * Returns whether `JSON.stringify` keeps all of a value, and `JSON.parse` has lost nothing of it. That is so for nearly all,
- * and this is quick to tell: the rest is up to `spell` and `revive`.
+ * and this is quick to tell: the rest is up to `spell` and `readCarefully`.
  */
 export function isPlain(value: unknown, depth = DEPTH_MAX): boolean {
   switch (typeof value) {
@@ -37,11 +43,12 @@ export function isPlain(value: unknown, depth = DEPTH_MAX): boolean {
     case "boolean":
       return true;
     case "number":
-      return value < LARGE && value > -LARGE; // NaN is neither
+      return value > 0 ? value < LARGE : value < 0 ? value > -LARGE : Object.is(value, 0); // neither -0 nor NaN
     case "object": {
       if (value === null) return true;
       if (depth === 0) return false;
       if (Array.isArray(value)) {
+        if (value.constructor !== Array) return false;
         for (let i = 0; i < value.length; i++) if (!isPlain(value[i], depth - 1)) return false;
         return true;
       }
@@ -69,9 +76,12 @@ function spell(value: unknown, name: string, around: object[]): string {
       return String(value);
     case "number":
       if (value - value !== 0) throw new TypeError(`${name} is ${value}, which cannot be kept: use null`);
-      return JSON.stringify(value);
-    case "bigint":
-      return isHeld(String(value)) ? `{"$bigint":"${value}"}` : String(value);
+      return Object.is(value, -0) ? "-0" : JSON.stringify(value);
+    case "bigint": {
+      const digits = String(value);
+      if (digits.length > DIGITS_MAX) throw new TypeError(`${name} has more than ${DIGITS_MAX} digits`);
+      return isHeld(digits) ? `{"$bigint":"${digits}"}` : digits;
+    }
     case "undefined":
       throw new TypeError(`${name} is undefined, which cannot be kept there: use null`);
     case "object":
@@ -92,21 +102,43 @@ function spellObject(value: object, name: string, around: object[]): string {
 
 function spellMembers(value: object, name: string, around: object[]): string {
   const item = (member: unknown, i: number) => spell(member, `${name}.${i}`, around);
-  if (Array.isArray(value)) return `[${Array.from(value, item).join()}]`;
-  if (value instanceof Date) {
-    if (Number.isNaN(value.getTime())) throw new TypeError(`${name} is an invalid Date`);
-    return `{"$date":"${value.toISOString()}"}`;
+  switch (classOf(value)) {
+    case "Array":
+      return `[${Array.from(value as unknown[], item).join()}]`;
+    case "Date":
+      if (Number.isNaN(Number(value))) throw new TypeError(`${name} is an invalid Date`);
+      return `{"$date":"${(value as Date).toISOString()}"}`;
+    case "Set":
+      return `{"$set":[${Array.from(value as Set<unknown>, item).join()}]}`;
+    case "Map": {
+      const entry = ([key, of]: [unknown, unknown], i: number) => `[${item(key, i)},${item(of, i)}]`;
+      return `{"$map":[${Array.from(value as Map<unknown, unknown>, entry).join()}]}`;
+    }
+    case "Uint8Array":
+      return `{"$uint8array":"${toBase64(value as Uint8Array)}"}`;
+    case "Object":
+      return `{${spellEntries(value, name, around).join()}}`;
+    case "":
+      return `${BARE}${spellEntries(value, name, around).join()}}`;
+    default:
+      throw new TypeError(`${name} is ${described(value)}`);
   }
-  if (value instanceof Set) return `{"$set":[${Array.from(value, item).join()}]}`;
-  if (value instanceof Map) {
-    const entry = ([key, of]: [unknown, unknown], i: number) => `[${item(key, i)},${item(of, i)}]`;
-    return `{"$map":[${Array.from(value as Map<unknown, unknown>, entry).join()}]}`;
-  }
-  const prototype: unknown = Object.getPrototypeOf(value);
-  if (prototype !== null && Object.getPrototypeOf(prototype) !== null) {
-    throw new TypeError(`${name} is ${described(value)}`);
-  }
-  return `{${spellEntries(value, name, around).join()}}`;
+}
+
+/**
+ * Returns the name of the built-in class that an object is directly of, or "" if it inherits nothing. Goes by names, since
+ * test runners and frames have built-in classes of their own.
+ */
+function classOf(value: object): string | undefined {
+  const prototype = Object.getPrototypeOf(value) as object | null;
+  if (prototype === null) return "";
+  const above = Object.getPrototypeOf(prototype) as object | null;
+  if (above === null && Reflect.ownKeys(prototype).length === 0) return ""; // as parsers of query strings make them
+  const tag = Object.prototype.toString.call(value).slice("[object ".length, -1);
+  const own: unknown = Object.hasOwn(prototype, "constructor") ? prototype.constructor : undefined;
+  if (typeof own !== "function") return undefined;
+  if (tag === "Date" && (own === Date || FAKE_DATE.test(own.name))) return tag;
+  return own.name === tag && (tag !== "Object" || above === null) ? tag : undefined;
 }
 
 /** Returns the members of an object as JSON has them: `"seat":7`. Those that are `undefined` are left out. */
@@ -120,12 +152,16 @@ function spellEntries(value: object, name: string, around: object[]): string[] {
 
 /** Says of an object of a class what it is, and what to use in its place. */
 function described(value: object): string {
-  const name = value.constructor.name;
-  if (!Object.hasOwn(Object.getPrototypeOf(value) as object, "constructor"))
+  const prototype = Object.getPrototypeOf(value) as object;
+  if (!Object.hasOwn(prototype, "constructor") || typeof prototype.constructor !== "function")
     return "an object with another prototype, as the key `__proto__` sets it: use a Map for keys that others choose";
+  const name = prototype.constructor.name;
   if (value instanceof Promise) return "a Promise: an `await` is missing";
-  if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) return `of the class ${name}: use a text in base64`;
-  return `of the class ${name}, whose methods would be lost: use a plain object, such as {...it}`;
+  if (value instanceof Uint8Array || value instanceof ArrayBuffer)
+    return `of the class ${name}: use new Uint8Array(it)`;
+  const instead =
+    Array.isArray(value) || ArrayBuffer.isView(value) ? "a plain list, [...it]" : "a plain object, such as {...it}";
+  return `of the class ${name}, whose methods would be lost: use ${instead}`;
 }
 
 // ---- reading ----
@@ -133,13 +169,28 @@ function described(value: object): string {
 /** Returns the value of a JSON text. Whole numbers that a `number` cannot hold are `bigint`. */
 export function read(text: string): any {
   const value: unknown = JSON.parse(text);
-  return isPlain(value) ? value : revive(JSON.parse(text.replace(TOKENS, markLarge)));
+  return isReady(value, text) ? value : readCarefully(text);
 }
 
-const TOKENS = /"(?:[^"\\]+|\\.)*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/g;
+/** Returns whether `JSON.parse` has made the right value of a text. */
+export function isReady(parsed: unknown, text: string): boolean {
+  return isPlain(parsed) && !(text.includes("\t") && text.includes(BARE));
+}
 
-function markLarge(token: string): string {
-  return token.startsWith('"') || /[.eE]/.test(token) || isHeld(token) ? token : `{"$bigint":"${token}"}`;
+// No pattern matches a whole string: one with millions of escapes would overflow the stack of the engine.
+const TOKENS = /\\.|"|\{ \t\s*\}?|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/g;
+const BARE_KEY = "\ud800"; // no node lets a lone surrogate through
+
+/** Reads a JSON text that has forms, large numbers, or objects without a prototype. */
+export function readCarefully(text: string): unknown {
+  let inString = false;
+  const marked = text.replace(TOKENS, (token) => {
+    if (token === '"') inString = !inString;
+    if (inString || token === '"') return token;
+    if (token.startsWith(BARE)) return `{"${BARE_KEY}":0${token.endsWith("}") ? "}" : ","}`;
+    return token.length > DIGITS_MAX || /[.eE]/.test(token) || isHeld(token) ? token : `{"$bigint":"${token}"}`;
+  });
+  return revive(JSON.parse(marked));
 }
 
 /** Returns whether a `number` has these digits. */
@@ -150,13 +201,15 @@ function isHeld(digits: string): boolean {
 /** Puts a `Date` and its like in place of their forms. */
 function revive(value: any): unknown {
   if (typeof value !== "object" || value === null) return value;
+  const isBare = Object.hasOwn(value, BARE_KEY) && Reflect.deleteProperty(value, BARE_KEY);
   const keys = Object.keys(value);
   for (const key of keys) {
     const made = revive(value[key]);
     if (made !== value[key]) put(value, key, made);
   }
   const key = keys.length === 1 ? keys[0]! : "";
-  return FORM.test(key) ? readForm(key, value) : value;
+  const made = FORM.test(key) ? readForm(key, value) : value;
+  return isBare && Object.getPrototypeOf(made) === Object.prototype ? Object.setPrototypeOf(made, null) : made;
 }
 
 /** Sets a member, also if it is called `__proto__`. */
@@ -164,7 +217,7 @@ export function put(object: object, key: string, value: unknown): void {
   Object.defineProperty(object, key, { value, enumerable: true, writable: true, configurable: true });
 }
 
-const FORM = /^\$+(?:date|map|set|bigint)$/;
+const FORM = /^\$+(?:date|map|set|bigint|uint8array)$/;
 
 /** Returns what a form with this one key stands for: the form itself if nobody writes it so. */
 function readForm(key: string, form: Record<string, any>): unknown {
@@ -175,7 +228,11 @@ function readForm(key: string, form: Record<string, any>): unknown {
       return !Number.isNaN(date.getTime()) && date.toISOString() === value ? date : form;
     }
     case "$bigint":
-      return typeof value === "string" && /^(?:0|-?[1-9]\d*)$/.test(value) ? BigInt(value) : form;
+      return typeof value === "string" && value.length <= DIGITS_MAX && /^(?:0|-?[1-9]\d*)$/.test(value)
+        ? BigInt(value)
+        : form;
+    case "$uint8array":
+      return fromBase64(value) ?? form;
     case "$set":
       return Array.isArray(value) ? new Set(value) : form;
     case "$map":

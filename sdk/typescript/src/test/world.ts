@@ -6,7 +6,7 @@ import { standIn } from "../worker/calls.ts";
 import type { EntityClass } from "../worker/entity.ts";
 import type { Kind } from "../worker/kind.ts";
 import { kindOf } from "../worker/kinds.ts";
-import { strict } from "../worker/readers.ts";
+import { strict } from "../worker/strict.ts";
 import { Begun } from "./begun.ts";
 import { Faults } from "./faults.ts";
 import { Hand } from "./hand.ts";
@@ -114,6 +114,7 @@ export class World {
     const [{ seed = 1, now }, kinds] =
       typeof first === "function" ? [{} as WorldOptions, [first, ...rest]] : [first, rest];
     this.#kinds = new Map(kinds.map((cls) => [kindOf(cls).name, strict(kindOf(cls))]));
+    for (const { warnings } of this.#kinds.values()) for (const { message } of warnings) process.emitWarning(message);
     this.#program = new Program(["--seed", String(seed), ...(now === undefined ? [] : ["--now", String(Number(now))])]);
     this.#last = this.#answer(); // the world's answer to hello
     this.#hand = new Hand(this.#kinds, this.#program.connection, this.#faults, (name, body) => this.#hear(name, body));
@@ -236,7 +237,7 @@ export class World {
     const { name, kind } = this.#named(entity);
     const state: unknown = await this.#tell("state", write(name, "a name"));
     const made = new kind.cls();
-    if (state !== null) kind.load(made, state as Record<string, unknown>);
+    kind.fields.load(made, state as Record<string, unknown> | null);
     return made;
   }
 

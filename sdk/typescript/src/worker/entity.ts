@@ -299,13 +299,17 @@ export class Entity {
    * Runs when `troupe import` has given the entity its state: the place for {@link Entity.remind}. It can change fields, and
    * refuse the state by throwing; it can neither send nor publish.
    */
-  onTaken(): void {}
+  onTaken(..._none: any[]): unknown {
+    return undefined;
+  }
 
   /**
    * Runs when the entity's rows in tables have changed: the place to publish what is new. `before` is an object of this class,
    * with the fields as they were.
    */
-  onReread(_before: any): void {}
+  onReread(_before: any, ..._none: any[]): unknown {
+    return undefined;
+  }
 
   /** Runs for each event of a topic that the entity subscribes to. */
   onEvent(_topic: string, _event: any): unknown {

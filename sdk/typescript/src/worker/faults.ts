@@ -34,7 +34,7 @@ export function isOwn(line: string): boolean {
 
 /** Returns the file and line of the author's code that an error comes from, or "". */
 function authorsLine(error: Error): string {
-  const frames = (error.stack ?? "").split("\n");
+  const frames = textOf(error.stack).split("\n");
   const frame = frames.find((line) => isAuthors(line) && !line.includes("/node_modules/"));
   const found = /(?:\(|at (?:async )?)((?:file:|\/|[A-Z]:).*?):(\d+):\d+\)?$/.exec(frame ?? "");
   return found === null ? "" : `${short(found[1]!)}:${found[2]}`;
@@ -44,8 +44,13 @@ function authorsLine(error: Error): string {
 export function oneLine(thrown: unknown, about: Function): string {
   if (!(thrown instanceof Error)) return `${shown(thrown)} was thrown (${placeOf(about)})`;
   const where = authorsLine(thrown) || placeOf(about);
-  const text = thrown.message.replace(/\s+/g, " ").trim();
+  const text = textOf(thrown.message).replace(/\s+/g, " ").trim();
   return `${thrown.name}${text === "" ? "" : ": "}${text}${where === "" ? "" : ` (${where})`}`;
+}
+
+/** Returns a member of an error as text. Programs can assign anything to it. */
+function textOf(member: unknown): string {
+  return typeof member === "string" ? member : "";
 }
 
 function shown(thrown: unknown): string {
@@ -59,7 +64,9 @@ function shown(thrown: unknown): string {
 /** Returns an error with its stack and its causes, for the log. */
 export function whole(thrown: unknown, causesMax = 16): string {
   if (!(thrown instanceof Error)) return shown(thrown);
-  const lines = (thrown.stack ?? thrown.message).split("\n").filter((line) => !FRAME.test(line) || isAuthors(line));
+  const lines = textOf(thrown.stack ?? thrown.message)
+    .split("\n")
+    .filter((line) => !FRAME.test(line) || isAuthors(line));
   const hasCause = thrown.cause !== undefined && causesMax > 0; // there may be a circle of them
   return lines.join("\n") + (hasCause ? `\ncaused by ${whole(thrown.cause, causesMax - 1)}` : "");
 }

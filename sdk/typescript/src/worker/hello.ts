@@ -33,7 +33,7 @@ export function describe(kind: Kind): object {
       request_ids_max: requestIdsMax,
     },
     methods: [...kind.methods.values()].map((method) => describeMethod(method, kind.comments.get(method.name))),
-    state: schemaOf(kind.cls.stateSchema, "input") ?? jsonSchemaLike(kind.fields, true),
+    state: schemaOf(kind.stateSchema, "input") ?? jsonSchemaLike(kind.fields.initial, true),
     events: schemaOf(events, "output"),
   };
 }

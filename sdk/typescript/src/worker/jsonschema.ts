@@ -23,6 +23,7 @@ export function jsonSchemaLike(value: unknown, isState = false): Json {
   if (["string", "number", "boolean"].includes(typeof value)) return { type: typeof value };
   if (Array.isArray(value)) return { type: "array" };
   if (value instanceof Date) return { format: "date-time" }; // no type: given as a text, saved as {"$date": …}
+  if (value instanceof Uint8Array) return { format: "byte" }; // given in base64, saved as {"$uint8array": …}
   if (typeof value !== "object" || value === null) return {};
   if (!isState && Object.getPrototypeOf(value) !== Object.prototype) return {};
   const members = Object.entries(value).map(([name, member]) => [name, jsonSchemaLike(member)] as const);

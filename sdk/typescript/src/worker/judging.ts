@@ -1,4 +1,5 @@
 /** Judges a state that comes from outside. Types are gone when the program runs, so the fields' first values stand for them. */
+import { fromBase64 } from "../base64.ts";
 import { Refused } from "../errors.ts";
 import { issuesText, type StandardSchema } from "../schemas.ts";
 import { put } from "../values.ts";
@@ -42,6 +43,8 @@ function like(value: unknown, first: unknown, path: string): unknown {
   if (wanted === "a Set" && (value === null || Array.isArray(value))) return new Set(value);
   if (wanted === "a Date" && typeof value === "string" && MOMENT.test(value) && !Number.isNaN(Date.parse(value)))
     return new Date(value);
+  const bytes = wanted === "a Uint8Array" ? fromBase64(value) : undefined;
+  if (bytes !== undefined) return bytes;
   throw new Refused("INVALID_ARGUMENT", `${path}: ${typeOf(value)} is given, and the field begins as ${wanted}`);
 }
 
@@ -49,7 +52,7 @@ function typeOf(value: unknown): string {
   if (value === null) return "null";
   if (typeof value !== "object") return `a ${typeof value}`;
   if (Array.isArray(value)) return "a list";
-  return value instanceof Date || value instanceof Map || value instanceof Set
+  return value instanceof Date || value instanceof Map || value instanceof Set || value instanceof Uint8Array
     ? `a ${value.constructor.name}`
     : "an object";
 }

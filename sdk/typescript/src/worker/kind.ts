@@ -2,14 +2,18 @@
 import { kindName, NAME, snake } from "../names.ts";
 import { issuesText, type StandardSchema } from "../schemas.ts";
 import type { Keep, Terms } from "../types.ts";
-import { isPlain, put, write } from "../values.ts";
 import type { Entity, EntityClass } from "./entity.ts";
 import { Mistake } from "./faults.ts";
+import { Fields } from "./fields.ts";
 import { type Members, membersOf } from "./parameters.ts";
+import { Statics } from "./statics.ts";
 
 const METHODS_MAX = 250;
 const TIMEOUT = 10_000;
 const KEEPS: readonly unknown[] = ["durable", "soon", "volatile", "read"] satisfies Keep[];
+// Members that Entity got after its first release. An author's member of such a name wins.
+const ADDED_NAMES = ["caller", "onTaken", "onReread"];
+const HOLDS_UP = "cannot be async: what it awaits would hold up the entity";
 
 /** A method of a class, and on which terms it runs. */
 export interface Method {
@@ -39,11 +43,17 @@ export class Kind {
   /** The doc comments of methods, by their names. */
   comments: ReadonlyMap<string, string> = new Map();
   readonly events: StandardSchema | undefined;
+  readonly stateSchema: StandardSchema | undefined;
   readonly view: boolean;
+  readonly fields: Fields;
+  readonly statics: Statics;
+  /** What the author should know, although the class can run. */
+  readonly warnings: Mistake[] = [];
+  /** Whether calls fail that change a static member, as in tests. */
+  isStrict = false;
   readonly #base: EntityClass;
   readonly #own = new Map<string, Method | undefined>();
-  /** The fields, as a new entity has them. */
-  readonly #fields: Record<string, unknown> = Object.create(null);
+  readonly #notHooks = new Set<string>(); // members with the name of a hook that are the author's own
 
   /** Looks at a class of `base`, which is Entity. `change` has the last word on its methods. Throws a Mistake. */
   constructor(cls: EntityClass, base: EntityClass, change = (method: Method, _: Kind) => method) {
@@ -51,22 +61,31 @@ export class Kind {
     this.#base = base;
     this.name = kindName(cls);
     this.events = cls.events;
+    this.stateSchema = "~standard" in Object(cls.stateSchema) ? cls.stateSchema : undefined;
     if (!NAME.test(this.name)) {
       throw this.mistake(
         `cannot be the kind "${this.name}": say \`static override kind = "…"\`, with small letters, digits and _`,
       );
     }
-    this.#lookAtFields();
+    this.fields = this.#lookAtFields();
+    this.statics = new Statics(cls, base);
     this.#lookAtMethods(change);
     this.view = this.has("view");
-    for (const hook of ["onStart", "onTaken", "onReread"]) {
-      if (this.own(hook)?.isAsync) throw this.mistake("cannot be async: what it awaits would hold up the entity", hook);
-    }
+    if (this.own("onStart")?.isAsync) throw this.mistake(HOLDS_UP, "onStart");
+    this.#lookAtAddedHook("onTaken", 0);
+    this.#lookAtAddedHook("onReread", 1);
   }
 
-  /** The fields, as a new entity has them. */
-  get fields(): Readonly<Record<string, unknown>> {
-    return this.#fields;
+  /** Notes if a member cannot be meant as the hook of its name. The class may be older than the hook. */
+  #lookAtAddedHook(name: Hook, parameters: number): void {
+    let owner: object = this.cls.prototype;
+    while (!Object.hasOwn(owner, name)) owner = Object.getPrototypeOf(owner) as object;
+    if (owner === this.#base.prototype) return;
+    const isMethod = typeof Object.getOwnPropertyDescriptor(owner, name)?.value === "function";
+    const method = isMethod && !(name in this.cls.calls) ? this.own(name) : undefined;
+    const wrong = method?.isAsync ? HOLDS_UP : (method?.run.length ?? 0) > parameters ? "has fewer parameters" : "";
+    if (wrong !== "") this.warnings.push(this.mistake(`is not called by Troupe: as a hook it ${wrong}`, name));
+    if (method === undefined || wrong !== "") this.#notHooks.add(name);
   }
 
   /** Returns what is wrong with the class, or with a method of it. */
@@ -78,23 +97,22 @@ export class Kind {
     );
   }
 
-  /** Returns whether each entity has something of that name. A class may keep a `caller` of its own. */
+  /** Returns whether each entity has something of that name, which a class cannot have. */
   #isTaken(name: string): boolean {
-    return name !== "caller" && name in this.#base.prototype;
+    return !ADDED_NAMES.includes(name) && name in this.#base.prototype;
   }
 
-  #lookAtFields(): void {
+  #lookAtFields(): Fields {
     const made = this.#make();
     for (const name of Object.keys(made)) {
       if (this.#isTaken(name))
         throw this.mistake(`has a field ${name}, which each entity has already: take another name`);
-      const value: unknown = (this.#fields[name] = (made as any)[name]);
-      if (typeof value === "function")
+      if (typeof Reflect.get(made, name) === "function")
         throw this.mistake(`has a field ${name} with a function: write a method, \`${name}() { … }\``);
     }
     if ("toJSON" in made) throw this.mistake("has toJSON, which has no use: the fields are the state");
     try {
-      this.stateOf(made, undefined);
+      return new Fields(this.cls.name, made);
     } catch (error) {
       throw new Mistake((error as Error).message, this.cls);
     }
@@ -130,7 +148,7 @@ export class Kind {
   }
 
   #method(name: string, terms: Partial<Terms>): Method | undefined {
-    const run: unknown = Object.hasOwn(this.#fields, name) ? undefined : Reflect.get(this.cls.prototype, name);
+    const run: unknown = name in this.fields.initial ? undefined : Reflect.get(this.cls.prototype, name);
     if (typeof run !== "function") return undefined;
     return {
       name,
@@ -148,7 +166,7 @@ export class Kind {
   has(hook: Hook | "upgrade"): boolean {
     return hook === "upgrade"
       ? this.cls.upgrade !== this.#base.upgrade
-      : this.cls.prototype[hook] !== this.#base.prototype[hook];
+      : !this.#notHooks.has(hook) && this.cls.prototype[hook] !== this.#base.prototype[hook];
   }
 
   /** Returns a method that the entity calls by itself: by a reminder, a timer or an event. */
@@ -173,40 +191,6 @@ export class Kind {
         `what ${this.cls.name} publishes is not as its \`events\` say: ${issuesText(checked.issues)}`,
       );
     }
-  }
-
-  // ---- states ----
-
-  /**
-   * Gives a new entity a state, and returns what would hide a method of the class: members of an older or newer version,
-   * which are kept apart.
-   */
-  load(entity: Entity, state: Record<string, unknown>): Record<string, unknown> | undefined {
-    let others: Record<string, unknown> | undefined;
-    for (const name in state) {
-      if (name in this.#fields || !(name in entity)) (entity as any)[name] = state[name];
-      else put((others ??= {}), name, state[name]);
-    }
-    return others;
-  }
-
-  /** Returns the JSON of an entity's state. Throws a TypeError that names what cannot be kept. */
-  stateOf(entity: Entity, others: Record<string, unknown> | undefined): string {
-    let plain = others === undefined;
-    for (const name in entity) {
-      const value: unknown = (entity as any)[name];
-      if (value === undefined) {
-        if (this.#fields[name] !== undefined)
-          throw new TypeError(`${this.cls.name}.${name} is undefined, and would begin anew: use null`);
-      } else if (plain && (name.charCodeAt(0) === 36 || !isPlain(value))) {
-        plain = false;
-      }
-    }
-    if (plain) {
-      const text = JSON.stringify(entity);
-      if (!text.includes("\\ud")) return text;
-    }
-    return write(Object.fromEntries([...Object.entries(entity), ...Object.entries(others ?? {})]), this.cls.name);
   }
 }
 

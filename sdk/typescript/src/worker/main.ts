@@ -6,7 +6,7 @@ import { Mistake, whole } from "./faults.ts";
 import type { Kind } from "./kind.ts";
 import { load, versionOf } from "./loading.ts";
 import { otherWorker } from "./package.ts";
-import { strict } from "./readers.ts";
+import { strict } from "./strict.ts";
 import { Worker } from "./worker.ts";
 
 const ADDRESS = "TROUPE_WORKER_SOCKET";
@@ -18,7 +18,7 @@ const USAGE = `Usage: troupe-worker [--reconnect] [--strict] FILE…
 Runs the kinds of entities that files of TypeScript or JavaScript export, for a Troupe node.
 
   --reconnect   connect again when the connection ends, for workers that no node has started
-  --strict      a method that is to read only fails if it changes something, as in tests
+  --strict      check more, as tests do: read each state back, and fail calls whose changes would be lost
   --help
 
 The node's address is in ${ADDRESS}: the path of a Unix socket, or HOST:PORT.
@@ -95,6 +95,8 @@ async function main(): Promise<number> {
   process.setSourceMapsEnabled(true);
   const kinds = await load(files);
   if (values.strict) for (const [name, kind] of kinds) kinds.set(name, strict(kind));
+  for (const kind of kinds.values())
+    for (const { message } of [...kind.warnings, ...kind.statics.mistakes]) say(`warning: ${message}`);
   const address = process.env[ADDRESS];
   if (!address) {
     const names = [...kinds.keys()].join(", ");

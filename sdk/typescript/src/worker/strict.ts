@@ -1,18 +1,24 @@
-/** Sees to it that `read` methods change nothing, as the change would be lost: in tests, and while the code is written. */
+/** Strict mode, for tests and while the code is written: calls fail if something that they change would be lost. */
 import { Entity } from "./entity.ts";
 import { Kind, type Method } from "./kind.ts";
 
-/** Returns the kind with methods that fail if they are to read only, and have changed the entity. */
+/**
+ * Returns the kind in strict mode. Each state is read back and compared. A call fails if it changes a static member, or its
+ * entity in a `read` method. Throws a Mistake.
+ */
 export function strict(kind: Kind): Kind {
+  const [shared] = kind.statics.mistakes;
+  if (shared !== undefined) throw shared;
   const watched = new Kind(kind.cls, Entity, watchReader);
   watched.comments = kind.comments;
+  watched.isStrict = watched.fields.verifies = true;
   return watched;
 }
 
 function watchReader(method: Method, kind: Kind): Method {
   if (method.terms.keep !== "read") return method;
   const check = (entity: Entity, before: string): void => {
-    const after = kind.stateOf(entity, undefined);
+    const after = kind.fields.write(entity, undefined);
     if (after === before) return;
     const fields = changed(JSON.parse(before), JSON.parse(after)).join(", ");
     throw new TypeError(`${method.title} is "read" in \`calls\`, and has changed ${fields}, which would be lost`);
@@ -20,7 +26,7 @@ function watchReader(method: Method, kind: Kind): Method {
   return {
     ...method,
     run(...request) {
-      const before = kind.stateOf(this, undefined);
+      const before = kind.fields.write(this, undefined);
       const reply = method.run.apply(this, request);
       if (method.isAsync) return (reply as Promise<unknown>).then((value) => (check(this, before), value));
       check(this, before);

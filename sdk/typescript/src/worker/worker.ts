@@ -4,7 +4,7 @@
  */
 import { Refused } from "../errors.ts";
 import { toWellFormed } from "../unicode.ts";
-import { read, write } from "../values.ts";
+import { write } from "../values.ts";
 import type { Connection } from "./connection.ts";
 import { Errands } from "./errands.ts";
 import { whole } from "./faults.ts";
@@ -14,6 +14,7 @@ import type { Kind } from "./kind.ts";
 import { currentTurn, type Level, takeConsole, within } from "./logs.ts";
 import type { Surroundings } from "./surroundings.ts";
 import type { Turn } from "./turn.ts";
+import { readFrame } from "./unreadable.ts";
 import { runInTime, watch } from "./watchdog.ts";
 
 const QUIET = 200; // ms without errands, after which none is on its way any more
@@ -37,6 +38,7 @@ export class Worker implements Surroundings {
   #flushes = false; // soon
   #leaves = false; // when all is answered
   #heard = 0; // when the last message came
+  #pings = 0;
   #isBusy = false; // as the node has been told: a handler holds up all others
   #refused: string | undefined; // why the node does not want this worker
 
@@ -85,7 +87,7 @@ export class Worker implements Surroundings {
   protected take(messages: string[]): void {
     this.#heard = performance.now();
     for (const message of messages) {
-      const all = read(message) as Record<string, any>;
+      const all = readFrame(message);
       for (const name in all) this.hear(name, all[name]);
     }
     this.#flush();
@@ -101,6 +103,7 @@ export class Worker implements Surroundings {
         break;
       case "ping":
         this.node.send('{"pong":[]}');
+        this.#lookAtStatics();
         break;
       case "answer":
         for (const [n, status, reply] of body as [number, string, any][]) this.#answered(n, status, reply);
@@ -118,6 +121,16 @@ export class Worker implements Surroundings {
         this.#refused = typeof body === "string" ? body : JSON.stringify(body);
         this.node.end();
         break;
+    }
+  }
+
+  /** Warns of static members that have changed. Looks at the pings 1, 2, 4, 8 and so on. */
+  #lookAtStatics(): void {
+    const n = ++this.#pings;
+    if ((n & (n - 1)) !== 0) return;
+    for (const kind of this.errands.kinds.values()) {
+      const text = kind.statics.changed();
+      if (text !== undefined) process.stderr.write(`troupe: warning: ${text}\n`);
     }
   }
 

@@ -1,0 +1,114 @@
+/** The fields of a class of entities: how a state gets into an entity, and out of it. */
+import { difference } from "../difference.ts";
+import { isPlain, put, read, write } from "../values.ts";
+import type { Entity } from "./entity.ts";
+
+export type State = Record<string, unknown>;
+
+/** The fields of a class, which are an entity's state. */
+export class Fields {
+  /** The fields, as a new entity has them. */
+  readonly initial: Readonly<State>;
+  /** Whether a field may hold an object: its first value is no string, number or boolean. */
+  readonly holdObjects: boolean;
+  /** Whether each state that is written is read back and compared. */
+  verifies = false;
+  readonly #title: string;
+  readonly #defined: readonly string[]; // the fields that do not begin as undefined
+  readonly #objects: readonly string[];
+  readonly #bare: readonly string[][]; // the paths of first values that have no prototype
+
+  /** Looks at a new entity of a class. Throws a TypeError if its fields cannot be kept. */
+  constructor(title: string, made: Entity) {
+    const initial = (this.initial = Object.assign(Object.create(null) as State, made));
+    const names = Object.keys(initial);
+    this.#title = title;
+    this.#defined = names.filter((name) => initial[name] !== undefined);
+    this.#objects = names.filter((name) => initial[name] === undefined || typeof initial[name] === "object");
+    this.holdObjects = this.#objects.length > 0;
+    this.write(made, undefined);
+    this.#bare = names.flatMap((name) => barePaths(initial[name], [name]));
+  }
+
+  /**
+   * Gives a new entity a state. Returns the members that would hide a method of the class: those of an older or newer
+   * version, which are kept apart.
+   */
+  load(entity: Entity, state: State | null): State | undefined {
+    const fields = entity as unknown as State;
+    let others: State | undefined;
+    for (const name in state) {
+      if (name in this.initial || !(name in entity)) fields[name] = state[name];
+      else put((others ??= {}), name, state[name]);
+    }
+    if (this.holdObjects) this.#finish(fields, state);
+    return others;
+  }
+
+  /**
+   * Copies the first values that the state has not replaced, since they may be constants of the module. Removes the
+   * prototypes that the class does not have, which an imported or older state does not say.
+   */
+  #finish(fields: State, state: State | null): void {
+    for (const name of this.#objects) {
+      const value = fields[name];
+      if (typeof value === "object" && value !== null && value !== state?.[name])
+        fields[name] = read(write(value, `${this.#title}.${name}`));
+    }
+    for (const path of this.#bare) {
+      const value = path.reduce<unknown>(
+        (of, key) => (isObject(of) && Object.hasOwn(of, key) ? of[key] : null),
+        fields,
+      );
+      if (isObject(value) && Object.getPrototypeOf(value) === Object.prototype) Object.setPrototypeOf(value, null);
+    }
+  }
+
+  /** Returns whether a field has another object than the state that was loaded. That may be a constant of the module. */
+  hasNewObject(entity: Entity, loaded: State | null): boolean {
+    for (const name of this.#objects) {
+      const value = (entity as unknown as State)[name];
+      if (typeof value === "object" && value !== null && value !== loaded?.[name]) return true;
+    }
+    return false;
+  }
+
+  /** Returns the JSON of an entity's state. Throws a TypeError that names what cannot be kept. */
+  write(entity: Entity, others: State | undefined): string {
+    let plain = others === undefined && !this.verifies;
+    let defined = 0;
+    for (const name in entity) {
+      const value = (entity as unknown as State)[name];
+      if (value === undefined) continue;
+      defined++;
+      if (plain && (name.charCodeAt(0) === 36 /* $ */ || !isPlain(value))) plain = false;
+    }
+    if (plain && defined === this.#defined.length) {
+      const text = JSON.stringify(entity);
+      if (!text.includes("\\ud")) return text;
+    }
+    return this.#writeCarefully(entity, others);
+  }
+
+  #writeCarefully(entity: Entity, others: State | undefined): string {
+    const state: State = Object.fromEntries([...Object.entries(entity), ...Object.entries(others ?? {})]);
+    const missing = this.#defined.find((name) => !Object.hasOwn(state, name) || state[name] === undefined);
+    if (missing !== undefined)
+      throw new TypeError(`${this.#title}.${missing} is undefined, and would begin anew: use null`);
+    const text = write(state, this.#title);
+    const lost = this.verifies ? difference(state, read(text), this.#title) : undefined;
+    if (lost !== undefined) throw new TypeError(`${lost} would not be the same when the state is read back`);
+    return text;
+  }
+}
+
+function isObject(value: unknown): value is State {
+  return typeof value === "object" && value !== null;
+}
+
+/** Returns the paths of the objects without a prototype, as far as they are members of objects. */
+function barePaths(value: unknown, path: string[]): string[][] {
+  if (!isObject(value) || Symbol.iterator in value) return [];
+  const inside = Object.entries(value).flatMap(([key, member]) => barePaths(member, [...path, key]));
+  return Object.getPrototypeOf(value) === null ? [path, ...inside] : inside;
+}

@@ -1,0 +1,53 @@
+/** Kinds for frames.test.ts. */
+import { type Calls, Entity } from "troupe";
+
+const EMPTY: string[] = [];
+
+export class Odd extends Entity {
+  static override calls = {
+    put: "durable",
+    relay: "durable",
+    pid: "read",
+    clear: "durable",
+    add: "durable",
+    widen: "durable",
+    forge: "durable",
+  } satisfies Calls<Odd>;
+  static readonly seen = [];
+  static readonly limits = [1];
+  anything: unknown = null;
+  items: string[] = [];
+
+  put(request?: unknown) {
+    return (this.anything = request ?? null);
+  }
+
+  async relay() {
+    await this.ask(Odd, "other").pid();
+  }
+
+  pid() {
+    return process.pid;
+  }
+
+  clear() {
+    this.items = EMPTY;
+  }
+
+  add() {
+    this.items.push("x");
+    return EMPTY.length;
+  }
+
+  widen() {
+    Odd.limits.push(2);
+  }
+
+  forge(request: object) {
+    throw Object.assign(new Error(), request);
+  }
+
+  override onEvent(_: string, event: unknown) {
+    this.anything = event;
+  }
+}
