@@ -19,7 +19,8 @@ export class TookTooLong extends Error {
 }
 
 // The folders of this package's code: source maps lead from one to the other.
-const OWN = ["../../dist/", "../../src/"].map((folder) => new URL(folder, import.meta.url).href);
+// A CommonJS bundle has no import.meta.url.
+const OWN = import.meta.url ? ["../../dist/", "../../src/"].map((folder) => new URL(folder, import.meta.url).href) : [];
 const FRAME = /^\s+at /;
 
 /** Returns whether a line of a stack is of the author's code: neither of this package, nor of Node.js. */

@@ -8,12 +8,12 @@ import { short } from "./places.ts";
 
 const ENDINGS = [".ts", ".mts", ".js", ".mjs", "/index.ts", "/index.js"];
 
+const USE_ESM = 'the file is loaded as CommonJS: for an ES module, write "type": "module" in package.json';
+const USE_TSX = "npm install --save-dev tsx, which then loads .ts files";
+
 /** Patterns of what Node.js says, and what helps. A function that knows of no help returns "". */
 const HINTS: readonly [RegExp, (found: string) => string][] = [
-  [
-    /Cannot find package '((?:@[^/']+\/)?[^/']+)/,
-    (name) => (name === "troupe" ? "" : `if the name is right: npm install ${name}`), // this package is in no registry
-  ],
+  [/Cannot find (?:package|module) '((?:@[^/']*\/)?[^./'][^/']*)/, missing],
   [/Cannot find module '(.+?)' imported from/, nearby],
   [
     /does not provide an export named '(.+?)'/,
@@ -21,12 +21,16 @@ const HINTS: readonly [RegExp, (found: string) => string][] = [
   ],
   [
     /enum is not supported in strip-only mode/,
-    () => 'Node.js takes types out, and does not translate: write `type Size = "S" | "M"` in place of an enum',
+    () => `Node.js only strips types: write \`type Size = "S" | "M"\` in place of an enum, or ${USE_TSX}`,
   ],
   [
     /parameter property is not supported in strip-only mode/,
-    () => "Node.js takes types out, and does not translate: write a field, and set it in the constructor",
+    () => `Node.js only strips types: write a field and set it in the constructor, or ${USE_TSX}`,
   ],
+  [/not supported in strip-only mode/, () => `Node.js only strips types: ${USE_TSX}`],
+  [/Cannot use import statement outside a module|Unexpected token 'export'/, () => USE_ESM],
+  [/is not defined in ES module scope/, () => 'for CommonJS, write "type": "commonjs" in package.json'],
+  [/Top-level await is currently not supported/, () => USE_ESM],
 ];
 
 /** Returns what to do about an error of Node.js, as a line that follows it, or "". */
@@ -37,6 +41,13 @@ export function hintFor(text: string): string {
     if (hint !== "") return `\n${hint}`;
   }
   return "";
+}
+
+/** Returns what to do about a package that is not found. */
+function missing(name: string): string {
+  if (name === "troupe") return ""; // this package is in no registry
+  const alias = `"paths" of tsconfig.json apply only to .ts files, and need tsx (npm install --save-dev tsx)`;
+  return /^(?:@\/|[~#$])/.test(name) ? alias : `if the name is right: npm install ${name}\n${alias}`;
 }
 
 /** Returns which file was meant: Node.js adds no ending, and takes no `prices.js` for `prices.ts`. */

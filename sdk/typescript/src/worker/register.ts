@@ -1,9 +1,10 @@
 /** `node --import troupe/register --test *.test.ts`: every Node.js that this package supports then runs TypeScript. */
 import { join } from "node:path";
+import "../test/entry.ts"; // for CommonJS files and bundles, which take the package from shared.ts
 import { learnTypeScript } from "./typescript.ts";
 
 try {
-  await learnTypeScript(join(process.cwd(), "package.json"));
+  await learnTypeScript(join(process.cwd(), "package.json"), process.argv[1]);
 } catch (error) {
   process.stderr.write(`troupe: ${(error as Error).message}\n`);
   process.exit(1);

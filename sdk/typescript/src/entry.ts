@@ -1,0 +1,10 @@
+/** The entry point of `import "troupe"`: index.ts, with the classes of the copy that runs the entities (shared.ts). */
+import * as own from "./index.ts";
+import { shared } from "./shared.ts";
+
+export * from "./index.ts";
+export const Entity = shared.main?.Entity ?? own.Entity;
+export const Refused = shared.main?.Refused ?? own.Refused;
+
+// This copy's client and helpers, such as notFound, still create its own Refused.
+if (Refused !== own.Refused) Object.setPrototypeOf(own.Refused.prototype, Refused.prototype);
