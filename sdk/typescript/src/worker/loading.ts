@@ -3,25 +3,33 @@ import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
+import * as main from "../index.ts";
+import { shared } from "../shared.ts";
 import { commentsOf } from "./comments.ts";
-import { Entity } from "./entity.ts";
+import { exportsOf, settleName } from "./exports.ts";
 import { Mistake, whole } from "./faults.ts";
 import { hintFor, placeOfSyntax } from "./hints.ts";
 import type { Kind } from "./kind.ts";
-import { isKind, kindOf } from "./kinds.ts";
+import { FOREIGN, isForeign, isKind, kindOf } from "./kinds.ts";
 import { learnTypeScript } from "./typescript.ts";
 
 /** Returns the kinds by name that files export. Throws a Mistake. */
 export async function load(files: readonly string[]): Promise<Map<string, Kind>> {
   const kinds = new Map<string, Kind>();
+  shared.main = main;
   for (const file of files) {
-    const found = Object.values(await importFile(file)).filter((value) => isKind(value) && value !== Entity);
+    const exported = exportsOf(await importFile(file), file);
+    const values = exported.map(([, value]) => value);
+    const found = values.filter(isKind);
     const source = readFileSync(file, "utf8");
     if (found.length === 0) {
+      if (values.some(isForeign)) throw new Mistake(`${file}: ${FOREIGN}`);
       throw new Mistake(`${file}: there is no class to run, such as \`export class Counter extends Entity\``);
     }
     for (const cls of found) {
-      const kind = kindOf(cls as typeof Entity);
+      const exportNames = exported.filter(([, value]) => value === cls).map(([name]) => name);
+      settleName(cls, exportNames);
+      const kind = kindOf(cls);
       const other = kinds.get(kind.name) ?? kind;
       if (other !== kind)
         throw kind.mistake(
@@ -43,8 +51,7 @@ async function importFile(file: string): Promise<Record<string, unknown>> {
     return (await import(pathToFileURL(path).href)) as Record<string, unknown>;
   } catch (thrown) {
     if (thrown instanceof Mistake) throw thrown;
-    const lines = whole(thrown).split("\n"); // with those of what reads TypeScript, which say nothing of the file
-    const text = lines.filter((line) => !line.includes("/node_modules/")).join("\n");
+    const text = whole(thrown).replace(/\n\s+at .*\/node_modules\/.*/g, ""); // frames of tsx say nothing about the file
     const place = text.startsWith("SyntaxError") ? placeOfSyntax(pathToFileURL(path).href) : "";
     throw new Mistake(`${file}: ${place}${text}${hintFor(text)}`);
   }
