@@ -126,16 +126,24 @@ static void put_list(struct json_text *t, struct troupe_bytes schema)
     json_text_put_literal(t, "]");
 }
 
-static void put_string(struct json_text *t, struct troupe_bytes schema)
+/* Returns an example of the schema's format; NULL: it has none that we know. */
+static const char *example_of_format(struct troupe_bytes schema)
 {
+    static const struct {
+        const char *format, *example;
+    } formats[] = {
+        {"\"date\"", "\"2026-12-31\""}, {"\"date-time\"", "\"2026-12-31T20:00:00Z\""},
+        {"\"time\"", "\"20:00:00\""},   {"\"duration\"", "\"PT1H30M\""},
+        {"\"decimal\"", "\"12.50\""},   {"\"uuid\"", "\"7f3b2f6e-58a1-4c1e-9f0a-0d6b1f1f2c11\""},
+        {"\"byte\"", "\"SGk=\""},
+    };
     struct troupe_bytes format;
     if (!find(schema, "format", &format))
-        format = troupe_bytes_of("");
-    json_text_put_literal(t, troupe_bytes_equal(format, troupe_bytes_of("\"date\""))
-                                 ? "\"2026-12-31\""
-                             : troupe_bytes_equal(format, troupe_bytes_of("\"date-time\""))
-                                 ? "\"2026-12-31T20:00:00Z\""
-                                 : "\"text\"");
+        return NULL;
+    for (size_t i = 0; i < sizeof formats / sizeof formats[0]; i++)
+        if (troupe_bytes_equal(format, troupe_bytes_of(formats[i].format)))
+            return formats[i].example;
+    return NULL;
 }
 
 /* Of what has no type, {} is as good as anything. */
@@ -154,7 +162,8 @@ static void put_of_type(struct json_text *t, struct troupe_bytes schema)
             return;
         }
     if (troupe_bytes_equal(type, troupe_bytes_of("\"string\""))) {
-        put_string(t, schema);
+        const char *example = example_of_format(schema);
+        json_text_put_literal(t, example != NULL ? example : "\"text\"");
     } else if (troupe_bytes_equal(type, troupe_bytes_of("\"array\""))) {
         put_list(t, schema);
     } else {
