@@ -19,6 +19,7 @@
 #include "common/base/invariant.h"
 #include "common/base/name.h"
 #include "storage/request.h"
+#include "storage/sqlite/functions.h"
 #include "storage/sqlite/migrate.h"
 #include "storage/sqlite/names.h"
 #include "storage/sqlite/note.h"
@@ -54,7 +55,9 @@ static int switch_to_wal(struct sqlite_connection *c)
 static int configure(struct sqlite_connection *c)
 {
     char sql[512];
-    int rc = switch_to_wal(c);
+    int rc = sqlite_functions_add(c->db);
+    if (rc == SQLITE_OK)
+        rc = switch_to_wal(c);
     if (rc != SQLITE_OK)
         return rc;
     /* FULL: a commit has reached the disk when it is done. secure_delete (on in some builds) would

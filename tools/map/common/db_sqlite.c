@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "storage/sqlite/functions.h"
 #include "tools/map/common/db.h"
 
 enum { BUSY_MS = 5000 };
@@ -26,7 +27,7 @@ bool db__sqlite_open(struct db *db, const char *path)
     /* As the node runs a map. */
     sqlite3_db_config(db->sqlite, SQLITE_DBCONFIG_ENABLE_FKEY, 1, NULL);
     sqlite3_db_config(db->sqlite, SQLITE_DBCONFIG_TRUSTED_SCHEMA, 1, NULL);
-    return true;
+    return sqlite_functions_add(db->sqlite) == SQLITE_OK || fail(db);
 }
 
 static int bind(sqlite3_stmt *statement, struct db_params params)
