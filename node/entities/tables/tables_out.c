@@ -4,6 +4,8 @@
 #include <stdio.h>
 
 #include "node/entities/admin/form.h"
+#include "proto/json/type.h"
+#include "proto/json/zone_names.h"
 
 /* Returns the hash of what the row means for the tables, never 0. */
 static uint64_t hash_of(const struct entities *es, const struct entity *e,
@@ -33,6 +35,19 @@ static int upgraded_to_json(struct entities *es, struct entity *e, uint32_t vers
     return rc;
 }
 
+static int drop_zone_names(const struct kind *k, struct arena *arena, struct store_row *row,
+                           char why[JSON_WHY_BYTES])
+{
+    const struct json_type *type = json_type_of(k->def->state);
+    if (type == NULL || row->json.len == 0)
+        return 0;
+    row->json = json_drop_zone_names(arena, type->schema, row->json);
+    if (row->json.data != NULL)
+        return 0;
+    snprintf(why, JSON_WHY_BYTES, "its owner is out of memory");
+    return TROUPE_ENOMEM;
+}
+
 static int to_json(struct entities *es, const struct kind *k, struct entity *e, struct arena *arena,
                    struct store_row *row, char why[JSON_WHY_BYTES])
 {
@@ -50,7 +65,7 @@ static int to_json(struct entities *es, const struct kind *k, struct entity *e, 
     /* A kind in C goes on saving in the older version while some node knows only that. */
     if (rc == TROUPE_EVERSION && e != NULL && k->worker == NULL)
         rc = upgraded_to_json(es, e, version, arena, row, why);
-    return rc;
+    return rc == 0 ? drop_zone_names(k, arena, row, why) : rc;
 }
 
 int tables_out__say(struct entities *es, const struct kind *k, struct entity *e,

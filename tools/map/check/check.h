@@ -66,6 +66,7 @@ struct check {
     struct query_in in;
     const char *out[SQLMAP_STATEMENTS_MAX];
     const struct field *state; /* or NULL */
+    const char *schema;        /* of the state; NULL until a state has a zone name */
     struct check_table *tables;
     struct check_table *rows[SQLMAP_ROWS_MAX]; /* the tables of map.rows */
 

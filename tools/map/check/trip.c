@@ -11,10 +11,12 @@
 #include <string.h>
 
 #include "common/base/name.h"
+#include "proto/json/zone_names.h"
 #include "tools/cli/common/now.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/data/inventory.h"
 #include "tools/map/check/check.h"
+#include "tools/map/draft/node.h"
 #include "tools/map/install/keepers.h"
 
 enum {
@@ -303,8 +305,29 @@ int check__read_and_judge(struct check *c, struct check_entity *all, size_t n)
     return read_states(c, all, n) ? judge(c, all, n) : check__fail(c);
 }
 
+/* Removes zone names from the states, as a node does before it runs `out`. Returns an exit code. */
+static int drop_zone_names(struct check *c, struct check_entity *all, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (all[i].judged == NULL || !json_may_have_zone_names(troupe_bytes_of(all[i].judged)))
+            continue;
+        int code = c->schema != NULL
+                       ? EXIT_OK
+                       : draft_ask_schema(c->connection, &c->arena, c->map.kind, &c->schema);
+        if (code != EXIT_OK)
+            return code;
+        struct troupe_bytes state = json_drop_zone_names(&c->page, troupe_bytes_of(c->schema),
+                                                         troupe_bytes_of(all[i].judged));
+        all[i].judged = db__must((void *)(uintptr_t)state.data); /* arena_copy appends a NUL */
+    }
+    return EXIT_OK;
+}
+
 int check__write_back(struct check *c, struct check_entity *all, size_t n)
 {
+    int code = drop_zone_names(c, all, n);
+    if (code != EXIT_OK)
+        return code;
     return write_back(c, all, n) ? EXIT_OK : check__fail(c);
 }
 
@@ -316,8 +339,9 @@ static int try_page(struct check *c, struct check_entity *all, size_t n)
             return code;
         if (trip == 0)
             keep_samples(c, all, n);
-        if (!write_back(c, all, n))
-            return check__fail(c);
+        code = check__write_back(c, all, n);
+        if (code != EXIT_OK)
+            return code;
         size_t left = 0;
         for (size_t i = 0; i < n; i++)
             if (all[i].again)

@@ -48,6 +48,7 @@ int diff__prepare(struct diff *d, const struct chosen *kind)
     c->map.create_n = 0; /* `use` has run it */
     c->path = TEXT("the map of %s", kind->kind);
     c->tables = NULL;
+    c->schema = NULL;
     for (size_t i = 0; i < c->map.out_n; i++)
         c->out[i] = query_out(c->db, &c->map.out[i]);
     bool reads = c->map.in.sql != NULL;

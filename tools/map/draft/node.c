@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "tools/cli/cluster/view.h"
+#include "tools/map/common/catalog.h"
 
 /* Returns a node that has the kind, if possible the one that we are connected to. */
 static const char *holder_of(const Troupe__Rpc__Kinds *kinds, const char *name)
@@ -21,8 +22,8 @@ static const char *holder_of(const Troupe__Rpc__Kinds *kinds, const char *name)
     return holder;
 }
 
-int draft_ask_shape(struct connection *connection, struct arena *arena, const char *kind,
-                    const struct field **state)
+int draft_ask_schema(struct connection *connection, struct arena *arena, const char *kind,
+                     const char **schema)
 {
     const struct common *common = connection->common;
     struct view all, view;
@@ -41,7 +42,18 @@ int draft_ask_shape(struct connection *connection, struct arena *arena, const ch
     view_close(&all);
     if (message == NULL)
         return view_show_error(&view, common->json, stdout, stderr);
-    *state = shape_read(arena, ((const Troupe__Rpc__Methods *)(const void *)message)->state_schema);
+    *schema = catalog_printf(arena, "%s",
+                             ((const Troupe__Rpc__Methods *)(const void *)message)->state_schema);
     protobuf_c_message_free_unpacked(message, NULL);
     return EXIT_OK;
+}
+
+int draft_ask_shape(struct connection *connection, struct arena *arena, const char *kind,
+                    const struct field **state)
+{
+    const char *schema = "";
+    int code = draft_ask_schema(connection, arena, kind, &schema);
+    if (code == EXIT_OK)
+        *state = shape_read(arena, schema);
+    return code;
 }

@@ -9,5 +9,8 @@
  * name its fields. */
 int draft_ask_shape(struct connection *connection, struct arena *arena, const char *kind,
                     const struct field **state);
+/* As draft_ask_shape, for the text of the state's JSON Schema. */
+int draft_ask_schema(struct connection *connection, struct arena *arena, const char *kind,
+                     const char **schema);
 
 #endif
