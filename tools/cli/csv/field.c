@@ -60,7 +60,14 @@ static enum csv_type type_of_string(const json_t *schema)
         return CSV_MOMENT;
     if (says(schema, "format", "date"))
         return CSV_DATE;
-    return says(schema, "contentEncoding", "base64") ? CSV_BYTES : CSV_TEXT;
+    if (says(schema, "format", "decimal"))
+        return CSV_DECIMAL;
+    if (says(schema, "format", "duration"))
+        return CSV_DURATION;
+    if (says(schema, "format", "uuid") || says(schema, "format", "time"))
+        return CSV_FORMATTED;
+    bool is_bytes = says(schema, "contentEncoding", "base64") || says(schema, "format", "byte");
+    return is_bytes ? CSV_BYTES : CSV_TEXT;
 }
 
 static enum csv_type type_of(const json_t *schema, const char *type)
@@ -74,6 +81,8 @@ static enum csv_type type_of(const json_t *schema, const char *type)
         return CSV_ENUM;
     if (type == NULL && says(schema, "format", "date-time")) /* a Date of TypeScript */
         return CSV_MOMENT;
+    if (type == NULL && says(schema, "format", "byte")) /* a Uint8Array of TypeScript */
+        return CSV_BYTES;
     if (type == NULL)
         return json_object_get(schema, "properties") != NULL ? CSV_OBJECT : CSV_ANY;
     if (strcmp(type, "string") == 0)

@@ -14,12 +14,15 @@ enum csv_type {
     CSV_TEXT,
     CSV_INTEGER,
     CSV_REAL,
+    CSV_DECIMAL, /* a number that JSON has as a string, with all its digits */
     CSV_BOOL,
     CSV_ENUM,
     CSV_BYTES,
     CSV_MS, /* an integer whose name ends with _ms or Ms: a date is ms since 1970 there */
     CSV_MOMENT,
     CSV_DATE,
+    CSV_DURATION,
+    CSV_FORMATTED, /* a UUID or a time of day: a string that is never empty or "NULL" */
     CSV_LIST,
     CSV_OBJECT,
 };

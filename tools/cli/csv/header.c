@@ -179,7 +179,8 @@ static void feed(struct csv_sheet *s, const struct csv_field *field, size_t colu
     enum csv_type type = field->shape.type;
     s->feeds[s->feeds_n++] = (struct csv_feed){.field = *field, .column = column};
     c->used = true;
-    c->has_numbers |= type == CSV_INTEGER || type == CSV_REAL || type == CSV_MS;
+    c->has_numbers |=
+        type == CSV_INTEGER || type == CSV_REAL || type == CSV_DECIMAL || type == CSV_MS;
     c->has_dates |= type == CSV_MOMENT || type == CSV_DATE || type == CSV_MS;
 }
 

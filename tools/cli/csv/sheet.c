@@ -179,9 +179,10 @@ static struct csv_spelling spelling_for(const struct csv_sheet *s, const struct 
                                         const char *text)
 {
     struct csv_spelling spelling = s->columns[feed->column].spelling;
+    enum csv_type type = feed->field.shape.type;
     /* Where commas part the cells, as databases write them, a fraction has a point. */
     if (spelling.marks == CSV_EITHER && s->rows.separator == ',' &&
-        feed->field.shape.type == CSV_REAL && !s->has_commas && strchr(text, ',') == NULL)
+        (type == CSV_REAL || type == CSV_DECIMAL) && !s->has_commas && strchr(text, ',') == NULL)
         spelling.marks = CSV_POINT;
     return spelling;
 }

@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "proto/json/scan.h"
+#include "tools/cli/csv/interval.h"
 #include "tools/cli/csv/number.h"
 
 struct writer {
@@ -51,6 +52,15 @@ static bool put_number(const struct writer *w, const char *text, const struct cs
     if (!csv_number_read(text, w->spelling->marks, whole, number, w->why))
         return false;
     return shape->in_quotes ? put_string(w, number) : put(w, number);
+}
+
+static bool put_decimal(const struct writer *w, const char *text)
+{
+    char number[CSV_NUMBER_BYTES];
+    if (csv_number_is_mangled(text))
+        return csv_number_refuse_mangled(text, w->why);
+    return csv_number_read(text, w->spelling->marks, false, number, w->why) &&
+           put_string(w, number);
 }
 
 static bool put_bool(const struct writer *w, const char *text)
@@ -135,6 +145,9 @@ static bool put_time(const struct writer *w, const char *text, const struct csv_
     struct tm utc = {0};
     char json[96];
     int64_t seconds;
+    /* A timestamp with a zone name (RFC 9557) keeps its offset, and the kind validates it. */
+    if (shape->type == CSV_MOMENT && strchr(text, '[') != NULL)
+        return put_string(w, text);
     if (!csv_time_read(text, w->spelling->orders, &t, w->why))
         return false;
     if (shape->type == CSV_DATE) {
@@ -155,6 +168,12 @@ static bool put_time(const struct writer *w, const char *text, const struct csv_
                        utc.tm_mon + 1, utc.tm_mday, utc.tm_hour, utc.tm_min, utc.tm_sec);
     snprintf(json + len, sizeof json - (size_t)len, t.us != 0 ? ".%06dZ" : "Z", t.us);
     return put_string(w, json);
+}
+
+static bool put_duration(const struct writer *w, const char *text)
+{
+    char duration[CSV_INTERVAL_BYTES];
+    return csv_interval_read(text, duration, w->why) && put_string(w, duration);
 }
 
 /* ---- JSON in a cell ---- */
@@ -209,11 +228,12 @@ static bool put_json(const struct writer *w, struct json_scan *s, const struct c
         return put_list(w, &inner, shape);
     if (first == '{' && type == CSV_OBJECT)
         return put_object(w, &inner, shape);
-    if (first == '"' && (type == CSV_MS || type == CSV_ENUM || type == CSV_BYTES) &&
+    if (first == '"' &&
+        (type == CSV_MS || type == CSV_ENUM || type == CSV_BYTES || type == CSV_DURATION) &&
         json_scan_string(&inner, w->out->arena, &text) && memchr(text.data, 0, text.len) == NULL &&
         (text = arena_copy(w->out->arena, text)).data != NULL)
         return put_value(w, (const char *)text.data, shape);
-    if (type == CSV_TEXT && (isdigit(first) || first == '-'))
+    if ((type == CSV_TEXT || type == CSV_DECIMAL) && (isdigit(first) || first == '-'))
         json_text_put_string(w->out, value);
     else
         json_text_put(w->out, (const char *)value.data, value.len);
@@ -243,7 +263,12 @@ static bool put_value(const struct writer *w, const char *text, const struct csv
     case CSV_ANY:
         return json_is_value(troupe_bytes_of(text), &json) ? put(w, text) : put_string(w, text);
     case CSV_TEXT:
+    case CSV_FORMATTED:
         return put_string(w, text);
+    case CSV_DECIMAL:
+        return put_decimal(w, text);
+    case CSV_DURATION:
+        return put_duration(w, text);
     case CSV_INTEGER:
     case CSV_REAL:
         return put_number(w, text, shape);
