@@ -1,6 +1,6 @@
 /* A map in the making, pure. match.c pairs the fields of a state with the columns of tables that
  * exist, new.c makes tables for them; write.c writes the pairs as a map, with the expressions of
- * value.c. */
+ * value.c and exact.c. */
 #ifndef TROUPE_TOOLS_MAP_DRAFT_DRAFT_H
 #define TROUPE_TOOLS_MAP_DRAFT_DRAFT_H
 
@@ -65,6 +65,7 @@ bool draft__is_among(const struct draft *d, const char *name, const char *words)
 
 /* ---- value.c ---- */
 
+bool draft__is_number(const struct column *column);
 bool draft__fits(const struct draft *d, const struct field *field, const struct column *column);
 const struct pair *draft__pair_of(const struct part *part, const struct field *field);
 const struct pair *draft__pair_in(const struct part *part, const struct column *column);
@@ -77,6 +78,9 @@ const char *draft__written(const struct draft *d, const struct part *part, const
  * does: NULL from 0, say, or microseconds. NULL: the same as now. */
 const char *draft__after_trip(const struct draft *d, const struct part *part,
                               const struct pair *pair, const char *alias);
+/* Returns the condition that the column's `old` value differs from its value in the row `n`. */
+const char *draft__differs(const struct draft *d, const struct part *part,
+                           const struct column *column, const char *old);
 /* Returns the condition that a row has this record; NULL: each row has. */
 const char *draft__is_there(const struct draft *d, const struct part *part,
                             const struct field *record, const char *alias);
@@ -85,6 +89,24 @@ const char *draft__member(const struct draft *d, const char *json, const struct 
                           const struct field *field, bool as_text);
 /* Returns a text as a value of the column's type. */
 const char *draft__cast(const struct draft *d, const char *text, const struct column *column);
+
+/* ---- exact.c ---- */
+
+/* Returns `value` if the condition holds. Otherwise the expression fails with a message made of the
+ * column's name, the problem and the SQL text `shown`, unless that text is NULL. */
+const char *draft__checked(const struct draft *d, const struct column *column,
+                           const char *condition, const char *value, const char *problem,
+                           const char *shown);
+
+/* The counterparts of value.c's functions, for the fields of shape_is_exact. `column` is a column
+ * with its alias, and `text` is the field's value as SQL text. */
+bool draft__exact_fits(const struct draft *d, const struct field *field,
+                       const struct column *column);
+bool draft__exact_fits_array(const struct field *item, const struct column *column);
+const char *draft__exact_read(const struct draft *d, const struct pair *pair, const char *column);
+const char *draft__exact_written(const struct draft *d, const struct pair *pair, const char *text);
+const char *draft__exact_after_trip(const struct draft *d, const struct pair *pair,
+                                    const char *column);
 
 /* ---- out.c ---- */
 

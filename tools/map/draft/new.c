@@ -14,6 +14,10 @@ static const struct {
     [FIELD_ENUM] = {"text", "TEXT", COLUMN_TEXT},
     [FIELD_MOMENT] = {"timestamptz", "DATETIME", COLUMN_TIME},
     [FIELD_DATE] = {"date", "DATE", COLUMN_DATE},
+    [FIELD_DECIMAL] = {"numeric", "TEXT", COLUMN_NUMERIC},
+    [FIELD_UUID] = {"uuid", "TEXT", COLUMN_OTHER},
+    [FIELD_DURATION] = {"interval", "TEXT", COLUMN_OTHER},
+    [FIELD_TIME] = {"time without time zone", "TEXT", COLUMN_OTHER},
     [FIELD_BYTES] = {"bytea", "TEXT", COLUMN_BYTES},
     [FIELD_BOOL] = {"boolean", "BOOLEAN", COLUMN_BOOL},
     [FIELD_INT32] = {"integer", "INTEGER", COLUMN_INTEGER},
@@ -55,6 +59,8 @@ static struct column *add_column(const struct draft *d, struct table *table, con
         .type = d->sqlite ? TYPES[sort].sqlite : TYPES[sort].postgres,
         .sort = TYPES[sort].sort,
     };
+    if (d->sqlite && column->sort != COLUMN_JSON && strcmp(column->type, "TEXT") == 0)
+        column->sort = COLUMN_TEXT;
     return column;
 }
 

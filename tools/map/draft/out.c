@@ -164,7 +164,6 @@ static const char *same_row(const struct draft *d, const struct part *part)
 static void write_update(const struct draft *d, const struct part *part, FILE *out)
 {
     static const char NEXT[] = ",\n       ";
-    const char *differs = d->sqlite ? "IS NOT" : "IS DISTINCT FROM";
     const char *sets = "", *upkeeps = "", *any = "";
     for (size_t i = 0; i < part->table->columns_n; i++) {
         const struct column *c = &part->table->columns[i];
@@ -173,7 +172,7 @@ static void write_update(const struct draft *d, const struct part *part, FILE *o
             upkeeps = SQL("%s%s%s = %s", upkeeps, NEXT, c->sql, upkeep);
         if (!is_given(part, c) || is_key(part, c) || c->always_numbered)
             continue;
-        const char *other = SQL("%s %s n.%s", old ? old : SQL("t.%s", c->sql), differs, c->sql);
+        const char *other = draft__differs(d, part, c, old != NULL ? old : SQL("t.%s", c->sql));
         const char *value =
             SQL("n.%s%s", c->sql, !d->sqlite && strcmp(c->type, "json") == 0 ? "::json" : "");
         if (old != NULL)

@@ -52,21 +52,42 @@ static enum field_sort sort_of_enum(struct reading *r, const json_t *values, str
     return texts == n ? FIELD_ENUM : integers == n ? FIELD_INT64 : FIELD_ANY;
 }
 
+/* Returns whether the schema is that of zod's z.date(), which has nothing but an example. */
+static bool is_tagged_date(const json_t *schema)
+{
+    const json_t *example = json_array_get(json_object_get(schema, "examples"), 0);
+    return json_object_get(schema, "type") == NULL && json_object_get(example, "$date") != NULL;
+}
+
 static enum field_sort sort_of(const json_t *schema)
 {
     static const struct {
         const char *type, *format;
         enum field_sort sort;
     } sorts[] = {
-        {"string", "int64", FIELD_INT64},      {"string", "uint64", FIELD_UINT64},
-        {"string", "date-time", FIELD_MOMENT}, {"string", "date", FIELD_DATE},
-        {"string", NULL, FIELD_TEXT},          {"integer", "int32", FIELD_INT32},
-        {"integer", NULL, FIELD_INT64},        {"number", NULL, FIELD_DOUBLE},
-        {"boolean", NULL, FIELD_BOOL},         {"", "date-time", FIELD_MOMENT},
+        {"string", "int64", FIELD_INT64},
+        {"string", "uint64", FIELD_UINT64},
+        {"string", "date-time", FIELD_MOMENT},
+        {"string", "date", FIELD_DATE},
+        {"string", "decimal", FIELD_DECIMAL},
+        {"", "decimal", FIELD_DECIMAL},
+        {"string", "uuid", FIELD_UUID},
+        {"string", "duration", FIELD_DURATION},
+        {"string", "time", FIELD_TIME},
+        {"string", "byte", FIELD_BYTES},
+        {"", "byte", FIELD_BYTES},
+        {"string", NULL, FIELD_TEXT},
+        {"integer", "int32", FIELD_INT32},
+        {"integer", NULL, FIELD_INT64},
+        {"number", NULL, FIELD_DOUBLE},
+        {"boolean", NULL, FIELD_BOOL},
+        {"", "date-time", FIELD_MOMENT},
     };
     const char *type = text_of(schema, "type"), *format = text_of(schema, "format");
     if (strcmp(text_of(schema, "contentEncoding"), "base64") == 0)
         return FIELD_BYTES;
+    if (is_tagged_date(schema))
+        return FIELD_MOMENT;
     if (json_object_size(json_object_get(schema, "properties")) > 0)
         return FIELD_RECORD;
     if (json_is_object(json_object_get(schema, "additionalProperties")))
@@ -105,8 +126,11 @@ static void read_field(struct reading *r, json_t *schema, struct field *f, unsig
         f->type = catalog_printf(r->arena, "%s", (dot != NULL ? dot : ref) + 1);
         schema = json_object_get(r->defs, ref + 1);
     }
-    if (json_object_get(schema, "anyOf") != NULL)
-        schema = only_choice(json_object_get(schema, "anyOf"), f);
+    if (json_object_get(schema, "anyOf") != NULL) {
+        json_t *only = only_choice(json_object_get(schema, "anyOf"), f);
+        if (strcmp(text_of(schema, "format"), "decimal") != 0)
+            schema = only;
+    }
     bool again = false;
     for (unsigned i = 0; i < depth; i++)
         again |= r->inside[i] == schema;
@@ -118,6 +142,8 @@ static void read_field(struct reading *r, json_t *schema, struct field *f, unsig
     const char *name;
     f->sort = values != NULL ? sort_of_enum(r, values, f) : sort_of(schema);
     f->is_js_date = f->sort == FIELD_MOMENT && json_object_get(schema, "type") == NULL;
+    f->needs_js_tag = f->is_js_date && is_tagged_date(schema);
+    f->is_js_bytes = f->sort == FIELD_BYTES && json_object_get(schema, "type") == NULL;
     f->fields = catalog_alloc(r->arena, json_object_size(members) + 1, sizeof *f->fields);
     if (shape_is_many(f)) {
         name = f->sort == FIELD_LIST ? "items" : "additionalProperties";

@@ -13,7 +13,11 @@ enum field_sort {
     FIELD_ENUM,
     FIELD_MOMENT, /* a text of ISO 8601 */
     FIELD_DATE,
-    FIELD_BYTES, /* in base64 */
+    FIELD_DECIMAL,
+    FIELD_UUID,
+    FIELD_DURATION, /* in ISO 8601 */
+    FIELD_TIME,     /* of day */
+    FIELD_BYTES,    /* in base64 */
     FIELD_BOOL,
     FIELD_INT32,
     FIELD_INT64,
@@ -34,6 +38,8 @@ struct field {
     bool protobuf;     /* null stands for the default */
     bool capitals;     /* an enum without small letters */
     bool is_js_date;   /* a moment in whole ms, which is saved as {"$date": text} */
+    bool needs_js_tag; /* is_js_date, and the kind does not accept the text alone */
+    bool is_js_bytes;  /* bytes that are saved as {"$uint8array": base64} */
     const char *first; /* of an enum */
     struct field *parent;
     struct field *fields; /* of a record; of a list or dict its one item */
@@ -46,6 +52,12 @@ struct field *shape_read(struct arena *arena, const char *schema);
 static inline bool shape_is_many(const struct field *f)
 {
     return f->sort == FIELD_LIST || f->sort == FIELD_DICT;
+}
+
+/* Returns whether exact.c converts the field. */
+static inline bool shape_is_exact(const struct field *f)
+{
+    return f->sort >= FIELD_DECIMAL && f->sort <= FIELD_TIME;
 }
 
 static inline bool shape_is_integer(const struct field *f)

@@ -8,6 +8,7 @@
 #include "tools/map/draft/draft.h"
 
 static const char ISO_POSTGRES[] = "'YYYY-MM-DD\"T\"HH24:MI:SS.US\"Z\"'";
+static const char ISO_MS_POSTGRES[] = "'YYYY-MM-DD\"T\"HH24:MI:SS.MS\"Z\"'";
 static const char ISO_SQLITE[] = "'%Y-%m-%dT%H:%M:%fZ'";
 
 static bool is_time(const struct column *c)
@@ -15,7 +16,7 @@ static bool is_time(const struct column *c)
     return c->sort == COLUMN_TIME || c->sort == COLUMN_LOCAL_TIME || c->sort == COLUMN_DATE;
 }
 
-static bool is_number(const struct column *c)
+bool draft__is_number(const struct column *c)
 {
     return c->sort == COLUMN_INTEGER || c->sort == COLUMN_NUMERIC || c->sort == COLUMN_FLOAT;
 }
@@ -45,6 +46,13 @@ static bool is_lowered(const struct pair *p)
            strpbrk(p->column->sample, "abcdefghijklmnopqrstuvwxyz") != NULL;
 }
 
+static bool fits_array(const struct field *item, const struct column *c)
+{
+    if (item->sort == FIELD_RECORD || item->is_js_bytes || item->needs_js_tag)
+        return false;
+    return (!shape_is_exact(item) && item->sort != FIELD_BYTES) || draft__exact_fits_array(item, c);
+}
+
 bool draft__fits(const struct draft *d, const struct field *f, const struct column *c)
 {
     if (c->may_be_json && is_json(f))
@@ -58,20 +66,24 @@ bool draft__fits(const struct draft *d, const struct field *f, const struct colu
     case FIELD_MOMENT:
     case FIELD_DATE:
         return is_time(c) || c->sort == COLUMN_TEXT;
+    case FIELD_DECIMAL:
+    case FIELD_UUID:
+    case FIELD_DURATION:
+    case FIELD_TIME:
+        return draft__exact_fits(d, f, c);
     case FIELD_BYTES:
-        return c->sort == (d->sqlite ? COLUMN_TEXT : COLUMN_BYTES);
+        return c->sort == COLUMN_BYTES || c->sort == COLUMN_TEXT;
     case FIELD_BOOL:
         return c->sort == COLUMN_BOOL || (d->sqlite && c->sort == COLUMN_INTEGER);
     case FIELD_INT32:
     case FIELD_INT64:
     case FIELD_UINT64:
     case FIELD_DOUBLE:
-        return is_number(c) || (is_time(c) && draft__is_ms(d, f));
+        return draft__is_number(c) || (is_time(c) && draft__is_ms(d, f));
     case FIELD_LIST:
-        return c->sort == COLUMN_JSON ||
-               (c->sort == COLUMN_ARRAY && f->fields[0].sort != FIELD_RECORD);
+        return c->sort == COLUMN_JSON || (c->sort == COLUMN_ARRAY && fits_array(&f->fields[0], c));
     case FIELD_ANY:
-        return c->sort == COLUMN_JSON || c->sort == COLUMN_TEXT || is_number(c);
+        return c->sort == COLUMN_JSON || c->sort == COLUMN_TEXT || draft__is_number(c);
     case FIELD_RECORD:
     case FIELD_DICT:
         break;
@@ -102,6 +114,8 @@ static const char *zero_of(const struct draft *d, const struct field *f)
         return "''";
     if (f->sort == FIELD_ENUM)
         return catalog_literal(d->arena, f->first != NULL ? f->first : "");
+    if (f->sort == FIELD_DECIMAL || f->sort == FIELD_DURATION)
+        return f->sort == FIELD_DECIMAL ? "'0'" : "'PT0S'";
     if (f->sort == FIELD_BOOL)
         return "false";
     if (shape_is_many(f))
@@ -120,7 +134,10 @@ static const char *read_sqlite(const struct draft *d, const struct pair *p, cons
         return SQL("strftime(%s, %s)", ISO_SQLITE, column);
     if (is_time(p->column) && f->sort == FIELD_DATE)
         return SQL("date(%s)", column);
-    return f->sort == FIELD_TEXT && is_number(p->column) ? SQL("CAST(%s AS TEXT)", column) : column;
+    if (f->sort == FIELD_BYTES && p->column->sort == COLUMN_BYTES)
+        return SQL("troupe_base64(%s)", column);
+    return f->sort == FIELD_TEXT && draft__is_number(p->column) ? SQL("CAST(%s AS TEXT)", column)
+                                                                : column;
 }
 
 static const char *read_postgres(const struct draft *d, const struct pair *p, const char *column)
@@ -132,9 +149,16 @@ static const char *read_postgres(const struct draft *d, const struct pair *p, co
         return SQL("floor(extract(epoch FROM %s) * 1000)::bigint", column);
     if (is_time(c)) {
         bool is_day = f->sort == FIELD_DATE || (f->sort == FIELD_TEXT && c->sort == COLUMN_DATE);
-        return SQL("to_char(%s%s, %s)", column, zone, is_day ? "'YYYY-MM-DD'" : ISO_POSTGRES);
+        const char *form = f->needs_js_tag ? ISO_MS_POSTGRES : ISO_POSTGRES;
+        const char *text = SQL("to_char(%s%s, %s)", column, zone, is_day ? "'YYYY-MM-DD'" : form);
+        /* to_char gives NULL for infinity, which a nullable field would accept. */
+        return f->nullable ? draft__checked(d, c, SQL("isfinite(%s)", column), text,
+                                            "is not a finite time", SQL("%s::text", column))
+                           : text;
     }
-    if (f->sort == FIELD_BYTES)
+    if (c->sort == COLUMN_ARRAY && f->sort == FIELD_LIST && f->fields[0].sort == FIELD_DECIMAL)
+        return SQL("to_jsonb(%s::text[])", column);
+    if (c->sort == COLUMN_BYTES)
         return SQL("replace(encode(%s, 'base64'), chr(10), '')", column);
     if (c->sort == COLUMN_ARRAY || strcmp(c->type, "json") == 0)
         return SQL("to_jsonb(%s)", column);
@@ -143,11 +167,23 @@ static const char *read_postgres(const struct draft *d, const struct pair *p, co
     return as_text && !is_text ? SQL("%s::text", column) : column;
 }
 
+/* Returns a timestamp's text in the form in which TypeScript saves a Date. */
+static const char *tagged_date(const struct draft *d, const char *text, const char *column)
+{
+    return SQL(d->sqlite ? "json(CASE WHEN %s IS NOT NULL THEN json_object('$date', %s) END)"
+                         : "CASE WHEN %s IS NOT NULL THEN jsonb_build_object('$date', %s) END",
+               column, text);
+}
+
 const char *draft__read(const struct draft *d, const struct pair *p, const char *alias)
 {
     const struct field *f = p->field;
-    const char *value = SQL("%s.%s", alias, p->column->sql), *zero = zero_of(d, f);
-    value = d->sqlite ? read_sqlite(d, p, value) : read_postgres(d, p, value);
+    const char *column = SQL("%s.%s", alias, p->column->sql), *zero = zero_of(d, f);
+    const char *value = shape_is_exact(f) ? draft__exact_read(d, p, column)
+                        : d->sqlite       ? read_sqlite(d, p, column)
+                                          : read_postgres(d, p, column);
+    if (f->needs_js_tag && !has_json(p))
+        return tagged_date(d, value, column);
     if (is_in_seconds(d, p))
         value = SQL("CAST(%s AS bigint) * 1000", value);
     if (is_lowered(p))
@@ -213,9 +249,10 @@ const char *draft__member(const struct draft *d, const char *json, const struct 
 {
     if (field == record && !as_text)
         return json;
-    if (as_text && field->is_js_date)
-        return SQL("%s->>%s", draft__member(d, json, record, field, false),
-                   d->sqlite ? "'$.\"$date\"'" : "'$date'");
+    if (as_text && (field->is_js_date || field->is_js_bytes))
+        return SQL(d->sqlite ? "%s->>'$.\"%s\"'" : "%s->>'%s'",
+                   draft__member(d, json, record, field, false),
+                   field->is_js_date ? "$date" : "$uint8array");
     if (field == record)
         return SQL(d->sqlite ? "%s->>'$'" : "%s #>> '{}'", json);
     const char *name = field->name;
@@ -228,7 +265,7 @@ const char *draft__member(const struct draft *d, const char *json, const struct 
 const char *draft__cast(const struct draft *d, const char *text, const struct column *c)
 {
     /* A cast to char(2) would cut a longer text, where the column refuses it. */
-    if (c->sort == COLUMN_TEXT || (d->sqlite && !is_number(c)))
+    if (c->sort == COLUMN_TEXT || (d->sqlite && !draft__is_number(c)))
         return text;
     if (d->sqlite)
         return SQL("CAST(%s AS %s)", text,
@@ -305,6 +342,8 @@ const char *draft__written(const struct draft *d, const struct part *part, const
     if (has_json(p) || c->sort == COLUMN_ARRAY)
         return written_json(d, p, draft__member(d, json, part->record, f, false));
     const char *text = draft__member(d, json, part->record, f, true);
+    if (shape_is_exact(f))
+        return draft__exact_written(d, p, text);
     bool is_ms = draft__is_ms(d, f) && (is_time(c) || is_in_seconds(d, p));
     if (is_ms)
         text = SQL(d->sqlite ? "CAST(%s AS INTEGER)" : "(%s)::numeric", text);
@@ -321,8 +360,8 @@ const char *draft__written(const struct draft *d, const struct part *part, const
         text = SQL("(%s / 1000)", text);
     if (is_time(c))
         return written_time(d, p, text);
-    if (f->sort == FIELD_BYTES && !d->sqlite)
-        return SQL("decode(%s, 'base64')", text);
+    if (c->sort == COLUMN_BYTES)
+        return SQL(d->sqlite ? "troupe_unbase64(%s)" : "decode(%s, 'base64')", text);
     return f->sort == FIELD_BOOL && d->sqlite ? text : draft__cast(d, text, c);
 }
 
@@ -334,6 +373,8 @@ const char *draft__after_trip(const struct draft *d, const struct part *part, co
     const char *column = SQL("%s.%s", alias, c->sql), *value = column, *zero = zero_of(d, f);
     if (d->is_new)
         return NULL;
+    if (shape_is_exact(f) && (zero == NULL || has_record(d, part, f, alias) == NULL))
+        return draft__exact_after_trip(d, p, column);
     if (is_time(c) && d->sqlite && f->sort != FIELD_TEXT)
         return SQL("strftime(%s, %s)", time_form(d, c), column);
     if (is_time(c))
@@ -348,6 +389,10 @@ const char *draft__after_trip(const struct draft *d, const struct part *part, co
         return value == column ? NULL : value;
     if (c->sort == COLUMN_ARRAY)
         zero = "'{}'";
+    else if (c->sort == COLUMN_BYTES && d->sqlite)
+        zero = "x''";
+    else if (f->sort == FIELD_DECIMAL && draft__is_number(c))
+        zero = "0";
     else if (is_lowered(p))
         zero = draft__cast(d, SQL("lower(%s)", zero), c);
     const char *there = has_record(d, part, f, alias);
@@ -357,4 +402,15 @@ const char *draft__after_trip(const struct draft *d, const struct part *part, co
     if (strcmp(there, SQL("%s IS NOT NULL", column)) == 0)
         return value == column ? NULL : value;
     return SQL("coalesce(%s, CASE n.%s WHEN %s THEN n.%s END)", value, c->sql, zero, c->sql);
+}
+
+const char *draft__differs(const struct draft *d, const struct part *part, const struct column *c,
+                           const char *old)
+{
+    const struct pair *p = draft__pair_in(part, c);
+    /* A numeric without a fixed scale keeps trailing zeros, and its equality ignores them. */
+    if (!d->sqlite && p != NULL && p->field->sort == FIELD_DECIMAL &&
+        strcmp(c->type, "numeric") == 0)
+        return SQL("%s::text IS DISTINCT FROM n.%s::text", old, c->sql);
+    return SQL("%s %s n.%s", old, d->sqlite ? "IS NOT" : "IS DISTINCT FROM", c->sql);
 }
