@@ -32,6 +32,31 @@ while head := frames.read(4):
         send({"done": [[errand[0], [["durable", None, call[2], []] for call in errand[6]]] for errand in message["do"]]})
 '''
 
+PYTHON = '''
+from datetime import datetime, time, timedelta
+from decimal import Decimal
+from uuid import UUID
+from zoneinfo import ZoneInfo
+from troupe import Entity, durable
+
+class Loan(Entity):
+    amount: Decimal | None
+    ref: UUID | None
+    data: bytes | None
+    span: timedelta | None
+    opens: time | None
+    at: datetime | None
+
+    @durable
+    def change(self) -> None:
+        self.amount = Decimal("-123456789012345678901234567890.1234567890")
+        self.ref = UUID(int=7)
+        self.data = bytes(range(256))
+        self.span = -timedelta(days=999_999_998, microseconds=1)
+        self.opens = time(18, 0, 0, 250000)
+        self.at = datetime(2030, 10, 26, 9, tzinfo=ZoneInfo("Europe/Berlin"))
+'''
+
 JAVASCRIPT = '''
 import { Entity } from "troupe";
 import { z } from "zod";
@@ -227,6 +252,25 @@ def nullable_dates_of_zod(t):
     same(t.get("visit/1"), {"came": None, "went": date})
 
 
+def a_python_class_has_these_types(t):
+    types = ("numeric", "uuid", "bytea", "interval", "time") if t.postgres else ("text", "text", "blob", "text", "text")
+    span = "36 hours" if t.postgres else "P1DT12H"
+    t.sql(f"CREATE TABLE {t.app}loan (id int PRIMARY KEY, amount %s, ref %s, data %s, span %s, opens %s, at timestamptz);" % types +
+          f"INSERT INTO {t.app}loan (id, amount, ref, span, opens) VALUES (1, '12.50', '{REF}', '{span}', '18:00:00')")
+    use(t, "loan")
+    same(t.get("loan/1"), {"amount": "12.50", "ref": REF, "data": None, "span": "P1DT12H", "opens": "18:00:00", "at": None})
+    t.troupe("take", "loan")
+    t.troupe("call", "loan/1", "change")
+    saved = t.get("loan/1")
+    same(saved["at"], ZONED)
+    t.troupe("diff", "loan")
+    t.troupe("give-back", "loan")
+    same(t.get("loan/1"), dict(saved, at="2030-10-26T07:00:00+00:00"))
+    t.troupe("map", "drop", "loan")
+    t.troupe("import", "loan", write("loan.csv", "id,amount,span,opens\n2,1.250,-1 days +02:00:00.25,18:00:00.25\n"))
+    same([t.get("loan/2")[name] for name in ("amount", "span", "opens")], ["1.250", "-PT21H59M59.75S", "18:00:00.250000"])
+
+
 def csv_cells_are_converted(t):
     cells = [("amount", LONG, LONG), ("amount", '"1,234.50"', "1234.50"), ("amount", "1.250", "1.250"), ("ref", "NULL", None),
              ("data", r"\x00ff", "AP8="), ("at", ZONED, ZONED), ("opens", "18:00:00", "18:00:00"), ("span", "-P1DT5S", "-P1DT5S"),
@@ -243,7 +287,7 @@ def csv_cells_are_converted(t):
 
 CASES = [values_survive_both_ways, inexact_values_are_refused, other_columns_of_postgres, null_is_zero_in_a_required_field,
          new_tables_have_these_types, an_existing_map_never_sees_a_zone_name, a_uint8array_is_bytes, nullable_dates_of_zod,
-         csv_cells_are_converted]
+         a_python_class_has_these_types, csv_cells_are_converted]
 
 
 def workers(t):
@@ -255,6 +299,7 @@ def workers(t):
     os.symlink(package, "node_modules/troupe")
     os.symlink(ZOD, "node_modules/zod")
     return ["--worker", "%s %s" % (sys.executable, write("worker.py", WORKER)),
+            "--worker", "%s -m troupe %s" % (sys.executable, write("loan.py", PYTHON)),
             "--worker", "node %s/dist/worker/main.js %s" % (package, write("visit.mjs", JAVASCRIPT))]
 
 
@@ -265,7 +310,7 @@ def main():
     os.environ.update(PYTHONPATH=os.path.join(SDK, "python", "src"), PYTHONDONTWRITEBYTECODE="1", PGTZ="UTC")
     with tables(sys.argv[1], sys.argv[2]) as t:
         t.node("n1", *workers(t), "--worker-copies", "1", kinds=None)
-        wait("the kinds are there", lambda: all(kind in t.troupe("kinds", codes=(0, 1)) for kind in ("wide", "visit")))
+        wait("the kinds are there", lambda: all(kind in t.troupe("kinds", codes=(0, 1)) for kind in ("wide", "loan", "visit")))
         if t.postgres:
             t.sql("CREATE SCHEMA app")
         for case in CASES:
