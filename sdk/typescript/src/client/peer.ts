@@ -1,6 +1,6 @@
 /** Tells who answers at the other end of a connection, and why one did not come about, in words that say what to do. */
 import type { TLSSocket } from "node:tls";
-import { getSystemErrorMap } from "node:util";
+import util from "node:util";
 import { ALPN } from "./keys.ts";
 
 /** Returns what is wrong with the other end of a connection; empty: it is a node. */
@@ -30,7 +30,8 @@ const ALERTS = [
 export function explain(error: Error & { code?: string; errno?: number; reason?: string }): string {
   const { code = "", errno } = error;
   if (error instanceof AggregateError && error.errors.length > 0) return explain(error.errors.at(-1) as Error);
-  const system = errno === undefined ? undefined : getSystemErrorMap().get(errno);
+  // Deno and Bun have no getSystemErrorMap.
+  const system = errno === undefined ? undefined : util.getSystemErrorMap?.().get(errno);
   if (system) return system[1];
   if (code.startsWith("ERR_SSL") || code === "EPROTO")
     return ALERTS.find(([word]) => code.includes(word))?.[1] ?? `TLS: ${error.reason ?? error.message}`;
