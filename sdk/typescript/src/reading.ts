@@ -1,6 +1,7 @@
 /** Hands news to a loop, for programs and for pages. */
 import type { Refused } from "./errors.ts";
 import type { News, Watch } from "./news.ts";
+import { allowProxies, Opaque } from "./opaque.ts";
 
 interface Reader {
   resolve: (result: IteratorResult<News, undefined>) => void;
@@ -8,10 +9,18 @@ interface Reader {
 }
 
 /** A watch, as far as it is read. */
-export abstract class Reading implements Watch {
+export abstract class Reading extends Opaque implements Watch {
+  static {
+    allowProxies(this);
+  }
+
   #readers: Reader[] = []; // only those who wait
   #isOver = false;
   #why: Refused | undefined;
+
+  constructor(topic: string) {
+    super(`Watch(${topic})`);
+  }
 
   abstract begun(): Promise<this>;
   abstract close(): void;

@@ -1,7 +1,9 @@
 /** The client for pages. */
 import { ackOf } from "../acks.ts";
+import { isMethodName, newHandle } from "../handle.ts";
 import { snake } from "../names.ts";
 import type { Watch } from "../news.ts";
+import { allowProxies, Opaque } from "../opaque.ts";
 import { Renewal, type TokenFunction } from "../renewal.ts";
 import type { AnyKinds, Proxy as Entity } from "../types.ts";
 import { isWellFormed } from "../unicode.ts";
@@ -61,7 +63,11 @@ export interface Caller {
  * A call takes effect once, also if it has to be repeated: over lost connections, and when nodes die. It rejects with
  * `Refused`, the answer of a node; or with `Unanswered`.
  */
-export class Client<Kinds = AnyKinds> {
+export class Client<Kinds = AnyKinds> extends Opaque {
+  static {
+    allowProxies(this);
+  }
+
   readonly #timeout: number;
   readonly #token: Token;
   readonly #nodes: Nodes;
@@ -73,9 +79,11 @@ export class Client<Kinds = AnyKinds> {
    * page's origin (`http-origins`). Without them, the client asks where the page comes from.
    */
   constructor(addresses = "", { timeout = 10_000, token }: ClientOptions = {}) {
+    const nodes = addresses ? parseAddresses(addresses) : [""];
+    super(`Client(${nodes.map((node) => node.replace(/\/\/.*@/, "//")).join(",")})`); // without user:password@
     this.#timeout = timeout;
     this.#token = new Token(addresses, typeof token === "function" ? "" : token);
-    this.#nodes = new Nodes(addresses ? parseAddresses(addresses) : [""], this.#token);
+    this.#nodes = new Nodes(nodes, this.#token);
     if (typeof token === "function") this.#token.renewal = new Renewal(token, () => cookieTimeLeft(this.#nodes));
     this.#ways = new Ways(this.#nodes);
     this.#watching = new Watching(this.#nodes);
@@ -95,11 +103,10 @@ export class Client<Kinds = AnyKinds> {
 
   /** Returns an entity, whose methods are calls: `await troupe.get("venue", "opera").book({ seat: 7 })`. */
   get<Name extends keyof Kinds & string>(kind: Name, id: string, options?: PageCallOptions): Entity<Kinds[Name]> {
-    const call = (method: string) => (request?: unknown, more?: PageCallOptions) =>
-      this.call(`${snake(kind)}/${id}`, method, request, { ...options, ...more });
-    return new Proxy({} as Entity<Kinds[Name]>, {
-      get: (_, method) => (typeof method === "string" && method !== "then" ? call(method) : undefined),
-    });
+    const entity = `${snake(kind)}/${id}`;
+    return newHandle(entity, isMethodName, (method, request?: unknown, more?: PageCallOptions) =>
+      this.call(entity, method, request, { ...options, ...more }),
+    ) as Entity<Kinds[Name]>;
   }
 
   /** Calls a method by name: `await troupe.call("venue/opera", "book", { seat: 7 })`. */

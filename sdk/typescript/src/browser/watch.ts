@@ -1,6 +1,7 @@
 /** A watch, as pages have it. */
 import type { Refused } from "../errors.ts";
 import type { News, WatchOptions } from "../news.ts";
+import { allowProxies } from "../opaque.ts";
 import { Reading } from "../reading.ts";
 import type { Watcher } from "./topic.ts";
 import type { Watching } from "./watching.ts";
@@ -23,6 +24,10 @@ const UNREAD_MAX = 1000;
 
 /** News of a topic, for a loop or for functions. */
 export class PageWatch extends Reading {
+  static {
+    allowProxies(this);
+  }
+
   readonly #options: PageWatchOptions;
   readonly #begun: Promise<void>;
   #begin: (why?: Refused) => void = () => {};
@@ -34,7 +39,7 @@ export class PageWatch extends Reading {
 
   /** Begins to watch. `Client.watch` does this. */
   constructor(watching: Watching, topic: string, options: PageWatchOptions) {
-    super();
+    super(topic);
     this.#options = options;
     this.#begun = new Promise((resolve, reject) => {
       this.#begin = (why) => (why ? reject(why) : resolve());

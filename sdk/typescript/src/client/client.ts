@@ -1,8 +1,10 @@
 /** The client for Node.js. */
 import { ackOf } from "../acks.ts";
 import { Unanswered } from "../errors.ts";
+import { isMethodName, newHandle } from "../handle.ts";
 import { kindName, snake } from "../names.ts";
 import type { Watch, WatchOptions } from "../news.ts";
+import { allowProxies, Opaque } from "../opaque.ts";
 import type { AnyKinds, CallOptions, KindClass, Proxy as Entity } from "../types.ts";
 import { write } from "../values.ts";
 import { textOf } from "./address.ts";
@@ -15,8 +17,8 @@ import { checkName, checkUser, targetOf } from "./target.ts";
 import { TopicWatch } from "./watch.ts";
 import { Watching } from "./watching.ts";
 
-/** Options that stand for a client, whose connections the new one shares. */
-const shared = new WeakMap<ClientOptions, Client<any>>();
+/** Maps the options that `asUser` passes to the user, and to the client whose connections the new one shares. */
+const shared = new WeakMap<ClientOptions, { of: Client<any>; user: string }>();
 
 /**
  * Calls a cluster. Open one client for the whole program; it need not be closed.
@@ -31,11 +33,15 @@ const shared = new WeakMap<ClientOptions, Client<any>>();
  * `Kinds` are the kinds by name, for programs that do not import their classes: an application's own type, or what
  * `troupe types --typescript` writes.
  */
-export class Client<Kinds = AnyKinds> {
+export class Client<Kinds = AnyKinds> extends Opaque {
+  static {
+    allowProxies(this);
+  }
+
   #settings: Settings;
   #core: Core;
   #watching: Watching;
-  #user = "";
+  #user: string;
 
   /**
    * Prepares a client, which connects when there is something to say. `addresses` are nodes of one cluster; one is
@@ -44,8 +50,11 @@ export class Client<Kinds = AnyKinds> {
    * Throws if an address or a file is bad.
    */
   constructor(addresses?: string, options: ClientOptions = {}) {
-    const of = shared.get(options);
-    this.#settings = of ? of.#settings : settingsOf(addresses, options);
+    const { of, user = "" } = shared.get(options) ?? {};
+    const settings = of ? of.#settings : settingsOf(addresses, options);
+    super(`Client(${settings.addresses.map(textOf).join(",")}${user && ` as ${user}`})`);
+    this.#settings = settings;
+    this.#user = user;
     this.#core = of ? of.#core : new Core(this.#settings.addresses, this.#settings.keys, this.#settings.direct);
     this.#watching = of ? of.#watching : new Watching(this.#core);
   }
@@ -59,10 +68,8 @@ export class Client<Kinds = AnyKinds> {
   asUser(name: string): Client<Kinds> {
     checkUser(name);
     const options = {};
-    shared.set(options, this);
-    const client = new Client<Kinds>(undefined, options);
-    client.#user = name;
-    return client;
+    shared.set(options, { of: this, user: name });
+    return new Client<Kinds>(undefined, options);
   }
 
   /** Returns an entity, whose methods are calls: `await troupe.get(Venue, "opera").book({ seat: 7 })`. */
@@ -70,25 +77,25 @@ export class Client<Kinds = AnyKinds> {
   /** Returns an entity by the name of its kind: `await troupe.get("venue", "opera").book({ seat: 7 })`. */
   get<Name extends keyof Kinds & string>(kind: Name, id: string, options?: ClientCallOptions): Entity<Kinds[Name]>;
   get(kind: KindClass | string, id: string, options: ClientCallOptions = {}): unknown {
-    const name = typeof kind === "string" ? snake(kind) : kindName(kind);
-    const has = (method: string | symbol): method is string =>
-      typeof method === "string" && (typeof kind === "string" ? method !== "then" : Object.hasOwn(kind.calls, method));
-    return new Proxy(Object.create(null) as object, {
-      get: (_, method) =>
-        has(method)
-          ? (request?: unknown, more?: CallOptions) =>
-              this.call(`${name}/${id}`, method, request, { ...options, ...more })
-          : undefined,
-    });
+    const entity = `${typeof kind === "string" ? snake(kind) : kindName(kind)}/${id}`;
+    const isMethod = typeof kind === "string" ? isMethodName : (name: string) => Object.hasOwn(kind.calls, name);
+    return newHandle(entity, isMethod, (method, request?: unknown, more?: CallOptions) =>
+      this.call(entity, method, request, { ...options, ...more }),
+    );
   }
 
   /** Calls a method by name: `await troupe.call("venue/opera", "book", { seat: 7 })`. */
-  async call<Reply = any>(
+  call<Reply = any>(
     entity: string,
     method: string,
     request?: unknown,
     options: ClientCallOptions = {},
   ): Promise<Reply> {
+    return this.#call(entity, method, request, options);
+  }
+
+  // Separate from `call`, which `allowProxies` replaces: `captureStackTrace` needs the function that is on the stack.
+  async #call<Reply>(entity: string, method: string, request: unknown, options: ClientCallOptions): Promise<Reply> {
     const target = targetOf(entity, snake(method));
     const body = bodyOf(target, request === undefined ? "" : write(request, "the request"), ackOf(options));
     const timeout = options.timeout === undefined ? this.#settings.timeout : checkTimeout(options.timeout);
@@ -96,7 +103,7 @@ export class Client<Kinds = AnyKinds> {
     try {
       return answerOf(call, options.onAck) as Reply;
     } catch (error) {
-      Error.captureStackTrace(error as Error, this.call); // the author's lines
+      Error.captureStackTrace(error as Error, this.#call); // the author's lines
       throw error;
     }
   }
@@ -132,11 +139,6 @@ export class Client<Kinds = AnyKinds> {
   /** Closes the client: `await using troupe = new Client()`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
-  }
-
-  /** Returns the addresses, for people. */
-  toString(): string {
-    return `Client(${this.#settings.addresses.map(textOf).join(",")})`;
   }
 
   #make(target: Call["target"], body: Buffer, timeout: number, { key, signal }: CallOptions): Promise<Call> {

@@ -1,6 +1,7 @@
 /** Watches a topic for a loop. */
 import type { Refused } from "../errors.ts";
 import type { News, WatchOptions } from "../news.ts";
+import { allowProxies } from "../opaque.ts";
 import { Reading } from "../reading.ts";
 import { read } from "../values.ts";
 import type { Published, TopicNews } from "./polls.ts";
@@ -12,6 +13,10 @@ export const unread = { max: 1000 };
 
 /** Hears of a topic, and hands it to whoever reads. */
 export class TopicWatch extends Reading {
+  static {
+    allowProxies(this);
+  }
+
   #watching: Watching;
   #watcher: Watcher;
   #heard = new Queue<News>();
@@ -21,7 +26,7 @@ export class TopicWatch extends Reading {
 
   /** Begins to watch. `Client.watch` does this. */
   constructor(watching: Watching, topic: string, user: string, { after = "", latest = false, signal }: WatchOptions) {
-    super();
+    super(topic);
     const heard = this.#heard;
     this.#watching = watching;
     this.#watcher = {

@@ -1,4 +1,5 @@
 /** The world of a test, and what it tells of its entities. */
+import { allowProxies, Opaque, unwrap } from "../opaque.ts";
 import type { KindClass, Proxy } from "../types.ts";
 import { write } from "../values.ts";
 import type { Caller } from "../worker/caller.ts";
@@ -97,7 +98,11 @@ export type InWorld<K extends KindClass> = Proxy<K> & AnyInWorld<K>;
  * If a handler fails that nobody has called, such as a reminder's, what the test is at throws that. A world needs no end,
  * but `await world.close()` tells of faults that came last, and frees its memory.
  */
-export class World {
+export class World extends Opaque {
+  static {
+    allowProxies(this);
+  }
+
   readonly #kinds: ReadonlyMap<string, Kind>;
   readonly #faults = new Faults();
   readonly #program: Program;
@@ -113,6 +118,7 @@ export class World {
   constructor(first: WorldOptions | EntityClass, ...rest: EntityClass[]) {
     const [{ seed = 1, now }, kinds] =
       typeof first === "function" ? [{} as WorldOptions, [first, ...rest]] : [first, rest];
+    super(`World(${kinds.map((cls) => kindOf(cls).name).join(",")})`);
     this.#kinds = new Map(kinds.map((cls) => [kindOf(cls).name, strict(kindOf(cls))]));
     for (const { warnings } of this.#kinds.values()) for (const { message } of warnings) process.emitWarning(message);
     this.#program = new Program(["--seed", String(seed), ...(now === undefined ? [] : ["--now", String(Number(now))])]);
@@ -205,7 +211,7 @@ export class World {
   }
 
   #named(entity: AnyInWorld): { name: string; kind: Kind } {
-    const known = this.#names.get(entity);
+    const known = this.#names.get(unwrap(entity));
     if (known === undefined)
       throw new TypeError('an entity of this world is wanted, such as world.get(Venue, "opera")');
     return known;

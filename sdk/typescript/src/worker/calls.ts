@@ -1,5 +1,7 @@
 /** Other entities as authors see them: objects with the methods of their class. */
+import { Handle, isMethodName, newHandle } from "../handle.ts";
 import { NAME, snake } from "../names.ts";
+import { unwrap } from "../opaque.ts";
 import { issuesText } from "../schemas.ts";
 import type { KindClass } from "../types.ts";
 import { write } from "../values.ts";
@@ -15,16 +17,17 @@ type Called = Pick<Method, "outside" | "title" | "terms">;
 type Leave = (to: string, method: Called, request: unknown) => unknown;
 
 /** Stands for an entity. Its prototype has the kind's methods. */
-class StandIn {
+class StandIn extends Handle {
   readonly #to: string;
   readonly #leave: Leave;
 
-  constructor(to: string, leave: Leave) {
+  constructor(entity: string, to: string, leave: Leave) {
+    super(entity);
     this.#to = to;
     this.#leave = leave;
   }
 
-  static call(self: StandIn, method: Called, request: unknown): unknown {
+  static send(self: StandIn, method: Called, request: unknown): unknown {
     return self.#leave(self.#to, method, request);
   }
 }
@@ -36,14 +39,14 @@ export function standIn(of: KindClass | Kind | string, id: string, leave: Leave)
   if (typeof id !== "string" || id === "" || (id.length > ID_BYTES_MAX / 3 && Buffer.byteLength(id) > ID_BYTES_MAX)) {
     throw new TypeError(`an id is a string of 1 to ${ID_BYTES_MAX} bytes, not ${JSON.stringify(id)}`);
   }
-  if (typeof of === "string") return standInByName(of, `${write(of, "a kind")},${write(id, "an id")}`, leave);
+  if (typeof of === "string") return standInByName(of, id, leave);
   const kind = of instanceof Kind ? of : kindOf(of);
   let cls = made.get(kind);
   if (cls === undefined) {
     cls = standInsOf(kind);
     made.set(kind, cls);
   }
-  return new cls(`"${kind.name}",${write(id, "an id")}`, leave);
+  return new cls(`${kind.name}/${id}`, `"${kind.name}",${write(id, "an id")}`, leave);
 }
 
 /** Makes the class of what stands for entities of a kind. */
@@ -51,7 +54,7 @@ function standInsOf(kind: Kind): typeof StandIn {
   class Others extends StandIn {}
   for (const method of kind.methods.values()) {
     const call = function (this: StandIn, request?: unknown) {
-      return StandIn.call(this, method, request);
+      return StandIn.send(unwrap(this), method, request);
     };
     Object.defineProperty(Others.prototype, method.name, { value: call });
   }
@@ -59,14 +62,13 @@ function standInsOf(kind: Kind): typeof StandIn {
 }
 
 /** Returns what stands for an entity of a kind of which no class is here: it has all methods that one may call. */
-function standInByName(kind: string, to: string, leave: Leave): object {
-  const get = (_: object, name: string | symbol) => {
-    if (typeof name === "symbol" || name === "then") return undefined; // so that it is no promise
+function standInByName(kind: string, id: string, leave: Leave): object {
+  const to = `${write(kind, "a kind")},${write(id, "an id")}`;
+  return newHandle(`${kind}/${id}`, isMethodName, (name, request?: unknown) => {
     const method = { outside: snake(name), title: `${kind}.${name}`, terms: {} };
     if (!NAME.test(method.outside)) throw new TypeError(`${method.title}: no method can have that name`);
-    return (request?: unknown) => leave(to, method, request);
-  };
-  return new Proxy({}, { get });
+    return leave(to, method, request);
+  });
 }
 
 /** Returns a request as JSON. It is checked where it is made, so that a fault names the line of whoever is wrong. */
