@@ -23,6 +23,8 @@ enum {
     OWNER_DIED = SIGUSR1,
     CANNOT_RUN = 127, /* as a shell says it */
     LAST_MS = 1000,   /* for killed programs to be gone */
+    OOM_SCORE_RAISE = 500,
+    OOM_SCORE_MAX = 1000,
 };
 
 struct order {
@@ -57,13 +59,22 @@ static void tell(const struct spawner_news *news)
     (void)n; /* an owner that has died is noticed elsewhere */
 }
 
-/* Has the kernel end a program before its owner when memory runs out. */
+/* Raises the inherited oom_score_adj, so that the kernel kills a program before its owner when
+ * memory runs out. If /proc does not allow that, the kernel chooses by size. */
 static void be_expendable(void)
 {
-    static const char score[] = "500"; /* of 1000 */
-    int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
-    ssize_t n = write(fd, score, sizeof score - 1);
-    (void)n; /* where that is not allowed, the kernel chooses by size */
+    char text[8] = {0};
+    int fd = open("/proc/self/oom_score_adj", O_RDWR | O_CLOEXEC), score = 0;
+    if (read(fd, text, sizeof text - 1) <= 0)
+        return;
+    for (const char *c = text; *c >= '0' && *c <= '9'; c++) /* a negative score counts as 0 */
+        score = 10 * score + (*c - '0');
+    score = score + OOM_SCORE_RAISE < OOM_SCORE_MAX ? score + OOM_SCORE_RAISE : OOM_SCORE_MAX;
+    char *end = text + sizeof text, *digits = end;
+    for (; score > 0; score /= 10)
+        *--digits = (char)('0' + score % 10);
+    ssize_t n = write(fd, digits, (size_t)(end - digits));
+    (void)n;
 }
 
 /* A program begins with a clean slate: the owner ignores signals and holds others back, and an exec

@@ -8,6 +8,7 @@ import contextlib
 import datetime
 import json
 import os
+import pathlib
 import re
 import signal
 import sys
@@ -151,10 +152,15 @@ def takes_all_memory():
         with open("/proc/%d/oom_score_adj" % pid, encoding="ascii") as file:
             return int(file.read())
 
-    with Node() as node:
-        child = next(pid for pid, (_, parent) in processes(node.folder).items() if parent == node.process.pid)
-        if score(workers(node.folder)[0]) < score(child) + 500:
-            fail("the kernel may end the node before the worker")
+    own = pathlib.Path("/proc/self/oom_score_adj")
+    before = score(os.getpid())
+    for inherited in (before, max(before, 900)):  # Kubernetes gives a Burstable pod about 900
+        own.write_text(str(inherited), encoding="ascii")
+        with Node() as node:
+            own.write_text(str(before), encoding="ascii")
+            child = next(pid for pid, (_, parent) in processes(node.folder).items() if parent == node.process.pid)
+            if score(workers(node.folder)[0]) < min(score(child) + 500, 1000):
+                fail("the kernel may end the node before the worker")
 
 
 # ---- answers that are wrong ----
