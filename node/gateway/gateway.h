@@ -88,7 +88,7 @@ enum gateway_folder {
     GATEWAY_APP,       /* the folder of the setting `web` */
 };
 
-enum gateway_probe { GATEWAY_LIVEZ, GATEWAY_READYZ, GATEWAY_STARTUPZ };
+enum gateway_probe { GATEWAY_LIVEZ, GATEWAY_READYZ, GATEWAY_STARTUPZ, GATEWAY_WORKERS_LIVEZ };
 
 struct gateway_route {
     enum gateway_what what;

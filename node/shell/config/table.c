@@ -185,7 +185,7 @@ const struct config_option CONFIG_OPTIONS[] = {
      "balancer before the node keeps its own"},
     {"probe-listen", CONFIG_ADDRESS, AT(probe_listen), "", 0, 255, NULL,
      "address of a further port without TLS, which tells whoever asks how the node does, and "
-     "nothing else: /livez, /readyz, /startupz, /metrics (default: none)"},
+     "nothing else: /livez, /readyz, /startupz, /stoppedz, /metrics (default: none)"},
     {"stop-linger", CONFIG_DURATION, AT(stop_linger_ms), "5s", 0, MS_MAX, NULL,
      "for how long a node of several goes on serving after SIGTERM without being ready, if a load "
      "balancer may still send to it: /readyz is asked, or HTTP connections keep coming"},

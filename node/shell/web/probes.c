@@ -1,33 +1,68 @@
 /* How the node does: probes for who starts and stops it, and figures for Prometheus. */
 #include "node/shell/system/clock.h"
 #include "node/shell/web/web_impl.h"
+#include "node/shell/workers/pool.h"
 #include "proto/pack.h"
 #include "proto/unpack.h"
 #include "telemetry.pb-c.h"
 
 enum { PROBES_COME_MS = 60000 }; /* a balancer asks /readyz at least this often */
 
-void web__answer_probe(struct web_call *c)
+/* Returns why the probe fails, or NULL if it succeeds. */
+static const char *probe_failure(const struct web *w, enum gateway_probe probe)
 {
-    struct web *w = c->job.web;
+    if (probe == GATEWAY_WORKERS_LIVEZ)
+        return worker_pool_has_hung(w->workers)
+                   ? "a worker stopped responding and none has connected since: restart it\n"
+                   : NULL;
     uint64_t age_ns = clock_now().mono_ns - atomic_load(&w->beat_ns);
     bool alive = age_ns / 1000000 < WEB_DRY_MS;
     bool serves = atomic_load(&w->serves) && !atomic_load(&w->shunned);
+    bool good = probe == GATEWAY_LIVEZ      ? alive
+                : probe == GATEWAY_STARTUPZ ? atomic_load(&w->started)
+                                            : alive && serves;
+    return good     ? NULL
+           : !alive ? "the node's loop does not turn\n"
+                    : "the node does not serve: it starts, stops, or lacks workers or a "
+                      "certificate; its log tells\n";
+}
+
+void web__answer_probe(struct web_call *c)
+{
+    struct web *w = c->job.web;
     struct gateway_response *r = &c->route.response;
-    bool good = c->route.probe == GATEWAY_LIVEZ      ? alive
-                : c->route.probe == GATEWAY_STARTUPZ ? atomic_load(&w->started)
-                                                     : alive && serves;
+    const char *failure = probe_failure(w, c->route.probe);
     if (c->route.probe == GATEWAY_READYZ)
         web__expect_more(w, PROBES_COME_MS);
     if (r->fields_n < GATEWAY_FIELDS_MAX)
         r->fields[r->fields_n++] =
             (struct gateway_field){"Content-Type", troupe_bytes_of("text/plain; charset=utf-8")};
-    r->status = good ? 200 : 503;
-    r->body = troupe_bytes_of(good     ? "ok\n"
-                              : !alive ? "the node's loop does not turn\n"
-                                       : "the node does not serve: it starts, stops, or lacks "
-                                         "workers or a certificate; its log tells\n");
+    r->status = failure == NULL ? 200 : 503;
+    r->body = troupe_bytes_of(failure == NULL ? "ok\n" : failure);
     web__finish(c, r);
+}
+
+void web__wait_for_stop(struct web *w, struct http_request *request)
+{
+    if (w->stopped) {
+        http_answer(request, &(struct http_answer){.status = 200});
+        return;
+    }
+    struct http_request **slot = &w->stop_waiters[w->next_stop_waiter++ % WEB_STOP_WAITERS_MAX];
+    struct http_request *oldest = *slot;
+    *slot = request;
+    if (oldest != NULL)
+        http_answer(oldest, &(struct http_answer){.status = 503});
+}
+
+void web__answer_stop_waiters(struct web *w)
+{
+    w->stopped = true;
+    for (size_t i = 0; i < WEB_STOP_WAITERS_MAX; i++) {
+        if (w->stop_waiters[i] != NULL)
+            http_answer(w->stop_waiters[i], &(struct http_answer){.status = 200});
+        w->stop_waiters[i] = NULL;
+    }
 }
 
 static void on_metrics(struct web_job *e)

@@ -126,6 +126,10 @@ void web__request(void *web, struct http_request *http)
 void web__probe(void *web, struct http_request *http)
 {
     struct web *w = web;
+    if (troupe_bytes_equal(http->path, troupe_bytes_of("/stoppedz"))) {
+        web__wait_for_stop(w, http);
+        return;
+    }
     struct web_call *c = begin(w, http, &w->open);
     if (c == NULL)
         return;
@@ -134,5 +138,6 @@ void web__probe(void *web, struct http_request *http)
     else if (c->route.what == GATEWAY_METRICS)
         web__send_metrics(c, false);
     else
-        web__refuse(c, TROUPE_NOT_FOUND, "this port has /livez, /readyz, /startupz and /metrics");
+        web__refuse(c, TROUPE_NOT_FOUND,
+                    "this port has /livez, /readyz, /startupz, /stoppedz and /metrics");
 }

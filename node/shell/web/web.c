@@ -133,6 +133,7 @@ static int init(struct web *w, const struct web_options *o, char errmsg[HTTP_ERR
     w->config = o->config;
     w->security = o->security;
     w->kinds = o->kinds;
+    w->workers = o->workers;
     w->figures = o->figures;
     w->streams_max = o->streams_max;
     w->random = clock_now().mono_ns;
@@ -297,6 +298,7 @@ static void on_wish(uv_async_t *async)
     if (!atomic_exchange(&w->closes, false))
         return;
     web__end_streams(w);
+    web__answer_stop_waiters(w);
     if (w->server != NULL)
         http_stop(w->server);
     w->leave_end_ms = uv_now(&w->loop) + LAST_WORDS_MS;

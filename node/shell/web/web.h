@@ -21,11 +21,13 @@
 #include "node/shell/core/kinds.h"
 
 struct web;
+struct worker_pool;
 
 struct web_options {
     const struct config *config;
     const struct security *security;
     const struct kinds *kinds;
+    const struct worker_pool *workers; /* NULL: the node has none */
     const char *version;
     uint32_t connections_max;
     uint32_t streams_max;    /* of these */

@@ -19,6 +19,7 @@ enum {
     WEB_POOL_WARM = 128,
     WEB_SOCKET_CALLS_MAX = 64, /* under way, of one WebSocket */
     WEB_DRY_MS = 5000,         /* so old may the beat of the node's loop be */
+    WEB_STOP_WAITERS_MAX = 16,
 };
 
 #define WEB_TOO_BUSY                                                                               \
@@ -109,6 +110,7 @@ struct web {
     const struct config *config;
     const struct security *security;
     const struct kinds *kinds;
+    const struct worker_pool *workers;
     struct figures *figures;
     struct gateway_config gateway;
     struct gateway_config open; /* the same for probe-listen, which answers anybody */
@@ -120,6 +122,9 @@ struct web {
     uv_check_t after;    /* the loop has read what came: then the core runs */
     uv_timer_t tick;
     struct http_server *server, *probes;
+    struct http_request *stop_waiters[WEB_STOP_WAITERS_MAX]; /* a ring of requests for /stoppedz */
+    unsigned next_stop_waiter;
+    bool stopped; /* such requests are answered at once */
 
     struct arena scratch; /* of what is used up at once */
     z_stream zip;
@@ -178,6 +183,10 @@ void web__probe(void *web, struct http_request *request);
 /* ---- probes.c ---- */
 
 void web__answer_probe(struct web_call *call);
+/* Holds a request for /stoppedz until the node has stopped. If too many wait, refuses the oldest.
+ */
+void web__wait_for_stop(struct web *w, struct http_request *request);
+void web__answer_stop_waiters(struct web *w);
 /* Notes a sign of a load balancer, which counts for so long. On the port's thread. */
 void web__expect_more(struct web *w, uint64_t ms);
 /* Answers with the node's figures. guarded: who asks has to prove himself, as for other calls. */

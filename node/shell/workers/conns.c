@@ -215,10 +215,12 @@ static void add_conn(struct worker_pool *p, int fd, struct pool_process *process
     c->gone = gone;
     c->out_tail = &c->out;
     c->poll.data = c;
-    if (process != NULL) /* which has a limit of its own */
+    if (process != NULL) { /* which has a limit of its own */
         process->conn = c;
-    else
+    } else {
         c->due_ms = pool__now(p) + p->options->wait_ms;
+        atomic_store(&p->has_hung, false);
+    }
     list_push(&p->conns, &c->link);
     p->conns_n++;
     p->changed = true;
@@ -331,6 +333,8 @@ static void end_worker(struct pool_conn *c)
 {
     if (c->process != NULL)
         pool__abort(c->process);
+    else
+        atomic_store(&c->pool->has_hung, true);
     pool__end_conn(c);
 }
 

@@ -412,6 +412,11 @@ void worker_pool_renew(struct worker_pool *p)
         wish(p, &p->renews);
 }
 
+bool worker_pool_has_hung(const struct worker_pool *p)
+{
+    return p != NULL && atomic_load(&p->has_hung);
+}
+
 void worker_pool_leave(struct worker_pool *p)
 {
     if (p != NULL)

@@ -55,6 +55,9 @@ void worker_pool_start(struct worker_pool *pool,
 void worker_pool_take(struct worker_pool *pool, struct worker_frame *frames);
 /* Starts new workers, which take over from the old ones as soon as the core has welcomed them. */
 void worker_pool_renew(struct worker_pool *pool);
+/* Returns whether a worker on `listen` was dropped as hung, and none has connected there since. The
+ * node cannot end such a process, so whoever started it has to. */
+bool worker_pool_has_hung(const struct worker_pool *pool);
 /* Has all workers leave: the core has nothing more for them. */
 void worker_pool_leave(struct worker_pool *pool);
 /* Waits until all of them have left, and ends those that are still there after timeout_ms. Returns

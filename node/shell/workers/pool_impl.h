@@ -124,6 +124,7 @@ struct worker_pool {
     char said_last[OUTPUT_LAST_BYTES]; /* by the last worker that has ended before that */
 
     atomic_bool starts, renews, leaves, closes;
+    atomic_bool has_hung; /* see worker_pool_has_hung */
     atomic_uint timeout_ms;
     bool is_closed; /* of who closes the pool */
 };

@@ -361,6 +361,12 @@ static void probes_and_metrics(void **state)
     (void)state;
     struct gateway_request request = fixture_request("GET", "/readyz");
     assert_int_equal(fixture_route(&request, GATEWAY_PROBE)->probe, GATEWAY_READYZ);
+    request.query = troupe_bytes_of("workers");
+    assert_int_equal(fixture_route(&request, GATEWAY_PROBE)->probe, GATEWAY_READYZ);
+    request = fixture_request("GET", "/livez");
+    assert_int_equal(fixture_route(&request, GATEWAY_PROBE)->probe, GATEWAY_LIVEZ);
+    request.query = troupe_bytes_of("workers");
+    assert_int_equal(fixture_route(&request, GATEWAY_PROBE)->probe, GATEWAY_WORKERS_LIVEZ);
     request = fixture_request("HEAD", "/metrics");
     assert_false(fixture_route(&request, GATEWAY_METRICS)->openmetrics);
     assert_true(fixture_route(&request, GATEWAY_METRICS)->response.head);
