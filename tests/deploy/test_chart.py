@@ -64,6 +64,16 @@ def check_worker():
           environment(found, SECRETS)["TROUPE_WORKER_LISTEN"] == worker["env"][0]["value"], "node and worker do not meet")
 
 
+def check_worker_probes():
+    """The worker's probes follow the node's port, and an action in the values replaces the chart's."""
+    own = {"exec": {"command": ["/check"]}}
+    changes = {"name": "worker", "livenessProbe": own, "lifecycle": {"preStop": own}}
+    _, worker = pod_of(release("shop", worker={"image": "w"}, settings={"probe-listen": "[::]:9000"},
+                               pod={"containers": [changes]}))["containers"]
+    check(worker["startupProbe"]["httpGet"]["port"] == 9000, "the probe does not use the port of probe-listen")
+    check(worker["lifecycle"]["preStop"] == own and "httpGet" not in worker["livenessProbe"], "two actions: %s" % worker)
+
+
 def check_names():
     """The word troupe is left only in paths, the image, the program's name and the scheme of certificates."""
     for name in CLUSTERS:
@@ -112,6 +122,7 @@ def main():
     run(HELM, "lint", "--strict", CHART)
     check_same()
     check_worker()
+    check_worker_probes()
     check_names()
     check_values()
     check_refusals()

@@ -165,6 +165,8 @@ def check_worker(kubectl):
     check(worker["image"] == "registry.example/shop:1.0" and config["worker-kinds"] == "shop", "the worker is another one")
     check(worker["env"] == [{"name": "TROUPE_WORKER_SOCKET", "value": config["worker-listen"]}], "the worker connects elsewhere")
     check(worker["volumeMounts"][0] in node["volumeMounts"], "the socket is not in both containers")
+    for action in (worker["lifecycle"]["preStop"], worker["startupProbe"], worker["livenessProbe"]):
+        check(config["probe-listen"].endswith(":%d" % action["httpGet"]["port"]), "the node does not answer %s" % action)
 
 
 def libraries(path):

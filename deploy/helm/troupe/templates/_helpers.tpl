@@ -21,10 +21,13 @@ that selects its pods, too; the suffix keeps that apart from the labels of the a
 {{- end -}}
 
 {{/* Changes a map in place. Takes: the map, the changes. Maps are merged, lists of items with names are merged by these,
-and all else is replaced. */}}
+and all else is replaced. A probe or a hook has only one action, so a new action removes the old one. */}}
 {{- define "troupe.patch" -}}
-  {{- $into := index . 0 -}}
+  {{- $into := index . 0 }}{{ $actions := list "exec" "grpc" "httpGet" "sleep" "tcpSocket" -}}
   {{- range $key, $new := index . 1 -}}
+    {{- if and (has $key $actions) (kindIs "map" $new) -}}
+      {{- range without $actions $key }}{{ $_ := unset $into . }}{{ end -}}
+    {{- end -}}
     {{- $old := get $into $key -}}
     {{- if and (kindIs "map" $old) (kindIs "map" $new) -}}
       {{- include "troupe.patch" (list $old $new) -}}

@@ -4,7 +4,13 @@
 {{- define "troupe.addWorker" -}}
   {{- $root := index . 0 }}{{ $pod := index . 1 -}}
   {{- include "troupe.patch" (list $pod (include "troupe.file" (list $root "worker") | fromYaml).spec.template.spec) -}}
-  {{- $_ := set (last $pod.containers) "image" $root.Values.worker.image -}}
+  {{- $worker := last $pod.containers -}}
+  {{- $_ := set $worker "image" $root.Values.worker.image -}}
+  {{- with $port := get $root.Values.settings "probe-listen" | toString | regexFind "[0-9]+$" -}}
+    {{- range list $worker.lifecycle.preStop $worker.startupProbe $worker.livenessProbe -}}
+      {{- $_ := set .httpGet "port" (int $port) -}}
+    {{- end -}}
+  {{- end -}}
   {{- range (first (include "troupe.file" (list $root "worker-settings") | fromYaml).configMapGenerator).literals -}}
     {{- include "troupe.setVariable" (prepend (regexSplit "=" . 2) (first $pod.containers)) -}}
   {{- end -}}
