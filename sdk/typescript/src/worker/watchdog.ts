@@ -1,18 +1,22 @@
 /**
- * Looks after handlers that run for long without awaiting anything, as an endless loop does. Until they return, nothing
- * else happens in this thread: no answer leaves, and the node hears nothing.
+ * Ends the process when a handler blocks the main thread for longer than its `timeout`. The node then retries the unanswered
+ * calls on a new worker. Retried calls run under `runInTime`, so a handler that loops again fails only its own call.
  *
- * So another thread (`lookout.ts`) asks this one twice a second whether it is there. If it does not answer, it is halted by
- * the debugger's interface, each second, for just long enough to send the answers that are there, and to tell the node which
- * errand it is: others take over what waits behind it, and nothing more comes. When the method's `timeout` is over, the log is told where it hangs, and the process ends: no code can be
- * made to leave a loop. The node starts another worker, and asks again what was not answered. Calls that may have run before
- * have a time limit that ends them (`runInTime`), so this one is refused then, and harms nobody twice.
+ * A second thread (`lookout.ts`) checks twice a second that the main thread responds. If not, there are two cases:
+ *
+ * - The main thread runs JavaScript. The lookout pauses it through the inspector once a second, to send finished answers and
+ *   to tell the node which errand is blocking. After the timeout, the stack goes to the node's log and the process ends.
+ * - The main thread is in native code, where it cannot be paused. The lookout ends the process itself, after a time limit that
+ *   the main thread keeps in shared memory.
  */
 import { url as inspectedAt } from "node:inspector";
 import { extname } from "node:path";
+import { setFlagsFromString } from "node:v8";
 import { Script } from "node:vm";
 import { Worker as Thread } from "node:worker_threads";
 import { isOwn } from "./faults.ts";
+import type { ErrandFrame } from "./frames.ts";
+import type { Kind } from "./kind.ts";
 import { placeIn } from "./places.ts";
 import type { Turn } from "./turn.ts";
 
@@ -20,6 +24,15 @@ import type { Turn } from "./turn.ts";
 export const ATTEND = "troupe.attend";
 const GUARDED = "troupe.guarded";
 const LIMIT = 10_000; // ms, for what is no handler
+const LIMIT_MAX = 2 ** 32 - 1; // ms, the most that fits into shared memory
+
+/** The memory that both threads share. */
+export interface Shared {
+  /** One element: for how many ms the main thread may now stay in native code. */
+  limit: Uint32Array;
+  /** One element: 1 while the inspector is open, as a debugger may then hold the main thread at a breakpoint. */
+  debugged: Uint8Array;
+}
 
 /** A function on the stack, as the debugger says it. Lines and columns begin with 0. */
 export interface Frame {
@@ -41,32 +54,89 @@ interface Patient {
   late(turn: Turn | undefined, stack: string): void;
 }
 
-/** Has another thread look after this one, until the function that is returned is called. */
-export function watch(patient: Patient): () => void {
-  let seen: unknown;
-  let since = 0;
-  const attend = (frames: Frame[]): void => {
-    if (inspectedAt() !== undefined) return; // somebody debugs this, and may be at a breakpoint
-    const turn = patient.current;
-    patient.attend();
-    if (turn?.call !== seen || since === 0) {
-      seen = turn?.call;
-      since = performance.now();
-    } else if (performance.now() - since > (turn?.method?.timeout ?? LIMIT)) {
-      patient.late(turn, stackOf(frames));
-      process.kill(process.pid, "SIGKILL");
+/** Watches the main thread of a worker. */
+export class Watchdog {
+  /** The longest timeout for each method name. A Map, or a table for each kind, would make every call slower. */
+  readonly #timeouts: Record<string, number> = Object.create(null);
+  readonly #longest: number; // the longest timeout of any handler
+  readonly #varies: boolean; // whether any method has a shorter one
+  readonly #limit = new Uint32Array(new SharedArrayBuffer(4));
+  readonly #debugged = new Uint8Array(new SharedArrayBuffer(1));
+
+  constructor(kinds: ReadonlyMap<string, Kind>) {
+    for (const { methods } of kinds.values()) {
+      for (const [name, { timeout }] of methods)
+        this.#timeouts[name] = Math.max(Math.min(timeout, LIMIT_MAX), this.#timeouts[name] ?? 0);
     }
-  };
-  Object.defineProperty(globalThis, Symbol.for(ATTEND), { configurable: true, value: attend });
-  const file = new URL(`./lookout${extname(import.meta.url)}`, import.meta.url);
-  const thread = new Thread(file, { execArgv: [] });
-  thread.on("message", () => {
-    since = 0;
-    patient.free();
-    thread.postMessage("here");
-  });
-  thread.unref();
-  return () => void thread.terminate();
+    const timeouts = Object.values(this.#timeouts);
+    this.#limit[0] = this.#longest = Math.max(LIMIT, ...timeouts);
+    this.#varies = timeouts.some((timeout) => timeout < this.#longest);
+  }
+
+  /** Sets the limit for native code to the longest timeout among the calls of an errand that is about to run. */
+  enter(errand: ErrandFrame): void {
+    if (!this.#varies) return;
+    const calls = errand[6];
+    let limit = 0;
+    for (let i = 0; i < calls.length; i++) {
+      const call = calls[i]!;
+      const timeout = (call[0] === "call" ? this.#timeouts[call[1]] : undefined) ?? this.#longest;
+      if (timeout > limit) limit = timeout;
+    }
+    this.#limit[0] = limit;
+  }
+
+  /** Resets the limit to the longest timeout: from now on, any handler may resume after an `await`. */
+  leave(): void {
+    this.#limit[0] = this.#longest;
+  }
+
+  /** Starts the lookout thread. Returns a function that stops it. */
+  watch(patient: Patient): () => void {
+    let seen: unknown;
+    let since = 0;
+    const attend = (frames: Frame[]): void => {
+      if (this.#checkDebugger()) return;
+      const turn = patient.current;
+      patient.attend();
+      if (turn?.call !== seen || since === 0) {
+        seen = turn?.call;
+        since = performance.now();
+      } else if (performance.now() - since > (turn?.method?.timeout ?? LIMIT)) {
+        patient.late(turn, stackOf(frames));
+        killProcess();
+      }
+    };
+    Object.defineProperty(globalThis, Symbol.for(ATTEND), { configurable: true, value: attend });
+    this.#checkDebugger();
+    const file = new URL(`./lookout${extname(import.meta.url)}`, import.meta.url);
+    const workerData: Shared = { limit: this.#limit, debugged: this.#debugged };
+    const thread = new Thread(file, { execArgv: [], workerData });
+    thread.on("message", () => {
+      since = 0;
+      this.#checkDebugger();
+      patient.free();
+      thread.postMessage("here");
+    });
+    thread.unref();
+    return () => void thread.terminate();
+  }
+
+  /** Returns whether the inspector is open, and shares that with the lookout. */
+  #checkDebugger(): boolean {
+    const isOpen = inspectedAt() !== undefined;
+    this.#debugged[0] = Number(isOpen);
+    return isOpen;
+  }
+}
+
+/** Ends the process at once, from any thread. */
+export function killProcess(): void {
+  process.kill(process.pid, "SIGKILL");
+  // Linux ignores that signal if this is PID 1 of a container, and process.exit() and process.abort() end the process only
+  // from the main thread. V8's own abort raises a processor trap, which cannot be ignored.
+  setFlagsFromString("--allow-natives-syntax");
+  new Script('%AbortJS("troupe: a handler does not return")').runInThisContext();
 }
 
 function stackOf(frames: Frame[]): string {

@@ -15,7 +15,7 @@ import { currentTurn, type Level, takeConsole, within } from "./logs.ts";
 import type { Surroundings } from "./surroundings.ts";
 import type { Turn } from "./turn.ts";
 import { readFrame } from "./unreadable.ts";
-import { runInTime, watch } from "./watchdog.ts";
+import { runInTime, Watchdog } from "./watchdog.ts";
 
 const QUIET = 200; // ms without errands, after which none is on its way any more
 
@@ -31,6 +31,7 @@ export class Worker implements Surroundings {
   protected readonly errands: Errands;
   protected readonly node: Connection;
   readonly #about: object;
+  readonly #watchdog: Watchdog;
   readonly #questions = new Map<number, Question>();
   #asked = 0;
   readonly #calls = new Map<number, string>(); // questions that leave with the next flush
@@ -45,6 +46,7 @@ export class Worker implements Surroundings {
   /** Serves these kinds. `about` is what `hello` says of the program. */
   constructor(about: object, kinds: ReadonlyMap<string, Kind>, node: Connection) {
     this.#about = about;
+    this.#watchdog = new Watchdog(kinds);
     this.errands = new Errands(kinds, this);
     this.node = node;
   }
@@ -55,7 +57,7 @@ export class Worker implements Surroundings {
       () => this.current,
       (turn, level, text) => this.log(turn, level, text),
     );
-    const watchNoMore = watch(this);
+    const watchNoMore = this.#watchdog.watch(this);
     this.node.hear((messages) => this.take(messages));
     this.greet();
     const error = await this.node.ended;
@@ -97,9 +99,11 @@ export class Worker implements Surroundings {
     switch (name) {
       case "do":
         for (const errand of body as ErrandFrame[]) {
+          this.#watchdog.enter(errand);
           const answer = this.errands.run(errand, this.#answerLater);
           if (answer !== undefined) this.answer(errand[0], answer);
         }
+        this.#watchdog.leave();
         break;
       case "ping":
         this.node.send('{"pong":[]}');
