@@ -34,6 +34,10 @@ class Calls:
         leave = self._leave
         return lambda *args, **named: leave(method, method.bind(args, named))
 
+    def __deepcopy__(self, _: object) -> Calls:
+        """Return this object, which is immutable."""
+        return self
+
     def __str__(self) -> str:
         """Return the entity's name: ``venue/opera``."""
         return self._name

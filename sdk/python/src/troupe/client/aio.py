@@ -14,13 +14,16 @@ from ..jsontext import write
 from ..methods import Method
 from .call import Ack, Call, OnAck, answer_of, body_of, check_name, level_of, look_at
 from .core import Core
-from .options import Options
+from .options import Options, Uncopied
 from .watching import Heard, News, Sign, Watcher, Watching
 
 if TYPE_CHECKING:
     from typing_extensions import Self
 
 E = TypeVar("E", bound=Entity)
+
+_inherited: list[Core] = []
+"""Kept for good in a forked child: collecting a loop would change the epoll set of the parent."""
 
 
 class AsyncClient(Options):
@@ -111,6 +114,7 @@ class AsyncClient(Options):
     async def close(self) -> None:
         """End the calls and watches that are under way."""
         self._closed = True
+        self._leave_inherited()
         if self._watching is not None:
             self._watching.close()
         if self._core is not None:
@@ -126,6 +130,7 @@ class AsyncClient(Options):
 
     def __del__(self) -> None:
         """Close the client."""
+        self._leave_inherited()
         if self._core is not None:
             self._core.tell(self._core.close)
 
@@ -135,6 +140,7 @@ class AsyncClient(Options):
         if self._closed:
             raise RuntimeError("the client is closed")
         loop = asyncio.get_running_loop()
+        self._leave_inherited()
         core = self._core
         if core is None or core.loop is not loop:
             if core is not None and not core.loop.is_closed():
@@ -146,15 +152,13 @@ class AsyncClient(Options):
             self._watching = None
         return core
 
-    def leave_to_parent(self) -> object:
-        """Begin anew in a forked process. Returns what is the parent's."""
-        core, self._core, self._watching = self._core, None, None
-        if core is not None:
-            core.leave_to_parent()
-        return core
+    def _leave_inherited(self) -> None:
+        if self._core is not None and self._core.is_inherited:
+            _inherited.append(self._core)
+            self._core = self._watching = None
 
 
-class AsyncWatch(AsyncIterator[News]):
+class AsyncWatch(AsyncIterator[News], Uncopied):
     """News of a topic, one after the other. It ends when it or its client is closed."""
 
     def __init__(
@@ -180,6 +184,7 @@ class AsyncWatch(AsyncIterator[News]):
 
     async def __anext__(self) -> News:
         """Wait for news."""
+        self._core.check_watch()
         heard, self._first = self._first, None
         while heard is None or heard is Sign.BEGUN:
             heard = await self._heard.get()
@@ -192,10 +197,12 @@ class AsyncWatch(AsyncIterator[News]):
 
     def close(self) -> None:
         """End the watch, also for a task that waits for news."""
-        self._watching.remove(self._watcher)
+        if not self._core.is_inherited:
+            self._watching.remove(self._watcher)
 
     async def __aenter__(self) -> Self:
         """Wait until the watch has begun, and return it. It is closed at the end."""
+        self._core.check_watch()
         if not self._watcher.token:
             self._first = await self._heard.get()
         return self

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import os
 import random
 from collections import deque
 from collections.abc import Callable, Iterable
@@ -61,7 +62,7 @@ class Core:
         """Prepare, in the loop. ``wake`` has the loop call a function soon."""
         self.loop = asyncio.get_running_loop()
         self.closed = False
-        self._is_parents = False
+        self._pid = os.getpid()
         self._wake = wake
         self._woken = False
         self._keys = keys
@@ -77,6 +78,8 @@ class Core:
 
     def close(self) -> None:
         """End everything, for good."""
+        if self.is_inherited:
+            return
         self.closed = True
         self._nodes.close()
         if self._renewal is not None:
@@ -88,10 +91,17 @@ class Core:
         if self._alarm is not None:
             self._alarm.cancel()
 
-    def leave_to_parent(self) -> None:
-        """Let go of the connection in a forked process, and of the loop."""
-        self.closed = self._is_parents = True
-        self._nodes.leave_to_parent()
+    @property
+    def is_inherited(self) -> bool:
+        """Say whether this process is a forked child, which must not touch the loop or its sockets."""
+        return os.getpid() != self._pid
+
+    def check_watch(self) -> None:
+        """Raise RuntimeError in a forked child, where a watch would wait forever."""
+        if self.is_inherited:
+            raise RuntimeError(
+                "this watch belongs to the parent process; call watch() after a fork"
+            )
 
     # ---- out ----
 
@@ -104,7 +114,7 @@ class Core:
 
     def tell(self, function: Callable[..., object], *args: object) -> None:
         """Have the loop call a function, from any thread. Nothing happens if the loop has ended."""
-        if self._is_parents:
+        if self.is_inherited:
             return
         with contextlib.suppress(RuntimeError):
             self.loop.call_soon_threadsafe(partial(function, *args))

@@ -7,10 +7,10 @@ out in one piece when ``flush`` is called, so that many share a system call.
 from __future__ import annotations
 
 import asyncio
-import os
 from collections.abc import Callable
 from typing import TYPE_CHECKING, cast
 
+from ..forks import keep_private
 from . import keys
 from .address import Address
 from .rpc import FRAME_BYTES_MAX
@@ -62,6 +62,7 @@ class Link(asyncio.Protocol):
         self._out: list[bytes] = []
         self._out_bytes = 0
         self._last_id = 0
+        keep_private(self)
 
     async def dial(self, tls: ssl.SSLContext | None) -> None:
         """Connect, and greet. Raises ``LinkError``."""
@@ -125,14 +126,10 @@ class Link(asyncio.Protocol):
             self._greeted.set_result(None)
         self._on_change(self)
 
-    def leave_to_parent(self) -> None:
-        """Let go of the socket in a process that was forked, without a word to the node."""
-        self.why = "the process was forked"
-        sock = None if self._transport is None else self._transport.get_extra_info("socket")
-        if sock is not None and sock.fileno() >= 0:
-            nothing = os.open(os.devnull, os.O_RDWR)
-            os.dup2(nothing, sock.fileno(), inheritable=False)
-            os.close(nothing)
+    def fileno(self) -> int:
+        """Return the socket's descriptor, or -1."""
+        sock = None if self.why or not self._transport else self._transport.get_extra_info("socket")
+        return -1 if sock is None else int(sock.fileno())
 
     # ---- in; the loop calls these ----
 

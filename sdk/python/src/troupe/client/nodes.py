@@ -84,11 +84,6 @@ class Nodes:
         if self.link is not None:
             self.link.end("closed")
 
-    def leave_to_parent(self) -> None:
-        """Let go of the socket in a forked process."""
-        if self.link is not None:
-            self.link.leave_to_parent()
-
     # ---- finding one ----
 
     def seek(self) -> None:

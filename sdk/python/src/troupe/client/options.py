@@ -1,10 +1,8 @@
-"""The options of both clients, and their life in processes that fork."""
+"""The options of both clients."""
 
 from __future__ import annotations
 
 import os
-import threading
-import weakref
 from typing import TYPE_CHECKING
 
 from ..durations import Duration, seconds
@@ -30,7 +28,19 @@ def _or_variable(given: Path | None, variable: str) -> str:
     return os.environ.get(variable, "") if given is None else os.fspath(given)
 
 
-class Options:
+class Uncopied:
+    """Stands for a connection or a watch, so a copy is the object itself."""
+
+    def __copy__(self) -> Self:
+        """Return the object."""
+        return self
+
+    def __deepcopy__(self, _: object) -> Self:
+        """Return the object."""
+        return self
+
+
+class Options(Uncopied):
     """The options of both clients."""
 
     _user = b""
@@ -78,8 +88,6 @@ class Options:
         )
         self._keys = Keys(files, token or "")
         self._closed = False
-        self._lock = threading.Lock()
-        _clients.add(self)
 
     def as_user(self, name: str) -> Self:
         """Return a client whose calls and watches are made in a user's name, with his rights.
@@ -99,25 +107,3 @@ class Options:
 
     def _time(self, timeout: Duration | None) -> float:
         return self._timeout if timeout is None else _check_timeout(timeout)
-
-    def leave_to_parent(self) -> object:
-        """Begin anew in a forked process, without a word on the parent's connection.
-
-        Returns what is the parent's.
-        """
-        raise NotImplementedError
-
-
-# ---- processes that fork ----
-
-_clients: weakref.WeakSet[Options] = weakref.WeakSet()
-_of_parent: list[object] = []
-"""Connections of a forked process's parent, kept for good: to end one would end the parent's."""
-
-
-def _after_fork() -> None:
-    _of_parent.extend([client.leave_to_parent() for client in list(_clients)])
-
-
-if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_after_fork)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import queue
 import threading
 import weakref
@@ -15,7 +16,8 @@ from ..errors import Refused
 from ..jsontext import write
 from ..methods import Method
 from .call import Ack, OnAck, Unanswered, answer_of, body_of, check_name, level_of, look_at
-from .options import Options
+from .green import is_green
+from .options import Options, Uncopied
 from .thread import CoreThread
 from .watching import Heard, News, Sign, Watcher
 
@@ -23,6 +25,16 @@ if TYPE_CHECKING:
     from typing_extensions import Self
 
 E = TypeVar("E", bound=Entity)
+
+_locks: dict[int, threading.Lock] = {}
+
+
+def _lock() -> threading.Lock:
+    """Return this process's lock for starting and closing clients.
+
+    An inherited lock may be held forever, and one made at import may predate gevent's patches.
+    """
+    return _locks.setdefault(os.getpid(), threading.Lock())
 
 
 class Client(Options):
@@ -32,7 +44,6 @@ class Client(Options):
     """
 
     _thread: CoreThread | None = None
-    _stop: weakref.finalize[Any, Any] | None = None
 
     def __call__(
         self,
@@ -111,10 +122,10 @@ class Client(Options):
         """End the calls and watches that are under way."""
         if self._owner is not None:
             return
-        with self._lock:
+        with _lock():
             self._closed = True
-        if self._stop is not None:
-            self._stop()
+        if self._thread is not None:
+            self._thread.stop(wait=True)
 
     def __enter__(self) -> Self:
         """Return the client, which is closed at the end."""
@@ -128,27 +139,19 @@ class Client(Options):
         if self._owner is not None:
             return self._owner._open()
         thread = self._thread
-        if thread is not None and not self._closed:
+        if thread is not None and not self._closed and not thread.core.is_inherited:
             return thread
-        with self._lock:
+        with _lock():
             if self._closed:
                 raise RuntimeError("the client is closed")
-            if self._thread is None:
+            if self._thread is None or self._thread.core.is_inherited:
                 self._thread = CoreThread(self._addresses, self._keys)
-                self._stop = weakref.finalize(self, self._thread.stop)
+                # A finalizer may run in any greenlet, also in the hub, which must not wait.
+                weakref.finalize(self, self._thread.stop, wait=not is_green())
             return self._thread
 
-    def leave_to_parent(self) -> object:
-        """Begin anew in a forked process. Returns what is the parent's."""
-        self._lock = threading.Lock()
-        thread, self._thread = self._thread, None
-        if thread is not None and self._stop is not None:
-            self._stop.detach()
-            thread.core.leave_to_parent()
-        return thread
 
-
-class Watch(Iterator[News]):
+class Watch(Iterator[News], Uncopied):
     """News of a topic, one after the other. It ends when it or its client is closed."""
 
     def __init__(
@@ -164,7 +167,10 @@ class Watch(Iterator[News]):
         """Begin to watch. ``Client.watch`` does this."""
         self._client = client  # which lives as long as this
         self._thread = thread
-        self._heard: queue.SimpleQueue[Heard] = queue.SimpleQueue()
+        # SimpleQueue is faster, but eventlet does not patch it.
+        self._heard: queue.Queue[Heard] | queue.SimpleQueue[Heard] = (
+            queue.Queue() if is_green() else queue.SimpleQueue()
+        )
         self._watcher = Watcher(topic, after, latest, self._heard.put, self._heard.qsize, user)
         self._first: Heard | None = None
         thread.core.tell(thread.watching.add, self._watcher)
@@ -180,6 +186,7 @@ class Watch(Iterator[News]):
 
     def __next__(self) -> News:
         """Wait for news."""
+        self._thread.core.check_watch()
         heard, self._first = self._first, None
         while heard is None or heard is Sign.BEGUN:
             heard = self._heard.get()

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-import queue
 import threading
 
+from . import green
 from .address import Address
 from .call import Call, Unanswered
 from .core import Core
@@ -25,22 +25,21 @@ class CoreThread:
 
     def __init__(self, addresses: list[Address], keys: Keys) -> None:
         """Start it."""
-        started: queue.SimpleQueue[None] = queue.SimpleQueue()
+        started = threading.Event()
+        run = green.run if green.is_green() else asyncio.run
         self._thread = threading.Thread(
-            target=lambda: asyncio.run(self._serve(addresses, keys, started)),
+            target=lambda: run(self._serve(addresses, keys, started)),
             name="troupe-client",
             daemon=True,
         )
         self._thread.start()
-        started.get()
+        started.wait()
 
-    async def _serve(
-        self, addresses: list[Address], keys: Keys, started: queue.SimpleQueue[None]
-    ) -> None:
+    async def _serve(self, addresses: list[Address], keys: Keys, started: threading.Event) -> None:
         self._stopped = asyncio.Event()
         self.core = Core(addresses, keys, asyncio.get_running_loop().call_soon_threadsafe)
         self.watching = Watching(self.core)
-        started.put(None)
+        started.set()
         await self._stopped.wait()
         self.watching.close()
         self.core.close()
@@ -61,8 +60,8 @@ class CoreThread:
             raise
         return call
 
-    def stop(self) -> None:
+    def stop(self, *, wait: bool) -> None:
         """End everything that is under way, and the thread."""
         self.core.tell(self._stopped.set)
-        if threading.current_thread() is not self._thread:
+        if wait and not self.core.is_inherited and threading.current_thread() is not self._thread:
             self._thread.join(GRACE_S)
