@@ -9,14 +9,16 @@ import os
 import signal
 import sys
 import time
+from contextlib import suppress
 from threading import Thread
-from types import FrameType
 from typing import Any
 
 from .connection import connect
 from .faults import Mistake
+from .forks import handle_signals
 from .kinds import Kind
 from .loading import load, version_of
+from .watchdog import the_guard
 from .worker import TurnedAway, Worker
 
 ADDRESS = "TROUPE_WORKER_SOCKET"
@@ -53,6 +55,20 @@ def _tune_memory() -> None:
     gc.freeze()
 
 
+def _prepare_abort() -> None:
+    """Print all stacks and exit on SIGABRT, by which the node or the guard ends a hung worker."""
+    if os.getpid() == 1:
+        # In a container, process 1 ignores fatal signals unless it handles them, and a handler in
+        # Python does not run during a hang. faulthandler passes the signal on to this one in C.
+        with suppress(ImportError):
+            import ctypes
+
+            faulthandler.disable()
+            libc = ctypes.CDLL(None)
+            libc.signal(signal.SIGABRT, libc._exit)
+    faulthandler.enable()
+
+
 def _say(text: str) -> None:
     print(f"troupe: {text}", file=sys.stderr)
 
@@ -66,7 +82,7 @@ class _Program:
         self._worker: Worker | None = None
         self._leaves = False
 
-    def leave(self, number: int, _: FrameType | None) -> None:
+    def leave(self, number: int) -> None:
         """End when all errands are answered; with a second signal, at once."""
         signal.signal(number, signal.SIG_DFL)
         self._leaves = True
@@ -101,6 +117,7 @@ class _Program:
             if time.monotonic() - began > _PAUSE_MAX:
                 pause = _PAUSE_MIN
             if not self._leaves:
+                the_guard.stop()
                 time.sleep(pause)
                 pause = min(2 * pause, _PAUSE_MAX)
 
@@ -110,7 +127,7 @@ def main() -> int:
     arguments = _arguments()
     stdout: Any = sys.stdout
     stdout.reconfigure(line_buffering=True)  # so that the node's log has each line at once
-    faulthandler.enable()  # prints all stacks on SIGABRT, by which a node ends what hangs
+    _prepare_abort()
     files: list[str] = arguments.files
     try:
         kinds = load(files, strict=arguments.strict)
@@ -129,8 +146,7 @@ def main() -> int:
         return 2
     _tune_memory()
     program = _Program(files, kinds)
-    for number in (signal.SIGTERM, signal.SIGINT):
-        signal.signal(number, program.leave)
+    handle_signals((signal.SIGTERM, signal.SIGINT), program.leave)
     if arguments.reconnect:
         program.work_on(address)
         return 0

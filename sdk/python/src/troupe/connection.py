@@ -3,7 +3,11 @@
 from __future__ import annotations
 
 import socket
+from contextlib import suppress
+from os import getpid
 from threading import Lock
+
+from .forks import exit_child, keep_private
 
 FRAME_MAX = 16 << 20
 _BUFFER = 1 << 20
@@ -33,6 +37,8 @@ class Connection:
     def __init__(self, link: socket.socket) -> None:
         """Take over a connected socket."""
         self.link = link
+        self.pid = getpid()
+        keep_private(link)
         for size in (socket.SO_SNDBUF, socket.SO_RCVBUF):
             link.setsockopt(socket.SOL_SOCKET, size, _BUFFER)
         self._lock = Lock()
@@ -41,6 +47,8 @@ class Connection:
 
     def send(self, *messages: str) -> None:
         """Send each message as a frame. Raises OSError."""
+        if getpid() != self.pid:
+            exit_child()
         frames: list[bytes] = []
         for message in messages:
             body = message.encode()
@@ -74,5 +82,8 @@ class Connection:
         self.link.shutdown(socket.SHUT_RD)
 
     def close(self) -> None:
-        """Close the connection."""
+        """Close the connection, also if another process has a copy of its descriptor."""
+        if getpid() == self.pid:
+            with suppress(OSError):
+                self.link.shutdown(socket.SHUT_RDWR)
         self.link.close()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import os
 import sys
 import threading
 from collections.abc import Generator
@@ -13,6 +14,7 @@ from typing import Any, TypeAlias
 from .connection import Connection
 from .errands import Errands
 from .faults import whole
+from .forks import exit_child
 from .jsontext import write_line
 from .turn import Turn
 
@@ -41,7 +43,8 @@ class NodeLog(logging.Handler):
     @property
     def turn(self) -> Turn | None:
         """The turn of the entity that the present thread runs, if it runs one."""
-        return self._errands.turn if threading.get_ident() == self._thread else None
+        is_worker = threading.get_ident() == self._thread and os.getpid() == self._connection.pid
+        return self._errands.turn if is_worker else None
 
     def say(self, level: str, text: str) -> bool:
         """Write to the node's log as the entity at work. Returns whether that was possible."""
@@ -72,11 +75,20 @@ def to_node(errands: Errands, connection: Connection) -> Generator[None]:
     if not root.handlers:
         root.addHandler(log)
         root.setLevel(logging.INFO)
+
+    def end_child(record: logging.LogRecord) -> bool:
+        """End a forked child whose exception, such as SystemExit, has left its method."""
+        if record.exc_info and os.getpid() != connection.pid:
+            exit_child()
+        return True
+
+    logging.getLogger("troupe").addFilter(end_child)
     try:
         with _printed(log):
             yield
     finally:
         root.removeHandler(log)
+        logging.getLogger("troupe").removeFilter(end_child)
 
 
 @contextmanager

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import sys
 from collections.abc import Awaitable, Coroutine, Generator
 from typing import Any
@@ -10,6 +11,7 @@ from typing import Any
 from .durations import seconds
 from .errands import Errands
 from .faults import TookTooLong
+from .forks import exit_child
 from .turn import Turn
 
 
@@ -55,7 +57,7 @@ async def in_time(turn: Turn, work: Awaitable[Any]) -> Any:
     """Await what an async method returns. Raises TookTooLong in the method when its time is over."""
     task = asyncio.current_task()
     assert task is not None
-    late = False
+    late, pid = False, os.getpid()
 
     def end() -> None:
         nonlocal late
@@ -72,4 +74,6 @@ async def in_time(turn: Turn, work: Awaitable[Any]) -> Any:
             task.uncancel()
         raise TookTooLong from cancelled
     finally:
+        if os.getpid() != pid:
+            exit_child()
         timer.cancel()

@@ -8,27 +8,98 @@ waits behind. It is also told that the worker lives: it ends those that are sile
 
 When the latter is over, the thread sends this process SIGURG, a signal that does no harm if nobody
 expects it. Its handler runs in the main thread, between two steps of the author's code, and raises an
-exception there. A method that waits inside a C library is not reached; the node ends such a worker.
+exception there. A method that waits inside a C library is not reached; the node or the guard
+(``guard.py``) ends such a worker. Time spent at a debugger's breakpoint does not count.
 """
 
 from __future__ import annotations
 
+import atexit
+import os
 import signal
+import socket
+import subprocess
+import sys
 import threading
 import time
 from collections.abc import Callable, Generator
 from contextlib import contextmanager, suppress
+from threading import get_ident  # bound before an application can let gevent patch it
 from types import FrameType
 
+from . import guard
 from .connection import Connection
+from .decorators import Terms
 from .durations import seconds
 from .errands import Errands
 from .faults import TookTooLong, is_ours
+from .forks import keep_private
 from .turn import Turn
 from .waiting import in_time
 
 _CALLS_AUTHORS = frozenset(f.__code__ for f in (Turn.begin, Turn.start, in_time))
 _PAUSE = 0.1  # s, between two looks
+_PROMPTS = frozenset({("pdb.py", "interaction"), ("pydevd.py", "do_wait_suspend")})
+"""Where debuggers wait at a breakpoint: pdb and ipdb; VS Code and PyCharm."""
+
+
+class _Guard:
+    """The worker's side of the guard process. The last guard also covers a hang at exit."""
+
+    def __init__(self) -> None:
+        self._running: tuple[subprocess.Popen[bytes], socket.socket] | None = None
+
+    def start(self, node: Connection, longest: float) -> None:
+        """Guard a connection. ``longest`` is the longest timeout of any method, in seconds."""
+        self.stop()
+        link = node.link.fileno()
+        arguments = map(str, (os.getpid(), link, longest))
+        ours, theirs = socket.socketpair()
+        ours.setblocking(False)
+        keep_private(ours)
+        with theirs:
+            process = subprocess.Popen(
+                [sys.executable, "-I", "-S", guard.__file__, *arguments],
+                stdin=theirs.fileno(),
+                stdout=subprocess.DEVNULL,
+                pass_fds=[link],
+            )
+        self._running = process, ours
+
+    def tell(self, message: bytes) -> None:
+        """Send ``guard.ALIVE`` or ``guard.LATE``."""
+        if running := self._running:
+            with suppress(OSError):
+                running[1].send(message)
+
+    def stop(self) -> None:
+        """End the guard, if there is one."""
+        running, self._running = self._running, None
+        if running:
+            running[0].kill()
+            running[0].wait()
+            running[1].close()
+
+
+the_guard = _Guard()
+atexit.register(the_guard.stop)  # runs after the application's exit functions
+
+
+def _at_breakpoint(thread: int) -> bool:
+    if "pdb" not in sys.modules and "_pydevd_bundle" not in sys.modules:
+        return False
+    frame = sys._current_frames().get(thread)
+    while frame is not None:
+        if (os.path.basename(frame.f_code.co_filename), frame.f_code.co_name) in _PROMPTS:
+            return True
+        frame = frame.f_back
+    return False
+
+
+def _longest_timeout(errands: Errands) -> float:
+    """Return the longest timeout of any method. Hooks and undecorated methods have the default."""
+    methods = [method for kind in errands.kinds.values() for method in kind.methods.values()]
+    return max(map(seconds, [Terms.timeout, *(method.terms.timeout for method in methods)]))
 
 
 def _interrupt(_: int, frame: FrameType | None) -> None:
@@ -45,7 +116,7 @@ def _interrupt(_: int, frame: FrameType | None) -> None:
 @contextmanager
 def watched(errands: Errands, node: Connection, send: Callable[[], None]) -> Generator[None]:
     """Watch the calls that this thread runs. ``send`` sends the answers that are there."""
-    here = threading.get_ident()
+    here = get_ident()
     over = threading.Event()
 
     def look() -> None:
@@ -54,9 +125,12 @@ def watched(errands: Errands, node: Connection, send: Callable[[], None]) -> Gen
         while not over.wait(_PAUSE):
             turn = errands.turn
             errand = turn.errand if turn else 0
-            if (turn and turn.call) is not call:
+            paused = _at_breakpoint(here)
+            if paused or (turn and turn.call) is not call:
                 call, since = turn and turn.call, time.monotonic()
             late = turn and time.monotonic() - since >= seconds(turn.method.terms.timeout)
+            if turn or paused:
+                the_guard.tell(guard.LATE if late else guard.ALIVE)
             with suppress(OSError):  # the thread that receives finds out that the node has gone
                 if turn:
                     send()
@@ -71,7 +145,14 @@ def watched(errands: Errands, node: Connection, send: Callable[[], None]) -> Gen
                 signal.pthread_kill(here, signal.SIGURG)
 
     signal.signal(signal.SIGURG, _interrupt)
-    threading.Thread(target=look, name="troupe-watchdog", daemon=True).start()
+    try:
+        if guard.is_needed(node.link):
+            the_guard.start(node, _longest_timeout(errands))
+    except OSError as error:
+        print(f"troupe: cannot start the guard that ends a hung worker: {error}", file=sys.stderr)
+    thread = threading.Thread(target=look, name="troupe-watchdog", daemon=True)
+    vars(thread)["pydev_do_not_trace"] = True  # VS Code and PyCharm pause all other threads
+    thread.start()
     try:
         yield
     finally:
