@@ -7,6 +7,7 @@ back for it.
 
 from __future__ import annotations
 
+import os
 import shutil
 import socket
 import subprocess
@@ -45,6 +46,10 @@ class Line(Connection):
 
     def send(self, *messages: str) -> None:
         """Send messages, of the worker or of the test."""
+        if os.getpid() != self.pid:
+            raise RuntimeError(
+                "this world belongs to the parent process; open a new one after a fork"
+            )
         for message in messages:
             if message.startswith('{"done"'):
                 self._hear("done", read(message)["done"])
@@ -67,5 +72,6 @@ class Line(Connection):
     def close(self) -> None:
         """End the program, and with it the world."""
         super().close()
-        self._process.kill()
-        self._process.wait()
+        if os.getpid() == self.pid:
+            self._process.kill()
+            self._process.wait()
