@@ -88,7 +88,7 @@ atexit.register(the_guard.stop)  # runs after the application's exit functions
 def _at_breakpoint(thread: int) -> bool:
     if "pdb" not in sys.modules and "_pydevd_bundle" not in sys.modules:
         return False
-    frame = sys._current_frames().get(thread)
+    frame = sys._current_frames().get(thread)  # pyright: ignore[reportPrivateUsage]
     while frame is not None:
         if (os.path.basename(frame.f_code.co_filename), frame.f_code.co_name) in _PROMPTS:
             return True
