@@ -13,7 +13,9 @@ _INSTALL = Path(__file__).resolve().parents[3] / "tools/dev/python-packages"
 
 def _install() -> str:
     environment = {**os.environ, "PYTHON": sys.executable}
-    done = subprocess.run([_INSTALL], env=environment, stdout=subprocess.PIPE, text=True, check=False)
+    done = subprocess.run(
+        [_INSTALL], env=environment, stdout=subprocess.PIPE, text=True, check=False
+    )
     if done.returncode != 0:
         print("skipped: pip cannot download the packages of sdk/python/tests", flush=True)
         os._exit(77)

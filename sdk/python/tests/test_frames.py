@@ -84,10 +84,25 @@ class Frames(unittest.TestCase):
 
 SCALARS = st.sampled_from(
     [
-        *(DIGITS, f"-{DIGITS}", f"{DIGITS}.5", f"0.{DIGITS}", f"1e{DIGITS}", "1e999", "-0", "1E-999"),
+        *(
+            DIGITS,
+            f"-{DIGITS}",
+            f"{DIGITS}.5",
+            f"0.{DIGITS}",
+            f"1e{DIGITS}",
+            "1e999",
+            "-0",
+            "1E-999",
+        ),
         *(str(2**64), "null", "true", f'"{DIGITS}"', f'"P{DIGITS}D"', '"1e99999999999999999999"'),
         *(r'"\u0000"', r'"\ud83d"', r'"\ud83d\ude00"', '"\u2028"', '"9999-12-31T23:59:59Z[Japan]"'),
-        *('"]"', '"[]"', '"2030-01-01T00:00[]"', '"2030-01-01T00:00[Europe]"', r'"0001-01-01[\u0000]"'),
+        *(
+            '"]"',
+            '"[]"',
+            '"2030-01-01T00:00[]"',
+            '"2030-01-01T00:00[Europe]"',
+            r'"0001-01-01[\u0000]"',
+        ),
         "[" * 63 + "]" * 63,
         '{"below":[{"leaf":' * 20 + "5" + "}]}" * 20,
     ]
@@ -130,7 +145,10 @@ class ThroughANode(unittest.TestCase):
         @given(TEXTS)
         @example(DIGITS)
         def check(text):
-            for method, body in (("put", text), *((m, f'{{"v":{text}}}') for m in ("put", "typed"))):
+            for method, body in (
+                ("put", text),
+                *((m, f'{{"v":{text}}}') for m in ("put", "typed")),
+            ):
                 status, reply = call(method, body)
                 self.assertIn(status, (200, 400), reply)
 

@@ -390,7 +390,11 @@ class Sharing(Case):
         self.assertEqual({"cards": []}, shared)
 
     def test_class_data_is_an_error_in_a_world(self):
-        for annotations, members in (({}, {"seen": [1]}), ({}, {"SEEN": {}}), ({"s": Final}, {"s": []})):
+        for annotations, members in (
+            ({}, {"seen": [1]}),
+            ({}, {"SEEN": {}}),
+            ({"s": Final}, {"s": []}),
+        ):
             with self.assertRaisesRegex(Mistake, r"is shared by all entities.*: ClassVar = "):
                 World(kind(annotations, **members))
 

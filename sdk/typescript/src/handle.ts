@@ -17,10 +17,6 @@ const PROBES = new Set([
   "then", // await
   "asymmetricMatch", // Jest, Vitest and Jasmine
   "jasmineToString",
-  "nodeType", // printers that look for DOM elements
-  "hasAttribute",
-  "socket", // pino, which looks for HTTP requests and responses
-  "getHeaders",
 ]);
 
 /**
@@ -29,6 +25,11 @@ const PROBES = new Set([
  */
 export function isMethodName(name: string): boolean {
   return !(name in Handle.prototype || PROBES.has(name) || MARKER.test(name));
+}
+
+/** Returns whether a call is the one by which the printers of Jest and Vitest look for custom DOM elements. */
+export function isElementTest(name: string, args: unknown[]): boolean {
+  return name === "hasAttribute" && args[0] === "is";
 }
 
 /** Returns a handle whose methods are the names that `isMethod` accepts. Calling one passes its name to `call`. */
@@ -40,7 +41,7 @@ export function newHandle(
   return new Proxy(new Handle(entity), {
     get: (target, name): unknown =>
       typeof name === "string" && isMethod(name)
-        ? (...args: unknown[]) => call(name, ...args)
+        ? (...args: unknown[]) => !isElementTest(name, args) && call(name, ...args)
         : Reflect.get(target, name),
   });
 }

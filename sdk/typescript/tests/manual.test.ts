@@ -143,7 +143,7 @@ describe("the programs", needs("troupe-node"), () => {
 
   test("the compiler finds nothing", () => void run("node node_modules/typescript/bin/tsc --pretty false >&2"));
 
-  test("the test passes", () => assert.match(run(commands("Tests")), /^# pass 1$/m));
+  test("the test passes", () => assert.match(run(commands("Tests")), /^[#ℹ] pass 1$/m));
 
   test("a node runs the kind, also after the death of its worker", async () => {
     web = await freeAddress();

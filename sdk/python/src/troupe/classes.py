@@ -21,7 +21,7 @@ from .untyped import ANYTHING
 Look: TypeAlias = Callable[[Any], Hint]  # returns the hint of a member's type
 Makers: TypeAlias = dict[str, Callable[[], Any]]
 
-_FRESH = (list, dict, set)
+_FRESH: tuple[Any, ...] = (list, dict, set)
 
 
 def hints_of(owner: Any) -> dict[str, Any]:
@@ -184,7 +184,9 @@ def typed_dict_of(kind: Any, look: Look, open: bool) -> Hint:
             type(value) is dict
             and given.keys() >= required
             and all(
-                fits(members[name], item) if name in members else open and fits(ANYTHING, {name: item})
+                fits(members[name], item)
+                if name in members
+                else open and fits(ANYTHING, {name: item})
                 for name, item in given.items()
             )
         )

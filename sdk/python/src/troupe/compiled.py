@@ -62,6 +62,12 @@ def test_of(
     return _function(f"def made(v): return {tests}", __file__, names)
 
 
+def identity_test_of(names: Iterable[str]) -> Callable[[Any, Any], bool]:
+    """Make what tells whether two dicts have the very same objects under these names."""
+    tests = " and ".join(f"a[{name!r}] is b[{name!r}]" for name in names)
+    return _function(f"def made(a, b): return {tests}", __file__, {})
+
+
 def maker_of(cls: type[Any], fields: Record) -> Callable[[Any], Any]:
     """Make what returns an object of a class that takes over a dict, or None if that does not fit."""
     names: dict[str, Any] = {"cls": cls, "new": object.__new__}
@@ -114,8 +120,10 @@ def caller_of(
         for name, test in finite.items():
             value = values[name]
             names[f"finite_{value}"] = test
-            is_float = request.members[name].types == {float, int}
-            tests.append(f"{value} != inf and {value} != ninf" if is_float else f"finite_{value}({value})")
+            is_float = request.members[name].types == frozenset((float, int))
+            tests.append(
+                f"{value} != inf and {value} != ninf" if is_float else f"finite_{value}({value})"
+            )
         source += f"""
     try:
         {"".join(f"{value}, " for value in values.values())}= {_members("request", values)}

@@ -38,6 +38,18 @@ def _is_in_zone(value: Any, zone: Any) -> bool:
     return value.tzinfo is not None and str(value.tzinfo) == str(zone)
 
 
+def _is_long_enough(value: Any, least: int) -> bool:
+    return len(value) >= least
+
+
+def _is_short_enough(value: Any, most: int) -> bool:
+    return len(value) <= most
+
+
+def _satisfies(value: Any, test: Callable[[Any], Any]) -> Any:
+    return test(value)
+
+
 def _numbers(keyword: str) -> dict[str, str]:
     return {"integer": keyword, "number": keyword}
 
@@ -53,13 +65,13 @@ _RULES = {
     "Le": _Rule("le", le, "be at most {}", _numbers("maximum")),
     "MultipleOf": _Rule("multiple_of", _is_multiple, "be a multiple of {}", _numbers("multipleOf")),
     "MinLen": _Rule(
-        "min_length", lambda v, n: len(v) >= n, "have a length of at least {}", _lengths("min")
+        "min_length", _is_long_enough, "have a length of at least {}", _lengths("min")
     ),
     "MaxLen": _Rule(
-        "max_length", lambda v, n: len(v) <= n, "have a length of at most {}", _lengths("max")
+        "max_length", _is_short_enough, "have a length of at most {}", _lengths("max")
     ),
     "Timezone": _Rule("tz", _is_in_zone, "have the time zone {}", {}),
-    "Predicate": _Rule("func", lambda value, test: test(value), "satisfy {}", {}),
+    "Predicate": _Rule("func", _satisfies, "satisfy {}", {}),
 }
 # Markers of pydantic that may be meant for input of another type.
 _CONVERTERS = ("BeforeValidator", "WrapValidator", "PlainValidator")

@@ -325,7 +325,7 @@ class Entity:
         turn = self._turn
         hint = turn.kind.events
         if topic is not None or turn.kind.options.events is None:
-            hint = _hint_of_event(event.__class__)
+            hint = _hint_of_event(cast(Any, type(event)))
         text = turn.outgoing(hint, event, f"an event of {turn.method.title}")
         if text is None:
             raise TypeError(f"{code(event)} is not of type {hint.code}, the class's `events`")

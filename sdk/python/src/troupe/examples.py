@@ -23,8 +23,8 @@ _TEXTS = {
 
 def _number(schema: Schema, usual: float) -> float:
     """Return a number within the bounds of a schema."""
-    low = schema.get("minimum", schema.get("exclusiveMinimum", -inf))
-    high = schema.get("maximum", schema.get("exclusiveMaximum", inf))
+    low: Any = schema.get("minimum", schema.get("exclusiveMinimum", -inf))
+    high: Any = schema.get("maximum", schema.get("exclusiveMaximum", inf))
     for number in (schema.get("multipleOf", usual), low, low + 1, high, high - 1):
         is_excluded = number in (schema.get("exclusiveMinimum"), schema.get("exclusiveMaximum"))
         if low <= number <= high and abs(number) != inf and not is_excluded:

@@ -6,11 +6,10 @@ from collections.abc import Callable, Mapping
 from copy import deepcopy
 from dataclasses import MISSING, Field
 from functools import partial
-from operator import itemgetter
 from typing import Annotated, Any, ClassVar, Final, TypeAlias, cast, get_origin
 
 from .classes import Makers, default_of, hints_of
-from .compiled import maker_of, writer_of
+from .compiled import identity_test_of, maker_of, writer_of
 from .faults import Mistake
 from .hints import hint_of
 from .jsontext import code, read, write
@@ -57,19 +56,21 @@ class Fields:
         self.record = Record(self.members, (), open=True)
         self.text = writer_of(self.members)  # of an entity's fields, if they fit
         self.take_over = maker_of(cls, self.record)  # the same as `load`, of most states
-        self._constrained = [
+        self.constrained = [
             name for name, hint in self.members.items() if any(h.constrained for h in hint.walk())
         ]
         mutable = [name for name, hint in self.members.items() if is_mutable(hint)]
-        # Returns the values of the mutable fields as a tuple. None: there are no such fields.
-        self.mutables = itemgetter(*mutable, mutable[0]) if mutable else None
+        # Tells whether the mutable fields of two states are the same objects. None: there are none.
+        self.same_objects = identity_test_of(mutable) if mutable else None
         self._closed: Record | None = None  # the fields, where no others are allowed
 
     def _add(self, name: str, annotation: Any) -> None:
         if hasattr(self._base, name) and name not in ADDED_NAMES:
             raise self._mistake("is something that each entity has; take another name", name)
         given = self._given(name)
-        self._types[name] = cast(Any, Annotated)[annotation, given] if is_field_info(given) else annotation
+        self._types[name] = (
+            cast(Any, Annotated)[annotation, given] if is_field_info(given) else annotation
+        )
         try:
             hint = self.members[name] = hint_of(self._types[name], open=True)
         except Unsuitable as why:
@@ -116,7 +117,9 @@ class Fields:
         Such a value is a default, or older than the constraint. It may stay until it is changed.
         """
         values = entity.__dict__
-        return {n: write(values[n]) for n in self._constrained if not self.members[n].keeps(values[n])}
+        return {
+            n: write(values[n]) for n in self.constrained if not self.members[n].keeps(values[n])
+        }
 
     def judge(self, state: dict[str, Any]) -> dict[str, Any]:
         """Return all fields of a state that comes from outside. Raises Misfit, which names one.
@@ -141,7 +144,9 @@ class Fields:
 
     # ---- writing ----
 
-    def write(self, entity: Any, others: dict[str, Any] | None, violations: Mapping[str, str]) -> str:
+    def write(
+        self, entity: Any, others: dict[str, Any] | None, violations: Mapping[str, str]
+    ) -> str:
         """Return an entity's state as JSON. Raises TypeError, which names the field."""
         values: dict[str, Any] = entity.__dict__
         title = self._cls.__name__
@@ -179,13 +184,15 @@ class Fields:
             raise Lossy(f"the state of {title} cannot be read back: {misfit}") from None
         for name, value in entity.__dict__.items():
             if not same(value, again[name]):
-                raise Lossy(f"{title}.{name} = {code(value)} would come back as {code(again[name])}")
+                raise Lossy(
+                    f"{title}.{name} = {code(value)} would come back as {code(again[name])}"
+                )
 
 
 def maker_of_default(given: Any) -> Callable[[], Any] | None:
     """Return what makes an entity's own copy of a default. None: there is no default."""
-    if isinstance(given, Field):
-        return default_of(cast("Field[Any]", given))
+    if given.__class__ is Field:
+        return default_of(given)
     if is_field_info(given):
         if given.is_required():
             return None

@@ -60,9 +60,10 @@ def _cached(hint: Any, open: bool) -> Hint:
             return _known[key]
     except TypeError:  # not hashable, such as Annotated[int, []]
         return _look_at(hint, open)
+    is_object = isinstance(hint, type) and not hasattr(hint, "_fields")
     _known[key] = Hint(  # for a type that contains itself, until it has been looked at
         getattr(hint, "__name__", "an object"),
-        {"type": "object"} if isinstance(hint, type) and not issubclass(hint, tuple) else {},
+        {"type": "object"} if is_object else {},
         lambda value: _known[key].fits(value),
         lambda value: _known[key].read(value),
         code=getattr(hint, "__name__", ""),
@@ -131,9 +132,9 @@ def _class(kind: type[Any], open: bool) -> Hint:
         raise Unsuitable(f"{kind.__name__}, which is an entity; keep its id, a str")
     if dataclasses.is_dataclass(kind):
         return dataclass_of(kind, look, open)
-    if issubclass(kind, dict) and hasattr(kind, "__required_keys__"):
+    if hasattr(kind, "__required_keys__"):
         return typed_dict_of(kind, look, open)
-    if issubclass(kind, tuple) and hasattr(kind, "_field_defaults"):
+    if hasattr(kind, "_field_defaults"):
         return named_tuple_of(kind, look)
     if is_pydantic(kind):
         return model_of(kind)

@@ -31,6 +31,7 @@ TEXT_OF: dict[type, Callable[[Any], str]] = {
 
 def _stand_in(value: Any) -> Any:
     """Return what stands in JSON for a value of a type that JSON does not have."""
+    kind: type[object] = value.__class__
     if hasattr(value, "__dataclass_fields__") and not isinstance(value, type):
         if not hasattr(value, "__slots__"):
             return value.__dict__
@@ -40,7 +41,7 @@ def _stand_in(value: Any) -> Any:
         return value.value
     if isinstance(value, (set, frozenset)):
         return sorted(cast("set[Any]", value), key=write)  # equal sets have equal texts
-    for base in value.__class__.__mro__:
+    for base in kind.__mro__:
         if base in TEXT_OF:
             return TEXT_OF[base](value)
     if hasattr(value, "__get_pydantic_core_schema__") and not isinstance(value, type):
@@ -66,9 +67,9 @@ def _with_text_keys(value: Any) -> Any:
     """Return a value with keys that ``json`` takes. It has no hook for keys such as UUIDs."""
     if value is None or isinstance(value, (str, int, float)):
         return value
-    if isinstance(value, dict):
-        items = cast("dict[Any, Any]", value).items()
-        return {_key(key): _with_text_keys(item) for key, item in items}
+    given: Any = value
+    if issubclass(given.__class__, dict):
+        return {_key(key): _with_text_keys(item) for key, item in given.items()}
     if isinstance(value, (list, tuple)):
         return list(map(_with_text_keys, cast("list[Any]", value)))
     return _with_text_keys(_stand_in(value))

@@ -82,7 +82,7 @@ class Kind:
             raise self.mistake(f"has events that cannot be JSON: {why}") from None
         self.fields = Fields(cls, base, self.mistake)
         self.take_over = self.fields.take_over
-        self.mutables = self.fields.mutables
+        self.same_objects = self.fields.same_objects
         self.shared = SharedData(cls, self.fields.annotations, self.mistake)
         self.methods = self._look_at_methods()
         self._own: dict[str, Method] = {}

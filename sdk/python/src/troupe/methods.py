@@ -129,7 +129,7 @@ class Method:
         if isinstance(default, (list, dict, set)) or (is_of_type and default and is_mutable(hint)):
             self._defaults.setdefault(name, partial(deepcopy, default))
         if is_of_type:
-            schema = {**hint.schema, "default": default}
+            schema: Schema = {**hint.schema, "default": default}
             return replace(hint, schema=schema, parts=lambda: (hint,)), False
         return hint, False
 
@@ -143,13 +143,13 @@ class Method:
         if not any(h.constrained for hint in self.request.members.values() for h in hint.walk()):
             return
 
-        def call(entity: Any, request: Any) -> Any:
+        def read_and_check(request: Any) -> dict[str, Any]:
             given = self._read_request(request)
             for name, hint in self.request.members.items():
                 self._check(name, hint, given[name])
-            return self.function(entity, **given)
+            return given
 
-        self.call = call
+        self.call = caller_of(self.function, self.request, self.places, read_and_check, {})
 
     def bind(self, args: tuple[Any, ...], named: dict[str, Any]) -> str:
         """Return the request of a call with these arguments.

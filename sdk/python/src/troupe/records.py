@@ -80,7 +80,8 @@ class Hint:
 
     def walk(self) -> Iterator[Hint]:
         """Yield this hint and all inside of it, each once."""
-        seen, todo = {self}, [self]
+        todo: list[Hint] = [self]
+        seen = set(todo)
         while todo:
             hint = todo.pop()
             yield hint
@@ -135,8 +136,12 @@ class Record:
     def read(self, value: Any) -> dict[str, Any]:
         """Return the members of a JSON object. Those that may be missing, and are, are left out."""
         given: dict[str, Any] = value
-        if self.native and self.takes(value):
-            return given
+        if self.native:
+            try:
+                if self._test_json(value) and self.members:
+                    return given
+            except (KeyError, TypeError):
+                pass  # the loop below finds out what is wrong
         if type(value) is not dict:
             such = f" such as {self.example}" if self.example else ""
             raise Misfit(f"{show(value)} is not an object{such}")

@@ -12,7 +12,7 @@ from decimal import Decimal
 from typing import TypeVar
 from zoneinfo import ZoneInfo
 
-T = TypeVar("T", bound=date | time)
+T = TypeVar("T", date, datetime, time)
 
 EXPONENT_MAX = 999_999  # of decimals, as in Python's default context
 _PLAIN_EXPONENT_MAX = 30  # up to here, decimals are written without an exponent

@@ -7,7 +7,7 @@ from enum import Enum
 from functools import partial
 from inspect import formatannotation
 from itertools import repeat
-from typing import Any, cast
+from typing import Any
 
 from .jsontext import quote, show, write
 from .records import Hint, Misfit, Schema, Unsuitable
@@ -23,7 +23,12 @@ def _atom(name: str, schema: Schema, *kinds: type, key: type | None = None) -> H
     def read(value: Any) -> Any:
         if type(value) in allowed:
             return value
-        if int in allowed and type(value) is float and value.is_integer() and abs(value) <= _EXACT_MAX:
+        if (
+            int in allowed
+            and type(value) is float
+            and value.is_integer()
+            and abs(value) <= _EXACT_MAX
+        ):
             return int(value)  # some languages write 5 as 5.0
         raise Misfit(f"{show(value)} is not {name}")
 
@@ -93,7 +98,8 @@ def list_of(item: Hint, kind: Callable[[list[Any]], Any]) -> Hint:
         return type(value) is kind and every(value)
 
     def takes(value: Any) -> bool:
-        return type(value) is list and every_parsed(cast("list[Any]", value))
+        given: list[Any] = value
+        return type(value) is list and every_parsed(given)
 
     def read(value: Any) -> Any:
         given: list[Any] = value
@@ -108,7 +114,7 @@ def list_of(item: Hint, kind: Callable[[list[Any]], Any]) -> Hint:
         try:
             return made if kind is list else kind(made)
         except TypeError:
-            raise Misfit(f"{show(value)} has an item that cannot be in a set") from None
+            raise Misfit(f"{show(given)} has an item that cannot be in a set") from None
 
     def text(value: Any) -> str | None:
         given: list[Any] = value
@@ -123,7 +129,17 @@ def list_of(item: Hint, kind: Callable[[list[Any]], Any]) -> Hint:
     if kind in (set, frozenset):
         schema["uniqueItems"] = True
     writes = text if kind is list and write_item and not item.native else None
-    return Hint("a list", schema, fits, read, native, empty=partial(kind, []), writes=writes, takes=takes, parts=lambda: (item,))
+    return Hint(
+        "a list",
+        schema,
+        fits,
+        read,
+        native,
+        empty=partial(kind, []),
+        writes=writes,
+        takes=takes,
+        parts=lambda: (item,),
+    )
 
 
 def tuple_of(items: tuple[Hint, ...]) -> Hint:
@@ -157,6 +173,10 @@ _KEYS: dict[frozenset[type], Callable[[Any], str]] = {
 }
 
 
+def _write_text_key(key: Any) -> str:
+    return f"{write(key)}:"
+
+
 def dict_of(key: Hint, item: Hint) -> Hint:
     """Return the hint of a dict, whose keys are texts in JSON."""
     if key.key is None:
@@ -166,10 +186,9 @@ def dict_of(key: Hint, item: Hint) -> Hint:
         )
     every_key, every_value = _every(key), _every(item)
     every_parsed = _every(item, parsed=True)
-    write_key: Any = _KEYS.get(key.types)
-    write_item: Any = item.writes if not item.native else None
-    if write_key is None and key.key is str:
-        write_key, write_item = (lambda name: f"{write(name)}:"), item.text
+    has_text_keys = key.key is str and not key.types and not key.native  # such as UUIDs
+    write_key = cast(Any, _write_text_key if has_text_keys else _KEYS.get(key.types))
+    write_item = cast(Any, item.text if has_text_keys else None if item.native else item.writes)
     native = key.native and key.key is str and item.native
 
     def fits(value: Any) -> bool:
@@ -201,7 +220,7 @@ def dict_of(key: Hint, item: Hint) -> Hint:
             except Misfit as misfit:
                 raise misfit.inside(f"[{show(text)}]") from None
         if len(made) < len(given):
-            raise Misfit(f"{show(value)} has two spellings of the same key")
+            raise Misfit(f"{show(given)} has two spellings of the same key")
         return made
 
     def text(value: Any) -> str | None:
@@ -217,7 +236,17 @@ def dict_of(key: Hint, item: Hint) -> Hint:
     if "format" in key.schema:
         schema["propertyNames"] = {"format": key.schema["format"]}
     writes = text if write_key and write_item else None
-    return Hint("an object", schema, fits, read, native, empty=dict, writes=writes, takes=takes, parts=lambda: (key, item))
+    return Hint(
+        "an object",
+        schema,
+        fits,
+        read,
+        native,
+        empty=dict,
+        writes=writes,
+        takes=takes,
+        parts=lambda: (key, item),
+    )
 
 
 # ---- choices ----

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Mapping
-from dataclasses import is_dataclass
 from typing import Any, Final
 
 from .faults import Mistake
@@ -20,8 +19,8 @@ _CONTAINERS = (list, dict, set, bytearray, deque)
 def _is_mutable(value: Any) -> bool:
     if isinstance(value, type):
         return False
-    if is_dataclass(value):
-        return not value.__dataclass_params__.frozen  # type: ignore[attr-defined]
+    if hasattr(value.__class__, "__dataclass_params__"):
+        return not value.__dataclass_params__.frozen
     if hasattr(value.__class__, "__pydantic_fields_set__"):
         return not value.model_config.get("frozen")
     return isinstance(value, _CONTAINERS)

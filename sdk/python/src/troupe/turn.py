@@ -11,7 +11,6 @@ import logging
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from marshal import dumps, loads
-from operator import is_
 from typing import Any, TypeAlias
 
 from .callers import Caller, caller_in
@@ -82,8 +81,8 @@ class Turn:
         "_before",
         "_errand",
         "_first",
+        "_loaded",
         "_others",
-        "_owned",
         "_saved",
         "_state",
         "_violations",
@@ -111,8 +110,8 @@ class Turn:
         self._errand = errand
         self._state: Any = errand[3]
         self._others: dict[str, Any] | None = None  # of the state: what the class has no field for
-        self._violations: dict[str, str]  # see Fields.violations; set if the state is converted
-        self._owned: tuple[Any, ...]  # the mutable fields as they were loaded
+        self._violations: dict[str, str]  # see Fields.violations; set if there are constraints
+        self._loaded: dict[str, Any]  # the fields as they were loaded; set if a call may follow
         self._saved = ""  # the result of the last good call, which has the state after it
         if len(errand[6]) > 1:
             self._first = dumps(self._state)  # for the others, if the first one does not end well
@@ -134,7 +133,11 @@ class Turn:
         self.call = call
         self.effects: list[str] = []
         entity = self.entity
-        if entity is None or (self.kind.mutables is not None and self._may_share()):
+        # An object that an earlier call has assigned may be a constant of the module, which this
+        # call must not change.
+        if entity is None or (
+            (same := self.kind.same_objects) and not same(entity.__dict__, self._loaded)
+        ):
             entity = self._load()
         if method is None:
             raise Unimplemented(self.kind.lacks(call[1]))
@@ -142,15 +145,6 @@ class Turn:
         if method.reads:
             self._before: Before = before(method, entity.__dict__, self.kind.strict)
         return method.call(entity, request)
-
-    def _may_share(self) -> bool:
-        """Tell whether an earlier call has assigned an object to a field.
-
-        That object may be a constant of the module, which the next call must not change.
-        """
-        mutables = self.kind.mutables
-        assert mutables is not None
-        return not all(map(is_, mutables(self.entity.__dict__), self._owned))
 
     def _load(self) -> Any:
         """Make the entity of the state: that of the errand first, then what is saved."""
@@ -168,9 +162,10 @@ class Turn:
                     f"the saved state is not one of {self.kind.cls.__name__}: {misfit}; "
                     "give the class a higher `version`, and a method `upgrade`"
                 ) from None
-            self._violations = kind.fields.violations(entity)
-        if kind.mutables is not None:
-            self._owned = kind.mutables(entity.__dict__)
+            if kind.fields.constrained:
+                self._violations = kind.fields.violations(entity)
+        if kind.same_objects and len(self._errand[6]) > 1:
+            self._loaded = entity.__dict__.copy()
         entity._turn = self
         self.entity = entity
         self.ends = False

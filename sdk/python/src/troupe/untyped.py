@@ -15,17 +15,18 @@ _TEXT = frozenset((str,))
 TOO_DEEP = f"it is nested more than {DEPTH_MAX} levels deep, or contains itself"
 
 
-def _is_plain(value: Any, depth: int = DEPTH_MAX) -> bool:
+def _is_plain(value: object, depth: int = DEPTH_MAX) -> bool:
     """Return True. Raises Lossy if JSON would change the value."""
     kind = type(value)
     if kind in _SCALARS:
         return True
-    items: Collection[Any] = value
+    given: Any = value
+    items: Collection[Any] = given
     if kind is dict:
         if not _TEXT.issuperset(map(type, items)):
             key = next(key for key in items if type(key) is not str)
             raise Untyped(f"the key {code(key)} would come back as a str")
-        items = value.values()
+        items = given.values()
     elif kind is not list:
         raise Untyped(f"{code(value)} would come back as a {type(read(write(value))).__name__}")
     if depth == 0:
@@ -65,7 +66,7 @@ def check_depth(text: str) -> None:
 
 def check_finite(value: Any) -> bool:
     """Return True. Raises Misfit if parsed JSON had a number such as 1e999, which became ``inf``."""
-    kind = type(value)
+    kind: type[object] = value.__class__
     if kind is float and isinf(value):
         raise Misfit("the number is too large for a float")
     if kind is dict or kind is list:
@@ -74,7 +75,7 @@ def check_finite(value: Any) -> bool:
                 if type(item) is not str:
                     check_finite(item)
             except Misfit as misfit:
-                raise misfit.inside(place if kind is dict else f"[{place}]") from None
+                raise misfit.inside(str(place) if kind is dict else f"[{place}]") from None
     return True
 
 

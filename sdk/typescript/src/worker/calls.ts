@@ -1,5 +1,5 @@
 /** Other entities as authors see them: objects with the methods of their class. */
-import { Handle, isMethodName, newHandle } from "../handle.ts";
+import { Handle, isElementTest, isMethodName, newHandle } from "../handle.ts";
 import { NAME, snake } from "../names.ts";
 import { unwrap } from "../opaque.ts";
 import { issuesText } from "../schemas.ts";
@@ -28,7 +28,8 @@ class StandIn extends Handle {
   }
 
   static send(self: StandIn, method: Called, request: unknown): unknown {
-    return self.#leave(self.#to, method, request);
+    const own = #to in (self as object) ? self : unwrap(self);
+    return own.#leave(own.#to, method, request);
   }
 }
 
@@ -54,7 +55,7 @@ function standInsOf(kind: Kind): typeof StandIn {
   class Others extends StandIn {}
   for (const method of kind.methods.values()) {
     const call = function (this: StandIn, request?: unknown) {
-      return StandIn.send(unwrap(this), method, request);
+      return !isElementTest(method.name, [request]) && StandIn.send(this, method, request);
     };
     Object.defineProperty(Others.prototype, method.name, { value: call });
   }

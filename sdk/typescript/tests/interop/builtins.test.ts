@@ -15,7 +15,7 @@ const PORTABLE: Record<string, string[]> = {
   "node:path": ["relative"],
   "node:tls": ["TLSSocket", "connect", "createSecureContext"],
   "node:url": ["fileURLToPath"],
-  "node:util": ["format"],
+  "node:util": ["format", "inspect"],
 };
 
 test("the package imports only what Deno and Bun have", async () => {

@@ -12,7 +12,7 @@ import { needs } from "../node.ts";
 
 const TOKEN = "a-secret-token";
 const PROBES = (
-  "then asymmetricMatch jasmineToString nodeType hasAttribute socket getHeaders $$typeof __v_raw __v_isRef " +
+  "then asymmetricMatch jasmineToString $$typeof __v_raw __v_isRef " +
   "__esModule _isMockFunction @@__IMMUTABLE_ITERABLE__@@"
 ).split(" ");
 
@@ -34,6 +34,7 @@ function examine(object: any, label: string): void {
     assert.equal(JSON.stringify({ value }), JSON.stringify({ value: label }));
     for (const text of [inspect(value), String(value), "" + value, value.toLocaleString()]) assert.equal(text, label);
     for (const name of PROBES) assert.equal(value[name], undefined, name);
+    assert.ok(!value.hasAttribute?.("is"));
     assert.equal(typeof value.constructor.name, "string");
     assert.equal(value.valueOf(), value);
     assert.deepEqual(Object.values(value), [label]);
@@ -104,7 +105,7 @@ test("the client, its handles and its watches", async (t) => {
 
 test("methods with the names of probes can be called", async (t) => {
   const { troupe, methods } = await connect(t);
-  for (const name of ["to_json", "to_string", "Then", "node_type", "inspect", "$get"])
+  for (const name of ["to_json", "to_string", "Then", "nodeType", "inspect", "$get"])
     await troupe.get("tally", "a")[name]();
   const { hasAttribute } = troupe.get(Tally, "a");
   await hasAttribute();
