@@ -11,8 +11,8 @@ from typing import Any, Literal, TypedDict
 
 from troupe import Entity, durable
 from troupe.entity import kind_of
-from troupe.jsontext import write
-from troupe.records import Misfit
+from troupe.values.jsontext import write
+from troupe.values.records import Misfit
 
 
 class Colour(str, Enum):

@@ -11,9 +11,9 @@ from typing import Annotated, Any, Literal, NamedTuple, NewType, TypedDict
 from uuid import UUID
 from zoneinfo import ZoneInfo
 
-from troupe.hints import hint_of
-from troupe.jsontext import read, write
-from troupe.records import Misfit, Unsuitable
+from troupe.values.hints import hint_of
+from troupe.values.jsontext import read, write
+from troupe.values.records import Misfit, Unsuitable
 
 
 class Colour(enum.Enum):

@@ -19,7 +19,7 @@ from hypothesis import strategies as st
 
 from troupe import Entity, durable
 from troupe.entity import kind_of
-from troupe.jsontext import read
+from troupe.values.jsontext import read
 
 SEED = int(os.environ.get("TEST_SEED", "1"))
 SETTINGS = settings(

@@ -17,10 +17,10 @@ from annotated_types import Ge, Gt, Interval, Len, MultipleOf, Predicate, Timezo
 from troupe import Entity, Internal, InvalidArgument, durable, read
 from troupe.entity import kind_of
 from troupe.faults import Mistake
-from troupe.hints import hint_of
-from troupe.jsontext import TEXT_OF
-from troupe.records import Lossy, Misfit
 from troupe.test import World
+from troupe.values.hints import hint_of
+from troupe.values.jsontext import TEXT_OF
+from troupe.values.records import Lossy, Misfit
 
 BERLIN = ZoneInfo("Europe/Berlin")
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from .jsontext import code, write
 from .kinds import Kind
 from .methods import Method
+from .values.jsontext import code, write
 
 __tracebackhide__ = True  # pytest shows tracebacks without this file
 _ID_BYTES_MAX = 255

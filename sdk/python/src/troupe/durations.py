@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import timedelta
 from typing import TypeAlias
 
-from .jsontext import code
+from .values.jsontext import code
 
 Duration: TypeAlias = float | timedelta  # in seconds, if it is a number
 

@@ -18,14 +18,14 @@ from .calls import Calls, address
 from .durations import Duration, milliseconds
 from .errors import Refused
 from .faults import caller
-from .hints import hint_of
-from .jsontext import code, write, write_line
 from .kinds import Kind, Options, snake
 from .limits import check_size
 from .methods import Method
-from .records import Hint, Misfit, Unsuitable
 from .turn import LATER, Call, Turn
-from .untyped import ANYTHING
+from .values.hints import hint_of
+from .values.jsontext import code, write, write_line
+from .values.records import Hint, Misfit, Unsuitable
+from .values.untyped import ANYTHING
 
 if TYPE_CHECKING:
     from typing_extensions import dataclass_transform

@@ -9,9 +9,9 @@ from typing import Any, TypeAlias
 
 from .errors import Refused
 from .faults import Mistake, TookTooLong
-from .jsontext import write
 from .kinds import Kind
 from .turn import PREPARES, SURELY_FITS, Ask, Turn
+from .values.jsontext import write
 
 # Waits for what an async method returns.
 Wait: TypeAlias = Callable[[Turn, Awaitable[Any]], Awaitable[Any]]

@@ -8,16 +8,16 @@ from dataclasses import MISSING, Field
 from functools import partial
 from typing import Annotated, Any, ClassVar, Final, TypeAlias, cast, get_origin
 
-from .classes import Makers, default_of, hints_of
-from .compiled import identity_test_of, maker_of, writer_of
 from .faults import Mistake
-from .hints import hint_of
-from .jsontext import code, read, write
-from .models import is_field_info
-from .records import Hint, Lossy, Misfit, Record, Unsuitable, Violation
-from .roundtrip import same
-from .unions import is_mutable
-from .untyped import TOO_DEEP, check_finite
+from .values.classes import Makers, default_of, hints_of
+from .values.compiled import identity_test_of, maker_of, writer_of
+from .values.hints import hint_of
+from .values.jsontext import code, read, write
+from .values.models import is_field_info
+from .values.records import Hint, Lossy, Misfit, Record, Unsuitable, Violation
+from .values.roundtrip import same
+from .values.unions import is_mutable
+from .values.untyped import TOO_DEEP, check_finite
 
 Blame: TypeAlias = Callable[[str, str], Mistake]  # of a text and the name of a field
 

@@ -10,14 +10,14 @@ from dataclasses import dataclass
 from types import FunctionType
 from typing import Any
 
-from .compiled import answerer_of
 from .decorators import terms_of
 from .faults import Mistake, short
 from .fields import ADDED_NAMES, Fields, warnings_of
-from .hints import hint_of
 from .methods import Method, no_answer
-from .records import Schema, Unsuitable
 from .shared import SharedData
+from .values.compiled import answerer_of
+from .values.hints import hint_of
+from .values.records import Schema, Unsuitable
 
 _NAME = re.compile(r"[a-z][a-z0-9_]{0,62}")
 _METHODS_MAX = 250

@@ -15,8 +15,8 @@ from .connection import Connection
 from .errands import Errands
 from .faults import whole
 from .forks import exit_child
-from .jsontext import write_line
 from .turn import Turn
+from .values.jsontext import write_line
 
 _Trace: TypeAlias = (
     "tuple[type[BaseException], BaseException, TracebackType | None] | tuple[None, None, None]"

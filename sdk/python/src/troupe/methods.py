@@ -9,20 +9,20 @@ from dataclasses import replace
 from functools import partial
 from typing import Annotated, Any, TypeAlias, cast
 
-from .classes import Makers, hints_of, with_defaults
-from .compiled import caller_of
 from .decorators import Terms, terms_of
 from .durations import milliseconds
-from .examples import example_of
 from .faults import Mistake, short
 from .fields import maker_of_default, warnings_of
-from .hints import hint_of
-from .jsontext import code, dump_model, read, write
-from .models import is_field_info
-from .records import Hint, Misfit, Record, Schema, Unsuitable, Violation
-from .roundtrip import same
-from .unions import is_mutable
-from .untyped import TOO_DEEP, check_finite, takes_floats
+from .values.classes import Makers, hints_of, with_defaults
+from .values.compiled import caller_of
+from .values.examples import example_of
+from .values.hints import hint_of
+from .values.jsontext import code, dump_model, read, write
+from .values.models import is_field_info
+from .values.records import Hint, Misfit, Record, Schema, Unsuitable, Violation
+from .values.roundtrip import same
+from .values.unions import is_mutable
+from .values.untyped import TOO_DEEP, check_finite, takes_floats
 
 Function: TypeAlias = Callable[..., Any]
 

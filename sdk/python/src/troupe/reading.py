@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, TypeAlias
 
-from .jsontext import code, read, write
 from .methods import Method
+from .values.jsontext import code, read, write
 
 # The fields, and at some calls what is in them.
 Before: TypeAlias = "tuple[dict[str, Any], dict[str, Any] | None]"

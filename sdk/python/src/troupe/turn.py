@@ -18,14 +18,14 @@ from .connection import FRAME_MAX
 from .durations import seconds
 from .errors import DeadlineExceeded, Refused, ResourceExhausted, Unimplemented
 from .faults import TookTooLong, one_line
-from .jsontext import code, is_whole, read, write, write_line
 from .kinds import Kind
 from .limits import VIEW_BYTES_MAX, check_size
 from .methods import Method
 from .reading import Before, before, changed
-from .records import Hint, Misfit, Untyped
 from .unreadable import UNREADABLE, WHY
-from .untyped import TOO_DEEP, check_depth
+from .values.jsontext import code, is_whole, read, write, write_line
+from .values.records import Hint, Misfit, Untyped
+from .values.untyped import TOO_DEEP, check_depth
 
 # Calls another entity: who asks, the other one's kind and id as JSON, the method, the request as
 # JSON, and after how many ms an answer is of no use.

@@ -20,12 +20,12 @@ from typing import Any
 from .connection import Closed, Connection
 from .errands import Errands
 from .errors import refused
-from .jsontext import read, write
 from .kinds import Kind
 from .logs import to_node
 from .methods import Method
 from .turn import SURELY_FITS, Turn
 from .unreadable import salvage
+from .values.jsontext import read, write
 from .waiting import Steps, in_time
 from .watchdog import watched
 

@@ -10,8 +10,8 @@ from ..calls import Calls
 from ..durations import Duration
 from ..entity import Entity, kind_of
 from ..errors import Refused
-from ..jsontext import write
 from ..methods import Method
+from ..values.jsontext import write
 from .call import Ack, Call, OnAck, answer_of, body_of, check_name, level_of, look_at
 from .core import Core
 from .options import Options, Uncopied

@@ -15,7 +15,7 @@ from collections.abc import Callable
 from typing import Any
 
 from ..connection import Connection
-from ..jsontext import read
+from ..values.jsontext import read
 
 _NAME = "troupe-world"
 _FOR_TESTS = frozenset({"welcome", "refused", "result", "error", "mistake"})

@@ -17,9 +17,9 @@ from ..durations import Duration, milliseconds
 from ..entity import Entity, copy_of, kind_of
 from ..errors import Internal, refused
 from ..faults import Mistake
-from ..jsontext import read, write
 from ..kinds import Kind
 from ..methods import Method
+from ..values.jsontext import read, write
 from ..worker import Worker
 from .faults import Faults
 from .loop import WorldLoop, apart

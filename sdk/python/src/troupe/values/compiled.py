@@ -10,7 +10,7 @@ from collections.abc import Callable, Container, Iterable, Mapping
 from math import inf
 from typing import TYPE_CHECKING, Any, cast
 
-from .faults import CALLER
+from ..faults import CALLER
 from .jsontext import quote, write
 
 if TYPE_CHECKING:

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from difflib import get_close_matches
 from typing import Any, TypeAlias
 
+from ..errors import InvalidArgument
 from .compiled import test_of
-from .errors import InvalidArgument
 from .jsontext import show, write
 
 Schema: TypeAlias = dict[str, Any]
