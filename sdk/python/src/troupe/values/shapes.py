@@ -7,7 +7,7 @@ from enum import Enum
 from functools import partial
 from inspect import formatannotation
 from itertools import repeat
-from typing import Any
+from typing import Any, cast
 
 from .jsontext import quote, show, write
 from .records import Hint, Misfit, Schema, Unsuitable
