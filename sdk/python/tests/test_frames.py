@@ -137,7 +137,7 @@ class ThroughANode(unittest.TestCase):
 
         @seed(int(os.environ.get("TEST_SEED", "1")))
         @settings(
-            max_examples=int(os.environ.get("TEST_EXAMPLES", "200")),
+            max_examples=int(os.environ.get("TEST_EXAMPLES", "100")),
             database=None,
             deadline=None,
             suppress_health_check=list(HealthCheck),

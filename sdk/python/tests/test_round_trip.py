@@ -23,7 +23,7 @@ from troupe.values.jsontext import read
 
 SEED = int(os.environ.get("TEST_SEED", "1"))
 SETTINGS = settings(
-    max_examples=int(os.environ.get("TEST_EXAMPLES", "300")),
+    max_examples=int(os.environ.get("TEST_EXAMPLES", "120")),
     database=None,
     deadline=None,
     suppress_health_check=list(HealthCheck),

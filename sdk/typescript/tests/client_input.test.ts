@@ -92,7 +92,7 @@ test("what cannot be sent is named with its place", async () => {
     [{ a: [1, undefined] }, /the request.a.1 is undefined/],
     [{ a: () => 1 }, /the request.a is a function/],
     [{ a: Promise.resolve(1) }, /the request.a is a Promise: an `await` is missing/],
-    [{ a: new Uint8Array(2) }, /the request.a is of the class Uint8Array/],
+    [{ a: new Uint16Array(2) }, /the request.a is of the class Uint16Array/],
     [{ a: "half \ud800" }, /the request.a has half of a character/],
   ] as const)
     await assert.rejects(new Client(NOWHERE).call("hall/1", "book", value), why);

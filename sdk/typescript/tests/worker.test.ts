@@ -52,7 +52,7 @@ describe("calls, and what they leave to the calls after them", () => {
     symbol: /Box\.items\.\d+ is a symbol/,
     circle: /Box\.items\.\d+\.all contains itself/,
     undefined: /Box\.count is undefined, .*: use null/,
-    bytes: /Box\.items\.\d+ is of the class Buffer: use a text in base64/,
+    bytes: /Box\.items\.\d+ is of the class Buffer: use new Uint8Array/,
     half: /Box\.note has half of a character/,
     await: /Box\.items\.\d+ is a Promise: an `await` is missing/,
     reply: /what Box\.spoil returns\.reply is Infinity/,

@@ -64,12 +64,8 @@ _RULES = {
     "Lt": _Rule("lt", lt, "be less than {}", _numbers("exclusiveMaximum")),
     "Le": _Rule("le", le, "be at most {}", _numbers("maximum")),
     "MultipleOf": _Rule("multiple_of", _is_multiple, "be a multiple of {}", _numbers("multipleOf")),
-    "MinLen": _Rule(
-        "min_length", _is_long_enough, "have a length of at least {}", _lengths("min")
-    ),
-    "MaxLen": _Rule(
-        "max_length", _is_short_enough, "have a length of at most {}", _lengths("max")
-    ),
+    "MinLen": _Rule("min_length", _is_long_enough, "have a length of at least {}", _lengths("min")),
+    "MaxLen": _Rule("max_length", _is_short_enough, "have a length of at most {}", _lengths("max")),
     "Timezone": _Rule("tz", _is_in_zone, "have the time zone {}", {}),
     "Predicate": _Rule("func", _satisfies, "satisfy {}", {}),
 }
@@ -122,13 +118,17 @@ def _by_rules(rules: list[tuple[_Rule, Any]]) -> Callable[[Any], Any]:
     return validate
 
 
+def _annotated(of: Any, markers: Sequence[Any]) -> Any:
+    arguments = (of, *markers)
+    return cast(Any, Annotated)[arguments]
+
+
 def _by_pydantic(of: Any, markers: Sequence[Any]) -> tuple[Callable[[Any], Any], Schema | None]:
-    annotated = cast(Any, Annotated)
     try:
-        adapter = adapter_of(annotated[(of, *markers)])
+        adapter = adapter_of(_annotated(of, markers))
         schema = schema_of(adapter)
     except Unsuitable:  # pydantic does not know the type, but can apply the markers
-        adapter, schema = adapter_of(annotated[(Any, *markers)]), None
+        adapter, schema = adapter_of(_annotated(Any, markers)), None
 
     def validate(value: Any) -> Any:
         try:
