@@ -53,11 +53,34 @@ static struct troupe_bytes keyword(struct arena *arena, struct troupe_bytes sche
     return member(arena, schema, troupe_bytes_of(name));
 }
 
+/* Returns whether the text has the form, in which 0 stands for any digit. */
+static bool has_form(const char *text, const char *form)
+{
+    for (; *form != '\0'; text++, form++) {
+        if (*form == '0' ? *text < '0' || *text > '9' : *text != *form)
+            return false;
+    }
+    return true;
+}
+
+/* Returns whether a JSON string is a timestamp, followed by a zone's name at `suffix`. A union may
+ * allow other text in the same place. */
+static bool is_zoned(struct troupe_bytes string, const char *suffix)
+{
+    static const char begin[] = "\"0000-00-00T00:00";
+    const char *text = (const char *)string.data, *last = text + string.len - 2;
+    if (suffix < text + strlen(begin) || *last != ']' || !has_form(text, begin))
+        return false;
+    const char *rest = text + strlen(begin);
+    return rest + strspn(rest, "0123456789:.+-Z") == suffix &&
+           memchr(suffix, ' ', (size_t)(last - suffix)) == NULL;
+}
+
 static void drop_in_string(struct arena *arena, struct troupe_bytes schema,
                            struct troupe_bytes string)
 {
     char *text = (char *)(uintptr_t)string.data, *suffix = memchr(text, '[', string.len);
-    if (suffix == NULL || text[string.len - 2] != ']' ||
+    if (suffix == NULL || !is_zoned(string, suffix) ||
         !troupe_bytes_equal(keyword(arena, schema, "format"), troupe_bytes_of("\"date-time\"")))
         return;
     memset(suffix, ' ', (size_t)(text + string.len - suffix));

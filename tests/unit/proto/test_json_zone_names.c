@@ -22,6 +22,8 @@ static void the_schema_decides_which_strings_change(void **state)
         {MOMENT, NAMED, BARE},
         {MOMENT, BARE, BARE},
         {MOMENT, "\"]\"", "\"]\""},
+        {MOMENT, "\"the hall number 4 [north]\"", "\"the hall number 4 [north]\""},
+        {MOMENT, "\"2030-10-26T09:00 or so[Ann]\"", "\"2030-10-26T09:00 or so[Ann]\""},
         {TEXT, NAMED, NAMED},
         {"{}", "{\"a\":[" NAMED "]}", "{\"a\":[" NAMED "]}"},
         {"{\"anyOf\":[{\"type\":\"null\"}," MOMENT "," MOMENT "]}", NAMED, BARE},
