@@ -1,12 +1,13 @@
 """Kinds for test_frames.py."""
 
+import asyncio
 import os
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from decimal import Decimal
-from typing import Any
+from typing import Any, cast
 
-from troupe import Entity, durable, read
+from troupe import Entity, NotFound, durable, read
 
 EMPTY: list[str] = []
 
@@ -19,6 +20,17 @@ class Branch:
 @dataclass
 class Leaf:
     leaf: "Branch | None"
+
+
+class _Unprintable(Exception):
+    def __str__(self) -> str:
+        raise AttributeError
+
+
+def _exception(how: str) -> BaseException:
+    long = how * (20_000_000 // len(how))
+    all = {"refusal": NotFound(cast(str, [long])), "long": ValueError(long), "text": _Unprintable()}
+    return all.get(how, BaseException())
 
 
 class Odd(Entity):
@@ -64,6 +76,18 @@ class Odd(Entity):
     @durable
     def widen(self) -> None:
         self.LIMITS.append(2)
+
+    @durable
+    def fail(self, how: str) -> None:
+        raise _exception(how)
+
+    @durable
+    async def fail_later(self, how: str) -> None:
+        raise _exception(how)
+
+    @durable
+    async def flood(self, each: int) -> None:
+        await asyncio.gather(*(self.ask(Odd, id).put("x" * each) for id in "ab"))
 
     def on_event(self, topic: str, event: Any) -> None:
         self.anything = event

@@ -64,6 +64,20 @@ class Frames(unittest.TestCase):
             result = self.node.receive("done")[0][1][0]
             self.assertEqual(["refused", "INVALID_ARGUMENT"], result[:2])
 
+    def test_no_exception_ends_the_worker_or_overfills_a_frame(self):
+        for method in ("fail", "fail_later"):
+            for how in ("refusal", "long", "text", "base"):
+                (result,) = self.node.run("odd/a", self.node.request(method, how=how))
+                self.assertEqual("refused" if how == "refusal" else "failed", result[0])
+                self.assertLess(len(str([result, self.node.logs])), 1 << 20)
+
+    def test_large_questions(self):
+        (result,) = self.node.run("odd/a", self.node.request("flood", each=16 << 20))
+        self.assertIn("is the limit", result[1])
+        flood = self.node.request("flood", each=9 << 20)
+        self.node.send({"do": [self.node.errand(1, "odd/a", flood)]})
+        self.assertEqual([1, 1], [len(self.node.receive("call")) for _ in range(2)])
+
     def test_a_reply_that_loses_its_type_leaves_with_one_warning(self):
         for _ in range(2):
             self.assertEqual([1, 2], self.node.call("odd/a", "pair"))

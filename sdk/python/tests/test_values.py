@@ -2,9 +2,10 @@
 
 import unittest
 import warnings
-from dataclasses import InitVar, dataclass, field
+from dataclasses import InitVar, dataclass, field, make_dataclass
 from datetime import datetime, timedelta, tzinfo
 from decimal import Decimal
+from functools import cached_property
 from typing import Annotated, Any, ClassVar, Final, Literal, NamedTuple
 from unittest import mock
 from uuid import UUID, uuid4
@@ -13,13 +14,14 @@ from zoneinfo import ZoneInfo
 import packages  # noqa: F401
 import pydantic
 from annotated_types import Ge, Gt, Interval, Len, MultipleOf, Predicate, Timezone
+from typing_extensions import NotRequired, Required, TypedDict
 
 from troupe import Entity, Internal, InvalidArgument, durable, read
 from troupe.entity import kind_of
 from troupe.faults import Mistake
 from troupe.test import World
 from troupe.values.hints import hint_of
-from troupe.values.jsontext import TEXT_OF
+from troupe.values.jsontext import TEXT_OF, write
 from troupe.values.records import Lossy, Misfit
 
 BERLIN = ZoneInfo("Europe/Berlin")
@@ -103,9 +105,70 @@ class States(Case):
             (list[In] | list[Out], False),
             (UUID | datetime | None, False),
             (int | str | list[int], False),
+            (Decimal | Literal["free"], False),
         ):
             with self.subTest(hint):
                 self.assertEqual(warns, bool(kind_of(kind({"v": list[hint]})).warnings))
+
+    def test_readers_that_take_more_than_their_schema_says(self):
+        price, points = (make_dataclass(n, [("n", t)]) for n, t in (("A", Decimal), ("B", int)))
+        number, text = (pydantic.create_model("M", n=(t, ...)) for t in (int, str))
+        for hint, value in ((price | points, points(5)), (number | text, text(n="007"))):
+            with self.subTest(hint), self.assertRaisesRegex(Lossy, "would come back as"):
+                hint_of(hint, open=True).fits(value)
+
+    def test_a_deep_tree_of_tagged_choices_reads_each_node_once(self):
+        tree = {"n": 1, "kind": "leaf"}
+        for _ in range(40):
+            tree = {"below": tree, "kind": "or"}
+        hint = hint_of(And | Or | Leaf, open=False)
+        Leaf.made = 0
+        self.assertTrue(hint.fits(hint.read(tree)))
+        self.assertEqual(2, Leaf.made)  # read, and tried
+        with self.assertRaisesRegex(Misfit, 'n: "x" is not an integer'):
+            hint.read({"n": "x", "kind": "leaf"})
+
+    def test_a_wrong_type_is_named_by_its_path(self):
+        self.start(kind({"v": dict[str, list[Deposit]]}))
+        wrong = {"a": [Deposit(1), Deposit("2")]}
+        self.assert_refused("Box.v['a'][1].amount = '2' is not of type int", self.store, wrong)
+
+    def test_dataclasses_that_worked_before_their_fields_were_checked(self):
+        @dataclass
+        class Bill:
+            cents: int
+            tax: int = field(init=False)
+
+            def __post_init__(self):
+                self.tax = self.cents / 4
+
+        @dataclass
+        class Square:
+            n: int
+
+            @cached_property
+            def area(self):
+                return self.n**2
+
+        @pydantic.dataclasses.dataclass
+        class Post:
+            tags: list[str] = pydantic.Field(default_factory=list)
+
+        self.start(kind({"v": Bill | None}))
+        self.assertEqual(2.5, self.store(Bill(10)).tax)
+        square = Square(2)
+        self.assertEqual((4, '{"n":2}'), (square.area, write(square)))
+        self.assertEqual(Post(), hint_of(Post, open=False).read({}))
+
+    def test_hints_in_quotes(self):
+        class Place(TypedDict):
+            city: "Required[str]"
+            zip: "NotRequired[str]"
+
+        self.assertEqual(["city"], hint_of(Place, open=False).schema["required"])
+        hint = "Annotated[int, Predicate(lambda n: Decimal(n) >= 0)]"
+        self.start(kind({"v": hint}, __module__=__name__))
+        self.assertEqual(1, self.store(1))
 
     def test_the_order_of_a_union_does_not_depend_on_other_classes(self):
         hint_of(Deposit | Withdrawal, open=True)
@@ -121,7 +184,7 @@ class States(Case):
         for _ in range(101):
             deep = [deep]
         for value, why in (
-            ({"q": {7: 1}}, "Box.v: the key 7 would come back as a str; give it a type hint"),
+            ({"q": {7: 1}}, "Box.v: the key 7 would come back as a str; use a type without Any"),
             ([{1, 2}], "Box.v: {1, 2} would come back as a list"),
             (Deposit(1), "would come back as a dict"),
             (10**5000, "Box.v: Exceeds the limit"),
@@ -142,6 +205,9 @@ class States(Case):
         self.start(kind({"v": datetime | None}))
         kept = self.store(datetime(2027, 3, 22, 7, tzinfo=BERLIN))
         self.assertEqual(7, (kept + timedelta(days=7)).astimezone(BERLIN).hour)
+        text = "2030-12-24T18:00:00+05:00[Europe/Berlin]"  # as after a change of the zone's rules
+        self.assertEqual(18, hint_of(datetime, open=True).read(text).hour)
+        self.assertRaises(Misfit, hint_of(datetime, open=False).read, text)
         self.assert_refused("use ZoneInfo", self.store, datetime(2027, 3, 22, tzinfo=Summer()))
 
     def test_dataclasses_with_code_of_their_own(self):
@@ -190,6 +256,28 @@ class States(Case):
             self.start(kind({"v": Any}, v=(1, 2), on_start=lambda self: None))
         self.assert_refused("Box.v: (1, 2)", self.run_in, lambda box: None)
         self.assertEqual([1], self.store([1]))
+
+
+@dataclass
+class Leaf:
+    n: int
+    kind: Literal["leaf"] = "leaf"
+    made: ClassVar[int] = 0
+
+    def __post_init__(self):
+        Leaf.made += 1
+
+
+@dataclass
+class And:
+    below: "And | Or | Leaf"
+    kind: Literal["and"] = "and"
+
+
+@dataclass
+class Or:
+    below: "And | Or | Leaf"
+    kind: Literal["or"] = "or"
 
 
 @dataclass
@@ -288,7 +376,11 @@ class Constraints(unittest.TestCase):
             (dict[Annotated[int, Gt(0)], int], {"1": 1}, {"0": 1}),
             (Annotated[str, Predicate(str.islower)], "a", "A"),
             (Annotated[datetime, Timezone(...)], "2030-12-24T18:00Z", "2030-12-24T18:00"),
+            (Annotated[int, MultipleOf(2)], 10**30, 1),
+            (pydantic.AwareDatetime, "2030-12-24T18:00+01:00[Europe/Berlin]", "2030-12-24T18:00"),
             (pydantic.PositiveInt, 1, 0),
+            (Annotated[int, pydantic.PositiveInt], 1, 0),
+            (make_dataclass("Pay", [("n", int, pydantic.Field(1, gt=0))]), {}, {"n": 0}),
             (pydantic.conint(lt=5), 4, 5),
             (Annotated[str, stripped], " a ", "b"),
             (Annotated[Decimal, pydantic.Field(decimal_places=2)], "1.25", "1.255"),

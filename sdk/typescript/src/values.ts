@@ -156,6 +156,8 @@ function described(value: object): string {
   if (!Object.hasOwn(prototype, "constructor") || typeof prototype.constructor !== "function")
     return "an object with another prototype, as the key `__proto__` sets it: use a Map for keys that others choose";
   const name = prototype.constructor.name;
+  if (value instanceof RegExp || value instanceof Error || value instanceof URL)
+    return `of the class ${name}, which cannot be kept: use String(it)`;
   if (value instanceof Promise) return "a Promise: an `await` is missing";
   if (value instanceof Uint8Array || value instanceof ArrayBuffer)
     return `of the class ${name}: use new Uint8Array(it)`;

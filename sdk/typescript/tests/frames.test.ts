@@ -60,6 +60,12 @@ test("an error whose message and stack are no texts", async () => {
   assert.equal((await node.call("odd/a", "forge", { message: null, stack: 5 }))[0], "failed");
 });
 
+test("an error with a very long text", async () => {
+  const result = await node.call("odd/a", "forge", { message: "x".repeat(9e6), stack: "y".repeat(5e6) });
+  assert.equal(result[0], "failed");
+  assert.ok(JSON.stringify([result, node.logs]).length < 1e6);
+});
+
 test("the next call of an errand does not change an assigned constant", async () => {
   const all = await node.run("odd/d", ...["clear", "add", "add"].map((method) => node.request(method)));
   assert.deepEqual(
@@ -67,6 +73,11 @@ test("the next call of an errand does not change an assigned constant", async ()
     [null, 0, 0],
   );
   assert.deepEqual(node.states["odd/d"].items, ["x", "x"]);
+});
+
+test("a field that is cleared while another is set", async () => {
+  for (const request of [{}, { remove: true }])
+    assert.match((await node.call("odd/e", "swap", request))[1], /Odd\.anything is undefined/);
 });
 
 test("static data gets warnings", async () => {

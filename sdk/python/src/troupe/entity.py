@@ -231,6 +231,7 @@ class Entity:
                     "only an async method can wait for an answer: "
                     f"write `async def`, and `await self.ask({kind.__name__}, …).{method.name}(…)`"
                 )
+            check_size(request, limits.QUESTION_BYTES_MAX, "the request to", f"{other.name}/{id}")
             return _answer(turn.ask(turn, to, method, request, milliseconds(timeout)))
 
         return cast("type[E]", Calls(other, id, leave))

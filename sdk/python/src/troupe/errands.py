@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from typing import Any, TypeAlias
 
 from .errors import Refused
-from .faults import Mistake, TookTooLong
+from .faults import Mistake
 from .kinds import Kind
 from .turn import PREPARES, SURELY_FITS, Ask, Turn
 from .values.jsontext import write
@@ -26,6 +26,8 @@ class Errands:
         """Have ``ask`` call other entities, and ``wait`` wait for async methods."""
         self.kinds = kinds
         self.turn: Turn | None = None  # of the entity whose methods run now
+        # What fails only its own call. A test narrows this, so that pytest.fail and Ctrl-C reach it.
+        self.faults: tuple[type[BaseException], ...] = (BaseException,)
         self._ask = ask
         self._wait = wait
 
@@ -62,7 +64,7 @@ class Errands:
                     result = turn.run(call)
             except Refused as why:
                 result = turn.refused(why)
-            except (Exception, CancelledError, SystemExit, TookTooLong) as why:
+            except self.faults as why:
                 _logger.exception("%s has failed", turn.method.title)
                 result = turn.failed(why)
             size += len(result)
@@ -91,7 +93,9 @@ class Errands:
                 break
             except Refused as why:
                 result = turn.refused(why)
-            except (Exception, SystemExit, TookTooLong) as why:
+            except GeneratorExit:  # the errand is closed
+                raise
+            except self.faults as why:
                 _logger.exception("%s has failed", turn.method.title)
                 result = turn.failed(why)
             size += len(result)

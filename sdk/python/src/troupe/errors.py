@@ -13,11 +13,12 @@ class Refused(Exception):
     """
 
     status: ClassVar[str] = "FAILED_PRECONDITION"
+    text: str = ""
 
     def __init__(self, text: str = "") -> None:
         """Say why, in words for the caller."""
         super().__init__(text)
-        self.text = text
+        self.text = str(text)  # also of `raise InvalidArgument(error)`
 
 
 class InvalidArgument(Refused):

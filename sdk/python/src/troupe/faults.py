@@ -6,6 +6,7 @@ import inspect
 import os
 import sysconfig
 import traceback
+from contextlib import suppress
 from types import CodeType
 
 _HERE = os.path.dirname(os.path.abspath(__file__)) + os.sep
@@ -75,7 +76,9 @@ def authors_line(error: BaseException) -> str:
 
 def one_line(error: BaseException, where: str) -> str:
     """Return an exception's type and text, and the author's line: ``where`` if there is none."""
-    text = " ".join(str(error).split())
+    text = ""
+    with suppress(Exception):  # the author's __str__ may fail
+        text = " ".join(str(error).split())
     where = authors_line(error) or where
     return f"{type(error).__name__}{': ' if text else ''}{text} ({where})"
 

@@ -3,17 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from copy import deepcopy
-from dataclasses import MISSING, Field
-from functools import partial
-from typing import Annotated, Any, ClassVar, Final, TypeAlias, cast, get_origin
+from dataclasses import MISSING
+from typing import Annotated, Any, ClassVar, Final, TypeAlias, get_origin
 
 from .faults import Mistake
-from .values.classes import Makers, default_of, hints_of
+from .values.classes import Makers, hints_of, maker_of_default
 from .values.compiled import identity_test_of, maker_of, writer_of
 from .values.hints import hint_of
 from .values.jsontext import code, read, write
-from .values.models import is_field_info
+from .values.models import with_field_info
 from .values.records import Hint, Lossy, Misfit, Record, Unsuitable, Violation
 from .values.roundtrip import same
 from .values.unions import is_mutable
@@ -68,9 +66,7 @@ class Fields:
         if hasattr(self._base, name) and name not in ADDED_NAMES:
             raise self._mistake("is something that each entity has; take another name", name)
         given = self._given(name)
-        self._types[name] = (
-            cast(Any, Annotated)[annotation, given] if is_field_info(given) else annotation
-        )
+        self._types[name] = with_field_info(annotation, given)
         try:
             hint = self.members[name] = hint_of(self._types[name], open=True)
         except Unsuitable as why:
@@ -87,7 +83,7 @@ class Fields:
                 )
         except Violation:
             pass  # see `violations`
-        except TypeError as why:
+        except (TypeError, ValueError) as why:
             self.warnings.append(self._mistake(f"begins with what cannot be saved: {why}", name))
 
     def _given(self, name: str) -> Any:
@@ -173,7 +169,8 @@ class Fields:
             raise TypeError(f"{title}: {TOO_DEEP}") from None
         except (TypeError, ValueError) as why:
             raise TypeError(f"{title}: {why}") from None
-        raise TypeError(f"{title} = {code(values[name])} is not of type {hint.code}")
+        path, wrong, wanted = hint.locate(values[name])
+        raise TypeError(f"{title}{path} = {code(wrong)} is not of type {wanted.code}")
 
     def verify(self, entity: Any, text: str) -> None:
         """Read a written state back. Raises TypeError if a value or a type differs."""
@@ -187,14 +184,3 @@ class Fields:
                 raise Lossy(
                     f"{title}.{name} = {code(value)} would come back as {code(again[name])}"
                 )
-
-
-def maker_of_default(given: Any) -> Callable[[], Any] | None:
-    """Return what makes an entity's own copy of a default. None: there is no default."""
-    if given.__class__ is Field:
-        return default_of(given)
-    if is_field_info(given):
-        if given.is_required():
-            return None
-        return lambda: deepcopy(given.get_default(call_default_factory=True))
-    return None if given is MISSING else partial(deepcopy, given)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 MESSAGE_BYTES_MAX = 256 << 10  # of `send`; as much as an entity can have under way
+QUESTION_BYTES_MAX = 15 << 20  # of `ask`; it has to fit into a frame
 PLAN_BYTES_MAX = 4096  # the arguments of a reminder or a timer
 PLAN_NAME_BYTES_MAX = 63  # the method, and the label
 EVENT_BYTES_MAX = 64 << 10

@@ -7,18 +7,18 @@ from collections.abc import Callable
 from copy import deepcopy
 from dataclasses import replace
 from functools import partial
-from typing import Annotated, Any, TypeAlias, cast
+from typing import Any, TypeAlias
 
 from .decorators import Terms, terms_of
 from .durations import milliseconds
 from .faults import Mistake, short
-from .fields import maker_of_default, warnings_of
-from .values.classes import Makers, hints_of, with_defaults
+from .fields import warnings_of
+from .values.classes import Makers, hints_of, maker_of_default, with_defaults
 from .values.compiled import caller_of
 from .values.examples import example_of
 from .values.hints import hint_of
 from .values.jsontext import code, dump_model, read, write
-from .values.models import is_field_info
+from .values.models import is_field_info, with_field_info
 from .values.records import Hint, Misfit, Record, Schema, Unsuitable, Violation
 from .values.roundtrip import same
 from .values.unions import is_mutable
@@ -116,7 +116,7 @@ class Method:
         """Return a parameter's hint, and whether it is required."""
         name, default = parameter.name, parameter.default
         if is_field_info(default):
-            of = cast(Any, Annotated)[of, default]
+            of = with_field_info(of, default)
             make = maker_of_default(default)
             default = parameter.empty if make is None else self._defaults.setdefault(name, make)()
         try:

@@ -35,7 +35,7 @@ _logger = logging.getLogger("troupe")
 
 
 def _shared_out(answers: list[str]) -> list[list[str]]:
-    """Return answers in lists that fit into a frame each."""
+    """Return answers, or questions, in lists that fit into a frame each."""
     if sum(map(len, answers)) <= SURELY_FITS:
         return [answers] if answers else []
     frames: list[list[str]] = []
@@ -145,7 +145,9 @@ class Worker:
         with self._gathers:
             calls, answers = self._calls[:], self._answers[:]
             del self._calls[: len(calls)], self._answers[: len(answers)]
-        messages = [f'{{"call":[{",".join(calls)}]}}'] if calls else []
+        messages = (
+            [f'{{"call":[{",".join(some)}]}}' for some in _shared_out(calls)] if calls else []
+        )
         for some in _shared_out(answers):
             messages.append(f'{{"done":[{",".join(some)}]}}')
         if messages:

@@ -3,10 +3,10 @@ import { createHash } from "node:crypto";
 import type { Refused } from "../errors.ts";
 import type { StandardSchema } from "../schemas.ts";
 import type { Keep, KindClass, Proxy, Receiver, Terms } from "../types.ts";
-import { toWellFormed } from "../unicode.ts";
 import { write } from "../values.ts";
 import type { Caller } from "./caller.ts";
 import { requestOf, standIn } from "./calls.ts";
+import { writeLine } from "./frames.ts";
 import { kindOf } from "./kinds.ts";
 import { type Call, Turn } from "./turn.ts";
 
@@ -274,7 +274,7 @@ export class Entity {
 
   /** Refuses a call that was put off. */
   refuse(number: number, why: Refused): void {
-    const [status, text] = [why.status, why.message].map((part) => JSON.stringify(toWellFormed(part)));
+    const [status, text] = [why.status, why.message].map(writeLine);
     this.#live.add(`["refuse",${write(number, "the number of a call")},${status},${text}]`);
   }
 

@@ -76,14 +76,15 @@ export class Fields {
   /** Returns the JSON of an entity's state. Throws a TypeError that names what cannot be kept. */
   write(entity: Entity, others: State | undefined): string {
     let plain = others === undefined && !this.verifies;
-    let defined = 0;
+    const defined = this.#defined;
+    let found = 0; // of those, which an entity has in the same order
     for (const name in entity) {
       const value = (entity as unknown as State)[name];
       if (value === undefined) continue;
-      defined++;
+      if (found < defined.length && name === defined[found]) found++;
       if (plain && (name.charCodeAt(0) === 36 /* $ */ || !isPlain(value))) plain = false;
     }
-    if (plain && defined === this.#defined.length) {
+    if (plain && found === defined.length) {
       const text = JSON.stringify(entity);
       if (!text.includes("\\ud")) return text;
     }

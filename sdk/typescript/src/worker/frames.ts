@@ -1,8 +1,36 @@
 /** The frames of docs/workers.md, as far as their size and place in a list matter. */
+import { toWellFormed } from "../unicode.ts";
 
 export const FRAME_MAX = 16 << 20;
 // So many characters of results fit into a frame for sure: each is 3 bytes at most.
 export const SURELY_FITS = Math.floor(FRAME_MAX / 3) - 1000;
+
+const LINE_MAX = 50_000;
+
+/** Returns a text for people as JSON. A long one is cut, since it may quote a request, and must fit into a frame. */
+export function writeLine(text: unknown): string {
+  return JSON.stringify(toWellFormed(String(text).slice(0, LINE_MAX)));
+}
+
+/** Returns frames with a message of that name, whose lists have all the items. */
+export function framesOf(name: string, items: string[]): string[] {
+  const frames: string[] = [];
+  for (let from = 0; from < items.length;) {
+    let to = from;
+    for (let size = 0; to < items.length; to++) {
+      size += items[to]!.length;
+      if (size > SURELY_FITS && to > from) break;
+    }
+    frames.push(`{"${name}":[${(to - from === items.length ? items : items.slice(from, to)).join()}]}`);
+    from = to;
+  }
+  return frames;
+}
+
+/** Returns whether a frame has no room for a text. */
+export function isTooLarge(text: string): boolean {
+  return text.length > SURELY_FITS && Buffer.byteLength(text) > FRAME_MAX - 1000;
+}
 
 /** A caller as docs/workers.md has him. */
 export interface CallerFrame {

@@ -3,12 +3,10 @@
  * one write. Handlers that wait go on when they can; their answers leave together with others of the same turn of the loop.
  */
 import { Refused } from "../errors.ts";
-import { toWellFormed } from "../unicode.ts";
-import { write } from "../values.ts";
 import type { Connection } from "./connection.ts";
 import { Errands } from "./errands.ts";
 import { whole } from "./faults.ts";
-import { type ErrandFrame, SURELY_FITS } from "./frames.ts";
+import { type ErrandFrame, framesOf, writeLine } from "./frames.ts";
 import { describe } from "./hello.ts";
 import type { Kind } from "./kind.ts";
 import { currentTurn, type Level, takeConsole, within } from "./logs.ts";
@@ -165,20 +163,11 @@ export class Worker implements Surroundings {
 
   /** Sends what has gathered: in one frame each, if there is room. */
   #send(): void {
-    const messages: string[] = [];
-    if (this.#calls.size > 0) messages.push(`{"call":[${[...this.#calls.values()].join()}]}`);
-    for (let from = 0; from < this.#answers.length;) {
-      let to = from;
-      for (let size = 0; to < this.#answers.length; to++) {
-        size += this.#answers[to]!.length;
-        if (size > SURELY_FITS && to > from) break;
-      }
-      messages.push(
-        `{"done":[${(to - from === this.#answers.length ? this.#answers : this.#answers.slice(from, to)).join()}]}`,
-      );
-      from = to;
+    const messages = framesOf("done", this.#answers);
+    if (this.#calls.size > 0) {
+      messages.unshift(...framesOf("call", [...this.#calls.values()]));
+      this.#calls.clear();
     }
-    this.#calls.clear();
     this.#answers = [];
     if (messages.length > 0) this.node.send(...messages);
   }
@@ -263,6 +252,6 @@ export class Worker implements Surroundings {
   }
 
   log(turn: Turn, level: Level, text: string): void {
-    this.node.send(`{"log":[[${turn.errand},"${level}",${write(toWellFormed(text), "a line")}]]}`);
+    this.node.send(`{"log":[[${turn.errand},"${level}",${writeLine(text)}]]}`);
   }
 }

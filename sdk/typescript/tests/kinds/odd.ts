@@ -12,6 +12,7 @@ export class Odd extends Entity {
     add: "durable",
     widen: "durable",
     forge: "durable",
+    swap: "durable",
   } satisfies Calls<Odd>;
   static readonly seen = [];
   static readonly limits = [1];
@@ -41,6 +42,12 @@ export class Odd extends Entity {
 
   widen() {
     Odd.limits.push(2);
+  }
+
+  swap({ remove }: { remove?: boolean }) {
+    if (remove) delete this.anything;
+    else this.anything = undefined;
+    Object.assign(this, { note: "x" });
   }
 
   forge(request: object) {

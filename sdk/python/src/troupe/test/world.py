@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import warnings
+from asyncio import CancelledError
 from collections.abc import Callable, Coroutine, Generator
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
@@ -16,7 +17,7 @@ from ..connection import Closed
 from ..durations import Duration, milliseconds
 from ..entity import Entity, copy_of, kind_of
 from ..errors import Internal, refused
-from ..faults import Mistake
+from ..faults import Mistake, TookTooLong
 from ..kinds import Kind
 from ..methods import Method
 from ..values.jsontext import read, write
@@ -167,6 +168,7 @@ class World:
         waits = any(kind.waits for kind in self._kinds.values())
         self._loop = WorldLoop(self._rest) if waits else None
         self._hand = _Hand({}, self._kinds, self._line)
+        self._hand.errands.faults = (Exception, CancelledError, SystemExit, TookTooLong)
         self._closed = False
         self._hand.greet()
         self._work()

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import builtins
 import dataclasses
+import sys
 import typing
 from collections.abc import Callable, Mapping
 from copy import deepcopy
@@ -13,6 +15,7 @@ from typing import Any, TypeAlias
 
 from .compiled import maker_of, test_of, writer_of
 from .jsontext import show
+from .models import is_field_info, with_field_info
 from .records import Hint, Lossy, Misfit, Record, Unsuitable
 from .roundtrip import same, with_trial
 from .unions import is_mutable
@@ -21,13 +24,27 @@ from .untyped import ANYTHING
 Look: TypeAlias = Callable[[Any], Hint]  # returns the hint of a member's type
 Makers: TypeAlias = dict[str, Callable[[], Any]]
 
+KEY_QUALIFIERS = ("Required", "NotRequired", "ReadOnly")  # of a TypedDict
 _FRESH: tuple[Any, ...] = (list, dict, set)
+
+
+def _names_in(owner: Any) -> dict[str, Any] | None:
+    """Return a class's own names, unless its modules or the built-ins have the same.
+
+    Without them ``typing`` swaps globals and locals, and a lambda in a hint cannot see its module.
+    """
+    if not isinstance(owner, type):
+        return None
+    bases = owner.__mro__[::-1]
+    modules = [builtins, *(sys.modules.get(base.__module__) for base in bases)]
+    taken = {name for module in modules for name in dir(module)}
+    return {name: v for base in bases for name, v in vars(base).items() if name not in taken}
 
 
 def hints_of(owner: Any) -> dict[str, Any]:
     """Return the hints of a class or a function. Raises Unsuitable if a name is not defined."""
     try:
-        return typing.get_type_hints(owner, include_extras=True)
+        return typing.get_type_hints(owner, None, _names_in(owner), include_extras=True)
     except NameError as error:
         raise Unsuitable(
             f"{error.name}, which is not defined when the program runs; "
@@ -35,12 +52,21 @@ def hints_of(owner: Any) -> dict[str, Any]:
         ) from None
 
 
-def default_of(field: dataclasses.Field[Any]) -> Callable[[], Any] | None:
-    """Return what makes a field's default. The result shares nothing with an earlier one."""
-    factory = field.default_factory
-    if factory is not dataclasses.MISSING:
+def maker_of_default(given: Any) -> Callable[[], Any] | None:
+    """Return what makes a fresh copy of a default. None: there is no default.
+
+    ``given`` is a value, MISSING, ``dataclasses.field(…)`` or ``pydantic.Field(…)``.
+    """
+    if given.__class__ is dataclasses.Field:
+        factory = given.default_factory
+        if factory is dataclasses.MISSING:
+            return maker_of_default(given.default)
         return factory if factory in _FRESH else lambda: deepcopy(factory())
-    return None if field.default is dataclasses.MISSING else partial(deepcopy, field.default)
+    if is_field_info(given):
+        if given.is_required():
+            return None
+        return lambda: deepcopy(given.get_default(call_default_factory=True))
+    return None if given is dataclasses.MISSING else partial(deepcopy, given)
 
 
 def with_defaults(given: dict[str, Any], defaults: Makers) -> dict[str, Any]:
@@ -79,25 +105,36 @@ class _Dataclass:
     def __init__(self, kind: type[Any], look: Look, open: bool) -> None:
         hints, fields = hints_of(kind), dataclasses.fields(kind)
         self.kind = kind
-        self.members = {f.name: look(hints[f.name]) for f in fields if f.init}
+        validates = hasattr(kind, "__pydantic_validator__")  # and applies each Field(…) itself
+        self.members = {
+            f.name: look(hints[f.name] if validates else with_field_info(hints[f.name], f.default))
+            for f in fields
+            if f.init
+        }
         self.late = {f.name: _or_anything(look, hints[f.name]) for f in fields if not f.init}
-        makers = {field.name: default_of(field) for field in fields if field.init}
+        makers = {field.name: maker_of_default(field) for field in fields if field.init}
         required = [name for name, make in makers.items() if make is None]
         self.record = Record(self.members, required, open=open)
-        self._defaults = {n: make for n, make in makers.items() if make and self._is_mutable(n)}
-
-    def _is_mutable(self, name: str) -> bool:
-        return is_mutable(self.members[name])
+        self._defaults = {
+            field.name: make
+            for field in fields
+            if (make := makers.get(field.name))
+            and (
+                not validates
+                if is_field_info(field.default)
+                else is_mutable(self.members[field.name])
+            )
+        }
 
     def others_fit(self, value: Any) -> bool:
-        """Check the attributes that are no arguments of the class. Raises Lossy."""
+        """Check the attributes that are no fields. Returns True, or raises Lossy."""
         held: dict[str, Any] = getattr(value, "__dict__", {})
         for name in held.keys() - self.members.keys() - self.late.keys():
             if not hasattr(self.kind, name):
                 ANYTHING.fits(held[name])
             elif not isinstance(getattr(self.kind, name), cached_property):
                 raise Lossy(f"{self.kind.__name__}.{name} would be lost; give it a type hint")
-        return all(h.fits(getattr(value, n)) for n, h in self.late.items() if hasattr(value, n))
+        return True
 
     def read(self, value: Any) -> Any:
         late: dict[str, Any] = {}
@@ -126,8 +163,8 @@ class _Dataclass:
         """Restore a field with ``init=False``. Callers from outside cannot choose its value."""
         try:
             value = self.late[name].read(item)
-        except Misfit as misfit:
-            raise misfit.inside(name) from None
+        except Misfit:
+            value = item  # earlier releases have saved these fields without a check
         if self.record.open:
             object.__setattr__(made, name, value)
         elif not same(getattr(made, name, None), value):
@@ -172,10 +209,25 @@ def dataclass_of(kind: type[Any], look: Look, open: bool) -> Hint:
 # ---- TypedDicts and NamedTuples ----
 
 
+def _qualifiers(hint: Any) -> list[str]:
+    """Return the names of what a type is wrapped in, such as NotRequired and Annotated."""
+    origin: Any = typing.get_origin(hint)
+    name: str = getattr(origin, "_name", None) or ""
+    if origin is typing.Annotated or name in KEY_QUALIFIERS:
+        return [name, *_qualifiers(typing.get_args(hint)[0])]
+    return []
+
+
 def typed_dict_of(kind: Any, look: Look, open: bool) -> Hint:
     """Return the hint of a TypedDict."""
-    members = {name: look(hint) for name, hint in hints_of(kind).items()}
-    required: frozenset[str] = kind.__required_keys__
+    members: dict[str, Hint] = {}
+    required: set[str] = set(kind.__required_keys__)  # wrong for qualifiers in quoted hints
+    for name, hint in hints_of(kind).items():
+        members[name] = look(hint)
+        if "NotRequired" in (qualifiers := _qualifiers(hint)):
+            required.discard(name)
+        elif "Required" in qualifiers:
+            required.add(name)
     record = Record(members, required, open=open)
 
     def test(value: Any, fits: Callable[[Hint, Any], bool]) -> bool:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from decimal import Decimal
+from fractions import Fraction
 from operator import ge, gt, le, lt
 from typing import Annotated, Any, NamedTuple, cast
 
@@ -28,7 +29,7 @@ class _Rule(NamedTuple):
 
 def _is_multiple(value: Any, of: Any) -> bool:
     if isinstance(value, (int, float, Decimal)):  # 0.3 is a multiple of 0.1
-        value, of = Decimal(str(value)), Decimal(str(of))
+        value, of = Fraction(str(value)), Fraction(str(of))
     return not value % of
 
 
@@ -108,7 +109,11 @@ def _by_rules(rules: list[tuple[_Rule, Any]]) -> Callable[[Any], Any]:
         for rule, bound in rules if value is not None else ():
             try:
                 holds = rule.holds(value, bound)
-            except (TypeError, ArithmeticError):  # such as a naive time against one with a zone
+            except (
+                TypeError,
+                ValueError,
+                ArithmeticError,
+            ):  # such as a naive time against one with a zone
                 holds = False
             if not holds:
                 shown = "(any)" if bound is ... else getattr(bound, "__name__", bound)

@@ -10,13 +10,14 @@ import dataclasses
 import types
 import typing
 from collections.abc import Iterable, Mapping
-from datetime import date
+from datetime import date, datetime, tzinfo
 from enum import Enum, Flag
 from functools import partial
 from inspect import formatannotation
+from pathlib import PurePath
 from typing import Any, Literal, Union, cast
 
-from .classes import dataclass_of, named_tuple_of, typed_dict_of
+from .classes import KEY_QUALIFIERS, dataclass_of, named_tuple_of, typed_dict_of
 from .constraints import constrained
 from .jsontext import write
 from .models import is_pydantic, model_of
@@ -26,7 +27,7 @@ from .texts import TEXTS, moment_of
 from .unions import union_of
 from .untyped import check_depth
 
-_KEY_QUALIFIERS = ("Required", "NotRequired", "ReadOnly")  # of a TypedDict
+_MOMENT_MARKERS = ("AwareDatetime", "NaiveDatetime", "PastDatetime", "FutureDatetime")  # pydantic's
 
 # By the hint, its text, and `open`. The text has the order of a union, which equality ignores.
 _known: dict[tuple[Any, str, bool], Hint] = {}
@@ -92,8 +93,8 @@ def _look(hint: Any, open: bool) -> Hint:
     if origin is Literal:
         return literal_of(inner)
     if origin is typing.Annotated:
-        return constrained(look(inner[0]), inner[0], inner[1:], open=open)
-    if getattr(origin, "_name", "") in _KEY_QUALIFIERS:
+        return constrained(look(inner[0]), inner[0], _markers(inner[1:]), open=open)
+    if getattr(origin, "_name", "") in KEY_QUALIFIERS:
         return look(inner[0])
     if hasattr(hint, "__supertype__"):  # NewType("Seat", int)
         return look(hint.__supertype__)
@@ -113,9 +114,16 @@ def _look(hint: Any, open: bool) -> Hint:
         return dict_of(*map(look, inner or (str, Any)))
     if isinstance(hint, str):  # only before Python 3.11
         raise Unsuitable(f'"{hint}" in quotes; put the whole type around it in quotes')
+    if isinstance(hint, typing.TypeVar):
+        raise Unsuitable(f"the type variable {hint.__name__}; write a class without one")
     if isinstance(kind, type):
         return _class(cast("type[Any]", kind), open)
     raise Unsuitable(getattr(hint, "__name__", str(hint)))
+
+
+def _markers(given: Iterable[Any]) -> list[Any]:
+    """Return the markers of ``Annotated``, with those of a type such as PositiveInt among them."""
+    return [one for marker in given for one in getattr(marker, "__metadata__", [marker])]
 
 
 def _class(kind: type[Any], open: bool) -> Hint:
@@ -127,7 +135,7 @@ def _class(kind: type[Any], open: bool) -> Hint:
     if issubclass(kind, Enum):
         return enum_of(kind)
     if issubclass(kind, date):
-        return moment_of(kind)
+        return moment_of(kind, open)
     if hasattr(kind, "__troupe_options__"):
         raise Unsuitable(f"{kind.__name__}, which is an entity; keep its id, a str")
     if dataclasses.is_dataclass(kind):
@@ -136,6 +144,8 @@ def _class(kind: type[Any], open: bool) -> Hint:
         return typed_dict_of(kind, look, open)
     if hasattr(kind, "_field_defaults"):
         return named_tuple_of(kind, look)
+    if is_pydantic(kind) and kind.__name__ in _MOMENT_MARKERS:
+        return constrained(look(datetime), datetime, [kind], open=open)
     if is_pydantic(kind):
         return model_of(kind)
     raise Unsuitable(f"{kind.__name__}; use {_instead(kind)}")
@@ -145,4 +155,6 @@ def _instead(kind: type[Any]) -> str:
     """Return what to use for a class that cannot be JSON."""
     if issubclass(kind, Iterable) and kind.__module__.startswith("collections"):
         return "a dict" if issubclass(kind, Mapping) else "a list"
+    if issubclass(kind, (PurePath, tzinfo)):
+        return "a str"
     return "bytes" if kind in (bytearray, memoryview) else "a dataclass"

@@ -8,6 +8,7 @@ from dataclasses import fields
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from enum import Enum
+from functools import cached_property
 from importlib import import_module
 from json import encoder
 from types import CoroutineType
@@ -17,6 +18,7 @@ from uuid import UUID
 from . import scalars
 
 _SHOWN_MAX = 60
+_LINE_MAX = 50_000
 
 TEXT_OF: dict[type, Callable[[Any], str]] = {
     datetime: scalars.write_datetime,
@@ -33,10 +35,14 @@ def _stand_in(value: Any) -> Any:
     """Return what stands in JSON for a value of a type that JSON does not have."""
     kind: type[object] = value.__class__
     if hasattr(value, "__dataclass_fields__") and not isinstance(value, type):
-        if not hasattr(value, "__slots__"):
-            return value.__dict__
-        own = {field.name: getattr(value, field.name) for field in fields(value)}
-        return own | getattr(value, "__dict__", {})
+        held: dict[str, Any] = getattr(value, "__dict__", {})
+        if hasattr(value, "__slots__"):
+            held = {field.name: getattr(value, field.name) for field in fields(value)} | held
+        if len(held) <= len(value.__dataclass_fields__):
+            return held
+        return {
+            n: v for n, v in held.items() if not isinstance(getattr(kind, n, None), cached_property)
+        }
     if isinstance(value, Enum):
         return value.value
     if isinstance(value, (set, frozenset)):
@@ -134,7 +140,11 @@ def is_whole(text: str) -> bool:
 
 
 def write_line(text: str) -> str:
-    """Return the JSON of a text for people, in which half a surrogate pair is spelt out."""
+    """Return the JSON of a text for people, in which half a surrogate pair is spelt out.
+
+    A long one is cut, since it may quote a request, and must fit into a frame.
+    """
+    text = text[:_LINE_MAX]
     return write(text if text.isascii() else text.encode("utf-8", "backslashreplace").decode())
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from importlib import import_module
-from typing import Any
+from typing import Annotated, Any, cast
 
 from .jsontext import write
 from .records import Hint, Misfit, Schema, Unsuitable
@@ -21,6 +21,11 @@ def is_pydantic(thing: Any) -> bool:
 def is_field_info(default: Any) -> bool:
     """Tell whether a default is ``pydantic.Field(…)``."""
     return is_pydantic(default) and default.__class__.__name__ == "FieldInfo"
+
+
+def with_field_info(hint: Any, default: Any) -> Any:
+    """Return a hint with the constraints of its default, if that is ``pydantic.Field(…)``."""
+    return cast(Any, Annotated)[hint, default] if is_field_info(default) else hint
 
 
 def adapter_of(hint: Any) -> Any:
@@ -99,4 +104,4 @@ def model_of(kind: type[Any]) -> Hint:
     name = f"an object ({kind.__name__})" if is_model else f"of type {kind.__name__}"
     members = frozenset(schema.get("properties", ()))
     hint = Hint(name, schema, fits, read, members=members, unbounded=True)
-    return with_trial(hint, f"pydantic does not write and read {kind.__name__} without a change")
+    return with_trial(hint, "pydantic's JSON loses that, so keep it outside of the model")

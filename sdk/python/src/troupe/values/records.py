@@ -13,6 +13,8 @@ from .jsontext import show, write
 
 Schema: TypeAlias = dict[str, Any]
 
+_SCALAR_TYPES = ("string", "integer", "number", "boolean")
+
 
 class Misfit(InvalidArgument):
     """A value is not what its hint says. ``where`` is its place in the value that was read."""
@@ -42,7 +44,7 @@ class Untyped(Lossy):
 
     def __str__(self) -> str:
         """Add what to do."""
-        return f"{super().__str__()}; give it a type hint without Any, such as dict[int, str]"
+        return f"{super().__str__()}; use a type without Any, such as dict[int, str] or a dataclass"
 
 
 class Violation(Lossy):
@@ -89,6 +91,30 @@ class Hint:
             seen.update(new)
             todo += new
 
+    def locate(self, value: Any) -> tuple[str, Any, Hint]:
+        """Return the innermost part of a value that is not of its type: its path, itself, its hint."""
+        for place, part, hint in self._parts_of(value):
+            if not hint.keeps(part):
+                path, wrong, wanted = hint.locate(part)
+                return place + path, wrong, wanted
+        return "", value, self
+
+    def _parts_of(self, value: Any) -> list[tuple[str, Any, Hint]]:
+        hints, schema, kind = list(self.parts()), self.schema, value.__class__
+        if "items" in schema and kind is list and len(hints) == 1:
+            return [(f"[{i}]", item, hints[0]) for i, item in enumerate(value)]
+        if "properties" in schema and kind.__name__ == self.code.rpartition(".")[2]:
+            members = zip(schema["properties"], hints, strict=False)
+            return [(f".{name}", getattr(value, name, None), hint) for name, hint in members]
+        if (
+            "properties" not in schema
+            and "anyOf" not in schema
+            and kind is dict
+            and len(hints) == 2
+        ):
+            return [(f"[{key!r}]", item, hints[1]) for key, item in value.items()]
+        return []
+
     def keeps(self, value: Any) -> bool:
         """Tell whether a value has the type, and reads back the same."""
         try:
@@ -112,6 +138,12 @@ class Record:
         self.required = frozenset(required)
         self.open = open
         self.native = all(hint.native for hint in self.members.values())
+        # Read first, so that a union soon leaves a wrong choice: the others may be whole trees.
+        has_trees = any(
+            hint.schema.get("type") not in _SCALAR_TYPES and "enum" not in hint.schema
+            for hint in self.members.values()
+        )
+        self._tags = [n for n, hint in self.members.items() if has_trees and "enum" in hint.schema]
         self.example = ""  # as JSON, for who sends something else than an object
         # Tells whether a dict has all members, no others, and each fits. Raises KeyError or
         # TypeError if one is missing, or if the value is no dict.
@@ -146,6 +178,9 @@ class Record:
             such = f" such as {self.example}" if self.example else ""
             raise Misfit(f"{show(value)} is not an object{such}")
         made: dict[str, Any] = {}
+        for name in self._tags:
+            if name in given:
+                self._read_member(name, given[name])
         for name, hint in self.members.items():
             if name in given:
                 try:
@@ -160,6 +195,12 @@ class Record:
                 raise Misfit(self._unknown(next(iter(others))))
             made.update(others)
         return made
+
+    def _read_member(self, name: str, value: Any) -> None:
+        try:
+            self.members[name].read(value)
+        except Misfit as misfit:
+            raise misfit.inside(name) from None
 
     def _unknown(self, name: str) -> str:
         near = get_close_matches(name, self.members, 1)

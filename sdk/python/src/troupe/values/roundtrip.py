@@ -6,10 +6,12 @@ read, and for unions whose choices look alike in JSON.
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable
 from dataclasses import fields, is_dataclass, replace
 from datetime import datetime, time
-from functools import cached_property
+from functools import cached_property, partial
+from threading import local
 from typing import Any
 
 from .jsontext import code, read, write
@@ -32,12 +34,18 @@ def _attributes(value: Any) -> dict[str, Any]:
     }
 
 
+def _is_record(kind: type[Any]) -> bool:
+    return is_dataclass(kind) or hasattr(kind, "__pydantic_fields_set__")
+
+
 def same(before: Any, after: Any) -> bool:
     """Tell whether two values are equal, with the same types and time zones throughout."""
     kind: type[Any] = before.__class__
     if kind is not after.__class__:
         return kind is int and type(after) is float and before == after  # pydantic's `x: float = 0`
-    if issubclass(kind, (list, tuple)):
+    if kind is deque and before.maxlen != after.maxlen:
+        return False
+    if issubclass(kind, (list, tuple, deque)):
         return len(before) == len(after) and all(map(same, before, after))
     if issubclass(kind, (dict, set, frozenset)):
         keys = {key: key for key in after}
@@ -48,38 +56,61 @@ def same(before: Any, after: Any) -> bool:
         if issubclass(kind, datetime) and zone_of(before) != zone_of(after):
             return False
         return bool(before.isoformat() == after.isoformat())
-    if is_dataclass(kind) or hasattr(kind, "__pydantic_fields_set__"):
+    if _is_record(kind):
         return same(_attributes(before), _attributes(after))
     return bool(before == after)
 
 
-def _difference(before: Any, after: Any) -> str:
-    """Return what has changed: the attribute, if both values are objects of one class."""
-    if before.__class__ is after.__class__ and not isinstance(before, datetime):
-        old, new = _attributes(before), _attributes(after)
-        for name in old.keys() & new.keys():
-            if not same(old[name], new[name]):
-                return f"{name} = {_difference(old[name], new[name])}"
-    return f"{code(before)} would come back as {code(after)}"
+def _difference(before: Any, after: Any, path: str = "") -> str:
+    """Return where two values differ, and how."""
+    if before.__class__ is after.__class__:
+        old, new = _parts(before), _parts(after)
+        for place in old:
+            if place in new and not same(old[place], new[place]):
+                return _difference(old[place], new[place], path + place)
+    where = f"{path.removeprefix('.')} = " if path else ""
+    return f"{where}{code(before)} would come back as {code(after)}"
 
 
-def try_round_trip(reader: Callable[[Any], Any], value: Any, fix: str) -> None:
-    """Raise Lossy unless the value reads back the same. ``fix`` ends the message."""
+def _parts(value: Any) -> dict[str, Any]:
+    if value.__class__ is dict:
+        return {f"[{code(key)}]": item for key, item in value.items()}
+    if value.__class__ in (list, tuple):
+        return {f"[{i}]": item for i, item in enumerate(value)}
+    if not _is_record(value.__class__):  # the attributes of a SecretStr must not be shown
+        return {}
+    return {f".{name}": item for name, item in _attributes(value).items()}
+
+
+class _Trial(local):
+    is_due = False  # of a value around the one that is checked, which covers this one too
+
+
+_trial = _Trial()
+
+
+def fits_by_trial(hint: Hint, reader: Callable[[Any], Any], value: Any, fix: str) -> bool:
+    """Tell whether a value fits a hint. Raises Lossy unless ``reader`` then makes the same of it.
+
+    ``fix`` ends the message.
+    """
+    if _trial.is_due:
+        return hint.fits(value)
+    _trial.is_due = True
+    try:
+        if not hint.fits(value):
+            return False
+    finally:
+        _trial.is_due = False
     try:
         again = reader(read(write(value)))
-    except Misfit as misfit:
-        raise Lossy(f"{code(value)} could not be read back: {misfit}") from None
+    except (Misfit, AttributeError) as error:  # the latter by pydantic, for a bare BaseModel
+        raise Lossy(f"{code(value)} could not be read back: {error}") from None
     if not same(value, again):
         raise Lossy(f"{_difference(value, again)}; {fix}")
+    return True
 
 
 def with_trial(hint: Hint, fix: str) -> Hint:
     """Return a hint that also tries the round trip of each value."""
-
-    def fits(value: Any) -> bool:
-        if not hint.fits(value):
-            return False
-        try_round_trip(hint.read, value, fix)
-        return True
-
-    return replace(hint, fits=fits, writes=None)
+    return replace(hint, fits=partial(fits_by_trial, hint, hint.read, fix=fix), writes=None)

@@ -37,10 +37,11 @@ def read_iso(kind: type[T], text: str) -> T:
     return kind.fromisoformat(text[:-1] + "+00:00" if text[-1:] in ("Z", "z") else text)
 
 
-def read_datetime(kind: type[datetime], text: str) -> datetime:
+def read_datetime(kind: type[datetime], stored: bool, text: str) -> datetime:
     """Read what ``write_datetime`` writes.
 
-    If the zone's rules have changed since, the time on the clock counts, not the offset.
+    An offset that the zone does not have then is an error. In a ``stored`` text it means that the
+    zone's rules have changed, and the time on the clock counts.
     """
     if text[-1:] != "]":
         return read_iso(kind, text)
@@ -53,6 +54,8 @@ def read_datetime(kind: type[datetime], text: str) -> datetime:
     if plain[-1] in "Zz":  # RFC 9557: only the instant is known
         return moment.astimezone(zone)
     first, second = (moment.replace(tzinfo=zone, fold=fold) for fold in (0, 1))
+    if not stored and moment.utcoffset() not in (None, first.utcoffset(), second.utcoffset()):
+        raise ValueError(f"{name} does not have that offset")
     return second if first.utcoffset() != moment.utcoffset() == second.utcoffset() else first
 
 

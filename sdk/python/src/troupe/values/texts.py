@@ -60,10 +60,11 @@ def _check_decimal(number: Decimal) -> None:
         raise Lossy(f"{code(number)} is out of range; use None for a missing value")
 
 
-def moment_of(kind: type[date]) -> Hint:
-    """Return the hint of a date, a datetime, or a subclass."""
+def moment_of(kind: type[date], open: bool) -> Hint:
+    """Return the hint of a date, a datetime, or a subclass. ``open``: the values are stored ones."""
     if issubclass(kind, datetime):
-        name, parse = "a time such as 2030-12-24T18:00:00Z", partial(scalars.read_datetime, kind)
+        name = "a time such as 2030-12-24T18:00:00Z or 2030-12-24T18:00:00+01:00[Europe/Berlin]"
+        parse = partial(scalars.read_datetime, kind, open)
         return _text_hint(kind, name, "date-time", parse, _check_zone)
     return _text_hint(kind, "a date: 2030-12-24", "date", partial(scalars.read_iso, kind))
 

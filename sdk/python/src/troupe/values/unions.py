@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Collection
+from itertools import combinations
 from typing import Any
 
 from .jsontext import show
 from .records import Hint, Lossy, Misfit, Schema
-from .roundtrip import try_round_trip
+from .roundtrip import fits_by_trial
 from .shapes import NULL
 
-_FIX = 'tell the choices of the union apart, as with a field `kind: Literal["…"]` in each class'
+_FIX = 'make each choice of the union a class with a field such as `kind: Literal["…"]`'
 _JSON_TYPES: dict[type, str] = {
     str: "string",
     int: "integer",
@@ -62,10 +63,40 @@ def _overlap(first: Schema, later: Schema, written: Collection[str] = ()) -> boo
     )
 
 
+def _tags(hint: Hint) -> dict[str, list[Any]]:
+    """Return the members that can have only some values, with these values."""
+    members: Schema = hint.schema.get("properties", {})
+    return {name: values for name, schema in members.items() if (values := _values(schema))}
+
+
+def _are_distinct(one: Hint, other: Hint) -> bool:
+    """Tell whether JSON surely tells two choices apart: by its type, or by a tag."""
+    if not json_types(one.schema) & json_types(other.schema):
+        return True
+    ours, theirs = _tags(one), _tags(other)
+    return any(
+        not any(value in theirs[name] for value in ours[name])
+        for name in ours.keys() & theirs.keys()
+        if all(name in h.members or name in h.schema.get("required", ()) for h in (one, other))
+    )
+
+
+def _can_read(hint: Hint, value: Any) -> bool:
+    try:
+        hint.read(value)
+    except Misfit:
+        return False
+    return True
+
+
 def _is_confusing(first: Hint, later: Hint) -> bool:
-    """Tell whether two overlapping choices deserve a warning. Most values of some are distinct."""
+    """Tell whether the types alone show that values of the later choice are read as the first."""
     if first.code == later.code or (first.native and later.native):
         return False
+    if not _overlap(first.schema, later.schema, later.members):
+        return False
+    if values := _values(later.schema):
+        return any(_can_read(first, value) for value in values)
     if "format" in first.schema and "format" in later.schema:
         return (first.schema["format"], later.schema["format"]) == ("date-time", "date")
     return first.empty is None or later.empty is None or first.empty() != later.empty()
@@ -77,27 +108,27 @@ class _Union:
     def __init__(self, choices: list[Hint], exact: list[Hint]) -> None:
         self.name = " or ".join(choice.name for choice in choices)
         self.native = all(choice.native for choice in choices)
-        self.pairs = [
-            (first, later)
-            for i, later in enumerate(choices)
-            for first in choices[:i]
-            if not self.native and _overlap(first.schema, later.schema, later.members)
-        ]
         self._choices = choices
-        self._doubtful = {id(later) for _, later in self.pairs}
+        self._doubtful = {
+            choice
+            for pair in combinations(choices, 2)
+            if not self.native and not _are_distinct(*pair)
+            for choice in pair
+        }
         self._nullable = any(choice is NULL for choice in choices)
         some = [choice for choice in choices if choice is not NULL]
         self._only = some[0] if len(some) == 1 and not some[0].types else None
         self._passes = [exact] if exact is choices else [exact, choices]
-        self._types = {id(c): json_types(c.schema) for hints in self._passes for c in hints}
+        self._types = {c: json_types(c.schema) for hints in self._passes for c in hints}
 
     def fits(self, value: Any) -> bool:
         lossy: Lossy | None = None
         for choice in self._choices:
             try:
-                if choice.fits(value):
-                    if id(choice) in self._doubtful:
-                        try_round_trip(self.read, value, _FIX)
+                if choice not in self._doubtful:
+                    if choice.fits(value):
+                        return True
+                elif fits_by_trial(choice, self.read, value, _FIX):
                     return True
             except Lossy as error:
                 lossy = lossy or error
@@ -115,19 +146,25 @@ class _Union:
             return self._only.read(value)  # its Misfit names the place inside the value
         if self.native and self.takes(value):
             return value
+        misfits: dict[Hint, Misfit] = {}
         for choices in self._passes:
             for choice in sorted(choices, key=lambda choice: self._distance(choice, value)):
                 try:
                     return choice.read(value)
-                except Misfit:
-                    continue
+                except Misfit as misfit:
+                    misfits[choice] = misfit
+        given: dict[str, Any] = value if value.__class__ is dict else {}
+        for choice in self._choices:
+            tags = _tags(choice)
+            if tags and all(given.get(name, ...) in values for name, values in tags.items()):
+                raise misfits[choice]  # this choice was meant
         raise Misfit(f"{show(value)} is not {self.name}")
 
     def _distance(self, choice: Hint, value: Any) -> tuple[bool, int]:
         """Return how badly a choice matches: by JSON type, then by members that it does not know."""
         known = choice.schema.get("properties")
         unknown = 0 if known is None or value.__class__ is not dict else len(value.keys() - known)
-        return _JSON_TYPES[value.__class__] not in self._types[id(choice)], unknown
+        return _JSON_TYPES[value.__class__] not in self._types[choice], unknown
 
 
 def union_of(choices: list[Hint], exact: list[Hint]) -> Hint:
@@ -139,7 +176,7 @@ def union_of(choices: list[Hint], exact: list[Hint]) -> Hint:
     plain = all(choice.types for choice in choices)
     warnings = (
         f"{later.code} can look like {first.code} in JSON, and such a value is refused; {_FIX}"
-        for first, later in union.pairs
+        for first, later in combinations(choices, 2)
         if _is_confusing(first, later)
     )
     return Hint(
