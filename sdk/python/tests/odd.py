@@ -61,6 +61,13 @@ class Odd(Entity):
         return 1, 2
 
     @read
+    def tower(self) -> Any:
+        tower: Any = ()
+        for _ in range(150):
+            tower = (tower,)
+        return tower
+
+    @read
     def pid(self) -> int:
         return os.getpid()
 

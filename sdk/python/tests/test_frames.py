@@ -84,6 +84,11 @@ class Frames(unittest.TestCase):
         (line,) = self.node.logs
         self.assertIn("what Odd.pair returns: (1, 2) would come back as a list", line[2])
 
+    def test_such_a_reply_fails_if_it_is_too_deep_for_a_node(self):
+        (result,) = self.node.run("odd/a", self.node.request("tower"))
+        self.assertEqual("failed", result[0])
+        self.assertIn("nested more than 100 levels", str(result))
+
     def test_the_next_call_of_an_errand_does_not_change_an_assigned_constant(self):
         results = self.node.run("odd/a", *map(self.node.request, ("clear", "add", "add")))
         self.assertEqual([None, 0, 0], [result[1] for result in results])

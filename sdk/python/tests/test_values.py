@@ -176,6 +176,15 @@ class States(Case):
             Withdrawal(1), hint_of(Withdrawal | Deposit, open=True).read({"amount": 1})
         )
 
+    def test_a_union_prefers_the_choice_that_knows_all_nested_members(self):
+        @dataclass
+        class Noted:
+            amount: int
+            note: str
+
+        hint = hint_of(list[Deposit] | list[Noted], open=True)
+        self.assertEqual([Noted(1, "x")], hint.read([{"amount": 1, "note": "x"}]))
+
     def test_only_plain_json_is_kept_without_a_type(self):
         self.start(kind({"v": Any}))
         self.assertEqual({"a": [1, None, 0.5]}, self.store({"a": [1, None, 0.5]}))
@@ -209,6 +218,27 @@ class States(Case):
         self.assertEqual(18, hint_of(datetime, open=True).read(text).hour)
         self.assertRaises(Misfit, hint_of(datetime, open=False).read, text)
         self.assert_refused("use ZoneInfo", self.store, datetime(2027, 3, 22, tzinfo=Summer()))
+
+    def test_the_hour_that_comes_twice(self):
+        self.start(kind({"v": datetime | None}))
+        for fold in (0, 1):
+            moment = datetime(2030, 10, 27, 2, 30, tzinfo=BERLIN, fold=fold)
+            self.assertEqual(moment.timestamp(), self.store(moment).timestamp())
+
+    def test_a_decimal_must_be_finite(self):
+        for text in ("NaN", "-Infinity"):
+            with self.assertRaisesRegex(Lossy, "out of range"):
+                hint_of(Decimal, open=True).fits(Decimal(text))
+
+    def test_an_imported_null_is_none_only_where_none_is_allowed(self):
+        self.start(kind({"v": int | None, "n": int}, v=5, n=5))
+        self.world.import_state(self.box, {"v": None, "n": None})
+        state = self.world.state(self.box)
+        self.assertEqual((None, 5), (state.v, state.n))
+
+    def test_a_call_gets_the_saved_type_after_on_start(self):
+        self.start(kind({"v": Decimal}, on_start=lambda self: setattr(self, "v", "0")))
+        self.assertEqual("Decimal", self.run_in(lambda box: type(box.v).__name__))
 
     def test_dataclasses_with_code_of_their_own(self):
         @dataclass
@@ -245,6 +275,24 @@ class States(Case):
         self.assertEqual("x", self.store(deposit).note)
         deposit.note = (1, 2)
         self.assert_refused("Box.v: (1, 2) would come back as a list", self.store, deposit)
+
+    def test_members_that_are_no_arguments_are_checked_too(self):
+        @dataclass
+        class Cart:
+            paid: int = field(init=False, default=0)
+            coupon = ""
+
+        class Row(TypedDict):
+            n: int
+
+        hint, cart = hint_of(Cart, open=True), Cart()
+        cart.paid = "all"
+        self.assertFalse(hint.fits(cart))
+        cart.paid, cart.coupon = 1, "x"
+        with self.assertRaisesRegex(Lossy, "Cart.coupon would be lost"):
+            hint.fits(cart)
+        with self.assertRaisesRegex(TypeError, "would come back as a list"):
+            hint_of(Row, open=True).fits({"n": 1, "more": (1, 2)})
 
     def test_strict_mode_reads_each_state_back(self):
         self.start(kind({"v": set[Decimal]}))
@@ -370,14 +418,21 @@ class Constraints(unittest.TestCase):
         stripped = pydantic.StringConstraints(strip_whitespace=True, pattern="^a+$")
         for hint, good, bad in (
             (Annotated[float, Interval(gt=0, le=1)], 1, 1.5),
+            (Annotated[int, Ge(0)], 0, -1),
             (Annotated[float, MultipleOf(0.1)], 0.3, 0.35),
             (Annotated[int | None, Gt(0)], None, 0),
-            (list[Annotated[str, Len(1, 2)]], ["a"], ["a", "abc"]),
+            (list[Annotated[str, Len(1, 2)]], ["a", "ab"], ["a", "abc"]),
             (dict[Annotated[int, Gt(0)], int], {"1": 1}, {"0": 1}),
             (Annotated[str, Predicate(str.islower)], "a", "A"),
             (Annotated[datetime, Timezone(...)], "2030-12-24T18:00Z", "2030-12-24T18:00"),
             (Annotated[int, MultipleOf(2)], 10**30, 1),
             (pydantic.AwareDatetime, "2030-12-24T18:00+01:00[Europe/Berlin]", "2030-12-24T18:00"),
+            (Annotated[datetime, Timezone("UTC")], "2030-12-24T18:00Z", "2030-12-24T18:00+01:00"),
+            (
+                Annotated[datetime, Gt(datetime(2030, 1, 1))],
+                "2030-12-24T18:00",
+                "2030-12-24T18:00Z",
+            ),
             (pydantic.PositiveInt, 1, 0),
             (Annotated[int, pydantic.PositiveInt], 1, 0),
             (make_dataclass("Pay", [("n", int, pydantic.Field(1, gt=0))]), {}, {"n": 0}),
@@ -454,6 +509,22 @@ class Models(unittest.TestCase):
             with self.subTest(why), self.assertRaisesRegex(Lossy, why):
                 hint_of(Profile, open=True).fits(profile)
 
+    def test_a_private_attribute_or_an_equal_value_of_another_type_is_refused(self):
+        class Session(pydantic.BaseModel):
+            hits: int = 0
+            _token: str = ""
+
+        private, inexact = Session(), Session()
+        private._token, inexact.hits = "key", 1.0
+        for session, why in ((private, "_token = "), (inexact, "hits = 1.0")):
+            with self.subTest(why), self.assertRaisesRegex(Lossy, why):
+                hint_of(Session, open=True).fits(session)
+
+    def test_a_default_that_was_changed_in_place_is_sent(self):
+        change = Profile()
+        change.homes.append(Address(city="Oslo"))
+        self.assertIn("Oslo", kind_of(User).methods["patch"].bind((change,), {}))
+
     def test_the_schema_has_no_references(self):
         schema = hint_of(Profile, open=False).schema
         self.assertNotIn("$", str(schema))
@@ -484,6 +555,7 @@ class Sharing(Case):
     def test_class_data_is_an_error_in_a_world(self):
         for annotations, members in (
             ({}, {"seen": [1]}),
+            ({}, {"last": Deposit(1)}),
             ({}, {"SEEN": {}}),
             ({"s": Final}, {"s": []}),
         ):
@@ -495,6 +567,7 @@ class Sharing(Case):
         self.start(cls)
         self.assertEqual(1, self.run_in(lambda box: box.cache.append(1) or box.PRICES["a"]))
         self.assert_refused("Box.PRICES has changed", self.run_in, lambda box: box.PRICES.clear())
+        self.assertIsNone(self.run_in(lambda box: None))  # only the call that changed it fails
 
 
 class AddedNames(Case):
@@ -514,6 +587,12 @@ class AddedNames(Case):
                 self.start(kind({name: int}))
                 self.world.import_state(self.box, {name: 5})
                 self.assertEqual(5, self.run_in(lambda box, name=name: getattr(box, name)))
+
+    def test_an_async_helper(self):
+        async def on_taken(self): ...
+
+        (warning,) = kind_of(kind({}, on_taken=on_taken)).warnings
+        self.assertIn("is not called by Troupe: as a hook it cannot be async", warning.text)
 
     def test_a_helper_with_other_parameters(self):
         with warnings.catch_warnings(record=True) as caught:

@@ -26,7 +26,7 @@ const refused = ["refused", "INVALID_ARGUMENT"];
 const good = ["durable", 1];
 
 test("only the call with the number is refused", async () => {
-  for (const text of [DIGITS, "-1e999", '{"$set":[1e999]}']) {
+  for (const text of [DIGITS, "-1e999", '{"$set":[1e999]}', '{"$map":[[1,1e999]]}']) {
     const put = (value: unknown) => node.request("put", value);
     const found = await results(
       text,

@@ -11,7 +11,7 @@ let running: (user: User) => unknown = () => {};
 
 class User extends Entity {
   static override calls = { run: "durable" } satisfies Calls<User>;
-  static readonly prices = { seat: 5 };
+  static readonly prices = { seat: 5, by: { row: { a: [1] } } };
   static readonly none = Object.freeze([]);
   profile = { ...DEFAULTS };
   index = { tags: Object.create(null) as Record<string, object> };
@@ -51,6 +51,32 @@ describe("states", needs("troupe-world"), () => {
     assert.deepEqual(await run("a", ({ index }) => Object.keys(index.tags)), ["a", "__proto__"]);
   });
 
+  test("nor has an object inside such a field", async () => {
+    const bare = (members = {}): any => Object.setPrototypeOf(members, null);
+    class Nested extends Entity {
+      index = bare({ tags: bare() });
+    }
+    const world = new World(Nested);
+    await world.put(world.get(Nested, "a"), { index: { tags: {} } });
+    assert.equal(Object.getPrototypeOf((await world.state(world.get(Nested, "a"))).index.tags), null);
+  });
+
+  test("the next call does not change a constant in a field that began as undefined", async () => {
+    const none: number[] = [];
+    class Late extends Entity {
+      static override calls = { add: "durable" } satisfies Calls<Late>;
+      items: number[] | undefined = undefined;
+      override onStart() {
+        this.items ??= none;
+      }
+      add() {
+        this.items!.push(1);
+      }
+    }
+    await new World(Late).get(Late, "a").add();
+    assert.deepEqual(none, []);
+  });
+
   test("bytes can be imported as base64", async () => {
     const { world } = start();
     const user = world.get(User, "a");
@@ -65,6 +91,7 @@ describe("states", needs("troupe-world"), () => {
       [(user) => Reflect.deleteProperty(user, "note"), /User\.note is undefined/],
       [(user) => void (user.note = /(a)/.exec("a")), /User\.note\.index would not be the same/],
       [(user) => void (user.note = new Set([{ [Symbol("id")]: 1 }])), /User\.note\.0\.Symbol\(id\) would not/],
+      [(user) => void (user.note = new Map([["a", /a/.exec("a")]])), /User\.note\.0\.1\.index would not/],
       [(user) => void (user.note = Buffer.from("a")), /User\.note is of the class Buffer: use new Uint8Array/],
     ];
     for (const [action, why] of cases) await assert.rejects(run("a", action), why);
@@ -80,6 +107,18 @@ describe("states", needs("troupe-world"), () => {
       run("a", () => User.prices.seat++),
       /User\.prices has changed/,
     );
+    await run("a", () => {}); // only the call that changed it fails
+    await assert.rejects(
+      run("a", () => User.prices.by.row.a.push(2)),
+      /User\.prices has changed/,
+    );
+  });
+
+  test("freezing a Map does not make it a constant", () => {
+    class Cached extends Entity {
+      static readonly seen = Object.freeze(new Map());
+    }
+    assert.throws(() => new World(Cached), /Cached\.seen is shared by all entities/);
   });
 });
 
@@ -114,6 +153,17 @@ describe("a class that is older than a member of Entity keeps its own", needs("t
       assert.equal(Reflect.get(await world.state(world.get(Old, "a")), name), 5);
     });
   }
+
+  test("an async helper", async () => {
+    class Old extends Entity {
+      seat = 0;
+    }
+    Object.defineProperty(Old.prototype, "onTaken", { value: async () => Promise.reject(new Error("called")) });
+    const warned = once(process, "warning");
+    const world = new World(Old);
+    await world.importState(world.get(Old, "a"), { seat: 5 });
+    assert.match(String((await warned)[0]), /Old\.onTaken is not called by Troupe: as a hook it cannot be async/);
+  });
 
   test("a helper with other parameters, and a stateSchema of another sort", async () => {
     class Old extends Entity {

@@ -58,6 +58,12 @@ test("an object that is in two places becomes two equal ones", () => {
   assert.deepEqual(read(there({ from: day, to: [day] })), { from: day, to: [day] });
 });
 
+test("dates of fake timers, and objects of query string parsers", () => {
+  class ClockDate extends Date {}
+  assert.deepEqual(read(there(new ClockDate(0))), new Date(0));
+  assert.equal(there(Object.assign(Object.create(Object.create(null)), { a: 1 })), '{ \t"a":1}');
+});
+
 test("forms that nobody writes are what they look like", () => {
   for (const text of ['{"$date":7}', '{"$date":"24 December"}', '{"$map":[1]}', '{"$set":{}}', '{"$bigint":"07"}']) {
     assert.deepEqual(read(text), JSON.parse(text));
