@@ -36,7 +36,11 @@ static void decode(sqlite3_context *context, int n, sqlite3_value **arguments)
         return;
     const char *text = (const char *)sqlite3_value_text(arguments[0]);
     size_t len = (size_t)sqlite3_value_bytes(arguments[0]), used = 0;
-    size_t digits = text == NULL ? 0 : strspn(text, ALPHABET);
+    if (text == NULL) {
+        sqlite3_result_error_nomem(context);
+        return;
+    }
+    size_t digits = strspn(text, ALPHABET);
     if (len % 4 != 0 || len - digits > 2 ||
         (len > digits && strspn(text + digits, "=") != len - digits)) {
         sqlite3_result_error(context, "troupe_unbase64: the text is not padded base64", -1);

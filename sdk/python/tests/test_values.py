@@ -1,4 +1,4 @@
-"""What entities store, send and share, in a world."""
+"""Tests the values that entities store, send and share."""
 
 import unittest
 import warnings
@@ -286,8 +286,9 @@ class States(Case):
             n: int
 
         hint, cart = hint_of(Cart, open=True), Cart()
-        cart.paid = "all"
-        self.assertFalse(hint.fits(cart))
+        cart.paid = (1, 2)
+        with self.assertRaisesRegex(Lossy, r"paid = \(1, 2\) would come back as \[1, 2\]"):
+            hint.fits(cart)
         cart.paid, cart.coupon = 1, "x"
         with self.assertRaisesRegex(Lossy, "Cart.coupon would be lost"):
             hint.fits(cart)

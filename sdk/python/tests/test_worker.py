@@ -42,10 +42,10 @@ class Calls(unittest.TestCase):
             "exit": "SystemExit: 3 (",
             "type": "TypeError: Box.count = 'many' is not of type int (",
             "field": "TypeError: Box has no field colour: write it into the class",
-            "inside": "TypeError: Box.items = ",
+            "inside": "TypeError: Box.items[0].name = None is not of type str",
             "half": r"TypeError: Box.items: a text with '\ud83c', half a surrogate pair",
-            "number": "TypeError: Box.items = ",
-            "object": "TypeError: Box.by_number = ",
+            "number": "TypeError: Box.items[19].n = nan is not of type int",
+            "object": "TypeError: Box.by_number[0][0] = <object ",
         }
         for how, end in ends.items():
             with self.subTest(how):

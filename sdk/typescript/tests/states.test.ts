@@ -1,4 +1,4 @@
-/** What entities store and share, in a world. */
+/** Tests the values that entities store and share. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { describe, test } from "node:test";

@@ -26,7 +26,7 @@ class Errands:
         """Have ``ask`` call other entities, and ``wait`` wait for async methods."""
         self.kinds = kinds
         self.turn: Turn | None = None  # of the entity whose methods run now
-        # What fails only its own call. A test narrows this, so that pytest.fail and Ctrl-C reach it.
+        # Exceptions that fail only their own call. World lets pytest.fail and Ctrl-C through.
         self.faults: tuple[type[BaseException], ...] = (BaseException,)
         self._ask = ask
         self._wait = wait

@@ -91,7 +91,7 @@ class Kind:
             *(warning for method in self.methods.values() for warning in method.warnings),
             *(self.mistake(f"has ambiguous events: {w}") for w in warnings_of(self.events)),
         ]
-        self.blamed: set[str] = set()  # what the log has been told to lose a type
+        self.blamed: set[str] = set()  # places already logged as losing a type
         self.hooks = {name: self._hook(name) for name in _HOOKS if self._is_hook(name)}
         self.start = self.hooks.get("on_start") or self._hook("on_start")
         if "on_start" not in self.hooks:

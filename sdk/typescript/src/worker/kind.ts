@@ -47,7 +47,7 @@ export class Kind {
   readonly view: boolean;
   readonly fields: Fields;
   readonly statics: Statics;
-  /** What the author should know, although the class can run. */
+  /** Problems that do not prevent the class from running. */
   readonly warnings: Mistake[] = [];
   /** Whether calls fail that change a static member, as in tests. */
   isStrict = false;

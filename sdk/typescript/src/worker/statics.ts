@@ -10,7 +10,7 @@ const WHOLE = { depth: null, maxArrayLength: null, maxStringLength: null, custom
 
 /** The static members of a class that could be changed in place. */
 export class Statics {
-  /** What is wrong when the class is loaded. */
+  /** Problems found when the class is loaded. */
   readonly mistakes: Mistake[] = [];
   readonly #cls: EntityClass;
   readonly #constants = new Map<string, string>(); // by name, as text

@@ -105,7 +105,7 @@ class _Dataclass:
     def __init__(self, kind: type[Any], look: Look, open: bool) -> None:
         hints, fields = hints_of(kind), dataclasses.fields(kind)
         self.kind = kind
-        validates = hasattr(kind, "__pydantic_validator__")  # and applies each Field(…) itself
+        validates = hasattr(kind, "__pydantic_validator__")  # pydantic applies each Field(…)
         self.members = {
             f.name: look(hints[f.name] if validates else with_field_info(hints[f.name], f.default))
             for f in fields

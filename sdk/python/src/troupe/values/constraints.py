@@ -21,7 +21,7 @@ from .records import Hint, Misfit, Schema, Unsuitable, Violation
 class _Rule(NamedTuple):
     """A class of annotated-types."""
 
-    attribute: str  # that has the bound
+    attribute: str  # the attribute with the bound
     holds: Callable[[Any, Any], Any]  # of a value and the bound
     text: str  # follows "must"
     keywords: dict[str, str]  # of JSON Schema, by the JSON type

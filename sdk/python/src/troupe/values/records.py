@@ -70,7 +70,7 @@ class Hint:
     writes: Callable[[Any], str | None] | None = None
     takes: Callable[[Any], bool] | None = None  # see `accepts`; None: `fits` does that
     parts: Callable[[], Iterable[Hint]] = tuple  # the hints of items, members or choices
-    members: frozenset[str] = frozenset()  # that a value always has in JSON
+    members: frozenset[str] = frozenset()  # the keys that a value always has in JSON
     warning: str = ""  # for the author, when the class is loaded
     constrained: bool = False  # `fits` may raise Violation
     unbounded: bool = False  # values can be nested to any depth

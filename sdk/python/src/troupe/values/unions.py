@@ -143,7 +143,7 @@ class _Union:
         if value is None and self._nullable:
             return None
         if self._only is not None:
-            return self._only.read(value)  # its Misfit names the place inside the value
+            return self._only.read(value)  # a Misfit then names the place inside the value
         if self.native and self.takes(value):
             return value
         misfits: dict[Hint, Misfit] = {}
@@ -153,7 +153,7 @@ class _Union:
                     return choice.read(value)
                 except Misfit as misfit:
                     misfits[choice] = misfit
-        given: dict[str, Any] = value if value.__class__ is dict else {}
+        given: Any = value if value.__class__ is dict else {}
         for choice in self._choices:
             tags = _tags(choice)
             if tags and all(given.get(name, ...) in values for name, values in tags.items()):
