@@ -6,13 +6,14 @@ install(DIRECTORY src/troupe DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe/python 
   PATTERN __pycache__ EXCLUDE)
 
 # The tests, a program for each file. tools/dev/check-python has the type checkers.
-file(GLOB tests CONFIGURE_DEPENDS tests/test_*.py)
+file(GLOB tests CONFIGURE_DEPENDS tests/test_*.py tests/values/test_*.py)
 foreach(test ${tests})
   cmake_path(GET test STEM module)
+  cmake_path(GET test PARENT_PATH folder)
   string(REPLACE test_ python_ name ${module})
   add_test(NAME ${name} COMMAND ${TROUPE_PYTHON3} reporter.py ${module} WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/tests)
   set_tests_properties(${name} PROPERTIES LABELS sdk TIMEOUT 180 SKIP_RETURN_CODE 77
-    ENVIRONMENT "PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}/src;PYTHONDONTWRITEBYTECODE=1"
+    ENVIRONMENT "PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}/src:${folder};PYTHONDONTWRITEBYTECODE=1"
     ENVIRONMENT_MODIFICATION PATH=path_list_prepend:${CMAKE_BINARY_DIR}/bin)
 endforeach()
 set_tests_properties(python_client_cluster python_worker PROPERTIES COST 100) # see cmake/TroupeTestTiers.cmake

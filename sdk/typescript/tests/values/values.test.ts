@@ -1,8 +1,8 @@
 /** Values as JSON, and back: each is the same afterwards, or is refused by its name. */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { read, write } from "../src/values.ts";
-import { values } from "./random.ts";
+import { read, write } from "../../src/values.ts";
+import { values } from "../random.ts";
 
 const there = (value: unknown) => write(value, "x");
 

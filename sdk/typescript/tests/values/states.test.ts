@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { describe, test } from "node:test";
 import { type Calls, Entity } from "troupe";
 import { World } from "troupe/test";
-import { needs } from "./node.ts";
+import { needs } from "../node.ts";
 
 const DEFAULTS = { cards: [] as string[], byName: new Map([["a", [0]]]) };
 let running: (user: User) => unknown = () => {};

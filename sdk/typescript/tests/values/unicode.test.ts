@@ -4,11 +4,11 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { isWellFormed, toWellFormed } from "../src/unicode.ts";
-import { Node } from "./node.ts";
+import { isWellFormed, toWellFormed } from "../../src/unicode.ts";
+import { Node } from "../node.ts";
 
 const KIND = String.raw`
-import { Entity, Refused } from "${new URL("../dist/index.js", import.meta.url).href}";
+import { Entity, Refused } from "${new URL("../../dist/index.js", import.meta.url).href}";
 
 export class Cut extends Entity {
   static calls = { refuses: "durable", refusesLater: "durable", fails: "durable", logs: "durable" };

@@ -4,8 +4,8 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { type Calls, Entity } from "troupe";
 import { World } from "troupe/test";
-import { read, write } from "../src/values.ts";
-import { needs } from "./node.ts";
+import { read, write } from "../../src/values.ts";
+import { needs } from "../node.ts";
 
 const seed = Number(process.env["TEST_SEED"] ?? 1);
 const numRuns = Number(process.env["TEST_EXAMPLES"] ?? 1000);
