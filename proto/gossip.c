@@ -77,7 +77,7 @@ static int add_record(struct troupe_bytes part, struct gossip_record *records, s
     if (record->name.len == 0)
         return refuse(TROUPE_EMALFORMED, "a record names no member", why);
     if (record->state == 0)
-        return refuse(TROUPE_EMALFORMED, "a record has a state that is none", why);
+        return refuse(TROUPE_EMALFORMED, "a record has an invalid state", why);
     if (record->name.len > GOSSIP_NAME_BYTES_MAX || record->suspecter.len > GOSSIP_NAME_BYTES_MAX)
         return refuse(TROUPE_ELIMIT, "a record has a name of more than 63 bytes", why);
     if (record->meta.len > GOSSIP_META_BYTES_MAX)
@@ -134,15 +134,15 @@ static bool read_field(const struct wire_field *field, struct gossip_frame *fram
 static int check_header(const struct gossip_frame *frame, struct troupe_bytes uid, const char **why)
 {
     if (uid.len != GOSSIP_UID_BYTES)
-        return refuse(TROUPE_EMALFORMED, "the cluster's uid has not 16 bytes", why);
+        return refuse(TROUPE_EMALFORMED, "the cluster's uid must be 16 bytes", why);
     if (frame->type == 0)
-        return refuse(TROUPE_EMALFORMED, "the frame has a type that is none", why);
+        return refuse(TROUPE_EMALFORMED, "the frame has an invalid type", why);
     if (frame->from.len == 0)
         return refuse(TROUPE_EMALFORMED, "the frame names no sender", why);
     if (frame->from.len > GOSSIP_NAME_BYTES_MAX || frame->target.len > GOSSIP_NAME_BYTES_MAX)
         return refuse(TROUPE_ELIMIT, "the frame has a name of more than 63 bytes", why);
     if (frame->digest.len != 0 && frame->digest.len != DIGEST_BYTES)
-        return refuse(TROUPE_EMALFORMED, "the digest has not 512 bytes", why);
+        return refuse(TROUPE_EMALFORMED, "the digest must be 512 bytes", why);
     return 0;
 }
 
@@ -157,7 +157,7 @@ int gossip_decode(struct troupe_bytes bytes, struct gossip_frame *frame,
     for (struct wire_reader r = wire_reader(bytes); !wire_at_end(&r);) {
         int rc = 0;
         if (!wire_read_field(&r, &field))
-            return refuse(TROUPE_EMALFORMED, "the frame is not protobuf, or cut short", why);
+            return refuse(TROUPE_EMALFORMED, "the frame is not protobuf, or is truncated", why);
         if (field.tag == WIRE_TAG(14, WIRE_BYTES))
             rc = add_record(field.bytes, records, &frame->records_n, why);
         else if (field.tag == WIRE_TAG(1, WIRE_BYTES))

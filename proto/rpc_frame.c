@@ -32,7 +32,7 @@ int rpc__frame_open(struct arena *arena, struct troupe_bytes frame, uint64_t tag
         return TROUPE_ELIMIT;
     }
     if (!count_parts(frame, tag, &count)) {
-        *why = "the message is not protobuf, or cut short";
+        *why = "the message is not protobuf, or is truncated";
         return TROUPE_EMALFORMED;
     }
     if (count > RPC_CALLS_MAX) {

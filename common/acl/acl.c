@@ -51,7 +51,7 @@ int acl_open(struct acl **out, struct troupe_bytes file, char errmsg[ACL_ERRMSG_
 {
     size_t own = sizeof READY_MADE - 1;
     if (file.len > ACL_FILE_BYTES_MAX) {
-        snprintf(errmsg, ACL_ERRMSG_BYTES, "the file has more than %d MiB",
+        snprintf(errmsg, ACL_ERRMSG_BYTES, "the file is larger than %d MiB",
                  ACL_FILE_BYTES_MAX >> 20);
         return TROUPE_EINVAL;
     }

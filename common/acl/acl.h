@@ -65,7 +65,7 @@ const char *acl_token_owner(const struct acl *acl, const uint8_t hash[ACL_TOKEN_
 /* ---- users whom somebody else vouches for, see users.c ---- */
 
 #define ACL_USER_RULE                                                                              \
-    "a user's name has 1 to 79 bytes of UTF-8, without blanks and *, and does not begin with @, "  \
+    "a user name must be 1 to 79 bytes of UTF-8, without spaces or *, and not start with @, "      \
     "uid:, node:, jwt: or role:"
 
 enum acl_way {

@@ -73,7 +73,8 @@ static bool is_for_nobody(const struct lint *d, const struct acl_rule *r)
     struct nearest meant = nearest_role(d->acl, r->role, d->acl->bound);
     return (r->denies || meant.name != NULL || (r->roles & d->acl->mistaken) != 0) &&
            tell(d, r->line,
-                r->denies ? "this denies nothing, as nobody has the role" : "nobody has the role",
+                r->denies ? "this rule denies nothing: no caller has the role"
+                          : "no caller has the role",
                 r->role, meant);
 }
 
@@ -92,8 +93,7 @@ static bool is_role_for_nothing(const struct lint *d, size_t role)
     }
     while (d->acl->binds[bind].role != bit)
         bind++;
-    return tell(d, d->acl->binds[bind].line,
-                "no rule says what this role may do:", d->acl->roles[role],
+    return tell(d, d->acl->binds[bind].line, "no rule applies to the role", d->acl->roles[role],
                 nearest_role(d->acl, d->acl->roles[role], known));
 }
 
@@ -119,7 +119,7 @@ static bool is_for_no_kind(const struct lint *d, const struct acl_rule *r)
     }
     return any && (r->denies || meant.name != NULL) &&
            tell(d, r->line,
-                r->denies ? "this denies nothing here, as the node has no kind"
+                r->denies ? "this rule denies nothing here: the node has no kind"
                           : "the node has no kind",
                 r->kind, meant);
 }
@@ -168,7 +168,7 @@ static bool is_id_with_kind(const struct lint *d, const struct acl_rule *r)
     size_t len = strlen(r->kind);
     return r->names_ids && strncmp(r->id, r->kind, len) == 0 &&
            (r->id[len] == '/' || (r->denies && r->id[len] == ':')) &&
-           tell(d, r->line, "an id is written without its kind, and not", r->id,
+           tell(d, r->line, "an id must not include its kind:", r->id,
                 (struct nearest){r->id + len + 1, 0});
 }
 
@@ -185,10 +185,10 @@ static bool is_id_of_other_language(const struct lint *d, const struct acl_rule 
                (strchr(id, '{') != NULL && strstr(id, ACL_SUB) == NULL);
     for (size_t i = 0; i < sizeof signs / sizeof signs[0]; i++)
         odd |= strstr(id, signs[i]) != NULL;
-    return odd && tell(d, r->line,
-                       "only * and ${sub} stand for other text, so this denies only ids that are "
-                       "written just so:",
-                       id, (struct nearest){NULL, 0});
+    return odd &&
+           tell(d, r->line,
+                "only * and ${sub} are patterns, so this rule denies only ids that literally match",
+                id, (struct nearest){NULL, 0});
 }
 
 /* ---- callers ---- */
@@ -200,7 +200,7 @@ static bool is_caller_nobody(const struct lint *d, const struct acl_bind *b)
         return false;
     const char *number = b->caller + sizeof uid - 1;
     return number[strspn(number, "0123456789*")] != '\0' &&
-           tell(d, b->line, "this needs the user's number, which `id -u` tells:", b->caller,
+           tell(d, b->line, "expected a numeric user id (see `id -u`):", b->caller,
                 (struct nearest){NULL, 0});
 }
 
@@ -209,11 +209,11 @@ static bool is_impersonation_doubtful(const struct lint *d, const struct acl_bin
     const struct nearest none = {NULL, 0};
     if (b->role == d->acl->impersonate)
         return (strcmp(b->caller, ACL_ANYBODY) == 0 || strcmp(b->caller, "*") == 0) &&
-               tell(d, b->line, "calls in any user's name are allowed to", b->caller, none);
+               tell(d, b->line, "impersonation of any user is granted to", b->caller, none);
     return d->acl->impersonate == 0 &&
            strcmp(d->acl->roles[__builtin_ctzll(b->role)], ACL_IMPERSONATE) == 0 &&
            tell(d, b->line,
-                "this allows no calls in a user's name, as rules make a role of this file's own of",
+                "this does not grant impersonation, because rules in this file redefine the role",
                 ACL_IMPERSONATE, none);
 }
 
@@ -226,10 +226,10 @@ static bool is_token_for_nothing(const struct lint *d, const struct acl_token *t
 {
     const char *owner = acl_token_owner(d->acl, t->hash);
     if (strcmp(owner, t->caller) != 0)
-        return tell(d, t->line, "a later line gives the same token to", owner,
+        return tell(d, t->line, "a later line assigns the same token to", owner,
                     (struct nearest){NULL, 0});
     return acl_roles(d->acl, t->caller) == 0 &&
-           tell(d, t->line, "who comes with this token has no role:", t->caller,
+           tell(d, t->line, "the user of this token has no role:", t->caller,
                 (struct nearest){NULL, 0});
 }
 
@@ -251,7 +251,7 @@ bool acl_lint(const struct acl *acl, const struct acl_method *methods, size_t n,
     bool has_roles = acl->binds_n > 0 || acl->expects_claims;
     if (!has_roles && (*next)++ == 0) {
         snprintf(text, ACL_ERRMSG_BYTES,
-                 "nobody has a role, so nobody may do anything: bind ROLE CALLER");
+                 "no caller has a role, so all access is denied; add: bind ROLE CALLER");
         return true;
     }
     for (bool found; has_roles && *next < all;) {

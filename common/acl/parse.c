@@ -63,16 +63,17 @@ static int take_role(struct parser *p, const char *word, uint64_t *roles)
         return 0;
     }
     if (strpbrk(word, ":@") != NULL)
-        return fail(p, word, "'%.60s' is a caller, and here a role is named: bind ROLE %.60s", word,
-                    word);
+        return fail(p, word, "'%.60s' is a caller, but a role is expected; use: bind ROLE %.60s",
+                    word, word);
     if (strlen(word) >= ACL_ROLE_BYTES ||
         !has_only(word, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-."))
-        return fail(p, word, "a role's name has up to 63 letters, digits, '_', '-' and '.'");
+        return fail(p, word, "a role name must be at most 63 letters, digits, '_', '-' and '.'");
     size_t i = 0;
     while (i < acl->roles_n && strcmp(acl->roles[i], word) != 0)
         i++;
     if (i == ACL_ROLES_MAX)
-        return fail(p, word, "there can be %d roles, five of which are ready-made", ACL_ROLES_MAX);
+        return fail(p, word, "too many roles: the limit is %d, including five built-in roles",
+                    ACL_ROLES_MAX);
     if (i == acl->roles_n)
         acl->roles[acl->roles_n++] = word;
     *roles = UINT64_C(1) << i;
@@ -91,9 +92,9 @@ static bool can_be_name(const char *word)
 static int check_kind(struct parser *p, const char *word)
 {
     if (strchr(word, '/') != NULL)
-        return fail(p, word, "kind and id are two words: venue 42");
+        return fail(p, word, "separate the kind and the id with a space: venue 42");
     if (!can_be_name(word))
-        return fail(p, word, "'%.60s' cannot be a kind", word);
+        return fail(p, word, "'%.60s' is not a valid kind", word);
     return 0;
 }
 
@@ -101,12 +102,12 @@ static int check_id(struct parser *p, const char *word)
 {
     const char *sub = strstr(word, ACL_SUB), *dollar = strstr(word, "${");
     if (strlen(word) >= ACL_WORD_BYTES)
-        return fail(p, word, "an id has at most 255 bytes");
+        return fail(p, word, "an id must be at most 255 bytes");
     if (dollar != sub || (sub != NULL && strstr(sub + 1, "${") != NULL))
-        return fail(p, word, "an id may have ${sub} in it once, and no other ${...}");
+        return fail(p, word, "an id may contain ${sub} once, and no other ${...}");
     const char *quoted = text_quoted_end((char *)(uintptr_t)word);
     if (quoted != NULL && quoted[text_quote(quoted)] == '\0')
-        return fail(p, word, "an id is written without quotation marks");
+        return fail(p, word, "an id must not be in quotation marks");
     return 0;
 }
 
@@ -116,10 +117,11 @@ static int check_method(struct parser *p, const char *word)
     if (strcmp(word, "@read") == 0 || can_be_name(word))
         return 0;
     if (p->words_n == 5)
-        return fail(p, word, "'%.60s' cannot be a method; @read is all that change nothing", word);
+        return fail(p, word, "'%.60s' is not a valid method; use @read for all read-only methods",
+                    word);
     return fail(p, word,
-                "'%.40s' cannot be a method. If it is an id, the method is missing: %s %.40s %.40s "
-                "%.40s *",
+                "'%.40s' is not a valid method. If it is an id, the method is missing: %s %.40s "
+                "%.40s %.40s *",
                 word, p->words[0], p->words[1], p->words[2], word);
 }
 
@@ -148,8 +150,8 @@ static int check_caller(struct parser *p, const char *word)
             return 0;
     }
     return fail(p, word,
-                "'%.60s' is no caller: write a user's name, uid:1000, node:n1, %s or %s; for "
-                "signed tokens also jwt:NAME or role:NAME",
+                "'%.60s' is not a valid caller: expected a user name, uid:1000, node:n1, %s or %s; "
+                "for JWTs also jwt:NAME or role:NAME",
                 word, ACL_SECRET, ACL_ANYBODY);
 }
 
@@ -184,7 +186,7 @@ static int take_rule(struct parser *p)
     if (p->words_n > 5)
         join_id(p);
     if (p->words_n > 5)
-        return fail(p, p->words[5], "a word too many: %s %s. For a blank in an id, write *",
+        return fail(p, p->words[5], "too many words: %s %s. Use * to match a space in an id",
                     p->words[0], form);
     rule.role = p->words[1];
     rule.kind = p->words[2];
@@ -215,7 +217,7 @@ static int take_bind(struct parser *p)
     if (p->words_n < 3)
         return fail(p, NULL, "a word is missing: bind ROLE CALLER...");
     if (strcmp(p->words[1], "*") == 0)
-        return fail(p, p->words[1], "bind one role after the other");
+        return fail(p, p->words[1], "bind each role on a separate line");
     int rc = take_role(p, p->words[1], &role);
     for (size_t i = 2; rc == 0 && i < p->words_n; i++) {
         rc = check_caller(p, p->words[i]);
@@ -245,12 +247,14 @@ static int take_token(struct parser *p)
 {
     struct acl_token token = {.line = p->line};
     if (p->words_n != 3)
-        return fail(p, p->words_n < 3 ? NULL : p->words[3], "it must be: token SHA256 USER");
+        return fail(p, p->words_n < 3 ? NULL : p->words[3], "expected: token SHA256 USER");
     if (!read_hash(p->words[1], token.hash))
-        return fail(p, p->words[1], "this is no SHA-256, which has 64 of the signs 0-9 and a-f");
+        return fail(p, p->words[1],
+                    "invalid SHA-256 hash: expected 64 characters from 0-9 and a-f");
     token.caller = p->words[2];
     if (strpbrk(token.caller, ":@") != NULL || !acl_caller_is_valid(troupe_bytes_of(token.caller)))
-        return fail(p, token.caller, "a token is one user's: '%.60s' cannot be his name",
+        return fail(p, token.caller,
+                    "a token belongs to one user, and '%.60s' is not a valid user name",
                     token.caller);
     return acl__add_token(p->acl, &token) ? 0 : no_memory(p);
 }
@@ -264,7 +268,7 @@ static int take_statement(struct parser *p)
         return take_bind(p);
     if (strcmp(what, "token") == 0)
         return take_token(p);
-    return fail(p, what, "'%.60s' is none of allow, deny, bind, token", what);
+    return fail(p, what, "'%.60s' is not one of allow, deny, bind, token", what);
 }
 
 /* ---- lines ---- */
@@ -276,7 +280,7 @@ static int take_line(struct parser *p, char *line)
     /* A '#' within a word is a part of it: ids can have one. */
     for (char *at = text_skip(line); *at != '\0' && *at != '#'; at = text_skip(at)) {
         if (p->words_n == WORDS_MAX)
-            return fail(p, at, "more than %d words: write another line", WORDS_MAX);
+            return fail(p, at, "more than %d words: split the line", WORDS_MAX);
         p->words[p->words_n++] = at;
         char *end = text_word_end(at);
         size_t blank = text_blank(end);
@@ -317,7 +321,7 @@ static int check_denials(const struct acl *acl, char errmsg[ACL_ERRMSG_BYTES])
         return 0;
     const struct acl_rule *r = &acl->rules[i];
     snprintf(errmsg, ACL_ERRMSG_BYTES,
-             "line %u: '%s' is a caller and no role, so this would deny nothing. Add the line: "
+             "line %u: '%s' is a caller, not a role, so this would deny nothing. Add the line: "
              "bind %s %s",
              (unsigned)r->line, r->role, r->role, r->role);
     return TROUPE_EINVAL;
@@ -328,7 +332,7 @@ int acl__parse(struct acl *acl, size_t own, size_t len, char errmsg[ACL_ERRMSG_B
     struct parser p = {.acl = acl, .errmsg = errmsg};
     char *at = acl->text, *end = at + len;
     if (memchr(at, '\0', len) != NULL) {
-        snprintf(errmsg, ACL_ERRMSG_BYTES, "the file is no text: there is a zero byte in it");
+        snprintf(errmsg, ACL_ERRMSG_BYTES, "not a text file: it contains a zero byte");
         return TROUPE_EINVAL;
     }
     while (at < end) {

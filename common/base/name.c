@@ -37,7 +37,7 @@ int name_partition_bits(uint32_t partitions)
 
 int name_check_kind(struct troupe_bytes kind, const char **why)
 {
-    *why = "a kind is 1 to 63 characters out of a-z, 0-9 and _, a letter first";
+    *why = "a kind is 1 to 63 characters from a-z, 0-9 and _, starting with a letter";
     if (kind.len == 0 || kind.len > NAME_KIND_BYTES_MAX)
         return TROUPE_EINVAL;
     for (size_t i = 0; i < kind.len; i++) {

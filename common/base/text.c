@@ -46,8 +46,7 @@ bool text_clean(char *text, size_t *len, char why[TEXT_WHY_BYTES])
     const char *zero = memchr(text, '\0', *len);
     if (zero != NULL)
         snprintf(why, TEXT_WHY_BYTES,
-                 "line %u: there is a zero byte, so this is no text; or it is UTF-16: save it as "
-                 "UTF-8",
+                 "line %u: found a zero byte, so the file is binary or UTF-16: save it as UTF-8",
                  line_at(text, zero));
     return zero == NULL;
 }

@@ -229,11 +229,11 @@ void http_stream_write(struct http_stream *stream, struct troupe_bytes bytes)
     if (c->closing || c->phase == HTTP_ENDS)
         return;
     if (http__unread_news(c) + bytes.len > c->server->options.unread_bytes_max) {
-        http__say(c, "it does not read its stream");
+        http__say(c, "client is not reading its stream");
         if (c->phase == HTTP_SOCKET)
-            http__socket_end(c, WSLAY_CODE_POLICY_VIOLATION,
-                             "news come faster than this client reads: connect again, and go on "
-                             "with the last id");
+            http__socket_end(
+                c, WSLAY_CODE_POLICY_VIOLATION,
+                "client is too slow to read events: reconnect and resume from the last id");
         else
             http__close(c);
     } else if (c->phase == HTTP_SOCKET) {

@@ -111,7 +111,7 @@ static void on_plain(struct http_conn *c, size_t len)
     if (tls_context_policy(s->options.tls) == TLS_ACCEPT)
         http__take(c, s->shared, len);
     else
-        http__refuse(c, 400, "this port speaks TLS only: use https://");
+        http__refuse(c, 400, "this port requires TLS: use https://");
 }
 
 /* TLS answers some things by itself. Who asks for them again and again has to read, too. */
@@ -233,7 +233,7 @@ static bool begin(struct http_conn *c)
     struct http_server *s = c->server;
     peer_host(&c->tcp, c->slot.host);
     if (!http__slot_take(s, c)) {
-        http__say(c, "there are too many connections: none of them is idle");
+        http__say(c, "too many connections, and none is idle");
         return false;
     }
     if (s->options.tls != NULL) {

@@ -106,7 +106,7 @@ static void understand(struct reading *r, const struct http_field *f)
     else if (is(f->name, "content-length") && r->lengths++ > 0)
         fail(r, BAD, "Content-Length must be one number");
     else if (is(f->name, "transfer-encoding") && (r->codings++ > 0 || !is(f->value, "chunked")))
-        fail(r, NOT_IMPLEMENTED, "the only Transfer-Encoding here is chunked");
+        fail(r, NOT_IMPLEMENTED, "only chunked Transfer-Encoding is supported");
 }
 
 /* ---- all of it ---- */
@@ -134,15 +134,15 @@ static int on_head(llhttp_t *parser)
     for (size_t i = 0; i < h->fields_n; i++)
         understand(r, &h->fields[i]);
     if (parser->http_major != 1 || parser->http_minor > 1)
-        fail(r, VERSION, "this port speaks HTTP/1.1");
+        fail(r, VERSION, "unsupported HTTP version: use HTTP/1.1");
     if (!split_target(r->target, h))
-        fail(r, BAD, "the target must begin with a slash, and have no '#'");
+        fail(r, BAD, "the target must begin with a slash and must not contain '#'");
     if (r->hosts > 1 || (r->hosts == 0 && !is_old))
         fail(r, BAD, "the request needs one Host header");
     if (r->codings > 0 && (r->lengths > 0 || is_old))
         fail(r, BAD,
-             "a request has Content-Length or Transfer-Encoding, not both; in HTTP/1.0 "
-             "only the first");
+             "send Content-Length or Transfer-Encoding, not both; HTTP/1.0 allows only "
+             "Content-Length");
     h->chunked = r->codings > 0;
     h->length = h->chunked ? 0 : parser->content_length;
     h->keeps = !is_old && (parser->flags & F_CONNECTION_CLOSE) == 0;
@@ -170,15 +170,15 @@ static bool has_field(const struct http_head *head, const char *name)
 static void explain(struct reading *r, const llhttp_t *parser, llhttp_errno_t error)
 {
     if (error == HPE_INVALID_VERSION)
-        fail(r, VERSION, "this port speaks HTTP/1.1");
+        fail(r, VERSION, "unsupported HTTP version: use HTTP/1.1");
     else if (error == HPE_INVALID_TRANSFER_ENCODING && has_field(r->head, "content-length"))
-        fail(r, BAD, "a request has Content-Length or Transfer-Encoding, not both");
+        fail(r, BAD, "send Content-Length or Transfer-Encoding, not both");
     else if (error == HPE_INVALID_TRANSFER_ENCODING)
-        fail(r, NOT_IMPLEMENTED, "the only Transfer-Encoding here is chunked");
+        fail(r, NOT_IMPLEMENTED, "only chunked Transfer-Encoding is supported");
     else
         fail(r, BAD,
              parser->reason != NULL && parser->reason[0] != '\0' ? parser->reason
-                                                                 : "this is no HTTP request");
+                                                                 : "malformed HTTP request");
 }
 
 unsigned http_head_read(char *text, size_t len, struct http_head *head, const char **why)
@@ -195,7 +195,7 @@ unsigned http_head_read(char *text, size_t len, struct http_head *head, const ch
     else if (error != HPE_PAUSED)
         explain(&r, &parser, error);
     else if (llhttp_get_error_pos(&parser) != text + len)
-        fail(&r, BAD, "an empty line in the midst of the head");
+        fail(&r, BAD, "unexpected empty line in the headers");
     const char *space = memchr(text, ' ', len);
     head->method = troupe_bytes(text, space == NULL ? 0 : (size_t)(space - text));
     if (r.status == 0 && (const char *)r.target.data != space + 1)

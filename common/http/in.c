@@ -28,7 +28,7 @@ static bool drop_oldest(struct http_server *s, const struct http_conn *own)
     }
     if (oldest == NULL)
         return false;
-    http__say(oldest, "others need the memory that its body has taken for long");
+    http__say(oldest, "a slow request body held memory that other requests need");
     http__close(oldest);
     http__free_buffer(s, &oldest->in);
     return true;
@@ -171,7 +171,7 @@ static bool has_body(struct http_conn *c)
     uint64_t left = good ? http_chunks_left(&c->chunks) : 0;
     if (!good || left > max || c->body_end - c->head_len + left > max) {
         http__refuse(c, good ? 413 : 400,
-                     good ? "the body is larger than this port takes" : "this is no chunked body");
+                     good ? "the request body is too large" : "malformed chunked body");
         return false;
     }
     if (!c->chunks.done) /* what was between the chunks is not kept */
@@ -242,7 +242,7 @@ static bool read_head(struct http_conn *c, struct http_exchange *e, bool first)
     unsigned status = http_head_read((char *)c->in.data, c->head_len, &e->head, &why);
     if (status == 0 && e->head.length > c->server->options.body_bytes_max) {
         status = 413;
-        why = "the body is larger than this port takes";
+        why = "the request body is too large";
     }
     if (status != 0)
         http__refuse(c, status, why);

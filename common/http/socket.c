@@ -40,7 +40,7 @@ struct http_stream *http_socket_begin(struct http_request *request,
     struct troupe_bytes key = http_find(request, "sec-websocket-key");
     if (!((struct http_exchange *)request)->head.upgrades || key.len != KEY_BYTES ||
         !troupe_bytes_equal(http_find(request, "sec-websocket-version"), troupe_bytes_of("13"))) {
-        refuse(request, "here WebSockets begin, version 13: this request is none of theirs\n");
+        refuse(request, "expected a WebSocket handshake, version 13\n");
         return NULL;
     }
     answer_key(key, text);
@@ -93,7 +93,7 @@ static void flush(struct http_conn *c)
         return;
     }
     if (http__unread_news(c) + c->ahead.len > most_unread(c)) {
-        http__say(c, "it does not read the answers to its messages");
+        http__say(c, "client is not reading its WebSocket replies");
         http__close(c);
         return;
     }

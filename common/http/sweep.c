@@ -43,9 +43,9 @@ static void look_at_reader(struct http_conn *c, uint64_t age_ms)
             http__end(c);
     } else if (c->head_len == 0) {
         if (age_ms > o->head_ms)
-            http__refuse(c, 408, "the request's headers did not come in time");
+            http__refuse(c, 408, "timed out reading the request headers");
     } else if (is_slow(c, c->since_ms, c->in.len - c->head_len)) {
-        http__refuse(c, 408, "the request's body did not come in time");
+        http__refuse(c, 408, "timed out reading the request body");
     }
 }
 
@@ -53,7 +53,7 @@ static void look_at(struct http_conn *c)
 {
     uint64_t age_ms = http__now_ms(c->server) - c->since_ms;
     if (is_unread(c)) {
-        http__say(c, "it does not read what it asked for");
+        http__say(c, "client is not reading the response");
         http__close(c);
         return;
     }

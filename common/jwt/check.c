@@ -5,7 +5,7 @@
 
 #include "common/jwt/jwt_impl.h"
 
-#define SEND_WHOLE "send it whole, just as the login service gave it"
+#define SEND_WHOLE "send the complete token exactly as it was issued"
 
 struct parts {
     struct troupe_bytes header, signature;
@@ -42,8 +42,8 @@ static int split(struct parts *parts, struct troupe_bytes token, char refusal[JW
     size_t dots[2] = {0}, n = 0;
     if (token.len > JWT_TOKEN_BYTES_MAX)
         return jwt__fail(refusal, TROUPE_ELIMIT,
-                         "the token has %zu bytes, and may have %d: have the login service put "
-                         "fewer claims or groups into it",
+                         "the token has %zu bytes, but the limit is %d: configure the identity "
+                         "provider to include fewer claims or groups",
                          token.len, JWT_TOKEN_BYTES_MAX);
     for (size_t i = 0; i < token.len; i++) {
         if (digit(token.data[i]) >= 0)
@@ -51,19 +51,20 @@ static int split(struct parts *parts, struct troupe_bytes token, char refusal[JW
         if (token.data[i] != '.')
             return jwt__fail(refusal, TROUPE_EINVAL,
                              "byte %zu of the token is not base64url: send it without quotes, "
-                             "blanks, line breaks or padding",
+                             "spaces, line breaks or padding",
                              i + 1);
         if (n++ < 2)
             dots[n - 1] = i;
     }
     if (n == 4)
         return jwt__fail(refusal, TROUPE_EINVAL,
-                         "the token is encrypted (JWE): have the login service sign it only, as "
-                         "most do for an access token that names an audience");
+                         "the token is encrypted (JWE), which is not supported: most identity "
+                         "providers issue an unencrypted access token if you request an audience");
     if (n != 2)
-        return jwt__fail(refusal, TROUPE_EINVAL,
-                         "the token is cut, or no JWT, which has 3 parts and not %zu: " SEND_WHOLE,
-                         n + 1);
+        return jwt__fail(
+            refusal, TROUPE_EINVAL,
+            "the token is truncated or not a JWT (expected 3 parts, found %zu): " SEND_WHOLE,
+            n + 1);
     *parts = (struct parts){troupe_bytes(token.data, dots[0]),
                             troupe_bytes(token.data + dots[1] + 1, token.len - dots[1] - 1)};
     return 0;
@@ -78,8 +79,8 @@ static int parse_object(json_t **json, const uint8_t *text, size_t len, const ch
     if (json_is_object(*json))
         return 0;
     return jwt__fail(refusal, TROUPE_EINVAL,
-                     "the token's %s cannot be read, as %s: mend what makes the tokens", part,
-                     *json == NULL ? jwt__json_fault(&error) : "it is no JSON object");
+                     "the token's %s cannot be parsed: %s; check the issuer", part,
+                     *json == NULL ? jwt__json_fault(&error) : "it is not a JSON object");
 }
 
 static int parse_header(json_t **json, struct troupe_bytes text, char refusal[JWT_ERRMSG_BYTES])
@@ -88,7 +89,7 @@ static int parse_header(json_t **json, struct troupe_bytes text, char refusal[JW
     size_t len = 0;
     if (text.len == 0 ||
         !cjose_base64url_decode((const char *)text.data, text.len, &bytes, &len, NULL))
-        return jwt__fail(refusal, TROUPE_EINVAL, "the token's header is cut: " SEND_WHOLE);
+        return jwt__fail(refusal, TROUPE_EINVAL, "the token's header is truncated: " SEND_WHOLE);
     int rc = parse_object(json, bytes, len, "header", refusal);
     cjose_get_dealloc()(bytes);
     return rc;
@@ -96,15 +97,15 @@ static int parse_header(json_t **json, struct troupe_bytes text, char refusal[JW
 
 static int refuse_algorithm(const char *name, char refusal[JWT_ERRMSG_BYTES])
 {
-    const char *advice = "have it signed with " JWT_ALGORITHMS;
+    const char *advice = "sign it with " JWT_ALGORITHMS;
     if (name == NULL)
         return jwt__fail(refusal, TROUPE_EINVAL, "the token's header has no \"alg\": %s", advice);
     if (strcasecmp(name, "none") == 0)
         return jwt__fail(refusal, TROUPE_EINVAL, "the token is not signed (alg \"none\"): %s",
                          advice);
     return jwt__fail(refusal, TROUPE_EINVAL, "the token's alg %s %s: %s", SHOW(name),
-                     strncmp(name, "HS", 2) == 0 ? "needs a shared secret, and nodes have none"
-                                                 : "is not taken",
+                     strncmp(name, "HS", 2) == 0 ? "needs a shared secret, which is not supported"
+                                                 : "is not supported",
                      advice);
 }
 
@@ -126,16 +127,17 @@ static int read_header(struct header *header, const json_t *json, char refusal[J
     if (header->algorithm == NULL)
         return refuse_algorithm(algorithm, refusal);
     if (json_object_get(json, "crit") != NULL)
-        return jwt__fail(refusal, TROUPE_EINVAL,
-                         "the token's header asks for extensions (\"crit\"), and nodes know none: "
-                         "have it made without");
+        return jwt__fail(
+            refusal, TROUPE_EINVAL,
+            "the token's header requires unsupported extensions (\"crit\"): issue it without them");
     if (id != NULL && !json_is_string(id))
         return jwt__fail(refusal, TROUPE_EINVAL,
-                         "the token's \"kid\" is no text: mend what makes the tokens");
+                         "invalid JWT: \"kid\" must be a string; check the issuer");
     if (has_other_purpose(type))
-        return jwt__fail(refusal, TROUPE_EINVAL,
-                         "the token's typ is %s, which is not for calls: send an access token",
-                         SHOW(type));
+        return jwt__fail(
+            refusal, TROUPE_EINVAL,
+            "the token's typ is %s, which is not valid for calls: send an access token",
+            SHOW(type));
     return 0;
 }
 
@@ -152,21 +154,22 @@ static int refuse_key(const struct jwt_keys *keys, const struct header *header,
     if (id == NULL)
         return jwt__fail(refusal, TROUPE_ENOTFOUND,
                          "the token has no \"kid\", and jwt-keys has no key for %s: log in again, "
-                         "or give the nodes the login service's present keys",
+                         "or update jwt-keys from the identity provider",
                          algorithm);
     for (size_t i = 0; i < keys->keys_n; i++)
         if (strcmp(keys->keys[i].id, id) == 0)
-            return jwt__fail(refusal, TROUPE_EINVAL,
-                             "the token's alg is %s, and its key %s is for %s: have it signed so",
-                             algorithm, SHOW(id), jwt__key_algorithm(&keys->keys[i])->name);
+            return jwt__fail(
+                refusal, TROUPE_EINVAL,
+                "the token's alg is %s, but its key %s is for %s: sign it with the key's algorithm",
+                algorithm, SHOW(id), jwt__key_algorithm(&keys->keys[i])->name);
     for (size_t i = 0; i < keys->warnings_n; i++)
         if (id[0] != 0 && strcmp(keys->warnings[i].id, id) == 0)
             return jwt__fail(refusal, TROUPE_EINVAL,
-                             "have the token signed with another key; in jwt-keys, %s",
+                             "sign the token with another key; in jwt-keys, %s",
                              keys->warnings[i].text);
     return jwt__fail(refusal, TROUPE_ENOTFOUND,
-                     "the token's key %s is not in jwt-keys: if it is withdrawn, log in again; if "
-                     "it is new, give the nodes the login service's present keys",
+                     "the token's key %s is not in jwt-keys: if it was revoked, log in again; if "
+                     "it is new, update jwt-keys from the identity provider",
                      SHOW(id));
 }
 
@@ -199,7 +202,7 @@ static int find_keys(struct candidates *found, const struct jwt_keys *keys,
         if (found->n == JWT_KEYS_TRIED_MAX)
             return jwt__fail(refusal, TROUPE_EINVAL,
                              "more than %d keys in jwt-keys could have signed the token: give each "
-                             "key a \"kid\" of its own, and have tokens name it",
+                             "key a unique \"kid\", and include it in tokens",
                              JWT_KEYS_TRIED_MAX);
         found->keys[found->n++] = key;
     }
@@ -208,7 +211,7 @@ static int find_keys(struct candidates *found, const struct jwt_keys *keys,
     if (found->n == 0)
         return jwt__fail(
             refusal, TROUPE_EINVAL,
-            "the token's signature is cut, or has not the form that its key gives: " SEND_WHOLE);
+            "the token's signature is truncated or has the wrong format for its key: " SEND_WHOLE);
     return 0;
 }
 
@@ -230,8 +233,8 @@ static int verify(json_t **claims, const struct candidates *candidates, struct t
         rc = parse_object(claims, text, len, "payload", refusal);
     } else {
         rc = jwt__fail(refusal, TROUPE_EINVAL,
-                       "the token's signature is wrong: it was changed, or signed by another key "
-                       "than jwt-keys has. Log in again, and " SEND_WHOLE);
+                       "the token's signature is invalid: the token was modified, or signed by a "
+                       "key that is not in jwt-keys. Log in again, and " SEND_WHOLE);
     }
     cjose_jws_release(jws);
     return rc;

@@ -60,13 +60,13 @@ static int check_issuer(const json_t *claims, const char *issuers, char refusal[
 {
     const json_t *issuer = json_object_get(claims, "iss");
     if (!json_is_string(issuer))
-        return jwt__fail(refusal, TROUPE_EINVAL,
-                         "the token names no issuer: have it made with an \"iss\" that jwt-issuer "
-                         "lists");
+        return jwt__fail(
+            refusal, TROUPE_EINVAL,
+            "the token has no issuer: it needs an \"iss\" that is listed in jwt-issuer");
     if (!is_listed(issuers, issuer))
         return jwt__fail(refusal, TROUPE_EINVAL,
-                         "the token's issuer %s is not in jwt-issuer: log in where this cluster's "
-                         "users do, or list it letter by letter, with or without its last '/'",
+                         "the token's issuer %s is not in jwt-issuer: log in with this cluster's "
+                         "identity provider, or add the exact issuer, including any trailing '/'",
                          SHOW(json_string_value(issuer)));
     return 0;
 }
@@ -82,12 +82,12 @@ static int check_audience(const json_t *claims, const char *audiences,
     if (is_listed(audiences, first))
         return 0;
     if (!json_is_string(first))
-        return jwt__fail(refusal, TROUPE_EINVAL,
-                         "the token names no audience: have it made with an \"aud\" that "
-                         "jwt-audience lists");
+        return jwt__fail(
+            refusal, TROUPE_EINVAL,
+            "the token has no audience: it needs an \"aud\" that is listed in jwt-audience");
     return jwt__fail(refusal, TROUPE_EINVAL,
-                     "the token is for another audience, %s%s: ask the login service for one whose "
-                     "\"aud\" jwt-audience lists",
+                     "the token is for another audience, %s%s: request a token whose \"aud\" is "
+                     "listed in jwt-audience",
                      SHOW(json_string_value(first)), json_array_size(all) > 1 ? " and more" : "");
 }
 
@@ -101,10 +101,9 @@ static int read_time(const json_t *claims, const char *name, int64_t *ms,
         return 0;
     if (!json_is_number(time) || seconds < 0 || seconds >= SECONDS_MAX)
         return jwt__fail(refusal, TROUPE_EINVAL,
-                         "the token's \"%s\" is %s: have it made as a number of seconds since 1970",
-                         name,
-                         json_is_string(time)    ? "a text"
-                         : !json_is_number(time) ? "no number"
+                         "the token's \"%s\" is %s: expected a number of seconds since 1970", name,
+                         json_is_string(time)    ? "a string"
+                         : !json_is_number(time) ? "not a number"
                          : seconds < 0           ? "negative"
                                                  : "so large that it must be milliseconds");
     *ms = (int64_t)(seconds * 1000);
@@ -117,10 +116,11 @@ static int check_start(const json_t *claims, const char *name, int64_t now_ms,
     int64_t start_ms = now_ms;
     int rc = read_time(claims, name, &start_ms, refusal);
     if (rc == 0 && start_ms - now_ms > JWT_LEEWAY_MS)
-        return jwt__fail(refusal, TROUPE_EINVAL,
-                         "the token is not valid yet, as its \"%s\" is %" PRId64
-                         " s ahead: wait, or set the clocks of the login service and the nodes",
-                         name, (start_ms - now_ms) / 1000);
+        return jwt__fail(
+            refusal, TROUPE_EINVAL,
+            "the token is not valid yet, as its \"%s\" is %" PRId64
+            " s ahead: wait, or synchronize the clocks of the identity provider and the nodes",
+            name, (start_ms - now_ms) / 1000);
     return rc;
 }
 
@@ -134,13 +134,13 @@ static int check_end(const json_t *claims, int64_t now_ms, int64_t *expires_ms,
         return rc;
     if (*expires_ms < 0)
         return jwt__fail(refusal, TROUPE_EINVAL,
-                         "the token would never end: have it made with an \"exp\"");
+                         "the token has no expiry time: it needs an \"exp\"");
     if (*expires_ms <= longest_duration_ms && now_ms > 2 * longest_duration_ms)
         return jwt__fail(refusal, TROUPE_EINVAL,
-                         "the token's \"exp\" is so small that it must be a duration: have it made "
-                         "as a number of seconds since 1970");
+                         "the token's \"exp\" is so small that it must be a duration: expected a "
+                         "number of seconds since 1970");
     return jwt__fail(refusal, TROUPE_ETIMEOUT,
-                     "the token has expired %" PRId64 " s ago: get a new one, or log in again",
+                     "the token expired %" PRId64 " s ago: get a new one, or log in again",
                      (now_ms - *expires_ms) / 1000);
 }
 
@@ -171,11 +171,11 @@ static const char *name_fault(const json_t *value)
     struct troupe_bytes name = text_of(value);
     return value == NULL                                           ? "is missing"
            : json_is_integer(value)                                ? NULL
-           : !json_is_string(value)                                ? "is no text"
+           : !json_is_string(value)                                ? "is not a string"
            : name.len == 0                                         ? "is empty"
            : name.len > JWT_NAME_BYTES_MAX                         ? "has more than 79 bytes"
            : has_control(name)                                     ? "has a control character"
-           : name.data[0] == ' ' || name.data[name.len - 1] == ' ' ? "begins or ends with a blank"
+           : name.data[0] == ' ' || name.data[name.len - 1] == ' ' ? "begins or ends with a space"
                                                                    : NULL;
 }
 
@@ -189,13 +189,13 @@ static int take_name(const json_t *claims, const char *claim, struct jwt_identit
     const char *fault = name_fault(name);
     if (fault != NULL)
         return jwt__fail(refusal, TROUPE_EINVAL,
-                         "the token's %s, which names the caller, %s: have the login service put a "
-                         "name there, or set jwt-name-claim to another claim",
+                         "the token's %s, which names the caller, %s: configure the identity "
+                         "provider to put a name there, or set jwt-name-claim to another claim",
                          jwt__show(path).text, fault);
     if (is_unverified_email(claims, path))
         return jwt__fail(refusal, TROUPE_EINVAL,
-                         "the token's \"email\" names the caller, and is not verified: confirm the "
-                         "address with the login service, and log in again");
+                         "the token's \"email\" names the caller but is not verified: verify the "
+                         "address with the identity provider, and log in again");
     if (json_is_integer(name))
         snprintf(who->name, sizeof who->name, "%" JSON_INTEGER_FORMAT, json_integer_value(name));
     else
@@ -240,8 +240,7 @@ static int take_roles(const json_t *claims, const char *list, struct jwt_identit
     for (struct troupe_bytes path; next_item(&list, &path);)
         if (!add_roles(who, &used, find(claims, path)))
             return jwt__fail(refusal, TROUPE_EINVAL,
-                             "the token's %s is no list of roles: set jwt-roles-claim to a claim "
-                             "that is",
+                             "the token's %s is not a list of roles: check jwt-roles-claim",
                              jwt__show(path).text);
     return 0;
 }
@@ -266,8 +265,8 @@ static int take_claims(const json_t *claims, const char *list, struct jwt_identi
         return jwt__fail(refusal, TROUPE_ENOMEM, "out of memory: try again");
     if (len > JWT_CLAIMS_BYTES_MAX)
         return jwt__fail(refusal, TROUPE_ELIMIT,
-                         "the token's claims for handlers have %zu bytes, and may have %d: list "
-                         "fewer in jwt-claims",
+                         "the token's claims for handlers have %zu bytes, but the limit is %d: "
+                         "list fewer in jwt-claims",
                          len, JWT_CLAIMS_BYTES_MAX);
     who->claims[len] = 0;
     return 0;

@@ -8,7 +8,7 @@
 #include "common/jwt/jwt.h"
 #include "troupe/error.h"
 
-#define JWT_ALGORITHMS "RS256, ES256, PS256, or their 384 or 512"
+#define JWT_ALGORITHMS "RS256, ES256, PS256, or a 384 or 512 variant"
 
 enum { JWT_RSA_BITS_MIN = 2048, JWT_RSA_BITS_MAX = 8192, JWT_SHOWN_BYTES = 96 };
 

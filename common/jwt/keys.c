@@ -9,8 +9,8 @@
 #include "common/base/text.h"
 #include "common/jwt/jwt_impl.h"
 
-#define WANTED  "a JWKS, {\"keys\": [...]}: save what the login service has at its jwks_uri"
-#define DAMAGED "its numbers are missing or damaged: fetch it again"
+#define WANTED  "a JWKS, {\"keys\": [...]}: download it from the identity provider's jwks_uri"
+#define DAMAGED "its parameters are missing or damaged: fetch it again"
 
 /* Enough for 65537, and for all that OpenSSL verifies with. */
 enum { RSA_EXPONENT_BYTES_MAX = 8 };
@@ -31,7 +31,7 @@ static int parse_text(json_t **json, char *text, size_t len, const char *wanted,
                           : jwt_looks_like(troupe_bytes_of(first)) ? "is a token"
                                                                    : "is not JSON";
     if (instead != NULL)
-        return jwt__fail(errmsg, TROUPE_EINVAL, "the file %s, and should be %s", instead, wanted);
+        return jwt__fail(errmsg, TROUPE_EINVAL, "the file %s; expected %s", instead, wanted);
     *json = json_loads(text, JSON_REJECT_DUPLICATES, &error);
     if (*json == NULL)
         return jwt__fail(errmsg, TROUPE_EINVAL, "line %d, column %d: %s. The file should be %s",
@@ -43,7 +43,7 @@ int jwt__file_parse(json_t **json, struct troupe_bytes file, const char *wanted,
                     char errmsg[JWT_ERRMSG_BYTES])
 {
     if (file.len > JWT_KEYS_FILE_BYTES_MAX)
-        return jwt__fail(errmsg, TROUPE_EINVAL, "the file has more than %d bytes, and should be %s",
+        return jwt__fail(errmsg, TROUPE_EINVAL, "the file has more than %d bytes; expected %s",
                          JWT_KEYS_FILE_BYTES_MAX, wanted);
     char *text = calloc(1, file.len + 1);
     if (text == NULL)
@@ -100,9 +100,11 @@ static const char *measure_rsa(struct jwt_key *key, const json_t *json)
     if (bits == 0 || e_bits < 2 || e_bits > RSA_EXPONENT_BYTES_MAX * (size_t)8)
         return "its \"n\" or \"e\" is missing or damaged: fetch the set again";
     if (bits < JWT_RSA_BITS_MIN)
-        return "RSA with fewer than 2048 bits is too weak: have the login service make a new key";
+        return "RSA with fewer than 2048 bits is too weak: create a new key at the identity "
+               "provider";
     if (bits > JWT_RSA_BITS_MAX)
-        return "RSA with more than 8192 bits takes too long: have the login service make a new key";
+        return "RSA with more than 8192 bits is too slow: create a new key at the identity "
+               "provider";
     key->signature_bytes = (bits + 7) / 8;
     return NULL;
 }
@@ -121,14 +123,15 @@ static const char *read_purpose(struct jwt_key *key, const json_t *json, const c
 {
     const json_t *id = member(json, "kid"), *use = member(json, "use"), *alg = member(json, "alg");
     if (id != NULL && (!json_is_string(id) || json_string_length(id) > JWT_KEY_ID_BYTES_MAX))
-        return "its \"kid\" is no text of up to 255 bytes";
+        return "its \"kid\" must be a string of up to 255 bytes";
     snprintf(key->id, sizeof key->id, "%s", id != NULL ? json_string_value(id) : "");
     if (use != NULL && !is(use, "sig"))
         return "its \"use\" is not \"sig\", so it is not for signatures";
     if (!allows(member(json, "key_ops"), operation))
-        return "its \"key_ops\" are others, so it is not for signatures";
+        return "its \"key_ops\" do not allow this use for signatures";
     if (is(member(json, "kty"), "oct"))
-        return "it is a shared secret, with which every node could sign: use a key of RSA or EC";
+        return "it is a shared secret, which would let every node sign tokens: use an RSA or EC "
+               "key";
     key->only = jwt__algorithm(json_string_value(alg));
     return alg != NULL && key->only == NULL ? "its \"alg\" is not " JWT_ALGORITHMS : NULL;
 }
@@ -151,7 +154,7 @@ const char *jwt__key_read(struct jwt_key *key, json_t *json, const char *operati
 {
     *key = (struct jwt_key){0};
     if (!json_is_object(json))
-        return "it is no JSON object";
+        return "it is not a JSON object";
     const json_t *type = member(json, "kty");
     const char *why = read_purpose(key, json, operation);
     if (why == NULL && has_stray_padding(json))
@@ -169,7 +172,7 @@ const char *jwt__key_read(struct jwt_key *key, json_t *json, const char *operati
     if (jwt__key_algorithm(key) != NULL)
         return NULL;
     cjose_jwk_release(key->jwk);
-    return "its \"alg\" does not go with its \"kty\" and \"crv\"";
+    return "its \"alg\" does not match its \"kty\" and \"crv\"";
 }
 
 static int add(struct jwt_keys *keys, json_t *json, size_t index, char errmsg[JWT_ERRMSG_BYTES])
@@ -181,9 +184,8 @@ static int add(struct jwt_keys *keys, json_t *json, size_t index, char errmsg[JW
     if (member(json, "d") != NULL || member(json, "p") != NULL || member(json, "q") != NULL)
         return jwt__fail(
             errmsg, TROUPE_EINVAL,
-            "%s: it is private, and whoever reads it can sign. Nodes need the public "
-            "keys: jwks.json of troupe token key, or what the login service has at its "
-            "jwks_uri",
+            "%s: it is private, so anyone who reads it can sign tokens. Nodes need the public "
+            "keys: jwks.json from troupe token key, or the identity provider's jwks_uri",
             name);
     struct jwt_key *key = &keys->keys[keys->keys_n];
     const char *why = jwt__key_read(key, json, "verify");
@@ -203,18 +205,18 @@ static int add_all(struct jwt_keys *keys, json_t *json, char errmsg[JWT_ERRMSG_B
     const char *address = json_string_value(member(json, "jwks_uri"));
     bool single = list == NULL && member(json, "kty") != NULL;
     if (list == NULL && address != NULL)
-        return jwt__fail(errmsg, TROUPE_EINVAL,
-                         "the file describes the login service, and only says where its keys are: "
-                         "save what is at %s",
-                         SHOW(address));
+        return jwt__fail(
+            errmsg, TROUPE_EINVAL,
+            "the file is a discovery document, not a key set: download the keys from %s",
+            SHOW(address));
     if (!single && !json_is_array(list))
-        return jwt__fail(errmsg, TROUPE_EINVAL, "the file has no list \"keys\", and should be %s",
+        return jwt__fail(errmsg, TROUPE_EINVAL, "the file has no \"keys\" array; expected %s",
                          WANTED);
     size_t n = single ? 1 : json_array_size(list);
     if (n > JWT_KEYS_MAX)
         return jwt__fail(errmsg, TROUPE_EINVAL,
-                         "the file has %zu keys, and may have %d: remove those that sign no more",
-                         n, JWT_KEYS_MAX);
+                         "the file has %zu keys, but the limit is %d: remove unused keys", n,
+                         JWT_KEYS_MAX);
     keys->keys = calloc(n + 1, sizeof *keys->keys);
     keys->warnings = calloc(n + 1, sizeof *keys->warnings);
     if (keys->keys == NULL || keys->warnings == NULL)

@@ -29,7 +29,7 @@ int jwt_pair_make(struct jwt_pair *pair, const char *name, char errmsg[JWT_ERRMS
     if (algorithm == NULL)
         return jwt__fail(errmsg, TROUPE_EINVAL, "%s is not " JWT_ALGORITHMS, SHOW(name));
     if (RAND_bytes(id, sizeof id) != 1)
-        return jwt__fail(errmsg, TROUPE_EINVAL, "the system has no random numbers");
+        return jwt__fail(errmsg, TROUPE_EINVAL, "cannot get random bytes from the system");
     for (size_t i = 0; i < sizeof id; i++)
         snprintf(pair->id + 2 * i, 3, "%02x", id[i]);
     cjose_jwk_t *jwk = algorithm->curve == CJOSE_JWK_EC_INVALID
@@ -45,7 +45,7 @@ int jwt_pair_make(struct jwt_pair *pair, const char *name, char errmsg[JWT_ERRMS
 static int read_private_key(struct jwt_key *key, struct troupe_bytes file,
                             char errmsg[JWT_ERRMSG_BYTES])
 {
-#define WANTED "a private JWK, such as jwt.key of troupe token key"
+#define WANTED "a private JWK, such as jwt.key from troupe token key"
     json_t *json = NULL;
     int rc = jwt__file_parse(&json, file, WANTED, errmsg);
     if (rc != 0)
@@ -54,8 +54,7 @@ static int read_private_key(struct jwt_key *key, struct troupe_bytes file,
     const char *why = is_private ? jwt__key_read(key, json, "sign") : NULL;
     json_decref(json);
     if (!is_private)
-        return jwt__fail(errmsg, TROUPE_EINVAL,
-                         "the file is no private key, and should be " WANTED);
+        return jwt__fail(errmsg, TROUPE_EINVAL, "the file is not a private key; expected " WANTED);
     return why == NULL ? 0 : jwt__fail(errmsg, TROUPE_EINVAL, "the key cannot sign: %s", why);
 }
 
@@ -73,11 +72,12 @@ int jwt_sign(struct troupe_bytes private_key, const char *claims,
         cjose_jws_sign(key.jwk, header, (const uint8_t *)claims, strlen(claims), NULL);
     ERR_clear_error();
     if (jws == NULL || !cjose_jws_export(jws, &text, NULL) || text == NULL)
-        rc = jwt__fail(errmsg, TROUPE_EINVAL, "the key cannot sign: its numbers are damaged");
+        rc = jwt__fail(errmsg, TROUPE_EINVAL, "the key cannot sign: its parameters are damaged");
     else if (strlen(text) > JWT_TOKEN_BYTES_MAX)
-        rc = jwt__fail(errmsg, TROUPE_ELIMIT,
-                       "the token would have %zu bytes, and may have %d: leave out claims or roles",
-                       strlen(text), JWT_TOKEN_BYTES_MAX);
+        rc = jwt__fail(
+            errmsg, TROUPE_ELIMIT,
+            "the token would have %zu bytes, but the limit is %d: use fewer claims or roles",
+            strlen(text), JWT_TOKEN_BYTES_MAX);
     else
         memcpy(token, text, strlen(text) + 1);
     cjose_jws_release(jws);

@@ -31,10 +31,10 @@ const char *jwt__json_fault(const json_error_t *error)
 {
     switch (json_error_code(error)) {
     case json_error_duplicate_key:
-        return "a member is there twice";
+        return "it has a duplicate key";
     case json_error_null_character:
     case json_error_null_byte_in_key:
-        return "a text has the character NUL";
+        return "a string contains a NUL character";
     case json_error_invalid_utf8:
         return "it is not UTF-8";
     case json_error_numeric_overflow:
@@ -44,7 +44,7 @@ const char *jwt__json_fault(const json_error_t *error)
     case json_error_premature_end_of_input:
         return "the JSON ends too early";
     case json_error_end_of_input_expected:
-        return "something follows the JSON";
+        return "there is extra data after the JSON";
     default:
         return "it is not JSON";
     }

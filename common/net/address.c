@@ -66,7 +66,7 @@ static const char *split_host(struct part item, struct part *host, struct part *
         end = (size_t)(close - item.at) + 1;
         *host = (struct part){item.at + 1, end - 2};
         if (memchr(host->at, ':', host->len) == NULL)
-            return "what is in brackets is not an IPv6 address";
+            return "the text in brackets is not an IPv6 address";
     } else {
         const char *colon = memchr(item.at, ':', item.len);
         end = colon == NULL ? item.len : (size_t)(colon - item.at);
@@ -168,14 +168,14 @@ static int parse_item(struct address_list *list, struct part item, char *errmsg,
         if (rest.len == 0 || memchr(rest.at, '\0', rest.len) != NULL)
             return bad(item, "the path is missing", errmsg, errmsg_bytes);
         if (rest.len >= sizeof((struct sockaddr_un *)NULL)->sun_path)
-            return bad(item, "the path is longer than the 107 bytes of a unix socket", errmsg,
-                       errmsg_bytes);
+            return bad(item, "the path is longer than the 107 bytes allowed for a Unix socket",
+                       errmsg, errmsg_bytes);
         return append_ipc(list, rest);
     }
     if (!skip_prefix(&rest, "tcp://")) {
         for (size_t i = 0; i + 3 <= rest.len; i++)
             if (memcmp(rest.at + i, "://", 3) == 0)
-                return bad(item, "this version speaks tcp and ipc only", errmsg, errmsg_bytes);
+                return bad(item, "only tcp and ipc are supported", errmsg, errmsg_bytes);
     }
     return parse_tcp(list, item, rest, errmsg, errmsg_bytes);
 }

@@ -14,7 +14,7 @@ static bool is_another_node(struct dial *d)
     const char *node = tls_stream_node(&d->stream), *meant = d->options.node;
     if (meant[0] == '\0' || node == NULL || strcmp(node, meant) == 0)
         return false;
-    snprintf(d->why, sizeof d->why, "node %s answers there, and %s is meant", node, meant);
+    snprintf(d->why, sizeof d->why, "reached node %s, but expected %s", node, meant);
     return true;
 }
 
@@ -87,11 +87,10 @@ static int check_greeting(struct dial *d)
         return 0;
     snprintf(d->why, sizeof d->why, "%s",
              d->theirs[0] == TLS_ALERT_BYTE
-                 ? "the node there takes TLS only: a CA and a certificate are needed, or the "
-                   "cluster's secret"
+                 ? "the node requires TLS: provide a CA and a certificate, or the cluster secret"
              : d->options.port == TLS_PORT_GOSSIP
-                 ? "what answers there does not speak Troupe's gossip; is it the right port?"
-                 : "what answers there does not speak Troupe's RPC; is it the right port?");
+                 ? "the server does not speak Troupe's gossip protocol; is it the right port?"
+                 : "the server does not speak Troupe's RPC protocol; is it the right port?");
     return NNG_EPROTO;
 }
 

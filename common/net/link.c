@@ -132,7 +132,8 @@ void link__break_nng(struct link *l, const char *doing, int rv, const char *tls)
         link_break(l, "the node closed the connection");
         return;
     case NNG_EADDRINVAL:
-        link_break(l, "the name cannot be resolved, or this machine has no address of its kind");
+        link_break(l,
+                   "the name cannot be resolved, or this machine has no address in that IP family");
         return;
     default:
         snprintf(why, sizeof why, "%s: %s", doing, nng_strerror(rv));

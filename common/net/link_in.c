@@ -106,7 +106,7 @@ void link__recv_done(void *arg)
     link__burst = NULL;
     link_flush(l);
     if (!sane)
-        link_break(l, "what answers there sent a frame that is malformed or over the limit");
+        link_break(l, "the server sent a frame that is malformed or over the limit");
     else if (!in_reserve(l, need))
         link_break(l, "out of memory");
     else

@@ -100,10 +100,11 @@ static int take_line(struct reader *r, char *text, unsigned number)
     if (text[0] == '[') {
         char *end = strchr(text, ']');
         if (end == NULL)
-            return fail(r, "a section is written [node]");
+            return fail(r, "invalid section header: expected [node]");
         char *rest = text_skip(end + 1);
         if (strchr("#;", *rest) == NULL && strchr(rest, '=') != NULL)
-            return fail(r, "a section has a line of its own: write the setting on the next one");
+            return fail(
+                r, "a section header must be on its own line: move the setting to the next line");
         *end = '\0';
         r->section = text + 1;
         return 0;

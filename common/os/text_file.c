@@ -58,7 +58,7 @@ int text_file_read_marked(const char *path, size_t most, char **text, bool *mark
     if (rc != 0)
         fail(errmsg, path, strerror(rc));
     else if (len > most)
-        snprintf(errmsg, TEXT_FILE_ERRMSG_BYTES, "%.300s: it has more than %zu KiB", path,
+        snprintf(errmsg, TEXT_FILE_ERRMSG_BYTES, "%.300s: the file is larger than %zu KiB", path,
                  most / 1024);
     else if (!text_clean(*text, &len, why))
         fail(errmsg, path, why);
@@ -82,7 +82,7 @@ int text_file_check_private(const char *path, char errmsg[TEXT_FILE_ERRMSG_BYTES
         return fail(errmsg, path, strerror(errno));
     if ((st.st_mode & S_IROTH) != 0 && S_ISREG(st.st_mode))
         return fail(errmsg, path,
-                    "everybody on this machine can read it; chmod o-rwx it, and think about a new "
-                    "one");
+                    "the file is world-readable; run chmod o-rwx on it, and consider replacing the "
+                    "credential");
     return 0;
 }

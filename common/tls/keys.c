@@ -44,7 +44,7 @@ static int bad_file(const char *path, const char *what, char errmsg[TLS_ERRMSG_B
     ERR_clear_error();
     if (missing)
         return tls__fail(errmsg, "%.200s: %s", path, strerror(ERR_GET_REASON(code)));
-    return tls__fail(errmsg, "%.200s: there is no %s in it that can be read (%s)", path, what,
+    return tls__fail(errmsg, "%.200s: no readable %s found (%s)", path, what,
                      reason == NULL ? "is it a PEM file?" : reason);
 }
 
@@ -74,7 +74,7 @@ bool tls__identity_of(struct tls_identity *identity, X509 *certificate)
 static int check_time(X509 *x, const char *path, char errmsg[TLS_ERRMSG_BYTES])
 {
     if (X509_cmp_current_time(X509_get0_notAfter(x)) < 0)
-        return tls__fail(errmsg, "%.200s: the certificate has expired: make a new one", path);
+        return tls__fail(errmsg, "%.200s: the certificate has expired: create a new one", path);
     if (X509_cmp_current_time(X509_get0_notBefore(x)) > 0)
         return tls__fail(errmsg,
                          "%.200s: the certificate is not valid yet: is this machine's clock right?",
@@ -98,8 +98,8 @@ static int check_own(const struct tls_options *o, X509 *x, char errmsg[TLS_ERRMS
         return 0;
     tls_identity_format(&should, uri);
     return tls__fail(errmsg,
-                     "%.200s: the certificate is not that of this node, %s: troupe cert node %s "
-                     "--cluster %s",
+                     "%.200s: the certificate does not identify this node, %s; run: troupe cert "
+                     "node %s --cluster %s",
                      o->certificate, uri, o->node, o->cluster);
 }
 
@@ -128,8 +128,8 @@ static int use_key(struct tls_keys *k, const struct tls_options *o, char errmsg[
     ERR_clear_error();
     if (asked)
         return tls__fail(errmsg,
-                         "%.200s: the key has a password, and nobody is there to type it: openssl "
-                         "pkey -in OLD -out NEW writes it without",
+                         "%.200s: the key has a password, which is not supported; remove it with: "
+                         "openssl pkey -in OLD -out NEW",
                          o->key);
     return tls__fail(errmsg, "%.200s: the key does not belong to the certificate %.200s", o->key,
                      o->certificate);
@@ -167,7 +167,7 @@ static int use_certificate(struct tls_keys *k, const struct tls_options *o,
 static int use_ca(struct tls_keys *k, const char *path, char errmsg[TLS_ERRMSG_BYTES])
 {
     if (SSL_CTX_load_verify_file(k->ssl, path) != 1)
-        return bad_file(path, "certificate of a CA", errmsg);
+        return bad_file(path, "CA certificate", errmsg);
     STACK_OF(X509_OBJECT) *all = X509_STORE_get0_objects(SSL_CTX_get_cert_store(k->ssl));
     k->ca_ends_s = 0;
     for (int i = 0; i < sk_X509_OBJECT_num(all); i++) {
@@ -185,7 +185,7 @@ static int use_crl(struct tls_keys *k, const char *path, char errmsg[TLS_ERRMSG_
     X509_STORE *store = SSL_CTX_get_cert_store(k->ssl);
     X509_LOOKUP *lookup = X509_STORE_add_lookup(store, X509_LOOKUP_file());
     if (lookup == NULL || X509_load_crl_file(lookup, path, X509_FILETYPE_PEM) < 1)
-        return bad_file(path, "list of revoked certificates", errmsg);
+        return bad_file(path, "certificate revocation list", errmsg);
     X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK);
     return 0;
 }
@@ -220,14 +220,15 @@ static int check_options(const struct tls_options *o, char errmsg[TLS_ERRMSG_BYT
 {
     bool certificate = is_given(o->certificate), key = is_given(o->key), ca = is_given(o->ca);
     if (certificate != key)
-        return tls__fail(errmsg, "a certificate and its key belong together: the %s is not given",
+        return tls__fail(errmsg,
+                         "a certificate and its key must be set together: the %s is missing",
                          key ? "certificate" : "key");
     if (certificate && !ca)
-        return tls__fail(errmsg, "there is a certificate, and no CA to check those of others with");
+        return tls__fail(errmsg, "a certificate is set, but no CA to verify peers with");
     if (is_given(o->crl) && !ca)
-        return tls__fail(errmsg, "there is a list of revoked certificates, and no CA");
+        return tls__fail(errmsg, "a certificate revocation list is set, but no CA");
     if (!ca && !is_given(o->secret))
-        return tls__fail(errmsg, "TLS needs the certificate of a CA, or the cluster's secret");
+        return tls__fail(errmsg, "TLS needs a CA certificate or the cluster secret");
     return 0;
 }
 

@@ -31,7 +31,7 @@ FILE *tls__open_out(const char *path, int flags, mode_t mode, char errmsg[TLS_ER
     int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | flags, mode);
     FILE *f = fd < 0 ? NULL : fdopen(fd, "w");
     if (f == NULL && errno == EEXIST)
-        tls__fail(errmsg, "%.200s is there already: remove it if nobody uses it", path);
+        tls__fail(errmsg, "%.200s already exists: remove it if it is not in use", path);
     else if (f == NULL)
         tls__fail(errmsg, "%.200s: %s", path, strerror(errno));
     return f;
@@ -159,8 +159,8 @@ int tls_mint_ca(const struct tls_mint *m, const char *cluster, char errmsg[TLS_E
               extend(x, x, NID_key_usage, "critical,keyCertSign,cRLSign") &&
               extend(x, x, NID_subject_key_identifier, "hash") &&
               X509_sign(x, key, EVP_sha256()) > 0;
-    int rc =
-        ok ? write_pair(&m->out, x, key, errmsg) : tls__openssl_failed("cannot make a CA", errmsg);
+    int rc = ok ? write_pair(&m->out, x, key, errmsg)
+                : tls__openssl_failed("cannot create a CA", errmsg);
     X509_free(x);
     EVP_PKEY_free(key);
     return rc;
@@ -183,7 +183,8 @@ static bool list_names(const struct tls_identity *who, const char *const *hosts,
         size_t bytes = strlen(host);
         if (bytes == 0 || bytes > 253 || strspn(host, allowed) != bytes ||
             (!is_address && strchr(host, ':') != NULL) || len + bytes + 6 > NAMES_BYTES) {
-            tls__fail(errmsg, "'%.80s' is no name or address of a host, or there are too many",
+            tls__fail(errmsg,
+                      "'%.80s' is not a valid host name or address, or there are too many hosts",
                       host);
             return false;
         }
@@ -220,7 +221,7 @@ int tls_mint_certificate(const struct tls_mint *m, const struct tls_pair *ca,
     if (x != NULL && sign(x, issuer, issuer_key, who->role == TLS_NODE, names))
         rc = write_pair(&m->out, x, key, errmsg);
     else if (issuer != NULL)
-        rc = tls__openssl_failed("cannot make a certificate", errmsg);
+        rc = tls__openssl_failed("cannot create a certificate", errmsg);
     X509_free(x);
     EVP_PKEY_free(key);
     EVP_PKEY_free(issuer_key);
@@ -238,5 +239,5 @@ int tls_mint_cluster(const char *ca, char cluster[TLS_NAME_BYTES], char errmsg[T
     X509_free(x);
     if (len > 0 && tls_name_is_valid(cluster))
         return 0;
-    return tls__fail(errmsg, "%.200s: it was not made by troupe cert ca: give --cluster", ca);
+    return tls__fail(errmsg, "%.200s: not created by troupe cert ca; specify --cluster", ca);
 }

@@ -38,7 +38,8 @@ static lists *read_lists(const char *path, char errmsg[TLS_ERRMSG_BYTES])
     if (all != NULL && whole)
         return all;
     lists_free(all);
-    tls__fail(errmsg, "%.200s: the list is damaged: take a node's copy of it", path);
+    tls__fail(errmsg, "%.200s: the revocation list is damaged: restore it from a node's copy",
+              path);
     return NULL;
 }
 
@@ -130,7 +131,8 @@ int tls_mint_revoke(const struct tls_pair *ca, const char *certificate, const ch
     if (x != NULL && X509_verify(x, key) == 1)
         rc = revoke(issuer, key, x, list, errmsg);
     else if (x != NULL)
-        tls__fail(errmsg, "%.200s: it is of another CA than %.200s, and only that can revoke it",
+        tls__fail(errmsg,
+                  "%.200s: not issued by the CA of %.200s; only the issuing CA can revoke it",
                   certificate, ca->key);
     ERR_clear_error();
     X509_free(x);

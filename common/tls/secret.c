@@ -53,10 +53,10 @@ static int take_line(struct tls_keys *keys, char *line, bool marked, const char 
     if (*text_skip(line) == '\0' || *text_skip(line) == '#')
         return 0;
     if (len < TLS_SECRET_BYTES_MIN || len >= TLS_SECRET_BYTES_MAX)
-        return tls__fail(errmsg,
-                         "%.200s: line %u has %zu characters, and a secret needs %d to %d: openssl "
-                         "rand -hex 32",
-                         path, number, len, TLS_SECRET_BYTES_MIN, TLS_SECRET_BYTES_MAX - 1);
+        return tls__fail(
+            errmsg,
+            "%.200s: line %u has %zu characters, but a secret needs %d to %d: openssl rand -hex 32",
+            path, number, len, TLS_SECRET_BYTES_MIN, TLS_SECRET_BYTES_MAX - 1);
     if (keys->secrets_n == (size_t)2 * TLS_SECRETS_MAX)
         return tls__fail(errmsg, "%.200s: more than %d secrets", path, TLS_SECRETS_MAX);
     add_both(keys, line, len, marked);
@@ -79,7 +79,8 @@ int tls__read_secrets(struct tls_keys *keys, const char *path, char errmsg[TLS_E
     OPENSSL_cleanse(text, len);
     free(text);
     if (rc == 0 && keys->secrets_n == 0)
-        return tls__fail(errmsg, "%.200s: there is no secret in it: openssl rand -hex 32 >%.200s",
+        return tls__fail(errmsg,
+                         "%.200s: the file contains no secret; run: openssl rand -hex 32 >%.200s",
                          path, path);
     return rc;
 }

@@ -46,12 +46,12 @@ bool tls_session_is_welcome(struct tls_session *s, struct tls_context *context)
     if (keys != former && x != NULL)
         why = look_at_certificate(s, keys, x);
     else if (keys != former && s->peer.role == TLS_MEMBER && !knows_secret(s, keys))
-        why = "the secret that it has shown is none of ours any more";
+        why = "the peer's secret has been removed";
     bool moves = why == NULL && s->state == TLS_OPEN;
     if (moves)
         s->keys = keys;
     tls_keys_unref(moves ? former : keys);
     if (why != NULL)
-        snprintf(s->why, sizeof s->why, "it was let in before, and would not be today: %s", why);
+        snprintf(s->why, sizeof s->why, "the peer's credentials are no longer valid: %s", why);
     return why == NULL;
 }

@@ -39,9 +39,9 @@ static const char *refuse(const struct tls_session *s, const struct tls_identity
 {
     bool node_wanted = !s->server || !is_open_port(s->port);
     if (node_wanted && who->role != TLS_NODE)
-        return "its certificate is a user's, and only nodes may do that";
+        return "the peer has a user certificate, but a node certificate is required";
     if (s->keys->cluster[0] != '\0' && strcmp(s->keys->cluster, who->cluster) != 0)
-        return "its certificate is of another cluster";
+        return "the peer's certificate belongs to another cluster";
     return NULL;
 }
 
@@ -50,7 +50,7 @@ static bool is_welcome(struct tls_session *s, X509 *certificate)
     char text[TLS_WHY_BYTES], uri[TLS_URI_BYTES];
     struct tls_identity who;
     if (!tls__identity_of(&who, certificate)) {
-        say(s, "its certificate does not say who it is: it needs a subjectAltName such as "
+        say(s, "the peer's certificate has no identity: it needs a subjectAltName such as "
                "URI:troupe://CLUSTER/user/NAME");
         return false;
     }
@@ -81,7 +81,7 @@ static int verify(int ok, X509_STORE_CTX *store)
         return 1;
     }
     if (!ok && !s->keys->has_ca)
-        say(s, "it does not know our secret, and shows a certificate, for which there is no CA");
+        say(s, "the peer does not know our secret, and no CA is set to verify its certificate");
     if (!ok || X509_STORE_CTX_get_error_depth(store) > 0)
         return ok;
     if (is_welcome(s, X509_STORE_CTX_get_current_cert(store)))
@@ -153,7 +153,7 @@ static int choose_port(SSL *ssl, const unsigned char **chosen, unsigned char *ch
         *chosen_len = (unsigned char)(len - 1);
         return SSL_TLSEXT_ERR_OK;
     }
-    say(s, "it wants another kind of port, or another program");
+    say(s, "the peer requested a different protocol (ALPN); is it the right port?");
     return SSL_TLSEXT_ERR_ALERT_FATAL;
 }
 
@@ -186,7 +186,7 @@ bool tls__accept(struct tls_session *s)
     unsigned port_len;
     SSL_get0_alpn_selected(s->ssl, &port, &port_len);
     if (port_len == 0 && (!is_open_port(s->port) || !s->server)) {
-        say(s, "it does not say which port it wants: it is no part of Troupe");
+        say(s, "the peer requested no protocol (ALPN), so it is not a Troupe client or node");
         return false;
     }
     if (SSL_session_reused(s->ssl)) /* there are no other sessions than those of secrets */
@@ -201,20 +201,20 @@ static const char *alert_text(int alert)
 {
     switch (alert) {
     case SSL_AD_BAD_CERTIFICATE:
-        return "it does not take our certificate: another cluster's, or a user's where a node's is "
-               "wanted";
+        return "the peer rejected our certificate: it belongs to another cluster, or a node "
+               "certificate is required";
     case SSL_AD_UNKNOWN_CA:
-        return "it does not know the CA of our certificate";
+        return "the peer does not know the CA of our certificate";
     case SSL_AD_CERTIFICATE_EXPIRED:
-        return "our certificate has expired, it says";
+        return "the peer reports that our certificate has expired";
     case SSL_AD_CERTIFICATE_REVOKED:
-        return "our certificate has been revoked, it says";
+        return "the peer reports that our certificate has been revoked";
     case SSL_AD_CERTIFICATE_REQUIRED:
-        return "it wants a certificate or the cluster's secret";
+        return "the peer requires a certificate or the cluster secret";
     case SSL_AD_HANDSHAKE_FAILURE:
-        return "it shares no secret with us, and has no certificate";
+        return "the peer shares no secret with us and has no certificate";
     case SSL_AD_NO_APPLICATION_PROTOCOL:
-        return "it is another port than the one that was meant";
+        return "the port serves a different protocol; is it the right port?";
     default:
         return NULL;
     }
@@ -228,15 +228,15 @@ void tls__explain(struct tls_session *s)
     const char *alert =
         reason > SSL_AD_REASON_OFFSET ? alert_text(reason - SSL_AD_REASON_OFFSET) : NULL;
     if (reason == SSL_R_CERTIFICATE_VERIFY_FAILED && verified != X509_V_OK)
-        snprintf(text, sizeof text, "its certificate is not good: %s",
+        snprintf(text, sizeof text, "the peer's certificate is invalid: %s",
                  X509_verify_cert_error_string(verified));
     else if (reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE ||
              reason == SSL_R_NO_SHARED_CIPHER || reason == SSL_R_NO_SUITABLE_SIGNATURE_ALGORITHM)
-        snprintf(text, sizeof text, "it shows neither a certificate nor a secret that is known");
+        snprintf(text, sizeof text, "the peer presented neither a certificate nor a known secret");
     else if (alert != NULL)
         snprintf(text, sizeof text, "%s", alert);
     else
         snprintf(text, sizeof text, "TLS: %s",
-                 reason == 0 ? "it broke off" : ERR_reason_error_string(ERR_peek_error()));
+                 reason == 0 ? "connection aborted" : ERR_reason_error_string(ERR_peek_error()));
     say(s, text);
 }

@@ -307,7 +307,8 @@ static int refuse_plain(struct tls_side *t)
         memcpy(twice + sizeof alert, alert, sizeof alert);
         t->sending = (struct tls_output){twice, 2 * sizeof alert, 2 * sizeof alert};
     }
-    return fail(t, NNG_EPROTO, "it speaks without TLS, which tls = require does not allow");
+    return fail(t, NNG_EPROTO,
+                "the peer connected without TLS, which tls = require does not allow");
 }
 
 static int shake(struct tls_side *t)
@@ -422,6 +423,6 @@ int tls__received(struct tls_stream *s, nng_aio *aio, size_t *n)
         take(t, got);
     }
     if (t->met_plain)
-        return fail(t, NNG_EPROTO, "the node there speaks without TLS");
+        return fail(t, NNG_EPROTO, "the node does not use TLS");
     return t->phase == SHAKE ? shake(t) : decrypt(t, n);
 }

@@ -133,9 +133,9 @@ static void report_bad_input(struct cluster *c, const struct gossip_stats *s)
     count(turned_away, s->turned_away - c->logged.turned_away);
     count(crowded_out, s->crowded_out - c->logged.crowded_out);
     log_line(LOG_LEVEL_WARN,
-             "gossip: connections that spoke something else, or too much: who talks to this port?",
-             "oversized", oversized, "malformed", malformed, "turned_away", turned_away,
-             "crowded_out", crowded_out, NULL);
+             "gossip: invalid or excess connections; check what connects to this port", "oversized",
+             oversized, "malformed", malformed, "turned_away", turned_away, "crowded_out",
+             crowded_out, NULL);
 }
 
 void cluster_report(struct cluster *c)
@@ -151,8 +151,8 @@ void cluster_report(struct cluster *c)
     if (dropped == c->dropped_logged)
         return;
     count(text, dropped - c->dropped_logged);
-    log_line(LOG_LEVEL_WARN, "gossip came in faster than it could be handled: some was dropped",
-             "dropped", text, NULL);
+    log_line(LOG_LEVEL_WARN, "gossip: frames arrived too fast; some were dropped", "dropped", text,
+             NULL);
     c->dropped_logged = dropped;
 }
 

@@ -9,21 +9,18 @@
 
 static const char help[] =
     "Usage: troupe-node copy --from STORE --to STORE [--cluster NAME]\n\n"
-    "Copies all that a cluster has in its store to another one, of the same or another sort. Stop "
-    "all\n"
-    "nodes of the cluster first, and start them on the new store afterwards: the cluster is the "
-    "same,\n"
-    "with its entities, request ids, reminders and messages. The old store stays as it is.\n\n"
+    "Copies a cluster to another store of the same or a different type, including its entities,\n"
+    "request ids, reminders and messages. Stop all nodes first, and start them on the new store\n"
+    "afterwards. The source store is not changed.\n\n"
     "  troupe-node copy --from sqlite:troupe.db --to postgres://troupe@db.example/troupe\n\n"
     "Options:\n"
-    "  --from STORE     where the cluster is: sqlite:FILE or postgres://…\n"
-    "  --to STORE       where it is to go; there must be no cluster of that name\n"
-    "  --cluster NAME   which cluster (default: troupe)\n"
-    "  --help           show this\n\n"
-    "A copy that ended too early can be started again; until it is complete, no node uses it.\n"
-    "Exit codes: 0 copied; 2 wrong usage, or the cluster is not where it should be, or where it "
-    "should\n"
-    "not; 3 a store cannot be used; 4 a node may still run.\n";
+    "  --from STORE     source store: sqlite:FILE or postgres://…\n"
+    "  --to STORE       destination store; must not contain a cluster with this name\n"
+    "  --cluster NAME   cluster to copy (default: troupe)\n"
+    "  --help           show this help\n\n"
+    "If the copy is interrupted, run it again. Nodes do not use an incomplete copy.\n"
+    "Exit codes: 0 copied; 2 invalid usage, or the cluster is missing from the source or exists\n"
+    "in the destination; 3 a store cannot be used; 4 a node may still be running.\n";
 
 struct words {
     const char *from, *to, *cluster;
@@ -62,8 +59,8 @@ int node_copy(int argc, char **argv)
         return NODE_EXIT_OK;
     }
     if (!read_words(&w, argc, argv)) {
-        fprintf(stderr, "troupe-node copy: it takes --from STORE --to STORE [--cluster NAME]; "
-                        "`troupe-node copy --help` tells more\n");
+        fprintf(stderr, "troupe-node copy: expected --from STORE --to STORE [--cluster NAME]; see "
+                        "`troupe-node copy --help`\n");
         return NODE_EXIT_USAGE;
     }
     int rc = store_copy(w.from, w.to, w.cluster, maintenance_report, stdout, errmsg);

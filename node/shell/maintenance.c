@@ -40,8 +40,8 @@ enum node_exit node_migrate(const struct config *config, bool dry_run)
     int rc = store_find(config->store, errmsg);
     if (rc == TROUPE_EUNAVAILABLE) {
         snprintf(why, sizeof why,
-                 "%s, so nothing was done: say which database is meant, by --store URL. A new file "
-                 "needs no migrate: the first node makes it",
+                 "%s, so nothing was done: specify the database with --store URL. A new file needs "
+                 "no migration: the first node creates it",
                  errmsg);
         return maintenance_end(rc, "migrate", why);
     }
@@ -69,8 +69,8 @@ static bool is_meant(const struct config *config)
         return true;
     store_url_show(config->store, store, sizeof store);
     fprintf(stderr,
-            "This removes the cluster '%s' with all its entities from %s.\n"
-            "Write its name again to go on: ",
+            "This removes the cluster '%s' with all its entities from %s.\nType the cluster name "
+            "to confirm: ",
             config->drop, store);
     if (fgets(line, sizeof line, stdin) != NULL)
         line[strcspn(line, "\n")] = '\0';
@@ -81,11 +81,12 @@ enum node_exit node_drop_cluster(const struct config *config)
 {
     char errmsg[STORE_ERRMSG_BYTES];
     if (strlen(config->drop) > STORE_NAME_BYTES_MAX) {
-        fprintf(stderr, "troupe-node: drop-cluster: no cluster has a name as long as that\n");
+        fprintf(stderr, "troupe-node: drop-cluster: the cluster name is too long\n");
         return NODE_EXIT_USAGE;
     }
     if (!is_meant(config)) {
-        fprintf(stderr, "\ntroupe-node: drop-cluster: that is not its name: nothing was changed\n");
+        fprintf(stderr,
+                "\ntroupe-node: drop-cluster: the name does not match: nothing was changed\n");
         return NODE_EXIT_USAGE;
     }
     int rc = store_drop_cluster(config->store, config->drop, maintenance_report, stdout, errmsg);

@@ -87,16 +87,16 @@ void memory_table_make(struct memory_table *t, const struct config *c, uint64_t 
     uint64_t workers = config_worker_programs(c) * c->worker_copies;
     *t = (struct memory_table){.container_mib =
                                    container_bytes == 0 ? MEMORY_UNLIMITED : container_bytes >> 20};
-    add(t, "entities, with the allocator's share", "memory-max",
+    add(t, "entities, with allocator overhead", "memory-max",
         c->memory_max == 0 ? MEMORY_UNLIMITED
                            : (mib_of(c->memory_max) * ENTITIES_PERCENT + 99) / 100);
-    add(t, "requests of clients", "rpc-memory-max", port_mib);
+    add(t, "client requests", "rpc-memory-max", port_mib);
     if (!config_is_alone(c))
-        add(t, "requests of other nodes", "rpc-memory-max", port_mib);
+        add(t, "requests from other nodes", "rpc-memory-max", port_mib);
     if (c->http_listen[0] != '\0')
-        add(t, "HTTP: bodies, calls, unread answers", "rpc-memory-max", HTTP_BUDGETS * port_mib);
+        add(t, "HTTP: bodies, calls, unread responses", "rpc-memory-max", HTTP_BUDGETS * port_mib);
     if (workers > 0)
-        add(t, "workers, an allowance for each", "worker-copies", workers * WORKER_MIB);
+        add(t, "workers (estimate)", "worker-copies", workers * WORKER_MIB);
     if (strncmp(c->store, "memory:", 7) == 0 ||
         (strncmp(c->store, "sqlite:", 7) == 0 && is_in_tmpfs(c->store + 7)))
         add(t, "the store, in memory or a tmpfs", "store", MEMORY_UNLIMITED);
@@ -105,11 +105,11 @@ void memory_table_make(struct memory_table *t, const struct config *c, uint64_t 
     add(t, "messages to the entities of one kind", "", mib_of(LETTERS_BYTES_MAX));
     add(t, "events and views", "", mib_of(TOPICS_RING_BYTES_MAX + TOPICS_VIEW_BYTES_MAX));
     if (!config_is_alone(c))
-        add(t, "requests that wait for one other node", "", mib_of(PEERS_QUEUE_BYTES_MAX));
+        add(t, "requests queued for one other node", "", mib_of(PEERS_QUEUE_BYTES_MAX));
     if (c->jwt_keys[0] != '\0')
-        add(t, "tokens that have been checked", "", mib_of(TOKEN_CACHE_BYTES_MAX));
+        add(t, "token cache", "", mib_of(TOKEN_CACHE_BYTES_MAX));
     if (c->guardian)
-        add(t, "black box and history", "", mib_of(regions_bytes()));
+        add(t, "crash diagnostics and metrics history", "", mib_of(regions_bytes()));
     add(t, "the program", "", PROGRAM_MIB);
     add_copies(t, c);
 }
@@ -173,9 +173,9 @@ static void lower(const char *setting, uint64_t *bytes, uint64_t to)
 {
     char wanted[NUMBER_BYTES], taken[NUMBER_BYTES];
     if (to < *bytes)
-        log_line(LOG_LEVEL_INFO, "a limit is lowered to fit the container or the run folder",
-                 "setting", setting, "from", show(mib_of(*bytes), wanted), "to",
-                 show(mib_of(to), taken), NULL);
+        log_line(LOG_LEVEL_INFO, "lowered a limit to fit the container or run-folder", "setting",
+                 setting, "from", show(mib_of(*bytes), wanted), "to", show(mib_of(to), taken),
+                 NULL);
     *bytes = to;
 }
 
@@ -197,6 +197,6 @@ void memory_table_print(const struct memory_table *t, FILE *out)
     fputs("\n# Memory that these settings allow:\n", out);
     for (size_t i = 0; i < t->rows_n; i++)
         print_row(out, t->rows[i].what, t->rows[i].mib, t->rows[i].setting);
-    print_row(out, "sum", t->sum_mib, has_unlimited(t) ? "and what has no limit" : "");
-    print_row(out, "the container", t->container_mib, memory_table_fits(t) ? "" : "too little");
+    print_row(out, "sum", t->sum_mib, has_unlimited(t) ? "plus the rows without a limit" : "");
+    print_row(out, "the container", t->container_mib, memory_table_fits(t) ? "" : "too small");
 }

@@ -68,7 +68,7 @@ static void on_store_closed(void *data)
     uv_close((uv_handle_t *)&n->tick, NULL);
     uv_close((uv_handle_t *)&n->hold, NULL);
     if (n->cluster.looks_up) /* the loop, and libuv at the exit, would wait for the resolver */
-        leave(n, LOG_LEVEL_INFO, "a name is still being looked up: not waiting for that");
+        leave(n, LOG_LEVEL_INFO, "exiting without waiting for a pending DNS lookup");
 }
 
 static void on_cluster_closed(void *data)
@@ -79,7 +79,7 @@ static void on_cluster_closed(void *data)
 
 static void on_store_late(uv_timer_t *timer)
 {
-    leave(timer->data, LOG_LEVEL_WARN, "the store does not close: exiting all the same");
+    leave(timer->data, LOG_LEVEL_WARN, "the store did not close in time; exiting anyway");
 }
 
 static void close_all(struct node *n)
@@ -88,17 +88,17 @@ static void close_all(struct node *n)
         return;
     n->closing = true;
     if (!rpc_close(n->rpc, REPLIES_OUT_MS))
-        leave(n, LOG_LEVEL_WARN, "connections to clients do not close: exiting all the same");
+        leave(n, LOG_LEVEL_WARN, "client connections did not close in time; exiting anyway");
     n->rpc = NULL;
     n->cluster.peer_rpc = NULL;
     if (!rpc_close(n->peer_rpc, REPLIES_OUT_MS))
-        leave(n, LOG_LEVEL_WARN, "connections of other nodes do not close: exiting all the same");
+        leave(n, LOG_LEVEL_WARN, "peer connections did not close in time; exiting anyway");
     n->peer_rpc = NULL;
     if (!web_close(n->web, REPLIES_OUT_MS))
-        leave(n, LOG_LEVEL_WARN, "connections of HTTP do not close: exiting all the same");
+        leave(n, LOG_LEVEL_WARN, "HTTP connections did not close in time; exiting anyway");
     n->web = NULL;
     if (!worker_pool_close(n->workers, WORKERS_OUT_MS))
-        leave(n, LOG_LEVEL_WARN, "workers do not end: exiting all the same");
+        leave(n, LOG_LEVEL_WARN, "workers did not stop in time; exiting anyway");
     uv_timer_start(&n->watch, on_store_late, STORE_CLOSE_MS, 0);
     cluster_close(&n->cluster, on_cluster_closed, n);
 }
@@ -132,10 +132,9 @@ static void on_stop_timeout(uv_timer_t *timer)
     core_stats(&n->core, &s);
     if (s.entities_dirty == 0 && s.saves_in_flight == 0) {
         log_line(LOG_LEVEL_WARN,
-                 "everything is persisted, but the lease could not be given back: it will run out "
-                 "by itself",
+                 "everything is persisted, but the lease could not be released; it will expire",
                  "store", n->store_masked, NULL);
-        leave(n, LOG_LEVEL_WARN, "stop-timeout is over: exiting");
+        leave(n, LOG_LEVEL_WARN, "stop-timeout exceeded; exiting");
     }
     snprintf(dirty, sizeof dirty, "%" PRIu64, s.entities_dirty);
     log_line(LOG_LEVEL_ERROR, "not everything could be persisted",
@@ -143,7 +142,7 @@ static void on_stop_timeout(uv_timer_t *timer)
              n->store_masked, NULL);
     if (n->code == NODE_EXIT_OK)
         n->code = NODE_EXIT_FAULT;
-    leave(n, LOG_LEVEL_ERROR, "stop-timeout is over: exiting");
+    leave(n, LOG_LEVEL_ERROR, "stop-timeout exceeded; exiting");
 }
 
 static void watch_stop(struct node *n)
@@ -158,8 +157,7 @@ static void begin_stop(struct node *n)
     if (n->ended)
         return;
     if (n->stopping) {
-        log_line(LOG_LEVEL_INFO,
-                 "still stopping; it takes as long as the store needs, or stop-timeout", NULL);
+        log_line(LOG_LEVEL_INFO, "still stopping; waiting for the store, up to stop-timeout", NULL);
         return;
     }
     watch_stop(n);
@@ -190,7 +188,7 @@ static bool linger(struct node *n)
         return false;
     n->linger_ticks = (n->config->stop_linger_ms + TICK_MS - 1) / TICK_MS;
     web_serves(n->web, false);
-    log_line(LOG_LEVEL_INFO, "not ready any more: serving on until load balancers know", NULL);
+    log_line(LOG_LEVEL_INFO, "no longer ready; still serving until load balancers notice", NULL);
     uv_timer_start(&n->tick, on_tick, TICK_MS, TICK_MS);
     return true;
 }
@@ -235,8 +233,8 @@ static void on_serves(void *data, bool serves)
                  NULL);
     int rc = notify_send("READY=1");
     if (rc != 0)
-        log_line(LOG_LEVEL_WARN, "cannot tell systemd that the node serves", "why", strerror(rc),
-                 NULL);
+        log_line(LOG_LEVEL_WARN, "cannot notify systemd that the node is ready", "why",
+                 strerror(rc), NULL);
 }
 
 static void on_phase(void *data, enum runtime_phase phase, int failure_code, const char *failure)
@@ -247,13 +245,13 @@ static void on_phase(void *data, enum runtime_phase phase, int failure_code, con
         on_serving(n);
         break;
     case RUNTIME_FAILED:
-        log_line(LOG_LEVEL_ERROR, "the node cannot go on, and ends", "why", failure, NULL);
+        log_line(LOG_LEVEL_ERROR, "fatal error; the node is exiting", "why", failure, NULL);
         n->code = exit_code(failure_code);
         end(n);
         break;
     case RUNTIME_STOPPED:
         if (failure_code != 0) {
-            log_line(LOG_LEVEL_ERROR, "the node ends, as the options of a kind want it", "why",
+            log_line(LOG_LEVEL_ERROR, "a kind escalated its crashes; the node is exiting", "why",
                      failure, NULL);
             n->code = NODE_EXIT_FAULT;
         }
@@ -276,11 +274,10 @@ static void on_store_wait(uv_timer_t *timer)
     core_stats(&n->core, &s);
     if (s.phase != RUNTIME_STARTING || s.store_ok)
         return;
-    log_line(
-        LOG_LEVEL_ERROR,
-        "the store could not be reached or refused what it was asked, for all of store-wait: is it "
-        "running, and is --store right?",
-        "store", n->store_masked, NULL);
+    log_line(LOG_LEVEL_ERROR,
+             "the store was unreachable or rejected requests until store-wait expired; check that "
+             "it is running and that --store is correct",
+             "store", n->store_masked, NULL);
     n->code = NODE_EXIT_STORE;
     begin_stop(n);
 }
@@ -386,10 +383,10 @@ static bool has_descriptors(void)
 /* The system has too little of something. */
 static enum node_exit cannot_start(const char *why)
 {
-    log_line(LOG_LEVEL_ERROR,
-             "cannot start: is the limit on open files (ulimit -n, LimitNOFILE= in a unit) or on "
-             "memory too low?",
-             "why", why, NULL);
+    log_line(
+        LOG_LEVEL_ERROR,
+        "cannot start; check the limits on open files (ulimit -n, systemd LimitNOFILE=) and memory",
+        "why", why, NULL);
     return NODE_EXIT_FAULT;
 }
 
@@ -402,18 +399,18 @@ static enum node_exit run(struct node *n)
     if (code != NODE_EXIT_OK)
         return code;
     if (core_init(&n->core, &n->loop, n->rt, n->store) != 0)
-        return cannot_start("out of memory, or of descriptors");
+        return cannot_start("out of memory or file descriptors");
     arm(n);
     if (n->cluster.gossip != NULL &&
         cluster_start(&n->cluster, &n->loop, &n->core, n->config->join, errmsg) != 0) {
-        log_line(LOG_LEVEL_ERROR, "cannot join others: change --join", "why", errmsg, NULL);
+        log_line(LOG_LEVEL_ERROR, "cannot join other nodes; check --join", "why", errmsg, NULL);
         return NODE_EXIT_FAULT;
     }
     rpc_start(n->rpc, &n->core);
     if (n->peer_rpc != NULL)
         rpc_start(n->peer_rpc, &n->core);
     if (!web_start(n->web, &n->core))
-        return cannot_start("there is no thread for HTTP");
+        return cannot_start("cannot create the HTTP thread");
     node__start_workers(n);
     node__look_at_security(n, false);
     core_run(&n->core);
@@ -437,7 +434,7 @@ enum node_exit node_run(const struct config *config, const struct guardian_link 
              config->cluster, "store", n->store_masked, "pid", pid, NULL);
     ready_file_remove(config->ready_file); /* whatever an earlier run has left */
     if (!has_descriptors())
-        return cannot_start("there are too few descriptors for a node");
+        return cannot_start("too few file descriptors");
     int rc = uv_loop_init(&n->loop);
     if (rc != 0)
         return cannot_start(uv_strerror(rc));

@@ -53,8 +53,7 @@ void node__look_at_expiry(struct node *n)
                node__may_drain(&s, now_s - ends_s)) {
         if (!n->drains_for_expiry)
             log_line(LOG_LEVEL_ERROR,
-                     "the certificate has expired: the node gives its partitions to the others",
-                     NULL);
+                     "the certificate has expired; moving partitions to other nodes", NULL);
         n->drains_for_expiry = true;
         ask(n, "drain");
     }

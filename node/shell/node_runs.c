@@ -25,7 +25,7 @@ static void report_generation(const struct node *n, uint64_t generation)
     int fd = n->guardian_link.report_fd;
     black_box_set_generation(n->guardian_link.box, generation); /* for a guardian after this one */
     if (fd >= 0 && write(fd, &generation, sizeof generation) < 0)
-        log_line(LOG_LEVEL_WARN, "the guardian cannot be told this run's generation", "why",
+        log_line(LOG_LEVEL_WARN, "cannot send this run's generation to the guardian", "why",
                  strerror(errno), NULL);
 }
 
@@ -83,8 +83,8 @@ static void on_hold(uv_timer_t *timer)
     request->error = TROUPE_EUNAVAILABLE;
     const char *trouble = n->guardian_link.recovery->trouble;
     snprintf(request->errmsg, sizeof request->errmsg,
-             "the trail of the run before is not in the store yet%s%s",
-             trouble[0] == '\0' ? "" : ": ", trouble);
+             "the previous run's trail is not in the store yet%s%s", trouble[0] == '\0' ? "" : ": ",
+             trouble);
     request->done(request);
 }
 
@@ -114,10 +114,10 @@ void node__store_answered(void *data, struct store_request *request)
     if (request->error == 0) {
         if (request->u.reg.supersede && n->guardian_link.buried == 0 &&
             n->guardian_link.former == NULL)
-            log_line(LOG_LEVEL_WARN,
-                     "nobody saw how the run before has ended: if an entity's code was at fault, "
-                     "nothing is held against it",
-                     "name", n->config->name, NULL);
+            log_line(
+                LOG_LEVEL_WARN,
+                "the previous run ended for an unknown reason; no entity is quarantined for it",
+                "name", n->config->name, NULL);
         n->guardian_link.former = NULL;
         report_generation(n, request->u.reg.generation);
     } else if (request->error == TROUPE_EBUSY) {

@@ -28,8 +28,9 @@ enum node_exit node__open_workers(struct node *n)
         return NODE_EXIT_OK;
     if (rc != TROUPE_ECLOSED)
         log_line(LOG_LEVEL_ERROR,
-                 rc == TROUPE_EINVAL ? "the kinds of a worker are wrong: the node ends"
-                                     : "workers have not started within worker-wait: the node ends",
+                 rc == TROUPE_EINVAL
+                     ? "a worker declared invalid kinds; the node is exiting"
+                     : "workers did not start within worker-wait; the node is exiting",
                  "why", errmsg, NULL);
     return rc == TROUPE_EINVAL ? NODE_EXIT_KINDS : NODE_EXIT_WORKERS;
 }

@@ -149,7 +149,7 @@ static int read_float(struct json_walk *w, json_t *value, void *to)
     int rc = read_real(w, value, &real);
     float single = (float)real;
     if (rc == 0 && isinf(single) && !isinf(real))
-        return json_scalar_refuse(w, "a number of the range of a float", value);
+        return json_scalar_refuse(w, "a number in the range of a float", value);
     memcpy(to, &single, sizeof single);
     return rc;
 }
@@ -189,14 +189,14 @@ static int read_string(struct json_walk *w, json_t *value, void *to)
 static int read_bytes(struct json_walk *w, json_t *value, void *to)
 {
     if (!json_is_string(value))
-        return json_scalar_refuse(w, "a string of base64", value);
+        return json_scalar_refuse(w, "a base64 string", value);
     struct troupe_bytes text = string_of(value);
     ProtobufCBinaryData data = {.data = arena_alloc(w->arena, text.len / 4 * 3 + 3)};
     if (data.data == NULL)
         return json_walk_fail_full(w);
     long len = json_base64_decode(text, data.data);
     if (len < 0)
-        return json_scalar_refuse(w, "a string of base64", value);
+        return json_scalar_refuse(w, "a base64 string", value);
     data.len = (size_t)len;
     memcpy(to, &data, sizeof data);
     return 0;

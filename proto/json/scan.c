@@ -319,7 +319,7 @@ bool json_scan_explain(struct troupe_bytes text, char why[JSON_SCAN_WHY_BYTES])
     if (at == s.end)
         snprintf(why, JSON_SCAN_WHY_BYTES, "the JSON ends too early, after %zu bytes", text.len);
     else
-        snprintf(why, JSON_SCAN_WHY_BYTES, "it is no JSON from byte %zu on: %s",
+        snprintf(why, JSON_SCAN_WHY_BYTES, "invalid JSON at byte %zu: %s",
                  (size_t)(at - (const char *)text.data) + 1, part);
     return true;
 }

@@ -51,9 +51,7 @@ static int take_file(struct auth *g, char errmsg[AUTH_ERRMSG_BYTES])
     struct auth_rules *rules = calloc(1, sizeof *rules);
     int rc = rules == NULL ? TROUPE_ENOMEM : acl_open(&rules->acl, g->text.bytes, why);
     if (rc == 0 && would_lock_out(g, rules->acl)) {
-        snprintf(why, sizeof why,
-                 "there is no rule in it; if nobody is to do anything any more, "
-                 "write: deny * * *");
+        snprintf(why, sizeof why, "the file has no rules; to deny all access, write: deny * * *");
         rc = TROUPE_EINVAL;
     }
     if (rc == 0 && g->policy.roles_claim != NULL && g->policy.roles_claim[0] != '\0')

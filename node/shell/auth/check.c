@@ -112,12 +112,12 @@ static void refuse(const struct auth_session *s, struct runtime_request *r, size
 {
     char id[ID_SHOWN_BYTES], roles[ROLES_SHOWN_BYTES];
     if (is_unknown(s->caller)) {
-        runtime_request_refuse(
-            r, i, TROUPE_UNAUTHENTICATED,
-            r->from_web ? "not executed: who are you? Send `Authorization: Bearer TOKEN`, "
-                          "or show a user's certificate"
-                        : "not executed: who are you? This node wants a token (troupe "
-                          "--token-file) or a user's certificate (--tls-cert)");
+        runtime_request_refuse(r, i, TROUPE_UNAUTHENTICATED,
+                               r->from_web
+                                   ? "not executed: authentication required. Send `Authorization: "
+                                     "Bearer TOKEN`, or present a user certificate"
+                                   : "not executed: authentication required. Provide a token "
+                                     "(troupe --token-file) or a user certificate (--tls-cert)");
         return;
     }
     name_escape(call->id, id, sizeof id);
@@ -128,8 +128,8 @@ static void refuse(const struct auth_session *s, struct runtime_request *r, size
         (int)(call->kind.len < 64 ? call->kind.len : 64), (const char *)call->kind.data, id,
         roles[0] == '\0' ? "no role" : "roles: ", roles,
         s->caller->has.withheld == 0 ? ""
-                                     : "; other roles of that name are withheld from signed "
-                                       "tokens and impersonation: see troupe acl check");
+                                     : "; other roles of that name are withheld from JWTs and "
+                                       "impersonation: see troupe acl check");
     runtime_request_refuse(r, i, TROUPE_PERMISSION_DENIED,
                            text != NULL ? text : "not executed: the ACL does not allow it");
 }
@@ -186,8 +186,8 @@ static const struct auth_caller *impersonate(struct auth_session *s, struct runt
     if (!acl_may_impersonate(s->rules->acl, server->has.roles)) {
         refuse_all(r, is_unknown(server) ? TROUPE_UNAUTHENTICATED : TROUPE_PERMISSION_DENIED,
                    arena_printf(r->arena,
-                                "not executed: %s may not call in a user's name: that takes the "
-                                "ready-made role impersonate, which the ACL has to bind",
+                                "not executed: %s may not impersonate users: bind the built-in "
+                                "role impersonate in the ACL",
                                 server->name));
         return NULL;
     }
@@ -274,7 +274,8 @@ static void look_at_poll(const struct auth_session *s, struct runtime_request *r
 {
     ProtobufCMessage *message;
     if (unpack_message(r->arena, &troupe__rpc__poll_request__descriptor, payload, &message) != 0) {
-        runtime_request_refuse(r, i, TROUPE_INVALID_ARGUMENT, "the payload is no PollRequest");
+        runtime_request_refuse(r, i, TROUPE_INVALID_ARGUMENT,
+                               "the payload is not a valid PollRequest");
         return;
     }
     const Troupe__Rpc__PollRequest *poll = (const Troupe__Rpc__PollRequest *)(const void *)message;

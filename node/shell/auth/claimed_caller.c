@@ -38,10 +38,10 @@ const char *auth_take_claimed_caller(struct rpc_request *rpc, bool from_peer)
     bool is_user = rpc->proof == TROUPE_PROOF_JWT || rpc->proof == TROUPE_PROOF_IMPERSONATED;
     if (!(is_user ? acl_user_is_valid(rpc->caller) : is_name(rpc->caller)) ||
         (rpc->through.len > 0 && !is_name(rpc->through)))
-        return "the request's caller is no name of one";
+        return "the request has an invalid caller name";
     if ((rpc->claims.len > 0 && !can_be_claims(rpc->claims)) ||
         rpc->roles.len > RPC_ROLES_BYTES_MAX)
-        return "the claims or roles of the request's caller are none that a node sends";
+        return "the request has invalid caller claims or roles";
     if (rpc->caller.data[0] == '@')
         rpc->proof = troupe_bytes_equal(rpc->caller, troupe_bytes_of(ACL_SECRET))
                          ? TROUPE_PROOF_SECRET
@@ -57,10 +57,10 @@ void auth_check_without_rules(const char *name, struct runtime_request *r, struc
     if (r->from_peer)
         return;
     for (size_t i = 0; rpc->user.len > 0 && i < r->reply.results_n; i++)
-        runtime_request_refuse(r, i, TROUPE_PERMISSION_DENIED,
-                               "not executed: calls in a user's name need the role impersonate, "
-                               "and this node has no ACL: give it one (acl), with the line `bind "
-                               "impersonate NAME`");
+        runtime_request_refuse(
+            r, i, TROUPE_PERMISSION_DENIED,
+            "not executed: impersonation needs the role impersonate, but this node has no ACL: set "
+            "acl to a file with the line `bind impersonate NAME`");
     if (name[0] == '@' || rpc->token.len > 0)
         return;
     rpc->caller = arena_copy(r->arena, troupe_bytes_of(name));

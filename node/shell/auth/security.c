@@ -138,8 +138,8 @@ static void look_at_doors(struct security *s, char notice[RUNTIME_SECURITY_BYTES
     if (s->warned_ns != 0 && now_ns - s->warned_ns < HOUR_NS)
         return;
     s->warned_ns = now_ns;
-    log_line(LOG_LEVEL_WARN, "INSECURE: everybody who reaches this node may do everything", "why",
-             why, "setting", open, NULL);
+    log_line(LOG_LEVEL_WARN, "INSECURE: anyone who can reach this node has full access", "why", why,
+             "setting", open, NULL);
 }
 
 static void look_at_files(struct security *s, bool asked, char notice[RUNTIME_SECURITY_BYTES])
@@ -148,12 +148,12 @@ static void look_at_files(struct security *s, bool asked, char notice[RUNTIME_SE
     char errmsg[TLS_ERRMSG_BYTES] = "";
     if (tls_context_reload(s->tls, asked, &changed, errmsg) != 0 &&
         (asked || strcmp(errmsg, s->bad) != 0))
-        log_line(LOG_LEVEL_ERROR, "certificates or secrets cannot be read: the old ones stay",
-                 "why", errmsg, NULL);
+        log_line(LOG_LEVEL_ERROR,
+                 "cannot reload certificates or secrets; keeping the previous ones", "why", errmsg,
+                 NULL);
     s->changed |= changed;
     if (changed)
-        log_line(LOG_LEVEL_INFO, "certificates and secrets were read again: they are in force",
-                 NULL);
+        log_line(LOG_LEVEL_INFO, "reloaded certificates and secrets", NULL);
     memcpy(s->bad, errmsg, sizeof s->bad);
     if (errmsg[0] != '\0')
         add(notice, errmsg);
@@ -165,8 +165,8 @@ static void look_at_warnings(struct security *s, char notice[RUNTIME_SECURITY_BY
     char text[AUTH_ERRMSG_BYTES + 16];
     const char *warnings = auth_lint(s->auth);
     if (warnings[0] != '\0' && strcmp(warnings, s->warnings) != 0)
-        log_line(LOG_LEVEL_WARN, "the ACL has lines that are probably not what was meant", "why",
-                 warnings, NULL);
+        log_line(LOG_LEVEL_WARN, "the ACL has lines that are probably mistakes", "why", warnings,
+                 NULL);
     snprintf(s->warnings, sizeof s->warnings, "%s", warnings);
     snprintf(text, sizeof text, "the ACL, %s", warnings);
     if (warnings[0] != '\0')
@@ -178,11 +178,11 @@ static void look_at_rules(struct security *s, bool asked, char notice[RUNTIME_SE
     bool changed;
     char errmsg[AUTH_ERRMSG_BYTES] = "";
     if (auth_reload(s->auth, &changed, errmsg) != 0 && (asked || strcmp(errmsg, s->bad_rules) != 0))
-        log_line(LOG_LEVEL_ERROR, "the ACL is bad: the old one stays in force", "why", errmsg,
+        log_line(LOG_LEVEL_ERROR, "the ACL is invalid; keeping the previous one", "why", errmsg,
                  NULL);
     s->changed |= changed;
     if (changed)
-        log_line(LOG_LEVEL_INFO, "the ACL was read again: it is in force", NULL);
+        log_line(LOG_LEVEL_INFO, "reloaded the ACL", NULL);
     look_at_warnings(s, notice);
     memcpy(s->bad_rules, errmsg, sizeof s->bad_rules);
     if (errmsg[0] != '\0')
@@ -212,19 +212,19 @@ static void look_at_keys(struct security *s, bool asked, char notice[RUNTIME_SEC
     char number[24], text[sizeof news.left_out + 80];
     auth_reload_keys(s->auth, &news);
     if (news.bad[0] != '\0' && (asked || strcmp(news.bad, s->bad_keys) != 0))
-        log_line(LOG_LEVEL_ERROR, "the keys of signed tokens are bad: the old ones stay in force",
-                 "why", news.bad, NULL);
+        log_line(LOG_LEVEL_ERROR, "the JWT keys are invalid; keeping the previous ones", "why",
+                 news.bad, NULL);
     memcpy(s->bad_keys, news.bad, sizeof s->bad_keys);
     snprintf(number, sizeof number, "%zu", news.keys_n);
     if (news.changed || s->keys_changed) {
         s->changed = true;
-        log_line(LOG_LEVEL_INFO, "the keys of signed tokens were read again: they are in force",
-                 "keys", number, news.left_out[0] == '\0' ? NULL : "left_out", news.left_out, NULL);
+        log_line(LOG_LEVEL_INFO, "reloaded the JWT keys", "keys", number,
+                 news.left_out[0] == '\0' ? NULL : "left_out", news.left_out, NULL);
     }
     s->keys_changed = false;
     if (news.bad[0] != '\0')
         add(notice, news.bad);
-    snprintf(text, sizeof text, "jwt-keys has no key, so all signed tokens are refused%s%s",
+    snprintf(text, sizeof text, "jwt-keys has no key, so all JWTs are rejected%s%s",
              news.left_out[0] == '\0' ? "" : ": ", news.left_out);
     if (news.keys_n == 0)
         add(notice, text);
@@ -254,8 +254,8 @@ static void look_at_end(struct security *s)
         return;
     s->days_told = marks[i];
     log_line(days <= 1 ? LOG_LEVEL_ERROR : LOG_LEVEL_WARN,
-             "a certificate expires: put a new one in its place, it is read within a minute", "why",
-             text, NULL);
+             "a certificate is expiring; replace the file, which is reloaded within a minute",
+             "why", text, NULL);
 }
 
 const char *security_look(struct security *s, bool asked)
@@ -269,7 +269,7 @@ const char *security_look(struct security *s, bool asked)
     }
     char errmsg[AUDIT_ERRMSG_BYTES];
     if (s->audit != NULL && asked && audit_reopen(s->audit, errmsg) != 0)
-        log_line(LOG_LEVEL_ERROR, "the audit file cannot be opened anew: the old one stays", "why",
+        log_line(LOG_LEVEL_ERROR, "cannot reopen the audit file; keeping the previous one", "why",
                  errmsg, NULL);
     if (s->auth != NULL)
         look_at_rules(s, asked, notice);

@@ -267,12 +267,12 @@ void shares_take_calls(struct shares *all, struct share *seat, struct runtime_re
     calls->n = s == NULL ? 0 : take(s, &s->calls_n, wanted, max);
     if (calls->n == wanted)
         return;
-    const char *why =
-        s == NULL ? NULL
-                  : arena_printf(r->arena,
-                                 "not executed: %.*s has %u calls under way on this node, or "
-                                 "just timed out (user-calls-max): try again later",
-                                 (int)s->name_len, (const char *)s->name, max);
+    const char *why = s == NULL
+                          ? NULL
+                          : arena_printf(r->arena,
+                                         "not executed: %.*s has %u calls in flight or recently "
+                                         "timed out on this node (user-calls-max): try again later",
+                                         (int)s->name_len, (const char *)s->name, max);
     refuse_last(all, r, wanted - calls->n, why != NULL ? why : NO_MEMORY);
 }
 

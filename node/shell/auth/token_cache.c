@@ -112,7 +112,7 @@ static struct cached_token *new_cached_token(const struct auth_session *s,
     size_t told_len = strlen(f->name) + f->claims.len + f->roles.len + 3;
     struct cached_token *p = calloc(1, sizeof *p + told_len + token.len + 1);
     if (p == NULL) {
-        snprintf(refusal, JWT_ERRMSG_BYTES, "the node has no memory to look who you are");
+        snprintf(refusal, JWT_ERRMSG_BYTES, "the node has no memory left to verify the token");
         return NULL;
     }
     uint8_t *at = p->texts;
@@ -154,14 +154,14 @@ static struct cached_token *check_signed(struct auth *g, const struct auth_sessi
         return NULL;
     if (!acl_user_is_valid(troupe_bytes_of(who.name))) {
         snprintf(refusal, JWT_ERRMSG_BYTES,
-                 "the token's name cannot be a user's: " ACL_USER_RULE
-                 ". The setting jwt-name-claim can name another claim");
+                 "the token's user name is invalid: " ACL_USER_RULE
+                 ". Set jwt-name-claim to use another claim");
         return NULL;
     }
     if (!keep_roles(s->rules->acl, who.roles, roles)) {
         snprintf(refusal, JWT_ERRMSG_BYTES,
-                 "the names of the token's roles that the ACL knows have more than %d bytes "
-                 "together: give the user fewer, or bind fewer by role:NAME",
+                 "the token's role names that appear in the ACL total more than %d bytes: give the "
+                 "user fewer roles, or bind fewer with role:NAME",
                  RPC_ROLES_BYTES_MAX);
         return NULL;
     }
@@ -176,8 +176,8 @@ static struct cached_token *check(struct auth *g, const struct auth_session *s,
     uint8_t hash[ACL_TOKEN_HASH_BYTES];
     if (token.len > RPC_TOKEN_BYTES_MAX) {
         snprintf(refusal, JWT_ERRMSG_BYTES,
-                 "the token has %zu bytes, and at most %d are taken: have the login service put "
-                 "fewer claims into it",
+                 "the token has %zu bytes, but the limit is %d: configure the identity provider to "
+                 "include fewer claims",
                  token.len, RPC_TOKEN_BYTES_MAX);
         return NULL;
     }
@@ -189,14 +189,13 @@ static struct cached_token *check(struct auth *g, const struct auth_session *s,
     if (is_signed && g->keys != NULL)
         return check_signed(g, s, token, refusal);
     if (token.len > 0 && (token.data[0] == '"' || token.data[0] == '\'')) {
-        snprintf(refusal, JWT_ERRMSG_BYTES, "the token is in quotation marks: send it without");
+        snprintf(refusal, JWT_ERRMSG_BYTES, "the token is in quotation marks: remove them");
         return NULL;
     }
     snprintf(refusal, JWT_ERRMSG_BYTES, "%s",
-             is_signed ? "this node takes no signed tokens: give it the settings jwt-keys, "
-                         "jwt-issuer and jwt-audience"
-                       : "this node does not know the token. Is it of another cluster, or has it "
-                         "been taken back?");
+             is_signed ? "this node does not accept JWTs: set jwt-keys, jwt-issuer and jwt-audience"
+                       : "this node does not know the token: it may belong to another cluster or "
+                         "have been revoked");
     return NULL;
 }
 

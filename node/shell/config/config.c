@@ -134,11 +134,11 @@ static int check_commands(const struct flags *flags, char errmsg[CONFIG_ERRMSG_B
     if (flags->command == CONFIG_HELP)
         return 0;
     if (flags->migrate + flags->recover + flags->drops > 1)
-        return config__fail(errmsg, "one command at a time");
+        return config__fail(errmsg, "specify only one command at a time");
     if (flags->dry_run && !flags->migrate)
-        return config__fail(errmsg, "--dry-run belongs to migrate");
+        return config__fail(errmsg, "--dry-run is only valid with migrate");
     if (flags->yes && !flags->drops)
-        return config__fail(errmsg, "--yes belongs to drop-cluster");
+        return config__fail(errmsg, "--yes is only valid with drop-cluster");
     if (flags->drops && flags->drop == NULL)
         return config__fail(errmsg, "drop-cluster needs the cluster's name");
     return 0;
@@ -164,11 +164,11 @@ static int refuse_word(const char *word, char errmsg[CONFIG_ERRMSG_BYTES])
 {
     char shown[81];
     store_url_show(word, shown, sizeof shown);
-    return config__fail(errmsg,
-                        "'%s' is no command; there are migrate, recover, drop-cluster, and copy, "
-                        "which has to be the first word; or none to run the node. Plug-ins are "
-                        "given with --kinds",
-                        shown);
+    return config__fail(
+        errmsg,
+        "'%s' is not a command; use migrate, recover, drop-cluster or copy (which must come "
+        "first), or no command to run the node. Load plugins with --kinds",
+        shown);
 }
 
 static int read_flags(struct config *config, struct flags *flags, int argc, char **argv,
@@ -222,11 +222,11 @@ static int default_name(struct config *config, char errmsg[CONFIG_ERRMSG_BYTES])
 {
     char host[256] = "", why[CONFIG_ERRMSG_BYTES / 2];
     if (gethostname(host, sizeof host - 1) != 0 || host[0] == '\0')
-        return config__fail(errmsg, "name: this host has none; set --name");
+        return config__fail(errmsg, "name: cannot determine the host name; set --name");
     int rc = config__set(config, config__find("name"), host, false, errmsg);
     if (rc != 0) {
         snprintf(why, sizeof why, "%s", errmsg);
-        return config__fail(errmsg, "the host's name cannot be the node's (%s); set --name", why);
+        return config__fail(errmsg, "the host name is not a valid node name (%s); set --name", why);
     }
     return 0;
 }
@@ -247,8 +247,8 @@ static int default_listen(struct config *config, const char *name, char *to, uns
     unsigned long port = strtoul(colon + 1, NULL, 10);
     if (port != 0 && port + offset > 65535)
         return config__fail(errmsg,
-                            "%s: it would be listen's port + %u, and there is no port %lu; set it, "
-                            "or give listen a port up to 65533",
+                            "%s: the default is the listen port + %u, but port %lu is out of "
+                            "range; set it explicitly, or use a listen port up to 65533",
                             name, offset, port + offset);
     snprintf(to, CONFIG_TEXT_BYTES, "%.*s:%lu", (int)(colon - config->listen), config->listen,
              port == 0 ? 0 : port + offset);
@@ -286,7 +286,7 @@ static int check_zone(struct config *config, char errmsg[CONFIG_ERRMSG_BYTES])
     }
     return utf8_is_valid(troupe_bytes_of(config->zone))
                ? 0
-               : config__fail(errmsg, "zone: this is " TEXT_NOT_UTF8);
+               : config__fail(errmsg, "zone: the value is " TEXT_NOT_UTF8);
 }
 
 /* Other nodes and browsers dial TCP. */
@@ -299,8 +299,9 @@ static int check_network(const struct config *config, char errmsg[CONFIG_ERRMSG_
                                         "peer-advertise", "http-listen",      "probe-listen"};
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         if (strncmp(addresses[i], "ipc://", 6) == 0)
-            return config__fail(errmsg, "%s: '%.80s' must be HOST:PORT: other machines dial it",
-                                names[i], addresses[i]);
+            return config__fail(
+                errmsg, "%s: '%.80s' must be HOST:PORT, because other machines connect to it",
+                names[i], addresses[i]);
     }
     return 0;
 }
@@ -342,10 +343,10 @@ static int check_workers(const struct config *config, char errmsg[CONFIG_ERRMSG_
         return config__fail(errmsg, "worker-listen: '%.80s' %s", listen, fault);
     if ((listen[0] == '\0') != (config->worker_kinds[0] == '\0'))
         return config__fail(errmsg, listen[0] == '\0'
-                                        ? "worker-kinds belongs to worker-listen; the node asks "
-                                          "workers that it starts itself"
-                                        : "worker-listen needs worker-kinds: the kinds that the "
-                                          "node has to wait for, separated by commas");
+                                        ? "worker-kinds needs worker-listen; workers that the node "
+                                          "starts report their own kinds"
+                                        : "worker-listen needs worker-kinds: a comma-separated "
+                                          "list of the kinds to wait for");
     return 0;
 }
 

@@ -23,21 +23,22 @@ static int take(void *data, const struct settings_line *line, char why[SETTINGS_
     struct file_reader *r = data;
     const struct config_option *o = config__find(line->name);
     if (line->section[0] != '\0' && strcmp(line->section, "node") != 0)
-        return config__fail(why, "unknown section [%.60s]; settings stand in [node] or in none",
-                            line->section);
+        return config__fail(
+            why, "unknown section [%.60s]; put settings in [node] or outside any section",
+            line->section);
     if (o == NULL)
         return config__unknown("setting", line->name, why);
     bool *seen = &r->seen[o - CONFIG_OPTIONS], again = *seen, commands = o->type == CONFIG_COMMANDS;
     if (commands && line->cut)
         return config__fail(why,
-                            "%s: a ';' after a blank begins a comment here: write 'a; b', and "
-                            "comments on lines of their own",
+                            "%s: a ';' after a space starts a comment: write 'a; b', and put "
+                            "comments on separate lines",
                             o->name);
     if (has_comment(o, line))
-        return config__fail(why, "%s: a comment behind a value begins with '# ', with a blank",
-                            o->name);
+        return config__fail(
+            why, "%s: a comment after a value must start with '# ', including the space", o->name);
     if (again && !commands)
-        return config__fail(why, "'%s' is set a second time", o->name);
+        return config__fail(why, "'%s' is set more than once", o->name);
     *seen = true;
     return config__set(r->config, o, commands ? line->command : line->value, again, why);
 }

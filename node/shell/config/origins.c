@@ -56,17 +56,16 @@ static const char *advice_for(const char *origin)
 {
     for (const char *at = origin; *at != '\0'; at++) {
         if (text_quote(at) > 0)
-            return ": write the sites without quotation marks";
+            return ": write the origins without quotation marks";
         if (*at == ' ' || *at == ';' || *at == '|')
-            return ": put commas between the sites, and nothing else";
+            return ": separate origins with commas only";
         if ((unsigned char)*at > '~')
-            return ": browsers send such a name in Punycode (xn--), which their tools show as "
-                   "location.origin";
+            return ": use the Punycode form (xn--) that the browser shows as location.origin";
     }
     const char *host;
     bool site = find_scheme(origin, &host) != NULL;
     if (strchr(origin, '*') != NULL || (site && host[0] == '.'))
-        return ", as there are no patterns: name each site, or write * for all";
+        return ": patterns are not supported; list each origin, or write * for all";
     return NULL;
 }
 
@@ -77,7 +76,7 @@ static int check_origin(const char *origin, char errmsg[CONFIG_ERRMSG_BYTES])
         return 0;
     const char *advice = advice_for(origin);
     if (advice == NULL && !correct(origin, right))
-        advice = ": write a site, such as https://example.org";
+        advice = ": expected an origin such as https://example.org";
     if (advice != NULL)
         return config__fail(errmsg, "http-origins: '%.200s' never matches%s", origin, advice);
     if (strcasecmp(right, origin) == 0)

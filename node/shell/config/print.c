@@ -63,38 +63,41 @@ static void print_option(FILE *out, const char *name, const char *value, const c
 
 void config_help(FILE *out)
 {
-    fputs(
-        "troupe-node: runs the entities of a cluster\n\n"
-        "  troupe-node --kinds FILE.so [options]       run a node\n"
-        "  troupe-node migrate [--dry-run] [options]   bring the store's schema up to date\n"
-        "  troupe-node copy --from STORE --to STORE    move the cluster to another store\n"
-        "  troupe-node recover [options]               after a backup was restored: nobody waits "
-        "for\n"
-        "                                              the nodes of before\n"
-        "  troupe-node drop-cluster NAME [--yes] [options]   remove a cluster from the store\n"
-        "  troupe-node --print-config [options]        show the settings in force, and stop\n"
-        "  troupe-node --help | --version\n\n"
-        "Every option can also stand in a file (a line lease-ttl = 5s) and in the environment\n"
-        "(TROUPE_LEASE_TTL=5s). Flags win over the environment, the environment over the file.\n\n",
-        out);
-    print_option(out, "config", "FILE", "the file, in INI form; or TROUPE_CONFIG", "");
+    fputs("troupe-node: runs the entities of a cluster\n\n"
+          "  troupe-node --kinds FILE.so [options]       run a node with C plugins\n"
+          "  troupe-node --worker COMMAND [options]      run a node with TypeScript or Python "
+          "workers\n"
+          "  troupe-node migrate [--dry-run] [options]   upgrade the store's schema\n"
+          "  troupe-node copy --from STORE --to STORE    copy the cluster to another store\n"
+          "  troupe-node recover [options]               mark old nodes as dead after a restore\n"
+          "  troupe-node drop-cluster NAME [--yes] [options]   remove a cluster from the store\n"
+          "  troupe-node --print-config [options]        print the effective settings and exit\n"
+          "  troupe-node --help | --version\n\n"
+          "You can also set each option in a file (lease-ttl = 5s) or in the environment\n"
+          "(TROUPE_LEASE_TTL=5s). Flags override the environment, which overrides the file.\n\n",
+          out);
+    print_option(out, "config", "FILE",
+                 "configuration file in INI format; also set by TROUPE_CONFIG", "");
     for (size_t i = 0; i < CONFIG_OPTIONS_N; i++) {
         const struct config_option *o = &CONFIG_OPTIONS[i];
         print_option(out, o->name, value_name(o), o->help, o->fallback);
     }
     fputs(
-        "\nSIGTERM and SIGINT: the node moves its entities to the other nodes, saves everything,\n"
-        "gives its lease back, and exits.\n\n"
+        "\n"
+        "On SIGTERM or SIGINT, the node moves its entities to other nodes, saves all changes,\n"
+        "releases its lease and exits. On SIGHUP, it reloads credentials, the ACL and workers.\n\n"
         "Exit codes:\n"
         "   0  stopped cleanly\n"
-        "   2  wrong usage or settings\n"
-        "   3  the store cannot be reached, or is of another version\n"
-        "   4  the name is taken by a node that is alive; recover, drop-cluster, copy: nodes run\n"
-        "   5  the address is in use, or cannot be listened on\n"
-        "   6  kinds cannot be loaded\n"
-        "   7  workers have not come up\n"
-        "  70  a fault, or not everything could be persisted within stop-timeout, or a kind wants "
-        "it so\n",
+        "   2  invalid usage or settings\n"
+        "   3  the store is unreachable, incompatible or replaced, or does not contain the "
+        "cluster\n"
+        "   4  a running node has the same name; for recover, drop-cluster and copy: nodes are "
+        "running\n"
+        "   5  an address is in use or cannot be bound\n"
+        "   6  a plugin cannot be loaded, or a worker declared invalid kinds\n"
+        "   7  workers did not start within worker-wait\n"
+        "  70  internal error, unsaved changes after stop-timeout, or a kind escalated its "
+        "crashes\n",
         out);
 }
 

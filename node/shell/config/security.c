@@ -46,19 +46,19 @@ static int check_signed_tokens(const struct config *c, char errmsg[CONFIG_ERRMSG
         bool any = c->jwt_issuer[0] != '\0' || c->jwt_audience[0] != '\0' ||
                    c->jwt_roles_claim[0] != '\0' || c->jwt_claims[0] != '\0';
         return !any ? 0
-                    : config__fail(errmsg, "the settings jwt-* need jwt-keys: a file with the "
-                                           "public keys (JWKS) of who signs the tokens");
+                    : config__fail(errmsg, "the jwt-* settings need jwt-keys: a file with the "
+                                           "identity provider's public keys (JWKS)");
     }
     if (strstr(c->jwt_keys, "://") != NULL)
-        return config__fail(errmsg, "jwt-keys is a file, and the node fetches nothing: have a job "
-                                    "download the keys into one (docs/security.md)");
+        return config__fail(errmsg, "jwt-keys must be a file, not a URL: download the keys with a "
+                                    "scheduled job (docs/guides/authentication.md)");
     if (c->acl[0] == '\0')
-        return config__fail(errmsg, "jwt-keys needs acl: without rules everybody may do "
-                                    "everything, with a token or without");
+        return config__fail(errmsg, "jwt-keys needs acl: without an ACL, every client has full "
+                                    "access, even without a token");
     if (c->jwt_issuer[0] == '\0' || c->jwt_audience[0] == '\0')
         return config__fail(errmsg,
-                            "jwt-keys needs %s, or tokens that were made for other applications "
-                            "would be taken. Those of `troupe token sign` have: troupe",
+                            "jwt-keys needs %s, or tokens issued for other applications would be "
+                            "accepted. For tokens from `troupe token sign`, use: troupe",
                             c->jwt_issuer[0] == '\0' ? "jwt-issuer" : "jwt-audience");
     return 0;
 }
@@ -79,16 +79,16 @@ int config__check_security(struct config *config, char errmsg[CONFIG_ERRMSG_BYTE
     if (config->insecure)
         return 0;
     if (is_web_open(config))
-        return config__fail(errmsg,
-                            "http-tls = off: other machines could reach http-listen without TLS, "
-                            "and read tokens on their way. Listen on 127.0.0.1; or insecure = on, "
-                            "if everybody on that network may do everything");
+        return config__fail(
+            errmsg,
+            "http-tls = off: other machines could reach http-listen without TLS and read tokens in "
+            "transit. Listen on 127.0.0.1, or set insecure = on if the whole network is trusted");
     if (!off || open == NULL)
         return 0;
     return config__fail(
         errmsg,
-        "%s: other machines could reach this node, and everybody there could read and change "
-        "everything. Give it tls-cert, tls-key and tls-ca, or cluster-secret-file "
-        "(docs/security.md); or insecure = on, if everybody on that network may",
+        "%s: other machines could reach this node and read or change all data. Set tls-cert, "
+        "tls-key and tls-ca, or cluster-secret-file (docs/operations/security.md); or set insecure "
+        "= on if the whole network is trusted",
         open);
 }

@@ -6,204 +6,235 @@
 
 const struct config_option CONFIG_OPTIONS[] = {
     {"name", CONFIG_NAME, AT(name), "", 1, 63, NULL,
-     "the node's name, unique in the cluster and the same after a restart (default: the host's "
+     "node name; must be unique in the cluster and stable across restarts (default: the host "
      "name)"},
     {"cluster", CONFIG_NAME, AT(cluster), "troupe", 1, 63, NULL,
-     "the cluster's name; several clusters may share one database"},
+     "cluster name; several clusters can share one database"},
     {"store", CONFIG_TEXT, AT(store), "sqlite:troupe.db", 1, 1000, NULL,
-     "where states are kept: sqlite:FILE, postgres://USER@HOST/DATABASE, or memory: (nothing "
-     "survives)"},
+     "database for entity state: sqlite:FILE, postgres://USER@HOST/DATABASE, or memory: (not "
+     "persistent)"},
     {"kinds", CONFIG_LIST, AT(kinds), "", 0, 1000, NULL,
-     "shared objects that export kinds of entities, separated by commas; the flag may be repeated. "
-     "NAME=FILE gives the only kind of a file another name"},
+     "C plugins (shared objects) to load; comma-separated or repeated. A name without a slash is "
+     "looked up in the current directory, then in the program's directory and its ../lib and "
+     "../lib/troupe. NAME=FILE renames the kind of a single-kind plugin"},
     {"worker", CONFIG_COMMANDS, AT(worker), "", 0, 1000, NULL,
-     "a command that runs kinds, such as 'python3 -m troupe app.py'; the node starts it, and ends "
-     "it. The flag may be repeated"},
+     "shell command that runs a worker, such as 'python3 -m troupe app.py'; can be repeated. The "
+     "node starts, restarts and stops the workers"},
     {"worker-copies", CONFIG_COUNT, AT(worker_copies), "1", 1, 64, NULL,
-     "how many processes of each worker: one for each core that it may use"},
+     "number of processes per worker command; use one for each CPU core that workers may use"},
     {"worker-listen", CONFIG_TEXT, AT(worker_listen), "", 0, 255, NULL,
-     "where workers connect that others start, in containers beside this one: the path of a Unix "
-     "socket, or a port of this machine"},
+     "Unix socket path or loopback address for workers that the node does not start, such as "
+     "sidecar containers. Any process that connects can read entity state: a socket is open to the "
+     "node's user and group, a port to all local users"},
     {"worker-kinds", CONFIG_LIST, AT(worker_kinds), "", 0, 1000, NULL,
-     "the kinds of these workers, separated by commas: the node begins when they are there"},
+     "comma-separated kinds that the workers on worker-listen provide; the node waits for them at "
+     "startup"},
     {"worker-timeout", CONFIG_DURATION, AT(worker_timeout_ms), "10s", 1000, MS_MAX, NULL,
-     "a worker that has been silent for so long is ended, and started again"},
+     "restart a worker that has not responded for this long"},
     {"worker-wait", CONFIG_DURATION, AT(worker_wait_ms), "30s", 100, MS_MAX, NULL,
-     "how long workers may take to start; a node that has none by then exits with 7"},
+     "how long workers may take to start; if one is still missing at node startup, the node exits "
+     "with code 7"},
     {"listen", CONFIG_ADDRESS, AT(listen), "127.0.0.1:7700", 0, 255, NULL,
-     "address for clients; port 0 takes a free one, 0.0.0.0 is every address of the machine. Other "
-     "machines can reach the node only with TLS, or insecure = on"},
+     "address for RPC clients; port 0 picks a free port, and 0.0.0.0 binds all interfaces. An "
+     "address that other machines can reach requires TLS or insecure = on"},
     {"advertise", CONFIG_ADDRESS, AT(advertise), "", 1, 255, NULL,
-     "the address that others are told (default: what listen says; the host's name in place of "
-     "0.0.0.0)"},
+     "client address to announce to nodes and clients (default: listen, with the host name instead "
+     "of 0.0.0.0)"},
     {"weight", CONFIG_COUNT, AT(weight), "1", 1, 100, NULL,
-     "this node's share of the partitions, in proportion to the others'"},
+     "this node's share of the partitions relative to other nodes, 1 to 100"},
     {"zone", CONFIG_TEXT, AT(zone), "", 0, CONFIG_ZONE_BYTES_MAX, NULL,
-     "what fails together with this node (a rack, an availability zone): backups are elsewhere"},
+     "failure domain of this node, such as a rack or an availability zone, up to 63 bytes. Backup "
+     "nodes are chosen from other zones where possible"},
     {"zone-file", CONFIG_TEXT, AT(zone_file), "", 0, 1000, NULL,
-     "a file whose first line is the zone, read at the start, unless zone is set"},
+     "file whose first line is the zone; read at startup unless zone is set"},
     {"gossip", CONFIG_BOOL, AT(gossip), "on", 0, 0, NULL,
-     "off: this node is a cluster by itself and listens for no others. With a store in memory it "
-     "always is"},
+     "off: run as a single-node cluster and do not listen for other nodes. Always off with an "
+     "in-memory store"},
     {"gossip-listen", CONFIG_ADDRESS, AT(gossip_listen), "", 0, 255, NULL,
-     "address for the gossip of other nodes (default: listen's host and its port + 2)"},
+     "address for membership gossip (default: the listen address with port + 2)"},
     {"gossip-advertise", CONFIG_ADDRESS, AT(gossip_advertise), "", 1, 255, NULL,
-     "the address for gossip that others are told (default: as advertise, with its own port)"},
+     "gossip address to announce to other nodes (default: gossip-listen, with the advertised host "
+     "instead of 0.0.0.0)"},
     {"peer-listen", CONFIG_ADDRESS, AT(peer_listen), "", 0, 255, NULL,
-     "address for forwarded calls and moving partitions (default: listen's host and its port + 1)"},
+     "address for forwarded calls and partition handoffs (default: the listen address with port + "
+     "1)"},
     {"peer-advertise", CONFIG_ADDRESS, AT(peer_advertise), "", 1, 255, NULL,
-     "the address that other nodes are told for these"},
+     "peer address to announce to other nodes (default: peer-listen, with the advertised host "
+     "instead of 0.0.0.0)"},
     {"join", CONFIG_LIST, AT(join), "", 0, 1000, NULL,
-     "where other nodes may take gossip: HOST:PORT or dns:NAME:PORT (every address of the name), "
-     "separated by commas; the flag may be repeated. Not needed: nodes find each other in the "
-     "store"},
+     "up to 64 gossip addresses of other nodes, comma-separated or repeated: HOST:PORT, [V6]:PORT, "
+     "or dns:NAME:PORT for all addresses of a name. Optional, because nodes find each other "
+     "through the store"},
     {"tls", CONFIG_CHOICE, AT(tls), "", 0, 0, "off|accept|require",
-     "TLS on all ports; accept: both with and without, for the time in which a cluster moves to "
-     "TLS "
-     "(default: require with a certificate or a secret, else off)"},
+     "TLS mode. require: TLS only; accept: both TLS and plaintext, while a cluster migrates to TLS "
+     "(default: require if a certificate or secret is set, otherwise off)"},
     {"tls-cert", CONFIG_TEXT, AT(tls_cert), "", 0, 1000, NULL,
-     "this node's certificate, a PEM file: troupe cert node NAME"},
-    {"tls-key", CONFIG_TEXT, AT(tls_key), "", 0, 1000, NULL, "its key, which only we may read"},
+     "PEM file with this node's certificate; create it with `troupe cert node NAME`"},
+    {"tls-key", CONFIG_TEXT, AT(tls_key), "", 0, 1000, NULL,
+     "PEM file with this node's private key; must not be world-readable"},
     {"tls-ca", CONFIG_TEXT, AT(tls_ca), "", 0, 1000, NULL,
-     "the cluster's CA, by which others' certificates are known; several during a change"},
+     "PEM file with the cluster's CA certificate, or several during a CA rotation"},
     {"tls-crl", CONFIG_TEXT, AT(tls_crl), "", 0, 1000, NULL,
-     "a list of revoked certificates (default: crl.pem beside tls-ca, as soon as it is there)"},
+     "PEM file with the certificate revocation list (default: crl.pem next to tls-ca, once it "
+     "exists)"},
     {"tls-anonymous", CONFIG_BOOL, AT(tls_anonymous), "off", 0, 0, NULL,
-     "on: clients that prove nothing are let in, over TLS"},
+     "accept TLS clients that have no certificate or cluster secret"},
     {"cluster-secret-file", CONFIG_TEXT, AT(secret_file), "", 0, 1000, NULL,
-     "instead of certificates, or besides: a file with a secret that all nodes and clients know. "
-     "The first line is shown, each is accepted"},
+     "file with a secret shared by all nodes and clients, instead of or in addition to "
+     "certificates. The node presents the secret on the first line and accepts those on all lines"},
     {"acl", CONFIG_TEXT, AT(acl), "", 0, 1000, NULL,
-     "a file that says which clients may do what; without it whoever gets in may do everything"},
+     "access control list file; without one, every client that can connect has full access"},
     {"jwt-keys", CONFIG_TEXT, AT(jwt_keys), "", 0, 1000, NULL,
-     "with acl: a file with the public keys (JWKS) of a login service, whose signed tokens are "
-     "taken. It is read again when it changes"},
+     "file with the identity provider's public keys (JWKS) for verifying JWTs; requires acl. "
+     "Checked for changes every 5 s. An invalid file leaves the previous keys active, and an empty "
+     "key set revokes all keys"},
     {"jwt-issuer", CONFIG_LIST, AT(jwt_issuer), "", 0, 1000, NULL,
-     "with jwt-keys: what a token's iss has to be; one of several, separated by commas"},
+     "comma-separated accepted values of the JWT iss claim; required with jwt-keys"},
     {"jwt-audience", CONFIG_LIST, AT(jwt_audience), "", 0, 1000, NULL,
-     "with jwt-keys: what a token's aud has to name; one of several, separated by commas"},
+     "comma-separated accepted values of the JWT aud claim; required with jwt-keys"},
     {"jwt-name-claim", CONFIG_TEXT, AT(jwt_name_claim), "sub", 1, 1000, NULL,
-     "the claim of a signed token that has the caller's name"},
+     "JWT claim that contains the user name"},
     {"jwt-roles-claim", CONFIG_LIST, AT(jwt_roles_claim), "", 0, 1000, NULL,
-     "the claims that have his roles, such as groups or realm_access.roles (default: none)"},
+     "JWT claims that list the user's roles, such as groups or realm_access.roles (default: none)"},
     {"jwt-claims", CONFIG_LIST, AT(jwt_claims), "", 0, 1000, NULL,
-     "the claims that handlers see, separated by commas (default: none)"},
+     "comma-separated JWT claims to pass to handlers, at most 1,024 bytes of JSON per token "
+     "(default: none)"},
     {"user-calls-max", CONFIG_COUNT, AT(user_calls_max), "0", 0, 1000000, NULL,
-     "calls in one user's name that are under way at once; 0: 64 for users of signed tokens and "
-     "impersonated ones, no limit for others"},
+     "maximum concurrent calls per user. 0 means 64 for JWT users and impersonated users, and no "
+     "limit for others"},
     {"user-connections-max", CONFIG_COUNT, AT(user_connections_max), "0", 0, 1000000, NULL,
-     "event streams, WebSockets and RPC connections in one user's name; 0: 64 for users of signed "
-     "tokens and impersonated ones, no limit for others"},
+     "maximum event streams, WebSockets and RPC connections per user. 0 means 64 for JWT users and "
+     "impersonated users, and no limit for others"},
     {"user-unlimited", CONFIG_LIST, AT(user_unlimited), "", 0, 1000, NULL,
-     "users for whom these two limits do not hold, such as servers, separated by commas; "
-     "jwt:NAME for the user of a signed token, or an impersonated one"},
+     "comma-separated users, such as servers, that are exempt from user-calls-max and "
+     "user-connections-max; write jwt:NAME for a JWT user or an impersonated user"},
     {"audit-file", CONFIG_TEXT, AT(audit_file), "", 0, 1000, NULL,
-     "a file, or /dev/fd/N, for JSON lines about refusals, and about what audit says"},
+     "file or /dev/fd/N for the audit log, written as JSON lines"},
     {"audit", CONFIG_CHOICE, AT(audit), "operate", 0, 0, "none|operate|write",
-     "with audit-file: what operators change; write: all calls that change something"},
+     "what audit-file records in addition to denied access. operate: changes made by operators; "
+     "write: all calls that make changes"},
     {"insecure", CONFIG_BOOL, AT(insecure), "off", 0, 0, NULL,
-     "on: other machines may reach the node without TLS"},
+     "allow other machines to reach the node without TLS"},
     {"guardian", CONFIG_BOOL, AT(guardian), "on", 0, 0, NULL,
-     "run the node as a child process that is started again at once when it dies"},
+     "run the node under a supervisor process, the guardian, which restarts it immediately after a "
+     "crash"},
     {"run-folder", CONFIG_TEXT, AT(run_folder), "", 0, 1000, NULL,
-     "a folder of this node alone, in a tmpfs, that keeps the last hour's figures and which entity "
-     "was running when the guardian ends, too (default: none)"},
+     "directory in which the trail, crash diagnostics and the last hour of metrics outlive the "
+     "guardian. Use a separate tmpfs directory for each node (default: none)"},
     {"handler-timeout", CONFIG_DURATION, AT(handler_timeout_ms), "", 0, MS_MAX, NULL,
-     "a callback of a kind that runs longer ends the node, and its entity is blamed (default, and "
-     "at most: lease-ttl less 1 s). 0: never. The guardian sees to it"},
+     "if a C callback runs longer, the guardian aborts the node (SIGABRT) and the entity is "
+     "quarantined; 0 disables the timeout. Values above the default are lowered to it (default: "
+     "lease-ttl minus 1 s, or half of a lease-ttl below 2 s)"},
     {"handoff-concurrency", CONFIG_COUNT, AT(handoff_concurrency), "2", 1, 8, NULL,
-     "batches of partitions that are given to other nodes at once"},
+     "number of partition batches to move to other nodes concurrently, 1 to 8"},
     {"handoff-bytes-per-s", CONFIG_SIZE, AT(handoff_bytes_per_s), "64MiB", 0, UINT64_MAX / 2, NULL,
-     "state of entities that is given to other nodes in a second, on average (0: no limit)"},
+     "limit on the average rate at which entity state moves to other nodes (0: no limit)"},
     {"drain-timeout", CONFIG_DURATION, AT(drain_timeout_ms), "30s", 0, MS_MAX, NULL,
-     "how long moving everything to the other nodes may take at the stop; less than stop-timeout"},
+     "how long a stopping node may take to move its partitions to other nodes; must be less than "
+     "stop-timeout"},
     {"partitions", CONFIG_COUNT, AT(partitions), "4096", 256, 65536, NULL,
-     "partitions of a cluster that does not exist yet, a power of two; fixed from then on"},
+     "number of partitions of a new cluster, a power of two from 256 to 65536; cannot be changed "
+     "later"},
     {"create", CONFIG_CHOICE, AT(create), "auto", 0, 0, "auto|never",
-     "never: do not start if the store has no cluster of this name, instead of making it"},
+     "auto: create the cluster if the store does not contain it; never: exit with code 3 instead, "
+     "and create no SQLite file or schema"},
     {"lease-ttl", CONFIG_DURATION, AT(lease_ttl_ms), "5s", 1000, MS_MAX, NULL,
-     "how long the node owns its partitions after a renewal"},
+     "how long the node owns its partitions after each lease renewal"},
     {"lease-renew", CONFIG_DURATION, AT(lease_renew_ms), "1s", 50, MS_MAX, NULL,
-     "how often the lease is renewed; less than half of lease-ttl"},
+     "interval between lease renewals; must be less than half of lease-ttl, ideally a fifth"},
     {"store-outage", CONFIG_CHOICE, AT(store_outage), "serve", 0, 0, "serve|fence",
-     "without the store: serve from memory while no other node could take over, or fence at the "
-     "lease's end"},
+     "behavior while the store is unreachable. serve: serve from memory as long as no other node "
+     "can take over; fence: stop serving when the lease expires"},
     {"outage-grace", CONFIG_DURATION, AT(outage_grace_ms), "10m", 1000, MS_MAX, NULL,
-     "with serve: for how long at most, and how long a lone node's lease keeps others out"},
+     "with store-outage = serve, how long to serve without the store. Also the lease duration of a "
+     "node that is alone in its cluster"},
     {"store-wait", CONFIG_DURATION, AT(store_wait_ms), "30s", 100, MS_MAX, NULL,
-     "how long to wait at the start for a store that cannot be reached, before giving up"},
+     "how long to wait at startup for a store that is unreachable or rejects requests; the node "
+     "then exits with code 3"},
     {"lock-wait", CONFIG_DURATION, AT(lock_wait_ms), "1m", 0, MS_MAX, NULL,
-     "Postgres: how long migrate goes on in all while others hold locks"},
+     "PostgreSQL: total time for which migrate retries while other sessions hold locks"},
     {"store-connections", CONFIG_COUNT, AT(store_connections), "3", 1, 64, NULL,
-     "Postgres: connections for loads and saves; the lease has one of its own"},
+     "PostgreSQL: number of connections for loads and saves; the lease uses a separate connection"},
     {"prepared-statements", CONFIG_BOOL, AT(prepared_statements), "on", 0, 0, NULL,
-     "Postgres: off behind a pooler that does not keep sessions"},
+     "PostgreSQL: use prepared statements; turn off behind a pooler in transaction mode"},
     {"store-timeline", CONFIG_CHOICE, AT(store_timeline), "require", 0, 0, "require|none",
-     "Postgres: none where the server may not tell its timeline; failovers go unnoticed then"},
+     "PostgreSQL: use none if the server does not allow reading its timeline; database failovers "
+     "then go undetected"},
     {"memory-max", CONFIG_SIZE, AT(memory_max), "0", 0, UINT64_MAX / 2, NULL,
-     "estimated memory of entities beyond which the coldest are persisted and stopped (0: no "
-     "limit)"},
+     "limit on the estimated memory of entities; above it, the least recently used are saved and "
+     "unloaded (0: no limit)"},
     {"entities-max", CONFIG_COUNT, AT(entities_max), "0", 0, UINT64_MAX / 2, NULL,
-     "resident entities beyond which the coldest are persisted and stopped (0: no limit)"},
+     "limit on the number of entities in memory; above it, the least recently used are saved and "
+     "unloaded (0: no limit)"},
     {"warm-entities", CONFIG_COUNT, AT(warm_entities), "100000", 0, UINT64_MAX / 2, NULL,
-     "after a failover: entities that were in use lately and are loaded before they are called, at "
-     "most (0: none)"},
+     "maximum number of recently used entities to preload in the background after a failover (0: "
+     "none)"},
     {"trail-max", CONFIG_SIZE, AT(trail_max), "256MiB", 0, UINT64_C(16) << 30, NULL,
-     "memory for changes that are not saved yet, which the guardian writes to the store when the "
-     "node dies; beyond it replies wait for a save (0: no trail, a death loses them)"},
+     "size limit of the trail, the journal of unsaved changes that the guardian writes to the "
+     "store after a crash. When it is full, replies wait for the store. Values below 256KiB are "
+     "rounded up; 0 disables the trail, so a crash loses unsaved changes"},
     {"copies-max", CONFIG_SIZE, AT(copies_max), "256MiB", 1 << 20, UINT64_MAX / 2, NULL,
-     "memory for the unsaved changes of nodes whose backup this one is; beyond it their calls at "
-     "level replica wait for the store"},
+     "memory for unsaved changes replicated from other nodes, at least 1MiB. When it is full, "
+     "their calls at ack level replica wait for the store"},
     {"rpc-inflight-max", CONFIG_COUNT, AT(rpc_inflight_max), "4096", 1, 65536, NULL,
-     "requests that may be under way at once; more wait in their connections"},
+     "maximum concurrent requests, including those that await a deferred reply; at most half can "
+     "be event polls. Further requests wait, but each connection can always have one in flight"},
     {"rpc-connections-max", CONFIG_COUNT, AT(rpc_connections_max), "4096", 1, 1000000, NULL,
-     "connections of clients; for one more a silent one is closed, or it is turned away"},
+     "maximum client connections, with the same limit for peers. At the limit, an idle connection "
+     "is closed or the new one is rejected. Clients get at most half of the file descriptors "
+     "(ulimit -n), peers a quarter. One slot in 16, up to 64, is reserved for local clients"},
     {"rpc-connections-per-address", CONFIG_COUNT, AT(rpc_connections_per_address), "1024", 1,
      1000000, NULL,
-     "connections of clients from one address (or IPv6 network of 64 bits), this machine excepted"},
+     "maximum client connections per IP address or IPv6 /64 network; local clients are exempt"},
     {"rpc-idle", CONFIG_DURATION, AT(rpc_idle_ms), "1h", 0, MS_MAX, NULL,
-     "a client's connection is closed when nothing was asked on it, and nothing was under way, for "
-     "so long (0: never)"},
+     "close a client connection that has been idle for this long; clients reconnect automatically "
+     "(0: never)"},
     {"rpc-memory-max", CONFIG_SIZE, AT(rpc_memory_max), "1GiB", 64 << 20, UINT64_MAX / 2, NULL,
-     "memory for requests and replies of more than 64 KiB, and unread replies; beyond it: refused"},
+     "memory for requests and replies over 64 KiB and for unread replies, at least 64MiB. Above "
+     "it, such requests fail with RESOURCE_EXHAUSTED, and the error states whether the call ran. "
+     "HTTP bodies, calls and unread responses each have a budget of the same size"},
     {"http-listen", CONFIG_ADDRESS, AT(http_listen), "", 0, 255, NULL,
-     "address for browsers and other clients that speak HTTP, such as 127.0.0.1:7780 (default: "
-     "none). Off this machine it needs TLS as the other ports do"},
+     "address for browsers and other HTTP clients, such as 127.0.0.1:7780. An address that other "
+     "machines can reach requires TLS or insecure = on (default: none)"},
     {"http-tls", CONFIG_BOOL, AT(http_tls), "on", 0, 0, NULL,
-     "off: http-listen speaks without TLS while the other ports have it, for browsers on this "
-     "machine or something before the node that ends TLS. Whoever reaches it needs no certificate"},
+     "off: serve plain HTTP even if the other ports use TLS, for local browsers, kubectl "
+     "port-forward or a TLS-terminating proxy. HTTP clients then need no certificate, so set an "
+     "ACL"},
     {"web", CONFIG_TEXT, AT(web), "", 0, 1000, NULL,
-     "the folder of an application's pages, which http-listen shows below /app/"},
+     "directory of static files to serve under /app/ on http-listen. If NAME.gz exists next to "
+     "NAME, it is sent to clients that accept gzip"},
     {"http-origins", CONFIG_TEXT, AT(http_origins), "", 0, 1000, NULL,
-     "other web sites whose pages may use http-listen, as https://example.org, separated by "
-     "commas; "
-     "*: all (default: none)"},
+     "comma-separated origins allowed to make cross-origin (CORS) requests, such as "
+     "https://example.org: scheme, host and port, without a path. Use * for all (default: none)"},
     {"http-streams-max", CONFIG_COUNT, AT(http_streams_max), "10000", 1, 1000000, NULL,
-     "browsers and others that wait for news at once, by events or WebSockets"},
+     "maximum concurrent event streams and WebSockets; each uses a file descriptor"},
     {"http-idle", CONFIG_DURATION, AT(http_idle_ms), "620s", 1000, MS_MAX, NULL,
-     "an HTTP connection without a request for so long is closed; make it longer than a load "
-     "balancer before the node keeps its own"},
+     "close an HTTP connection that has been idle for this long, or sooner if slots run out. Keep "
+     "it above the load balancer's idle timeout (often 600 s) to avoid 502 errors"},
     {"probe-listen", CONFIG_ADDRESS, AT(probe_listen), "", 0, 255, NULL,
-     "address of a further port without TLS, which tells whoever asks how the node does, and "
-     "nothing else: /livez, /readyz, /startupz, /stoppedz, /metrics (default: none)"},
+     "address of an extra port, without TLS or authentication, that serves only /livez, /readyz, "
+     "/startupz, /stoppedz and /metrics (default: none)"},
     {"stop-linger", CONFIG_DURATION, AT(stop_linger_ms), "5s", 0, MS_MAX, NULL,
-     "for how long a node of several goes on serving after SIGTERM without being ready, if a load "
-     "balancer may still send to it: /readyz is asked, or HTTP connections keep coming"},
+     "how long to keep serving after SIGTERM while reporting not ready, in whole seconds. Applies "
+     "if the cluster has other nodes and a load balancer is detected"},
     {"stop-timeout", CONFIG_DURATION, AT(stop_timeout_ms), "60s", 100, MS_MAX, NULL,
-     "how long persisting may take at the stop; then the node exits with 70 and says what is lost"},
+     "how long a stopping node may take to save all changes. It then exits with code 70 and leaves "
+     "unsaved changes in the trail; the guardian kills it if it still runs 5 s later"},
     {"ready-file", CONFIG_TEXT, AT(ready_file), "", 0, 1000, NULL,
-     "a file to write the address to as soon as the node serves"},
+     "file to which the node writes its address when it is ready"},
     {"slow-call", CONFIG_DURATION, AT(slow_call_ms), "100ms", 0, MS_MAX, NULL,
-     "calls that take longer are told by the log, the slowest of 10 s with where its time went; 0: "
-     "never"},
+     "threshold for slow calls; the slowest in each 10 s is logged with a timing breakdown. Many "
+     "slow calls, or as much event loop lag, make `troupe status` report DEGRADED (0: off)"},
     {"slow-commit", CONFIG_DURATION, AT(slow_commit_ms), "50ms", 0, MS_MAX, NULL,
-     "commits that take longer, on average over 10 s, are called slow by troupe status; 0: never"},
+     "average commit time over 10 s above which `troupe status` reports DEGRADED; raise it for a "
+     "distant database (0: off)"},
     {"log-level", CONFIG_CHOICE, AT(log_level), "info", 0, 0, "debug|info|warn|error",
-     "least level to log"},
+     "minimum level to log; change it at run time with `troupe log-level`"},
     {"log-format", CONFIG_CHOICE, AT(log_format), "auto", 0, 0, "auto|logfmt|json",
-     "auto: logfmt on a terminal, JSON lines otherwise"},
+     "log format; auto uses logfmt on a terminal and JSON lines otherwise"},
     {"log-file", CONFIG_TEXT, AT(log_file), "", 0, 1000, NULL,
-     "a file for the log instead of standard error; it is made anew when it has been moved away"},
+     "log to this file instead of standard error; it can be rotated at any time and is recreated "
+     "automatically"},
 };
 
 const size_t CONFIG_OPTIONS_N = sizeof CONFIG_OPTIONS / sizeof CONFIG_OPTIONS[0];

@@ -161,11 +161,11 @@ static int refuse_unit(const struct config_option *o, const char *text, const st
                        char errmsg[CONFIG_ERRMSG_BYTES])
 {
     if (has_groups(t))
-        return config__fail(errmsg, "%s: '%.80s' has separators between digits: leave them out",
+        return config__fail(errmsg, "%s: '%.80s' has separators between digits: remove them",
                             o->name, text);
     if (may_be_bits(o, t->unit))
-        return config__fail(errmsg, "%s: '%.80s' reads as bits: write bytes, like 64MiB", o->name,
-                            text);
+        return config__fail(errmsg, "%s: '%.80s' looks like bits: specify bytes, like 64MiB",
+                            o->name, text);
     return config__fail(errmsg, "%s: '%.80s' is not %s", o->name, text, expected(o));
 }
 
@@ -176,8 +176,8 @@ static int check_typed(const struct config_option *o, const char *text, const st
     bool is_size = o->type == CONFIG_SIZE;
     if (may_be_thousands(t))
         return config__fail(errmsg,
-                            "%s: in '%.80s' the '%c' may set off thousands or decimals: write "
-                            "%.*s%s%s, or %.*s.%s0%s",
+                            "%s: in '%.80s' the '%c' could be a thousands or decimal separator: "
+                            "write %.*s%s%s, or %.*s.%s0%s",
                             o->name, text, t->number[t->whole_len], t->whole_len, t->number,
                             t->decimals, t->unit, t->whole_len, t->number, t->decimals, t->unit);
     if (!lacks_unit(o, t))
@@ -187,7 +187,7 @@ static int check_typed(const struct config_option *o, const char *text, const st
                             t->number, t->number, t->number);
     return config__fail(errmsg, "%s: %.20s has no unit: write %.20s%s, or %.20s%s", o->name,
                         t->number, t->number, is_size ? "M" : "s", t->number,
-                        is_size ? "B if bytes are meant" : "ms");
+                        is_size ? "B for bytes" : "ms");
 }
 
 /* Returns the decimals' share of the factor, rounded down; `exact` says whether nothing was left.
@@ -223,14 +223,14 @@ static int set_number(struct config *config, const struct config_option *o, cons
     bool is_huge = errno == ERANGE || n > (UINT64_MAX - fraction) / factor;
     /* 0.1G is rounded down to bytes, but never to 0, which switches things off. */
     if (!exact && (o->type != CONFIG_SIZE || factor == 1 || value == 0))
-        return config__fail(errmsg, "%s: %.80s is no whole number%s", o->name, text,
+        return config__fail(errmsg, "%s: %.80s is not a whole number%s", o->name, text,
                             o->type == CONFIG_DURATION ? " of milliseconds"
                             : o->type == CONFIG_SIZE   ? " of bytes"
                                                        : "");
     if (is_huge || value < o->min || value > o->max) {
         config__format(o, o->min, min);
         config__format(o, o->max, max);
-        return config__fail(errmsg, "%s: %.80s is out of range, which is %s to %s", o->name, text,
+        return config__fail(errmsg, "%s: %.80s is out of range: expected %s to %s", o->name, text,
                             min, max);
     }
     *(uint64_t *)field(config, o) = value;
@@ -247,7 +247,7 @@ static int set_text(struct config *config, const struct config_option *o, const 
     bool lines = o->type == CONFIG_COMMANDS;
     for (const char *p = text; *p != '\0'; p++) {
         if (iscntrl((unsigned char)*p) && !(lines && *p == '\n'))
-            return config__fail(errmsg, "%s: there is a control character in it", o->name);
+            return config__fail(errmsg, "%s: the value contains a control character", o->name);
     }
     if (at + (at > 0) + len > o->max || len < o->min)
         return config__fail(errmsg, "%s: must have %" PRIu64 " to %" PRIu64 " bytes", o->name,
@@ -266,8 +266,8 @@ static int set_name(struct config *config, const struct config_option *o, const 
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
     if (text[strspn(text, allowed)] != '\0' || text[0] == '.' || text[0] == '-')
         return config__fail(errmsg,
-                            "%s: '%.80s' is no name: letters, digits, '.', '_' and '-', and not "
-                            "'.' or '-' first",
+                            "%s: '%.80s' is not a valid name: use letters, digits, '.', '_' and "
+                            "'-', and do not start with '.' or '-'",
                             o->name, text);
     return set_text(config, o, text, false, errmsg);
 }
@@ -279,15 +279,15 @@ static const char *address_fault(const struct config_option *o, const char *text
     if (colon == NULL)
         return "is not HOST:PORT, such as 127.0.0.1:7700";
     if (colon == text)
-        return "has no host: 0.0.0.0:PORT is every address of this machine";
+        return "has no host: use 0.0.0.0:PORT for all interfaces";
     bool bracketed = text[0] == '[' && colon[-1] == ']';
     if (!bracketed && memchr(text, ':', (size_t)(colon - text)) != NULL)
-        return "looks like IPv6, which goes into brackets: [::1]:7700";
+        return "looks like IPv6, which needs brackets: [::1]:7700";
     char *end;
     unsigned long port = strtoul(colon + 1, &end, 10);
     if (!isdigit((unsigned char)colon[1]) || *end != '\0' || port > PORT_MAX || port < o->min)
         return o->min > 0 ? "needs a port from 1 to 65535"
-                          : "needs a port from 0 to 65535, where 0 takes a free one";
+                          : "needs a port from 0 to 65535, where 0 picks a free port";
     return strpbrk(text, " ,/") != NULL ? "is not HOST:PORT" : NULL;
 }
 
@@ -327,7 +327,7 @@ static int set_choice(struct config *config, const struct config_option *o, cons
                       char errmsg[CONFIG_ERRMSG_BYTES])
 {
     if (!is_choice(o->choices, text))
-        return config__fail(errmsg, "%s: '%.80s' is none of %s", o->name, text, o->choices);
+        return config__fail(errmsg, "%s: '%.80s' is not one of %s", o->name, text, o->choices);
     memcpy(field(config, o), text, strlen(text) + 1);
     return 0;
 }
@@ -380,20 +380,21 @@ static const char *stray_part(const char *name)
     if (strchr(plain, '?') != NULL)
         return "options";
     if (plain[0] == ' ' || plain[len - 1] == ' ')
-        return "a blank at its edge";
-    return strchr(";,", plain[len - 1]) != NULL ? "a separator at its end" : NULL;
+        return "a leading or trailing space";
+    return strchr(";,", plain[len - 1]) != NULL ? "a trailing separator" : NULL;
 }
 
 int config__set(struct config *config, const struct config_option *o, const char *text, bool append,
                 char errmsg[CONFIG_ERRMSG_BYTES])
 {
     if (is_astray(o, text))
-        return config__fail(errmsg, "%s: this is the url of a store, which is for: store", o->name);
+        return config__fail(errmsg, "%s: the value is a database URL; use the store setting for it",
+                            o->name);
     const char *file = file_to_make(o, text), *stray = file == NULL ? NULL : stray_part(file);
     if (stray != NULL)
         return config__fail(errmsg,
-                            "%s: this would make a file '%.200s', with %s: write only the name. "
-                            "If that is its name, make an empty file of it first",
+                            "%s: this would create a file '%.200s', with %s: specify only the file "
+                            "name. If the name is intended, create the file empty first",
                             o->name, file, stray);
     switch (o->type) {
     case CONFIG_TEXT:
@@ -456,5 +457,5 @@ int config__unknown(const char *what, const char *key, char errmsg[CONFIG_ERRMSG
     const char *near = nearest_option(normal);
     if (near != NULL)
         return config__fail(errmsg, "unknown %s '%.80s'; did you mean '%s'?", what, key, near);
-    return config__fail(errmsg, "unknown %s '%.80s'; troupe-node --help lists all", what, key);
+    return config__fail(errmsg, "unknown %s '%.80s'; see troupe-node --help", what, key);
 }

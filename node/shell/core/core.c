@@ -254,8 +254,8 @@ static void check_lag(const struct core *core, uint64_t timer_at_ns)
     slow_callbacks_blame(&core->slow_callbacks, now_ns, late_ms, callback);
     log_line(LOG_LEVEL_WARN,
              callback[0] != '\0'
-                 ? "the loop is late: a callback held it up"
-                 : "the loop is late: is the machine overloaded, or was it suspended?",
+                 ? "the event loop is lagging: a callback blocked it"
+                 : "the event loop is lagging: is the machine overloaded, or was it suspended?",
              "late_ms", text, "callback", callback, NULL);
 }
 

@@ -24,15 +24,15 @@ void json_calls_in(const struct runtime *rt, struct runtime_request *request,
             continue; /* what does not exist is refused by the runtime */
         if (in == NULL) {
             if (call->payload.len > 0 && !troupe_bytes_equal(call->payload, troupe_bytes_of("{}")))
-                refuse(request, i, "%s", "the method takes no JSON payload: send none");
+                refuse(request, i, "%s", "the method takes no JSON payload: omit it");
             call->payload = troupe_bytes(NULL, 0);
             continue;
         }
         int rc = json_to_message(request->arena, in, call->payload, &call->payload, why);
         if (rc == TROUPE_ENOMEM)
             runtime_request_refuse(request, i, TROUPE_RESOURCE_EXHAUSTED,
-                                   "not executed: the node has no memory left to read the JSON "
-                                   "(rpc-memory-max): send less at once, or later");
+                                   "not executed: the node has no memory left to parse the JSON "
+                                   "(rpc-memory-max): send less data, or retry later");
         else if (rc != 0)
             refuse(request, i, "payload: %s", why);
     }
@@ -46,13 +46,11 @@ static void fail_reply(struct arena *arena, struct rpc_result *result, int rc, c
     const char *text;
     if (rc == TROUPE_EMALFORMED) {
         result->status = TROUPE_INTERNAL;
-        text = arena_printf(arena, "executed, but the reply is no valid %s: %s", type, why);
+        text = arena_printf(arena, "executed, but the reply is not a valid %s: %s", type, why);
     } else {
         result->status = TROUPE_RESOURCE_EXHAUSTED;
-        text =
-            "executed, but the reply cannot be written as JSON: rpc-memory-max is used up, or it "
-            "would have more than 32 MiB or 32 levels. Ask for less at once, later, or for "
-            "protobuf";
+        text = "executed, but the reply cannot be written as JSON: it exceeds rpc-memory-max, 32 "
+               "MiB or 32 nesting levels. Request less data, retry later, or use protobuf";
     }
     result->payload = troupe_bytes(NULL, 0);
     result->message = troupe_bytes_of(text != NULL ? text : "executed, but the reply is not valid");

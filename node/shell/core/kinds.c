@@ -64,7 +64,9 @@ static int load_one(struct kinds *kinds, const char *name, char errmsg[KINDS_ERR
     locate(name, path);
     if (access(path, R_OK) != 0) {
         snprintf(errmsg, KINDS_ERRMSG_BYTES,
-                 "there is no file '%s', neither here nor beside troupe-node; give its path", name);
+                 "there is no file '%s' in the current directory or next to troupe-node; specify "
+                 "its path",
+                 name);
         return TROUPE_ENOTFOUND;
     }
     void *object = dlopen(path, RTLD_NOW | RTLD_LOCAL);
@@ -76,13 +78,13 @@ static int load_one(struct kinds *kinds, const char *name, char errmsg[KINDS_ERR
     const struct troupe_plugin *plugin = entry.object == NULL ? NULL : entry.function();
     if (plugin == NULL) {
         snprintf(errmsg, KINDS_ERRMSG_BYTES,
-                 "%.300s exports no troupe_plugin: it is not a plug-in of this node", path);
+                 "%.300s exports no troupe_plugin: it is not a Troupe plugin", path);
         return TROUPE_EINVAL;
     }
     if (plugin->abi < TROUPE_ENTITY_ABI_OLDEST || plugin->abi > TROUPE_ENTITY_ABI) {
         snprintf(errmsg, KINDS_ERRMSG_BYTES,
-                 "%.300s was built for interface %u, this node has %d to %d: build it anew", path,
-                 plugin->abi, TROUPE_ENTITY_ABI_OLDEST, TROUPE_ENTITY_ABI);
+                 "%.300s was built for interface %u, but this node supports %d to %d: rebuild it",
+                 path, plugin->abi, TROUPE_ENTITY_ABI_OLDEST, TROUPE_ENTITY_ABI);
         return TROUPE_EVERSION;
     }
     for (size_t i = 0; i < plugin->kinds_n; i++) {
@@ -112,8 +114,8 @@ static int load_item(struct kinds *kinds, char *item, char errmsg[KINDS_ERRMSG_B
     *equals = '\0';
     if (name_check_kind(troupe_bytes_of(item), &why) != 0 || item[0] == '$') {
         snprintf(errmsg, KINDS_ERRMSG_BYTES,
-                 "'%.100s' is no name for the kind of %.200s: take up to 63 of a-z, 0-9 and _, "
-                 "beginning with a letter",
+                 "'%.100s' is not a valid name for the kind of %.200s: use up to 63 characters "
+                 "from a-z, 0-9 and _, starting with a letter",
                  item, file);
         return TROUPE_EINVAL;
     }
@@ -122,9 +124,10 @@ static int load_item(struct kinds *kinds, char *item, char errmsg[KINDS_ERRMSG_B
     if (rc != 0)
         return rc;
     if (kinds->n != at + 1 || kinds->all[at] == NULL) {
-        snprintf(errmsg, KINDS_ERRMSG_BYTES,
-                 "%.300s has %zu kinds, and only a single one can get a name: leave out '%.63s='",
-                 file, kinds->n - at, item);
+        snprintf(
+            errmsg, KINDS_ERRMSG_BYTES,
+            "%.300s has %zu kinds, but only a single-kind plugin can be renamed: remove '%.63s='",
+            file, kinds->n - at, item);
         return TROUPE_EINVAL;
     }
     struct troupe_kind named = *kinds->all[at];

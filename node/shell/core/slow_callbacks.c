@@ -27,8 +27,7 @@ static void log_slow(struct slow_callbacks *l, uint64_t ms, uint64_t callbacks)
         snprintf(untold, sizeof untold, "%u", l->untold);
     log_line(
         LOG_LEVEL_WARN,
-        "a callback took long, and all other entities waited: does it block, or is the machine "
-        "overloaded?",
+        "a slow callback delayed all other entities: does it block, or is the machine overloaded?",
         "callback", l->box->slow.what, "ms", took, "or_one_before_of", among, "held_back", untold,
         NULL);
 }

@@ -81,16 +81,15 @@ void gossip__wake_at(struct gossip *g, uint64_t at_ms)
 static int open_failed(int rc, const char *address, char errmsg[GOSSIP_ERRMSG_BYTES])
 {
     if (rc == NNG_EADDRINUSE) {
-        snprintf(
-            errmsg, GOSSIP_ERRMSG_BYTES,
-            "%s: the address is in use. Is another node running? Choose another one, or port 0 for "
-            "a free one",
-            address);
+        snprintf(errmsg, GOSSIP_ERRMSG_BYTES,
+                 "%s: the address is in use. Is another node running? Choose another address, or "
+                 "port 0 for a free port",
+                 address);
         return TROUPE_EBUSY;
     }
     snprintf(errmsg, GOSSIP_ERRMSG_BYTES,
-             "%s: %s. Is it an address of this machine, and may you use it?", address,
-             nng_strerror(rc));
+             "%s: %s. Check that the address is local and that you have permission to bind it",
+             address, nng_strerror(rc));
     if (rc == NNG_ENOMEM)
         return TROUPE_ENOMEM;
     return rc == NNG_EADDRINVAL || rc == NNG_EINVAL ? TROUPE_EINVAL : TROUPE_EIO;
@@ -193,7 +192,7 @@ int gossip_open(struct gossip **out, uv_loop_t *loop, const struct gossip_option
     rc = uv_async_init(loop, &g->wake, on_wake); /* last: only the loop can take it back */
     if (rc != 0) {
         gossip_free(g);
-        snprintf(errmsg, GOSSIP_ERRMSG_BYTES, "cannot wake the loop up: %s", uv_strerror(rc));
+        snprintf(errmsg, GOSSIP_ERRMSG_BYTES, "cannot wake the event loop: %s", uv_strerror(rc));
         return TROUPE_EIO;
     }
     uv_timer_init(loop, &g->timer);
@@ -239,7 +238,7 @@ void gossip__complain(struct gossip *g, struct gossip_conn *c, const char *why)
         return;
     g->complained_ms = now + (now == 0);
     name_of(c, name, sizeof name);
-    log_line(LOG_LEVEL_WARN, "gossip: a connection was given up", "peer", peer, "why", why, NULL);
+    log_line(LOG_LEVEL_WARN, "gossip: dropped a connection", "peer", peer, "why", why, NULL);
 }
 
 /* ---- the end ---- */

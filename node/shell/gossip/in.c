@@ -55,7 +55,7 @@ static bool take_frames(struct gossip_conn *c)
         uint64_t len = wire_get(p, GOSSIP_HEAD_BYTES);
         if (len > GOSSIP_FRAME_BYTES_MAX) {
             g->stats.oversized++;
-            gossip__complain(g, c, "a frame of more than 16 KiB came in");
+            gossip__complain(g, c, "received a frame of more than 16 KiB");
             gossip__conn_close(c);
             return false;
         }
@@ -100,8 +100,8 @@ static bool greet(struct gossip_conn *c)
     size_t n = c->end < WIRE_HELLO_BYTES ? c->end : WIRE_HELLO_BYTES;
     if (memcmp(c->buffer, hello_theirs, n) != 0) {
         malformed(c, c->buffer[0] == TLS_FIRST_BYTE
-                         ? "who dialled the gossip port speaks TLS, and this node does not"
-                         : "who dialled the gossip port does not speak gossip; is the port right?");
+                         ? "the peer uses TLS on the gossip port, but this node does not"
+                         : "the peer does not speak gossip; is the port right?");
         return false;
     }
     if (n == WIRE_HELLO_BYTES) {
@@ -157,7 +157,7 @@ static void take_in(struct gossip *g, nng_stream *stream)
     c->since_ms = c->accepted_ms = gossip__now_ms(g);
     if (!gossip__slot_take(c)) {
         g->stats.turned_away++;
-        gossip__complain(g, NULL, "a connection was turned away: too many are in use");
+        gossip__complain(g, NULL, "rejected a connection: too many are in use");
         gossip__conn_close(c);
         return;
     }

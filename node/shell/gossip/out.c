@@ -141,7 +141,7 @@ static void on_end(struct gossip_conn *c, int rc)
         gossip__conn_recv(c, c->hello, sizeof c->hello, 0, on_end);
     } else {
         c->g->stats.malformed++;
-        lose_stranger(c, "what answers there speaks, and should listen; is it the right port?");
+        lose_stranger(c, "the server sent unexpected data; is it the right port?");
     }
 }
 
@@ -156,7 +156,7 @@ static void on_dialled(struct gossip_conn *c, int rc)
     if (rc == NNG_EPROTO)
         c->g->stats.malformed++;
     if (rc == 0 && gossip__is_another(c)) {
-        lose_stranger(c, "another node answers there than the one that is meant");
+        lose_stranger(c, "reached a different node than expected");
     } else if (rc != 0 && c->dial.why[0] != '\0') {
         lose_stranger(c, c->dial.why);
     } else if (rc != 0) {

@@ -76,7 +76,7 @@ void crash_recovery_before_run(struct crash_recovery *b)
 void crash_recovery_after_run(struct crash_recovery *b, const struct untold_death *death)
 {
     if (b->inherited && death->generation != 0 && b->files.dead.fd >= 0)
-        trail_files_keep(&b->files, "the store has refused it, and a later run has registered");
+        trail_files_keep(&b->files, "the store rejected it, and a later run has registered");
     b->inherited = false;
     /* A run that was kept from registering has written nothing, and its file serves the next. */
     if (crash_recovery_is_pending(b) || !trail_files_retire(&b->files))
@@ -90,11 +90,13 @@ static bool ended_early(struct crash_recovery *b, int status)
 {
     b->start_ns = clock_now().mono_ns + (uint64_t)b->faults * AGAIN_MS * NS_PER_MS;
     if (++b->faults == FAULTS_MAX) {
-        trail_files_keep(&b->files, "the process that writes it has ended again and again");
+        trail_files_keep(&b->files, "the recovery process crashed repeatedly");
         return true;
     }
-    log_line(LOG_LEVEL_WARN, "the process that writes the trail has ended: it starts again", "how",
-             WIFSIGNALED(status) ? strsignal(WTERMSIG(status)) : "out of memory, or a fault", NULL);
+    log_line(LOG_LEVEL_WARN, "the trail recovery process died; restarting it", "how",
+             WIFSIGNALED(status) ? strsignal(WTERMSIG(status))
+                                 : "out of memory, or an internal error",
+             NULL);
     return false;
 }
 
@@ -109,7 +111,7 @@ void crash_recovery_reaped(struct crash_recovery *b, pid_t pid, int status)
         trail_files_remove(&b->files);
         break;
     case REDO_UNREADABLE:
-        trail_files_keep(&b->files, "its format is unknown, or its head is damaged");
+        trail_files_keep(&b->files, "its format is unknown, or its header is damaged");
         break;
     case REDO_OTHER_CLUSTER:
         trail_files_keep(&b->files, "the store has another cluster of this name");
@@ -153,11 +155,12 @@ bool crash_recovery_give_up(struct crash_recovery *b)
         trail_files_remove(&b->files);
     else if (b->files.dead.named)
         log_line(LOG_LEVEL_ERROR,
-                 "the trail is not written: start the node again with this run-folder, before "
-                 "others take over",
+                 "the trail was not written to the store; restart the node with this run-folder "
+                 "before other nodes take over",
                  "entities", left, "folder", b->config->run_folder, NULL);
     else
-        log_line(LOG_LEVEL_ERROR, "the trail is not written, and ends with the guardian",
+        log_line(LOG_LEVEL_ERROR,
+                 "the trail was not written to the store and is lost as the guardian exits",
                  "entities_lost", left, NULL);
     atomic_store(&b->board->pending, false);
     trail_files_retire(&b->files);

@@ -180,7 +180,8 @@ static void tell_lost(const struct redo_report *r, count_fn *count, const char *
     log_line(LOG_LEVEL_ERROR, "changes in the trail are lost", "entities", t.entities, "partitions",
              t.partitions, "why", why, "by_partition", text, NULL);
     while (list(text, r, count, &next, LISTED_MAX) > 0)
-        log_line(LOG_LEVEL_INFO, "also lost of the trail", "by_partition", text, NULL);
+        log_line(LOG_LEVEL_INFO, "more partitions with lost trail changes", "by_partition", text,
+                 NULL);
 }
 
 static void tell_settled(const struct process *p, const struct redo_report *r)
@@ -189,27 +190,29 @@ static void tell_settled(const struct process *p, const struct redo_report *r)
     const struct crash_recovery *b = p->recovery;
     char a[NUMBER_BYTES], c[NUMBER_BYTES], ms[NUMBER_BYTES], callback[BLACK_BOX_TEXT_BYTES];
     char text[LIST_BYTES];
-    log_line(LOG_LEVEL_INFO, "the trail is written", "name", b->config->name, "generation",
+    log_line(LOG_LEVEL_INFO, "wrote the trail to the store", "name", b->config->name, "generation",
              number(a, r->generation), "entities", t.entities, "partitions", t.partitions,
              "backups_cleared", number(c, r->cleared_n), "ms",
              number(ms, (clock_now().mono_ns - p->began_ns) / NS_PER_MS), NULL);
     for (size_t next = 0; list(text, r, count_written, &next, LISTED_MAX) > 0;)
-        log_line(LOG_LEVEL_DEBUG, "written of the trail", "by_partition", text, NULL);
+        log_line(LOG_LEVEL_DEBUG, "partitions recovered from the trail", "by_partition", text,
+                 NULL);
     tell_lost(r, count_fenced,
-              "their partitions have other owners by now. Changes at level replica are not "
-              "lost by that: their backups write them");
+              "their partitions now have other owners. Changes at ack level replica are not lost: "
+              "backup nodes write them");
     tell_lost(r, count_failed, r->why);
     if (r->left_out) {
         black_box_describe(&b->death.death.at, callback);
-        log_line(LOG_LEVEL_WARN, "the unsaved changes of the blamed entity are left out",
-                 "callback", callback, "partition", number(a, r->blamed_pid), NULL);
+        log_line(LOG_LEVEL_WARN,
+                 "discarded the unsaved changes of the entity that crashed the node", "callback",
+                 callback, "partition", number(a, r->blamed_pid), NULL);
     }
     if (r->damaged_n > 0 || r->missing || b->files.dead.torn)
-        log_line(LOG_LEVEL_ERROR, "the trail is not whole: changes may be lost, in any partition",
+        log_line(LOG_LEVEL_ERROR, "the trail is incomplete: changes may be lost in any partition",
                  "damaged_records", number(a, r->damaged_n), "why",
-                 b->files.dead.torn ? "the machine has started anew since it was written"
-                 : r->damaged_n > 0 ? "it was overwritten, as by a wild pointer"
-                                    : "it lacks changes that were acknowledged",
+                 b->files.dead.torn ? "the machine has rebooted since it was written"
+                 : r->damaged_n > 0 ? "it was overwritten, possibly by a wild pointer"
+                                    : "acknowledged changes are missing from it",
                  NULL);
 }
 
@@ -218,7 +221,7 @@ static void tell_outcome(const struct process *p, const struct redo_report *r)
     if (r->outcome == REDO_SETTLED)
         tell_settled(p, r);
     else if (r->outcome == REDO_REFUSED)
-        log_line(LOG_LEVEL_WARN, "the store does not take the trail", "why", r->trouble, NULL);
+        log_line(LOG_LEVEL_WARN, "the store rejected the trail", "why", r->trouble, NULL);
 }
 
 /* ---- the trail: writing it ---- */
@@ -234,7 +237,7 @@ static void note_progress(struct process *p, const struct redo_report *r, uint64
     if (r->trouble[0] == '\0' || now_ns < p->tell_ns || r->outcome != REDO_PENDING)
         return;
     p->tell_ns = now_ns + WAIT_TOLD_MS * NS_PER_MS;
-    log_line(LOG_LEVEL_WARN, "the trail waits for the store", "entities",
+    log_line(LOG_LEVEL_WARN, "trail recovery is waiting for the store", "entities",
              number(left, r->records_n - r->written_n), "why", r->trouble, NULL);
     log_flush(true);
 }

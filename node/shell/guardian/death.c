@@ -81,8 +81,8 @@ static bool tell(const struct death_signs *signs, const struct black_box_end *en
                  char how[HOW_BYTES])
 {
     if (signs->stuck_ms > 0) {
-        snprintf(how, HOW_BYTES, "no end after %" PRIu64 ".%" PRIu64 " s", signs->stuck_ms / 1000,
-                 signs->stuck_ms / 100 % 10);
+        snprintf(how, HOW_BYTES, "timed out after %" PRIu64 ".%" PRIu64 " s",
+                 signs->stuck_ms / 1000, signs->stuck_ms / 100 % 10);
         return true;
     }
     if (signs->late) {

@@ -181,8 +181,8 @@ static void recover(struct guardian *g)
     if (done)
         g->untold.generation = 0;
     log_line(done ? LOG_LEVEL_INFO : LOG_LEVEL_WARN,
-             done ? "the node's lease is marked as dead: others may take over at once"
-                  : "the node's lease could not be marked as dead: it will run out by itself",
+             done ? "the node's lease is marked as dead: other nodes can take over immediately"
+                  : "the node's lease could not be marked as dead; it will expire",
              "name", g->config->name, NULL);
 }
 
@@ -233,8 +233,8 @@ static void plan_next(struct guardian *g)
     uint64_t ms = pause_ms(g->deaths);
     if (ms > 0) {
         snprintf(text, sizeof text, "%" PRIu64, ms);
-        log_line(LOG_LEVEL_ERROR, "the node dies again and again: it starts again after a pause",
-                 "name", g->config->name, "pause_ms", text, NULL);
+        log_line(LOG_LEVEL_ERROR, "the node keeps crashing; restarting after a delay", "name",
+                 g->config->name, "pause_ms", text, NULL);
         recover(g);
         log_flush(true);
     }
@@ -245,8 +245,8 @@ static void start_next(struct guardian *g)
 {
     if (start(g) == 0)
         return;
-    log_line(LOG_LEVEL_ERROR, "the node's process cannot be started: trying again", "why",
-             strerror(errno), NULL);
+    log_line(LOG_LEVEL_ERROR, "cannot start the node process; retrying", "why", strerror(errno),
+             NULL);
     g->start_ns = now_ns() + GUARDIAN_PAUSE_MS_MIN * NS_PER_MS;
 }
 
@@ -264,8 +264,8 @@ static bool may_pass(const struct guardian *g, int code)
 static bool ended_by_itself(struct guardian *g, int code)
 {
     if (may_pass(g, code)) {
-        log_line(LOG_LEVEL_WARN, "the node could not start again: it goes on trying", "name",
-                 g->config->name, NULL);
+        log_line(LOG_LEVEL_WARN, "the node failed to restart; retrying", "name", g->config->name,
+                 NULL);
         if (g->deaths < GUARDIAN_RESTARTS_MAX)
             g->deaths = GUARDIAN_RESTARTS_MAX;
         plan_next(g);

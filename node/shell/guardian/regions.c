@@ -113,8 +113,9 @@ static void *map_file(const struct config *c, int folder, const struct layout *l
 
 static void warn(const struct config *c, const char *why)
 {
-    log_line(LOG_LEVEL_WARN, "run-folder cannot be used: what the guardian knows ends with it",
-             "folder", c->run_folder, "why", why, NULL);
+    log_line(LOG_LEVEL_WARN,
+             "run-folder cannot be used; recovery data will not outlive the guardian", "folder",
+             c->run_folder, "why", why, NULL);
 }
 
 /* Returns the folder's descriptor, which has the lock and stays open; or -1. */

@@ -145,7 +145,7 @@ static const char *read_label(const struct config *c, struct trail_file *file, b
     procfs_boot(boot);
     file->torn = len == 0 || len != strlen(boot) || memcmp(rest, boot, len) != 0;
     write_whose(c, whose);
-    return strcmp(rest + len, whose) == 0 ? NULL : "it is of a node or a cluster of another name";
+    return strcmp(rest + len, whose) == 0 ? NULL : "it belongs to a different node or cluster";
 }
 
 static void keep(const struct trail_files *f, const char *name, const char *why)
@@ -156,8 +156,8 @@ static void keep(const struct trail_files *f, const char *name, const char *why)
     snprintf(kept, sizeof kept, "trail.kept-%lld.%09ld", (long long)now.tv_sec, now.tv_nsec);
     bool renamed = renameat(f->folder, name, f->folder, kept) == 0;
     snprintf(path, sizeof path, "%s/%s", f->config->run_folder, renamed ? kept : name);
-    log_line(LOG_LEVEL_ERROR, "a trail is not written to the store: its file is kept", "file", path,
-             "why", why, NULL);
+    log_line(LOG_LEVEL_ERROR, "a trail was not written to the store; its file is kept", "file",
+             path, "why", why, NULL);
 }
 
 /* Opens what an earlier guardian has left under this name. */
@@ -171,7 +171,7 @@ static struct trail_file find(const struct trail_files *f, const char *name)
     bool known = true;
     bool ours = file.fd >= 0 && fstat(file.fd, &st) == 0 && S_ISREG(st.st_mode) &&
                 st.st_uid == geteuid() && st.st_nlink == 1;
-    const char *why = !ours             ? "it is no file of this user alone"
+    const char *why = !ours             ? "the file is not private to this user"
                       : st.st_size == 0 ? NULL
                                         : read_label(f->config, &file, &known);
     if (ours && known && is_empty(&file)) {
@@ -206,7 +206,7 @@ static size_t bytes_wanted(const struct config *c)
 
 static void warn_of_none(void)
 {
-    log_line(LOG_LEVEL_WARN, "there is no trail: a death of the node loses what is not saved yet",
+    log_line(LOG_LEVEL_WARN, "cannot create the trail; a node crash will lose unsaved changes",
              "why", strerror(errno), NULL);
 }
 
@@ -220,8 +220,9 @@ void trail_files_begin(struct trail_files *f)
         f->live = (struct trail_file){.fd = fd, .bytes = bytes_wanted(c), .named = fd >= 0};
         if (prepare(c, &f->live))
             return;
-        log_line(LOG_LEVEL_WARN, "run-folder cannot take the trail: it ends with the guardian",
-                 "folder", c->run_folder, "why", strerror(errno), NULL);
+        log_line(LOG_LEVEL_WARN,
+                 "cannot keep the trail in run-folder; it will not outlive the guardian", "folder",
+                 c->run_folder, "why", strerror(errno), NULL);
         remove_file(f, &f->live, LIVE);
     }
     f->live = (struct trail_file){.fd = memfd_create("troupe-trail", MFD_CLOEXEC),
@@ -263,7 +264,7 @@ void trail_files_keep(struct trail_files *f, const char *why)
         close_file(&f->dead);
         return;
     }
-    log_line(LOG_LEVEL_ERROR, "a trail is not written to the store: its changes are lost", "why",
+    log_line(LOG_LEVEL_ERROR, "a trail was not written to the store; its changes are lost", "why",
              why, NULL);
     trail_files_remove(f);
 }

@@ -205,8 +205,7 @@ static void write_line(enum log_level level, const char *message, const struct l
     int error = put_line(level, message, fields, n);
     if (error != 0 && !logger.file_fails) {
         const struct log_field why[] = {{"file", logger.file.path}, {"why", strerror(error)}};
-        put_line(LOG_LEVEL_ERROR, "the log file cannot be written: lines go to standard error", why,
-                 2);
+        put_line(LOG_LEVEL_ERROR, "cannot write the log file; logging to standard error", why, 2);
     }
     logger.file_fails = error != 0;
 }
@@ -220,7 +219,7 @@ static void tell_lost(void)
         return;
     snprintf(count, sizeof count, "%lu", lost);
     const struct log_field fields[] = {{"lines", count}};
-    write_line(LOG_LEVEL_WARN, "log lines were lost: nobody read them", fields, 1);
+    write_line(LOG_LEVEL_WARN, "log lines were lost: the log reader is too slow", fields, 1);
 }
 
 static uint64_t monotonic_ms(void)
@@ -246,7 +245,7 @@ static void set_level(enum log_level least, uint32_t for_ms)
     if (logger.until_ms != 0)
         snprintf(ms, sizeof ms, "%u", for_ms);
     const struct log_field fields[] = {{"to", NAMES[least]}, {"for_ms", ms}};
-    write_line(LOG_LEVEL_INFO, "the log level is set", fields, 2);
+    write_line(LOG_LEVEL_INFO, "changed the log level", fields, 2);
 }
 
 bool log_level_change(const char *name, uint32_t for_ms)
@@ -282,7 +281,7 @@ static void end_window(struct slot *slot)
     if (slot->message != NULL && slot->seen > LOG_BURST) {
         snprintf(count, sizeof count, "%u", slot->seen - LOG_BURST);
         const struct log_field fields[] = {{"lines", count}, {"like", slot->message}};
-        write_line(slot->level, "lines that repeat were held back", fields, 2);
+        write_line(slot->level, "repeated log lines were suppressed", fields, 2);
     }
     slot->message = NULL;
 }

@@ -155,7 +155,7 @@ static void tend_broken(struct peer *peer, uint64_t now)
     link_reap(peer->connection);
     bool begins = connection_gone(peer, now);
     if (peer->up_logged)
-        log_change(peer, "the connection to a peer is lost", why);
+        log_change(peer, "lost the connection to a peer", why);
     else if (begins)
         log_change(peer, "a peer cannot be reached", why);
     peer->up_logged = false;
@@ -184,7 +184,7 @@ void peers__tend(struct peer *peer, uint64_t now)
         log_change(peer, "connected to a peer", NULL);
     }
     if (silent)
-        link_break(peer->connection, "it owes answers, and does not even answer a ping");
+        link_break(peer->connection, "the peer is not responding to requests or pings");
     if (doubted)
         link_look_again(peer->connection);
     if (link_state(peer->connection) == LINK_BROKEN)

@@ -17,7 +17,7 @@ enum { LARGE_BYTES = 64 << 10 /* beyond that, frames and requests are counted as
 
 static const char NO_MEMORY[] =
     "not executed: the node has no memory left for the request (rpc-memory-max, or 128 MiB for one "
-    "request): send smaller batches, or later";
+    "request): send smaller batches, or retry later";
 
 /* ---- the pool ---- */
 
@@ -212,12 +212,12 @@ static void answer(struct rpc_exchange *e)
     /* Small ones, too, when many of them wait for a client that does not read. */
     bool large = size > LARGE_BYTES || atomic_load(&e->conn->out_bytes) > RPC_OUT_BYTES_MAX;
     if (size > RPC_FRAME_BYTES_MAX) {
-        cut_down(reply, "executed, but the replies of this batch are larger than 32 MiB together: "
-                        "ask for less at once");
+        cut_down(reply, "executed, but the replies of this batch are larger than 32 MiB in total: "
+                        "request less data");
         large = false;
     } else if (large && !rpc__large_take(s, frame_size(e, size))) {
         cut_down(reply, "executed, but the node has no memory left for large or unread replies "
-                        "(rpc-memory-max): ask for less at once, or later");
+                        "(rpc-memory-max): request less data, or retry later");
         large = false;
     }
     write_reply(e, reply, rpc_reply_size(reply), large);
@@ -253,7 +253,7 @@ static void refuse(struct rpc_exchange *e, enum troupe_status status, const char
     struct list resumed;
     list_init(&resumed);
     struct rpc_reply reply = {.status = (uint8_t)status, .message = troupe_bytes_of(why)};
-    log_line(LOG_LEVEL_WARN, "a client sent a request that cannot be taken", "why", why, NULL);
+    log_line(LOG_LEVEL_WARN, "a client sent an invalid request", "why", why, NULL);
     write_reply(e, &reply, rpc_reply_size(&reply), false);
     rpc__out_flush(e->conn);
     put(e, &resumed);

@@ -75,8 +75,8 @@ static bool greet(struct rpc_conn *c, const char **why)
     const uint8_t *hello = c->in.data + c->in.begin;
     if (memcmp(hello, PEER_HELLO, WIRE_HELLO_BYTES) != 0) {
         *why = hello[0] == TLS_FIRST_BYTE && c->stream.side == NULL
-                   ? "it speaks TLS, and this node does not (tls = off)"
-                   : "no handshake of an nng REQ socket: is it a client of something else?";
+                   ? "the client uses TLS, but this node does not (tls = off)"
+                   : "expected an nng REQ handshake: is the client using another protocol?";
         return false;
     }
     c->in.begin += WIRE_HELLO_BYTES;
@@ -208,7 +208,7 @@ void rpc__recv_go_on(struct rpc_conn *c, bool run_core)
     nng_duration timeout_ms = taken == RPC_TAKEN ? recv_timeout(c) : 0;
     if (taken == RPC_TAKEN && timeout_ms == 0) {
         taken = RPC_BROKEN;
-        why = c->greeted ? "a frame comes too slowly" : "the handshake takes too long";
+        why = c->greeted ? "timed out reading a frame" : "the handshake timed out";
     }
     if (taken == RPC_BROKEN)
         rpc__conn_close(c, why);

@@ -65,7 +65,7 @@ static void send_rest(struct rpc_conn *c, const struct rpc_buffer *b)
         c->send_since_ms = nng_clock();
     nng_duration left_ms = rpc__time_left(c, c->send_since_ms, c->send_from);
     if (left_ms == 0) {
-        rpc__conn_close(c, "it reads its replies too slowly");
+        rpc__conn_close(c, "the client reads its replies too slowly");
         rpc__conn_unref(c);
         return;
     }
@@ -116,7 +116,7 @@ void rpc__send_done(void *conn)
     size_t n;
     int rc = tls_stream_sent(&c->stream, c->send_aio, &n);
     if (rc != 0) {
-        rpc__conn_close_nng(c, "it does not read its replies", rc, NULL);
+        rpc__conn_close_nng(c, "the client does not read its replies", rc, NULL);
         rpc__conn_unref(c);
         return;
     }

@@ -55,9 +55,9 @@ bool rpc__is_welcome(struct rpc_conn *c)
         return true;
     const char *why = tls_stream_unwelcome(&c->stream, o->tls);
     if (why == NULL && o->auth != NULL && !auth_knows(o->auth, c->session))
-        why = "its token has been taken back";
+        why = "its token has been revoked";
     if (why != NULL)
-        log_line(LOG_LEVEL_WARN, "a connection ends, for it would not be let in any more", "caller",
-                 rpc__conn_name(c), "why", why, NULL);
+        log_line(LOG_LEVEL_WARN, "closing a connection whose credentials are no longer valid",
+                 "caller", rpc__conn_name(c), "why", why, NULL);
     return why == NULL;
 }

@@ -82,8 +82,8 @@ static int listen_failed(int rc, const char *address, char errmsg[RPC_ERRMSG_BYT
         return TROUPE_EBUSY;
     }
     snprintf(errmsg, RPC_ERRMSG_BYTES,
-             "%s: %s. Is it an address of this machine, and may you use it?", address,
-             nng_strerror(rc));
+             "%s: %s. Check that the address is local and that you have permission to bind it",
+             address, nng_strerror(rc));
     return rc == NNG_ENOMEM ? TROUPE_ENOMEM : TROUPE_EIO;
 }
 

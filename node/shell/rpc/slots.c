@@ -135,7 +135,7 @@ bool rpc__slot_take(struct rpc_conn *c)
     close_victim(evicted);
     if (tell)
         log_line(LOG_LEVEL_WARN,
-                 "connections are turned away: as many as may be are in use (rpc-connections-max, "
+                 "rejecting connections: limit reached (rpc-connections-max, "
                  "rpc-connections-per-address)",
                  NULL);
     return taken;
@@ -219,12 +219,11 @@ nng_duration rpc__no_descriptor(struct rpc_server *s)
     bool tell = rpc__tell_again(&s->files_told_ms);
     pthread_mutex_unlock(&s->lock);
     if (tell)
-        log_line(
-            LOG_LEVEL_ERROR,
-            "out of files: connections wait, and silent ones are closed for them; raise the "
-            "limit on open files (ulimit -n, LimitNOFILE= in a unit, or fs.file-max for all of "
-            "the machine), or lower rpc-connections-max",
-            NULL);
+        log_line(LOG_LEVEL_ERROR,
+                 "out of file descriptors: closing idle connections to accept new ones; raise the "
+                 "open file limit (ulimit -n, systemd LimitNOFILE=, or system-wide fs.file-max), "
+                 "or lower rpc-connections-max",
+                 NULL);
     if (s->spare_fd < 0)
         return REST_MS;
     close(s->spare_fd);

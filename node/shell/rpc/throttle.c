@@ -14,7 +14,7 @@
 enum { TELL_AGAIN_MS = 60000 /* between two lines of a kind */ };
 
 static const char WAIT_TEXT[] =
-    "%.*s (this address has been refused too often: the connection is not read for %" PRIu32 " ms)";
+    "%.*s (this address was rejected too often: the connection is paused for %" PRIu32 " ms)";
 
 bool rpc__tell_again(uint64_t *told_ms)
 {
@@ -36,7 +36,7 @@ static uint32_t spend(struct rpc_conn *c, struct throttle *table, uint32_t refus
     pthread_mutex_unlock(&s->lock);
     slots_host_text(c->slot.host, address);
     if (tell)
-        log_line(LOG_LEVEL_WARN, "an address is refused again and again: it has to wait", "address",
+        log_line(LOG_LEVEL_WARN, "throttling an address after repeated rejections", "address",
                  address, "what", what, NULL);
     return wait_ms;
 }
@@ -55,7 +55,7 @@ void rpc__refused(struct rpc_exchange *e)
         n += is_refused(&reply->results[i]);
     if (n == 0)
         return;
-    c->rest_ms = spend(c, &c->server->refused, n, "calls that it may not make");
+    c->rest_ms = spend(c, &c->server->refused, n, "unauthorized calls");
     for (size_t i = 0; i < reply->results_n && c->rest_ms > 0; i++) {
         struct rpc_result *r = &reply->results[i];
         const char *text = !is_refused(r) ? NULL
@@ -69,7 +69,7 @@ void rpc__refused(struct rpc_exchange *e)
 bool rpc__failed(struct rpc_conn *c)
 {
     return c->stream.side != NULL &&
-           spend(c, &c->server->failed, 1, "connections that do not prove who they are") > 0;
+           spend(c, &c->server->failed, 1, "unauthenticated connections") > 0;
 }
 
 void rpc__come(struct rpc_conn *c)

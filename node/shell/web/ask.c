@@ -57,10 +57,10 @@ static uint32_t wait_for(struct web *w, struct runtime_request *r, const uint8_t
     const char *text =
         wait_ms == 0
             ? NULL
-            : arena_printf(r->arena,
-                           "%.*s (this address has been refused too often: the connection "
-                           "is not read for %u ms)",
-                           (int)result->message.len, (const char *)result->message.data, wait_ms);
+            : arena_printf(
+                  r->arena,
+                  "%.*s (this address was rejected too often: the connection is paused for %u ms)",
+                  (int)result->message.len, (const char *)result->message.data, wait_ms);
     if (text != NULL)
         result->message = troupe_bytes_of(text);
     return wait_ms;
@@ -83,9 +83,10 @@ void web__ask(struct web_job *e, struct arena *arena, const atomic_bool *left)
     atomic_fetch_add(&w->jobs_n, 1);
     if (runtime_request_init(&e->request, arena, e->rpc) != 0) {
         e->request.rpc = e->rpc;
-        e->request.reply = (struct rpc_reply){
-            .status = TROUPE_RESOURCE_EXHAUSTED,
-            .message = troupe_bytes_of("not executed: the node has no memory left for it")};
+        e->request.reply =
+            (struct rpc_reply){.status = TROUPE_RESOURCE_EXHAUSTED,
+                               .message = troupe_bytes_of(
+                                   "not executed: the node has no memory left for the request")};
         finish(w, e);
         return;
     }

@@ -108,12 +108,12 @@ void web__send_file(struct web_call *c)
         add(r, "X-Content-Type-Options", "nosniff");
         spare_body(c, r);
     } else {
-        gateway_problem(&w->gateway, &c->arena, &c->asked, TROUPE_NOT_FOUND,
-                        c->route.folder == GATEWAY_APP && w->config->web[0] == '\0'
-                            ? "this node has no pages of an application: its setting `web` names "
-                              "their folder"
-                            : "no such page: the dashboard is at /, an application below /app/",
-                        r);
+        gateway_problem(
+            &w->gateway, &c->arena, &c->asked, TROUPE_NOT_FOUND,
+            c->route.folder == GATEWAY_APP && w->config->web[0] == '\0'
+                ? "this node serves no application files: set `web` to their directory"
+                : "no such page: the dashboard is at /, and the application is under /app/",
+            r);
     }
     web__finish(c, r);
 }

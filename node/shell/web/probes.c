@@ -22,9 +22,9 @@ static const char *probe_failure(const struct web *w, enum gateway_probe probe)
                 : probe == GATEWAY_STARTUPZ ? atomic_load(&w->started)
                                             : alive && serves;
     return good     ? NULL
-           : !alive ? "the node's loop does not turn\n"
-                    : "the node does not serve: it starts, stops, or lacks workers or a "
-                      "certificate; its log tells\n";
+           : !alive ? "the node's event loop is stalled\n"
+                    : "the node is not serving: it is starting, stopping, or missing workers or a "
+                      "certificate; see its log\n";
 }
 
 void web__answer_probe(struct web_call *c)

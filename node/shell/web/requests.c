@@ -139,5 +139,5 @@ void web__probe(void *web, struct http_request *http)
         web__send_metrics(c, false);
     else
         web__refuse(c, TROUPE_NOT_FOUND,
-                    "this port has /livez, /readyz, /startupz, /stoppedz and /metrics");
+                    "this port serves only /livez, /readyz, /startupz, /stoppedz and /metrics");
 }

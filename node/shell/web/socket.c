@@ -116,7 +116,8 @@ static void take_call(struct web_stream *s, struct web_call *c)
         call(s, c);
         return;
     }
-    refuse(s, c, is_full ? "not executed: 64 calls of this WebSocket are under way" : WEB_TOO_BUSY);
+    refuse(s, c,
+           is_full ? "not executed: this WebSocket already has 64 calls in flight" : WEB_TOO_BUSY);
     web__free_call(c);
 }
 

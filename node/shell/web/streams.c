@@ -120,9 +120,8 @@ void web__begin_stream(struct web_call *c)
     if (c->route.what == GATEWAY_SOCKET)
         web__look_at_socket(c);
     if (w->streams_n >= w->streams_max) {
-        put_off(c,
-                "there are too many streams on this node (http-streams-max): put more topics into "
-                "each, or ask another node");
+        put_off(c, "too many streams on this node (http-streams-max): watch more topics per "
+                   "stream, or use another node");
     } else if (c->route.what == GATEWAY_WATCH && !web__may_watch(c)) {
         web__respond(c->http, &c->route.response);
     } else if ((why = shares_connect(w->security->shares, &c->arena, &c->route.rpc, &seat)) !=

@@ -38,8 +38,8 @@ static void on_refused(void *data, const char *why, const uint8_t host[HTTP_HOST
     const struct web *w = data;
     if (unproved && w->security->audit != NULL)
         audit_no_proof(w->security->audit, &(struct audit_who){.host = host}, why);
-    log_line(unproved ? LOG_LEVEL_WARN : LOG_LEVEL_DEBUG, "the web port has refused somebody",
-             "why", why, NULL);
+    log_line(unproved ? LOG_LEVEL_WARN : LOG_LEVEL_DEBUG, "rejected an HTTP client", "why", why,
+             NULL);
 }
 
 void web__expect_more(struct web *w, uint64_t ms)
@@ -156,7 +156,7 @@ static int init(struct web *w, const struct web_options *o, char errmsg[HTTP_ERR
     pthread_mutex_init(&w->lock, NULL);
     pthread_cond_init(&w->ended, NULL);
     if (uv_loop_init(&w->loop) != 0 || uv_async_init(&w->loop, &w->async, on_wish) != 0) {
-        snprintf(errmsg, HTTP_ERRMSG_BYTES, "too few descriptors");
+        snprintf(errmsg, HTTP_ERRMSG_BYTES, "too few file descriptors");
         return TROUPE_EIO;
     }
     uv_prepare_init(&w->loop, &w->before);

@@ -23,11 +23,11 @@ enum {
 };
 
 #define WEB_TOO_BUSY                                                                               \
-    "not executed: too many requests are under way (rpc-inflight-max): try again later"
+    "not executed: too many requests are in flight (rpc-inflight-max): try again later"
 
 #define WEB_NO_ROOM                                                                                \
-    "executed, but the node has no memory left for large or unread answers (rpc-memory-max): ask " \
-    "for less at once, or later"
+    "executed, but the node has no memory left for large or unread replies (rpc-memory-max): "     \
+    "request less data, or retry later"
 
 /* A request on its way through the core. */
 struct web_job {

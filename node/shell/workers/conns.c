@@ -63,8 +63,8 @@ void pool__end_conn(struct pool_conn *c)
 
 static void say_fault(const struct pool_conn *c, const char *why)
 {
-    log_line(LOG_LEVEL_ERROR, "the connection of a worker is closed: it breaks the protocol", "why",
-             why, "pid", c->process == NULL ? "" : c->process->output.pid, "command",
+    log_line(LOG_LEVEL_ERROR, "closed a worker connection after a protocol violation", "why", why,
+             "pid", c->process == NULL ? "" : c->process->output.pid, "command",
              c->process == NULL ? "" : c->process->output.command, NULL);
 }
 
@@ -181,9 +181,9 @@ static struct pool_process *find_peer(struct worker_pool *p, int fd)
     bool free = process != NULL && process->conn == NULL;
     if (!free)
         log_line(LOG_LEVEL_WARN,
-                 process == NULL ? "a process that the node has not started wants to be a worker: "
-                                   "it has to use worker-listen"
-                                 : "a worker has connected twice: one connection is enough",
+                 process == NULL ? "rejected a worker that the node did not start; external "
+                                   "workers must use worker-listen"
+                                 : "a worker connected twice; closing the second connection",
                  "pid", process == NULL ? "" : process->output.pid, NULL);
     return free ? process : NULL;
 }
@@ -196,9 +196,7 @@ static void add_conn(struct worker_pool *p, int fd, struct pool_process *process
         worker_frame_new(p->last_conn + 1, WORKER_GONE, troupe_bytes(NULL, 0));
     if (c == NULL || gone == NULL || p->conns_n == POOL_CONNS_MAX ||
         uv_poll_init(&p->loop, &c->poll, fd) != 0) {
-        log_line(LOG_LEVEL_ERROR,
-                 "a worker cannot connect: there are too many, or there is too "
-                 "little memory",
+        log_line(LOG_LEVEL_ERROR, "cannot accept a worker: too many workers, or out of memory",
                  NULL);
         free(c);
         free(gone);
@@ -352,7 +350,7 @@ static void queue(struct pool_conn *c, struct worker_frame *frame)
     c->out_bytes += HEAD_BYTES + frame->len;
     if (c->out_bytes <= QUEUE_BYTES_MAX)
         return;
-    say_fault(c, "it does not read what it is sent");
+    say_fault(c, "the worker is not reading its input");
     end_worker(c);
 }
 
@@ -395,7 +393,7 @@ uint64_t pool__look_at_conns(struct worker_pool *p, uint64_t now_ms)
         next = l->next;
         if (c->due_ms != 0 && now_ms >= c->due_ms) {
             if (!c->closes)
-                say_fault(c, "it has said no hello");
+                say_fault(c, "the worker sent no hello message");
             pool__end_conn(c);
         } else if (c->due_ms != 0 && c->due_ms < next_ms) {
             next_ms = c->due_ms;

@@ -17,7 +17,7 @@ static void tell_left_out(struct worker_output *o)
     if (o->left_out_n == 0)
         return;
     snprintf(lines, sizeof lines, "%u", o->left_out_n);
-    log_line(LOG_LEVEL_WARN, "a worker prints too much: lines of it were left out", "lines", lines,
+    log_line(LOG_LEVEL_WARN, "a worker prints too much; some lines were dropped", "lines", lines,
              "pid", o->pid, "command", o->command, NULL);
 }
 

@@ -250,7 +250,8 @@ static int init(struct worker_pool *p, char errmsg[WORKER_POOL_ERRMSG_BYTES])
     if (rc == 0)
         rc = make_children(p);
     if (rc == TROUPE_ELIMIT)
-        return fail(errmsg, rc, "a node can have 32 commands, and 256 copies of them in all");
+        return fail(errmsg, rc,
+                    "a node supports at most 32 worker commands and 256 worker processes");
     if (rc == 0)
         rc = open_sockets(p, errmsg);
     if (rc != 0 && rc != TROUPE_ENOMEM)
@@ -260,7 +261,7 @@ static int init(struct worker_pool *p, char errmsg[WORKER_POOL_ERRMSG_BYTES])
     p->spawns = (struct spawner_options){
         .commands = p->shell_lines, .env = p->env, .file = p->own.address, .folder = p->own.folder};
     if (p->commands_n > 0 && spawner_open(&p->spawner, &p->spawns) != 0)
-        return fail(errmsg, TROUPE_EIO, "there is no process that could start them");
+        return fail(errmsg, TROUPE_EIO, "cannot start the worker spawner");
     return 0;
 }
 
@@ -326,7 +327,7 @@ int worker_pool_open(struct worker_pool **pool, const struct worker_pool_options
     pthread_mutex_init(&p->lock, NULL);
     int rc = init(p, errmsg);
     if (rc == 0 && start_thread(p) != 0)
-        rc = fail(errmsg, TROUPE_EIO, "there are too few descriptors or threads");
+        rc = fail(errmsg, TROUPE_EIO, "too few file descriptors or threads");
     if (rc != 0) {
         free_pool(p);
         return rc;

@@ -90,11 +90,11 @@ void pool__say_missing(struct worker_pool *p, char text[WORKER_POOL_ERRMSG_BYTES
     size_t len = 0;
     const char *kind = missing_kind(p, NULL, &len);
     if (command != NULL)
-        snprintf(text, WORKER_POOL_ERRMSG_BYTES, "no worker has said hello: %.300s%s%s", command,
-                 p->said_last[0] == '\0' ? "" : ". The last one said: ", p->said_last);
+        snprintf(text, WORKER_POOL_ERRMSG_BYTES, "no worker sent a hello message: %.300s%s%s",
+                 command, p->said_last[0] == '\0' ? "" : ". The last one said: ", p->said_last);
     else
         snprintf(text, WORKER_POOL_ERRMSG_BYTES,
-                 "no worker that serves the kind %.*s has come to %s", (int)len,
+                 "no worker that serves the kind %.*s has connected to %s", (int)len,
                  kind == NULL ? "" : kind, p->listen.address);
 }
 
@@ -114,7 +114,7 @@ static void tell(const struct worker_hello *h, const char *command)
 static void fail(struct worker_pool *p, const char *command, const char *why)
 {
     p->failure = TROUPE_EINVAL;
-    snprintf(p->why, sizeof p->why, "%.300s: its hello is wrong: %.500s", command, why);
+    snprintf(p->why, sizeof p->why, "%.300s: invalid hello message: %.500s", command, why);
 }
 
 static void learn(struct worker_pool *p, const struct pool_conn *c, struct troupe_bytes text)
@@ -138,8 +138,8 @@ static void learn(struct worker_pool *p, const struct pool_conn *c, struct troup
     if (rc != 0 && own)
         fail(p, command, why);
     else if (rc != 0) /* the next release of it may be right */
-        log_line(LOG_LEVEL_ERROR, "a worker is not taken: its hello is wrong", "why", why,
-                 "address", command, NULL);
+        log_line(LOG_LEVEL_ERROR, "rejected a worker: invalid hello message", "why", why, "address",
+                 command, NULL);
     arena_close(&program->arena);
 }
 

@@ -63,11 +63,12 @@ const char *worker_socket_fault(const char *address)
     if (is_path(address))
         return strlen(address) < WORKER_ADDRESS_BYTES
                    ? NULL
-                   : "is too long for a socket, which may have 107 bytes";
+                   : "is too long for a socket path (at most 107 bytes)";
     return read_local(address, &to, &len)
                ? NULL
-               : "is neither the path of a Unix socket, such as /run/troupe/workers, nor a port of "
-                 "this machine, such as 127.0.0.1:7790: workers on other machines are not taken";
+               : "is neither the path of a Unix socket, such as /run/troupe/workers, nor a "
+                 "loopback address, such as 127.0.0.1:7790: workers on other machines are not "
+                 "supported";
 }
 
 /* ---- listening ---- */
@@ -136,7 +137,8 @@ int worker_socket_open(struct worker_socket *s, const char *address,
         why = listen_at(s, (const struct sockaddr *)&to, len);
     if (why != 0) {
         snprintf(errmsg, WORKER_SOCKET_ERRMSG_BYTES, "%s: %s", address,
-                 why == EADDRINUSE ? "it is in use. Is another node running?" : strerror(why));
+                 why == EADDRINUSE ? "the address is in use. Is another node running?"
+                                   : strerror(why));
         return why == EADDRINUSE ? TROUPE_EBUSY : TROUPE_EIO;
     }
     return 0;
@@ -175,8 +177,8 @@ int worker_socket_open_own(struct worker_socket *s, char errmsg[WORKER_SOCKET_ER
     }
     *s = (struct worker_socket){.fd = -1};
     snprintf(errmsg, WORKER_SOCKET_ERRMSG_BYTES,
-             "there is no folder for the workers' socket, neither /tmp nor /dev/shm: set TMPDIR to "
-             "one that the node may write to, with a name of less than 80 bytes (%s)",
+             "cannot create the worker socket in /tmp or /dev/shm: set TMPDIR to a writable "
+             "directory with a path shorter than 80 bytes (%s)",
              strerror(why));
     return TROUPE_EIO;
 }

@@ -101,7 +101,7 @@ static void be_program(const struct spawner_options *o, const struct order *orde
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
     execve("/bin/sh", argv, o->env);
-    say("cannot start: there is no /bin/sh that runs\n");
+    say("cannot start: failed to execute /bin/sh\n");
     _exit(CANNOT_RUN);
 }
 

@@ -97,8 +97,8 @@ static struct pool_process *start(struct worker_pool *p, struct pool_child *chil
         close(ends[1]);
     }
     if (process == NULL)
-        log_line(LOG_LEVEL_ERROR, "a worker cannot be started: trying again", "why",
-                 strerror(errno), "command", p->commands[child->command], NULL);
+        log_line(LOG_LEVEL_ERROR, "cannot start a worker; retrying", "why", strerror(errno),
+                 "command", p->commands[child->command], NULL);
     return process;
 }
 
@@ -230,7 +230,7 @@ static void take_news(struct worker_pool *p, const struct spawner_news *news)
 /* Somebody has killed it, and all workers have died with it. */
 static void replace_spawner(struct worker_pool *p)
 {
-    log_line(LOG_LEVEL_ERROR, "the process that starts workers has died, and they with it", NULL);
+    log_line(LOG_LEVEL_ERROR, "the worker spawner died, and its workers with it", NULL);
     pool__forget_spawner(p);
     spawner_close(&p->spawner);
     pool__end_children(p);
@@ -304,7 +304,7 @@ void pool__help(const struct pool_process *process)
     }
     if (to == NULL || p->leaving)
         return;
-    log_line(LOG_LEVEL_WARN, "one more worker is started: a handler takes long, and others wait",
+    log_line(LOG_LEVEL_WARN, "starting an extra worker: a slow handler is blocking other calls",
              "command", process->output.command, NULL);
     to->helper = start(p, to);
     to->helped_ms = now_ms + HELPER_MS;

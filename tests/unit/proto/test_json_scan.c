@@ -179,11 +179,11 @@ static void errors_have_a_place(void **state)
 {
     (void)state;
     static const char *const all[][2] = {
-        {"{'done': []}", "it is no JSON from byte 2 on: 'done': []}"},
-        {"[1,2] x", "it is no JSON from byte 7 on: x"},
-        {"[NaN]", "it is no JSON from byte 2 on: NaN]"},
+        {"{'done': []}", "invalid JSON at byte 2: 'done': []}"},
+        {"[1,2] x", "invalid JSON at byte 7: x"},
+        {"[NaN]", "invalid JSON at byte 2: NaN]"},
         {"{\"done\":[", "the JSON ends too early, after 9 bytes"},
-        {"[\"\x01\"]", "it is no JSON from byte 4 on: \"]"},
+        {"[\"\x01\"]", "invalid JSON at byte 4: \"]"},
         {"\"\xff\"", "it is not UTF-8"},
     };
     char why[JSON_SCAN_WHY_BYTES];

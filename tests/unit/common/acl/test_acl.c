@@ -193,7 +193,7 @@ static void limits(void **state)
         len += (size_t)snprintf(text + len, sizeof text - len, "bind r%d eve\n", i);
     acl_close(open_acl(text));
     snprintf(text + len, sizeof text - len, "bind more eve\n");
-    expect_error(troupe_bytes_of(text), "line 60, column 6: there can be 64 roles");
+    expect_error(troupe_bytes_of(text), "line 60, column 6: too many roles: the limit is 64");
     expect_error(troupe_bytes("bind read a\0\n", 13), "a zero byte");
 }
 
@@ -263,37 +263,38 @@ static void mistakes_have_a_place(void **state)
 {
     (void)state;
     static const char *const cases[][2] = {
-        {"bind read alice\nalow read * *\n", "line 2, column 1: 'alow' is none of"},
+        {"bind read alice\nalow read * *\n", "line 2, column 1: 'alow' is not one of"},
         {"allow read venue", "line 1, column 17: a word is missing: allow ROLE KIND [ID] METHOD"},
-        {"allow read venue 1 book now", "line 1, column 25: a word too many"},
-        {"allow read venue/1 book", "line 1, column 12: kind and id are two words"},
-        {"allow read Venue book", "line 1, column 12: 'Venue' cannot be a kind"},
-        {"allow read venue ${name} book", "line 1, column 18: an id may have ${sub}"},
-        {"allow read venue b-k", "line 1, column 18: 'b-k' cannot be a method"},
-        {"bind write bob\ndeny * venue 42\n", "line 2, column 14: '42' cannot be a method. If it "
-                                              "is an id, the method is missing: deny * "
-                                              "venue 42 *"},
-        {"allow read venue 1 b-k", "line 1, column 20: 'b-k' cannot be a method; @read is all"},
-        {"deny * 2venue *", "line 1, column 8: '2venue' cannot be a kind"},
-        {"deny * 2* *", "line 1, column 8: '2*' cannot be a kind"},
+        {"allow read venue 1 book now", "line 1, column 25: too many words"},
+        {"allow read venue/1 book", "line 1, column 12: separate the kind and the id"},
+        {"allow read Venue book", "line 1, column 12: 'Venue' is not a valid kind"},
+        {"allow read venue ${name} book", "line 1, column 18: an id may contain ${sub}"},
+        {"allow read venue b-k", "line 1, column 18: 'b-k' is not a valid method"},
+        {"bind write bob\ndeny * venue 42\n",
+         "line 2, column 14: '42' is not a valid method. If it is an id, the method is missing: "
+         "deny * venue 42 *"},
+        {"allow read venue 1 b-k",
+         "line 1, column 20: 'b-k' is not a valid method; use @read for all"},
+        {"deny * 2venue *", "line 1, column 8: '2venue' is not a valid kind"},
+        {"deny * 2* *", "line 1, column 8: '2*' is not a valid kind"},
         {"deny * venue Caf\xE9 *",
          "line 1, column 14: this word is not UTF-8, but perhaps Windows"},
-        {"deny * venue \"vip-*\" *", "line 1, column 14: an id is written without quotation marks"},
-        {"deny * venue “42” *", "line 1, column 14: an id is written without quotation marks"},
-        {"deny uid:1000 venue *", "line 1, column 6: 'uid:1000' is a caller, and here a role is"},
+        {"deny * venue \"vip-*\" *", "line 1, column 14: an id must not be in quotation marks"},
+        {"deny * venue “42” *", "line 1, column 14: an id must not be in quotation marks"},
+        {"deny uid:1000 venue *", "line 1, column 6: 'uid:1000' is a caller, but a role is"},
         {"bind write bob carol\ndeny carol venue *\n",
-         "line 2: 'carol' is a caller and no role, so this would deny nothing. Add the line: bind "
+         "line 2: 'carol' is a caller, not a role, so this would deny nothing. Add the line: bind "
          "carol carol"},
         {"bind write *\ntoken " HASH " carol\ndeny carol * *\n",
-         "line 3: 'carol' is a caller and no"},
+         "line 3: 'carol' is a caller, not"},
         {"bind read", "line 1, column 10: a word is missing: bind ROLE CALLER..."},
-        {"bind * alice", "line 1, column 6: bind one role"},
-        {"bind read a/b", "line 1, column 11: 'a/b' is no caller"},
-        {"allow read venue ${sub}${sub} book", "line 1, column 18: an id may have ${sub}"},
-        {"token " HASH " @anybody", "line 1, column 72: a token is one user's"},
-        {"token 12 alice", "line 1, column 7: this is no SHA-256"},
-        {"token " HASH " al*", "line 1, column 72: a token is one user's"},
-        {"token " HASH, "line 1, column 71: it must be: token SHA256 USER"}};
+        {"bind * alice", "line 1, column 6: bind each role"},
+        {"bind read a/b", "line 1, column 11: 'a/b' is not a valid caller"},
+        {"allow read venue ${sub}${sub} book", "line 1, column 18: an id may contain ${sub}"},
+        {"token " HASH " @anybody", "line 1, column 72: a token belongs to one user"},
+        {"token 12 alice", "line 1, column 7: invalid SHA-256"},
+        {"token " HASH " al*", "line 1, column 72: a token belongs to one user"},
+        {"token " HASH, "line 1, column 71: expected: token SHA256 USER"}};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct acl *acl = NULL;
         char errmsg[ACL_ERRMSG_BYTES] = "";
@@ -309,45 +310,45 @@ static void warnings_have_a_line(void **state)
 {
     (void)state;
     static const char *const cases[][2] = {
-        {"bind write bob\ndeny * venus *\n", "line 2: this denies nothing here, as the node has no "
-                                             "kind 'venus'; did you mean 'venue'?"},
-        {"bind write bob\ndeny * concert *\n", "line 2: this denies nothing here"},
+        {"bind write bob\ndeny * venus *\n", "line 2: this rule denies nothing here: the node has "
+                                             "no kind 'venus'; did you mean 'venue'?"},
+        {"bind write bob\ndeny * concert *\n", "line 2: this rule denies nothing here"},
         {"bind write bob\ndeny * venue vip\n", "line 2: there is no method 'vip'. If it is an id, "
                                                "the method is missing: deny * venue vip "
                                                "*"},
         {"bind write bob\ndeny * venue 1 bock\n",
          "line 2: there is no method 'bock'; did you mean 'book'?"},
         {"bind write bob\ndeny guest venue *\n",
-         "line 2: this denies nothing, as nobody has the role 'guest'"},
+         "line 2: this rule denies nothing: no caller has the role 'guest'"},
         {"bind user *\nallow usr venue book\nallow user user *\n",
-         "line 2: nobody has the role 'usr'; did you mean 'user'?"},
-        {"bind write bob carol\nallow carol venue $purge\n", "line 2: nobody has the role 'carol'"},
+         "line 2: no caller has the role 'usr'; did you mean 'user'?"},
+        {"bind write bob carol\nallow carol venue $purge\n",
+         "line 2: no caller has the role 'carol'"},
         {"bind write bob\ndeny * venue venue/42 *\n",
-         "line 2: an id is written without its kind, and not 'venue/42'; did you mean '42'?"},
+         "line 2: an id must not include its kind: 'venue/42'; did you mean '42'?"},
         {"bind wriet bob carol\n",
-         "line 1: no rule says what this role may do: 'wriet'; did you mean 'write'?"},
-        {"bind write uid:root\n", "line 1: this needs the user's number"},
+         "line 1: no rule applies to the role 'wriet'; did you mean 'write'?"},
+        {"bind write uid:root\n", "line 1: expected a numeric user id"},
         {"bind write bob\ntoken " HASH " alice\n",
-         "line 2: who comes with this token has no role: 'alice'"},
+         "line 2: the user of this token has no role: 'alice'"},
         {"bind write *\ntoken " HASH " alice\ntoken " HASH " bob\n",
-         "line 2: a later line gives the same token to 'bob'"},
+         "line 2: a later line assigns the same token to 'bob'"},
         {"bind write bob\ndeny read venue *\n",
-         "line 2: this denies nothing, as nobody has the role 'read'"},
+         "line 2: this rule denies nothing: no caller has the role 'read'"},
         {"bind write bob\ndeny * venue vip*\n",
          "line 2: there is no method 'vip*'. If it is an id"},
         {"bind operate bob\ndeny * $node drian\n",
          "line 2: there is no method 'drian'; did you mean 'drain'?"},
-        {"bind write bob\ndeny * venue venue:42 *\n", "line 2: an id is written without its kind"},
-        {"bind write bob\ndeny * venue vip-? *\n",
-         "line 2: only * and ${sub} stand for other text"},
+        {"bind write bob\ndeny * venue venue:42 *\n", "line 2: an id must not include its kind"},
+        {"bind write bob\ndeny * venue vip-? *\n", "line 2: only * and ${sub} are patterns"},
         {"bind write bob\ndeny * venue 1,2,3 *\n", "line 2: only * and"},
         {"bind write bob\ndeny * venue vip-.* *\n", "line 2: only * and"},
         {"bind write bob\ndeny * venue vip-% *\n", "line 2: only * and"},
         {"bind write bob\ndeny * user {sub} *\n", "line 2: only * and"},
         {"bind write bob\ndeny * venue vip–* *\n", "line 2: only * and"},
         {"bind write bob\ndeny * venus 1 *\ndeny * venus 2 *\n",
-         "line 2: this denies nothing here"},
-        {"# nobody yet\n", "nobody has a role, so nobody may do anything"},
+         "line 2: this rule denies nothing here"},
+        {"# nobody yet\n", "no caller has a role, so all access is denied"},
         /* As they should be, or for what may come later. */
         {"bind write bob\nbind user *\nallow user venue @read\ndeny * venue vip-* *\n", NULL},
         {"bind user *\nallow * venue book\nallow guest concert book\ndeny user * $plans\n", NULL},
@@ -398,8 +399,8 @@ static void ids_have_signs_that_look_like_blanks(void **state)
         assert_int_equal(decide(acl, "bob", "venue", "a", "book"), ACL_ALLOWED);
         acl_close(acl);
     }
-    expect_error(troupe_bytes_of("deny * venue a\u00A0 b *"), "a word too many");
-    expect_error(troupe_bytes_of("deny * venue\u00A0a\u00A0b\u00A0*"), "a word too many");
+    expect_error(troupe_bytes_of("deny * venue a\u00A0 b *"), "too many words");
+    expect_error(troupe_bytes_of("deny * venue\u00A0a\u00A0b\u00A0*"), "too many words");
 }
 
 int main(void)

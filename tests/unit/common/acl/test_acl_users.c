@@ -105,7 +105,7 @@ static void earlier_files_mean_what_they_meant(void **state)
                                   troupe_bytes_of("book")};
     assert_int_equal(acl_decide(acl, "bob", acl_roles(acl, "bob"), &call), ACL_ALLOWED);
     assert_false(acl_may_impersonate(acl, UINT64_MAX));
-    expect_doubt(acl, "line 2: this allows no calls in a user's name");
+    expect_doubt(acl, "line 2: this does not grant impersonation");
     acl_close(acl);
 }
 
@@ -113,12 +113,12 @@ static void warnings_know_of_claims_and_impersonation(void **state)
 {
     (void)state;
     struct acl *acl = open_acl("bind impersonate shop\ndeny banned * *\n");
-    expect_doubt(acl, "nobody has the role");
+    expect_doubt(acl, "no caller has the role");
     acl_expect_claims(acl);
     expect_doubt(acl, NULL);
     acl_close(acl);
     acl = open_acl("bind impersonate @anybody\n");
-    expect_doubt(acl, "calls in any user's name are allowed to '@anybody'");
+    expect_doubt(acl, "impersonation of any user is granted to '@anybody'");
     acl_close(acl);
 }
 

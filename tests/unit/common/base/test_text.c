@@ -50,7 +50,7 @@ static void what_is_no_text_is_told(void **state)
          "a\0\n\0",
          6, "the file is UTF-16, which Windows calls Unicode"},
         {"\xFE\xFF\0a\0\n", 6, "the file is UTF-16"},
-        {"a\r\nb\0c\n", 7, "line 2: there is a zero byte"},
+        {"a\r\nb\0c\n", 7, "line 2: found a zero byte"},
     };
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {

@@ -347,7 +347,8 @@ static void a_socket_that_lags_is_told_why_it_ends(void **state)
     int fd = open_slowly("/loud");
     while (skip_large(fd) > 0)
         ;
-    assert_non_null(http_hear_until(fd, "\x03\xf0news come faster"));
+    assert_non_null(http_hear_until(fd, "\x03\xf0"
+                                        "client is too slow"));
     close(fd);
 }
 

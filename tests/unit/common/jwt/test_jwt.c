@@ -116,8 +116,8 @@ static void headers_are_refused_by_name(void **state)
         {"{'alg':'none'}", "is not signed"},
         {"{'alg':'nOnE','kid':'ec'}", "is not signed"},
         {"{'alg':'HS256','kid':'rsa'}", "needs a shared secret"},
-        {"{'alg':'EdDSA'}", "alg 'EdDSA' is not taken"},
-        {"{'alg':'es256'}", "is not taken"},
+        {"{'alg':'EdDSA'}", "alg 'EdDSA' is not supported"},
+        {"{'alg':'es256'}", "is not supported"},
         {"{'alg':'<b>\\n\\u001b\\u00e9\\''}", "alg '?b??????"
                                               "' is not"},
         {"{'kid':'ec'}", "has no 'alg'"},
@@ -125,14 +125,14 @@ static void headers_are_refused_by_name(void **state)
         {"{'alg':'ES256','kid':'rsa'}", "its key 'rsa' is for RS256"},
         {"{'alg':'ES256','kid':'384'}", "is for ES384"},
         {"{'alg':'RS256','kid':'pss'}", "is for PS256"},
-        {"{'alg':'ES256','kid':7}", "'kid' is no text"},
+        {"{'alg':'ES256','kid':7}", "'kid' must be a string"},
         {"{'alg':'ES256','kid':'ec\\u0000'}", "NUL"},
         {"{'alg':'ES256','crit':['b64'],'b64':false}", "extensions"},
-        {"{'alg':'ES256','typ':'logout+jwt'}", "not for calls"},
-        {"{'alg':'none','alg':'ES256'}", "there twice"},
-        {"['ES256']", "no JSON object"},
+        {"{'alg':'ES256','typ':'logout+jwt'}", "not valid for calls"},
+        {"{'alg':'none','alg':'ES256'}", "duplicate key"},
+        {"['ES256']", "not a JSON object"},
         {"{'alg':'ES256'", "ends too early"},
-        {"", "header is cut"},
+        {"", "header is truncated"},
     };
     for (size_t i = 0; i < COUNT(cases); i++)
         assert_refused(TOKEN(ec, "ES256", cases[i][0], GOOD), TROUPE_EINVAL, cases[i][1]);
@@ -144,15 +144,15 @@ static void headers_are_refused_by_name(void **state)
 
 static void only_the_set_is_trusted(void **state)
 {
-    assert_refused(TOKEN(stranger, "ES256", HEADER, GOOD), TROUPE_EINVAL, "signature is wrong");
+    assert_refused(TOKEN(stranger, "ES256", HEADER, GOOD), TROUPE_EINVAL, "signature is invalid");
     assert_refused(
         TOKEN(stranger, "ES256", JSON("{'alg':'ES256','jwk':%s}", JWK(stranger, "")), GOOD),
-        TROUPE_EINVAL, "signature is wrong");
+        TROUPE_EINVAL, "signature is invalid");
     assert_refused(TOKEN(rsa, "PS256", "{'alg':'RS256'}", GOOD), TROUPE_EINVAL,
-                   "signature is wrong");
+                   "signature is invalid");
     struct issuer_text zeros = issuer_token(ec, "ES256", HEADER, GOOD);
     memset(strrchr(zeros.text, '.') + 1, 'A', 86);
-    assert_refused(zeros.text, TROUPE_EINVAL, "signature is wrong");
+    assert_refused(zeros.text, TROUPE_EINVAL, "signature is invalid");
 }
 
 static void no_token_survives_a_cut_or_a_change(void **state)
@@ -165,13 +165,13 @@ static void no_token_survives_a_cut_or_a_change(void **state)
             other.text[i]++;
             assert_int_not_equal(check(other.text), 0);
             other.text[i] = 0;
-            assert_refused(other.text, TROUPE_EINVAL, "is cut");
+            assert_refused(other.text, TROUPE_EINVAL, "is truncated");
             assert_int_equal(jwt_looks_like(troupe_bytes_of(other.text)), i >= 3);
         }
     }
     assert_refused(JSON("%s==", tokens[0].text), TROUPE_EINVAL, "not base64url");
     assert_refused(JSON("%s\n", tokens[0].text), TROUPE_EINVAL, "line breaks");
-    assert_refused(JSON("%s.", tokens[0].text), TROUPE_EINVAL, "3 parts and not 4");
+    assert_refused(JSON("%s.", tokens[0].text), TROUPE_EINVAL, "3 parts, found 4");
     assert_refused(JSON("%s.a.b", tokens[0].text), TROUPE_EINVAL, "encrypted");
     assert_taken(SIGNED("{" OF_ANN "," ENDS ",'x':'%05900d'}", 0));
     assert_refused(SIGNED("{" OF_ANN "," ENDS ",'x':'%012000d'}", 0), TROUPE_ELIMIT,
@@ -183,39 +183,39 @@ static void no_token_survives_a_cut_or_a_change(void **state)
 static void claims_are_refused_by_name(void **state)
 {
     static const char *const cases[][2] = {
-        {"{" OF_ANN "}", "would never end"},
-        {"{" OF_ANN ",'exp':'1800000300'}", "'exp' is a text"},
+        {"{" OF_ANN "}", "has no expiry time"},
+        {"{" OF_ANN ",'exp':'1800000300'}", "'exp' is a string"},
         {"{" OF_ANN ",'exp':'tomorrow'}", "seconds since 1970"},
         {"{" OF_ANN ",'exp':1800000300000}", "milliseconds"},
         {"{" OF_ANN ",'exp':1e300}", "milliseconds"},
         {"{" OF_ANN ",'exp':3600}", "a duration"},
         {"{" OF_ANN ",'exp':-1}", "negative"},
-        {"{" OF_ANN ",'exp':null}", "no number"},
+        {"{" OF_ANN ",'exp':null}", "not a number"},
         {"{" OF_ANN ",'exp':99999999999999999999}", "too large"},
         {"{" OF_ANN "," ENDS ",'nbf':1800000061}", "'nbf' is 61 s ahead"},
         {"{" OF_ANN "," ENDS ",'iat':1800000061}", "'iat' is 61 s ahead"},
         {"{" OF_ANN "," ENDS ",'iat':1800000000000}", "milliseconds"},
-        {"{" OF_ANN "," ENDS ",'nbf':'now'}", "'nbf' is a text"},
-        {"{" OF_ANN "," ENDS ",'sub':'bob'}", "there twice"},
-        {"{'aud':'shop','sub':'ann'," ENDS "}", "names no issuer"},
+        {"{" OF_ANN "," ENDS ",'nbf':'now'}", "'nbf' is a string"},
+        {"{" OF_ANN "," ENDS ",'sub':'bob'}", "duplicate key"},
+        {"{'aud':'shop','sub':'ann'," ENDS "}", "has no issuer"},
         {"{'iss':'https://login.example/','aud':'shop'}", "'https://login.example/' is not in"},
         {"{'iss':'','aud':'shop'}", "is not in jwt-issuer"},
-        {"{'iss':'other','sub':'ann'," ENDS "}", "names no audience"},
-        {"{'iss':'other','aud':[]}", "names no audience"},
+        {"{'iss':'other','sub':'ann'," ENDS "}", "has no audience"},
+        {"{'iss':'other','aud':[]}", "has no audience"},
         {"{'iss':'other','aud':'sho'}", "another audience, 'sho'"},
         {"{'iss':'other','aud':'shop,till'}", "another audience"},
         {"{'iss':'other','aud':['bank',7,['shop']]}", "'bank' and more"},
         {"{" PARTIES "," ENDS "}", "'sub', which names the caller, is missing"},
         {"{" PARTIES ",'sub':''}", "is empty"},
-        {"{" PARTIES ",'sub':['ann']}", "is no text"},
+        {"{" PARTIES ",'sub':['ann']}", "is not a string"},
         {"{" PARTIES ",'sub':'ann\\u0000x'}", "NUL"},
         {"{" PARTIES ",'sub':'ann\\nx'}", "control character"},
         {"{" PARTIES ",'sub':'ann\\u009b'}", "control character"},
         {"{" PARTIES ",'sub':'\\u202enna'}", "control character"},
-        {"{" PARTIES ",'sub':'ann '}", "with a blank"},
+        {"{" PARTIES ",'sub':'ann '}", "with a space"},
         {"{" PARTIES ",'sub':'zo\xeb'}", "not UTF-8"},
-        {"[]", "no JSON object"},
-        {GOOD GOOD, "something follows"},
+        {"[]", "not a JSON object"},
+        {GOOD GOOD, "extra data after"},
     };
     for (size_t i = 0; i < COUNT(cases); i++)
         assert_refused(TOKEN(ec, "ES256", HEADER, cases[i][0]), TROUPE_EINVAL, cases[i][1]);
@@ -272,7 +272,7 @@ static void roles_come_as_services_write_them(void **state)
     policy.roles_claim = "r,r,r";
     assert_taken(SIGNED("{" OF_ANN "," ENDS ",'r':'%05000d'}", 0));
     assert_int_equal(who.roles[5001], 0);
-    assert_refused(SIGNED("{" OF_ANN "," ENDS ",'r':7}"), TROUPE_EINVAL, "no list of roles");
+    assert_refused(SIGNED("{" OF_ANN "," ENDS ",'r':7}"), TROUPE_EINVAL, "not a list of roles");
 }
 
 static void only_listed_claims_are_let_through(void **state)
@@ -319,7 +319,7 @@ static void keys_of_no_use_are_left_out(void **state)
     assert_doubted(JWK(ec, "'kid':'ec','use':'enc',"), "'use' is not 'sig'");
     assert_doubted(JWK(ec, "'kid':'ec','key_ops':['deriveKey'],"), "'key_ops' are others");
     assert_doubted(JWK(ec, "'kid':'ec','alg':'ECDH-ES',"), "'alg' is not RS256");
-    assert_doubted(JWK(ec, "'kid':'ec','alg':'ES384',"), "does not go with");
+    assert_doubted(JWK(ec, "'kid':'ec','alg':'ES384',"), "does not match");
     assert_doubted(JWK(weak, "'kid':'ec',"), "fewer than 2048 bits");
     assert_doubted(JSON("{'kid':'ec','kty':'RSA','e':'AQ','n':'%0400d'}", 1), "damaged");
     assert_doubted(JSON("{'kid':'ec','kty':'RSA','e':'AQAB','n':'%01400d'}", 1), "8192 bits");
@@ -339,13 +339,14 @@ static void files_are_read_as_people_save_them(void **state)
         {"\xEF\xBB\xBF{\r\n'keys'\t: [\r\n", "]}\r\n\r\n"}, {"{'keys':\xC2\xA0[", "]}"}, {"", ""}};
     static const char *const refused[][2] = {
         {"", "is empty"},
-        {"-----BEGIN PUBLIC KEY-----\nMFkw\n", "is PEM, and should be a JWKS"},
+        {"-----BEGIN PUBLIC KEY-----\nMFkw\n", "is PEM; expected a JWKS"},
         {"<!doctype html>", "web page"},
         {"Not found", "not JSON"},
         {"{'keys':[\n{'kty':", "line 2, column 7: the JSON ends too early"},
         {"{'keys':[],'keys':[]}", "twice"},
         {"{'error':'forbidden'}", "no list 'keys'"},
-        {"{'jwks_uri':'https://login.example/k'}", "save what is at 'https://login.example/k'"},
+        {"{'jwks_uri':'https://login.example/k'}",
+         "download the keys from 'https://login.example/k'"},
         {"{'keys':[{'kty':'EC','kid':'a','use':'enc','d':'AA'}]}", "key 1 ('a'): it is private"},
         {"\xFF\xFE{", "UTF-16"},
     };
@@ -378,7 +379,7 @@ static void own_keys_sign(void **state)
         jwt_sign(troupe_bytes_of(pair.private_key), JSON("{'x':'%07000d'}", 0), token, said),
         TROUPE_ELIMIT);
     assert_int_equal(jwt_sign(troupe_bytes_of(pair.public_key), "{}", token, said), TROUPE_EINVAL);
-    assert_said("no private key");
+    assert_said("not a private key");
     assert_int_equal(open_keys(pair.private_key), TROUPE_EINVAL);
     assert_int_equal(jwt_pair_make(&pair, "HS256", said), TROUPE_EINVAL);
 }

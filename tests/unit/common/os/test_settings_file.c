@@ -83,12 +83,12 @@ static void what_is_wrong_has_its_line(void **state)
 {
     static const char *const cases[][2] = {
         {"a = 1\nb\n", "conf, line 2: not of the form 'setting = value'"},
-        {"[node\n", "conf, line 1: a section is written [node]"},
+        {"[node\n", "conf, line 1: invalid section header: expected [node]"},
         {"a = 1\n\nbad = 2\nworse\n", "conf, line 3: no such setting"},
         {"zone = S\xFC"
          "d\n",
          "conf, line 1: the value is not UTF-8, but perhaps Windows-1252"},
-        {"[node] a = 1\n", "conf, line 1: a section has a line of its own"},
+        {"[node] a = 1\n", "conf, line 1: a section header must be on its own line"},
         {"a\xA0= 1\n", "conf, line 1: the name is not UTF-8"},
         {"\xFF\xFE", "conf: the file is UTF-16"},
     };

@@ -50,25 +50,27 @@ static void test_bad_files(void **state)
     } cases[] = {
         {"n1.pem", "n1.key", "ca.pem", NULL, NULL, NULL},
         {"n1.pem", "n2.key", "ca.pem", NULL, NULL, "n2.key: the key does not belong"},
-        {"n1.pem", NULL, "ca.pem", NULL, NULL, "the key is not given"},
-        {NULL, "n1.key", "ca.pem", NULL, NULL, "the certificate is not given"},
+        {"n1.pem", NULL, "ca.pem", NULL, NULL, "the key is missing"},
+        {NULL, "n1.key", "ca.pem", NULL, NULL, "the certificate is missing"},
         {"n1.pem", "n1.key", NULL, NULL, NULL, "no CA"},
-        {"n2.pem", "n2.key", "ca.pem", NULL, NULL, "not that of this node, troupe://one/node/n1"},
+        {"n2.pem", "n2.key", "ca.pem", NULL, NULL,
+         "does not identify this node, troupe://one/node/n1"},
         {"old.pem", "old.key", "ca.pem", NULL, NULL, "old.pem: the certificate has expired"},
         {"early.pem", "early.key", "ca.pem", NULL, NULL, "not valid yet"},
         {"none.pem", "n1.key", "ca.pem", NULL, NULL, "none.pem: No such file"},
         {"n1.pem", "none.key", "ca.pem", NULL, NULL, "none.key: No such file"},
         {"n1.pem", "n1.key", "none.pem", NULL, NULL, "none.pem: No such file"},
-        {"empty", "n1.key", "ca.pem", NULL, NULL, "empty: there is no certificate"},
-        {"n1.pem", "empty", "ca.pem", NULL, NULL, "empty: there is no key"},
-        {"n1.pem", "n1.key", "empty", NULL, NULL, "empty: there is no certificate of a CA"},
-        {"n1.pem", "n1.key", "ca.pem", "empty", NULL, "empty: there is no list of revoked"},
+        {"empty", "n1.key", "ca.pem", NULL, NULL, "empty: no readable certificate"},
+        {"n1.pem", "empty", "ca.pem", NULL, NULL, "empty: no readable key"},
+        {"n1.pem", "n1.key", "empty", NULL, NULL, "empty: no readable CA certificate"},
+        {"n1.pem", "n1.key", "ca.pem", "empty", NULL,
+         "empty: no readable certificate revocation list"},
         {NULL, NULL, NULL, NULL, "secret", NULL},
         {NULL, NULL, NULL, NULL, "short", "short: line 2 has 7 characters"},
-        {NULL, NULL, NULL, NULL, "empty", "empty: there is no secret"},
+        {NULL, NULL, NULL, NULL, "empty", "empty: the file contains no secret"},
         {NULL, NULL, NULL, NULL, "none", "none: No such file"},
-        {NULL, NULL, NULL, NULL, "open", "open: everybody on this machine can read it"},
-        {NULL, NULL, NULL, NULL, NULL, "needs the certificate of a CA, or the cluster's secret"},
+        {NULL, NULL, NULL, NULL, "open", "open: the file is world-readable"},
+        {NULL, NULL, NULL, NULL, NULL, "needs a CA certificate or the cluster secret"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         char errmsg[TLS_ERRMSG_BYTES] = "";
@@ -97,7 +99,7 @@ static void test_world_readable_key(void **state)
     struct tls_options o = tls_options_of("ca", "n1");
     chmod(o.key, 0644);
     assert_int_equal(tls_context_open(&context, &o, errmsg), TROUPE_EINVAL);
-    assert_non_null(strstr(errmsg, "n1.key: everybody on this machine can read it; chmod"));
+    assert_non_null(strstr(errmsg, "n1.key: the file is world-readable; run chmod"));
     chmod(o.key, 0600);
 }
 

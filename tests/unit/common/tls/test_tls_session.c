@@ -181,7 +181,7 @@ static void test_secrets(void **state)
         } else {
             assert_non_null(strstr(tls_session_why(p.client), "shares no secret"));
             assert_non_null(
-                strstr(tls_session_why(p.server), "neither a certificate nor a secret"));
+                strstr(tls_session_why(p.server), "neither a certificate nor a known secret"));
         }
         pair_close(&p);
     }
@@ -239,18 +239,20 @@ static void test_who_is_let_in(void **state)
     const struct refusal cases[] = {
         {"ca", "alice", "ca", "n1", C, C, "", ""},
         {"ca", "n2", "ca", "n1", C, C, "", ""},
-        {"ca", "alice", "ca", "n1", P, P, "does not take our certificate", "only nodes"},
-        {"ca", "alice", "ca", "n1", G, G, "does not take our certificate", "only nodes"},
-        {"ca", "foreign", "ca", "n1", P, P, "does not take our certificate",
+        {"ca", "alice", "ca", "n1", P, P, "rejected our certificate", "has a user certificate"},
+        {"ca", "alice", "ca", "n1", G, G, "rejected our certificate", "has a user certificate"},
+        {"ca", "foreign", "ca", "n1", P, P, "rejected our certificate",
          "another cluster: troupe://two/node/n2"},
-        {"ca", "n1", "ca", "foreign", P, P, "another cluster", "does not take our certificate"},
-        {"ca", "n1", "ca", "alice", C, C, "not good", "TLS"},
+        {"ca", "n1", "ca", "foreign", P, P, "another cluster", "rejected our certificate"},
+        {"ca", "n1", "ca", "alice", C, C, "is invalid", "TLS"},
         {"other-ca", "stranger", "other-ca", "stranger", P, P, "", ""},
-        {"other-ca", "stranger", "ca", "n1", P, P, "not good", "does not know the CA"},
-        {"ca", NULL, "ca", "n1", C, C, "wants a certificate", "neither a certificate"},
-        {"ca", NULL, "ca", "n1", P, P, "wants a certificate", "neither a certificate"},
-        {"ca", "n1", "ca", "n2", P, G, "another port", "another kind of port"},
-        {"ca", "n1", "ca", "n2", C, P, "another port", "another kind of port"},
+        {"other-ca", "stranger", "ca", "n1", P, P, "is invalid", "does not know the CA"},
+        {"ca", NULL, "ca", "n1", C, C, "requires a certificate", "neither a certificate"},
+        {"ca", NULL, "ca", "n1", P, P, "requires a certificate", "neither a certificate"},
+        {"ca", "n1", "ca", "n2", P, G, "serves a different protocol",
+         "requested a different protocol"},
+        {"ca", "n1", "ca", "n2", C, P, "serves a different protocol",
+         "requested a different protocol"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
         check_refusal(&cases[i]);
@@ -415,7 +417,7 @@ static void test_revoked_while_it_is_open(void **state)
     assert_true(is_still_welcome(&p));
     assert_int_equal(tls_mint_revoke(&ca, tls_file("later.pem"), list, errmsg), 0);
     assert_false(is_still_welcome(&p));
-    assert_non_null(strstr(tls_session_why(p.server), "would not be today: certificate revoked"));
+    assert_non_null(strstr(tls_session_why(p.server), "no longer valid: certificate revoked"));
     pair_close(&p);
 }
 
@@ -488,7 +490,7 @@ static void test_lists_of_two_cas(void **state)
     assert_int_equal(tls_mint_revoke(&new, tls_file("left.pem"), list, errmsg), 0);
     assert_int_equal(tls_mint_revoke(&old, tls_file("old.pem"), list, errmsg), 0);
     assert_int_equal(tls_mint_revoke(&new, tls_file("n2.pem"), list, errmsg), TROUPE_EINVAL);
-    assert_non_null(strstr(errmsg, "it is of another CA than"));
+    assert_non_null(strstr(errmsg, "not issued by the CA of"));
     struct tls_options server = tls_options_of("two", "n1");
     server.crl = list;
     static const struct {
@@ -515,7 +517,7 @@ static void test_a_damaged_list_stays(void **state)
     tls_write("half-crl", "-----BEGIN X509 CRL-----\nMIIB\n");
     assert_int_equal(tls_mint_revoke(&ca, tls_file("gone.pem"), tls_file("half-crl"), errmsg),
                      TROUPE_EINVAL);
-    assert_non_null(strstr(errmsg, "half-crl: the list is damaged"));
+    assert_non_null(strstr(errmsg, "half-crl: the revocation list is damaged"));
 }
 
 /* ca.pem has both CAs by then, and ca.key is the new one's. */

@@ -221,7 +221,7 @@ static void test_plain_client_of_tls(void **state)
     wire_open(&w, TLS_OFF, TLS_REQUIRE);
     assert_int_equal(send_all(&w.client, hello, sizeof hello), 0);
     assert_int_equal(receive(&w.server, got, sizeof got, &n, true), NNG_EPROTO);
-    assert_non_null(strstr(tls_stream_why(&w.server.stream), "speaks without TLS"));
+    assert_non_null(strstr(tls_stream_why(&w.server.stream), "connected without TLS"));
     assert_int_equal(receive(&w.client, got, sizeof got, &n, false), 0);
     assert_int_equal(n, 8);
     assert_int_equal(got[0], TLS_ALERT_BYTE);
@@ -238,7 +238,7 @@ static void test_tls_client_of_plain(void **state)
     assert_int_equal(send_all(&w.server, hello, sizeof hello), 0);
     assert_int_equal(receive(&w.client, got, sizeof got, &n, true), NNG_EPROTO);
     assert_true(tls_stream_met_plain(&w.client.stream));
-    assert_non_null(strstr(tls_stream_why(&w.client.stream), "speaks without TLS"));
+    assert_non_null(strstr(tls_stream_why(&w.client.stream), "does not use TLS"));
     wire_close(&w);
 }
 
@@ -326,7 +326,7 @@ static void test_an_alert_is_read_though_a_reset_follows(void **state)
     int rc = end_step(&w.client);
     while (rc == 0)
         rc = step(&w.client);
-    assert_told(&w.client, rc, "does not take our certificate");
+    assert_told(&w.client, rc, "rejected our certificate");
     wire_close(&w);
 }
 
@@ -341,9 +341,9 @@ static void test_a_server_reads_on_after_its_alert(void **state)
     assert_int_equal(send_all(&w.client, scrap, 8), 0);
     assert_int_equal(step(&w.server), 0);
     assert_int_equal(recv(socket_of(&w, true), scrap, 1, MSG_DONTWAIT | MSG_PEEK), -1);
-    assert_told(&w.client, receive(&w.client, scrap, 8, &n, false), "does not take our");
+    assert_told(&w.client, receive(&w.client, scrap, 8, &n, false), "rejected our");
     tls_stream_close(&w.client.stream);
-    assert_told(&w.server, step(&w.server), "only nodes");
+    assert_told(&w.server, step(&w.server), "has a user certificate");
     wire_close(&w);
 }
 
@@ -361,7 +361,7 @@ static void test_lingering_ends_for_the_silent_and_the_talkative(void **state)
             sent += sizeof scrap / 2;
             assert_true(sent < 128 << 10);
         }
-        assert_told(&w.server, rc != 0 ? rc : step(&w.server), "only nodes");
+        assert_told(&w.server, rc != 0 ? rc : step(&w.server), "has a user certificate");
         wire_close(&w);
     }
 }

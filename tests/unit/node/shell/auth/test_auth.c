@@ -182,7 +182,7 @@ static void new_rules_are_for_open_connections(void **state)
     write_rules("bynd write alice\n");
     for (int i = 0; i < 2; i++) { /* it is told of as long as it is so */
         assert_true(auth_reload(auth, &changed, errmsg) != 0);
-        assert_non_null(strstr(errmsg, "'bynd' is none of"));
+        assert_non_null(strstr(errmsg, "'bynd' is not one of"));
         assert_int_equal(with_token(TOKEN "1", "seats"), TROUPE_OK);
     }
 }
@@ -197,7 +197,7 @@ static void an_empty_file_locks_nobody_out(void **state)
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
         write_text(texts[i]);
         assert_int_equal(auth_reload(auth, &changed, errmsg), TROUPE_EINVAL);
-        assert_non_null(strstr(errmsg, "there is no rule in it; if nobody is to do anything"));
+        assert_non_null(strstr(errmsg, "the file has no rules; to deny all access"));
         assert_int_equal(with_token(TOKEN "1", "book"), TROUPE_OK);
     }
     write_text("deny * * *\n"); /* as the message says */

@@ -170,11 +170,11 @@ static void refusals_say_why(void **state)
     const struct {
         struct troupe_bytes token;
         const char *words;
-    } cases[] = {{sign(0, "node:n1", 600, ""), "cannot be a user's"},
-                 {sign(0, "*", 600, ""), "cannot be a user's"},
+    } cases[] = {{sign(0, "node:n1", 600, ""), "user name is invalid"},
+                 {sign(0, "*", 600, ""), "user name is invalid"},
                  {sign(0, "ann", -1, ""), "expired"},
                  {sign(0, "ann", 600, roles), "more than 512 bytes"},
-                 {troupe_bytes(large, sizeof large), "16384 bytes, and at most 8192"}};
+                 {troupe_bytes(large, sizeof large), "16384 bytes, but the limit is 8192"}};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         assert_int_equal(book(cases[i].token, "ann"), TROUPE_UNAUTHENTICATED);
         if (strstr(message, cases[i].words) == NULL)

@@ -126,7 +126,7 @@ static void the_last_calls_are_refused_and_forbidden_ones_do_not_count(void **st
         assert_int_equal(a.request.reply.results[i].status, wanted[i]);
     assert_non_null(
         strstr((const char *)a.request.reply.results[5].message.data,
-               "ann has 2 calls under way on this node, or just timed out (user-calls-max)"));
+               "ann has 2 calls in flight or recently timed out on this node (user-calls-max)"));
     assert_int_equal(atomic_load(&refused), 2);
     end(&a);
     shares_close(all);

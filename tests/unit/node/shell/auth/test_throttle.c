@@ -110,7 +110,7 @@ static void one_bad_client_harms_no_other(void **state)
     bad = shell_dial(&node);
     good = shell_dial(&node);
     uint32_t n = 0;
-    while (strstr(text, "refused too often") == NULL && n < MANY)
+    while (strstr(text, "rejected too often") == NULL && n < MANY)
         assert_int_equal(ask(bad, ++n, "make", text), TROUPE_UNAUTHENTICATED);
     assert_in_range(n, THROTTLE_BURST, MANY - 1);
     for (uint32_t i = 0; i < THROTTLE_BURST; i++) /* at once: a long rest for what follows */
@@ -118,7 +118,7 @@ static void one_bad_client_harms_no_other(void **state)
     for (uint32_t i = 1; i <= THROTTLE_BURST; i++)
         assert_int_equal(ask(good, i, "echo", text), TROUPE_OK);
     assert_true(recv(bad, replies, sizeof replies, MSG_PEEK | MSG_DONTWAIT) <
-                (ssize_t)(THROTTLE_BURST * strlen("refused too often")));
+                (ssize_t)(THROTTLE_BURST * strlen("rejected too often")));
     close(bad);
     close(good);
     shell_stop(&node);

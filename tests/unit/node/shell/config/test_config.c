@@ -126,7 +126,8 @@ static void strangers_are_kept_out(void **state)
         {"--listen [::1]:7700", "off", NULL},
         {"--listen ipc:///tmp/s", "off", NULL},
         {"--listen 0.0.0.0:7700", "", "listen: other machines could reach this node"},
-        {"--listen 10.0.0.1:7700 --tls off", "", "cluster-secret-file (docs/security.md)"},
+        {"--listen 10.0.0.1:7700 --tls off", "",
+         "cluster-secret-file (docs/operations/security.md)"},
         {"--peer-listen 10.0.0.1:7701", "", "peer-listen: other machines"},
         {"--gossip-listen 10.0.0.1:7702", "", "gossip-listen: other machines"},
         {"--gossip-listen 10.0.0.1:7702 --gossip off", "off", NULL},
@@ -181,7 +182,7 @@ static void weights_have_a_range(void **state)
     refuse("--weight 101", "1 to 100");
     refuse("--weight -1", "not a number");
     refuse("--weigth 2", "did you mean 'weight'");
-    refuse("./counter.so", "Plug-ins are given with --kinds");
+    refuse("./counter.so", "Load plugins with --kinds");
     refuse("--lis x", "did you mean 'listen'"); /* the rest is missing: nearer than 'kinds' */
     refuse("--store-t x", "did you mean 'store-timeline'");
 }
@@ -249,8 +250,8 @@ static void a_port_that_is_not_there_is_refused(void **state)
 {
     (void)state;
     refuse("--listen 7700", "'7700' is not HOST:PORT, such as 127.0.0.1:7700");
-    refuse("--listen 127.0.0.1:65535", "peer-listen: it would be listen's port + 1");
-    refuse("--listen 127.0.0.1:65534", "gossip-listen: it would be listen's port + 2");
+    refuse("--listen 127.0.0.1:65535", "peer-listen: the default is the listen port + 1");
+    refuse("--listen 127.0.0.1:65534", "gossip-listen: the default is the listen port + 2");
     take("--listen 127.0.0.1:65535 --peer-listen 127.0.0.1:1 --gossip-listen 127.0.0.1:2", "");
 }
 
@@ -304,21 +305,22 @@ static void lines_that_cannot_be_meant(void **state)
         {"name = n\nzone = S\xFC"
          "d\n",
          "line 2: the value is not UTF-8"},
-        {"store = sqlite:x.db #ours\n", "line 1: store: a comment behind a value begins with '# '"},
-        {"store = sqlite:x.db\t#ours\n", "line 1: store: a comment behind a value begins"},
-        {"acl = rules\u00A0#ours\n", "line 1: acl: a comment behind a value begins"},
-        {"acl = #none\n", "line 1: acl: a comment behind a value begins"},
+        {"store = sqlite:x.db #ours\n",
+         "line 1: store: a comment after a value must start with '# '"},
+        {"store = sqlite:x.db\t#ours\n", "line 1: store: a comment after a value must start"},
+        {"acl = rules\u00A0#ours\n", "line 1: acl: a comment after a value must start"},
+        {"acl = #none\n", "line 1: acl: a comment after a value must start"},
         {"store = sqlite:x.db# ours\n",
-         "line 1: store: this would make a file 'x.db# ours', with a comment"},
+         "line 1: store: this would create a file 'x.db# ours', with a comment"},
         {"store = sqlite: x.db\n", "a file ' x.db', with a blank"},
         {"store = sqlite:\"x.db\"\n", "with quotation marks"},
         {"store = sqlite:/tmp/x.db?mode=rwc\n", "a file 'x.db?mode=rwc', with options"},
-        {"audit-file = audit.log;\n", "line 1: audit-file: this would make a file 'audit.log;'"},
-        {"weight = 1\nweight = 2\n", "line 2: 'weight' is set a second time"},
+        {"audit-file = audit.log;\n", "line 1: audit-file: this would create a file 'audit.log;'"},
+        {"weight = 1\nweight = 2\n", "line 2: 'weight' is set more than once"},
         {"[nodes]\nweight = 1\n", "line 2: unknown section [nodes]"},
-        {"worker = a ; b\n", "line 1: worker: a ';' after a blank"},
+        {"worker = a ; b\n", "line 1: worker: a ';' after a space"},
         {"\nmemory-max = 4096\n",
-         "line 2: memory-max: 4096 has no unit: write 4096M, or 4096B if bytes are meant"},
+         "line 2: memory-max: 4096 has no unit: write 4096M, or 4096B for bytes"},
         {"lease-ttl = 5\n", "line 1: lease-ttl: 5 has no unit: write 5s, or 5ms"},
     };
     char flags[128];
@@ -338,7 +340,7 @@ static void a_file_that_is_there_may_have_any_name(void **state)
     const char *path = file_with("");
     snprintf(odd, sizeof odd, "%s?a=b", path);
     snprintf(flags, sizeof flags, "--store sqlite:%s", odd);
-    refuse(flags, "make an empty file of it first");
+    refuse(flags, "create the file empty first");
     assert_int_equal(rename(path, odd), 0);
     take(flags, "");
     unlink(odd);
@@ -411,21 +413,22 @@ static void numbers_are_read_as_people_type_them(void **state)
 static void numbers_in_doubt_are_refused_with_the_cause(void **state)
 {
     static const char *const table[][3] = {
-        {"trail-max", "1,024M", "',' may set off thousands or decimals: write 1024M, or 1.0240M"},
+        {"trail-max", "1,024M",
+         "',' could be a thousands or decimal separator: write 1024M, or 1.0240M"},
         {"trail-max", "1.500 MB", "write 1500MB, or 1.5000MB"},
-        {"entities-max", "100.000", "thousands or decimals: write 100000,"},
+        {"entities-max", "100.000", "thousands or decimal separator: write 100000,"},
         {"trail-max", "1,048,576", "has separators between digits"},
         {"trail-max", "1 024 MiB", "has separators between digits"},
         {"entities-max", "1_000", "has separators between digits"},
         {"trail-max", "1.5", "1.5 has no unit: write 1.5M, or 1.5G"},
-        {"trail-max", "64Mbit", "reads as bits"},
-        {"handoff-bytes-per-s", "100Mb/s", "reads as bits"},
-        {"handoff-bytes-per-s", "100 mbps", "reads as bits"},
-        {"trail-max", "1.5B", "no whole number of bytes"},
-        {"trail-max", "0.0001K", "no whole number of bytes"},
-        {"lease-ttl", "5000.5ms", "no whole number of milliseconds"},
-        {"entities-max", "2.5", "no whole number"},
-        {"trail-max", "16.5G", "out of range, which is 0 to 16GiB"},
+        {"trail-max", "64Mbit", "looks like bits"},
+        {"handoff-bytes-per-s", "100Mb/s", "looks like bits"},
+        {"handoff-bytes-per-s", "100 mbps", "looks like bits"},
+        {"trail-max", "1.5B", "not a whole number of bytes"},
+        {"trail-max", "0.0001K", "not a whole number of bytes"},
+        {"lease-ttl", "5000.5ms", "not a whole number of milliseconds"},
+        {"entities-max", "2.5", "not a whole number"},
+        {"trail-max", "16.5G", "out of range: expected 0 to 16GiB"},
         {"memory-max", "16777216.5T", "out of range"},
         {"memory-max", "99999999999999999999", "out of range"},
         {"trail-max", "64MB/s", "is not a size like 512M or 4GiB"},
@@ -458,13 +461,13 @@ static void origins_are_as_browsers_send_them(void **state)
         {"https://me@example.org:", "write https://example.org"},
         {"localhost:3000", "write http://localhost:3000"},
         {"capacitor://localhost/", "write capacitor://localhost"},
-        {"https://", "write a site"},
-        {"https://a.example;https://b.example", "put commas between the sites"},
-        {"https://a.example\u00A0https://b.example", "put commas between the sites"},
+        {"https://", "expected an origin"},
+        {"https://a.example;https://b.example", "separate origins with commas"},
+        {"https://a.example\u00A0https://b.example", "separate origins with commas"},
         {"\"https://a.example\",\"https://b.example\"", "without quotation marks"},
         {"https://bücher.example", "Punycode"},
-        {"https://.example.org", "as there are no patterns"},
-        {"https://*.example.org", "never matches, as there are no patterns"},
+        {"https://.example.org", "patterns are not supported"},
+        {"https://*.example.org", "never matches: patterns are not supported"},
     };
     char flags[128];
     (void)state;
@@ -558,11 +561,11 @@ static void commands_have_their_words(void **state)
     assert_int_equal(command_of("drop-cluster --yes migrate"), CONFIG_DROP);
     assert_true(config.drop_yes);
     refuse("drop-cluster", "needs the cluster's name");
-    refuse("drop-cluster a b", "is no command");
-    refuse("postgres://ann:secret@db/", "'postgres://ann:***@db/' is no command");
-    refuse("--cluster postgres://ann:secret@db/", "cluster: this is the url of a store");
-    refuse("--lease-ttl postgres://ann:secret@db/", "lease-ttl: this is the url of a store");
-    refuse("recover --yes", "--yes belongs to drop-cluster");
+    refuse("drop-cluster a b", "is not a command");
+    refuse("postgres://ann:secret@db/", "'postgres://ann:***@db/' is not a command");
+    refuse("--cluster postgres://ann:secret@db/", "cluster: the value is a database URL");
+    refuse("--lease-ttl postgres://ann:secret@db/", "lease-ttl: the value is a database URL");
+    refuse("recover --yes", "--yes is only valid with drop-cluster");
     refuse("migrate recover", "one command at a time");
     refuse("--create maybe", "auto");
 }

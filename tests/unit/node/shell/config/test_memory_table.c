@@ -96,7 +96,7 @@ static void the_warning_names_the_settings(void **state)
     assert_null(strstr(text, "2048 MiB"));
     assert_non_null(strstr(text, "container=\"1024 MiB\" sum=\"1737 MiB\" settings=\"memory-max: "
                                  "743 MiB, rpc-memory-max: 640 MiB, fixed: 354 MiB\""));
-    assert_non_null(strstr(text, " 1024 MiB  too little"));
+    assert_non_null(strstr(text, " 1024 MiB  too small"));
 }
 
 static void trail_and_copies_take_what_fits(void **state)

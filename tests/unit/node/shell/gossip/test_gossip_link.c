@@ -369,7 +369,7 @@ static void test_what_cannot_be_listened_on(void **state)
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         o.address = bad[i];
         assert_int_not_equal(gossip_open(&g, &link_loop, &o, bound, errmsg), 0);
-        assert_non_null(strstr(errmsg, "Is it an address of this machine"));
+        assert_non_null(strstr(errmsg, "Check that the address is local"));
     }
     link_close(&a);
 }

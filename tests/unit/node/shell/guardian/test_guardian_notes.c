@@ -80,7 +80,7 @@ static void a_callback_without_an_end_keeps_its_blame(void **state)
     notes.stuck_ms = 4000;
     guardian_notes_write(&notes, &notes);
     read_after(1, STARVED);
-    assert_found(GENERATION, true, "no end after 4.0 s in the method book of venue/42");
+    assert_found(GENERATION, true, "timed out after 4.0 s in the method book of venue/42");
 }
 
 static void a_death_that_the_store_knows_is_not_told_again(void **state)

@@ -114,7 +114,8 @@ static void repetitions_are_held_back_and_counted(void **state)
     log_flush(true);
     read_on();
     assert_int_equal(lines_with("msg=again"), LOG_BURST);
-    assert_int_equal(lines_with("msg=\"lines that repeat were held back\" lines=7 like=again"), 1);
+    assert_int_equal(lines_with("msg=\"repeated log lines were suppressed\" lines=7 like=again"),
+                     1);
 }
 
 static void what_finds_no_room_waits_for_it(void **state)
@@ -140,13 +141,13 @@ static void what_finds_no_room_waits_for_it(void **state)
 static void expect_all_or_told(void)
 {
     char *told;
-    for (size_t i = 0; i < MANY && lines_with("nobody read them") == 0; i++) {
+    for (size_t i = 0; i < MANY && lines_with("the log reader is too slow") == 0; i++) {
         log_flush(false);
         read_on();
     }
-    assert_int_equal(lines_with("nobody read them\" lines="), 1);
-    told = strstr(text, "nobody read them\" lines=");
-    size_t lost = strtoul(told + strlen("nobody read them\" lines="), NULL, 10);
+    assert_int_equal(lines_with("the log reader is too slow\" lines="), 1);
+    told = strstr(text, "the log reader is too slow\" lines=");
+    size_t lost = strtoul(told + strlen("the log reader is too slow\" lines="), NULL, 10);
     assert_true(lost > 0);
     assert_int_equal(lines_with("msg=m") + lost, MANY);
 }
@@ -210,7 +211,7 @@ static void the_level_is_changed_and_goes_back(void **state)
     read_on();
     assert_int_equal(lines_with("msg=unseen"), 0);
     assert_int_equal(lines_with("msg=shown"), 1);
-    assert_int_equal(lines_with("the log level is set"), 4);
+    assert_int_equal(lines_with("changed the log level"), 4);
 }
 
 static off_t size_of(const char *path)
@@ -245,7 +246,7 @@ static void a_file_that_fails_is_told_of_and_tried_again(void **state)
     read_on();
     assert_int_equal(lines_with("msg=filed"), 0);
     assert_int_equal(lines_with("msg=astray"), 2);
-    assert_int_equal(lines_with("the log file cannot be written"), 1);
+    assert_int_equal(lines_with("cannot write the log file"), 1);
 }
 
 int main(void)
