@@ -66,7 +66,8 @@ static int run_as(int argc, char **argv)
     const struct command *c = find_of_troupe(argv[0]);
     if (c != NULL)
         return c->run(argc, argv);
-    fprintf(stderr, "troupe %s: troupe-map " TROUPE_VERSION " lacks this command: update it\n",
+    fprintf(stderr,
+            "troupe %s: troupe-map " TROUPE_VERSION " does not have this command: update it\n",
             argv[0]);
     return EXIT_USAGE;
 }
@@ -86,12 +87,12 @@ static int run(int argc, char **argv)
         names[i] = commands[i].name;
     }
     if (find_of_troupe(name) != NULL)
-        return usage_error("map", "there is no command \"%s\"; did you mean `troupe %s`?", name,
-                           name);
+        return usage_error("map", "unknown command \"%s\"; did you mean `troupe %s`?", name, name);
     const char *meant = near_find(name, names, COMMANDS_N);
     if (meant != NULL)
-        return usage_error("map", "there is no command \"%s\"; did you mean \"%s\"?", name, meant);
-    return usage_error("map", "\"%s\" is none of draft, check, use, rebuild, drop and id", name);
+        return usage_error("map", "unknown command \"%s\"; did you mean \"%s\"?", name, meant);
+    return usage_error(
+        "map", "unknown subcommand \"%s\": expected draft, check, use, rebuild, drop or id", name);
 }
 
 int main(int argc, char **argv)
@@ -113,6 +114,6 @@ int main(int argc, char **argv)
     if (fflush(stdout) == 0 && !ferror(stdout))
         return code;
     fprintf(stderr, "troupe %s: standard output: %s\n", command,
-            errno != 0 ? strerror(errno) : "not all could be written");
+            errno != 0 ? strerror(errno) : "incomplete write");
     return code == EXIT_OK ? EXIT_ANSWERED : code;
 }

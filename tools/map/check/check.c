@@ -11,17 +11,16 @@
 enum { DEFAULT_TIMEOUT_MS = 30000 };
 
 static const char about[] =
-    "Tries a map on all rows, and changes nothing: the rows become states, the kind judges them,\n"
-    "and `out` writes them back in short transactions that are rolled back. Shows what would be\n"
-    "refused, lost or slow. A map without `in` is tried on the states that the cluster has saved.\n"
-    "\n"
-    "  troupe map check venue.sql\n"
-    "\n"
-    "Triggers of the tables run as ever, and sequences do not go back.";
+    "Tests a map on all rows without changing them. It converts rows to states, lets the kind\n"
+    "validate them, and runs `out` in short transactions that are rolled back. It reports\n"
+    "rejected rows, lost data and slow queries. A map without `in` is tested on saved states.\n\n"
+    "Examples:\n"
+    "  troupe map check venue.sql\n\n"
+    "The tables' triggers still fire, and sequences are not rolled back.";
 
 static const char epilogue[] =
-    "Exit codes: 0 the map is ready; 1 its SQL fails, or the answer was an error; 2 wrong usage;\n"
-    "3 no answer from the node or the database; 4 it is not ready.";
+    "Exit codes: 0 the map is ready; 1 SQL error or error reply; 2 usage error;\n"
+    "3 no reply from the node or the database; 4 the map is not ready.";
 
 /* Returns the last numbers of the sequences that the INSERTs of `out` draw from, by their names. */
 static json_t *look_at_sequences(struct check *c)
@@ -54,13 +53,10 @@ static int try_all(struct check *c)
             json_integer_value(last) - json_integer_value(json_object_get(before, name));
         if (used > 0)
             check__note(
-                c,
-                (struct finding){
-                    .topic = TOPIC_SEQUENCE,
-                    .text = TEXT(
-                        "%s has gone on by %lld meanwhile: an INSERT takes a number even if it is "
-                        "rolled back, or finds a conflict",
-                        name, used)});
+                c, (struct finding){.topic = TOPIC_SEQUENCE,
+                                    .text = TEXT("%s advanced by %lld during the check: an INSERT "
+                                                 "consumes a value even on rollback or conflict",
+                                                 name, used)});
     }
     json_decref(before);
     json_decref(after);
@@ -104,8 +100,9 @@ static int run(struct map_session *session, void *data)
         return code;
     c->has_maps = map_find_cluster(session);
     if (!c->has_maps)
-        check__note(c, (struct finding){.topic = TOPIC_BUSY,
-                                        .text = TEXT("other maps, and rights: %s", c->db->error)});
+        check__note(c,
+                    (struct finding){.topic = TOPIC_BUSY,
+                                     .text = TEXT("other maps and privileges: %s", c->db->error)});
     if ((c->sqlite && !db_run(c->db, "PRAGMA foreign_keys = ON", DB_NO_PARAMS)) ||
         !try_statements(c))
         return map_failed(session, c->path);
@@ -135,10 +132,12 @@ int map_check(int argc, char **argv)
     int n;
     const struct option options[] = {
         TEXT_OPTION("errors", &c.errors_path, "FILE",
-                    "write each entity and row that fails, with its\nreason, as lines of JSON"),
+                    "write each failing entity and row, with the\n"
+                    "reason, as JSON Lines"),
         MAP_OPTIONS(&c.session),
         TEXT_OPTION("node-role", &c.session.node_role, "NAME",
-                    "PostgreSQL: the role whose rights are checked\n(default: that of the nodes)"),
+                    "PostgreSQL: the role whose privileges to check\n"
+                    "(default: the nodes' role)"),
         {0},
     };
     const struct usage usage = USAGE("map check", "FILE [OPTION]...", 1, 1, &common, options);
@@ -147,7 +146,7 @@ int map_check(int argc, char **argv)
         return code;
     c.path = arguments[0];
     if (c.errors_path != NULL && strcmp(c.errors_path, c.path) == 0)
-        return usage_error("map check", "--errors would overwrite the map: name another file");
+        return usage_error("map check", "--errors would overwrite the map: choose another file");
     arena_init(&c.arena, 0, 0);
     arena_init(&c.page, 0, 0);
     code = command_connect(&usage, connected, &c);

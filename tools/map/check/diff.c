@@ -116,13 +116,13 @@ static void tell_diff(const struct sides *s, size_t old, size_t new)
                    ? catalog_join(&c->page, text, ", ",
                                   PAGE_TEXT("%s %s", column->sql, shown(c, a != NULL ? a : b)))
                    : catalog_join(&c->page, text, "; ",
-                                  PAGE_TEXT("%s is %s, by the state %s", column->sql, shown(c, a),
-                                            shown(c, b)));
+                                  PAGE_TEXT("%s is %s, but the state has %s", column->sql,
+                                            shown(c, a), shown(c, b)));
     }
     struct finding f = {.topic = TOPIC_DIFFERENT, .table = s->table->sql, .columns = columns};
     f.id = old == NO_ROW ? db_cell(s->after, new, 0) : db_cell(s->before, old, 0);
     f.text = old == NO_ROW     ? PAGE_TEXT("a row is missing: %s", text)
-             : new == NO_ROW   ? PAGE_TEXT("a row is left over: %s", text)
+             : new == NO_ROW   ? PAGE_TEXT("extra row: %s", text)
              : text[0] != '\0' ? PAGE_TEXT("%s%s", text, name_of(s, old))
                                : NULL;
     if (f.id != NULL && f.text != NULL)
@@ -186,9 +186,9 @@ static void note_new_row(struct sides *s, size_t new)
     }
     const char *name = s->table->columns[column].sql;
     if (least == SIZE_MAX)
-        note(s, id, "+", "a new row would be made");
+        note(s, id, "+", "a new row would be inserted");
     else if (least == 0)
-        note(s, id, "++", PAGE_TEXT("the row%s would be made once more", name_of(s, like)));
+        note(s, id, "++", PAGE_TEXT("the row%s would be duplicated", name_of(s, like)));
     else
         note(s, id, PAGE_TEXT("+%s", name),
              PAGE_TEXT("%s %s would become a second row with %s%s", name,

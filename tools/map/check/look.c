@@ -170,7 +170,7 @@ static void look_at_fields(struct check *c)
     if (left[0] != '\0')
         note(c, TOPIC_FIELDS,
              TEXT("%s: %s", left,
-                  c->map.out_n > 0 ? "no table gets what the kind keeps there"
+                  c->map.out_n > 0 ? "these fields are not written to any table"
                                    : "the kind gets its defaults"));
 }
 
@@ -202,7 +202,7 @@ static void look_at_other(struct check *c, const char *source)
                     both = catalog_join(&c->arena, both, ", ", t->table->columns[i].sql);
         if (both[0] != '\0')
             note(c, TOPIC_SHARED,
-                 TEXT("%s: the map of %s writes %s, too. Leave that to one of them",
+                 TEXT("%s: the map of %s also writes %s. Remove it from one of the maps",
                       theirs->table->sql, other->kind, both));
     }
 }

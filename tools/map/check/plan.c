@@ -55,7 +55,7 @@ static bool note_whole(struct check *c, const struct table *table, const struct 
                            ? catalog_name(&c->arena, TEXT("%s_by_%s", table->name, c->map.kind))
                            : "CONCURRENTLY";
     const char *advice = index == NULL
-                             ? "give it an index by which `in` finds the rows"
+                             ? "add an index for the lookup in `in`"
                              : TEXT("CREATE INDEX %s ON %s (%s)", name, table->sql, index);
     check__note(c, (struct finding){
                        .topic = many[0] != '\0' ? TOPIC_SLOW : TOPIC_SLOW_LATER,
@@ -81,7 +81,7 @@ static bool note_table(struct check *c, const struct db_rows *read, size_t row)
             c, (struct finding){
                    .topic = TOPIC_UNWATCHED,
                    .text = TEXT(
-                       "`in` reads %s, whose changes nobody would hear of: add `-- rows: %s r: …`",
+                       "`in` reads %s, whose changes would not be detected: add `-- rows: %s r: …`",
                        table->sql, table->sql)});
     return db_number(read, row, 1) == 0 || note_whole(c, table, rows);
 }

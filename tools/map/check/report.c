@@ -12,8 +12,8 @@ static const struct {
     const char *name, *label;
 } TOPICS[TOPICS_N] = {
     [TOPIC_UNREAD] = {"unread", "cannot be read"},
-    [TOPIC_KIND] = {"refused_by_kind", "refused by the kind"},
-    [TOPIC_TABLE] = {"refused_by_table", "refused by a table"},
+    [TOPIC_KIND] = {"refused_by_kind", "rejected by the kind"},
+    [TOPIC_TABLE] = {"refused_by_table", "rejected by a table"},
     [TOPIC_DIFFERENT] = {"different", "come back different"},
     [TOPIC_UNWATCHED] = {"not_in_rows", "missing in `rows`"},
     [TOPIC_SLOW] = {"slow", "too slow"},
@@ -22,7 +22,7 @@ static const struct {
     [TOPIC_COLUMNS] = {"columns", "columns without a field"},
     [TOPIC_FIELDS] = {"fields", "fields without a column"},
     [TOPIC_SLOW_LATER] = {"slow_later", "slow as tables grow"},
-    [TOPIC_BUSY] = {"busy", "not tried"},
+    [TOPIC_BUSY] = {"busy", "not tested"},
     [TOPIC_SEQUENCE] = {"sequences", "numbers used up"},
 };
 
@@ -122,7 +122,7 @@ static void print_for_people(struct check *c, bool is_ready)
     char number[OUTPUT_NUMBER_BYTES];
     printf("%s: %s %s%s\n", c->map.kind, output_number(c->entities_n, number),
            c->entities_n == 1 ? "entity" : "entities",
-           c->samples_n > 0 ? "; the first:" : ", so the statements were tried without any");
+           c->samples_n > 0 ? "; the first:" : ", so the statements were tested without data");
     for (size_t i = 0; i < c->samples_n; i++)
         printf("  %s\n", catalog_harmless(&c->arena, c->samples[i], SAMPLE_BYTES));
     for (enum topic topic = 0; topic < TOPICS_N; topic++)

@@ -349,7 +349,7 @@ static int try_page(struct check *c, struct check_entity *all, size_t n)
         n = left;
     }
     for (size_t i = 0; i < n; i++)
-        refuse(c, TOPIC_BUSY, all[i].id, "its rows were locked, or changed meanwhile");
+        refuse(c, TOPIC_BUSY, all[i].id, "its rows were locked or changed concurrently");
     return EXIT_OK;
 }
 
@@ -365,9 +365,9 @@ static const char *fault_of(const struct db_rows *ids, size_t row)
 {
     const char *id = db_cell(ids, row, 0);
     if (id == NULL || id[0] == '\0')
-        return "`in` has rows whose id is NULL or empty: leave them out with a WHERE";
+        return "`in` returns rows whose id is NULL or empty: exclude them with WHERE";
     if (strlen(id) > NAME_ID_BYTES_MAX)
-        return "an id has 1 to 255 bytes";
+        return "an id must be 1 to 255 bytes";
     return db_number(ids, row, 1) > 1 ? "`in` has several rows with this id" : NULL;
 }
 

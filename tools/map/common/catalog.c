@@ -226,9 +226,11 @@ struct table *catalog_table(struct arena *arena, struct db *db, const char *name
     if (!ask(&r, q->table, r.sqlite && is_sql ? all.at[all.n - 1].text : name, take_name))
         return NULL;
     if (table->name == NULL) {
-        db_fail(db, "there is no table %s%s", catalog_harmless(arena, name, 200),
-                r.sqlite ? ""
-                         : "; name it with its schema, and capitals in quotes: 'app.\"Venues\"'");
+        db_fail(
+            db, "there is no table %s%s", catalog_harmless(arena, name, 200),
+            r.sqlite
+                ? ""
+                : "; include the schema, and quote names with uppercase letters: 'app.\"Venues\"'");
         return NULL;
     }
     name = r.sqlite ? table->name : table->sql;

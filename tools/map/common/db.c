@@ -35,8 +35,8 @@ bool db_open(struct db *db, const char *url)
         return db__sqlite_open(db, url + strlen("sqlite:"));
     if (begins(url, "postgres://") || begins(url, "postgresql://"))
         return db__postgres_open(db, url);
-    return db_fail(db, "maps need a store with tables: --store postgres://USER@HOST/DATABASE, or "
-                       "sqlite:FILE");
+    return db_fail(
+        db, "maps need a SQL store: use --store postgres://USER@HOST/DATABASE or sqlite:FILE");
 }
 
 void db_close(struct db *db)

@@ -21,7 +21,7 @@ bool db__sqlite_open(struct db *db, const char *path)
     /* SQLite gives "", ":memory:" and names that begin with "file:" a meaning of their own. */
     const char *name = db_printf(db, "%s%s", path[0] == '/' ? "" : "./", path);
     if (sqlite3_open_v2(name, &db->sqlite, SQLITE_OPEN_READWRITE, NULL) != SQLITE_OK)
-        return db_fail(db, "cannot open %s: %s; --store names the store of the nodes", path,
+        return db_fail(db, "cannot open %s: %s; set --store to the nodes' store", path,
                        sqlite3_errmsg(db->sqlite));
     sqlite3_busy_timeout(db->sqlite, BUSY_MS);
     /* As the node runs a map. */

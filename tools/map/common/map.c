@@ -50,8 +50,8 @@ bool map_find_cluster(struct map_session *s)
             : "SELECT 1 FROM sqlite_schema WHERE name IN ('behind', 'troupe_behind')",
         DB_NO_PARAMS);
     if (has != NULL && has[0] == '\0')
-        return db_fail(db, "this database has no store that knows maps: see --store, and start a "
-                           "node of this version on it, or type `troupe-node migrate`");
+        return db_fail(db, "this database has no Troupe schema with map support: check --store, "
+                           "then start a node of this version or run `troupe-node migrate`");
     s->cluster_id =
         has == NULL
             ? NULL
@@ -60,7 +60,7 @@ bool map_find_cluster(struct map_session *s)
                        DB_PARAMS(s->cluster));
     if (s->cluster_id == NULL || s->cluster_id[0] != '\0')
         return s->cluster_id != NULL;
-    return db_fail(db, "the store has no cluster \"%s\": see --cluster, or start its first node",
+    return db_fail(db, "the store has no cluster \"%s\": check --cluster, or start its first node",
                    s->cluster);
 }
 

@@ -21,7 +21,7 @@ struct map_session {
 /* The options that every command has, for its list. */
 #define MAP_OPTIONS(session)                                                                       \
     TEXT_OPTION("store", &(session)->store, "URL",                                                 \
-                "the nodes' store, with your own role\n"                                           \
+                "the nodes' store, with your own database role\n"                                  \
                 "(default: $TROUPE_STORE, or sqlite:troupe.db)"),                                  \
         TEXT_OPTION("cluster", &(session)->cluster, "NAME",                                        \
                     "the cluster's name (default: $TROUPE_CLUSTER, or troupe)")

@@ -36,8 +36,8 @@ static bool postgres_in(struct db *db, const struct sqlmap *map, unsigned id_typ
         return false;
     if (in->id_type[0] == '\0')
         return db_fail(db,
-                       "line %u: id is one value, no row or array: make a key of several columns "
-                       "a text, as in a || ':' || b AS id",
+                       "line %u: id must be a single value, not a row or array: concatenate a "
+                       "composite key, as in a || ':' || b AS id",
                        map->in.line);
     in->all =
         db_printf(db, "SELECT q.id::text AS id, (to_jsonb(q.*) - 'id')::text AS state FROM (%s) q",
@@ -107,13 +107,12 @@ static int take_columns(struct db *db, const struct db_rows *rows, struct query_
         for (size_t k = 0; k < i; k++)
             is_twice |= strcmp(rows->names[k], rows->names[i]) == 0;
         if (is_twice) {
-            db_fail(db, "column %zu of `in` needs a name of its own: write AS and its field",
-                    i + 1);
+            db_fail(db, "column %zu of `in` needs a unique name: add AS and the field name", i + 1);
             return -1;
         }
     }
     if (id < 0)
-        db_fail(db, "`in` has no column id, which names the entity: write AS id");
+        db_fail(db, "`in` has no column id to identify the entity: add AS id");
     return id;
 }
 

@@ -79,8 +79,8 @@ static bool study(struct parser *p, struct sqlmap_statement *statement)
     sql_next_code(&s);
     if (p->section == SECTION_CREATE)
         return is_any(&s, making) || refuse(p, s.line,
-                                            "`create` has CREATE, ALTER, COMMENT and GRANT; is the "
-                                            "line `-- in` or `-- out` missing?");
+                                            "`create` allows only CREATE, ALTER, COMMENT and "
+                                            "GRANT; is the line `-- in` or `-- out` missing?");
     if (sql_is(&s, "with")) {
         statement->with_len = s.len;
         if (sql_next_code(&s) && sql_is(&s, "recursive"))
@@ -91,10 +91,11 @@ static bool study(struct parser *p, struct sqlmap_statement *statement)
     statement->has_rows = is_any(&s, reading) || sql_is(&s, "(");
     int len = s.len < 40 ? (int)s.len : 40;
     if (p->section == SECTION_IN && !statement->has_rows)
-        return refuse(p, s.line, "`in` is one SELECT, not \"%.*s\"; what writes follows `-- out`",
+        return refuse(p, s.line, "`in` must be one SELECT, not \"%.*s\"; put writes after `-- out`",
                       len, s.at);
     if (!statement->has_rows && !is_any(&s, writing))
-        return refuse(p, s.line, "`out` has INSERT, UPDATE, DELETE, MERGE and SELECT, not \"%.*s\"",
+        return refuse(p, s.line,
+                      "`out` allows only INSERT, UPDATE, DELETE, MERGE and SELECT, not \"%.*s\"",
                       len, s.at);
     while (sql_next_code(&s))
         statement->has_rows |= s.depth == 0 && sql_is(&s, "returning");
@@ -107,13 +108,14 @@ static bool end_statement(struct parser *p, int depth)
     if (p->begin == NULL)
         return true;
     if (depth != 0)
-        return refuse(p, p->line, "the statement that begins here has a ( without its )");
+        return refuse(p, p->line, "unmatched ( in the statement that begins here");
     if (p->section == SECTION_IN && map->in.sql != NULL)
         return refuse(p, p->line,
-                      "`in` is one SELECT, and here begins a second statement; "
-                      "is the line `-- out` missing?");
+                      "`in` must be one SELECT, but a second statement begins here; is the line "
+                      "`-- out` missing?");
     if ((p->section == SECTION_OUT ? map->out_n : map->create_n) == SQLMAP_STATEMENTS_MAX)
-        return refuse(p, p->line, "a section has at most %d statements", SQLMAP_STATEMENTS_MAX);
+        return refuse(p, p->line, "a section can have at most %d statements",
+                      SQLMAP_STATEMENTS_MAX);
     struct sqlmap_statement *statement = p->section == SECTION_IN ? &map->in
                                          : p->section == SECTION_OUT
                                              ? &map->out[map->out_n++]
@@ -126,17 +128,18 @@ static bool end_statement(struct parser *p, int depth)
 static bool check_token(struct parser *p, const struct sql_scan *s)
 {
     if (s->type == SQL_UNENDED)
-        return refuse(p, s->line, "the %s that begins here does not end",
+        return refuse(p, s->line, "unterminated %s",
                       s->at[0] == '/'                  ? "comment"
-                      : strchr("\"`[", *s->at) != NULL ? "name in quotes"
+                      : strchr("\"`[", *s->at) != NULL ? "quoted name"
                                                        : "string");
     if (s->type == SQL_PARAMETER)
-        return refuse(p, s->line, "a map has no parameters such as %.*s: Troupe chooses the ids",
+        return refuse(p, s->line,
+                      "a map cannot have parameters such as %.*s: Troupe supplies the ids",
                       s->len < 20 ? (int)s->len : 20, s->at);
     if (s->type == SQL_WORD && text_quote(s->at) > 1)
-        return refuse(p, s->line, "SQL knows no curly quotation marks: write ' or \"");
+        return refuse(p, s->line, "curly quotation marks are not valid SQL: use ' or \"");
     if (s->depth < 0)
-        return refuse(p, s->line, "here is a ) without its (");
+        return refuse(p, s->line, "unmatched )");
     return true;
 }
 
@@ -147,7 +150,7 @@ static bool take_code(struct parser *p, const struct sql_scan *s)
     if (sql_is(s, ";"))
         return end_statement(p, s->depth);
     if (p->section == SECTION_HEAD)
-        return refuse(p, s->line, "SQL begins after a line `-- in` or `-- out`");
+        return refuse(p, s->line, "SQL must follow a line `-- in` or `-- out`");
     if (p->begin == NULL) {
         p->begin = s->at;
         p->line = s->line;
@@ -171,20 +174,20 @@ static const char *kind_of(struct parser *p, const struct sql_scan *s, const cha
         *c = *c >= 'A' && *c <= 'Z' ? (char)(*c - 'A' + 'a') : *c;
     if (s->type == SQL_WORD && name_check_kind(troupe_bytes_of(kind), &why) == 0)
         return kind;
-    refuse(p, s->line, "\"%.70s\" is no kind's name, as in `%s`. %s", kind, example, why);
+    refuse(p, s->line, "invalid kind name \"%.70s\" (example: `%s`). %s", kind, example, why);
     return NULL;
 }
 
 static bool take_kind(struct parser *p, struct sql_scan *s)
 {
     if (p->map->kind != NULL)
-        return refuse(p, s->line, "a map is of one kind: make a file for each");
+        return refuse(p, s->line, "a map covers one kind: use a separate file for each");
     if (!sql_next_code(s))
-        return refuse(p, s->line, "the kind's name is missing, as in `-- kind: venue`");
+        return refuse(p, s->line, "the kind's name is missing; example: `-- kind: venue`");
     p->map->kind = kind_of(p, s, "-- kind: venue");
     if (p->map->kind == NULL)
         return false;
-    return !sql_next_code(s) || refuse(p, s->line, "only the kind's name follows `-- kind:`");
+    return !sql_next_code(s) || refuse(p, s->line, "only the kind's name may follow `-- kind:`");
 }
 
 static bool is_name(const struct sql_scan *s)
@@ -214,9 +217,7 @@ static bool take_table(struct parser *p, struct sql_scan *s)
     struct sql_scan alias = *s;
     if (end == NULL || !is_name(s) || !sql_next_code(s) || !sql_is(s, ":") || !sql_next_code(s) ||
         sql_is(s, ";"))
-        return refuse(p, rows.line,
-                      "write a table, a name for its row, and the id of the row's "
-                      "entity: " ROWS_FORM);
+        return refuse(p, rows.line, "expected a table, a row alias and the entity id: " ROWS_FORM);
     rows.table = copy(p, begin, end);
     rows.alias = copy(p, alias.at, alias.at + alias.len);
     begin = s->at;
@@ -226,9 +227,9 @@ static bool take_table(struct parser *p, struct sql_scan *s)
         end = s->at + s->len;
     } while (sql_next_code(s) && !sql_is(s, ";"));
     if (s->depth != 0)
-        return refuse(p, rows.line, "here is a ( without its )");
+        return refuse(p, rows.line, "unmatched (");
     if (p->map->rows_n == SQLMAP_ROWS_MAX)
-        return refuse(p, rows.line, "a map has at most %d tables", SQLMAP_ROWS_MAX);
+        return refuse(p, rows.line, "a map can have at most %d tables", SQLMAP_ROWS_MAX);
     rows.id = copy(p, begin, end);
     p->map->rows[p->map->rows_n++] = rows;
     return rows.table != NULL && rows.alias != NULL && rows.id != NULL;
@@ -256,9 +257,9 @@ static bool take_changes(struct parser *p, struct sql_scan *s)
     bool takes = sql_is(s, "take"), is_known = takes || sql_is(s, "refuse");
     sql_next_code(s);
     if (!is_known || !ends_here(s))
-        return refuse(p, s->line, "write `-- changes: refuse` or `-- changes: take`");
+        return refuse(p, s->line, "expected `-- changes: refuse` or `-- changes: take`");
     if (p->changes_line != 0)
-        return refuse(p, s->line, "line %u has set `changes` already", p->changes_line);
+        return refuse(p, s->line, "`changes` is already set on line %u", p->changes_line);
     p->changes_line = s->line;
     p->map->takes = takes;
     return true;
@@ -274,10 +275,11 @@ static bool take_instead(struct parser *p, struct sql_scan *s)
         len--;
     if (len == 0)
         return refuse(p, s->line,
-                      "write a table and the call to make, as in "
-                      "`-- instead: app.bookings: book, pay or cancel`");
+                      "expected a table and the call to make, as in `-- instead: app.bookings: "
+                      "book, pay or cancel`");
     if (len > SQLMAP_INSTEAD_BYTES_MAX || p->map->instead_n == SQLMAP_ROWS_MAX)
-        return refuse(p, s->line, "a map has at most %d lines `instead`, with texts of %d bytes",
+        return refuse(p, s->line,
+                      "a map can have at most %d `instead` lines of up to %d bytes each",
                       SQLMAP_ROWS_MAX, SQLMAP_INSTEAD_BYTES_MAX);
     char *plain = arena_printf(p->arena, "%.*s", (int)len, text);
     instead.table = copy(p, begin, end);
@@ -306,9 +308,10 @@ static bool take_refers(struct parser *p, struct sql_scan *s)
             column = part;
         }
     if (table_end == NULL || !ends_here(s))
-        return refuse(p, s->line, "write a kind and a column with its table, as in `%s`", example);
+        return refuse(p, s->line, "expected a kind and a column with its table, as in `%s`",
+                      example);
     if (p->map->refers_n == SQLMAP_ROWS_MAX)
-        return refuse(p, s->line, "a map has at most %d lines `refers`", SQLMAP_ROWS_MAX);
+        return refuse(p, s->line, "a map can have at most %d `refers` lines", SQLMAP_ROWS_MAX);
     struct sqlmap_refers refers = {.kind = kind_of(p, &kind, example), .line = s->line};
     refers.table = copy(p, begin, table_end);
     refers.column = copy(p, column.at, end);
@@ -323,9 +326,9 @@ static bool take_forget(struct parser *p, struct sql_scan *s)
     struct sql_scan method = *s;
     sql_next_code(s);
     if (method.type != SQL_WORD || !ends_here(s))
-        return refuse(p, s->line, "write the name of one method, as in `-- forget: forget_user`");
+        return refuse(p, s->line, "expected one method name, as in `-- forget: forget_user`");
     if (p->map->forget != NULL)
-        return refuse(p, s->line, "a map has one line `forget`");
+        return refuse(p, s->line, "a map can have only one `forget` line");
     p->map->forget = copy(p, method.at, method.at + method.len);
     return p->map->forget != NULL;
 }
@@ -358,8 +361,8 @@ static bool begin_section(struct parser *p, enum section section, const struct s
     if (!end_statement(p, remark->depth))
         return false;
     if (p->section_line[section] != 0)
-        return refuse(p, remark->line, "line %u has begun `%s` already", p->section_line[section],
-                      section_names[section]);
+        return refuse(p, remark->line, "line %u already starts the `%s` section",
+                      p->section_line[section], section_names[section]);
     p->section = section;
     p->section_line[section] = remark->line;
     return true;
@@ -397,19 +400,19 @@ static bool check_whole(struct parser *p)
 {
     const struct sqlmap *map = p->map;
     if (map->kind == NULL)
-        return refuse(p, 0, "a map begins with its kind, as in `-- kind: venue`");
+        return refuse(p, 0, "a map must begin with its kind, as in `-- kind: venue`");
     if (p->section_line[SECTION_IN] != 0 && map->in.sql == NULL)
         return refuse(p, p->section_line[SECTION_IN], "no SELECT follows `-- in`");
     if (map->in.sql == NULL && map->out_n == 0)
-        return refuse(p, 0, "a map has a SELECT after `-- in`, statements after `-- out`, or both");
+        return refuse(p, 0,
+                      "a map needs a SELECT after `-- in`, statements after `-- out`, or both");
     if (map->in.sql != NULL && map->rows_n == 0)
         return refuse(p, p->section_line[SECTION_IN],
-                      "name each table that `in` reads, so that changes are noticed: " ROWS_FORM);
+                      "list each table that `in` reads, so that changes are detected: " ROWS_FORM);
     if (map->in.sql == NULL && map->rows_n > 0)
-        return refuse(p, map->rows[0].line,
-                      "`-- rows:` names the tables of `in`, and there is no `-- in`");
+        return refuse(p, map->rows[0].line, "`-- rows:` requires an `-- in` section");
     if (map->in.sql == NULL && map->takes && !p->is_stored)
-        return refuse(p, p->changes_line, "without `-- in` there is nothing to take");
+        return refuse(p, p->changes_line, "`-- changes: take` requires an `-- in` section");
     return true;
 }
 
@@ -417,7 +420,7 @@ static bool take_source(struct parser *p, struct troupe_bytes text)
 {
     char why[TEXT_WHY_BYTES];
     if (text.len > SQLMAP_BYTES_MAX)
-        return refuse(p, 0, "a map has at most %d KiB", SQLMAP_BYTES_MAX >> 10);
+        return refuse(p, 0, "a map can be at most %d KiB", SQLMAP_BYTES_MAX >> 10);
     char *source = arena_alloc(p->arena, text.len + 1);
     if (source == NULL)
         return refuse(p, 0, "out of memory");

@@ -34,7 +34,7 @@ static struct chosen *add_kind(struct parsing *p, const char *name, size_t len)
 {
     struct choice *choice = p->choice;
     struct chosen *known = find_kind(choice, name, len);
-    const char *why = "too many kinds are named";
+    const char *why = "too many kinds";
     if (known != NULL)
         return known;
     if (choice->kinds_n == CHOICE_KINDS_MAX ||
@@ -93,7 +93,7 @@ static bool add_entity(struct parsing *p, const char *word, bool has_list)
     if (has_list && choice->kinds_n == 1)
         return add_id(p, choice->kinds, word);
     if (has_list || word[len] != '/') {
-        usage_error(p->command, "of which kind is \"%.300s\"? Write KIND/ID", word);
+        usage_error(p->command, "missing kind in \"%.300s\": expected KIND/ID", word);
         return false;
     }
     kind = add_kind(p, word, len);
@@ -128,7 +128,7 @@ static bool add_words(struct parsing *p, char **words)
         struct chosen *kind = &p->choice->kinds[i];
         sort_ids(kind);
         if (p->words_n > list_n && kind->ids_n == 0) {
-            usage_error(p->command, "ids are named, but none of %s: name some, or leave it out",
+            usage_error(p->command, "ids are given, but none for %s: add some, or omit that kind",
                         kind->kind);
             return false;
         }
@@ -148,15 +148,15 @@ static const char *fault_of(const char *where, enum sql_dialect dialect)
         if (s.type == SQL_UNENDED)
             return "a quote or a comment is not closed";
         if (sql_is(&s, ";"))
-            return "it is one condition, without a semicolon";
+            return "expected one condition, without a semicolon";
         if (s.type == SQL_PARAMETER || (dialect == SQL_SQLITE && sql_is(&s, "?")))
-            return "it has no parameters: write the value";
+            return "parameters are not supported: use a literal value";
         if (tokens_n == 0 && sql_is(&s, "where"))
-            return "leave out the word WHERE";
+            return "omit the keyword WHERE";
     }
     if (s.type == SQL_UNENDED)
         return "a quote or a comment is not closed";
-    return tokens_n == 0 ? "it is empty; to mean all entities, leave the option out"
+    return tokens_n == 0 ? "the condition is empty; omit the option to select all entities"
            : open != 0   ? "its parentheses do not match"
                          : NULL;
 }
@@ -178,7 +178,7 @@ static int share_wheres(struct choice *choice, struct map_session *s)
         size_t len = prefix_of(where);
         const struct chosen *only = len == 0 ? NULL : find_kind(choice, where, len);
         if (len > 0 && only == NULL)
-            return usage_error(s->command, "--where is for %.*s, which is none of the kinds named",
+            return usage_error(s->command, "--where refers to %.*s, which is not a selected kind",
                                (int)len, where);
         where += len > 0 ? len + 1 + strspn(where + len + 1, " ") : 0;
         const char *fault = fault_of(where, s->db.dialect);
@@ -196,7 +196,7 @@ static int share_wheres(struct choice *choice, struct map_session *s)
 static int try_where(const struct choice *choice, struct map_session *s, const struct chosen *kind)
 {
     if (kind->map->rows_n == 0)
-        return usage_error(s->command, "--where needs `-- rows:`, which the map of %s lacks",
+        return usage_error(s->command, "--where needs a `-- rows:` line in the map of %s",
                            kind->kind);
     if (keepers_try_where(s, kind))
         return EXIT_OK;
@@ -204,10 +204,9 @@ static int try_where(const struct choice *choice, struct map_session *s, const s
         return map_failed(s, NULL);
     return usage_error(s->command, "--where, on %s %s for the kind %s: %s%s",
                        kind->map->rows[0].table, kind->map->rows[0].alias, kind->kind, s->db.error,
-                       choice->kinds_n == 1
-                           ? ""
-                           : "\nA condition for one kind is --where \"KIND: SQL\"; of kinds "
-                             "without any, all entities are meant.");
+                       choice->kinds_n == 1 ? ""
+                                            : "\nUse --where \"KIND: SQL\" to filter one kind. "
+                                              "Kinds without a condition are selected in full.");
 }
 
 /* ---- the whole ---- */
@@ -245,8 +244,8 @@ static int check_node(struct map_session *s, struct troupe_client *client,
         code = view_show_refusal(&view, common->json, stdout, stderr);
     else if (!keepers_is_cluster(s, view.status->cluster_uid))
         code = usage_error(s->command,
-                           "the node at %s is not of this store's cluster \"%s\": see --node, "
-                           "--store and --cluster",
+                           "the node at %s does not belong to this store's cluster \"%s\": check "
+                           "--node, --store and --cluster",
                            common->node, s->cluster);
     view_close(&view);
     return code;

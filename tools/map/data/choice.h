@@ -19,8 +19,8 @@ struct choice {
 
 #define WHERE_OPTION(choice)                                                                       \
     TEXTS_OPTION("where", &(choice)->wheres, "SQL",                                                \
-                 "only entities whose row in the first table of `-- rows:`\n"                      \
-                 "meets this; of each kind, or with \"KIND: SQL\" of that one")
+                 "filter entities by their row in the first `-- rows:`\n"                          \
+                 "table; use \"KIND: SQL\" to filter only one kind")
 
 /* Parses a command's words, as options_parse does. Call choice_close in any case. */
 int choice_parse(struct choice *choice, const struct usage *usage, int argc, char **argv);

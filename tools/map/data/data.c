@@ -17,16 +17,15 @@
 enum { DEFAULT_TIMEOUT_MS = 30000 };
 
 static const char about[] =
-    "Prints all that is known of an entity, as JSON: its state, reminders and messages, its own "
-    "rows,\n"
-    "and the rows that refer to it by a foreign key or by a map's line `-- refers:`. The list\n"
-    "`not_looked_at` says where there may be more. The nodes save their changes first.\n"
-    "\n"
+    "Exports an entity's data as JSON: its state, reminders, messages and rows, and the rows that\n"
+    "refer to it through a foreign key or a `-- refers:` line. `not_looked_at` lists the places\n"
+    "that were not searched. The nodes save pending changes first.\n\n"
+    "Examples:\n"
     "  troupe data user/7 > user-7.json";
 
 static const char epilogue[] =
-    "Exit codes: 0 OK; 1 there is nothing of it, or something could not be read; 2 wrong usage;\n"
-    "3 no answer.";
+    "Exit codes: 0 success; 1 no data found, or some data could not be read; 2 usage error;\n"
+    "3 no reply.";
 
 struct data {
     struct common common;
@@ -52,7 +51,7 @@ __attribute__((format(printf, 3, 4))) static void note(struct data *d, bool is_f
     json_array_append_new(d->unseen, view_text_json(text));
     d->failed |= is_failure;
     if (is_failure)
-        fprintf(stderr, "troupe data: not looked at: %s\n", text);
+        fprintf(stderr, "troupe data: not searched: %s\n", text);
 }
 
 static void put_text(struct data *d, const char *before, const char *text)
@@ -86,7 +85,8 @@ static const struct troupe_call_result *call(struct data *d, const char *method,
 
 static void note_refusal(struct data *d, const char *what, const struct troupe_call_result *r)
 {
-    struct troupe_bytes why = r == NULL ? troupe_bytes_of("no call could be made") : r->message;
+    struct troupe_bytes why =
+        r == NULL ? troupe_bytes_of("the call could not be sent") : r->message;
     note(d, true, "%s: %.*s", what, (int)why.len, (const char *)why.data);
 }
 
@@ -133,7 +133,7 @@ static void put_plans(struct data *d)
     put_json(d, ",\"messages\":", json_incref(json_object_get(all, "messages")));
     if (plans != NULL && plans->n_reminders + plans->n_messages > 0) {
         d->found = true;
-        note(d, false, "the payloads of its reminders and messages: only their sizes are told");
+        note(d, false, "the payloads of its reminders and messages: only their sizes are reported");
     }
     json_decref(all);
     troupe__rpc__plans__free_unpacked(plans, NULL);
@@ -266,17 +266,18 @@ static void note_map(struct data *d, const struct refers_map *m)
     const char *kind = m->map.kind;
     for (const struct refers_table *t = m->tables; t != NULL; t = t->next)
         if (t->owner == NULL && strcmp(kind, d->kind) == 0)
-            note(d, false, "its rows in %s: no column %s_id or foreign key shows whose a row is",
+            note(d, false, "its rows in %s: no column %s_id or foreign key links rows to entities",
                  t->table->sql, kind);
     if (m->map.out_n == 0)
-        note(d, false, "the states of %s that Troupe keeps: the map has no `out`", kind);
+        note(d, false, "the states of %s owned by Troupe: the map has no `out`", kind);
     if (!refers_behind(&d->refers, kind, &rows)) {
         note(d, true, "whether rows of %s are behind: %s", kind, d->session.db.error);
         return;
     }
     if (rows.n > 0)
         note(d, false,
-             "the latest changes of %zu of the kind %s: their rows are behind (`troupe map`)",
+             "the latest changes of %zu entities of kind %s: their rows are behind (see `troupe "
+             "map`)",
              rows.n, kind);
     db_rows_free(&rows);
 }
@@ -294,9 +295,9 @@ static void note_limits(struct data *d)
     }
     if (d->refers.maps != NULL)
         note(d, false,
-             "fields of other entities that no column has, and columns that name it "
-             "without a foreign key or a line `-- refers:`");
-    note(d, false, "replies that are kept for request ids, events of topics, logs and backups");
+             "unmapped fields of other entities, and columns that refer to it without a foreign "
+             "key or a `-- refers:` line");
+    note(d, false, "replies stored for request ids, topic events, logs and backups");
 }
 
 /* ---- the command ---- */
@@ -349,7 +350,7 @@ static int print_all(struct data *d)
         output_indented(stdout, troupe_bytes(text, len));
     free(text);
     if (!d->found && !d->failed)
-        fprintf(stderr, "there is nothing of %s\n", d->entity);
+        fprintf(stderr, "no data found for %s\n", d->entity);
     return d->found && !d->failed ? EXIT_OK : EXIT_ANSWERED;
 }
 

@@ -25,19 +25,18 @@ enum {
 enum { AGREES, SUSPECT, DIFFERS };
 
 static const char about[] =
-    "Compares entities with their rows, while both sides go on working, and changes\n"
-    "nothing. Of entities that tables keep it lists those that the kind refuses. Of\n"
-    "Troupe's it lists the rows that `out` would change, add or delete for the saved\n"
-    "state, with both values.\n"
-    "\n"
+    "Compares entities with their rows. It changes nothing and needs no downtime.\n"
+    "For entities owned by the tables, it lists those that the kind rejects. For\n"
+    "entities owned by Troupe, it lists the rows that `out` would update, insert or\n"
+    "delete for the saved state, with both values.\n\n"
+    "Examples:\n"
     "  troupe diff venue,user\n"
-    "  troupe diff venue/42\n"
-    "\n"
-    "`troupe map rebuild KIND` writes the rows as the states have them.";
+    "  troupe diff venue/42\n\n"
+    "`troupe map rebuild KIND` rewrites the rows from the states.";
 
 static const char epilogue[] =
-    "Exit codes: 0 no differences; 1 not all could be compared, or the answer was an\n"
-    "error; 2 wrong usage; 3 no answer from the node or the database; 4 differences.";
+    "Exit codes: 0 no differences; 1 incomplete comparison or error reply; 2 usage\n"
+    "error; 3 no reply from the node or the database; 4 differences found.";
 
 /* ---- findings ---- */
 
@@ -48,7 +47,7 @@ static void hold(struct check *c, const struct finding *f)
         return;
     if (json_object_get(d->held, f->id) == NULL)
         json_object_set_new_nocheck(d->held, f->id, json_array());
-    const char *before = f->topic == TOPIC_KIND     ? "refused by the kind: "
+    const char *before = f->topic == TOPIC_KIND     ? "rejected by the kind: "
                          : f->topic == TOPIC_TABLE  ? "its rows cannot be written: "
                          : f->topic == TOPIC_UNREAD ? "cannot be read: "
                                                     : "";
@@ -240,13 +239,15 @@ static void print_kind(struct diff *d, const struct kept_list *list, uint64_t tr
     uint64_t differing_n = count_ends(list, DIFFERS), unsure_n = count_ends(list, SUSPECT);
     for (size_t i = 0; i < list->n; i++)
         if (list->all[i].end == SUSPECT)
-            printf("%s/%s: not compared: its rows were locked, or it was saved again and again\n",
-                   c->map.kind, list->all[i].id);
+            printf("%s/%s: not compared: its rows were locked, or it kept changing\n", c->map.kind,
+                   list->all[i].id);
     if (troupe_n > 0 && c->map.out_n == 0)
-        printf("%s: Troupe's entities are not compared, as the map has no `out`\n", c->map.kind);
+        printf("%s: entities owned by Troupe are not compared: the map has no `out`\n",
+               c->map.kind);
     if (left_out[0] != '\0')
-        printf("%s: %s: not compared, as nothing tells a row's entity\n", c->map.kind, left_out);
-    printf("%s: %s kept by tables, %s by Troupe: ", c->map.kind,
+        printf("%s: %s: not compared: its rows cannot be matched to entities\n", c->map.kind,
+               left_out);
+    printf("%s: %s owned by tables, %s by Troupe: ", c->map.kind,
            output_number(list->n - troupe_n, a), output_number(troupe_n, b));
     if (differing_n == 0)
         printf("no differences");

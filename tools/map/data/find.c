@@ -17,17 +17,16 @@
 #include "tools/map/install/keepers.h"
 
 static const char about[] =
-    "Lists the entities whose rows, in the tables of the kind's map, meet all conditions:\n"
-    "\n"
-    "  troupe find venue country=FR 'capacity>=200' 'name^=Hall' bookings.status=paid\n"
-    "\n"
-    "A condition has one of = != < <= > >= and ^= (begins with). Several = of one column\n"
-    "mean any of them. Without a value, = asks for NULL or an empty text. Conditions on\n"
-    "another table of the map have to be met by one of the entity's rows there.";
+    "Lists the entities whose rows in the kind's mapped tables match all conditions.\n\n"
+    "Examples:\n"
+    "  troupe find venue country=FR 'capacity>=200' 'name^=Hall' bookings.status=paid\n\n"
+    "The operators are = != < <= > >= and ^= (starts with). Repeat = for a column to match\n"
+    "any of the values. Without a value, = matches NULL or an empty string. Conditions on\n"
+    "another mapped table must all match one of the entity's rows in that table.";
 
 static const char epilogue[] =
-    "Times without a zone are in UTC. A question that would read all of a table with\n"
-    "10,000 rows or more is refused, and the index to make is named.";
+    "Times without a zone are in UTC. A query that would scan a whole table of 10,000\n"
+    "rows or more is rejected, with a suggested index.";
 
 enum { LIMIT = 20, LIMIT_MAX = 100000, TIMEOUT_MS = 60000, CELL_BYTES_MAX = 60 };
 
@@ -70,7 +69,7 @@ static bool choose_columns(struct asking *a)
             continue;
         if (part != first) {
             f->is_mistyped = true;
-            return db_fail(f->db, "--columns takes those of %s; for %s, ask by SQL",
+            return db_fail(f->db, "--columns accepts only columns of %s; use SQL for %s",
                            first->table->sql, column->name);
         }
         a->shown[a->shown_n++] = column;
@@ -103,7 +102,7 @@ static bool read_map(struct map_session *s, struct asking *a)
         return db_fail(f->db, "the cluster has no kind \"%s\"%s", kind,
                        meant == NULL ? "" : FIND_SQL("; did you mean \"%s\"?", meant));
     return db_fail(f->db,
-                   "%s has no map, and so no tables to ask. To make some:\n"
+                   "%s has no map, so there are no tables to query. To create them:\n"
                    "  troupe map draft %s --new reports > %s.sql; troupe map use %s.sql",
                    kind, kind, kind, kind);
 }
@@ -252,9 +251,10 @@ static void print_habits(const struct find *f)
             continue;
         const char *typed = catalog_harmless(f->arena, f->conditions[i].typed, CELL_BYTES_MAX);
         if (strcasecmp(value, "null") == 0)
-            fprintf(stderr, "%s asks for that text; for NULL, leave the value out.\n", typed);
+            fprintf(stderr, "%s matches that literal string; omit the value to match NULL.\n",
+                    typed);
         else if ((value[0] == '\'' || value[0] == '"') && value[len - 1] == value[0])
-            fprintf(stderr, "%s asks for a text with these quotes; a value needs none.\n", typed);
+            fprintf(stderr, "%s matches the quotes literally; values need no quotes.\n", typed);
     }
 }
 
@@ -266,20 +266,20 @@ static void print_notes(const struct asking *a, const struct db_rows *rows, size
         fprintf(stderr, "No %s was found.\n", a->facts.kind);
     print_habits(&a->find);
     if (rows->n > n) {
-        fputs("There are more: --after '", stderr);
+        fputs("More results: --after '", stderr);
         const char *id = catalog_harmless(a->find.arena, db_cell(rows, n - 1, 0), SIZE_MAX);
         for (; *id != '\0'; id++)
             fprintf(stderr, *id == '\'' ? "%c\\''" : "%c", *id);
         fputs("'\n", stderr);
     }
     if (!a->facts.writes)
-        fputs("The map has no `out`: changes of entities that Troupe keeps are missing.\n", stderr);
+        fputs("The map has no `out`: changes to entities owned by Troupe are missing.\n", stderr);
     else if (!a->fresh)
-        fputs("Changes that are not durable may be missing for the kind's persist interval (30 s "
-              "unless it sets one); --fresh has them saved first.\n",
+        fputs("Non-durable changes can lag by the kind's persist interval (30 s by default); use "
+              "--fresh to save them first.\n",
               stderr);
     if (a->facts.behind_n > 0)
-        fprintf(stderr, "The rows of %s %s behind, and older than that; `troupe map` says why.\n",
+        fprintf(stderr, "The rows of %s %s further behind; run `troupe map` for the reason.\n",
                 output_number(a->facts.behind_n, number),
                 a->facts.behind_n == 1 ? "entity are" : "entities are");
 }
@@ -298,7 +298,7 @@ static int save_first(struct connection *connection, void *data)
 static int failed(struct map_session *s, const struct asking *a)
 {
     if (strcmp(s->db.code, "57014") == 0)
-        db_fail(&s->db, "%s; --timeout gives the question more time", s->db.error);
+        db_fail(&s->db, "%s; increase --timeout to give the query more time", s->db.error);
     int code = map_failed(s, NULL);
     return a->find.is_mistyped ? EXIT_USAGE : code;
 }
@@ -339,11 +339,12 @@ int map_find(int argc, char **argv)
     struct asking a = {.session = &session, .common = {.timeout_ms = TIMEOUT_MS}, .limit = LIMIT};
     const struct option options[] = {
         MAP_OPTIONS(&session),
-        NUMBER_OPTION("limit", &a.limit, 1, LIMIT_MAX, "N", "so many entities (default: 20)"),
+        NUMBER_OPTION("limit", &a.limit, 1, LIMIT_MAX, "N",
+                      "maximum number of entities (default: 20)"),
         TEXT_OPTION("after", &a.after, "ID", "the next page: entities after this one"),
-        TEXT_OPTION("columns", &a.columns, "A,B", "show only these columns, and do not cut them"),
-        FLAG_OPTION("fresh", &a.fresh, "have the nodes save their changes first"),
-        FLAG_OPTION("scan", &a.scan, "ask even if a large table has to be read whole"),
+        TEXT_OPTION("columns", &a.columns, "A,B", "show only these columns, without truncation"),
+        FLAG_OPTION("fresh", &a.fresh, "save pending changes on the nodes first"),
+        FLAG_OPTION("scan", &a.scan, "allow a full scan of a large table"),
         {0},
     };
     const struct usage usage = USAGE(session.command, "KIND [COLUMN=VALUE...]", 1,

@@ -164,7 +164,7 @@ static bool read_bool(struct find *f, struct find_condition *c)
             return true;
         }
     }
-    return refuse(f, c, "the column takes true or false");
+    return refuse(f, c, "expected true or false");
 }
 
 /* Writes the time as the column's rows have it, in UTC. */
@@ -190,7 +190,7 @@ static bool read_time(struct find *f, struct find_condition *c)
         return false;
     c->value = read;
     return read[0] != '\0' ||
-           refuse(f, c, "the column takes a date or time, such as 2026-12-31 or 2026-12-31T19:00Z");
+           refuse(f, c, "expected a date or time, such as 2026-12-31 or 2026-12-31T19:00Z");
 }
 
 static bool read_in_sqlite(struct find *f, struct find_condition *c)
@@ -200,9 +200,9 @@ static bool read_in_sqlite(struct find *f, struct find_condition *c)
     if (is_time(c->column) || c->column->sort == COLUMN_DATE)
         return read_time(f, c);
     if (c->column->sort == COLUMN_BYTES)
-        return refuse(f, c, "the column has bytes: ask by SQL");
+        return refuse(f, c, "binary columns are not supported: use SQL");
     return !has_numbers(c->column) || is_number(c->value) ||
-           refuse(f, c, "the column takes a number, such as 12 or 0.5");
+           refuse(f, c, "expected a number, such as 12 or 0.5");
 }
 
 static bool read_in_postgres(struct find *f, const struct find_condition *c)
@@ -213,7 +213,8 @@ static bool read_in_postgres(struct find *f, const struct find_condition *c)
     if (db_run(f->db, sql, FIND_PARAMS(values)))
         return true;
     if (strcmp(f->db->code, "42883") == 0)
-        return refuse(f, c, FIND_SQL("%s cannot be compared so: ask by SQL", c->column->type));
+        return refuse(f, c,
+                      FIND_SQL("%s does not support this comparison: use SQL", c->column->type));
     return strncmp(f->db->code, "22", 2) == 0 &&
            refuse(f, c, catalog_harmless(f->arena, f->db->error, 400));
 }
@@ -228,9 +229,9 @@ static bool read_value(struct find *f, struct find_condition *c)
     if (c->value[0] == '\0')
         return is_equality || refuse(f, c, "the value is missing");
     if (c->test == FIND_BEGINS && (c->column->sort != COLUMN_TEXT || has_numbers(c->column)))
-        return refuse(f, c, "only a text has a beginning: ask for a range, with >= and <");
+        return refuse(f, c, "^= requires a text column: use >= and < for a range");
     if (c->column->sort == COLUMN_ARRAY && !is_equality)
-        return refuse(f, c, "the column is an array: ask with = whether it has a value");
+        return refuse(f, c, "the column is an array: use = to test whether it contains a value");
     return f->sqlite ? read_in_sqlite(f, c) : read_in_postgres(f, c);
 }
 
@@ -243,8 +244,8 @@ bool find__add(struct find *f, const char *typed)
         i++;
     if (i == SIGNS_N || at == 0)
         return refuse(f, c,
-                      "a condition is COLUMN=VALUE, or has one of != < <= > >= ^=. The shell takes "
-                      "< and > for files unless they are in quotes: 'capacity>=200'");
+                      "expected COLUMN=VALUE, or one of the operators != < <= > >= ^=. Quote < and "
+                      "> to prevent shell redirection: 'capacity>=200'");
     c->test = SIGNS[i].test;
     c->value = typed + at + strlen(SIGNS[i].sign);
     c->column = find__column(f, trimmed(f, typed, at), &c->part);

@@ -108,12 +108,13 @@ static bool refuse(struct find *f, const struct find_part *part, const char *ind
     const struct table *t = part->table;
     if (index == NULL)
         return db_fail(f->db,
-                       "the question would read all of %s, and no index can serve it. Add a "
-                       "condition other than !=, or say --scan to ask all the same",
+                       "the query would read all of %s, and no index can serve it. Add a condition "
+                       "other than !=, or use --scan to run it anyway",
                        t->sql);
     return db_fail(f->db,
-                   "the question would read all of %s, which is large. Say --scan to ask all the "
-                   "same, or make an index:\n  CREATE INDEX %s ON %s %s;",
+                   "the query would read all of %s, which is large. Use --scan to run it anyway, "
+                   "or create an index:\n"
+                   "  CREATE INDEX %s ON %s %s;",
                    t->sql, f->sqlite ? index_name(f, t, index) : "CONCURRENTLY", t->sql, index);
 }
 

@@ -220,7 +220,7 @@ bool find__tables(struct find *f)
         complete_by_keys(f);
     }
     if (f->parts_n == 0)
-        return db_fail(f->db, "the map of %s does not show which column has the id: ask by SQL",
+        return db_fail(f->db, "cannot determine the id column from the map of %s: use SQL",
                        f->map.kind);
     for (size_t i = 0; i < f->parts_n; i++)
         if (!describe_key(f, &f->parts[i]))
@@ -284,8 +284,8 @@ const struct column *find__column(struct find *f, const char *name, struct find_
             continue;
         if (found != NULL) {
             f->is_mistyped = true;
-            db_fail(f->db, "two tables have that column: say %s.%s or %s.%s", (*part)->table->sql,
-                    found->name, table->sql, column->name);
+            db_fail(f->db, "ambiguous column: use %s.%s or %s.%s", (*part)->table->sql, found->name,
+                    table->sql, column->name);
             return NULL;
         }
         found = column;

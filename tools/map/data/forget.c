@@ -75,7 +75,10 @@ static int run_with_view(struct forget *f, const struct view *view)
         return rc;
     if (run_steps(f))
         return forget__report(f, view->kinds);
-    db_fail(&s->db, "%s\nNot all is done: see to that, and type this command again.", s->db.error);
+    db_fail(&s->db,
+            "%s\n"
+            "The purge is incomplete: fix the problem and run this command again.",
+            s->db.error);
     return map_failed(s, NULL);
 }
 
@@ -133,9 +136,9 @@ int map_purge(int argc, char **argv)
     if (rc != OPTIONS_GO_ON)
         return rc;
     if (f.order.tombstones)
-        return usage_error("purge", "--tombstones needs no database: type `troupe purge`");
+        return usage_error("purge", "--tombstones needs no database: run `troupe purge`");
     if (f.order.again == NULL) {
-        snprintf(what, sizeof what, "%s, and what others have of it,", f.order.entity);
+        snprintf(what, sizeof what, "%s, and the references to it,", f.order.entity);
         return run(&f, &f.order.entry, 1, what);
     }
     rc = purge_record_read(f.order.again, &record);

@@ -186,7 +186,7 @@ static int take(struct forget *f, struct forget_subject *s)
              is_late = now_ms() >= until_ms;
         if (is_busy && is_late)
             add_pending(s, name_of(f, kind, id), TROUPE_UNAVAILABLE,
-                        answer == NULL ? "the answer cannot be read" : answer->why, false);
+                        answer == NULL ? "the reply cannot be read" : answer->why, false);
         troupe__rpc__keeper__free_unpacked(answer, NULL);
         if (!is_busy || is_late)
             return is_busy ? -1 : outcome;
@@ -245,7 +245,7 @@ static bool judge_behind(struct forget *f, const char *kind, const struct db_row
             continue;
         if (is_refused)
             add_pending(s, name, TROUPE_FAILED_PRECONDITION,
-                        db_printf(&f->session.db, "the tables refuse its rows: %s",
+                        db_printf(&f->session.db, "the tables reject its rows: %s",
                                   db_cell(rows, row, BEHIND_WHY)),
                         false);
         else if (is_late)

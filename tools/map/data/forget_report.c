@@ -25,15 +25,15 @@ static bool is_cared_for(const struct forget_subject *s, const struct refers_pla
 static const char *why_left(struct db *db, const struct refers_place *p, bool cared_for)
 {
     if (p->map == NULL)
-        return "no map has this table. Change them by SQL";
+        return "no map has this table. Update them with SQL";
     const char *kind = p->map->map.kind;
     if (cared_for)
-        return db_printf(db, "as the map of %s leaves them", kind);
+        return db_printf(db, "retained by the map of %s", kind);
     if (p->column == NULL)
-        return db_printf(db, "the map of %s does nothing for `gone`. Delete them by SQL", kind);
+        return db_printf(db, "the map of %s does not handle `gone`. Delete them with SQL", kind);
     if (p->map->map.forget == NULL)
         return db_printf(db, "the map of %s has no line `-- forget: METHOD`", kind);
-    return db_printf(db, "no column %s_id or foreign key shows which %s has them", kind, kind);
+    return db_printf(db, "no column %s_id or foreign key shows which %s owns them", kind, kind);
 }
 
 bool forget__count_left(struct forget *f, struct forget_subject *s)
@@ -93,7 +93,7 @@ static void show_kept(const struct forget_subject *s, const char *kind)
         if (!is_kept(pending) || strncmp(name, kind, len) != 0 || name[len] != '/')
             continue;
         if (n++ == 0)
-            printf("  kept by tables  troupe take %s", kind);
+            printf("  table-owned     troupe take %s", kind);
         if (name[len + 1] == '-' && !options_end)
             fputs(" --", stdout);
         options_end |= name[len + 1] == '-';
@@ -157,7 +157,7 @@ static void show(struct forget *f, const struct forget_subject *s)
     printf("%s/%s %s\n", s->entry->kind, s->entry->id,
            !s->purged  ? "is not purged yet"
            : was_known ? "is purged"
-                       : "is purged: the cluster had nothing of it");
+                       : "is purged: the cluster had no data for it");
     if (s->purged && !was_known)
         show_meant(f, s->entry);
     if (done > 0)
@@ -210,13 +210,12 @@ static void show_last_word(const struct forget *f, json_t *unseen, size_t open_n
     char done[OUTPUT_NUMBER_BYTES], all[OUTPUT_NUMBER_BYTES];
     size_t n = json_array_size(unseen);
     for (size_t i = 0; i < n; i++)
-        printf("%s%s%s",
-               i == 0 ? "Not looked at, for want of a map with `out`: the states of " : ", ",
+        printf("%s%s%s", i == 0 ? "Not searched (no map with `out`): the states of " : ", ",
                json_string_value(json_array_get(unseen, i)), i + 1 == n ? ".\n" : "");
     if (f->order.again != NULL)
         printf("%s of %s done.\n", output_number(f->n - open_n, done), output_number(f->n, all));
     if (open_n > 0)
-        printf("Not all is done: see to that, and type this command again.\n");
+        printf("The purge is incomplete: fix the problems above and run this command again.\n");
 }
 
 int forget__report(struct forget *f, const Troupe__Rpc__Kinds *kinds)

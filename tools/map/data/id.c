@@ -9,12 +9,11 @@
 #include "tools/map/install/keepers.h"
 
 static const char about[] =
-    "Prints an id for a new entity. It is taken from the sequence of the kind's own\n"
-    "table, so no row of the application will get it.\n"
-    "\n"
-    "  troupe call venue/$(troupe map id venue) create '{\"name\": \"Hall\"}'\n"
-    "\n"
-    "PostgreSQL: a column's default that makes a UUID will do, too. SQLite: the column\n"
+    "Prints an id for a new entity. The id comes from the sequence of the kind's main\n"
+    "table, so it cannot collide with a row that the application inserts.\n\n"
+    "Examples:\n"
+    "  troupe call venue/$(troupe map id venue) create '{\"name\": \"Hall\"}'\n\n"
+    "PostgreSQL: a column default that generates a UUID also works. SQLite: the column\n"
     "needs AUTOINCREMENT.";
 
 static const char *const epilogue = NULL;
@@ -46,8 +45,8 @@ static bool find_key(struct db *db, const struct sqlmap *map, struct key_column 
     const struct table *table = key->table = f->parts[0].table;
     key->column = column_of(db, table, f->parts[0].id);
     if (key->column == NULL)
-        db_fail(db, "the id of %s is no single column of %s, so no sequence makes one", map->kind,
-                table->sql);
+        db_fail(db, "the id of %s is not a single column of %s, so no sequence can generate it",
+                map->kind, table->sql);
     return key->column != NULL;
 }
 
@@ -112,7 +111,7 @@ static const char *take_free(struct map_session *s, const char *kind, struct key
             return kept.id;
     }
     if (next != NULL)
-        db_fail(db, "the next %d ids of %s are all in use: set its sequence beyond the highest",
+        db_fail(db, "the next %d ids of %s are all in use: set its sequence above the highest id",
                 TRIES_MAX, key.table->sql);
     return NULL;
 }

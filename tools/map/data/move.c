@@ -14,47 +14,45 @@ enum {
 };
 
 static const char take_about[] =
-    "Makes Troupe the keeper of entities that their tables keep: from then on calls\n"
-    "change them, and the application's writes to their rows are refused. Both sides\n"
-    "may go on working meanwhile.\n"
-    "\n"
+    "Transfers write ownership of entities from the SQL tables to Troupe. Afterwards,\n"
+    "calls change them, and the application's writes to their rows are rejected. The\n"
+    "transfer needs no downtime.\n\n"
+    "Examples:\n"
     "  troupe take venue --where \"country = 'FR'\"\n"
     "  troupe take venue/42 user/7\n"
-    "  troupe take venue,user\n"
-    "\n"
-    "Entities whose rows are being written are asked again, for --timeout. After Ctrl-C\n"
-    "or a crash type it again: what is taken is skipped.";
+    "  troupe take venue,user\n\n"
+    "Entities whose rows are being written are retried until --timeout. After Ctrl-C\n"
+    "or a crash, run the command again: it skips entities that are already taken.";
 
 static const char give_back_about[] =
-    "Makes the tables the keeper of entities that Troupe keeps: their rows are written,\n"
-    "and the application may change them again. Reminders are dropped, and listed.\n"
-    "\n"
+    "Returns write ownership of entities to the SQL tables. Troupe writes their rows, and\n"
+    "the application can change them again. Reminders are dropped and listed.\n\n"
+    "Examples:\n"
     "  troupe give-back venue,user\n"
-    "  troupe give-back venue/42\n"
-    "\n"
-    "Entities whose messages are under way, and those that a message takes once more, are\n"
-    "asked again, for --timeout. Name the senders' kind first. After Ctrl-C or a crash\n"
-    "type it again.";
+    "  troupe give-back venue/42\n\n"
+    "Entities with messages in flight, and entities that a message takes again, are\n"
+    "retried until --timeout. List the senders' kind first. After Ctrl-C or a crash,\n"
+    "run the command again.";
 
 static const char epilogue[] =
-    "Exit codes: 0 all are moved; 1 some are refused, busy or left; 2 wrong usage; 3 no\n"
-    "answer from the nodes or the database.";
+    "Exit codes: 0 all transferred; 1 some are refused, busy or left; 2 usage error;\n"
+    "3 no reply from the nodes or the database.";
 
 static bool check_map(struct move *m, const struct chosen *kind)
 {
     struct db *db = &m->session.db;
     if (kind->map->in.sql == NULL)
-        return db_fail(db, "the map of %s has no `in`, so Troupe keeps all of its entities",
+        return db_fail(db, "the map of %s has no `in`, so Troupe owns all of its entities",
                        kind->kind);
     if (kind->map->out_n > 0 || m->one_way || m->discard)
         return true;
-    return db_fail(
-        db,
-        m->to_troupe ? "the map of %s has no `out`: the rows would stay as they are now, and there "
-                       "would be no way back with what changes. Add `out`, or say --one-way"
-                     : "the map of %s has no `out`: the tables lack what has changed in Troupe. "
-                       "Add `out`, or lose that with --discard",
-        kind->kind);
+    return db_fail(db,
+                   m->to_troupe
+                       ? "the map of %s has no `out`, so changes in Troupe could never be written "
+                         "back to the rows. Add `out`, or use --one-way"
+                       : "the map of %s has no `out`, so the tables do not have the changes made "
+                         "in Troupe. Add `out`, or drop those changes with --discard",
+                   kind->kind);
 }
 
 static int check_maps(struct move *m)
@@ -88,7 +86,8 @@ static bool warn_of_writers(struct move *m)
         json_decref(writers);
     }
     if (json_array_size(m->writers) > 0 && !m->common.json) {
-        fprintf(stderr, "These have written by SQL, and will be refused for what is taken:\n");
+        fprintf(stderr,
+                "These SQL writers will no longer be able to change the rows of taken entities:\n");
         writers_print(m->writers, stderr);
         fputc('\n', stderr);
     }
@@ -181,17 +180,17 @@ static int move(bool to_troupe, int argc, char **argv)
         .run = {.command = command, .batch_calls = DEFAULT_BATCH, .in_flight = DEFAULT_IN_FLIGHT},
     };
     const struct option lossy[] = {
-        FLAG_OPTION("discard", &m.discard, "also those whose state the tables lack: it is lost"),
-        FLAG_OPTION("one-way", &m.one_way, "also if the map has no `out`"),
+        FLAG_OPTION("discard", &m.discard, "discard changes that are not in the tables"),
+        FLAG_OPTION("one-way", &m.one_way, "proceed even if the map has no `out`"),
     };
     const struct option options[] = {
         WHERE_OPTION(&m.choice),
-        FLAG_OPTION("dry-run", &m.dry_run, "count the entities, and change nothing"),
+        FLAG_OPTION("dry-run", &m.dry_run, "only count the entities"),
         lossy[to_troupe],
         NUMBER_OPTION("batch", &m.run.batch_calls, 1, 4096, "N",
-                      "entities in one message (default 1024)"),
+                      "entities per message (default 1024)"),
         NUMBER_OPTION("in-flight", &m.run.in_flight, 1, STREAMS_MAX, "N",
-                      "messages under way at once (default 4)"),
+                      "maximum messages in flight (default 4)"),
         MAP_OPTIONS(&m.session),
         {0},
     };

@@ -15,7 +15,7 @@ enum { PAUSE_MS_MIN = 10, PAUSE_MS_MAX = 320 };
 
 static const char TAKEN_AGAIN[] = "calls or messages have taken it again: stop them, or give back "
                                   "their senders, too";
-static const char TOO_OLD[] = "its node is too old to change a keeper: upgrade it";
+static const char TOO_OLD[] = "its node is too old to transfer write ownership: upgrade it";
 
 /* ---- finding ---- */
 
@@ -192,7 +192,8 @@ int move__all(struct move *m)
             until_ms = now_ms() + m->common.timeout_ms;
         bool is_over = now_ms() >= until_ms;
         if (!m->to_troupe && (is_over || count_open(m) == 0) && !move__find(m)) {
-            db_fail(&m->session.db, "%s. Type it again: some may have been taken once more",
+            db_fail(&m->session.db,
+                    "%s. Run the command again: some entities may have been retaken",
                     m->session.db.error);
             return map_failed(&m->session, NULL);
         }

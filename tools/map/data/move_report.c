@@ -47,7 +47,8 @@ static void print_reasons(const struct move *m, enum move_end end, const char *w
         }
     }
     if (n > REASONS_SHOWN)
-        printf("and %s more %s; --json has all\n", output_number(n - REASONS_SHOWN, number), word);
+        printf("and %s more %s; --json lists all\n", output_number(n - REASONS_SHOWN, number),
+               word);
 }
 
 static void print_part(uint64_t n, const char *what)
@@ -63,11 +64,11 @@ static void print_counts(const struct move *m, const uint64_t counts[MOVE_ENDS_N
     printf("%s of %s %s%s", output_number(m->dry_run ? counts[MOVE_MOVED] : there(counts), done),
            output_number(total(counts), all), m->dry_run ? "would be " : "",
            m->to_troupe ? "taken" : "given back");
-    print_part(counts[MOVE_BEFORE], m->dry_run ? "already" : "of them before");
+    print_part(counts[MOVE_BEFORE], m->dry_run ? "already" : "of them previously");
     print_part(counts[MOVE_REFUSED], "refused");
     print_part(counts[MOVE_BUSY], "busy");
     print_part(counts[MOVE_WAITS], "left");
-    puts(counts[MOVE_BUSY] + counts[MOVE_WAITS] > 0 ? ": again" : "");
+    puts(counts[MOVE_BUSY] + counts[MOVE_WAITS] > 0 ? ": run again" : "");
 }
 
 static void print_for_people(const struct move *m, const uint64_t sums[MOVE_ENDS_N])
@@ -129,11 +130,11 @@ int move__report(struct move *m)
         move__count(&m->lists[k], sums);
     const char *stuck = m->run.streams.stuck, *command = m->session.command;
     if (m->silence != NULL)
-        fprintf(stderr, "troupe %s: stopped without an answer: %s\n", command, m->silence);
+        fprintf(stderr, "troupe %s: stopped without a reply: %s\n", command, m->silence);
     else if (m->stopped && stuck[0] != '\0')
-        fprintf(stderr, "troupe %s: stopped, as all calls are refused: %s\n", command, stuck);
+        fprintf(stderr, "troupe %s: stopped because all calls are rejected: %s\n", command, stuck);
     else if (m->stopped)
-        fprintf(stderr, "troupe %s: interrupted; typed again, it goes on\n", command);
+        fprintf(stderr, "troupe %s: interrupted; run the command again to resume\n", command);
     (m->common.json ? print_json : print_for_people)(m, sums);
     if (m->silence != NULL)
         return EXIT_UNREACHED;

@@ -150,7 +150,8 @@ static bool is_of_node(struct map_session *s, const Troupe__Rpc__NodeStatus *sta
         DB_PARAMS(s->cluster_id));
     return uid != NULL &&
            (strcmp(uid, status->cluster_uid) == 0 ||
-            db_fail(&s->db, "this is not the store of the node's cluster: see --store and --node"));
+            db_fail(&s->db,
+                    "this is not the store of the node's cluster: check --store and --node"));
 }
 
 bool refers_open(struct refers *r, struct map_session *s, const Troupe__Rpc__NodeStatus *status)

@@ -12,16 +12,18 @@
 enum { DEFAULT_TIMEOUT_MS = 5000 };
 
 static const char about[] =
-    "Prints a map for a kind: how rows are its state, and its state is rows. With --table, it\n"
-    "follows from keys, foreign keys, names and types; read the comments that begin with `?`.\n"
-    "With --new, the kind gets tables of its own, which `troupe map use` makes. A node that has\n"
-    "the kind has to run. Nothing is changed.\n"
-    "\n"
+    "Prints a draft map, which converts between a kind's state and table rows. With --table,\n"
+    "the map is inferred from keys, foreign keys, names and types; review the comments marked "
+    "`?`.\n"
+    "With --new, it defines new tables, which `troupe map use` creates. Requires a running node\n"
+    "that has the kind. Changes nothing.\n\n"
+    "Examples:\n"
     "  troupe map draft venue --table app.venues > venue.sql\n"
     "  troupe map draft guest --new reports > guest.sql";
 
-static const char epilogue[] = "Exit codes: 0 OK; 1 there is no such kind or table; 2 wrong usage; "
-                               "3 no answer from the node\nor the database.";
+static const char epilogue[] =
+    "Exit codes: 0 success; 1 no such kind or table; 2 usage error; 3 no reply from the node\n"
+    "or the database.";
 
 struct wanted {
     struct map_session session;
@@ -37,13 +39,12 @@ static bool match(struct draft *d, struct db *db, const char *name)
     if (children == NULL)
         return false;
     if (strcmp(catalog_harmless(d->arena, table->sql, SIZE_MAX), table->sql) != 0)
-        return db_fail(db, "the table's name has signs of control: rename it");
+        return db_fail(db, "the table name contains control characters: rename it");
     for (size_t i = 0; table->primary.n == 0 && i < table->uniques_n; i++)
         if (table->uniques[i].where == NULL)
             table->primary = table->uniques[i];
     if (table->primary.n == 0)
-        return db_fail(db, "%s has no primary key or unique index, of which ids could be made",
-                       table->sql);
+        return db_fail(db, "%s has no primary key or unique index to derive ids from", table->sql);
     catalog_sample(d->arena, db, table);
     for (size_t i = 0; children[i] != NULL; i++)
         catalog_sample(d->arena, db, children[i]);
@@ -84,8 +85,8 @@ static int run(struct connection *connection, void *data)
     if (d->state != NULL)
         return map_connect(&wanted->session, print, wanted);
     return view_refuse(TROUPE_FAILED_PRECONDITION,
-                       SQL("the kind %s names no fields of its state, or its node is of an older "
-                           "version; a kind in C needs the descriptor `state`",
+                       SQL("the kind %s declares no state fields, or its node is too old; a C kind "
+                           "needs the descriptor `state`",
                            d->kind),
                        wanted->json);
 }
@@ -98,9 +99,9 @@ int map_draft(int argc, char **argv)
     int n;
     const struct option options[] = {
         TEXT_OPTION("table", &wanted.table, "TABLE", "the table that has a row for each entity"),
-        TEXT_OPTION(
-            "new", &wanted.schema, "SCHEMA",
-            "make new tables in SCHEMA; in SQLite their names\nbegin with it, unless it is `main`"),
+        TEXT_OPTION("new", &wanted.schema, "SCHEMA",
+                    "define new tables in SCHEMA; in SQLite, SCHEMA\n"
+                    "is a name prefix, unless it is `main`"),
         MAP_OPTIONS(&wanted.session),
         {0},
     };
@@ -109,9 +110,9 @@ int map_draft(int argc, char **argv)
     if (code != OPTIONS_GO_ON)
         return code;
     if ((wanted.table == NULL) == (wanted.schema == NULL))
-        return usage_error("map draft", "say where the rows are: --table TABLE, or --new SCHEMA");
+        return usage_error("map draft", "specify either --table TABLE or --new SCHEMA");
     if (wanted.schema != NULL && (wanted.schema[0] == '\0' || strcmp(wanted.schema, "troupe") == 0))
-        return usage_error("map draft", "--new takes a name of your own, such as reports");
+        return usage_error("map draft", "--new needs a schema name of your own, such as reports");
     struct arena arena;
     arena_init(&arena, 0, 0);
     wanted.draft = (struct draft){.arena = &arena, .kind = arguments[0]};

@@ -199,10 +199,10 @@ static void write_insert(const struct draft *d, const struct part *part, FILE *o
         if (value == NULL)
             continue;
         if (c->sequence != NULL)
-            draft__ask(d, out,
-                       SQL("%s does not know of ids that are inserted here: take new ones "
-                           "from it, by nextval.",
-                           c->sequence));
+            draft__ask(
+                d, out,
+                SQL("%s does not advance for ids inserted here: get new ids from it with nextval.",
+                    c->sequence));
         overrides |= c->always_numbered;
         names = catalog_join(d->arena, names, ", ", c->sql);
         values = catalog_join(d->arena, values, ", ", value);
@@ -265,8 +265,8 @@ static void write_ends(const struct draft *d, const struct part *part, FILE *out
                        part->table->sql));
     if (!d->is_new)
         draft__ask(d, out,
-                   SQL("A row stays when its entry leaves %s. If it is to end, and the "
-                       "kind forgets no entries that still count:",
+                   SQL("A row stays when its entry is removed from %s. To delete it (only if the "
+                       "kind never drops entries that you still need):",
                        part->list->path));
     const char *filter = draft__filter(d, part, "t"), *ours = is_of(d, part, "state");
     write_delete(d,
@@ -298,7 +298,7 @@ void draft__write_out(const struct draft *d, FILE *out)
         fputc('\n', out);
     }
     if (!d->is_new)
-        draft__ask(d, out, "The rows of a deleted entity stay. If they are to end:");
+        draft__ask(d, out, "The rows of a deleted entity stay. To delete them:");
     for (size_t i = d->parts_n; i-- > 0;)
         write_delete(d,
                      SQL("DELETE FROM %s AS t WHERE %s;\n", d->parts[i].table->sql,

@@ -143,7 +143,8 @@ static void ask_about_columns(const struct draft *d, const struct part *part, FI
         if (pair != NULL && pair->guessed)
             draft__ask(d, out, SQL("Is %s the column %s of %s?", pair->field->path, c->sql, table));
         if (pair != NULL && c->sort == COLUMN_LOCAL_TIME)
-            draft__ask(d, out, SQL("%s of %s has no zone, and is taken as UTC.", c->sql, table));
+            draft__ask(d, out,
+                       SQL("%s of %s has no time zone and is treated as UTC.", c->sql, table));
         if (pair == NULL && !c->has_default && c != part->place &&
             !catalog_key_has(&part->owner, c) && draft__upkeep(d, c, false) == NULL)
             left = catalog_join(d->arena, left, ", ", c->sql);
@@ -160,20 +161,20 @@ static void ask_about(const struct draft *d, const struct part *part, FILE *out)
         draft__ask(d, out, SQL("Is %s the table %s?", part->list->path, table));
     if (part->entry.where != NULL)
         draft__ask(d, out,
-                   SQL("Of %s only rows count with %s, as in its unique index.", table,
+                   SQL("Rows of %s are included only if %s, as in its unique index.", table,
                        draft__filter(d, part, "c")));
     if (left[0] != '\0')
         draft__ask(d, out, SQL("Fields without a column in %s: %s.", table, left));
     ask_about_columns(d, part, out);
     if (deleted != NULL && draft__pair_in(part, deleted) == NULL && part->entry.where == NULL)
         draft__ask(d, out,
-                   SQL("Rows of %s with deleted_at are read, too, unless `in` says "
+                   SQL("Rows of %s with deleted_at are also read, unless `in` filters on "
                        "deleted_at IS NULL.",
                        table));
     if (part->list == NULL && part->owner.n > 1)
         draft__ask(d, out,
-                   SQL("An id is the columns of the key with ':' between them, and needs "
-                       "an index: CREATE INDEX %s ON %s ((%s))",
+                   SQL("An id is the key columns joined with ':', and needs an index: CREATE INDEX "
+                       "%s ON %s ((%s))",
                        d->sqlite ? catalog_name(d->arena, SQL("%s_by_id", part->table->name))
                                  : "CONCURRENTLY",
                        table, id_of(d, &part->owner, "")));

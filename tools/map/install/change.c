@@ -21,7 +21,7 @@ bool change_open(struct map_session *s, bool changes)
     /* Without the schema this fails, and map_find_cluster says why. */
     const char *missing = s->db.dialect == SQL_POSTGRES ? rights_on_store(s, changes) : NULL;
     if (missing != NULL && missing[0] != '\0')
-        return db_fail(&s->db, "rights are missing. As the owner of the store, type:%s", missing);
+        return db_fail(&s->db, "missing privileges. As the owner of the store, run:%s", missing);
     return map_find_cluster(s);
 }
 
@@ -92,13 +92,13 @@ static bool persist(struct map_session *s, const char *locked_kind, uint32_t tim
         if (now_ms() >= until_ms)
             break;
         if (tries == 3)
-            fprintf(stderr, "troupe %s: others hold locks; trying on\n", s->command);
+            fprintf(stderr, "troupe %s: other sessions hold locks; retrying\n", s->command);
         uint64_t pause = 2 * tries * MAPS_LOCK_MS;
         pause_ms(pause < PAUSE_MS_MAX ? pause : PAUSE_MS_MAX);
     }
     char time[DURATION_TEXT_BYTES];
     const char *why = db_printf(db, "%s", db->error);
-    return db_fail(db, "nothing was changed, as others held locks for %s (--timeout): %s%s",
+    return db_fail(db, "nothing was changed: other sessions held locks for %s (--timeout): %s%s",
                    duration_text(timeout_ms, time), why,
                    ops->holders == NULL ? "" : ops->holders(s));
 }
@@ -149,9 +149,8 @@ bool change_check_given_back(struct map_session *s, const struct sqlmap *map, co
         return true;
     const char *id = db_value(&s->db, sql, DB_PARAMS(s->cluster_id, map->kind));
     return id != NULL &&
-           (id[0] == '\0' ||
-            db_fail(&s->db,
-                    "the tables keep %s/%s, and without `-- in` it would count as gone. First: "
-                    "troupe take %s",
-                    map->kind, id, map->kind));
+           (id[0] == '\0' || db_fail(&s->db,
+                                     "the tables own %s/%s, which would count as deleted without "
+                                     "`-- in`. First run: troupe take %s",
+                                     map->kind, id, map->kind));
 }

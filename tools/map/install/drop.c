@@ -7,13 +7,13 @@
 #define OF_KIND " WHERE cluster_id = $1 AND kind = $2"
 
 static const char about[] =
-    "Ends the use of a kind's map. The triggers are removed, and the tables stay as\n"
-    "they are. Entities that were read from rows are gone; those that Troupe keeps\n"
-    "stay in the store, and their rows are written no more.";
+    "Removes a kind's map and its triggers. The tables are not changed. Entities that\n"
+    "were read from rows are no longer available. Entities owned by Troupe stay in\n"
+    "the store, but their rows are no longer updated.";
 
 static const char epilogue[] =
-    "Without the triggers, the application can change the rows of what Troupe keeps,\n"
-    "and neither side hears of the other. So `troupe give-back KIND` comes first.";
+    "Run `troupe give-back KIND` first. Otherwise the application can change the rows\n"
+    "of entities owned by Troupe, and the rows and states diverge.";
 
 struct drop {
     const char *kind;
@@ -45,8 +45,8 @@ static bool check_kept(struct map_session *s, struct drop *drop)
     db_rows_free(&rows);
     return drop->kept_n == 0 || !has_taken || drop->force ||
            db_fail(db,
-                   "Troupe keeps %s entit%s, whose rows the application could then change, too. "
-                   "First: troupe give-back %s. If it writes there no more, add --force",
+                   "Troupe owns %s entit%s, whose rows would become unprotected. First run: troupe "
+                   "give-back %s. If the application no longer writes to them, add --force",
                    output_number(drop->kept_n, number), drop->kept_n == 1 ? "y" : "ies",
                    drop->kind);
 }
@@ -71,12 +71,12 @@ static int run(struct map_session *s, void *data)
         db_fail(&s->db, "%s has no map; `troupe map` lists those in use", drop->kind);
         return map_failed(s, NULL);
     }
-    printf("%s has no map any more; the tables are as they were.\n", drop->kind);
+    printf("%s no longer has a map; the tables are unchanged.\n", drop->kind);
     if (drop->kept_n > 0)
-        printf("Troupe keeps %s of its entities, and their rows are no longer guarded.\n",
+        printf("Troupe owns %s of its entities, and their rows are no longer protected.\n",
                output_number(drop->kept_n, number));
     if (drop->facts.writes && drop->facts.behind_n > 0)
-        printf("The rows of %s of its entities were behind, and stay so.\n",
+        printf("The rows of %s of its entities were behind and will not be updated.\n",
                output_number(drop->facts.behind_n, number));
     if (nodes_wait(s, drop->kind, 0, drop->timeout_ms, &nodes_n))
         return EXIT_OK;
@@ -90,8 +90,8 @@ int map_drop(int argc, char **argv)
     struct drop drop = {.timeout_ms = 60000};
     const struct option options[] = {
         MAP_OPTIONS(&session),
-        FLAG_OPTION("force", &drop.force, "also if Troupe keeps entities that were taken"),
-        DURATION_OPTION("timeout", &drop.timeout_ms, "how long to wait for locks, and for nodes"),
+        FLAG_OPTION("force", &drop.force, "proceed even if Troupe owns taken entities"),
+        DURATION_OPTION("timeout", &drop.timeout_ms, "how long to wait for locks and nodes"),
         {0},
     };
     const struct usage usage = USAGE(session.command, "KIND", 1, 1, NULL, options);

@@ -63,7 +63,7 @@ bool keepers_try_where(struct map_session *session, const struct chosen *kind);
 bool keepers_has_rows(struct map_session *session, const struct chosen *kind, const char *id,
                       bool *has);
 
-#define KEEPERS_NO_ROWS "the tables have no rows of it"
+#define KEEPERS_NO_ROWS "the tables have no rows for it"
 
 /* Returns KEEPERS_NO_ROWS and what may have been meant, for a typed id without rows. NULL: it has
  * rows, or they cannot be read. */

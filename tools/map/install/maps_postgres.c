@@ -96,11 +96,11 @@ static bool check_rights(struct map_session *s, const struct sqlmap *map)
     if (strstr(user, nodes) != NULL) /* one role is both */
         nodes = "";
     return (user[0] == '\0' && nodes[0] == '\0') ||
-           db_fail(&s->db, "rights are missing. As the owner of the tables, type:%s%s%s", user,
+           db_fail(&s->db, "missing privileges. As the owner of the tables, run:%s%s%s", user,
                    nodes,
                    nodes[0] == '\0' || s->node_role != NULL
                        ? ""
-                       : "\nIf the nodes have another role, name it by --node-role.");
+                       : "\nIf the nodes use another role, set --node-role.");
 }
 
 /* Makes names mean to the nodes' role what they mean to the user: "$user" would not. */
@@ -158,8 +158,10 @@ static bool drop_functions(struct db *db, const char *id)
                db_printf(db, "DROP FUNCTION IF EXISTS troupe.map_in_%s, troupe.map_out_%s", id, id),
                DB_NO_PARAMS) ||
            (strcmp(db->code, "42501") == 0 &&
-            db_fail(db, "%s: a map is changed by the role that has made it, or by a member of it",
-                    db->error));
+            db_fail(
+                db,
+                "%s: only the role that installed a map, or a member of that role, can change it",
+                db->error));
 }
 
 /* Returns the ids of GIVEN_BACK as an array, or NULL. */
@@ -259,12 +261,13 @@ static bool advise(struct map_session *s, const struct sqlmap *map,
     installed->advice = "";
     if (unwatched[0] != '\0')
         installed->advice = db_printf(
-            db, "`in` reads %s, which `-- rows:` does not name: changes there are not noticed.\n",
+            db, "`in` reads %s, which `-- rows:` does not name: changes there are not detected.\n",
             unwatched);
     if (db_cell(&rows, 0, 1) != NULL)
-        installed->advice = db_printf(
-            db, "%sRow security is on for %s: nodes see only what a policy gives to their role.\n",
-            installed->advice, db_cell(&rows, 0, 1));
+        installed->advice = db_printf(db,
+                                      "%sRow security is on for %s: nodes see only the rows that a "
+                                      "policy allows for their role.\n",
+                                      installed->advice, db_cell(&rows, 0, 1));
     db_rows_free(&rows);
     return advise_on_calls(db, map, db_kept_list(db, tables, map->rows_n), installed);
 }

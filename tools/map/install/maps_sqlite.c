@@ -54,8 +54,8 @@ static bool try_in(struct db *db, const struct sqlmap *map, struct sqlite_map *r
                  sqlite3_stmt_status(run->in, SQLITE_STMTSTATUS_AUTOINDEX, 0);
     if (passed > SCAN_ROWS_MAX)
         made->advice = db_printf(db,
-                                 "Reading one entity goes through %d rows: add an index on the "
-                                 "columns or expressions by which `in` finds them.\n",
+                                 "Reading one entity scans %d rows: add an index on the columns or "
+                                 "expressions that `in` filters by.\n",
                                  passed);
     return true;
 }
@@ -85,7 +85,7 @@ static bool make_out(struct db *db, const struct sqlmap_statement *statement,
     if (sqlite_map_prepare_out(run, sql, &refusal) != SQLITE_MAP_DONE)
         return fail_at(db, statement, sql, &refusal);
     if (sqlite3_bind_parameter_count(run->out[0].statement) != 2)
-        return db_fail(db, "line %u: a map has no parameters (?, :name)", statement->line);
+        return db_fail(db, "line %u: a map cannot have parameters (?, :name)", statement->line);
     sqlite_map_close(run);
     made->out = made->out == NULL ? sql : db_printf(db, "%s\n%s", made->out, sql);
     return true;

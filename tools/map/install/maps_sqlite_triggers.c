@@ -267,8 +267,8 @@ static bool find_table(struct table *t)
     sql_next_code(&s);
     const char *name = name_of(db, &s);
     if (sql_next_code(&s))
-        return db_fail(db, "SQLite has no schemas, and a map reaches only the store's own file: "
-                           "name the table alone");
+        return db_fail(db, "SQLite has no schemas, and a map can only use the store's own file: "
+                           "use an unqualified table name");
     if (sqlite__is_own_name(name))
         return db_fail(db, "%s is a table of the store, which a map may not use", name);
     if (!db_query(db, "SELECT name, type, wr FROM pragma_table_list($1) WHERE schema = 'main'",
@@ -282,8 +282,8 @@ static bool find_table(struct table *t)
     } else if (type == NULL) {
         db_fail(db, "no such table: %s", name);
     } else {
-        db_fail(db, "%s is a %s, whose changes no trigger of SQLite sees: name ordinary tables",
-                name, strcmp(type, "view") == 0 ? "view" : "virtual table, or part of one");
+        db_fail(db, "%s is a %s, which SQLite triggers cannot track: use ordinary tables", name,
+                strcmp(type, "view") == 0 ? "view" : "virtual table, or part of one");
     }
     db_rows_free(&found);
     return ok;

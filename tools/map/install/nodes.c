@@ -123,13 +123,13 @@ bool nodes_check(struct map_session *s)
         old_n += told != NULL && !knows_maps(told);
         /* Other programs tell with their first renewals. */
         if (told == NULL && db_number(&rows, i, NODE_RENEWALS) > 3)
-            ok = db_fail(&s->db, "node %s is of a version that would ignore maps: upgrade it first",
+            ok = db_fail(&s->db, "node %s runs a version that would ignore maps: upgrade it first",
                          db_cell(&rows, i, NODE_NAME));
     }
     if (ok && old_n > 0 && old_n == rows.n)
         ok = db_fail(
             &s->db,
-            "no node that runs knows maps, and none would take partitions: upgrade them first");
+            "no running node supports maps, so none would claim partitions: upgrade them first");
     db_rows_free(&rows);
     return ok;
 }
@@ -170,13 +170,13 @@ static bool await_all(struct map_session *s, const char *kind, uint32_t revision
 bool nodes_wait(struct map_session *s, const char *kind, uint32_t revision, uint32_t timeout_ms,
                 size_t *n)
 {
-    return await_all(s, kind, revision, timeout_ms, n, "the change is made, but", "it");
+    return await_all(s, kind, revision, timeout_ms, n, "the change was applied, but", "it");
 }
 
 bool nodes_confirmed(struct map_session *s, const char *kind, uint32_t revision,
                      uint32_t timeout_ms)
 {
     size_t n;
-    return await_all(s, kind, revision, timeout_ms, &n, "nothing was done, as",
+    return await_all(s, kind, revision, timeout_ms, &n, "nothing was done because",
                      db_printf(&s->db, "the map of %s", kind));
 }

@@ -9,12 +9,12 @@
 #include "tools/map/install/change.h"
 
 static const char about[] =
-    "Has the nodes write the rows of all entities of a kind that Troupe keeps, from\n"
-    "their saved states, and waits until each is written or refused. The nodes go on\n"
-    "if you end the command.";
+    "Rewrites the rows of a kind's Troupe-owned entities from their saved states, and\n"
+    "waits until each is written or rejected. The nodes continue if you interrupt\n"
+    "the command.";
 
 static const char epilogue[] =
-    "Exit codes: 0 all is written; 1 a table refuses some; 3 no node writes them.";
+    "Exit codes: 0 all rows written; 1 a table rejected some; 3 no node is writing them.";
 
 enum { LOOK_EVERY_MS = 100 };
 
@@ -80,15 +80,15 @@ static int run(struct map_session *s, void *data)
     printf("%s: the rows of %s of %s entities are written.\n", r->kind,
            output_number(r->all_n - left_n, number), output_number(r->all_n, all));
     if (r->facts.refused_n > 0) {
-        printf("%s refused, which the nodes try again:\n",
-               output_number(r->facts.refused_n, number));
+        printf("%s rejected; the nodes will retry:\n", output_number(r->facts.refused_n, number));
         if (!change_print_refusals(s, r->kind))
             return map_failed(s, NULL);
     }
     if (!r->stalled)
         return r->facts.refused_n == 0 ? EXIT_OK : EXIT_ANSWERED;
     db_fail(&s->db,
-            "no node has written any for %s (--timeout): see `troupe status`. The rest stays noted",
+            "no node has written any rows for %s (--timeout): see `troupe status`. The rest stay "
+            "queued",
             duration_text(r->timeout_ms, time));
     map_failed(s, NULL);
     return EXIT_UNREACHED;
@@ -100,8 +100,7 @@ int map_rebuild(int argc, char **argv)
     struct rebuild rebuild = {.timeout_ms = 30000};
     const struct option options[] = {
         MAP_OPTIONS(&session),
-        DURATION_OPTION("timeout", &rebuild.timeout_ms,
-                        "give up if nothing is written for so long"),
+        DURATION_OPTION("timeout", &rebuild.timeout_ms, "fail after this long without progress"),
         {0},
     };
     const struct usage usage = USAGE(session.command, "KIND", 1, 1, NULL, options);

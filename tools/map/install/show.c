@@ -10,25 +10,23 @@
 #include "tools/map/install/writers.h"
 
 static const char about[] =
-    "A map is a file of SQL that says how rows of an application's tables are the state\n"
-    "of a kind (`in`), and how a state is rows (`out`). The tables are in the database\n"
-    "of the store, on which these commands work with your own rights:\n"
-    "\n"
-    "  troupe map draft KIND     write a map from the tables, or tables from the kind\n"
-    "  troupe map check FILE     try it there and back, and change nothing\n"
-    "  troupe map use FILE       put it in use\n"
-    "  troupe map rebuild KIND   write all rows again\n"
-    "  troupe map drop KIND      end its use\n"
-    "  troupe map id KIND        take a new id from the table's sequence\n"
-    "\n"
-    "Each has a --help of its own. Without one, shows the maps in use: changes of rows\n"
-    "that the nodes have not read yet, entities whose rows are behind, with reasons, how\n"
-    "many the tables keep and how many Troupe, and who still writes by SQL.\n"
-    "\n"
-    "`troupe take` and `troupe give-back` change the keeper; `troupe diff` compares.";
+    "A map is a SQL file that converts an application's rows to a kind's state (`in`),\n"
+    "and a state to rows (`out`). The tables must be in the store's database. These\n"
+    "commands access it with your own privileges:\n\n"
+    "  troupe map draft KIND     generate a map for existing or new tables\n"
+    "  troupe map check FILE     test a map in both directions, without changes\n"
+    "  troupe map use FILE       install a map\n"
+    "  troupe map rebuild KIND   rewrite all rows\n"
+    "  troupe map drop KIND      remove a map\n"
+    "  troupe map id KIND        get a new id from the table's sequence\n\n"
+    "Each subcommand has its own --help. Without a subcommand, lists the installed maps:\n"
+    "row changes that the nodes have not read, entities whose rows are behind and why,\n"
+    "how many entities the tables and Troupe own, and the remaining SQL writers.\n\n"
+    "`troupe take` and `troupe give-back` transfer write ownership. `troupe diff`\n"
+    "compares states with rows.";
 
 static const char epilogue[] =
-    "The exit code is 1 if a table refuses rows, or a map no longer fits the tables.";
+    "The exit code is 1 if a table rejects rows, or a map no longer fits the tables.";
 
 struct show {
     bool json;
@@ -76,9 +74,9 @@ static const char *count_text(struct map_session *s, uint64_t n, bool json)
 static void print_table(struct map_session *s, const struct db_rows *rows)
 {
     static const struct table_column columns[] = {
-        {"KIND", false},   {"REVISION", true},    {"WAYS", false},
-        {"UNREAD", true},  {"OLDEST", true},      {"BEHIND", true},
-        {"REFUSED", true}, {"TABLES KEEP", true}, {"TROUPE KEEPS", true},
+        {"KIND", false},   {"REVISION", true},   {"WAYS", false},
+        {"UNREAD", true},  {"OLDEST", true},     {"BEHIND", true},
+        {"REFUSED", true}, {"TABLES OWN", true}, {"TROUPE OWNS", true},
     };
     struct table table;
     table_init(&table, columns, sizeof columns / sizeof columns[0]);
@@ -111,7 +109,7 @@ static bool print_writers(struct map_session *s, const struct db_rows *rows)
         writers_tell_if_unknown(s, db_cell(rows, i, MAPS_KIND), stdout);
     }
     if (ok && json_array_size(all) > 0) {
-        printf("\nWho still writes by SQL:\n");
+        printf("\nRemaining SQL writers:\n");
         writers_print(all, stdout);
     }
     json_decref(all);
@@ -124,7 +122,7 @@ static bool print_troubles(struct map_session *s, const struct map_facts *f, con
         putchar('\n');
     if (misfit != NULL)
         printf("The map of %s no longer fits the tables: %s\n"
-               "  troupe map --print %s > %s.sql; mend what is wrong; troupe map use %s.sql\n",
+               "  troupe map --print %s > %s.sql; fix the file; troupe map use %s.sql\n",
                f->kind, misfit, f->kind, f->kind, f->kind);
     return f->refused_n == 0 || change_print_refusals(s, f->kind);
 }
@@ -175,7 +173,7 @@ static int print_all(struct map_session *s, const struct db_rows *rows, bool jso
     if (json)
         printf("{\"maps\":[");
     else if (rows->n == 0)
-        printf("No map is in use; `troupe map --help` tells how to make one.\n");
+        printf("No map is in use; see `troupe map --help` to create one.\n");
     else
         print_table(s, rows);
     for (size_t i = 0; i < rows->n; i++) {
@@ -229,8 +227,8 @@ int map_show(int argc, char **argv)
     struct show show = {0};
     const struct option options[] = {
         MAP_OPTIONS(&session),
-        TEXT_OPTION("print", &show.print, "KIND", "print the file that is in use for this kind"),
-        FLAG_OPTION("json", &show.json, "print one line of JSON, for programs"),
+        TEXT_OPTION("print", &show.print, "KIND", "print the installed map of this kind"),
+        FLAG_OPTION("json", &show.json, "print one line of JSON"),
         {0},
     };
     const struct usage usage = USAGE(

@@ -66,8 +66,8 @@
     "WHEN 'TRUNCATE'\n"                                                                            \
     "          THEN 'TRUNCATE would remove its rows' ELSE 'the map no longer tells whose this "    \
     "row is' END),\n"                                                                              \
-    "        HINT = CASE TG_OP WHEN 'TRUNCATE' THEN 'First type: troupe give-back ' || %2$s\n"     \
-    "          ELSE 'Mend the line \"-- rows:\" of the map, and type: troupe map use FILE' END;\n" \
+    "        HINT = CASE TG_OP WHEN 'TRUNCATE' THEN 'First run: troupe give-back ' || %2$s\n"      \
+    "          ELSE 'Fix the line \"-- rows:\" of the map, and run: troupe map use FILE' END;\n"   \
     "      END IF;\n"                                                                              \
     "    END IF;\n"                                                                                \
     "    INSERT INTO troupe.changed (cluster_id, kind, id, table_name) VALUES (%1$s, %2$s, '', "   \
@@ -124,7 +124,7 @@ static const char *find_table(struct db *db, const struct sqlmap_rows *rows)
     if (table != NULL && table[0] != '\0')
         return table;
     if (table != NULL)
-        db_fail(db, "%s is no table of the application; for a view, name the tables below it",
+        db_fail(db, "%s is not an application table; for a view, list its underlying tables",
                 rows->table);
     blame(db, rows, "");
     return NULL;
@@ -140,9 +140,10 @@ static bool check_id(struct db *db, const struct sqlmap_rows *rows, const char *
     if (db_run(db, sql, DB_NO_PARAMS))
         return true;
     if (strcmp(db->code, "42702") == 0)
-        return blame(db, rows, db_printf(db, ": write %s. before it", rows->alias));
+        return blame(db, rows, db_printf(db, ": add the prefix \"%s.\"", rows->alias));
     bool unknown = strcmp(db->code, "42P01") == 0 || strcmp(db->code, "42883") == 0;
-    return blame(db, rows, unknown ? " (an id names tables and functions with their schema)" : "");
+    return blame(db, rows,
+                 unknown ? " (tables and functions in an id must be schema-qualified)" : "");
 }
 
 bool triggers_check(struct db *db, const struct sqlmap *map)
@@ -219,7 +220,7 @@ static bool make_function(struct map_session *s, const struct sqlmap *map, const
     const struct sqlmap_rows *rows = &map->rows[place];
     const char *query =
         db_printf(db, "SELECT (%s)::text FROM (SELECT ($1).*) %s", rows->id, rows->alias);
-    const char *hint = db_printf(db, "`troupe methods %s` shows what it can be asked.", map->kind);
+    const char *hint = db_printf(db, "`troupe methods %s` lists its methods.", map->kind);
     const char *sequence = db_printf(db, "troupe.map_row_%s_%zu", id, place + 1);
     const char *table = find_table(db, rows);
     const char *call = table == NULL ? NULL : find_call(db, map, table);

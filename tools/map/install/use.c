@@ -11,15 +11,15 @@
 #include "tools/map/install/keepers.h"
 
 static const char about[] =
-    "Puts a map in use, or in place of the kind's former one. With `in`, each entity\n"
-    "can then be called, shown and watched from its rows, which triggers follow. With\n"
-    "`out`, the rows of the entities that Troupe keeps are written with each save.\n"
-    "Troupe keeps what the store has already; the application's writes to the rows of\n"
-    "such an entity are refused. Try the file by `troupe map check` first.";
+    "Installs a map, replacing the kind's previous one. With `in`, entities are loaded\n"
+    "from their rows, so you can call, show and watch them; triggers track row changes.\n"
+    "With `out`, each save also writes the rows of entities owned by Troupe. Troupe\n"
+    "owns the entities that are already in the store, and the application's writes to\n"
+    "their rows are rejected. Test the file with `troupe map check` first.";
 
 static const char epilogue[] =
-    "Missing rights are printed as the GRANTs to type. Repeating the command does no\n"
-    "harm, and brings back triggers that are gone.";
+    "If privileges are missing, prints the GRANT statements to run. The command is safe\n"
+    "to repeat, and restores missing triggers.";
 
 struct use {
     const char *path;
@@ -48,12 +48,12 @@ static void tell_installed(struct map_session *s, const struct use *use)
     const char *kind = use->map.kind, *meant = NULL;
     printf("%s: revision %u is in use%s.\n", kind, use->revision, use->is_same ? " already" : "");
     if (use->map.in.sql != NULL)
-        printf("%s/ID is read from its rows; triggers follow %zu table%s.\n", kind,
+        printf("%s/ID is read from its rows; triggers track %zu table%s.\n", kind,
                use->installed.tables_n, output_s(use->installed.tables_n));
     if (use->installed.advice != NULL)
         fputs(use->installed.advice, stdout);
     if (!nodes_have_kind(s, kind, &meant))
-        printf("The cluster has no kind %s so far%s.\n", kind,
+        printf("The cluster has no kind %s yet%s.\n", kind,
                meant == NULL
                    ? ""
                    : db_printf(&s->db, "; did you mean %s? Then: troupe map drop %s", meant, kind));
@@ -64,14 +64,15 @@ static void tell_confirmed(const struct use *use, size_t nodes_n, uint64_t kept_
 {
     char number[OUTPUT_NUMBER_BYTES];
     if (nodes_n == 0)
-        printf("No node runs now.\n");
+        printf("No node is running.\n");
     else
         printf("%zu node%s confirmed it.\n", nodes_n, nodes_n == 1 ? " has" : "s have");
     if (kept_n > 0 && kept_n != KEEPERS_UNKNOWN)
-        printf("Troupe keeps what the store has: %s entit%s%s.\n", output_number(kept_n, number),
-               kept_n == 1 ? "y" : "ies",
-               use->map.out_n > 0 ? ", whose rows are being written (`troupe map` shows how far)"
-                                  : "");
+        printf("Troupe owns the entities already in the store: %s entit%s%s.\n",
+               output_number(kept_n, number), kept_n == 1 ? "y" : "ies",
+               use->map.out_n > 0
+                   ? ", whose rows are being written (`troupe map` shows the progress)"
+                   : "");
 }
 
 static int run(struct map_session *s, void *data)
@@ -87,7 +88,7 @@ static int run(struct map_session *s, void *data)
         return map_failed(s, use->path);
     tell_installed(s, use);
     if (!nodes_wait(s, use->map.kind, use->revision, use->timeout_ms, &nodes_n)) {
-        db_fail(&s->db, "%s; then type this again", s->db.error);
+        db_fail(&s->db, "%s; then run this command again", s->db.error);
         map_failed(s, NULL);
         return EXIT_UNREACHED;
     }
@@ -106,8 +107,9 @@ int map_use(int argc, char **argv)
     const struct option options[] = {
         MAP_OPTIONS(&session),
         TEXT_OPTION("node-role", &session.node_role, "NAME",
-                    "PostgreSQL: the role whose rights are checked\n(default: that of the nodes)"),
-        DURATION_OPTION("timeout", &use.timeout_ms, "how long to wait for locks, and for nodes"),
+                    "PostgreSQL: the role whose privileges to check\n"
+                    "(default: the nodes' role)"),
+        DURATION_OPTION("timeout", &use.timeout_ms, "how long to wait for locks and nodes"),
         {0},
     };
     const struct usage usage = USAGE(session.command, "FILE", 1, 1, NULL, options);

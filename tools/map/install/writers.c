@@ -61,7 +61,7 @@ void writers_tell_if_unknown(struct map_session *s, const char *kind, FILE *file
                        DB_PARAMS(s->cluster_id, kind));
     if (old != NULL && old[0] != '\0')
         fprintf(file,
-                "The triggers of %s are too old to tell who writes: type `troupe map use` again.\n",
+                "The triggers of %s are too old to record writers: run `troupe map use` again.\n",
                 kind);
 }
 
