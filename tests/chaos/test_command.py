@@ -76,14 +76,14 @@ def test_elsewhere():
         with two_nodes(folder) as addresses:
             chaos(0, r"the hook has killed n1.*served again.*the hook has paused n2.*2 faults survived, 0 violations",
                   "--cluster", addresses, "--hook", hook)
-            chaos(2, "no fault has 'kiled' in its name, but there are: killed, paused\n", "--cluster", addresses, "--hook", hook,
+            chaos(2, "no fault has 'kiled' in its name; available: killed, paused\n", "--cluster", addresses, "--hook", hook,
                   "--faults", "kiled", "--hours", "1")
 
 
 def test_usage():
-    for options, text in ((["--scenes", "nothing"], "there is no scene 'nothing'"),
-                          (["--kills", "0"], "--kills takes"), (["--kills", "9", "--scenes", "sqlite"], "--kills is for the scene"),
-                          (["--hours", "-1"], "--hours takes"), (["--hook", "x"], "--cluster says where"),
+    for options, text in ((["--scenes", "nothing"], "unknown scene 'nothing'"),
+                          (["--kills", "0"], "--kills must be"), (["--kills", "9", "--scenes", "sqlite"], "--kills cannot be combined"),
+                          (["--hours", "-1"], "--hours must not"), (["--hook", "x"], "requires --cluster"),
                           (["--cluster", ""], "--cluster takes addresses"), (["--old", "/nowhere"], "no troupe-node in /nowhere"),
                           (["--report", "/nowhere/x.html"], "/nowhere/x.html cannot be written")):
         chaos(2, text, *options)
@@ -93,9 +93,9 @@ def test_wrong_hooks():
     """They are told before anything is asked of the cluster, which is not there."""
     with tempfile.TemporaryDirectory() as folder:
         hook = os.path.join(folder, "hook")
-        for listed, text in (("killed\\npaused 5", "list', line 2: 'paused 5': write NAME, or NAME FROM TO"),
-                             ("paused 5s 8s", "line 1: 'paused 5s 8s': write NAME"), ("paused 8 1", "TO is not less"),
-                             ("paused 1 inf", "TO is not less"), ("", "names no fault"),
+        for listed, text in (("killed\\npaused 5", "list', line 2: 'paused 5': expected NAME, or NAME FROM TO"),
+                             ("paused 5s 8s", "line 1: 'paused 5s 8s': expected NAME"), ("paused 8 1", "FROM <= TO"),
+                             ("paused 1 inf", "FROM <= TO"), ("", "printed no faults"),
                              ("paused 1 1e300", "a week at most"), ("k\\000i\\000", "or UTF-16"),
                              ("# faults\\nkilled # for good\\npaused 5", "line 3: 'paused 5'")):
             with open(hook, "w", encoding="ascii") as file:
@@ -109,7 +109,7 @@ def test_wrong_hooks():
             chaos(2, text, "--cluster", "127.0.0.1:1", "--hook", hook)
         with open(hook, "w", encoding="ascii") as file:
             file.write("#!/bin/sh\nexit 3\n")
-        chaos(2, "list' has ended with 3", "--cluster", "127.0.0.1:1", "--hook", hook)
+        chaos(2, "list' exited with code 3", "--cluster", "127.0.0.1:1", "--hook", hook)
         os.chmod(hook, 0o644)
         chaos(2, "cannot be run: Permission denied", "--cluster", "127.0.0.1:1", "--hook", hook)
 

@@ -16,10 +16,11 @@ static bool check_build(const struct options *o)
     if (machine_build_is_fit(&why))
         return true;
     fprintf(stderr,
-            "troupe-bench: THIS BUILD IS NOT FIT FOR MEASURING: %s. Figures from it say nothing "
-            "about the program.\n"
-            "Do: cmake --preset release && cmake --build --preset release\n%s",
-            why, o->anyway ? "" : "To see it run all the same, give --anyway.\n");
+            "troupe-bench: THIS BUILD IS NOT SUITABLE FOR BENCHMARKS: %s. Its results would be "
+            "misleading.\n"
+            "Run: cmake --preset release && cmake --build --preset release\n"
+            "%s",
+            why, o->anyway ? "" : "Use --anyway to run it regardless.\n");
     return o->anyway;
 }
 
@@ -75,8 +76,8 @@ int main(int argc, char **argv)
         return EXIT_USAGE;
     bench.options = &options;
     if (sandbox_open(&bench.sandbox, options.dir) != 0) {
-        fprintf(stderr, "troupe-bench: no temporary directory in %s: %s; give --dir\n", options.dir,
-                strerror(errno));
+        fprintf(stderr, "troupe-bench: cannot create a temporary directory in %s: %s; use --dir\n",
+                options.dir, strerror(errno));
         return EXIT_FAILURE;
     }
     int rc = run(&bench);

@@ -11,50 +11,49 @@
 
 const struct benchmark BENCHMARKS[BENCHMARKS_N] = {
     {"single", bench_single, "one call per message, against a bare nng echo"},
-    {"batch", bench_batch, "64 calls per message, against an echo of messages as large"},
-    {"memory", bench_memory, "bytes of an idle resident entity"},
+    {"batch", bench_batch, "64 calls per message, against an echo of the same size"},
+    {"memory", bench_memory, "memory used by an idle entity"},
     {"durable", bench_durable, "committed calls, against the bare database"},
-    {"replica", bench_replica, "the trail against none, level replica against memory; kills"},
-    {"cold", bench_cold, "real places as venues, into an empty node"},
+    {"replica", bench_replica, "cost of the trail and of ack level replica; crash recovery"},
+    {"cold", bench_cold, "creating venues from real places on an empty node"},
     {"join", bench_join, "a third node joins two under load"},
-    {"warm", bench_warm, "after a node's death: what was in use is loaded in the background"},
+    {"warm", bench_warm, "background loading of active entities after a node fails"},
     {"runtime", bench_runtime, "the runtime alone, in this process"},
     {"forward", bench_forward, "calls through another node, against calls to the owner"},
     {"tell", bench_tell, "topics and views on another node, against forwarded calls"},
     {"tls", bench_tls, "a node with mutual TLS, against one without"},
-    {"acl", bench_acl, "what the ACL costs each call, short and long"},
-    {"jwt", bench_jwt, "checking a signed token, against OpenSSL's bare verify"},
+    {"acl", bench_acl, "cost per call of a short and a long ACL"},
+    {"jwt", bench_jwt, "JWT verification, against bare OpenSSL"},
     {"remember", bench_remember, "reminders and durable messages, against durable calls"},
-    {"http", bench_http, "calls by HTTP, against RPC and nginx; event streams"},
+    {"http", bench_http, "calls over HTTP, against RPC and nginx; event streams"},
     {"workers", bench_workers, "kinds in Python, TypeScript and C, against bare workers"},
 };
 
 static void print_help(void)
 {
-    printf(
-        "Usage: troupe-bench [OPTION…] [BENCHMARK…]\n\n"
-        "Measures a node, next to the limits that a bare nng echo and a bare database set in the "
-        "same run.\n\n"
-        "Benchmarks (default: all of them):\n");
+    printf("Usage: troupe-bench [OPTION…] [BENCHMARK…]\n\n"
+           "Benchmarks a node against baselines from the same run: a bare nng echo and a bare "
+           "database.\n\n"
+           "Benchmarks (default: all):\n");
     for (size_t i = 0; i < BENCHMARKS_N; i++)
         printf("  %-8s  %s\n", BENCHMARKS[i].name, BENCHMARKS[i].what);
-    printf("\nOptions:\n"
-           "  --rounds N       take every figure N times, 1 to %d (default: 5)\n"
-           "  --seconds S      length of one measurement (default: 2)\n"
-           "  --entities N     entities that calls are spread over (default: 100000)\n"
-           "  --resident N     entities of `memory`, `join` and `warm` (default: 1000000)\n"
-           "  --places FILE    TSV of places for `cold`, .gz or not (default: gigbook's sample)\n"
-           "  --store URL      the node's store (default: a new SQLite file; `durable` also takes\n"
-           "                   a private Postgres). It is left with the benchmark's data in it\n"
-           "  --dir DIR        where temporary data go (default: $TMPDIR or /tmp)\n"
-           "  --node FILE      the node to measure (default: the troupe-node beside this program)\n"
-           "  --kinds-dir DIR  where counter.so and gigbook.so are (default: ../lib from here)\n"
-           "  --json           print the result as JSON\n"
-           "  --anyway         run although this build is not fit for measuring\n"
-           "  --help           this text\n\n"
-           "Exit codes: 0 measured (whether targets are reached or not), 1 could not measure, 2 "
-           "wrong usage.\n",
-           SERIES_MAX);
+    printf(
+        "\nOptions:\n"
+        "  --rounds N       repeat each measurement N times, 1 to %d (default: 5)\n"
+        "  --seconds S      length of one measurement (default: 2)\n"
+        "  --entities N     entities that calls are spread over (default: 100000)\n"
+        "  --resident N     entities for `memory`, `join` and `warm` (default: 1000000)\n"
+        "  --places FILE    TSV of places for `cold`, plain or .gz (default: gigbook's sample)\n"
+        "  --store URL      the node's store (default: a new SQLite file; `durable` also uses\n"
+        "                   a private Postgres). The benchmark's data is not removed\n"
+        "  --dir DIR        directory for temporary data (default: $TMPDIR or /tmp)\n"
+        "  --node FILE      the node to measure (default: the troupe-node next to this program)\n"
+        "  --kinds-dir DIR  where counter.so and gigbook.so are (default: ../lib from here)\n"
+        "  --json           print the result as JSON\n"
+        "  --anyway         run even if this build is not suitable for benchmarks\n"
+        "  --help           show this help\n\n"
+        "Exit codes: 0 measured (whatever the results), 1 could not measure, 2 usage error.\n",
+        SERIES_MAX);
 }
 
 static enum options_result wrong(const char *format, const char *what)
@@ -153,8 +152,8 @@ static enum options_result select_benchmarks(struct options *o, char **names)
                 known = o->selected[i] = true;
         }
         if (!known)
-            return wrong(strcmp(*names, "ring") == 0 ? "the benchmark '%s' is gone"
-                                                     : "there is no benchmark '%s'",
+            return wrong(strcmp(*names, "ring") == 0 ? "the benchmark '%s' was removed"
+                                                     : "unknown benchmark '%s'",
                          *names);
     }
     return OPTIONS_RUN;
@@ -181,13 +180,13 @@ enum options_result options_read(struct options *o, int argc, char **argv)
     int c, at = 0;
     while ((c = getopt_long(argc, argv, "h", options, &at)) != -1) {
         if (c == '?')
-            return wrong("%s", "wrong option");
+            return wrong("%s", "invalid option");
         if (c == 'h') {
             print_help();
             return OPTIONS_DONE;
         }
         if (!take_option(o, c, optarg))
-            return wrong("--%s has a value that is out of its range", options[at].name);
+            return wrong("the value of --%s is out of range", options[at].name);
     }
     return select_benchmarks(o, argv + optind);
 }

@@ -30,13 +30,13 @@ def usage_errors(options):
     """Whatever would come to light after hours only, or not at all."""
     report = os.path.dirname(os.path.abspath(options.report or "."))
     return [
-        (bool(options.kinds) != bool(options.calls), "--kinds and --calls go together"),
-        (options.hook and not options.cluster, "--hook is for a cluster that runs elsewhere: --cluster says where"),
+        (bool(options.kinds) != bool(options.calls), "--kinds and --calls must be used together"),
+        (options.hook and not options.cluster, "--hook requires --cluster"),
         (options.cluster is not None and not all(options.cluster.split(",")), "--cluster takes addresses: HOST:PORT,…"),
-        (not 0 <= options.hours < float("inf"), "--hours takes a number that is not negative"),
-        (options.kills is not None and options.kills < 1, "--kills takes a number from 1 on"),
+        (not 0 <= options.hours < float("inf"), "--hours must not be negative"),
+        (options.kills is not None and options.kills < 1, "--kills must be at least 1"),
         (options.kills and (options.cluster or "kills" not in (options.scenes or "kills").split(",")),
-         "--kills is for the scene `kills`: leave --scenes and --cluster out"),
+         "--kills cannot be combined with --scenes or --cluster"),
         (options.old and not os.access(os.path.join(options.old, "troupe-node"), os.X_OK),
          "--old: there is no troupe-node in %s" % options.old),
         (options.report and (os.path.isdir(options.report) or not os.access(report, os.W_OK)),
@@ -46,24 +46,27 @@ def usage_errors(options):
 
 def parse(argv):
     parser = argparse.ArgumentParser(
-        prog="troupe-chaos", description="Breaks clusters in many ways, and checks what their clients were promised.",
-        epilog="Exit code: 0 all was kept, 1 a promise was broken, 2 wrong usage, 77 nothing can be tried here.")
+        prog="troupe-chaos", description="Injects faults into real clusters and checks Troupe's guarantees.",
+        epilog="Exit codes: 0 no violations, 1 a guarantee was violated, 2 usage error, 77 nothing can run here.")
     add = parser.add_argument
-    add("--seed", type=int, default=None, help="which faults, and when (default: another one each time)")
-    add("--hours", type=float, default=0, help="go on for so long; default: the short matrix, about three minutes")
-    add("--scenes", default="", help="only these, separated by commas: " + ", ".join(scenes.all_scenes()))
-    add("--kills", type=int, default=None, metavar="N", help="the scene `kills` alone, until N processes and machines have died")
+    add("--seed", type=int, default=None, help="seed for the choice and timing of faults (default: random)")
+    add("--hours", type=float, default=0, help="how long to run (default: the short matrix, about three minutes)")
+    add("--scenes", default="", help="comma-separated scenes to run: " + ", ".join(scenes.all_scenes()))
+    add("--kills", type=int, default=None, metavar="N",
+        help="run only the scene `kills`, until N processes and machines have been killed")
     add("--faults", default="", help="only faults whose name contains this text")
-    add("--loads", default="", help="what clients do (default: " + ",".join(LOADS) + "; own with --calls; "
+    add("--loads", default="", help="client workloads (default: " + ",".join(LOADS) + "; own with --calls; "
         "counters,acks in the scenes `kills` and `cuts`)")
-    add("--cluster", default=None, metavar="HOST:PORT,…", help="call this cluster, and make none")
-    add("--hook", default="", metavar="PROGRAM", help="does faults to that cluster; without it, do them yourself meanwhile")
-    add("--kinds", default="", help="your own plug-in, for nodes and clients …")
-    add("--calls", default="", help="… and the file of calls that clients make of it (docs/testing-kinds.md)")
-    add("--programs", default=None, help="folder of troupe-node and the other programs (default: where troupe-chaos is)")
-    add("--old", default=None, help="folder of another release's programs: nodes are restarted with them, and back")
-    add("--keep", default=None, help="folder for logs and record.jsonl; default: kept only if something is wrong")
-    add("--report", default=None, help="write a page with a timeline to this file")
+    add("--cluster", default=None, metavar="HOST:PORT,…", help="use this existing cluster instead of starting one")
+    add("--hook", default="", metavar="PROGRAM",
+        help="program that injects faults into --cluster; without it, inject them manually")
+    add("--kinds", default="", help="your own plugin, loaded by nodes and clients")
+    add("--calls", default="", help="file of calls that clients send to --kinds (see docs/guides/testing.md)")
+    add("--programs", default=None,
+        help="directory of troupe-node and the other programs (default: that of troupe-chaos)")
+    add("--old", default=None, help="directory of another release's programs, to test upgrades and rollbacks")
+    add("--keep", default=None, help="directory for logs and record.jsonl (default: kept only on failure)")
+    add("--report", default=None, help="write an HTML report with a timeline to this file")
     options = parser.parse_args(argv)
     for wrong, why in usage_errors(options):
         if wrong:
@@ -71,7 +74,7 @@ def parse(argv):
     known = ALL_LOADS + ["own"] * bool(options.calls)
     for load in options.loads.split(",") if options.loads else []:
         if load not in known:
-            parser.error("there is no load '%s', but: %s" % (load, ", ".join(known)))
+            parser.error("unknown load '%s'; available: %s" % (load, ", ".join(known)))
     return options
 
 
@@ -81,8 +84,8 @@ def find_programs(given):
         for kinds in ("../lib", "../lib/troupe"):
             if os.path.exists(os.path.join(folder, kinds, "chaos.so")):
                 return os.path.abspath(folder), os.path.abspath(os.path.join(folder, kinds))
-    sys.exit("troupe-chaos: its programs are not where they should be; build the target troupe-chaos, or name their folder "
-             "with --programs")
+    sys.exit("troupe-chaos: cannot find the required programs; build the target troupe-chaos, or set --programs "
+             "to their directory")
 
 
 def choose_scenes(options):
@@ -98,7 +101,7 @@ def choose_scenes(options):
     names = options.scenes.split(",") if options.scenes else [s.name for s in known.values() if options.hours or not s.is_long]
     for name in names:
         if name not in known:
-            print("troupe-chaos: there is no scene '%s', but: %s" % (name, ", ".join(known)), file=sys.stderr)
+            print("troupe-chaos: unknown scene '%s'; available: %s" % (name, ", ".join(known)), file=sys.stderr)
             sys.exit(WRONG_USAGE)
     return [known[name] for name in names]
 
@@ -110,7 +113,7 @@ class Run:
         self.folder = options.keep or tempfile.mkdtemp(prefix="troupe-chaos-")
         os.makedirs(self.folder, exist_ok=True)
         if os.listdir(self.folder):
-            print("troupe-chaos: %s is not empty: name a new folder with --keep" % self.folder, file=sys.stderr)
+            print("troupe-chaos: %s is not empty: pass a new directory to --keep" % self.folder, file=sys.stderr)
             sys.exit(WRONG_USAGE)
         os.chmod(self.folder, 0o755)  # the database has a user of its own
         self.record, self.totals = Record(os.path.join(self.folder, "record.jsonl")), story.Totals()
@@ -165,18 +168,18 @@ class Run:
         clients = cluster.clients
         clients.order("rest")
         if not cluster.wait(None, lambda: clients.process.poll() is not None, REST_S):
-            play.fail("the clients have not come to an end in %d s" % REST_S)
+            play.fail("the clients did not finish within %d s" % REST_S)
         clients.close()
         play.judge_losses()
         if clients.process.returncode not in (0, 1):
-            play.fail("the clients have ended with %d, see %s" % (clients.process.returncode, clients.log))
+            play.fail("the clients exited with code %d, see %s" % (clients.process.returncode, clients.log))
 
     def choose(self, scene, cluster):
         """Of a cluster that runs: its faults name its nodes."""
         possible = scene.choose(cluster, self.options)
         chosen = [f for f in possible if self.options.faults in f.name]
         if self.options.faults and not chosen:
-            self.say("no fault has '%s' in its name, but there are: %s\n" % (
+            self.say("no fault has '%s' in its name; available: %s\n" % (
                 self.options.faults, ", ".join(f.name for f in possible)))
         return chosen
 
@@ -224,7 +227,7 @@ class Run:
             if verdict["load"] == "acks":
                 self.say("   %s\n   %s" % (verdict["text"], play.judge.summary()))
         if cluster.workers:
-            self.say("   %d workers were killed meanwhile" % cluster.workers.killed)
+            self.say("   %d workers were also killed" % cluster.workers.killed)
         wrong = len(play.failures) + len(violations)
         self.record.say("end", ok=wrong == 0, faults=len(play.survived), survived=len(play.survived), skipped=len(play.skipped),
                         violations=wrong, calls=clients.calls if clients else 0)

@@ -36,11 +36,11 @@ def why_not_run(hook, error):
     if error.errno not in (errno.ENOENT, errno.ENOEXEC):
         return error.strerror
     if os.sep not in hook:
-        return "programs are looked for on the PATH: write ./%s" % hook
+        return "not found on the PATH: use ./%s" % hook
     if not first.startswith(b"#!"):
-        return "line 1: a script begins with #!/bin/sh or the like, in UTF-8 without a byte-order mark"
+        return "line 1: a script must begin with a shebang such as #!/bin/sh, in UTF-8 without a byte-order mark"
     if b"\r" in first:
-        return "line 1 ends with a CR: save the file with the line ends of Unix"
+        return "line 1 ends with a CR: save the file with Unix line endings"
     return "line 1: there is no such program: %s" % first[2:].decode(errors="replace").strip()
 
 
@@ -50,7 +50,7 @@ def run_hook(hook, *words, stderr=subprocess.STDOUT):
         done = subprocess.run([hook, *words], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=stderr,
                               encoding="utf-8", errors="replace", timeout=HOOK_S, check=False)
     except subprocess.TimeoutExpired as error:
-        raise WrongHook("'%s %s' has not ended in %d s" % (hook, " ".join(words), HOOK_S)) from error
+        raise WrongHook("'%s %s' did not finish within %d s" % (hook, " ".join(words), HOOK_S)) from error
     except OSError as error:
         raise WrongHook("'%s' cannot be run: %s" % (hook, why_not_run(hook, error))) from error
     return done.returncode, done.stdout
@@ -63,9 +63,9 @@ def read_seconds(words):
     try:
         first, last = [float(word) for word in words]
     except ValueError as error:
-        raise WrongHook("write NAME, or NAME FROM TO with two numbers of seconds, such as: paused 1 8") from error
+        raise WrongHook("expected NAME, or NAME FROM TO in seconds, such as: paused 1 8") from error
     if not 0 <= first <= last <= FAULT_S_MAX:
-        raise WrongHook("a fault lasts from FROM to TO seconds, a week at most, and TO is not less")
+        raise WrongHook("FROM and TO must be durations in seconds, a week at most, with FROM <= TO")
     return first, last
 
 
@@ -73,9 +73,9 @@ def read_faults(hook):
     """Asks the hook what it can do."""
     code, text = run_hook(hook, "list", stderr=None)
     if code != 0:
-        raise WrongHook("'%s list' has ended with %d" % (hook, code))
+        raise WrongHook("'%s list' exited with code %d" % (hook, code))
     if "\0" in text:
-        raise WrongHook("'%s list' prints no text, or UTF-16: it has to be UTF-8" % hook)
+        raise WrongHook("'%s list' printed binary data or UTF-16; expected UTF-8" % hook)
     faults = []
     for number, line in enumerate(text.lstrip("\ufeff").splitlines(), 1):
         words = re.split(r"(?:^|\s)#", line)[0].split()
@@ -85,7 +85,7 @@ def read_faults(hook):
         except WrongHook as error:
             raise WrongHook("'%s list', line %d: '%s': %s" % (hook, number, line.strip(), error)) from error
     if not faults:
-        raise WrongHook("'%s list' names no fault" % hook)
+        raise WrongHook("'%s list' printed no faults" % hook)
     return faults
 
 

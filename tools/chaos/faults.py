@@ -65,7 +65,7 @@ def rolling_restart(cluster):
             cluster.wait("%s stops" % node.name, lambda n=node: n.process is None, RESTART_S)
             node.start()
             cluster.wait("%s is ready again" % node.name, node.is_ready, RESTART_S)
-        return "all nodes were restarted, one after the other"
+        return "all nodes were restarted, one at a time"
     return Fault("rolling restart", begin, alone=True)
 
 

@@ -116,7 +116,7 @@ class Node:
 
     def go_on(self):
         self.signal(signal.SIGCONT, *self.machine.processes())
-        return "%s goes on" % self.name
+        return "%s resumes" % self.name
 
     def stop(self):
         self.wanted = False

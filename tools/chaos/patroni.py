@@ -91,11 +91,11 @@ class Patroni:
 
     def thaw(self):
         self.hit.thaw()
-        return "%s goes on" % self.hit.name
+        return "%s resumes" % self.hit.name
 
     def go_on(self):
         self.hit.signal(signal.SIGCONT)
-        return "%s goes on" % self.hit.name
+        return "%s resumes" % self.hit.name
 
     def cut_from_etcd(self, server):
         self.network.cut(server.name, "etcd")
@@ -112,7 +112,7 @@ class Patroni:
     def end_etcd(self, _dice):
         self.pair.etcd.kill()
         self.pair.etcd.wait()
-        return "etcd is away"
+        return "etcd is down"
 
     def start_etcd(self):
         self.pair.start_etcd()
@@ -124,7 +124,7 @@ class Patroni:
             process = getattr(self.pair, name)
             process.kill()
             process.wait()
-            return "%s is away" % name
+            return "%s is down" % name
 
         def end():
             start()

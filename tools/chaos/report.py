@@ -22,7 +22,7 @@ LOADS = {
     "registers": "values that several clients read and change at once: one order explains all answers",
     "counters": "numbers that only go up: no answered count is lost, none is counted twice",
     "sends": "messages between entities: each is executed once, in order",
-    "watches": "news of topics: in order, and none is missing",
+    "watches": "topic events: in order, and none is missing",
     "bookings": "seats that many want: none is given away twice",
     "acks": "changes that are not saved yet: none is lost with a process, none at replica with one machine",
 }
@@ -126,9 +126,9 @@ def lead(totals):
         return "<p class=lead>The record tells of no cluster.</p>"
     abouts = list(collections.OrderedDict.fromkeys(run.get("about", "a cluster") for run in totals.scenes))
     began = totals.scenes[0].get("began", "").replace("T", " ").replace("Z", " UTC")
-    return ("<p class=lead>%s: broken on purpose in %d ways, while clients went on calling. Every answer was held against what "
-            "Troupe promises. “Served again” means that each client had an answer to a call that it made after the "
-            "fault.</p><p class='soft small'>%s</p>" % (
+    return ("<p class=lead>%s: %d types of fault were injected while clients kept calling. Every reply was checked "
+            "against Troupe's guarantees. “Served again” means that each client got a reply to a call that it made "
+            "after the fault.</p><p class='soft small'>%s</p>" % (
                 esc(capital("; ".join(abouts))), len(totals.faults), esc(began)))
 
 

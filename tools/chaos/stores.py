@@ -94,7 +94,7 @@ class Postgres:
 
     def thaw(self):
         self.signal_all(signal.SIGCONT)
-        return "the database goes on"
+        return "the database resumes"
 
     def shut_down(self, _dice):
         self.process.send_signal(signal.SIGINT)  # "fast": ends all connections

@@ -81,7 +81,7 @@ class Workers:
 
         def go_on(node):
             node.signal(signal.SIGCONT, *self.of(node))
-            return "the worker of %s goes on" % node.name
+            return "the worker of %s resumes" % node.name
 
         def renew(node, _dice):
             if node.process is not None:

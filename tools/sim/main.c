@@ -33,30 +33,28 @@ struct request {
 
 static void help(FILE *out)
 {
-    fputs(
-        "usage: troupe-sim [OPTION]...\n"
-        "Tells stories of whole clusters in virtual time, with faults, and checks what was\n"
-        "promised. One seed is one story. Exit code 1: a promise was broken.\n\n"
-        "Your own kinds:\n"
-        "  --kinds FILES    run these plug-ins, as troupe-node --kinds takes them\n"
-        "  --calls FILE     which calls clients make; a line is\n"
-        "                     WEIGHT KIND/ID METHOD [REQUEST] [durable]\n"
-        "                   such as  10 counter/{1..50} incr {\"by\": {1..9}} durable\n"
-        "  --guardian       on (default) or off: runs them in a child process, so that one that "
-        "dies\n"
-        "                   is told of; off is for debuggers\n"
-        "A plug-in may export its own check, troupe_check: see troupe/check.h. A story that fails\n"
-        "is printed, with the command that repeats it. Without --kinds the simulator runs its\n"
-        "own kinds, which test Troupe itself.\n\n"
-        "All options:\n"
-        "  --seeds A..B     these stories; A alone: one (default 1..20)\n"
-        "  --nodes N        1 to 15 (default 5); A..B: each seed has one of these numbers\n"
-        "  --minutes M      of faults, in each (default 1)\n"
-        "  --seconds S      the same, for shorter stories\n"
-        "  --store-faults   on (default) or off: outages, slowness, lost answers, late effects\n"
-        "  --store-failovers  on (default) or off: to a standby that lacks the last commits, in\n"
-        "                   some of the stories\n",
-        out);
+    fputs("usage: troupe-sim [OPTION]...\n"
+          "Simulates clusters in virtual time, injects faults and checks Troupe's guarantees.\n"
+          "Each seed gives one reproducible run. Exit code 1: a guarantee was violated.\n\n"
+          "Your own kinds:\n"
+          "  --kinds FILES    plugins to run, as for troupe-node --kinds\n"
+          "  --calls FILE     the calls that clients send; each line is\n"
+          "                     WEIGHT KIND/ID METHOD [REQUEST] [durable]\n"
+          "                   such as  10 counter/{1..50} incr {\"by\": {1..9}} durable\n"
+          "  --guardian       on (default) or off: run in a child process to report crashes;\n"
+          "                   use off in a debugger\n"
+          "A plugin can export its own check, troupe_check: see troupe/check.h. A failed run\n"
+          "is printed with the command that reproduces it. Without --kinds, the simulator runs\n"
+          "built-in kinds that test Troupe itself.\n\n"
+          "All options:\n"
+          "  --seeds A..B     range of seeds, or a single seed (default 1..20)\n"
+          "  --nodes N        1 to 15 (default 5); with A..B, each seed picks a number\n"
+          "  --minutes M      duration of fault injection per run (default 1)\n"
+          "  --seconds S      the same, in seconds\n"
+          "  --store-faults   on (default) or off: outages, slowness, lost replies, late effects\n"
+          "  --store-failovers  on (default) or off: in some runs, fail over to a standby that is\n"
+          "                   missing the latest commits\n",
+          out);
     for (int g = 0; g < GROUPS; g++) {
         bool asked = (GROUP_BIT(g) & GROUPS_ON_REQUEST) != 0;
         fprintf(out, "  --%-15s %s: %s, in %s\n", group_infos[g].name,
@@ -65,13 +63,14 @@ static void help(FILE *out)
                 : (GROUP_BIT(g) & GROUPS_IN_HALF) != 0 ? "half"
                                                        : "most");
     }
-    fputs("                   from --slow-loads on, each can be `always`: in all stories\n"
-          "  --mutant NAME    without a safety check, see below\n"
-          "  --trace          the end of each story's trace, not only of one that fails\n"
-          "  --trace-all      everything that happens, on stderr\n"
-          "  --quiet          a line for failures only\n"
-          "  --help           this text\n\n"
-          "The last line has a hash of all events: the same seeds give the same one.\n\n"
+    fputs("                   --slow-loads and the options after it also accept `always`: in all "
+          "runs\n"
+          "  --mutant NAME    disable a safety check, see below\n"
+          "  --trace          print the end of the trace for successful runs too\n"
+          "  --trace-all      print every event to stderr\n"
+          "  --quiet          report failures only\n"
+          "  --help           show this help\n\n"
+          "The last line has a hash of all events: the same seeds give the same hash.\n\n"
           "mutants:",
           out);
     for (int m = 1; m < MUTANTS; m++)
@@ -159,10 +158,10 @@ static bool read_option(int option, struct request *r)
     uint64_t number = 0;
     switch (option) {
     case 's':
-        return read_seeds(optarg, r) || bad("--seeds", optarg, "a seed, or two with .. between");
+        return read_seeds(optarg, r) || bad("--seeds", optarg, "a seed or a range A..B");
     case 'n':
         return read_nodes(optarg, r) ||
-               bad("--nodes", optarg, "a number from 1 to 15, or two with .. between");
+               bad("--nodes", optarg, "a number from 1 to 15 or a range A..B");
     case 'm':
     case 'e':
         if (!read_number(optarg, 1, MINUTES_MAX, &number, &rest) || *rest != '\0')
@@ -179,7 +178,7 @@ static bool read_option(int option, struct request *r)
         return r->options.store_failovers || strcmp(optarg, "off") == 0 ||
                bad("--store-failovers", optarg, "on or off");
     case 'x':
-        return read_mutant(optarg, &r->options.mutant) || bad("--mutant", optarg, "one of them");
+        return read_mutant(optarg, &r->options.mutant) || bad("--mutant", optarg, "a known mutant");
     case 'k':
         r->kinds = optarg;
         return true;
@@ -221,7 +220,7 @@ static void add_copies(struct world_stats *sum, const struct world_stats *s)
 static void print_copies(const struct world_stats *s)
 {
     printf("copies: %" PRIu64 " deaths, %" PRIu64 " inside a record; %" PRIu64
-           " burials of %" PRIu64 " records; %" PRIu64 " replies at replica, %" PRIu64
+           " recoveries of %" PRIu64 " records; %" PRIu64 " replies at replica, %" PRIu64
            " copies without room, %" PRIu64 " rows rescued, %" PRIu64 " claims waited, %" PRIu64
            " purges; entities behind:",
            s->crashes, s->torn, s->recoveries, s->recovered, s->replicated, s->no_room, s->rescued,
@@ -311,7 +310,7 @@ static int run(void *data)
         print_copies(&sum);
     double real =
         (double)(ended.tv_sec - begun.tv_sec) + (double)(ended.tv_nsec - begun.tv_nsec) / 1e9;
-    printf("%" PRIu64 " stories, %" PRIu64 " failed; %.0f s in %.1f s (%.0f x); trace %016" PRIx64
+    printf("%" PRIu64 " runs, %" PRIu64 " failed; %.0f s in %.1f s (%.0f x); trace %016" PRIx64
            "\n",
            r->to - r->from + 1, failed, (double)virtual_ns / 1e9, real,
            (double)virtual_ns / 1e9 / real, hash);
@@ -324,16 +323,16 @@ static int run_plugin(struct request *r)
     static struct plugin plugin;
     char errmsg[CALL_ERRMSG_BYTES];
     if (r->kinds == NULL || r->calls == NULL) {
-        fprintf(stderr, "troupe-sim: --kinds and --calls belong together; see --help\n");
+        fprintf(stderr, "troupe-sim: --kinds and --calls must be used together; see --help\n");
         return EXIT_USAGE;
     }
     if (r->wants_failovers) {
-        fprintf(stderr, "troupe-sim: --store-failovers: not with --kinds: a standby that lacks the "
-                        "last commits breaks what every kind is promised\n");
+        fprintf(stderr, "troupe-sim: --store-failovers cannot be combined with --kinds: the "
+                        "guarantees do not hold if a standby loses commits\n");
         return EXIT_USAGE;
     }
     if (r->options.seconds > PLUGIN_MINUTES_MAX * 60) {
-        fprintf(stderr, "troupe-sim: --minutes: at most %d with --kinds; take more --seeds\n",
+        fprintf(stderr, "troupe-sim: --minutes: at most %d with --kinds; use more --seeds\n",
                 PLUGIN_MINUTES_MAX);
         return EXIT_USAGE;
     }

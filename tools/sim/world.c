@@ -87,8 +87,7 @@ void world_run(struct world *w, uint64_t until_ns)
     while (!w->failed && agenda_next(&w->agenda, until_ns, &next)) {
         spins = next.at_ns == w->now_ns ? spins + 1 : 0;
         if (spins > 100000) {
-            world_fail(w,
-                       "time does not go on: some node asks to be woken at once, again and again");
+            world_fail(w, "time does not advance: a node repeatedly requests an immediate wakeup");
             return;
         }
         w->now_ns = next.at_ns;

@@ -182,7 +182,7 @@ int bench_tls(struct bench *b)
     s.single = report_add(&b->report, "calls/s", "tls: one call in a message");
     s.batch = report_add(&b->report, "calls/s", "tls: %d calls in a message", BATCH);
     s.cpu = report_add(&b->report, "us", "tls: processor time per call of these");
-    s.connects = report_add(&b->report, "/s", "tls: connections, one after the other");
+    s.connects = report_add(&b->report, "/s", "tls: sequential connections");
     s.memory = report_add(&b->report, "bytes", "tls: memory of an idle connection");
     s.newcomers = report_add(&b->report, "/s", "tls: connections of %d who come and go", NEWCOMERS);
     s.newcomer_cpu = report_add(&b->report, "us", "tls: the node's processor time for one of them");

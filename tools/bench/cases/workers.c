@@ -210,7 +210,8 @@ static int measure_death(struct workers *w, size_t language, struct load *load)
     while (load_done(load) < before + IN_FLIGHT && now_s() < until_s)
         sleep_s(0.0002);
     if (now_s() >= until_s)
-        return bench_fail_with_log(w->b, w->node.log, "calls do not go on without the old worker");
+        return bench_fail_with_log(w->b, w->node.log,
+                                   "calls did not resume without the old worker");
     series_add(&w->restart[language]->measured, (now_s() - at_s) * 1000);
     return 0;
 }

@@ -18,7 +18,7 @@ enum { TRIES_N = 20 };
 
 #define EXAMPLE_MS UINT64_C(1800000000000)
 
-static const char FORM[] = "a line is: WEIGHT KIND/ID METHOD [REQUEST] [durable]";
+static const char FORM[] = "expected: WEIGHT KIND/ID METHOD [REQUEST] [durable]";
 
 struct reader {
     struct call_file *f;
@@ -80,7 +80,7 @@ static size_t find_name(struct reader *r, const struct troupe_kind *kind, const 
                         kind_name(r, kind, nearest));
     for (size_t i = 0; best > 3 && i < n && len < CALL_WHY_BYTES; i++)
         len += snprintf(r->why + len, CALL_WHY_BYTES - (size_t)len, "%s%s",
-                        i == 0 ? "; there are: " : ", ", kind_name(r, kind, i));
+                        i == 0 ? "; available: " : ", ", kind_name(r, kind, i));
     return n;
 }
 
@@ -96,7 +96,8 @@ static bool make_request(const struct call_template *t, struct troupe_bytes text
     if (t->method->request == NULL || text.len == 0 ||
         json_to_message(arena, t->method->request, text, request, json_why) == 0)
         return true;
-    snprintf(why, CALL_WHY_BYTES, "the request is no %s: %s", t->method->request->name, json_why);
+    snprintf(why, CALL_WHY_BYTES, "the request is not a valid %s: %s", t->method->request->name,
+             json_why);
     return false;
 }
 
@@ -123,8 +124,8 @@ static bool read_weight(struct reader *r, const char *word, uint32_t *weight)
     *weight = (uint32_t)number;
     if (word[0] >= '0' && word[0] <= '9' && *end == '\0' && number > 0 && number <= CALL_WEIGHT_MAX)
         return true;
-    snprintf(r->why, CALL_WHY_BYTES, "'%.40s' is no weight from 1 to %d; %s", word, CALL_WEIGHT_MAX,
-             FORM);
+    snprintf(r->why, CALL_WHY_BYTES, "'%.40s' is not a weight from 1 to %d; %s", word,
+             CALL_WEIGHT_MAX, FORM);
     return false;
 }
 
@@ -132,8 +133,8 @@ static bool read_entity(struct reader *r, char *word, struct call_template *t)
 {
     char *slash = strchr(word, '/');
     if (slash == NULL) {
-        snprintf(r->why, CALL_WHY_BYTES, "'%.60s' names no entity, such as counter/{1..50}; %s",
-                 word, FORM);
+        snprintf(r->why, CALL_WHY_BYTES,
+                 "'%.60s' is not an entity name, such as counter/{1..50}; %s", word, FORM);
         return false;
     }
     *slash = '\0';
@@ -148,7 +149,7 @@ static bool read_entity(struct reader *r, char *word, struct call_template *t)
 static bool read_method(struct reader *r, const char *word, struct call_template *t)
 {
     if (word[0] == '\0') {
-        snprintf(r->why, CALL_WHY_BYTES, "there is no method; %s", FORM);
+        snprintf(r->why, CALL_WHY_BYTES, "the method is missing; %s", FORM);
         return false;
     }
     size_t i = find_name(r, t->kind, word);
@@ -218,7 +219,7 @@ int call_file_parse(struct call_file *f, const char *name, const char *text,
         return TROUPE_EINVAL;
     }
     if (f->n == 0) {
-        snprintf(errmsg, CALL_ERRMSG_BYTES, "%.300s: there is no call in it; %s", name, FORM);
+        snprintf(errmsg, CALL_ERRMSG_BYTES, "%.300s: the file has no calls; %s", name, FORM);
         return TROUPE_EINVAL;
     }
     return 0;

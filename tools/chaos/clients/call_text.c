@@ -100,8 +100,8 @@ bool call_text_check(const char *text, char why[CALL_WHY_BYTES])
             continue;
         int len = (int)strcspn(at, "}") + 1;
         snprintf(why, CALL_WHY_BYTES,
-                 "'%.*s' is no range: write {1..50}, {one|or|another}, {new} for a number that no "
-                 "other call has, or {now+10000} for a time",
+                 "'%.*s' is not a range: use {1..50}, {one|or|another}, {new} for a unique number, "
+                 "or {now+10000} for a time",
                  len > 60 ? 60 : len, at);
         return false;
     }

@@ -284,7 +284,7 @@ static void print_loss(const struct history_loss *loss, FILE *out)
     if (loss->of_commits)
         fprintf(out, "a failover may have lost commits, down to #%u\n", loss->kept);
     else
-        fprintf(out, "claimed anew\n");
+        fprintf(out, "claimed again\n");
 }
 
 void history_print(const struct history *h, FILE *out)

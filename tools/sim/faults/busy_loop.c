@@ -23,7 +23,7 @@ void busy_loop_check(struct run *run)
     if (run->hasty <= HASTY_MAX)
         return;
     if (!peek_has_messages(run->rt)) {
-        world_fail(n->w, "%s asks to be woken at once, again and again", n->name);
+        world_fail(n->w, "%s repeatedly requests an immediate wakeup", n->name);
         return;
     }
     last_callback(n->w, what);

@@ -581,7 +581,7 @@ static void let_stray(struct world *w)
 
 void disk_fail_over(struct world *w, uint64_t ns)
 {
-    world_trace(w, "the store fails over to an older copy, and is away for %.3f s",
+    world_trace(w, "the store fails over to an older copy, and is down for %.3f s",
                 (double)ns / 1e9);
     bool lives = group_is_on(w, GROUP_DEPOSED) && dice_below(&w->dice, 3) != 0;
     deposed_end(w);

@@ -224,7 +224,7 @@ static void wait_for_callers(struct world *w)
     uint64_t end_ns = w->now_ns + REST_S * WORLD_S;
     while (!w->failed && !callers_are_resting(w)) {
         if (w->now_ns >= end_ns)
-            world_fail(w, "%d s after all was calm, calls are still under way", REST_S);
+            world_fail(w, "%d s after the faults ended, calls are still in flight", REST_S);
         world_run(w, w->now_ns + STEP_MS * WORLD_MS);
     }
 }

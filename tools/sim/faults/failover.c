@@ -513,7 +513,7 @@ void failover_saved(struct world *w, const struct run *run, const struct store_k
     bool whole = is_whole(w, watch, key, now), guarded = guards(w, watch);
     if (w->trace_all)
         world_trace(w, "%.*s is written %s", (int)key->id.len, (const char *)key->id.data,
-                    whole ? "again" : "as it goes on from the older state");
+                    whole ? "again" : "as it continues from the older state");
     struct key *ledger = key_of(w, watch);
     if (rescue && ledger != NULL && ledger->history.losses_n > 0) {
         ledger->history.copy_ns = w->now_ns;

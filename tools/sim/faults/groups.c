@@ -4,8 +4,8 @@
 #include "tools/sim/world.h"
 
 const struct group_info group_infos[GROUPS] = {
-    [GROUP_SLOW_LOADS] = {"slow-loads", "answers to loads and map reads that take seconds"},
-    [GROUP_STORE_DOUBTS] = {"store-doubts", "one kind of requests whose outcome is unknown"},
+    [GROUP_SLOW_LOADS] = {"slow-loads", "loads and map reads that take seconds"},
+    [GROUP_STORE_DOUBTS] = {"store-doubts", "unknown outcomes for one type of request"},
     [GROUP_LINK_BREAKS] = {"link-breaks", "links that break under forwarded calls"},
     [GROUP_EVICTIONS] = {"entities-max", "nodes that keep a few entities in memory"},
     [GROUP_LETTERS] = {"letters", "entities that write to each other"},
@@ -13,15 +13,15 @@ const struct group_info group_infos[GROUPS] = {
     [GROUP_KINDS] = {"kinds-differ", "nodes that lack a kind"},
     [GROUP_STOPS] = {"stops", "entities that stop after a call"},
     [GROUP_WIPES] = {"wipes", "entities that are deleted, and handlers that crash"},
-    [GROUP_TRAPS] = {"traps", "entities whose callbacks end the process"},
+    [GROUP_TRAPS] = {"traps", "entities whose callbacks crash the process"},
     [GROUP_PLANS] = {"plans", "entities with reminders and durable messages"},
     [GROUP_TOPICS] = {"topics", "entities that are watched, and views that are read"},
-    [GROUP_KEEPERS] = {"keepers", "entities that an old application writes, too"},
-    [GROUP_TRAIL] = {"trail", "nodes with a trail, which is written after a death"},
+    [GROUP_KEEPERS] = {"keepers", "entities that a legacy application also writes"},
+    [GROUP_TRAIL] = {"trail", "nodes that recover from their trail after a crash"},
     [GROUP_REPLICAS] = {"replicas", "calls at level replica, zones, deaths of owner and backup"},
-    [GROUP_WORKERS] = {"workers", "kinds in scripted workers, which fail, too"},
-    [GROUP_DEPOSED] = {"deposed-servers", "old servers that live on after a failover of the store"},
-    [GROUP_UNTOLD] = {"untold-nodes", "nodes none of whose connections to such a server breaks"},
+    [GROUP_WORKERS] = {"workers", "kinds in scripted workers that also fail"},
+    [GROUP_DEPOSED] = {"deposed-servers", "old primaries that keep running after a store failover"},
+    [GROUP_UNTOLD] = {"untold-nodes", "nodes that stay connected to such a primary"},
 };
 
 /* Three in four, so that many stories have several together, and many lack each. */

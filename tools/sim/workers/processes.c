@@ -503,8 +503,8 @@ static bool mentions(struct troupe_bytes text, const char *words)
 /* Returns whether docs/workers.md promises this error for one of the injected faults. */
 static bool is_workers_fault(const struct rpc_result *r)
 {
-    static const char *const causes[] = {SCRIPT_FAILURE, "no_such_kind", "what is no result",
-                                         "ends its worker", "its start fails"};
+    static const char *const causes[] = {SCRIPT_FAILURE, "no_such_kind", "an invalid result",
+                                         "crashes its worker", "its start failed"};
     bool found = false;
     for (size_t i = 0; i < sizeof causes / sizeof causes[0]; i++)
         found |= mentions(r->message, causes[i]);

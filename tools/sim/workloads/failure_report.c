@@ -66,7 +66,7 @@ static void print_answer(struct teller *t, const struct caller_call *call)
         fprintf(t->out, "%s: %.*s", troupe_status_name(call->status), TEXT_MAX,
                 (const char *)call->text.data);
     else
-        fputs(call->caller->call == call ? "under way" : "no answer: it may have been executed",
+        fputs(call->caller->call == call ? "in flight" : "no answer: it may have been executed",
               t->out);
     if (call->answered)
         fprintf(t->out, " (after %.3f s%s)\n", seconds(call->end_ns) - seconds(call->begin_ns),

@@ -49,7 +49,7 @@ static enum troupe_outcome plan(struct troupe_ctx *ctx, struct planner_state *s,
     uint64_t due_ms = troupe_now_ms(ctx) + o->due_in_ms;
     for (uint64_t i = 1; i <= o->count; i++) {
         if (!send_to(ctx, o->to, s->sent[o->to] + i))
-            return troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "too many messages are under way");
+            return troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "too many messages are in flight");
     }
     if (s->bells[o->bell] == 0) {
         if (!set_bell(ctx, o->bell, s->set_n + 1, due_ms))

@@ -8,7 +8,7 @@
 #include "common/base/invariant.h"
 #include "node/shell/core/kinds.h"
 
-_Static_assert((int)PLUGIN_CHECKS_MAX >= (int)KINDS_LOADED_MAX, "one of each plug-in");
+_Static_assert((int)PLUGIN_CHECKS_MAX >= (int)KINDS_LOADED_MAX, "one of each plugin");
 
 /* It is large, and must not move. */
 static struct kinds loaded;

@@ -210,7 +210,7 @@ static void see(struct caller_of_post *c, const Troupe__Rpc__News *news)
     const char *id = c->post->id;
     uint64_t shown = number_shown(w, news->view);
     if (news->resync && !news->has_view)
-        world_fail(w, "post/%s: a watcher is told nothing in place of what is missing", id);
+        world_fail(w, "post/%s: a watcher received nothing to replace the missed events", id);
     else if (news->resync && shown < c->last)
         world_fail(w, "post/%s: a watcher has seen %" PRIu64 ", and is shown %" PRIu64 " then", id,
                    c->last, shown);
