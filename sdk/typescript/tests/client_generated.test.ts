@@ -119,7 +119,7 @@ test(
 );
 
 test("the manual shows what is written of a counter", { skip: lacksNodes }, async () => {
-  const manual = readFileSync(join(PACKAGE, "../../docs/cli.md"), "utf8");
+  const manual = readFileSync(join(PACKAGE, "../../docs/reference/values.md"), "utf8");
   const shown = /^```ts kinds\.ts\n(.*?)^```$/ms.exec(manual)?.[1];
   const cluster = await Cluster.start(1, "--kinds counter.so");
   try {

@@ -3,7 +3,9 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { World } from "troupe/test";
+import { Balance, Order } from "../examples/saga.ts";
 import { Show } from "../examples/seats/app.ts";
+import { Venue } from "../examples/venue.ts";
 import { needs } from "./node.ts";
 
 const read = (file: string) => readFileSync(new URL(file, import.meta.url), "utf8");
@@ -39,7 +41,34 @@ test("pages may send anything", needs("troupe-world"), async () => {
   await show.release({ seat: "constructor", guest: "Ann" });
 });
 
-test("README.md shows the seats as they are", () => {
-  const [, shown] = /^```ts\n(.*?)^```$/ms.exec(read("../../../README.md"))!;
-  assert.ok(read("../examples/seats/app.ts").includes(shown!));
+test("README.md shows examples/venue.ts", () => {
+  const [, shown] = /^```ts \S+\n(.*?)^```$/ms.exec(read("../../../README.md"))!;
+  assert.equal(shown, read("../examples/venue.ts"));
 });
+
+test("the venue books a seat once", needs("troupe-world"), async () => {
+  const world = new World(Venue);
+  const opera = world.get(Venue, "opera");
+  assert.deepEqual(await opera.book({ seat: "A7", guest: "ann" }), { seat: "A7", guest: "ann" });
+  await world.crash();
+  await assert.rejects(opera.book({ seat: "A7", guest: "bob" }), { status: "ALREADY_EXISTS" });
+});
+
+for (const { name, price, lost, expected } of [
+  { name: "completes despite lost messages", price: 9, lost: 2, expected: ["confirmed", 4, 41] },
+  { name: "returns the item if the payment fails", price: 51, lost: 2, expected: ["cancelled", 5, 50] },
+  { name: "refunds a payment after the deadline", price: 9, lost: 600, expected: ["cancelled", 5, 50] },
+]) {
+  test(`the saga ${name}`, needs("troupe-world"), async () => {
+    const world = new World(Order, Balance);
+    const [order, tea, ann] = [world.get(Order, "17"), world.get(Balance, "tea"), world.get(Balance, "ann")];
+    await tea.add({ amount: 5 });
+    await ann.add({ amount: 50 });
+    await world.lose(ann, lost);
+    await order.place({ item: "tea", account: "ann", price });
+    await world.crash();
+    await world.advance(lost * 6 * 60_000); // retries are about 5 minutes apart at most
+    const amounts = [(await world.state(tea)).amount, (await world.state(ann)).amount];
+    assert.deepEqual([(await world.state(order)).status, ...amounts], expected);
+  });
+}

@@ -1,6 +1,6 @@
-/** Runs what docs/typescript.md shows: its programs as files of an author, its pieces as parts of kinds/manual.ts. */
+/** Runs the tutorial and the guides: named blocks as a user's files, snippets as parts of kinds/manual.ts. */
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import {
   cpSync,
   mkdirSync,
@@ -14,29 +14,38 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { createInterface } from "node:readline";
 import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { World } from "troupe/test";
 import { Cluster, freeAddress } from "./client_cluster.ts";
-import { Desk, Guest, Hall } from "./kinds/manual.ts";
+import { Cart, Desk, Guest, Hall, Limiter, payments, Room, Wallet } from "./kinds/manual.ts";
 import { kinds, needs } from "./node.ts";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
-const page = readFileSync(join(root, "../../docs/typescript.md"), "utf8");
-const blocks = [...page.matchAll(/^```(\w+)(?: (\S+))?\n(.*?)^```$/gms)].map(([, , file, text]) => ({
-  file,
-  text: text!,
-}));
-const linesOf = (text: string) => text.split("\n").map((line) => line.trim());
+const guides = ["state", "methods", "messages", "reminders", "events", "clients", "testing", "recipes"];
+const blocks = ["get-started", ...guides.map((name) => `guides/${name}`)]
+  .map((page) => readFileSync(join(root, `../../docs/${page}.md`), "utf8"))
+  .flatMap((page) => [...page.matchAll(/^```(\w+)(?: (\S+))?\n(.*?)^```$/gms)])
+  .map(([, language, file, text]) => ({ language, file, text: text! }));
+const unindent = (text: string) => text.replace(/^ +/gm, "");
 
 describe("the pieces", needs("troupe-world"), () => {
   test("they are in kinds/manual.ts", () => {
-    const source = linesOf(readFileSync(kinds("manual.ts"), "utf8"));
-    const pieces = blocks.filter(({ file }) => file === undefined).flatMap(({ text }) => linesOf(text));
-    assert.deepEqual(
-      pieces.filter((line) => !source.includes(line)),
-      [],
-    );
+    const source = unindent(readFileSync(kinds("manual.ts"), "utf8"));
+    const pieces = blocks.filter(({ language, file }) => language === "ts" && file === undefined);
+    assert.ok(pieces.length > 0);
+    for (const { text } of pieces) assert.ok(source.includes(unindent(text)), text);
+  });
+
+  test("a state is saved and deleted", async () => {
+    const world = new World(Cart);
+    const cart = world.get(Cart, "ann");
+    await cart.add({ item: "tea" });
+    await world.crash();
+    assert.deepEqual((await world.state(cart)).items, { tea: 1 });
+    await cart.discard();
+    assert.equal(await world.exists(cart), false);
   });
 
   test("a state of an older version", async () => {
@@ -44,13 +53,59 @@ describe("the pieces", needs("troupe-world"), () => {
     const hall = world.get(Hall, "a");
     await world.put(hall, { booked: { 7: "ann" } });
     assert.deepEqual(await hall.report(), ["ann"]);
-    await assert.rejects(hall.rename({ name: "" }), { status: "INVALID_ARGUMENT", message: /^name: / });
   });
 
-  test("messages, questions", async () => {
-    const world = new World(Desk, Guest);
-    assert.equal(await world.get(Desk, "a").tell(), 0);
-    assert.deepEqual((await world.get(Guest, "ann").all()).sort(), ["somebody looks at you", "your seat is free"]);
+  test("validation and errors", async () => {
+    const wallet = new World(Wallet).get(Wallet, "ann");
+    await assert.rejects(wallet.spend({ cents: -1 }), { status: "INVALID_ARGUMENT", message: /^cents: / });
+    await assert.rejects(wallet.spend({ cents: 101 }), { status: "FAILED_PRECONDITION" });
+  });
+
+  test("a repeated method has the same key", async () => {
+    const world = new World(Desk);
+    const desk = world.get(Desk, "a");
+    await world.repeat();
+    await desk.charge({ cents: 5 });
+    assert.deepEqual(payments.keys, [payments.keys[0], payments.keys[0]]);
+  });
+
+  test("send, cast and ask", async () => {
+    const world = new World(Desk, Guest, Wallet);
+    assert.equal(await world.get(Desk, "a").tell(), 100);
+    const { notices } = await world.state(world.get(Guest, "ann"));
+    assert.deepEqual(notices.sort(), ["bob is typing", "your seat is ready"]);
+  });
+
+  test("an error discards a send, but not a completed ask", async () => {
+    const world = new World(Desk, Wallet);
+    await assert.rejects(world.get(Desk, "a").spendAndFail(), { status: "NOT_FOUND" });
+    assert.equal(await world.get(Wallet, "ann").balance(), 90);
+  });
+
+  test("a rejected send, and a full outbox", async () => {
+    const world = new World(Desk, Wallet);
+    const desk = world.get(Desk, "a");
+    await desk.bill({ cents: 101, times: 1 });
+    assert.deepEqual((await world.state(desk)).failures, ["spend: FAILED_PRECONDITION"]);
+    await assert.rejects(desk.bill({ cents: 1, times: 65 }), { status: "RESOURCE_EXHAUSTED" });
+    assert.equal(await world.get(Wallet, "ann").balance(), 100);
+  });
+
+  test("a timer", async () => {
+    const world = new World(Desk);
+    const desk = world.get(Desk, "a");
+    await desk.type();
+    assert.equal((await world.state(desk)).typing, true);
+    await world.advance(3000);
+    assert.equal((await world.state(desk)).typing, false);
+  });
+
+  test("the rate limiter", async () => {
+    const world = new World(Limiter);
+    const take = () => world.get(Limiter, "a").take({ perSecond: 1, burst: 2 });
+    assert.deepEqual([await take(), await take(), await take()], [true, true, false]);
+    await world.advance(1000);
+    assert.equal(await take(), true);
   });
 
   test("reminders with labels", async () => {
@@ -63,31 +118,25 @@ describe("the pieces", needs("troupe-world"), () => {
   });
 
   test("events", async () => {
-    const world = new World(Desk);
+    const world = new World(Desk, Room);
     const desk = world.get(Desk, "a");
     await desk.order({ order: "x" });
-    await world.get(Desk, "news").sell();
+    await world.get(Room, "lobby").say({ text: "hello" });
     await world.advance(1000);
-    assert.deepEqual((await world.state(desk)).heard, ["desk:news: ann"]);
+    assert.deepEqual((await world.state(desk)).latest, "room:lobby: hello");
   });
 
   test("answers that come later", async () => {
     const world = new World(Desk);
     const desk = world.get(Desk, "a");
     const answer = desk.wait();
-    await desk.letGo({ text: "now" });
+    await desk.release({ text: "now" });
     assert.equal(await answer, "now");
     const refusal = desk.wait();
     await desk.giveUp();
     await assert.rejects(refusal, { status: "NOT_FOUND", message: "nobody comes" });
   });
 });
-
-/** Returns the commands of a section: its indented lines. */
-function commands(section: string): string {
-  const text = page.split(`\n## ${section}\n`)[1]!.split("\n## ")[0]!;
-  return [...text.matchAll(/^ {4}((?:troupe|curl|node) .*\n)/gm)].map(([, line]) => line!).join("");
-}
 
 /** Returns the processes that run in a folder, and have this word in their command. */
 function processesIn(folder: string, word: string): number[] {
@@ -124,7 +173,7 @@ describe("the programs", needs("troupe-node"), () => {
 
   before(() => {
     for (const { file, text } of blocks) {
-      if (file === undefined) continue;
+      if (file === undefined || file.startsWith("sdk/")) continue; // examples.test.ts runs the quoted examples
       mkdirSync(dirname(join(folder, file)), { recursive: true });
       writeFileSync(join(folder, file), text);
     }
@@ -143,21 +192,21 @@ describe("the programs", needs("troupe-node"), () => {
 
   test("the compiler finds nothing", () => void run("node node_modules/typescript/bin/tsc --pretty false >&2"));
 
-  test("the test passes", () => assert.match(run(commands("Tests")), /^[#ℹ] pass 1$/m));
+  test("the tests pass", () => assert.match(run("node --import troupe/register --test *.test.ts"), /^[#ℹ] pass 2$/m));
 
   test("a node runs the kind, also after the death of its worker", async () => {
     web = await freeAddress();
-    writeFileSync(join(folder, "worker"), "#!/bin/sh\nexec node node_modules/troupe/dist/worker/main.js app.ts\n", {
-      mode: 0o755,
-    });
+    const worker = `#!/bin/sh\nexec node node_modules/troupe/dist/worker/main.js app.ts room.ts\n`;
+    writeFileSync(join(folder, "worker"), worker, { mode: 0o755 });
+    writeFileSync(join(folder, "room.ts"), `export { Room } from ${JSON.stringify(kinds("manual.ts"))};\n`);
     cluster = await Cluster.start(1, ["--kinds", "", "--worker", "./worker", "--http-listen", web].join(" "), folder);
-    const said = run(commands("A whole kind").replace("127.0.0.1:7780", web));
+    const said = run(readFileSync(join(folder, "calls"), "utf8").replace("127.0.0.1:7780", web));
     assert.match(said, /\[1,2,3,4,5,6,9,10,/);
     assert.match(said, /"ann"[^]*"bob"/);
     const workers = processesIn(folder, "app.ts");
     assert.equal(workers.length, 1);
     process.kill(workers[0]!, "SIGKILL");
-    assert.equal(run(`troupe call venue/opera pay '{"seat": 7}'`), "null\n");
+    assert.equal(run(`troupe call venue/opera pay '{"seat": 8}'`), "null\n");
   });
 
   test("a program calls it", () => {
@@ -165,6 +214,21 @@ describe("the programs", needs("troupe-node"), () => {
       join(folder, "client.ts"),
       readFileSync(join(folder, "client.ts"), "utf8").replace("127.0.0.1:7700", cluster.address),
     );
-    assert.equal(run("node --import troupe/register client.ts"), "97 seats are free\n");
+    assert.equal(run("node --import troupe/register client.ts"), "17 seats are free\n");
+    assert.equal(run("node --import troupe/register client.ts"), "ALREADY_EXISTS seat 9 is taken\n");
+  });
+
+  test("a program subscribes", async (t) => {
+    run(`troupe call room/lobby say '{"text": "one"}'`);
+    const child = spawn("node", ["--import", "troupe/register", "watch.ts"], {
+      cwd: folder,
+      env: { PATH: process.env["PATH"], TROUPE_NODE: cluster.address },
+      stdio: ["ignore", "pipe", "inherit"],
+    });
+    t.after(() => child.kill());
+    const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
+    assert.equal((await lines.next()).value, "view: [ 'one' ]");
+    run(`troupe call room/lobby say '{"text": "two"}'`);
+    assert.equal((await lines.next()).value, "event: two");
   });
 });

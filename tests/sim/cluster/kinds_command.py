@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
-"""Runs troupe-sim with kinds of a plug-in, and looks at what it says and at its exit code. Sees to it,
-too, that docs/testing-kinds.md shows the files of the example.
+"""Runs troupe-sim with kinds of a plug-in, and looks at what it says and at its exit code.
 
     kinds_command.py SOURCE TROUPE_SIM COUNTER_SO FAULTY_SO
 """
@@ -40,7 +39,7 @@ def expect_found(text, tell, *words):
 
 
 def check_counter():
-    expect(0, r"seed 1 +well.* incr_durable.*20 stories, 0 failed",
+    expect(0, r"seed 1 +well.* incr_durable.*20 runs, 0 failed",
            simulate(COUNTER, COUNTER_CALLS, seeds="1..20"))
     # The checks that hold for all kinds notice when the cluster forgets or repeats.
     expect_found(r"has gone\s+back to", simulate, COUNTER, COUNTER_CALLS, "--mutant", "late-load")
@@ -56,19 +55,19 @@ def check_faulty(work):
             file.write(calls)
         return simulate(FAULTY, path, *options, seeds=seeds)
 
-    expect(0, r"5 stories, 0 failed", simulate_calls("9 faulty/{1..9} add {1..9}\n"
+    expect(0, r"5 runs, 0 failed", simulate_calls("9 faulty/{1..9} add {1..9}\n"
                                                      "1 faulty/{1..9} wipe\n"
                                                      "1 faulty/{1..9} hint 1"))
     # What comes late is no fault: reminders while the nodes are started again, and messages that
     # are refused for long.
-    expect(0, r"10 stories, 0 failed",
+    expect(0, r"10 runs, 0 failed",
            simulate_calls("1 faulty/{1..3} add_later {1..60000}", seeds="1..10"))
-    expect(0, r"3 stories, 0 failed", simulate_calls("1 faulty/{1..2} add_far 30000", seeds="1..3"))
+    expect(0, r"3 runs, 0 failed", simulate_calls("1 faulty/{1..2} add_far 30000", seeds="1..3"))
     # An attempt is lost, and another one's answer bears the same version.
-    expect(0, r"1 stories, 0 failed",
+    expect(0, r"1 runs, 0 failed",
            simulate_calls("1 faulty/{1..4} add_far 0", "--minutes", "4", seeds="46"))
     # The answers of nodes that stop are taken back, of an entity that has very many senders.
-    expect(0, r"4 stories, 0 failed",
+    expect(0, r"4 runs, 0 failed",
            simulate_calls("1 faulty/{1..200} add_far 0", seeds="28..31"))
 
     done = expect_found(r"faulty/a add_hasty \d -> OK .*what was not saved is lost.*"
@@ -100,27 +99,13 @@ def check_options():
     expect(2, r"there is no file 'nothing.so'", simulate("nothing.so", COUNTER_CALLS))
     expect(2, r"nothing.calls: No such file", simulate(COUNTER, "nothing.calls"))
     expect(2, r"at most 60 with --kinds", simulate(COUNTER, COUNTER_CALLS, "--minutes", "61"))
-    expect(0, r"2 stories, 0 failed",
+    expect(0, r"2 runs, 0 failed",
            simulate(COUNTER, COUNTER_CALLS, "--guardian", "off", seeds="1..2"))
     done = subprocess.run([SIM, "--kinds", COUNTER], stderr=subprocess.PIPE, text=True)
-    expect(2, r"--kinds and --calls belong together", (done.returncode, done.stderr))
-
-
-def read(*path):
-    with open(os.path.join(*path), encoding="utf-8") as file:
-        return file.read()
-
-
-def check_page():
-    page = read(SOURCE, "docs/testing-kinds.md")
-    shown = dict(re.findall(r"^```\w+ (\S+)\n(.*?)^```$", page, re.M | re.S))
-    for name in ("counter.calls", "check.c"):
-        if shown.get(name) != read(EXAMPLE, name):
-            sys.exit("%s in the page differs from apps/examples/counter" % name)
+    expect(2, r"--kinds and --calls must be used together", (done.returncode, done.stderr))
 
 
 def main():
-    check_page()
     check_options()
     check_counter()
     with tempfile.TemporaryDirectory() as work:

@@ -1,36 +1,83 @@
-/** Kinds with the pieces of docs/typescript.md, word for word. manual.test.ts runs them. */
-import { type Calls, Entity, notFound } from "troupe";
+/** Kinds that contain the snippets of docs/guides verbatim. manual.test.ts runs them. */
+import { type Calls, Entity, failedPrecondition, type GivenUp, notFound } from "troupe";
 import { z } from "zod";
 
+export class Cart extends Entity {
+  static override kind = "cart";
+  static override calls = { add: "durable", discard: "durable" } satisfies Calls<Cart>;
+  items: Record<string, number> = {};
+
+  add({ item }: { item: string }) {
+    this.items[item] = (this.items[item] ?? 0) + 1;
+  }
+
+  discard() {
+    this.delete();
+  }
+}
+
+export class Wallet extends Entity {
+  static override calls = {
+    spend: ["durable", z.object({ cents: z.number().int().positive() })],
+    balance: { keep: "read", timeout: 30_000, text: "Returns the balance." },
+  } satisfies Calls<Wallet>;
+  cents = 100;
+
+  spend({ cents }: { cents: number }) {
+    if (cents > this.cents) throw failedPrecondition("insufficient funds");
+    this.cents -= cents;
+  }
+
+  balance() {
+    return this.cents;
+  }
+}
+
+export class Room extends Entity {
+  static override calls = { say: "durable" } satisfies Calls<Room>;
+  lines: string[] = [];
+
+  say({ text }: { text: string }) {
+    this.lines = [...this.lines, text].slice(-20);
+    this.publish({ text });
+  }
+
+  override view() {
+    return this.lines;
+  }
+}
+
+export class Limiter extends Entity {
+  static override calls = { take: { keep: "volatile", ids: false } } satisfies Calls<Limiter>;
+  tokens = 0;
+  at = 0;
+
+  take({ perSecond, burst }: { perSecond: number; burst: number }) {
+    this.tokens = Math.min(burst, this.tokens + ((this.now - this.at) / 1000) * perSecond);
+    this.at = this.now;
+    if (this.tokens < 1) return false;
+    this.tokens--;
+    return true;
+  }
+}
+
 export class Guest extends Entity {
-  static override calls = { notify: "durable", all: "read" } satisfies Calls<Guest>;
+  static override calls = { notify: "durable" } satisfies Calls<Guest>;
   notices: string[] = [];
 
   notify({ text }: { text: string }) {
     this.notices.push(text);
   }
-
-  all() {
-    return this.notices;
-  }
 }
 
 export class Hall extends Entity {
-  static override calls = {
-    rename: ["durable", z.object({ name: z.string().min(1) })],
-    report: { keep: "read", timeout: 30_000, text: "Lists all guests." },
-  } satisfies Calls<Hall>;
-  name = "";
+  static override calls = { report: "read" } satisfies Calls<Hall>;
   guests: string[] = [];
 
-  static override version = 2;
+  static override version = 1;
 
   static override upgrade(state: any) {
     return { ...state, guests: Object.values(state.booked) };
-  }
-
-  rename({ name }: { name: string }) {
-    this.name = name;
   }
 
   report() {
@@ -38,29 +85,61 @@ export class Hall extends Entity {
   }
 }
 
+export const payments = {
+  keys: [] as string[],
+  charge(cents: number, options: { idempotencyKey: string; signal: AbortSignal }) {
+    this.keys.push(options.idempotencyKey);
+    return Promise.resolve(`paid ${cents}`);
+  },
+};
+
 export class Desk extends Entity {
   static override calls = {
     tell: "durable",
+    bill: "durable",
+    spendAndFail: "durable",
+    charge: "durable",
     order: "durable",
     forgetOrder: "durable",
-    sell: "durable",
-    wait: "durable",
-    letGo: "durable",
+    type: "volatile",
+    wait: { keep: "volatile", ids: false },
+    release: "durable",
     giveUp: "durable",
   } satisfies Calls<Desk>;
-  heard: string[] = [];
+  latest = "";
+  receipt = "";
+  typing = false;
+  failures: string[] = [];
   expired: string[] = [];
   waiting: number[] = [];
 
   async tell() {
-    this.send(Guest, "ann").notify({ text: "your seat is free" }); // exactly once, whatever happens
-    this.cast(Guest, "ann").notify({ text: "somebody looks at you" }); // at most once, and cheaper
-    const notices = await this.ask(Guest, "ann").all(); // waits for the reply; async methods only
-    return notices.length;
+    this.send(Guest, "ann").notify({ text: "your seat is ready" });
+    this.cast(Guest, "ann").notify({ text: "bob is typing" });
+    const cents = await this.ask(Wallet, "ann").balance();
+    return cents;
+  }
+
+  bill({ cents, times }: { cents: number; times: number }) {
+    for (let i = 0; i < times; i++) this.send(Wallet, "ann").spend({ cents });
+  }
+
+  override onGivenUp({ method, status }: GivenUp) {
+    this.failures.push(`${method}: ${status}`);
+  }
+
+  async spendAndFail() {
+    this.send(Wallet, "ann").spend({ cents: 1 });
+    await this.ask(Wallet, "ann").spend({ cents: 10 });
+    throw notFound("too late");
+  }
+
+  async charge({ cents }: { cents: number }) {
+    this.receipt = await payments.charge(cents, { idempotencyKey: this.key, signal: this.call.signal });
   }
 
   order({ order }: { order: string }) {
-    this.remind(this.expire, { after: 15 * 60_000, label: order }, { order }); // a reminder for each order calls this.expire({ order })
+    this.remind(this.expire, { after: 15 * 60_000, label: order }, { order });
   }
 
   forgetOrder({ order }: { order: string }) {
@@ -71,16 +150,21 @@ export class Desk extends Entity {
     this.expired.push(order);
   }
 
-  sell() {
-    this.publish({ seat: 7, guest: "ann" }); // to all who watch this entity, as venue:opera
+  type() {
+    this.typing = true;
+    this.startTimer(this.clearTyping, { after: 3000 });
+  }
+
+  clearTyping() {
+    this.typing = false;
   }
 
   override onStart() {
-    if (this.id !== "news") this.subscribe("desk:news");
+    this.subscribe("room:lobby");
   }
 
-  override onEvent(topic: string, event: { guest: string }) {
-    this.heard.push(`${topic}: ${event.guest}`);
+  override onEvent(topic: string, event: { text: string }) {
+    this.latest = `${topic}: ${event.text}`;
   }
 
   wait() {
@@ -88,7 +172,7 @@ export class Desk extends Entity {
     return this.later<string>();
   }
 
-  letGo({ text }: { text: string }) {
+  release({ text }: { text: string }) {
     for (const number of this.waiting) this.answer(number, text);
     this.waiting = [];
   }

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
-"""Does what docs/kinds.md and docs/testing-kinds.md say, in their order: writes the files that they show, runs
-their commands, and calls the node that they start. Code that a page of docs/ quotes has to be in the file that
-it names.
+"""Follows the pages about C kinds: writes the files that they show, runs their commands, and calls the node that they
+start. On any page of docs/, a code block labelled with a path in the repository must quote that file.
 
     kinds_doc.py SOURCE BUILD|PREFIX [COMPILER OPTION]...
 """
@@ -17,7 +16,9 @@ SOURCE, BUILT, OPTIONS = os.path.abspath(sys.argv[1]), os.path.abspath(sys.argv[
 from installed_tree import fail, running_node  # noqa: E402
 
 BLOCK = re.compile(r"^```(\w+)(?: (\S+))?\n(.*?)^```$", re.M | re.S)
-COMPILED = ("cookbook.md", "kinds.md")  # all code there comes from somewhere
+GUIDE, REFERENCE, TESTING = "guides/c-plugins.md", "reference/c-kinds.md", "reference/c-testing.md"
+COMPILED = (GUIDE, REFERENCE, TESTING)  # all code there comes from somewhere
+QUOTED = ("apps/", "include/", "sdk/", "tests/")
 
 
 def read(*path):
@@ -25,11 +26,18 @@ def read(*path):
         return file.read()
 
 
+def unindent(text):
+    return re.sub(r"(?m)^ +", "", text)
+
+
+def without_comments(text):
+    return re.sub(r"(?s)/\*.*?\*/|//[^\n]*", "", text).split()
+
+
 def check_quotes():
-    for page in sorted(glob.glob(os.path.join(SOURCE, "docs", "*.md"))):
-        page = os.path.basename(page)
+    for page in sorted(glob.glob("**/*.md", root_dir=os.path.join(SOURCE, "docs"), recursive=True)):
         for language, name, body in BLOCK.findall(read("docs", page)):
-            if language == "c" and "/" in name and body not in read(name):
+            if name.startswith(QUOTED) and unindent(body) not in unindent(read(name)):
                 fail("docs/%s quotes what is not in %s:\n%s" % (page, name, body))
             if not name and language in ("c", "cpp") and page in COMPILED:
                 fail("docs/%s has code that nobody compiles:\n%s" % (page, body))
@@ -48,7 +56,7 @@ def run(command, folder, env):
 
 def write(folder, name, body):
     shipped = os.path.join("apps/examples", name.split(".")[0], name)
-    if os.path.exists(os.path.join(SOURCE, shipped)) and read(shipped) != body:
+    if os.path.exists(os.path.join(SOURCE, shipped)) and without_comments(read(shipped)) != without_comments(body):
         fail("%s in the page differs from %s" % (name, shipped))
     with open(os.path.join(folder, name), "w", encoding="utf-8") as file:
         file.write(body)
@@ -87,10 +95,11 @@ def main():
     with tempfile.TemporaryDirectory() as work:
         env = dict(os.environ, PATH=os.path.join(BUILT, "bin") + os.pathsep + os.environ["PATH"], TROUPE=prefix(work),
                    CFLAGS=OPTIONS, CXXFLAGS=OPTIONS, LDFLAGS=OPTIONS)
-        follow("kinds.md", work, env)
+        follow(GUIDE, work, env)
+        follow(REFERENCE, work, env)
         counter = os.path.join(work, "counter")
         shutil.copytree(os.path.join(SOURCE, "apps/examples/counter"), counter)
-        follow("testing-kinds.md", counter, env)
+        follow(TESTING, counter, env)
     print("kinds_doc: the pages do what they say")
 
 

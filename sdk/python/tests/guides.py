@@ -1,0 +1,147 @@
+"""Kinds that contain the snippets of docs/guides verbatim. test_guides.py runs them."""
+
+from typing import Any
+
+from troupe import Entity, FailedPrecondition, InvalidArgument, durable, read, volatile
+
+
+class Cart(Entity, kind="cart"):
+    items: dict[str, int]
+
+    @durable
+    def add(self, item: str) -> None:
+        self.items[item] = self.items.get(item, 0) + 1
+
+    @durable
+    def discard(self) -> None:
+        self.delete()
+
+
+class Hall(Entity, version=1):
+    guests: list[str]
+
+    @classmethod
+    def upgrade(cls, state: dict[str, Any], version: int) -> dict[str, Any]:
+        return {**state, "guests": list(state["booked"].values())}
+
+    @read
+    def report(self) -> list[str]:
+        return self.guests
+
+
+class Wallet(Entity):
+    cents: int = 100
+
+    @durable
+    def spend(self, cents: int) -> None:
+        if cents <= 0:
+            raise InvalidArgument("cents must be positive")
+        if cents > self.cents:
+            raise FailedPrecondition("insufficient funds")
+        self.cents -= cents
+
+    @read(timeout=30)
+    def balance(self) -> int:
+        """Return the balance."""
+        return self.cents
+
+
+class Room(Entity):
+    lines: list[str]
+
+    @durable
+    def say(self, text: str) -> None:
+        self.lines = [*self.lines, text][-20:]
+        self.publish({"text": text})
+
+    def view(self) -> list[str]:
+        return self.lines
+
+
+class Guest(Entity):
+    notices: list[str]
+
+    @durable
+    def notify(self, text: str) -> None:
+        self.notices.append(text)
+
+
+class Payments:
+    def __init__(self) -> None:
+        self.keys: list[str] = []
+
+    async def charge(self, cents: int, idempotency_key: str) -> str:
+        self.keys.append(idempotency_key)
+        return f"paid {cents}"
+
+
+payments = Payments()
+
+
+class Desk(Entity):
+    latest: str
+    receipt: str
+    typing: bool
+    failures: list[str]
+    expired: list[str]
+    waiting: list[int]
+
+    @durable
+    async def tell(self) -> int:
+        self.send(Guest, "ann").notify("your seat is ready")
+        self.cast(Guest, "ann").notify("bob is typing")
+        cents = await self.ask(Wallet, "ann").balance()
+        return cents
+
+    @durable
+    async def spend_and_fail(self) -> None:
+        self.send(Wallet, "ann").spend(1)
+        await self.ask(Wallet, "ann").spend(10)
+        raise FailedPrecondition("too late")
+
+    @durable
+    def bill(self, cents: int) -> None:
+        self.send(Wallet, "ann").spend(cents)
+
+    def on_given_up(self, kind: str, id: str, method: str, status: str, text: str) -> None:
+        self.failures.append(f"{method}: {status}")
+
+    @durable
+    async def charge(self, cents: int) -> None:
+        self.receipt = await payments.charge(cents, idempotency_key=self.key)
+
+    @durable
+    def order(self, order: str) -> None:
+        self.remind(self.expire, after=15 * 60, label=order, order=order)
+
+    @durable
+    def forget_order(self, order: str) -> None:
+        self.forget(self.expire, order)
+
+    def expire(self, order: str) -> None:
+        self.expired.append(order)
+
+    @volatile
+    def start_typing(self) -> None:
+        self.typing = True
+        self.start_timer(self.clear_typing, after=3)
+
+    def clear_typing(self) -> None:
+        self.typing = False
+
+    def on_start(self) -> None:
+        self.subscribe("room:lobby")
+
+    def on_event(self, topic: str, event: dict[str, str]) -> None:
+        self.latest = f"{topic}: {event['text']}"
+
+    @volatile(ids=False)
+    def wait(self) -> str:
+        self.waiting.append(self.call.number)
+        return self.later()
+
+    @durable
+    def release(self, text: str) -> None:
+        for number in self.waiting:
+            self.answer(number, text)
+        self.waiting = []

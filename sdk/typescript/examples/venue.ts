@@ -1,0 +1,12 @@
+import { alreadyExists, type Calls, Entity } from "troupe";
+
+export class Venue extends Entity {
+  static override calls = { book: "durable" } satisfies Calls<Venue>;
+  seats: Record<string, string> = {}; // fields are the saved state
+
+  book({ seat, guest }: { seat: string; guest: string }) {
+    if (this.seats[seat]) throw alreadyExists(`seat ${seat} is taken`);
+    this.seats[seat] = guest;
+    return { seat, guest };
+  }
+}
