@@ -2,7 +2,7 @@ cmake_minimum_required(VERSION 3.25)
 if(NOT CMAKE_CURRENT_SOURCE_DIR STREQUAL CMAKE_SOURCE_DIR) # by add_subdirectory or FetchContent
   message(FATAL_ERROR "Troupe is no subproject: install it, and use find_package(Troupe REQUIRED)")
 endif()
-project(troupe VERSION 0.2.0 LANGUAGES C DESCRIPTION "A clustered-actor node")
+project(troupe VERSION 0.3.0 LANGUAGES C DESCRIPTION "A clustered-actor node")
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
 include(GNUInstallDirs)
