@@ -12,7 +12,7 @@ extern "C" {
 #define TROUPE_ERROR_MAP(X)                                                                        \
     X(ENOMEM, -1, "out of memory")                                                                 \
     X(EINVAL, -2, "invalid argument")                                                              \
-    X(ELIMIT, -3, "over a limit")                                                                  \
+    X(ELIMIT, -3, "limit exceeded")                                                                \
     X(EMALFORMED, -4, "malformed input")                                                           \
     X(ENOTFOUND, -5, "not found")                                                                  \
     X(EBUSY, -6, "in use")                                                                         \
@@ -21,9 +21,9 @@ extern "C" {
     X(EIO, -9, "input/output error")                                                               \
     X(EUNAVAILABLE, -10, "the store cannot be reached; nothing was changed")                       \
     X(EOUTCOME, -11, "the connection broke during commit: outcome unknown")                        \
-    X(EREJECTED, -12, "the store refuses this data")                                               \
+    X(EREJECTED, -12, "the store rejected the data")                                               \
     X(EVERSION, -13, "incompatible version")                                                       \
-    X(EFENCED, -14, "the lease is not ours any more")
+    X(EFENCED, -14, "the lease was lost")
 
 enum troupe_error {
 #define X(name, number, text) TROUPE_##name = number,

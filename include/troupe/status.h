@@ -10,22 +10,22 @@ extern "C" {
 
 #define TROUPE_STATUS_MAP(X)                                                                       \
     X(OK, 0, "done")                                                                               \
-    X(CANCELLED, 1, "given up by the caller")                                                      \
-    X(UNKNOWN, 2, "the outcome cannot be known: it may or may not have happened")                  \
-    X(INVALID_ARGUMENT, 3, "the request is wrong, whatever the state")                             \
-    X(DEADLINE_EXCEEDED, 4, "not done in time")                                                    \
-    X(NOT_FOUND, 5, "no such thing")                                                               \
-    X(ALREADY_EXISTS, 6, "it is there already")                                                    \
+    X(CANCELLED, 1, "cancelled by the caller")                                                     \
+    X(UNKNOWN, 2, "unknown outcome: the call may or may not have been executed")                   \
+    X(INVALID_ARGUMENT, 3, "invalid request")                                                      \
+    X(DEADLINE_EXCEEDED, 4, "deadline exceeded")                                                   \
+    X(NOT_FOUND, 5, "not found")                                                                   \
+    X(ALREADY_EXISTS, 6, "already exists")                                                         \
     X(PERMISSION_DENIED, 7, "not allowed")                                                         \
-    X(RESOURCE_EXHAUSTED, 8, "a limit is reached")                                                 \
-    X(FAILED_PRECONDITION, 9, "not in this state")                                                 \
-    X(ABORTED, 10, "not done because of something else that happened: retry")                      \
+    X(RESOURCE_EXHAUSTED, 8, "a limit was reached")                                                \
+    X(FAILED_PRECONDITION, 9, "not allowed in the current state")                                  \
+    X(ABORTED, 10, "aborted by a concurrent operation: retry")                                     \
     X(OUT_OF_RANGE, 11, "outside the valid range")                                                 \
     X(UNIMPLEMENTED, 12, "no such method")                                                         \
-    X(INTERNAL, 13, "a fault of the program")                                                      \
-    X(UNAVAILABLE, 14, "not now: retry later")                                                     \
-    X(DATA_LOSS, 15, "data are lost or damaged")                                                   \
-    X(UNAUTHENTICATED, 16, "who are you?")
+    X(INTERNAL, 13, "internal error")                                                              \
+    X(UNAVAILABLE, 14, "temporarily unavailable: retry later")                                     \
+    X(DATA_LOSS, 15, "data is lost or corrupt")                                                    \
+    X(UNAUTHENTICATED, 16, "authentication required")
 
 enum troupe_status {
 #define X(name, number, text) TROUPE_##name = number,

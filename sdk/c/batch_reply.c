@@ -35,7 +35,7 @@ static void remake_wire(struct subbatch *subbatch)
     struct rpc_call *wire = arena_alloc(&subbatch->scratch, subbatch->todo_n * sizeof *wire);
     if (wire == NULL) {
         subbatch_fail_todo(subbatch, TROUPE_RESOURCE_EXHAUSTED,
-                           "the client is out of memory for another attempt; send smaller batches");
+                           "the client has no memory left to retry; send smaller batches");
         return;
     }
     for (size_t i = 0; i < subbatch->todo_n; i++)
@@ -110,12 +110,11 @@ static bool wants_retry(const struct subbatch *subbatch, uint16_t call,
 /* The call's outcome was unknown before, and this answer leaves it so. */
 static void stay_unknown(struct subbatch *subbatch, struct troupe_call_result *result)
 {
-    const char *text =
-        arena_printf(&subbatch->arena,
-                     "an earlier attempt may have been executed; of the latest the node says: %s: "
-                     "%.*s",
-                     troupe_status_name((int)result->status), (int)result->message.len,
-                     (const char *)result->message.data);
+    const char *text = arena_printf(
+        &subbatch->arena,
+        "an earlier attempt may have been executed; the last attempt failed with: %s: %.*s",
+        troupe_status_name((int)result->status), (int)result->message.len,
+        (const char *)result->message.data);
     result->message = troupe_bytes_of(text != NULL ? text : "it may have been executed");
     result->status = TROUPE_UNKNOWN;
 }
@@ -151,8 +150,8 @@ static void keep_result(struct subbatch *subbatch, struct troupe_call_result *re
         *parts[i] = arena_copy(&subbatch->arena, *parts[i]);
         if (parts[i]->data == NULL) {
             set_own(result, TROUPE_RESOURCE_EXHAUSTED,
-                    troupe_bytes_of("the client is out of memory for the answer of a call that was "
-                                    "executed; send smaller batches"));
+                    troupe_bytes_of("the call was executed, but the client is out of memory for "
+                                    "the reply; send smaller batches"));
             return;
         }
     }
@@ -227,7 +226,7 @@ void subbatch_take_reply(struct subbatch *subbatch, struct troupe_bytes body, bo
         subbatch->batch->user.len != 0) {
         reply.status = TROUPE_UNAVAILABLE; /* see user_calls in rpc.proto */
         reply.message = troupe_bytes_of(
-            "not executed: this node is too old for calls in a user's name: upgrade it");
+            "not executed: this node is too old to support impersonation; upgrade it");
     }
     if (rc == 0 && reply.status != TROUPE_OK)
         rc = spread_refusal(subbatch, &reply);
@@ -238,11 +237,11 @@ void subbatch_take_reply(struct subbatch *subbatch, struct troupe_bytes body, bo
         return;
     }
     if (rc == 0)
-        why = "the number of results is not the number of calls";
+        why = "the number of results does not match the number of calls";
     char text[BATCH_TEXT_BYTES];
     snprintf(text, sizeof text,
              "the reply of %s cannot be read (%s), so the call may have been executed; check that "
-             "client and node are of matching versions",
+             "the client and node versions are compatible",
              node, why);
     subbatch_fail_todo(subbatch, TROUPE_UNKNOWN, text);
 }

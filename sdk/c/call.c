@@ -55,13 +55,14 @@ static enum troupe_status refuse_unsent(struct troupe_answer *answer, int rc, bo
         return fail(answer, TROUPE_CANCELLED, "not sent: the client is being closed");
     case TROUPE_EINVAL:
         return fail(answer, TROUPE_INVALID_ARGUMENT,
-                    "not sent: the kind, the id or the method is too long, or ack is no level");
+                    "not sent: the kind, id or method is too long, or the ack level is invalid");
     case TROUPE_ELIMIT:
-        return fail(answer, TROUPE_RESOURCE_EXHAUSTED,
-                    added ? "not sent: the client's queue is full, or the request is larger than "
-                            "the %d MiB of a message"
-                          : "not sent: the request is larger than the %d MiB of a message",
-                    RPC_FRAME_BYTES_MAX >> 20);
+        return fail(
+            answer, TROUPE_RESOURCE_EXHAUSTED,
+            added
+                ? "not sent: the client's queue is full, or the request exceeds the limit of %d MiB"
+                : "not sent: the request exceeds the limit of %d MiB",
+            RPC_FRAME_BYTES_MAX >> 20);
     default:
         return fail(answer, TROUPE_RESOURCE_EXHAUSTED, "not sent: %s", troupe_error_text(rc));
     }
@@ -98,7 +99,7 @@ static enum troupe_status take_reply(struct troupe_batch *b, struct troupe_answe
     }
     return fail(answer, TROUPE_INTERNAL, "executed, but the reply of %zu bytes is %s %s",
                 answer->payload.len,
-                rc == TROUPE_ELIMIT ? "too large, or nested too deep, for a" : "no valid",
+                rc == TROUPE_ELIMIT ? "too large or too deeply nested for a" : "not a valid",
                 type->name);
 }
 

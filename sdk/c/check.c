@@ -67,8 +67,8 @@ const char *route_check_answer(const struct route *r, struct troupe_bytes body, 
     if (r == r->client->routes)
         return NULL;
     if (!sound)
-        return "it does not tell who it is";
+        return "the node did not identify itself";
     if (!same_cluster)
-        return "another cluster's node answers there";
-    return same_node ? NULL : "another node answers there";
+        return "the node belongs to another cluster";
+    return same_node ? NULL : "a different node responded at this address";
 }

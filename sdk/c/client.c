@@ -53,12 +53,13 @@ static int take_options(struct troupe_client *c, const struct troupe_client_opti
     c->retry_delay_ms = or_default(o->retry_delay_ms, CLIENT_RETRY_DELAY_MS);
     c->links_max = o->no_ring ? 0 : or_default(o->links_max, CLIENT_LINKS_DEFAULT);
     if (c->links_max > CLIENT_LINKS_MAX) {
-        snprintf(errmsg, errmsg_bytes, "links_max is at most %d; no_ring takes none",
+        snprintf(errmsg, errmsg_bytes,
+                 "links_max must be at most %d, and cannot be combined with no_ring",
                  CLIENT_LINKS_MAX);
         return TROUPE_EINVAL;
     }
     if (c->in_flight_max > CLIENT_IN_FLIGHT_MAX || c->queue_max > CLIENT_QUEUE_MAX) {
-        snprintf(errmsg, errmsg_bytes, "in_flight_max is at most %d and queue_max at most %d",
+        snprintf(errmsg, errmsg_bytes, "in_flight_max must be at most %d and queue_max at most %d",
                  CLIENT_IN_FLIGHT_MAX, CLIENT_QUEUE_MAX);
         return TROUPE_EINVAL;
     }

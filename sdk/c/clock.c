@@ -16,12 +16,12 @@ static void no_node_text(const struct subbatch *subbatch, char text[BATCH_TEXT_B
 {
     const struct troupe_client *c = subbatch->batch->client;
     const char *why = c->routes[0].why;
-    snprintf(text, BATCH_TEXT_BYTES, "no node answers at %.400s%s%s%s; is it running?%s",
-             c->addresses_text, why[0] == '\0' ? "" : " (", why, why[0] == '\0' ? "" : ")",
-             subbatch->maybe_executed
-                 ? " The call was under way when the connection was lost and may have "
-                   "been executed."
-                 : "");
+    snprintf(
+        text, BATCH_TEXT_BYTES, "no node is reachable at %.400s%s%s%s; is it running?%s",
+        c->addresses_text, why[0] == '\0' ? "" : " (", why, why[0] == '\0' ? "" : ")",
+        subbatch->maybe_executed
+            ? " The call was in flight when the connection was lost and may have been executed."
+            : "");
 }
 
 /* The deadline has passed: todo gets its last word. */
@@ -44,8 +44,8 @@ static void expire(struct troupe_client *c, struct subbatch *subbatch)
         subbatch_fail_todo(subbatch, TROUPE_DEADLINE_EXCEEDED, text);
     } else {
         snprintf(text, sizeof text,
-                 "not sent within %u ms, because too many other batches were before it; send fewer "
-                 "at a time or give more time",
+                 "not sent within %u ms: too many other batches were queued; send fewer at a time "
+                 "or increase the timeout",
                  subbatch->batch->timeout_ms);
         subbatch_fail_todo(subbatch, TROUPE_DEADLINE_EXCEEDED, text);
     }
@@ -100,7 +100,7 @@ static void cancel_all(struct troupe_client *c, struct list *done)
         struct subbatch *subbatch = LIST_ENTRY(first, struct subbatch, due);
         engine_detach(c, subbatch);
         subbatch_fail_todo(subbatch, TROUPE_CANCELLED,
-                           "the client was closed before an answer came");
+                           "the client was closed before a reply arrived");
         list_push(done, &subbatch->node);
     }
     INVARIANT(c->waiting_n == 0 && c->in_flight_n == 0);

@@ -50,8 +50,8 @@ void reconnect_fail_lost(struct subbatch *subbatch)
     char text[BATCH_TEXT_BYTES];
     if (subbatch->taken_away)
         snprintf(text, sizeof text,
-                 "the node that was asked first waits for its store, and no other has answered "
-                 "within %u ms; the call may have been executed",
+                 "the first node is waiting for its store, and no other node replied within %u ms; "
+                 "the call may have been executed",
                  subbatch->batch->timeout_ms);
     else
         snprintf(text, sizeof text,
@@ -171,9 +171,9 @@ static void end_check(struct route *r)
 {
     uint64_t asked_ms = r->check_until_ms - LINK_CONNECT_MS;
     if (!r->ready)
-        give_up(r, "it does not tell who it is");
+        give_up(r, "the node did not identify itself");
     else if (link_heard_ms(r->link) <= asked_ms)
-        give_up(r, "it owes answers, and does not tell whether it is there");
+        give_up(r, "the node has pending calls and did not respond to a health check");
     else
         r->check_until_ms = 0;
 }
@@ -193,7 +193,7 @@ static void look_after(struct route *r, uint64_t now_ms)
 static void reconnect_route(struct route *r, struct list *done)
 {
     if (r->silent)
-        give_up(r, "nothing heard for 10 s");
+        give_up(r, "nothing received for 10 s");
     r->silent = false;
     look_after(r, monotonic_ms());
     if (link_state(r->link) == LINK_BROKEN)

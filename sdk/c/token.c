@@ -30,9 +30,9 @@ static const char *take(struct token *token, char *text)
     size_t len = (size_t)(text_word_end(line) - line);
     len = len < strcspn(line, "\n") ? len : strcspn(line, "\n");
     if (text[0] == '\0')
-        return "there is no token in it";
+        return "no token found";
     if (len < TOKEN_BYTES_MIN || len > RPC_TOKEN_BYTES_MAX || text_quote(line) > 0)
-        return "its first line is no token, which has 32 to 8192 signs, and no quotation marks";
+        return "invalid token on line 1: expected 32 to 8192 characters without quotes";
     memcpy(token->text, line, len);
     token->len = len;
     return NULL;
@@ -54,9 +54,11 @@ int token_read(struct token *token, const char *path, char *errmsg, size_t errms
         rc = text_file_read(path, FILE_BYTES_MAX, &text, why);
     if (rc != 0) {
         bool is_token = strncmp(path, "eyJ", 3) == 0 && strlen(path) > PATH_BYTES_USUAL;
-        snprintf(errmsg, errmsg_bytes, "%s",
-                 is_token ? "a token is given in place of its file: save it, and name the file"
-                          : why);
+        snprintf(
+            errmsg, errmsg_bytes, "%s",
+            is_token
+                ? "expected a file name, got a token; save the token in a file and pass its path"
+                : why);
         return TROUPE_EINVAL;
     }
     const char *fault = take(token, text);

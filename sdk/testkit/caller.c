@@ -14,11 +14,12 @@ static bool is_object(struct troupe_bytes text)
 static const char *check(const struct rpc_request *rpc)
 {
     if (rpc->caller.len > RPC_CALLER_BYTES_MAX || rpc->through.len > RPC_CALLER_BYTES_MAX)
-        return "a caller's name has 79 bytes at most";
+        return "a caller's name must be at most 79 bytes";
     if (rpc->proof > TROUPE_PROOF_UNKNOWN)
-        return "a caller's proof is certificate, token, jwt, uid, secret, impersonated or unknown";
+        return "a caller's proof must be certificate, token, jwt, uid, secret, impersonated or "
+               "unknown";
     if (rpc->claims.len > RPC_CLAIMS_BYTES_MAX || (rpc->claims.len > 0 && !is_object(rpc->claims)))
-        return "a caller's claims are a JSON object of 1,024 bytes at most";
+        return "a caller's claims must be a JSON object of at most 1,024 bytes";
     return NULL;
 }
 

@@ -141,7 +141,7 @@ static void wait_for(struct world *w, uint64_t sequence)
 {
     struct asked *a = *asked_at(w, sequence);
     if (a == NULL)
-        world__misuse("world_wait: there is no such call, or it has been waited for");
+        world__misuse("world_wait: no such call, or it was already awaited");
     while (testcluster_answered(a->peer) == NULL)
         (void)world__once(w, w->p->t.now.mono_ns + 1000 * TESTCLUSTER_MS);
     *asked_at(w, sequence) = a->next;
@@ -198,8 +198,8 @@ static struct troupe_bytes pack(struct world *w, const char *entity,
         world__misuse("%s: method %s takes bytes, not messages: use world_call_bytes", entity,
                       method->name);
     if (message->descriptor != method->request)
-        world__misuse("%s: method %s takes a %s, and was given something else", entity,
-                      method->name, method->request->name);
+        world__misuse("%s: method %s takes a %s, but got another type", entity, method->name,
+                      method->request->name);
     uint8_t *packed = arena_alloc(arena, protobuf_c_message_get_packed_size(message));
     if (packed == NULL)
         world__misuse("out of memory");
@@ -248,7 +248,7 @@ enum troupe_status world_retry(struct world *w)
 {
     struct asked *a = w->p->last;
     if (a == NULL)
-        world__misuse("world_retry: there is no last call");
+        world__misuse("world_retry: no previous call to retry");
     if (!world__enter(w))
         return fail(w);
     testcluster_end(a->peer);

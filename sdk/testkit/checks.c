@@ -41,13 +41,13 @@ static const char *show(struct arena *arena, const struct troupe_kind *kind,
 
 static void unheard(void *data, const char *entity, enum troupe_info_type type)
 {
-    static const char *const news[] = {[TROUPE_INFO_TIMER] = "a timer has run out",
-                                       [TROUPE_INFO_REPLY] = "a call is answered",
+    static const char *const news[] = {[TROUPE_INFO_TIMER] = "a timer expired",
+                                       [TROUPE_INFO_REPLY] = "a reply arrived",
                                        [TROUPE_INFO_REMINDER] = "a reminder is due",
-                                       [TROUPE_INFO_SENT] = "a durable send was given up",
-                                       [TROUPE_INFO_EVENT] = "an event has come"};
+                                       [TROUPE_INFO_SENT] = "a durable send failed",
+                                       [TROUPE_INFO_EVENT] = "an event arrived"};
     const struct witness *by = data;
-    world__mistake(by->w, "%s: %s, and the kind has no `info`: nobody hears of it", entity,
+    world__mistake(by->w, "%s: %s, but the kind has no `info` callback to handle it", entity,
                    news[type]);
 }
 
@@ -131,15 +131,15 @@ static void check_whole(struct troupe_ctx *ctx, struct world *w, const char *wha
     struct troupe_bytes again;
     if (!reflect(ctx, w, arena, state, &again)) {
         world__mistake(w,
-                       "%s, after %s: does not start from the state that it saves (%s): %s. "
-                       "start, save or their limits are wrong",
+                       "%s, after %s: cannot start from its own saved state (%s): %s. Check start, "
+                       "save and their limits",
                        entity__name(ctx->es, ctx->e), what,
-                       w->p->refusal[0] == '\0' ? "it did not say why" : w->p->refusal,
+                       w->p->refusal[0] == '\0' ? "no reason given" : w->p->refusal,
                        show(arena, kind, state));
     } else if (!troupe_bytes_equal(state, again)) {
         world__mistake(w,
-                       "%s, after %s: saved, started and saved again, its state is another one: "
-                       "%s became %s. start or save forget or invent something",
+                       "%s, after %s: the state changed in a save/start round trip: %s became %s. "
+                       "start or save drops or adds data",
                        entity__name(ctx->es, ctx->e), what, show(arena, kind, state),
                        show(arena, kind, again));
     }
@@ -156,7 +156,7 @@ void check__changes(struct troupe_ctx *ctx, struct world *w, const char *what, i
     if (outcome < 0)
         return;
     if (reads && did != TROUPE_UNCHANGED)
-        world__mistake(w, "%s: %s is a TROUPE_METHOD_READ, and says that it has changed something",
+        world__mistake(w, "%s: %s is a TROUPE_METHOD_READ but reported a change",
                        entity__name(ctx->es, ctx->e), what);
     if (before == NULL || did == TROUPE_DELETE)
         return;
@@ -167,7 +167,7 @@ void check__changes(struct troupe_ctx *ctx, struct world *w, const char *what, i
             check_whole(ctx, w, what, &arena, after);
         else if (!troupe_bytes_equal(*before, after))
             world__mistake(w,
-                           "%s: %s says TROUPE_UNCHANGED, and has changed the state from %s to %s: "
+                           "%s: %s returned TROUPE_UNCHANGED but changed the state from %s to %s: "
                            "the change would never be saved",
                            entity__name(ctx->es, ctx->e), what,
                            show(&arena, ctx->kind->def, *before),

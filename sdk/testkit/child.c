@@ -89,10 +89,10 @@ static void describe_end(struct world *w, int status)
         snprintf(w->p->text, sizeof w->p->text, "%s did not return within %u ms", callback,
                  w->child_ms == 0 ? CHILD_MS_DEFAULT : w->child_ms);
     else if (number != 0)
-        snprintf(w->p->text, sizeof w->p->text, "%s ended the process: SIG%s (%s)", callback,
+        snprintf(w->p->text, sizeof w->p->text, "%s crashed the process: SIG%s (%s)", callback,
                  sigabbrev_np(number), strsignal(number));
     else
-        snprintf(w->p->text, sizeof w->p->text, "%s ended the process with exit code %d", callback,
+        snprintf(w->p->text, sizeof w->p->text, "%s exited the process with code %d", callback,
                  WEXITSTATUS(status));
     fprintf(stderr, "troupe/test.h: %s\n", w->p->text);
 }

@@ -51,7 +51,7 @@ static uint64_t number_or(struct run *r, const char *what, uint64_t fallback)
     if (!next(r))
         return fallback;
     if (!json_scan_uint(&r->s, &value)) {
-        fail(r, "%s is a whole number from 0 on", what);
+        fail(r, "%s must be a non-negative integer", what);
         return fallback;
     }
     return value;
@@ -72,7 +72,7 @@ static const char *text_or_null(struct run *r, const char *what)
     if (!next(r))
         return NULL;
     if (!json_scan_string(&r->s, &r->arena, &text)) {
-        fail(r, "%s is a string, without U+0000", what);
+        fail(r, "%s must be a string without U+0000", what);
         return NULL;
     }
     return arena_printf(&r->arena, "%.*s", (int)text.len, (const char *)text.data);
@@ -91,7 +91,7 @@ static struct troupe_bytes value(struct run *r)
 {
     struct troupe_bytes value = {0};
     if (next(r) && !json_scan_value(&r->s, &value))
-        fail(r, "what is sent has to be JSON");
+        fail(r, "the payload must be JSON");
     return value;
 }
 
@@ -111,7 +111,8 @@ static const char *entity_or_null(struct run *r)
     if (name == NULL)
         return NULL;
     if (name_parse(troupe_bytes_of(name), &kind, &id, &why) != 0)
-        fail(r, "\"%s\" is no name of an entity, as \"counter/7\" is one: %s", name, why);
+        fail(r, "invalid entity name \"%s\" (expected kind/id, such as \"counter/7\"): %s", name,
+             why);
     else
         check_kind(r, kind);
     return name;
@@ -129,7 +130,7 @@ static const char *entity(struct run *r)
 static const char *receiver(struct run *r)
 {
     struct json_scan before = r->s;
-    const char *name = text_or_null(r, "whom messages are for");
+    const char *name = text_or_null(r, "the recipient");
     if (name != NULL && strchr(name, '/') != NULL) {
         r->s = before;
         return entity_or_null(r);
@@ -277,9 +278,9 @@ static void run_begin(struct run *r)
 /* Returns the place of a call that was begun, and not waited for yet. */
 static uint64_t *begun(struct run *r)
 {
-    uint64_t n = number(r, "the number of a call");
+    uint64_t n = number(r, "the call number");
     if (!has_failed(r) && (n == 0 || n > r->c->begun_n || r->c->begun[n - 1] == 0))
-        fail(r, "there is no call %llu, or it has been waited for", (unsigned long long)n);
+        fail(r, "call %llu does not exist or was already awaited", (unsigned long long)n);
     return has_failed(r) ? NULL : &r->c->begun[n - 1];
 }
 
@@ -304,7 +305,7 @@ static void run_is_answered(struct run *r)
 static void run_retry(struct run *r)
 {
     if (r->w->p->last == NULL) {
-        fail(r, "there is no last call");
+        fail(r, "no previous call to retry");
         return;
     }
     world_retry(r->w);
@@ -321,9 +322,9 @@ static void run_now(struct run *r)
 
 static void run_advance(struct run *r)
 {
-    uint64_t ms = number(r, "how many ms pass");
+    uint64_t ms = number(r, "the duration in ms");
     if (ms > UINT64_MAX / 2 / TESTCLUSTER_MS)
-        fail(r, "so much time does not pass");
+        fail(r, "the duration is too long");
     if (has_failed(r))
         return;
     world_advance(r->w, ms);
@@ -454,7 +455,7 @@ static void run_publish(struct run *r)
     if (!has_failed(r) && name_check_topic(troupe_bytes_of(topic), &why) != 0)
         fail(r, "\"%s\": %s", topic, why);
     else if (event.len > TROUPE_EVENT_BYTES_MAX)
-        fail(r, "an event has at most 64 KiB");
+        fail(r, "an event must be at most 64 KiB");
     if (has_failed(r))
         return;
     world_publish(r->w, topic, event);
@@ -463,7 +464,7 @@ static void run_publish(struct run *r)
 
 static void run_logged(struct run *r)
 {
-    const char *part = text(r, "a text");
+    const char *part = text(r, "a string");
     if (!has_failed(r))
         put_bool(r, world_logged(r->w, part));
 }
@@ -478,7 +479,7 @@ static void run_forget(struct run *r)
 static void run_lose(struct run *r)
 {
     const char *to = receiver(r);
-    uint64_t n = number_or(r, "how many messages", 1);
+    uint64_t n = number_or(r, "the number of messages", 1);
     if (!has_failed(r))
         world_lose(r->w, to, n);
 }
@@ -486,28 +487,28 @@ static void run_lose(struct run *r)
 static void run_delay(struct run *r)
 {
     const char *to = receiver(r);
-    uint64_t ms = number(r, "how many ms"), n = number_or(r, "how many messages", 1);
+    uint64_t ms = number(r, "the time in ms"), n = number_or(r, "the number of messages", 1);
     if (!has_failed(r))
         world_delay(r->w, to, n, ms);
 }
 
 static void run_fail_commits(struct run *r)
 {
-    uint64_t n = number(r, "how many commits");
+    uint64_t n = number(r, "the number of commits");
     if (!has_failed(r))
         world_fail_commits(r->w, n);
 }
 
 static void run_delay_commits(struct run *r)
 {
-    uint64_t ms = number(r, "how many ms");
+    uint64_t ms = number(r, "the time in ms");
     if (!has_failed(r))
         world_delay_commits(r->w, ms);
 }
 
 static void run_repeat(struct run *r)
 {
-    uint64_t n = number_or(r, "how many errands", 1);
+    uint64_t n = number_or(r, "the number of errands", 1);
     if (!has_failed(r))
         r->w->p->remote->repeats = n;
 }
@@ -623,7 +624,7 @@ static void run(struct run *r)
 {
     r->command = "test";
     if (!json_scan_enter(&r->s, '[')) {
-        fail(r, "a list is wanted: the command, then its arguments");
+        fail(r, "expected a list: the command, then its arguments");
         return;
     }
     const char *name = text(r, "the command");
@@ -636,7 +637,7 @@ static void run(struct run *r)
         commands[i].run(r);
         return;
     }
-    fail(r, "there is no such command");
+    fail(r, "unknown command");
 }
 
 /* ---- answers ---- */

@@ -24,8 +24,8 @@ static void run_until(struct world *w, bool (*condition)(struct world *w, const 
     uint64_t until_ns = w->p->t.now.mono_ns + MOVES_MS * TESTCLUSTER_MS;
     while (!condition(w, entity)) {
         if (!world__once(w, until_ns))
-            world__misuse("%s does not end within %d s of the world's time: set TROUPE_TEST_LOG=1 "
-                          "to see the nodes' log",
+            world__misuse("%s did not finish within %d s of virtual time: set TROUPE_TEST_LOG=1 to "
+                          "see the nodes' log",
                           what, MOVES_MS / 1000);
     }
 }
@@ -248,6 +248,6 @@ void world_put_state(struct world *w, const char *entity, uint32_t state_version
                                             .rows_n = 1}};
     ask_store(w, &save);
     if (save.u.save.applied != 1)
-        world__misuse("world_put_state: %s is somebody else's", entity);
+        world__misuse("world_put_state: %s has another owner", entity);
     world__leave(w);
 }

@@ -63,7 +63,7 @@ struct troupe_bytes frames_receive(struct frames *f)
     const uint8_t *head = f->bytes + f->at;
     size_t len = (size_t)head[0] << 24 | (size_t)head[1] << 16 | (size_t)head[2] << 8 | head[3];
     if (len > WORKER_FRAME_BYTES_MAX)
-        frames_refuse(f, "a frame has at most 16 MiB; 4 bytes with its length come first");
+        frames_refuse(f, "a frame must start with a 4-byte length and be at most 16 MiB");
     fill(f, HEAD_BYTES + len);
     struct troupe_bytes frame = troupe_bytes(f->bytes + f->at + HEAD_BYTES, len);
     f->at += HEAD_BYTES + len;

@@ -35,7 +35,8 @@ struct place look__find(struct world *w, const char *entity)
     const char *why;
     struct place at = {0};
     if (name_parse(troupe_bytes_of(entity), &at.kind, &at.id, &why) != 0)
-        world__misuse("\"%s\" is no name of an entity, as \"counter/7\" is one: %s", entity, why);
+        world__misuse("invalid entity name \"%s\" (expected kind/id, such as \"counter/7\"): %s",
+                      entity, why);
     if (look__kind(w, at.kind) == NULL)
         world__misuse("%s: this world has no kind \"%.*s\"", entity, (int)at.kind.len,
                       (const char *)at.kind.data);
@@ -127,7 +128,7 @@ static const ProtobufCMessageDescriptor *type_of(struct world *w, const char *en
 {
     const struct troupe_kind *kind = look__kind(w, look__find(w, entity).kind);
     if (kind->state == NULL)
-        world__misuse("%s: the state of kind %s is no message: use world_state_bytes", entity,
+        world__misuse("%s: the state of kind %s is not a message: use world_state_bytes", entity,
                       kind->name);
     return kind->state;
 }
@@ -140,7 +141,7 @@ const void *world_state(struct world *w, const char *entity)
     if (!look_at_state(w, entity, &state))
         return NULL;
     if (unpack_message(&w->p->shown, type, state, &message) != 0)
-        world__misuse("%s: its saved state is no %s", entity, type->name);
+        world__misuse("%s: its saved state is not a valid %s", entity, type->name);
     return message;
 }
 
@@ -152,7 +153,7 @@ const char *world_state_json(struct world *w, const char *entity)
     if (!look_at_state(w, entity, &state))
         return NULL;
     if (json_from_message(&w->p->shown, type, state, false, &text, why) != 0)
-        world__misuse("%s: its saved state is no %s: %s", entity, type->name, why);
+        world__misuse("%s: its saved state is not a valid %s: %s", entity, type->name, why);
     return (const char *)text.data;
 }
 

@@ -13,19 +13,14 @@
 #include "sdk/testkit/remote.h"
 
 static const char help[] =
-    "Usage: troupe world [--seed N] [--now MS]\n"
-    "\n"
-    "A world of entities in virtual time, for tests of kinds in any language. A test starts it, "
-    "and\n"
-    "speaks with it over standard input and output: frames of JSON, which\n"
-    "docs/testing-kinds.md describes. For Python there is troupe.test.World, which does that.\n"
-    "\n"
-    "  --seed N   for everything that is random [1]\n"
-    "  --now MS   what time it is at first, in ms since 1970 [1800000000000]\n"
-    "  --help, --version\n"
-    "\n"
-    "With TROUPE_TEST_LOG=1 in the environment, the log of the world's nodes is on standard "
-    "error.\n";
+    "Usage: troupe world [--seed N] [--now MS]\n\n"
+    "Runs entities in virtual time, to test kinds in any language. A test starts this program\n"
+    "and exchanges JSON frames with it over standard input and output. The World classes of\n"
+    "the TypeScript and Python SDKs do this for you; see docs/guides/testing.md.\n\n"
+    "  --seed N   random seed [1]\n"
+    "  --now MS   initial time, in ms since 1970 [1800000000000]\n"
+    "  --help, --version\n\n"
+    "Set TROUPE_TEST_LOG=1 to print the nodes' log to standard error.\n";
 
 /* Ends the program if the option has no such number. */
 static uint64_t number_of(const char *option, const char *text)
@@ -54,8 +49,7 @@ static struct world_start read_options(int argc, char **argv)
             puts("troupe-world " TROUPE_VERSION);
             exit(0);
         } else {
-            fprintf(stderr, "troupe world: there is no option %s; see troupe world --help\n",
-                    argv[i]);
+            fprintf(stderr, "troupe world: unknown option %s; see troupe world --help\n", argv[i]);
             exit(2);
         }
     }
@@ -78,7 +72,7 @@ static struct troupe_bytes receive(struct frames *frames)
 {
     struct troupe_bytes frame = frames_receive(frames);
     if (!utf8_is_valid(frame))
-        frames_refuse(frames, "a message has to be UTF-8");
+        frames_refuse(frames, "a message must be UTF-8");
     return frame;
 }
 
@@ -91,8 +85,8 @@ int main(int argc, char **argv)
     descriptors_fill();
     struct world_start start = read_options(argc, argv);
     if (isatty(STDIN_FILENO)) {
-        fprintf(stderr, "troupe world: a test starts this, and speaks with it over standard input; "
-                        "see troupe world --help\n");
+        fprintf(stderr, "troupe world: this program is not interactive; tests control it over "
+                        "standard input. See troupe world --help\n");
         return 2;
     }
     take_line(&frames);
@@ -101,6 +95,6 @@ int main(int argc, char **argv)
     struct commands commands = {.w = w, .frames = &frames};
     for (;;) {
         if (!commands_run(&commands, receive(&frames)))
-            frames_refuse(&frames, "a command is wanted, such as {\"test\":[\"advance\",1000]}");
+            frames_refuse(&frames, "expected a command, such as {\"test\":[\"advance\",1000]}");
     }
 }

@@ -82,8 +82,8 @@ int messages__sends(void *data, struct troupe_bytes kind, struct troupe_bytes id
              (const char *)id.data);
     if (!known && look__kind(by->w, kind) == NULL)
         world__mistake(by->w,
-                       "an entity sends \"%.*s\" to %s, and this world has no kind \"%.*s\": open "
-                       "the world with it, or with a kind of that name that stands in for it",
+                       "an entity sends \"%.*s\" to %s, but this world has no kind \"%.*s\": add "
+                       "that kind, or a stub with its name, to the world",
                        (int)method.len, (const char *)method.data, to, (int)kind.len,
                        (const char *)kind.data);
     else if (!known)

@@ -11,7 +11,7 @@ static struct troupe_bytes pack(struct world *w, const char *entity, const Proto
 {
     const struct troupe_kind *kind = look__kind(w, look__find(w, entity).kind);
     if (state->descriptor != kind->state)
-        world__misuse("%s: that is no state of kind %s", entity, kind->name);
+        world__misuse("%s: not a valid state of kind %s", entity, kind->name);
     return pack_message(&w->p->request, state);
 }
 
@@ -91,7 +91,7 @@ static enum troupe_status reread(struct world *w, const char *entity,
     while (w->p->rereads && world__once(w, until_ns))
         continue;
     if (w->p->rereads)
-        end(w, TROUPE_ABORTED, "the entity has lost its state meanwhile");
+        end(w, TROUPE_ABORTED, "the entity lost its state during the operation");
     while ((at = look__find(w, entity)).e != NULL && !list_is_empty(&at.e->gate) &&
            world__once(w, until_ns))
         continue;

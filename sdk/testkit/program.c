@@ -140,7 +140,7 @@ static int search_state(const struct pass *p, struct troupe_ctx *ctx, int outcom
 {
     if (ctx->kind->layout == NULL || !dangling__search(ctx, p->scope))
         return outcome;
-    fprintf(stderr, "troupe/test.h: %s crashes: %s\n", entity__name(ctx->es, ctx->e), ctx->crash);
+    fprintf(stderr, "troupe/test.h: %s crashed: %s\n", entity__name(ctx->es, ctx->e), ctx->crash);
     return TROUPE_CRASH;
 }
 
@@ -290,11 +290,11 @@ static const struct troupe_kind *wrap(const struct troupe_kind *real)
 struct program *program_new(const struct troupe_plugin *plugin)
 {
     if (plugin->abi < ABI_OLDEST || plugin->abi > TROUPE_ENTITY_ABI)
-        world__misuse("plug-in \"%s\" was compiled against interface %u of troupe/entity.h, and "
-                      "this is %d: compile it anew",
+        world__misuse("plugin \"%s\" was compiled against interface %u of troupe/entity.h, "
+                      "expected %d: recompile it",
                       plugin->name, plugin->abi, TROUPE_ENTITY_ABI);
     if (plugin->kinds_n == 0)
-        world__misuse("plug-in \"%s\" has no kinds: a world needs one at least", plugin->name);
+        world__misuse("plugin \"%s\" has no kinds: a world needs at least one", plugin->name);
     install_hooks();
     struct program *p = world__allocate(sizeof *p);
     p->n = plugin->kinds_n;

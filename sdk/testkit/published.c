@@ -54,7 +54,7 @@ void world_publish(struct world *w, const char *topic, struct troupe_bytes paylo
     if (name_check_topic(troupe_bytes_of(topic), &why) != 0)
         world__misuse("\"%s\": %s", topic, why);
     if (payload.len > TROUPE_EVENT_BYTES_MAX)
-        world__misuse("%s: an event has at most 64 KiB", topic);
+        world__misuse("%s: an event must be at most 64 KiB", topic);
     if (!world__enter(w))
         return;
     request.payload = pack_binary(payload);
@@ -81,12 +81,12 @@ const void *world_view(struct world *w, const char *entity)
     const struct troupe_kind *kind = look__kind(w, look__find(w, entity).kind);
     ProtobufCMessage *message;
     if (kind->view == NULL)
-        world__misuse("%s: the view of kind %s is no message: use world_view_bytes", entity,
+        world__misuse("%s: the view of kind %s is not a message: use world_view_bytes", entity,
                       kind->name);
     struct troupe_bytes view = world_view_bytes(w, entity);
     if (view.data == NULL)
         return NULL;
     if (unpack_message(&w->p->shown, kind->view, view, &message) != 0)
-        world__misuse("%s: what it shows is no %s", entity, kind->view->name);
+        world__misuse("%s: its view is not a valid %s", entity, kind->view->name);
     return message;
 }

@@ -177,12 +177,12 @@ static void unchecked(struct world *w, struct troupe_bytes frame)
     else if (worker_frame_is(frame, "idle", &text))
         good = take_idle(r, text);
     else if (worker_frame_is(frame, "test", &text))
-        frames_refuse(r->frames, "a command has come while the world waits for answers to errands: "
-                                 "a handler cannot use the world that runs it");
+        frames_refuse(r->frames, "received a command while waiting for the worker's results: a "
+                                 "handler cannot use the world that runs it");
     else
         good = json_is_value(frame, &text);
     if (!good)
-        frames_refuse(r->frames, "it has sent what is no message of the protocol");
+        frames_refuse(r->frames, "the worker sent an invalid protocol message");
 }
 
 /* ---- what it is told ---- */
@@ -338,12 +338,12 @@ static void check_result(struct troupe_ctx *ctx, const struct worker_entity *a,
     if (r->what != ERRAND_WORKED || r->state.len == 0 || is_same(a->state, r->state))
         return;
     if (r->keep == TROUPE_UNCHANGED)
-        world__mistake(by->w,
-                       "%s: the result of %s is \"read\", and has another state: the change would "
-                       "never be saved",
-                       entity__name(ctx->es, ctx->e), what);
+        world__mistake(
+            by->w,
+            "%s: %s returned \"read\" but changed the state: the change would never be saved",
+            entity__name(ctx->es, ctx->e), what);
     else if (reads)
-        world__mistake(by->w, "%s: %s is to read only, and has changed the state",
+        world__mistake(by->w, "%s: %s is read-only but changed the state",
                        entity__name(ctx->es, ctx->e), what);
 }
 
@@ -362,15 +362,15 @@ static enum troupe_outcome info(struct troupe_ctx *ctx, void *state, const struc
     static const struct {
         enum worker_type type;
         const char *news;
-    } all[] = {[TROUPE_INFO_TIMER] = {WORKER_TIMER, "a timer has run out"},
+    } all[] = {[TROUPE_INFO_TIMER] = {WORKER_TIMER, "a timer expired"},
                [TROUPE_INFO_REMINDER] = {WORKER_REMINDER, "a reminder is due"},
-               [TROUPE_INFO_SENT] = {WORKER_SENT, "a durable send was given up"},
-               [TROUPE_INFO_EVENT] = {WORKER_EVENT, "an event has come"}};
+               [TROUPE_INFO_SENT] = {WORKER_SENT, "a durable send failed"},
+               [TROUPE_INFO_EVENT] = {WORKER_EVENT, "an event arrived"}};
     const struct witness *by = ctx->es->watch->data;
     const struct worker_entity *a = state;
     if (i->type != TROUPE_INFO_REPLY &&
         (ctx->kind->worker->handles & (1U << all[i->type].type)) == 0)
-        world__mistake(by->w, "%s: %s, and the kind does not handle \"%s\": nobody hears of it",
+        world__mistake(by->w, "%s: %s, but the kind does not handle \"%s\"",
                        entity__name(ctx->es, ctx->e), all[i->type].news,
                        worker_type_names[all[i->type].type]);
     else if (a->result != NULL)
@@ -409,7 +409,7 @@ int remote_open(struct remote *r, struct frames *frames, struct troupe_bytes hel
     callbacks.call = call;
     callbacks.info = info;
     if (!worker_frame_is(hello, "hello", &text)) {
-        snprintf(why, WORKER_WHY_BYTES, "the first message has to be hello");
+        snprintf(why, WORKER_WHY_BYTES, "the first message must be hello");
         return TROUPE_EMALFORMED;
     }
     r->spoken = arena_copy(&r->arena, hello);

@@ -47,10 +47,10 @@ void calm__rest(struct world *w)
     while (is_busy(t)) {
         if (world__once(w, until_ns))
             continue;
-        world__mistake(w,
-                       "entities still send each other messages after %d s: do they ask again at "
-                       "once when they are refused?",
-                       REST_MS / 1000);
+        world__mistake(
+            w,
+            "entities still send each other messages after %d s; check for retries without a delay",
+            REST_MS / 1000);
         return;
     }
 }

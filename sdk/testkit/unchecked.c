@@ -170,8 +170,8 @@ void unchecked__end(struct world *w, struct troupe_ctx *ctx, int outcome, bool h
         child__end();
     if (outcome != TROUPE_CRASH && len == h->of_child_len && memcmp(own, h->of_child, len) == 0)
         world__mistake(w,
-                       "%s: %s goes on as if %s had succeeded, which has returned %s: %s. Look at "
-                       "its result; if the loss is meant, say so with troupe_log",
+                       "%s: %s ignores the failure of %s, which returned %s: %s. Check the result, "
+                       "or call troupe_log if the loss is intended",
                        entity__name(ctx->es, ctx->e), h->what, h->function,
                        troupe_error_name(h->rc), h->why);
     free(own);

@@ -71,8 +71,8 @@ void world__start(struct world *w, uint32_t n, struct program *program)
     if (w->p->remote != NULL)
         remote__join(w, n);
     if (!testcluster_until(&w->p->t, serves, n, WORLD_SERVES_MS))
-        world__misuse("the node does not serve within %d s of the world's time: set "
-                      "TROUPE_TEST_LOG=1 to see its log",
+        world__misuse("the node was not ready within %d s of virtual time: set TROUPE_TEST_LOG=1 "
+                      "to see its log",
                       WORLD_SERVES_MS / 1000);
 }
 

@@ -76,7 +76,7 @@ def load(cluster: Cluster, calls: int, batch: int, in_flight: int) -> None:
     Path(cluster.folder, "calls").write_text("".join(line % (i % COUNTERS) for i in range(calls)))
     words = f"load calls --json --batch {batch} --in-flight {in_flight} --node {cluster.address}"
     told = json.loads(troupe(*words.split(), folder=cluster.folder))
-    show(f"troupe load, {in_flight} x {batch} under way", told["calls"], told["seconds"])
+    show(f"troupe load, {in_flight} x {batch} in flight", told["calls"], told["seconds"])
 
 
 def main() -> None:
@@ -92,7 +92,7 @@ def main() -> None:
             show("Client, 16 threads", len(times), SECONDS, times)
         for many in (1, 64, 1000):
             times = with_async_client(address, partial(under_way, many=many))
-            show(f"AsyncClient, {many:,} under way", len(times), SECONDS, times)
+            show(f"AsyncClient, {many:,} in flight", len(times), SECONDS, times)
         load(cluster, 20_000, 1, 1)
         load(cluster, 200_000, 1, 64)
         load(cluster, 200_000, 16, 64)

@@ -96,7 +96,7 @@ class Callers(unittest.TestCase):
         proof: Any = "password"
         for wrong, text in [
             (Caller("a" * 80), "79 bytes"),
-            (Caller("ann", proof), "proof is certificate"),
+            (Caller("ann", proof), "proof must be certificate"),
             (Caller("ann", claims={"a": "a" * 1024}), "1,024 bytes"),
         ]:
             with self.assertRaisesRegex(ValueError, text):

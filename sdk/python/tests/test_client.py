@@ -46,7 +46,7 @@ class Calls(unittest.IsolatedAsyncioTestCase):
             await troupe.call("a/1", "b", ack="replica", on_ack=told.append)
             with self.assertRaises(errors.NotFound):
                 await troupe.call("a/1", "b", on_ack=told.append)
-            with self.assertRaisesRegex(errors.InvalidArgument, "'Replica': there are"):
+            with self.assertRaisesRegex(errors.InvalidArgument, "'Replica': expected"):
                 await troupe.call("a/1", "b", ack="Replica")  # type: ignore[arg-type]
         self.assertEqual(told, ["replica", "durable"])
 
@@ -224,7 +224,7 @@ class NoAnswer(unittest.IsolatedAsyncioTestCase):
         self.assertFalse(caught.exception.maybe_executed)
         self.assertEqual(
             caught.exception.text,
-            f"no node answers (127.0.0.1:{port}: Connection refused); the call was not executed",
+            f"no node is reachable (127.0.0.1:{port}: Connection refused); the call was not executed",
         )
 
     async def test_the_answer_does_not_come(self) -> None:
@@ -238,8 +238,8 @@ class NoAnswer(unittest.IsolatedAsyncioTestCase):
     async def test_something_else_answers(self) -> None:
         for says, why in (
             (b"HTTP/1.1 400 Bad Request\r\n\r\n", "does not speak Troupe's RPC"),
-            (b"\x15\x03\x03\x00\x02\x02\x28", "takes TLS only"),
-            (b"", "hung up"),
+            (b"\x15\x03\x03\x00\x02\x02\x28", "requires TLS"),
+            (b"", "closed the connection"),
         ):
 
             async def serve(

@@ -54,7 +54,7 @@ class OneNode(WithNodes):
             note = "A" * (20 << 20)
             with self.assertRaisesRegex(errors.InvalidArgument, "at most 64 fit"):
                 client.call("counter/a", "set", {"note": note})
-            with self.assertRaisesRegex(errors.ResourceExhausted, "a message has at most 32"):
+            with self.assertRaisesRegex(errors.ResourceExhausted, "the limit is 32 MiB"):
                 client.call("counter/a", "set", {"note": note + note})
             client.call("counter/a", "read")
 
@@ -146,7 +146,7 @@ class Keys(WithNodes):
         with self.assertRaises(errors.Unauthenticated):
             nobody(Counter, "a").read()
         plain = Client(cluster.address, timeout=1)
-        with self.assertRaisesRegex(Unanswered, "the node there takes TLS only"):
+        with self.assertRaisesRegex(Unanswered, "the node requires TLS"):
             plain(Counter, "a").read()
 
     def test_who_has_other_keys(self) -> None:
@@ -158,9 +158,15 @@ class Keys(WithNodes):
         cluster = self.cluster(1, *options.split(), folder=self.folder)
         mine, other = self.keys("alice"), self.keys("other/alice")
         for keys, why in (
-            ({**other, "tls_ca": self.folder / "other" / "ca.pem"}, "its certificate is not good"),
-            ({**other, "tls_ca": mine["tls_ca"]}, "it does not know the CA of our certificate"),
-            ({"tls_ca": mine["tls_ca"]}, "it wants a certificate"),
+            (
+                {**other, "tls_ca": self.folder / "other" / "ca.pem"},
+                "the node's certificate is invalid",
+            ),
+            (
+                {**other, "tls_ca": mine["tls_ca"]},
+                "does not trust the CA of the client certificate",
+            ),
+            ({"tls_ca": mine["tls_ca"]}, "the node requires a certificate"),
         ):
             client = Client(cluster.address, timeout=1, **keys)
             with self.subTest(why), self.assertRaisesRegex(Unanswered, why):
@@ -179,7 +185,7 @@ class Keys(WithNodes):
         with Client(cluster.address, cluster_secret_file=secret) as client:
             self.assertEqual(client(Counter, "a").incr(), {"value": "1"})
         client = Client(cluster.address, cluster_secret_file=wrong, timeout=1)
-        with self.assertRaisesRegex(Unanswered, "shares no secret"):
+        with self.assertRaisesRegex(Unanswered, "no matching secret"):
             client(Counter, "a").read()
 
 

@@ -32,23 +32,23 @@ class Addresses(unittest.TestCase):
 
     def test_a_bad_one_is_named(self) -> None:
         for text, why in (
-            ("", "there is no address"),
-            (" , ", "there is no address"),
+            ("", "no address given"),
+            (" , ", "no address given"),
             ("n1,n2:", '"n2:": the port must be a number'),
             ("n1:0", "the port must be a number from 1 to 65535"),
             ("n1:65536", "the port must be a number"),
             ("n1:٣", "the port must be a number"),
             ("7700", '"7700": the host is missing'),
             (":7700", "the host is missing"),
-            ("::1", "an IPv6 address belongs in brackets"),
+            ("::1", "an IPv6 address must be in brackets"),
             ("[::1", 'a "]" is missing'),
             ("[::1]7700", 'only ":port" may follow'),
             ("[n1]:7700", "not an IPv6 address"),
-            ("http://n1", "this version speaks tcp and ipc only"),
-            ("tls://n1", "TLS comes with the files for it"),
-            ("n1 n2", "a host consists of letters"),
+            ("http://n1", "only tcp and ipc are supported"),
+            ("tls://n1", "enable TLS with options"),
+            ("n1 n2", "a host may contain only letters"),
             ("ipc://", "the path is missing"),
-            ("ipc:///" + "x" * 107, "longer than the 107 bytes"),
+            ("ipc:///" + "x" * 107, "limit of 107 bytes"),
             (",".join(["n1"] * 65), "more than 64 addresses"),
         ):
             with self.subTest(text), self.assertRaisesRegex(ValueError, why):
@@ -70,22 +70,22 @@ class Names(unittest.TestCase):
     def test_a_bad_one_is_named(self) -> None:
         troupe = Client("127.0.0.1:1")
         for entity, method, why in (
-            ("venue", "b", "an entity's name is kind/id, as in venue/42"),
-            ("Venue/1", "b", "a kind is 1 to 63 characters out of a-z"),
-            ("/1", "b", "a kind is"),
-            ("$/1", "b", "a kind is"),
-            ("venue/", "b", "an id is 1 to 255 bytes of UTF-8"),
-            ("venue/" + "ü" * 128, "b", "an id is 1 to 255 bytes"),
-            ("venue/\ud800", "b", "an id is 1 to 255 bytes of UTF-8"),
-            ("venue/1", "", "no name of a method"),
-            ("venue/1", "a b", "no name of a method"),
+            ("venue", "b", "expected kind/id, such as venue/42"),
+            ("Venue/1", "b", "a kind must be 1 to 63 characters from a-z"),
+            ("/1", "b", "a kind must be"),
+            ("$/1", "b", "a kind must be"),
+            ("venue/", "b", "an id must be 1 to 255 bytes of UTF-8"),
+            ("venue/" + "ü" * 128, "b", "an id must be 1 to 255 bytes"),
+            ("venue/\ud800", "b", "an id must be 1 to 255 bytes of UTF-8"),
+            ("venue/1", "", "not a valid method name"),
+            ("venue/1", "a b", "not a valid method name"),
         ):
             with self.subTest(entity), self.assertRaisesRegex(errors.InvalidArgument, why):
                 troupe.call(entity, method)
-        with self.assertRaisesRegex(errors.InvalidArgument, "a topic is 1 to 255 bytes"):
+        with self.assertRaisesRegex(errors.InvalidArgument, "a topic must be 1 to 255 bytes"):
             troupe.watch("")
         for timeout in (0, -1, 3601, math.nan):
-            with self.assertRaisesRegex(ValueError, "a timeout is above 0"):
+            with self.assertRaisesRegex(ValueError, "a timeout must be above 0"):
                 troupe.call("a/1", "b", timeout=timeout)
 
 
@@ -94,7 +94,7 @@ class Arguments(unittest.TestCase):
         loop: list[object] = []
         loop.append(loop)
         for value, error, why in (
-            ({"a": object()}, TypeError, "<object object at .*> cannot be JSON"),
+            ({"a": object()}, TypeError, "<object object at .*> is not JSON serializable"),
             ({"a": asyncio.sleep(0)}, TypeError, "`await` is missing"),
             ({"a": math.nan}, ValueError, "Out of range float values"),
             ({"a": loop}, RecursionError, ""),
@@ -129,16 +129,16 @@ class Files(unittest.TestCase):
         secret = self.write("secret", "# ours\n\n" + "a" * 64 + "\n")
         cases: list[tuple[dict[str, Any], str]] = [
             ({"token_file": self.folder / "none"}, "none: No such file"),
-            ({"token_file": text}, "text: its first line is no token"),
-            ({"token_file": self.write("open", "a" * 40, 0o644)}, "everybody on this machine can"),
-            ({"token_file": self.write("quoted", '"' + "a" * 40 + '"')}, "no quotation marks"),
-            ({"token_file": self.write("wide", "a\0" * 40)}, "UTF-16: save it as UTF-8"),
-            ({"tls_ca": text}, "text: there is no certificate of a CA in it"),
+            ({"token_file": text}, "text: invalid token on line 1"),
+            ({"token_file": self.write("open", "a" * 40, 0o644)}, "the file is world-readable"),
+            ({"token_file": self.write("quoted", '"' + "a" * 40 + '"')}, "without quotes"),
+            ({"token_file": self.write("wide", "a\0" * 40)}, "UTF-16; save it as UTF-8"),
+            ({"tls_ca": text}, "text: no valid CA certificate found"),
             ({"tls_ca": self.folder / "none"}, "none: No such file"),
-            ({"tls_cert": text}, "a certificate and its key go together"),
+            ({"tls_cert": text}, "must be set together"),
             ({"tls_cert": text, "tls_key": text}, "tls_ca is missing"),
-            ({"cluster_secret_file": text}, "text: line 1 has 5 characters, and a secret needs 32"),
-            ({"cluster_secret_file": self.write("empty", "#\n")}, "there is no secret in it"),
+            ({"cluster_secret_file": text}, "text: line 1 has 5 characters, but a secret needs 32"),
+            ({"cluster_secret_file": self.write("empty", "#\n")}, "no secret found"),
             ({"cluster_secret_file": secret}, "needs Python 3.13"),
         ]
         for files, why in cases:

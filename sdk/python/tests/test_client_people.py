@@ -110,9 +110,9 @@ class WithMocks(unittest.IsolatedAsyncioTestCase):
         self.addCleanup(over.set)
         raises = mock.Mock(side_effect=OSError(f"no {signed(1)}"))
         cases: list[tuple[Any, type[Exception], str]] = [
-            (raises, Unanswered, r"has failed: OSError: no \(a token\); the call was not"),
+            (raises, Unanswered, r"failed: OSError: no \(a token\); the call was not"),
             (over.wait, Unanswered, "the token function has not returned"),
-            (lambda: None, Unanswered, "a token is a str, not NoneType"),
+            (lambda: None, Unanswered, "a token must be a str, not NoneType"),
             (
                 mock.Mock(side_effect=errors.Unauthenticated("log in")),
                 errors.Unauthenticated,

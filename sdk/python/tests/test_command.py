@@ -16,22 +16,22 @@ from node import SOURCE, Node
 MISTAKES = {
     "def f(:\n": "app.py:1: invalid syntax: def f(:",
     "import nothing\n": "app.py:1: ModuleNotFoundError: No module named 'nothing'",
-    "from troupe import Entity\n": "app.py: there is no class of Entity",
-    "class A(Entity):\n    n: int = 0\n\n    b: complex = 0j\n": "app.py:7: A.b cannot be JSON: complex",
-    "from datetime import *\nclass A(Entity):\n    at: date\n": "app.py:6: A.at needs a value to begin with",
-    "class A(Entity):\n    n: int = ''\n": "app.py:5: A.n begins with '', which is not of type int",
-    "class A(Entity):\n    key: str = ''\n": "app.py:5: A.key is something that each entity has",
-    "class A(Entity):\n    n: 'Later'\n": "app.py:4: A has a field that cannot be JSON: Later, which",
+    "from troupe import Entity\n": "app.py: no Entity subclass found",
+    "class A(Entity):\n    n: int = 0\n\n    b: complex = 0j\n": "app.py:7: A.b is not JSON serializable: complex",
+    "from datetime import *\nclass A(Entity):\n    at: date\n": "app.py:6: A.at needs a default value",
+    "class A(Entity):\n    n: int = ''\n": "app.py:5: A.n defaults to '', which is not of type int",
+    "class A(Entity):\n    key: str = ''\n": "app.py:5: A.key is reserved by Entity",
+    "class A(Entity):\n    n: 'Later'\n": "app.py:4: A has a field that is not JSON serializable: Later, which",
     "class A(Entity):\n    pass\nclass B(Entity, kind='a'):\n    pass\n": "app.py:6: B is the kind a, and so is A in app.py:4",
-    "class É(Entity):\n    pass\n": 'app.py:4: É cannot be the kind "é"',
-    "class A(Entity):\n    @durable\n    def bookSeat(self): ...\n": "A.bookSeat cannot be called so: write `book_seat`",
-    "class A(Entity):\n    @durable\n    def send(self): ...\n": "app.py:5: A.send is something that each entity can do",
-    "class A(Entity):\n    @durable\n    def f(self, *a): ...\n": "app.py:5: A.f has *a; callers give each argument by its name",
-    "class A(Entity):\n    @durable\n    def f(self, a: set[complex]): ...\n": "app.py:5: A.f has `a`, which cannot be JSON: complex",
+    "class É(Entity):\n    pass\n": 'app.py:4: É has the invalid kind name "é"',
+    "class A(Entity):\n    @durable\n    def bookSeat(self): ...\n": "A.bookSeat is not a valid method name: use `book_seat`",
+    "class A(Entity):\n    @durable\n    def send(self): ...\n": "app.py:5: A.send is reserved by Entity",
+    "class A(Entity):\n    @durable\n    def f(self, *a): ...\n": "app.py:5: A.f has *a, but callers pass every argument by name",
+    "class A(Entity):\n    @durable\n    def f(self, a: set[complex]): ...\n": "app.py:5: A.f has `a`, which is not JSON serializable: complex",
     "class A(Entity):\n    def __init__(self): ...\n": "app.py:5: A.__init__ would not run",
-    "class A(Entity):\n    @durable\n    @staticmethod\n    def f(): ...\n": "app.py:5: A.f is called for an entity: write `def f(self, …)`",
+    "class A(Entity):\n    @durable\n    @staticmethod\n    def f(): ...\n": "app.py:5: A.f must be an instance method: write `def f(self, …)`",
     "class A(Entity):\n    @durable\n    def f(self): ...\nclass B(A):\n    def f(self): ...\n": "app.py:8: B.f needs a decorator",
-    "class A(Entity):\n    other: 'A'\n": "app.py:5: A.other cannot be JSON: A, which is an entity; keep its id, a str",
+    "class A(Entity):\n    other: 'A'\n": "app.py:5: A.other is not JSON serializable: A, which is an entity; keep its id, a str",
     "class A(Entity):\n    async def on_start(self): ...\n": "app.py:5: A.on_start cannot be async",
     "class A(Entity):\n    def on_event(self, what): ...\n": "app.py:5: A.on_event has to be `def on_event(self, topic, event)`",
     "class A(Entity):\n    def upgrade(self, state, version): ...\n": "has to be `@classmethod def upgrade(cls, state, version)`",
@@ -69,7 +69,7 @@ class Command(unittest.TestCase):
                 self.assertEqual((1, 1), (done.returncode, done.stderr.count("\n")), done.stderr)
 
     def test_files_that_are_none(self) -> None:
-        self.assertIn("b.py: there is no such file", run("b.py", folder=self.folder).stderr)
+        self.assertIn("b.py: no such file", run("b.py", folder=self.folder).stderr)
         Path(self.folder, "queue.py").touch()
         self.assertIn("rename the file", run("queue.py", folder=self.folder).stderr)
 
@@ -78,7 +78,7 @@ class Command(unittest.TestCase):
         for name in ("app.py", "app"):
             done = run(name, folder=self.folder)
             self.assertEqual(2, done.returncode)
-            self.assertIn(f"{name}: shop_item. A node runs them", done.stderr)
+            self.assertIn(f"{name}: shop_item. To run these kinds", done.stderr)
             self.assertIn(f"troupe-node --worker 'python3 -m troupe {name}'", done.stderr)
 
     def test_several_files_that_use_each_other(self) -> None:

@@ -122,7 +122,7 @@ class Entities(unittest.TestCase):
             cart.remind(Cart().nag, after=5, whom="ann")
         with self.assertRaisesRegex(TypeError, "Cart.nag needs whom"):
             cart.remind(cart.nag, after=5)  # type: ignore[call-arg]  # pyright: ignore
-        with self.assertRaisesRegex(TypeError, "arguments by their names"):
+        with self.assertRaisesRegex(TypeError, "arguments by keyword"):
             cart.remind(cart.nag, 7, after=5, whom="ann")
 
     def test_nobody_can_be_asked(self) -> None:

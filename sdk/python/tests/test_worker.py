@@ -41,9 +41,9 @@ class Calls(unittest.TestCase):
             "file": r"FileNotFoundError: no \udc80.txt (",
             "exit": "SystemExit: 3 (",
             "type": "TypeError: Box.count = 'many' is not of type int (",
-            "field": "TypeError: Box has no field colour: write it into the class",
+            "field": "TypeError: Box has no field colour: declare it in the class",
             "inside": "TypeError: Box.items[0].name = None is not of type str",
-            "half": r"TypeError: Box.items: a text with '\ud83c', half a surrogate pair",
+            "half": r"TypeError: Box.items: a string with the unpaired surrogate '\ud83c'",
             "number": "TypeError: Box.items[19].n = nan is not of type int",
             "object": "TypeError: Box.by_number[0][0] = <object ",
         }
@@ -72,7 +72,7 @@ class Calls(unittest.TestCase):
             self.node.call("box/a", "spoil", how="raise")
         ((errand, level, text),) = self.node.logs
         self.assertEqual((1, "error"), (errand, level))
-        self.assertIn("Box.spoil has failed", text)
+        self.assertIn("Box.spoil failed", text)
         self.assertIn('raise ValueError("this is\\nspoilt")', text)
         self.assertEqual(1, text.count('File "'))
 
@@ -84,13 +84,13 @@ class Calls(unittest.TestCase):
         ((_, level, text),) = self.node.logs  # once, and not for each call
         self.assertEqual("error", level)
         self.assertRegex(
-            text, r"Box\.peek is @read and has changed `count`, `items`.* \(\S*trouble\.py:\d+\)$"
+            text, r"Box\.peek is @read but changed `count`, `items`.* \(\S*trouble\.py:\d+\)$"
         )
 
     def test_a_reader_that_changes_something_fails_where_code_is_written(self) -> None:
         strict = Node(TROUBLE, "--strict")
         self.addCleanup(strict.close)
-        with self.assertRaisesRegex(Refused, r"Box\.peek is @read and has changed `count`"):
+        with self.assertRaisesRegex(Refused, r"Box\.peek is @read but changed `count`"):
             strict.call("box/a", "peek")
 
     def test_an_unchanged_state_is_not_sent_again(self) -> None:
@@ -118,8 +118,8 @@ class Calls(unittest.TestCase):
 
     def test_requests_are_checked(self) -> None:
         requests: dict[tuple[tuple[str, Any], ...], str] = {
-            (("name", 7),): "name: 7 is not a text",
-            (): "name: is missing; it has to be a text",
+            (("name", 7),): "name: 7 is not a string",
+            (): "name: is missing; expected a string",
             (("name", "x"), ("nn", 1)): 'there is no field "nn"; did you mean n?',
             (("name", "x"), ("n", "1")): 'n: "1" is not an integer',
         }
@@ -181,15 +181,15 @@ class Effects(unittest.TestCase):
         for how, text in {
             "argument": "Box.put: name=7 is not of type str",
             "method": "Box.due has no decorator",
-            "id": "an id is a str of 1 to 255 bytes",
+            "id": "an id must be a str of 1 to 255 bytes",
             "ask": "only an async method can wait",
             "event": "5 is not of type",
-            "message": "the message to box/b has 300,011 bytes; 262,144 is the limit",
-            "plan": "what Box.due is to be called with has 4,106 bytes; 4,096 is the limit",
-            "label": "the method's name with its label 'due x+…? has 64 bytes; 63 is the limit",
-            "often": "every=0.5 is too often: a second is the least",
-            "news": "the event has 65,537 bytes; 65,536 is the limit",
-            "topic": "the topic 'x+…? has 256 bytes; 255 is the limit",
+            "message": "the message to box/b has 300,011 bytes; the limit is 262,144",
+            "plan": "the request to Box.due has 4,106 bytes; the limit is 4,096",
+            "label": "the method's name with its label 'due x+…? has 64 bytes; the limit is 63",
+            "often": "every=0.5 is too short: the minimum is 1 second",
+            "news": "the event has 65,537 bytes; the limit is 65,536",
+            "topic": "the topic 'x+…? has 256 bytes; the limit is 255",
         }.items():
             text += r".*\(\S*trouble\.py:\d+\)$"
             with self.subTest(how), self.assertRaisesRegex(Refused, text):
@@ -198,7 +198,7 @@ class Effects(unittest.TestCase):
     def test_a_view_that_is_too_large(self) -> None:
         self.node.call("sign/a", "write", text="x" * 65_534)
         with self.assertRaisesRegex(
-            Refused, "what Sign.view returns has 65,537 bytes; 65,536 is the limit"
+            Refused, "the return value of Sign.view has 65,537 bytes; the limit is 65,536"
         ):
             self.node.call("sign/a", "write", text="x" * 65_535)
 
@@ -280,7 +280,7 @@ class Waiting(unittest.TestCase):
             with self.subTest(method):
                 done, after = self.node.run(entity, self.request(method), self.request("quick"))
                 self.assertEqual(["refused", "DEADLINE_EXCEEDED"], done[:2])
-                self.assertRegex(done[2], f"{method} takes longer than 0.2 s")
+                self.assertRegex(done[2], f"{method} timed out after 0.2 s")
                 self.assertIn(after[0], ("durable", "refused"))
                 self.assertIn(method, self.node.logs[-1][2])
 

@@ -370,7 +370,7 @@ class Faults(unittest.TestCase):
     def test_a_reader_that_writes(self) -> None:
         self.jar.put(1)
         with self.assertRaisesRegex(
-            Internal, r"Jar\.spoil is @read and has changed `items` \(\S*test_world\.py:\d+\)"
+            Internal, r"Jar\.spoil is @read but changed `items` \(\S*test_world\.py:\d+\)"
         ):
             self.jar.spoil()
         self.assertEqual([1], self.jar.all())
@@ -392,7 +392,7 @@ class Faults(unittest.TestCase):
     def test_a_method_that_uses_the_world(self) -> None:
         global meddler
         meddler = self.jar.all
-        with self.assertRaisesRegex(Internal, "cannot use the world"):
+        with self.assertRaisesRegex(Internal, "cannot use the test world"):
             self.jar.meddle()
 
     def test_a_closed_world(self) -> None:
@@ -429,7 +429,7 @@ class Waiting(unittest.TestCase):
         self.assertAlmostEqual(before + 9, self.world.now, places=1)
 
     def test_what_takes_too_long(self) -> None:
-        with self.assertRaisesRegex(Exception, "longer than 10 s"):
+        with self.assertRaisesRegex(Exception, "timed out after 10 s"):
             self.world.wait(self.world.begin(Slow, "a", timeout=60).step(11))
         self.assertEqual(0, self.world(Slow, "a").quick())
 

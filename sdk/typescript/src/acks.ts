@@ -6,6 +6,6 @@ export const ACKS: readonly Ack[] = ["memory", "replica", "durable"];
 
 /** Returns the level that a call asks for. Throws a `TypeError` for a word that is none. */
 export function ackOf({ ack = "memory", durable }: CallOptions): Ack {
-  if (!ACKS.includes(ack)) throw new TypeError(`ack "${ack}": there are memory, replica and durable`);
+  if (!ACKS.includes(ack)) throw new TypeError(`invalid ack level "${ack}": expected memory, replica or durable`);
   return durable ? "durable" : ack;
 }

@@ -28,11 +28,13 @@ export function tidyToken(text: string): string {
 
 /** Returns a tidy token. Throws a `TypeError`, which does not show the text, if no node would take it. */
 export function checkToken(text: unknown): string {
-  if (typeof text !== "string") throw new TypeError(`a token is a string, and this is of the type ${typeof text}`);
+  if (typeof text !== "string") throw new TypeError(`a token must be a string, not ${typeof text}`);
   const token = tidyToken(text);
   if (token.length > TOKEN_BYTES_MAX)
-    throw new TypeError(`a token has at most ${TOKEN_BYTES_MAX} signs, and this has ${token.length}: leave out claims`);
-  if (/[^!-~]|["']/.test(token)) throw new TypeError("a token is one word of ASCII, without quotation marks");
+    throw new TypeError(
+      `the token has ${token.length} characters, but the limit is ${TOKEN_BYTES_MAX}; remove some claims`,
+    );
+  if (/[^!-~]|["']/.test(token)) throw new TypeError("a token must be ASCII without whitespace or quotes");
   return token;
 }
 
@@ -102,7 +104,7 @@ export class Renewal {
     const patience = inBackground(renewalTimes.patience);
     try {
       const given = await Promise.race([this.#fetch(), patience.over]);
-      if (!given) throw new Error(`it has not returned within ${renewalTimes.patience / 1000} s`);
+      if (!given) throw new Error(`it did not return within ${renewalTimes.patience / 1000} s`);
       this.#take(given.text, given.leftMs);
       this.#failure = undefined;
       this.#pauseMs = renewalTimes.pause;
@@ -135,7 +137,7 @@ export class Renewal {
 function failureOf(error: unknown): Refused {
   if (error instanceof Refused) return error;
   const why = (error instanceof Error ? error.message : String(error)).replace(/eyJ[\w.-]+/g, "(a token)");
-  return new Refused("UNAVAILABLE", `the token function has failed: ${why}`);
+  return new Refused("UNAVAILABLE", `the token function failed: ${why}`);
 }
 
 /** Begins a wait that keeps no process alive. */

@@ -26,5 +26,5 @@ export function issuesText(issues: readonly Issue[]): string {
     const place = (path ?? []).map((part) => String(typeof part === "object" ? part.key : part)).join(".");
     return place === "" ? message : `${place}: ${message}`;
   });
-  return texts.join("; ") || "the request does not fit";
+  return texts.join("; ") || "the request does not match the schema";
 }

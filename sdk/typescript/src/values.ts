@@ -70,12 +70,12 @@ export function isPlain(value: unknown, depth = DEPTH_MAX): boolean {
 function spell(value: unknown, name: string, around: object[]): string {
   switch (typeof value) {
     case "string":
-      if (!isWellFormed(value)) throw new TypeError(`${name} has half of a character that was cut in two`);
+      if (!isWellFormed(value)) throw new TypeError(`${name} contains an unpaired surrogate`);
       return JSON.stringify(value);
     case "boolean":
       return String(value);
     case "number":
-      if (value - value !== 0) throw new TypeError(`${name} is ${value}, which cannot be kept: use null`);
+      if (value - value !== 0) throw new TypeError(`${name} is ${value}, which cannot be serialized: use null`);
       return Object.is(value, -0) ? "-0" : JSON.stringify(value);
     case "bigint": {
       const digits = String(value);
@@ -83,17 +83,17 @@ function spell(value: unknown, name: string, around: object[]): string {
       return isHeld(digits) ? `{"$bigint":"${digits}"}` : digits;
     }
     case "undefined":
-      throw new TypeError(`${name} is undefined, which cannot be kept there: use null`);
+      throw new TypeError(`${name} is undefined, which cannot be serialized here: use null`);
     case "object":
       return value === null ? "null" : spellObject(value, name, around);
     default:
-      throw new TypeError(`${name} is a ${typeof value}, which cannot be kept`);
+      throw new TypeError(`${name} is a ${typeof value}, which cannot be serialized`);
   }
 }
 
 function spellObject(value: object, name: string, around: object[]): string {
-  if (around.includes(value)) throw new TypeError(`${name} contains itself, which cannot be kept`);
-  if (around.length > DEPTH_MAX) throw new TypeError(`${name} is inside of more than ${DEPTH_MAX} others`);
+  if (around.includes(value)) throw new TypeError(`${name} contains itself and cannot be serialized`);
+  if (around.length > DEPTH_MAX) throw new TypeError(`${name} is nested more than ${DEPTH_MAX} levels deep`);
   around.push(value);
   const text = spellMembers(value, name, around);
   around.pop();
@@ -154,16 +154,20 @@ function spellEntries(value: object, name: string, around: object[]): string[] {
 function described(value: object): string {
   const prototype = Object.getPrototypeOf(value) as object;
   if (!Object.hasOwn(prototype, "constructor") || typeof prototype.constructor !== "function")
-    return "an object with another prototype, as the key `__proto__` sets it: use a Map for keys that others choose";
+    return (
+      "an object with a modified prototype, possibly through the key `__proto__`: use a Map for user-supplied " + "keys"
+    );
   const name = prototype.constructor.name;
   if (value instanceof RegExp || value instanceof Error || value instanceof URL)
-    return `of the class ${name}, which cannot be kept: use String(it)`;
+    return `an instance of ${name}, which cannot be serialized: use String(value)`;
   if (value instanceof Promise) return "a Promise: an `await` is missing";
   if (value instanceof Uint8Array || value instanceof ArrayBuffer)
-    return `of the class ${name}: use new Uint8Array(it)`;
+    return `an instance of ${name}: use new Uint8Array(value)`;
   const instead =
-    Array.isArray(value) || ArrayBuffer.isView(value) ? "a plain list, [...it]" : "a plain object, such as {...it}";
-  return `of the class ${name}, whose methods would be lost: use ${instead}`;
+    Array.isArray(value) || ArrayBuffer.isView(value)
+      ? "a plain array, such as [...value]"
+      : "a plain object, such as {...value}";
+  return `an instance of ${name}, whose methods would be lost: use ${instead}`;
 }
 
 // ---- reading ----

@@ -171,7 +171,7 @@ describe("calls", () => {
     const call = troupe.get("a", "1").dropped({}, { signal: dropped.signal });
     await pause(10);
     dropped.abort();
-    await assert.rejects(call, unanswered(false, /given up/));
+    await assert.rejects(call, unanswered(false, /aborted; the call/));
     await mock.start();
     closers.push(() => mock.kill());
     await troupe.call("a/1", "wanted");
@@ -288,7 +288,7 @@ describe("repeats", () => {
 describe("no answer", () => {
   test("nobody is there", async () => {
     const address = `ipc://${ownPath()}`;
-    const text = `no node answers (${address}: no such file or directory); the call was not executed`;
+    const text = `no node is reachable (${address}: no such file or directory); the call was not executed`;
     const error = await client(address, { timeout: 1000 })
       .call("a/1", "b")
       .catch((error: unknown) => error);
@@ -299,7 +299,7 @@ describe("no answer", () => {
   test("the node dies at it, and does not come back", async () => {
     const mock: MockNode = await node(() => void mock.kill());
     const call = client(mock).call("a/1", "b", {}, { timeout: 500 });
-    await assert.rejects(call, unanswered(true, /no node answers.*may have been executed/));
+    await assert.rejects(call, unanswered(true, /no node is reachable.*may have been executed/));
   });
 
   test("the answer does not come", async () => {
@@ -311,8 +311,8 @@ describe("no answer", () => {
 
   for (const [says, why] of [
     ["HTTP/1.1 400 Bad Request\r\n\r\n", /does not speak Troupe's RPC/],
-    ["\x15\x03\x03\x00\x02\x02\x28", /takes TLS only/],
-    ["", /hung up/],
+    ["\x15\x03\x03\x00\x02\x02\x28", /requires TLS/],
+    ["", /closed the connection/],
   ] as const) {
     test(`something else answers: ${JSON.stringify(says)}`, async () => {
       const server = createServer((socket) =>

@@ -36,7 +36,7 @@ for (const many of [1, 64, 4096]) {
   const cost = ((user + system) / times.length).toFixed(1);
   const speed = Math.round((times.length * 1000) / MS).toLocaleString("en");
   console.log(
-    `${many} under way: ${speed} calls/s, ${cost} µs of processor time each; median ${at(0.5)} ms, 99 % ${at(0.99)} ms`,
+    `${many} in flight: ${speed} calls/s, ${cost} µs of processor time each; median ${at(0.5)} ms, 99 % ${at(0.99)} ms`,
   );
 }
 await troupe.close();

@@ -65,7 +65,7 @@ describe("one node", { skip: lacksNodes }, () => {
     const troupe = client(await startCluster(1), { timeout: DEADLINE_MS });
     const note = "A".repeat(20 << 20);
     await assert.rejects(troupe.call("counter/a", "set", { note }), /at most 64 fit/);
-    await assert.rejects(troupe.call("counter/a", "set", { note: note + note }), /a message has at most 32/);
+    await assert.rejects(troupe.call("counter/a", "set", { note: note + note }), /the limit is 32 MiB/);
     await troupe.get("counter", "a").read();
   });
 
@@ -146,7 +146,7 @@ describe("keys", { skip: lacksNodes }, () => {
     assert.deepEqual(await bob.incr({}), { value: "1" });
     await assert.rejects(client(cluster, { tlsCa }).get("counter", "a").read(), refused("UNAUTHENTICATED"));
     const plain = client(cluster, { timeout: 1000 }).get("counter", "a").read();
-    await assert.rejects(plain, /the node there takes TLS only/);
+    await assert.rejects(plain, /the node requires TLS/);
   });
 
   test("who has other keys", async () => {
@@ -157,9 +157,9 @@ describe("keys", { skip: lacksNodes }, () => {
     const cluster = await startCluster(1, OPTIONS, folder);
     const { tlsCa } = filesOf(folder, "alice");
     for (const [files, why] of [
-      [filesOf(other, "alice"), /its certificate is not good/],
-      [{ ...filesOf(other, "alice"), tlsCa }, /it does not know the CA of our certificate/],
-      [{ tlsCa }, /it wants a certificate/],
+      [filesOf(other, "alice"), /the node's certificate is invalid/],
+      [{ ...filesOf(other, "alice"), tlsCa }, /does not trust the CA of the client certificate/],
+      [{ tlsCa }, /the node requires a certificate/],
       [{ ...filesOf(folder, "alice"), tlsKey: join(other, "alice.key") }, /the key does not belong to/],
     ] as const) {
       const call = async () =>
@@ -181,6 +181,6 @@ describe("keys", { skip: lacksNodes }, () => {
     const counter = client(cluster, { clusterSecretFile: secret }).get("counter", "a");
     assert.deepEqual(await counter.incr({}), { value: "1" });
     const call = client(cluster, { clusterSecretFile: wrong, timeout: 1000 }).get("counter", "a").read();
-    await assert.rejects(call, (error) => error instanceof Unanswered && /shares no secret/.test(error.message));
+    await assert.rejects(call, (error) => error instanceof Unanswered && /no matching secret/.test(error.message));
   });
 });

@@ -27,23 +27,23 @@ describe("addresses", () => {
 
   test("a bad one is named", () => {
     for (const [text, why] of [
-      ["", /there is no address/],
-      [" , ", /there is no address/],
+      ["", /no address given/],
+      [" , ", /no address given/],
       ["n1,n2:", /"n2:": the port must be a number/],
       ["n1:0", /the port must be a number from 1 to 65535/],
       ["n1:65536", /the port must be a number/],
       ["n1:٣", /the port must be a number/],
       ["7700", /"7700": the host is missing/],
       [":7700", /the host is missing/],
-      ["::1", /an IPv6 address belongs in brackets/],
+      ["::1", /an IPv6 address must be in brackets/],
       ["[::1", /a "\]" is missing/],
       ["[::1]7700", /only ":port" may follow/],
       ["[n1]:7700", /not an IPv6 address/],
-      ["http://n1", /this version speaks tcp and ipc only/],
-      ["tls://n1", /TLS comes with the files for it/],
-      ["n1 n2", /a host consists of letters/],
+      ["http://n1", /only tcp and ipc are supported/],
+      ["tls://n1", /enable TLS with options/],
+      ["n1 n2", /a host may contain only letters/],
       ["ipc://", /the path is missing/],
-      [`ipc:///${"x".repeat(107)}`, /longer than the 107 bytes/],
+      [`ipc:///${"x".repeat(107)}`, /limit of 107 bytes/],
       [Array(65).fill("n1").join(), /more than 64 addresses/],
     ] as const)
       assert.throws(() => parseAddresses(text), why, text);
@@ -70,20 +70,20 @@ describe("addresses", () => {
 test("a bad name or time is named", async () => {
   const troupe = new Client(NOWHERE);
   for (const [entity, method, why] of [
-    ["venue", "b", /an entity's name is kind\/id, as in venue\/42/],
-    ["Venue/1", "b", /a kind is 1 to 63 characters out of a-z/],
-    ["/1", "b", /a kind is/],
-    ["$/1", "b", /a kind is/],
-    ["venue/", "b", /an id is 1 to 255 bytes of UTF-8/],
-    [`venue/${"ü".repeat(128)}`, "b", /an id is 1 to 255 bytes/],
-    ["venue/\ud800", "b", /an id is 1 to 255 bytes of UTF-8/],
-    ["venue/1", "", /no name of a method/],
-    ["venue/1", "a b", /no name of a method/],
+    ["venue", "b", /expected kind\/id, such as venue\/42/],
+    ["Venue/1", "b", /a kind must be 1 to 63 characters from a-z/],
+    ["/1", "b", /a kind must be/],
+    ["$/1", "b", /a kind must be/],
+    ["venue/", "b", /an id must be 1 to 255 bytes of UTF-8/],
+    [`venue/${"ü".repeat(128)}`, "b", /an id must be 1 to 255 bytes/],
+    ["venue/\ud800", "b", /an id must be 1 to 255 bytes of UTF-8/],
+    ["venue/1", "", /not a valid method name/],
+    ["venue/1", "a b", /not a valid method name/],
   ] as const)
     await assert.rejects(troupe.call(entity, method), why);
-  assert.throws(() => troupe.watch(""), /a topic is 1 to 255 bytes/);
+  assert.throws(() => troupe.watch(""), /a topic must be 1 to 255 bytes/);
   for (const timeout of [0, -1, 3_600_001, NaN])
-    await assert.rejects(troupe.call("a/1", "b", {}, { timeout }), /a timeout is above 0/);
+    await assert.rejects(troupe.call("a/1", "b", {}, { timeout }), /a timeout must be above 0/);
 });
 
 test("what cannot be sent is named with its place", async () => {
@@ -92,8 +92,8 @@ test("what cannot be sent is named with its place", async () => {
     [{ a: [1, undefined] }, /the request.a.1 is undefined/],
     [{ a: () => 1 }, /the request.a is a function/],
     [{ a: Promise.resolve(1) }, /the request.a is a Promise: an `await` is missing/],
-    [{ a: new Uint16Array(2) }, /the request.a is of the class Uint16Array/],
-    [{ a: "half \ud800" }, /the request.a has half of a character/],
+    [{ a: new Uint16Array(2) }, /the request.a is an instance of Uint16Array/],
+    [{ a: "half \ud800" }, /the request.a contains an unpaired surrogate/],
   ] as const)
     await assert.rejects(new Client(NOWHERE).call("hall/1", "book", value), why);
 });
@@ -122,16 +122,16 @@ test("a bad file is named", () => {
   const none = join(folder, "none");
   const cases: [ClientOptions, RegExp][] = [
     [{ tokenFile: none }, /none: no such file/],
-    [{ tokenFile: text }, /text: its first line is no token/],
-    [{ tokenFile: write("open", "a".repeat(40), 0o644) }, /everybody on this machine can/],
-    [{ tokenFile: write("quoted", `"${"a".repeat(40)}"`) }, /no quotation marks/],
-    [{ tokenFile: write("wide", "a\0".repeat(40)) }, /UTF-16: save it as UTF-8/],
-    [{ tlsCa: text }, /text: there is no certificate of a CA in it/],
+    [{ tokenFile: text }, /text: invalid token on line 1/],
+    [{ tokenFile: write("open", "a".repeat(40), 0o644) }, /the file is world-readable/],
+    [{ tokenFile: write("quoted", `"${"a".repeat(40)}"`) }, /without quotes/],
+    [{ tokenFile: write("wide", "a\0".repeat(40)) }, /UTF-16; save it as UTF-8/],
+    [{ tlsCa: text }, /text: no valid CA certificate found/],
     [{ tlsCa: none }, /none: no such file/],
-    [{ tlsCert: text }, /a certificate and its key go together/],
+    [{ tlsCert: text }, /must be set together/],
     [{ tlsCert: text, tlsKey: text }, /tlsCa is missing/],
-    [{ clusterSecretFile: text }, /text: line 1 has 5 characters, and a secret needs 32/],
-    [{ clusterSecretFile: write("empty", "#\n") }, /there is no secret in it/],
+    [{ clusterSecretFile: text }, /text: line 1 has 5 characters, but a secret needs 32/],
+    [{ clusterSecretFile: write("empty", "#\n") }, /no secret found/],
   ];
   for (const [files, why] of cases) assert.throws(() => new Client("n1", files), why);
 });

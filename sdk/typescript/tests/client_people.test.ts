@@ -75,7 +75,7 @@ test("a function that throws, hangs or refuses", async (t) => {
     (await open(t, () => ({}), { timeout: 200, token })).troupe.call("a/1", "b");
   let asked = 0;
   const throws = failing(() => Promise.reject(new Error(`no ${++asked}`)));
-  await assert.rejects(throws, { message: /token function has failed: no \d; the call was not executed/ });
+  await assert.rejects(throws, { message: /token function failed: no \d; the call was not executed/ });
   assert.ok(asked <= 5);
   await assert.rejects(
     failing(() => new Promise(() => {})),

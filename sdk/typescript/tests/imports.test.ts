@@ -16,11 +16,11 @@ test("imports that browsers do not find", (t) => {
     'import "./parts/seat.ts";': undefined,
     'import * as all from "https://example.org/all.js";': undefined,
     'const text = "import";\nconsole.log("from", "lit");': undefined,
-    'import { html } from "lit";': /page\.ts: browsers do not find "lit": for packages of npm, take a bundler/,
-    'import {\n  one,\n  two,\n} from "./parts/seat";': /its name ends with \.ts$/,
-    "export * from './parts/seat.js'": /its name ends with \.ts$/,
-    'import "./none.ts";': /there is no such file$/,
-    'import { Kinds } from "../app.ts";': /not in the folder of the pages\. For types: `import type`$/,
+    'import { html } from "lit";': /page\.ts: browsers cannot resolve "lit": npm packages require a bundler/,
+    'import {\n  one,\n  two,\n} from "./parts/seat";': /use the file extension \.ts$/,
+    "export * from './parts/seat.js'": /use the file extension \.ts$/,
+    'import "./none.ts";': /no such file$/,
+    'import { Kinds } from "../app.ts";': /outside the pages directory; for types, use `import type`$/,
   };
   for (const [code, says] of Object.entries(cases)) {
     const lines = lostImports(folder, "page.ts", code);

@@ -35,12 +35,13 @@ function look(program: string): string {
   return `${status} ${stderr}`;
 }
 
-const missing = /^1 troupe: app\.ts: Node\.js \d\S* does not run TypeScript by itself: npm install --save-dev tsx, or /;
+const missing =
+  /^1 troupe: app\.ts: Node\.js \d\S* cannot run TypeScript natively: run npm install --save-dev tsx, or /;
 
 test("without an installation", () => {
   assert.match(
     look(join(root, "dist/worker/main.js")),
-    stripsTypes ? /^2 troupe: app\.ts: counter\. A node runs them/ : missing,
+    stripsTypes ? /^2 troupe: app\.ts: counter\. To run these kinds/ : missing,
   );
 });
 
@@ -64,7 +65,7 @@ test("installed from its archive", () => {
       cpSync(join(root, "node_modules", each), join(app, "node_modules", each), { recursive: true });
   }
   for (const program of [join(installed, "dist/worker/main.js"), join(root, "dist/worker/main.js")]) {
-    assert.match(look(program), /^2 troupe: app\.ts: counter\. A node runs them/);
+    assert.match(look(program), /^2 troupe: app\.ts: counter\. To run these kinds/);
   }
 });
 

@@ -57,6 +57,6 @@ export class Project {
   /** Returns the kinds that a worker finds in a file, or why it does not start. */
   async kinds(file: string, cwd?: string): Promise<string> {
     const said = await this.run([MAIN, file], cwd);
-    return /^2 troupe: \S+: (.*)\. A node runs them/.exec(said)?.[1] ?? said;
+    return /^2 troupe: \S+: (.*)\. To run these kinds/.exec(said)?.[1] ?? said;
   }
 }

@@ -47,13 +47,13 @@ describe("calls, and what they leave to the calls after them", () => {
     throw: new RegExp(`^RangeError: this is spoilt \\(${at("new RangeError")}\\)$`),
     text: new RegExp(`^"a text" was thrown \\(${at("spoil({ how }")}\\)$`),
     NaN: new RegExp(`^TypeError: Box\\.items\\.0\\.n is NaN, .* \\(${at("spoil({ how }")}\\)$`),
-    class: /Box\.items\.\d+ is of the class Line, .* use a plain object/,
+    class: /Box\.items\.\d+ is an instance of Line, .* use a plain object/,
     function: /Box\.items\.\d+ is a function/,
     symbol: /Box\.items\.\d+ is a symbol/,
     circle: /Box\.items\.\d+\.all contains itself/,
     undefined: /Box\.count is undefined, .*: use null/,
-    bytes: /Box\.items\.\d+ is of the class Buffer: use new Uint8Array/,
-    half: /Box\.note has half of a character/,
+    bytes: /Box\.items\.\d+ is an instance of Buffer: use new Uint8Array/,
+    half: /Box\.note contains an unpaired surrogate/,
     await: /Box\.items\.\d+ is a Promise: an `await` is missing/,
     reply: /what Box\.spoil returns\.reply is Infinity/,
   };
@@ -87,7 +87,7 @@ describe("calls, and what they leave to the calls after them", () => {
     assert.deepEqual([errand, level], [1, "error"]);
     assert.match(
       text,
-      new RegExp(`^Box\\.spoil has failed\nRangeError: this is\nspoilt\n +at \\S+ \\(${at("new RangeError")}:15\\)$`),
+      new RegExp(`^Box\\.spoil failed\nRangeError: this is\nspoilt\n +at \\S+ \\(${at("new RangeError")}:15\\)$`),
     );
   });
 
@@ -152,7 +152,7 @@ describe("calls, and what they leave to the calls after them", () => {
     assert.deepEqual(await node.call("box/a", "spoil"), [
       "refused",
       "INVALID_ARGUMENT",
-      "spoil takes an object, with how",
+      "spoil expects an object with how",
     ]);
     assert.deepEqual(await node.call("box/a", "due", {}), [
       "refused",
@@ -193,12 +193,12 @@ describe("effects", () => {
   const mistakes: Record<string, RegExp> = {
     argument: /Box\.put: name: /,
     method: /due is not a function/,
-    name: /box\.put","x: no method can have that name/,
-    id: /an id is a string of 1 to 255 bytes/,
+    name: /box\.put","x: invalid method name/,
+    id: /an id must be a string of 1 to 255 bytes/,
     ask: /Box\.wrong asks another entity: an `await` is missing/,
-    event: /what Box publishes is not as its `events` say/,
-    plan: /a method of this entity is wanted, such as this\.lapse/,
-    time: /`after` is NaN: a time in ms is wanted/,
+    event: /Box published an event that does not match its `events` schema/,
+    plan: /expected a method of this entity, such as this\.lapse/,
+    time: /`after` is NaN: expected a time in ms/,
     value: /TypeError: event\.at is NaN/,
   };
   for (const [how, text] of Object.entries(mistakes)) {
@@ -311,7 +311,7 @@ describe("async methods", () => {
   test("a method that takes too long", async () => {
     node.logs = [];
     const [late, next, more] = await node.run("slow/b", request("too_slow"), request("quick"), request("is_stopped"));
-    assert.deepEqual(late, ["refused", "DEADLINE_EXCEEDED", "Slow.tooSlow takes longer than 0.2 s"]);
+    assert.deepEqual(late, ["refused", "DEADLINE_EXCEEDED", "Slow.tooSlow timed out after 0.2 s"]);
     assert.deepEqual(next, ["durable", 1, { steps: 1 }, []]); // nothing that the late one still does has an effect
     assert.deepEqual(more, ["read", false, null, []]);
     await until(
@@ -449,7 +449,7 @@ describe("how workers begin and end", () => {
     alone(async (node) => {
       node.send({ refused: "other kinds" });
       assert.equal(await node.exit(), 1);
-      assert.match(node.printed, /has ended the connection: other kinds/);
+      assert.match(node.printed, /closed the connection: other kinds/);
     }));
 
   test("it connects again", () =>
@@ -471,7 +471,7 @@ describe("how workers begin and end", () => {
       alone(async (node) => {
         await node.call("slow/a", "forgets");
         assert.equal(await node.exit(), 1);
-        assert.match(node.printed, /a call of Slow is over, and still does something: an `await` is missing/);
+        assert.match(node.printed, /Slow was used after its call finished: an `await` is missing/);
       }),
     ));
 
@@ -492,7 +492,7 @@ describe("how workers begin and end", () => {
       hanging[5] = true;
       node.send({ do: [hanging] });
       assert.deepEqual(await node.receive("done"), [
-        [2, [["refused", "DEADLINE_EXCEEDED", "Plain.hang takes longer than 1.5 s"]]],
+        [2, [["refused", "DEADLINE_EXCEEDED", "Plain.hang timed out after 1.5 s"]]],
       ]);
       assert.equal((await node.call("plain/b", "add"))[1], 1);
     }));
@@ -540,17 +540,17 @@ describe("how workers begin and end", () => {
     const node = new Node();
     const cases: Record<string, RegExp> = {
       "import { Entity } from 'troupe'; class A extends Entity {}":
-        /there is no class to run, such as `export class Counter/,
+        /no Entity subclass is exported; expected, for example, `export class Counter/,
       "import { Entity } from 'troupe';\nexport class A extends Entity {\n  id = 7 }":
-        /app\.ts:2: A has a field id, which each entity has/,
+        /app\.ts:2: A has a field id, but that name is reserved/,
       "import { Entity } from 'troupe';\nexport class A extends Entity {\n  static calls = { add: 'durable' } }":
         /app\.ts:2: A has no method add/,
       "import { Entity } from 'troupe';\nexport class A extends Entity {\n  static calls = { add: 'durabel' };\n  add() {} }":
-        /app\.ts:4: A\.add is "durabel" in `calls`: say "durable", "soon"/,
+        /app\.ts:4: A\.add is "durabel" in `calls`: expected "durable", "soon"/,
       "import { Entity } from 'troupe';\nexport class A extends Entity {\n  static calls = { add: { timeout: 5 } };\n  add() {} }":
-        /app\.ts:4: A\.add is undefined in `calls`: say "durable", "soon"/,
+        /app\.ts:4: A\.add is undefined in `calls`: expected "durable", "soon"/,
       "import { Entity } from 'troupe';\nexport class A extends Entity { add = () => 1 }":
-        /app\.ts:2: A has a field add with a function: write a method, `add\(\) /,
+        /app\.ts:2: A has a function in the field add: use a method instead, `add\(\) /,
       "import { Entity } from 'troupe';\nexport class A extends Entity { x = NaN }": /app\.ts:2: A\.x is NaN/,
       "import { Entity } from 'troupe';\n\nexport class A extends Entity {\n  async onStart() {} }":
         /app\.ts:4: A\.onStart cannot be async/,
@@ -569,14 +569,14 @@ describe("how workers begin and end", () => {
     }
     node.launch([join(node.folder, "none.ts")]);
     assert.equal(await node.exit(), 1);
-    assert.match(node.printed, /there is no such file/);
+    assert.match(node.printed, /no such file/);
     await node.close();
   });
 
   test("what Node.js does not load is said with what to type", async (t) => {
     const node = new Node();
     const cases: Record<string, RegExp> = {
-      "import './trouble'": /there is \S*trouble\.ts: an import names the file with its ending/,
+      "import './trouble'": /did you mean \S*trouble\.ts\? An import must include the file extension/,
       "import './trouble.js'": /there is \S*trouble\.ts: /,
       "import '@nobody/has-this/part'": /if the name is right: npm install @nobody\/has-this\n/,
       "import { Calls } from 'troupe'": /if Calls is a type, write `import { type Calls }`/,
@@ -592,7 +592,7 @@ describe("how workers begin and end", () => {
       assert.match(node.printed, text);
     }
     await node.close();
-    assert.match(hintFor("TypeScript enum is not supported in strip-only mode"), /in place of an enum/);
+    assert.match(hintFor("TypeScript enum is not supported in strip-only mode"), /instead of an enum/);
     assert.equal(hintFor("Cannot find package 'troupe' imported from app.ts"), "");
   });
 });

@@ -345,10 +345,7 @@ describe("mistakes of the author are shown with their line", needs("troupe-world
     const world = new World(Jar);
     const jar = world.get(Jar, "a");
     await jar.put({ n: 1 });
-    await assert.rejects(
-      jar.spoil(),
-      /Jar\.spoil is "read" in `calls`, and has changed \w+, .* \(.*world\.test\.ts:\d+\)/,
-    );
+    await assert.rejects(jar.spoil(), /Jar\.spoil is "read" in `calls` but changed \w+; .* \(.*world\.test\.ts:\d+\)/);
     assert.deepEqual(await jar.all(), [1]);
   });
 
@@ -362,7 +359,7 @@ describe("mistakes of the author are shown with their line", needs("troupe-world
     const world = new World(Jar);
     const jar = world.get(Jar, "a");
     meddler = () => jar.all();
-    await assert.rejects(jar.meddle(), /cannot use the world/);
+    await assert.rejects(jar.meddle(), /cannot use the test world/);
   });
 });
 
@@ -382,7 +379,7 @@ describe("async methods, in the world's time", needs("troupe-world"), () => {
 
   test("what takes too long", async () => {
     const world = new World(Slow);
-    await assert.rejects(world.get(Slow, "a", { timeout: 60_000 }).step({ ms: 11_000 }), /longer than 10 s/);
+    await assert.rejects(world.get(Slow, "a", { timeout: 60_000 }).step({ ms: 11_000 }), /timed out after 10 s/);
     assert.equal(await world.get(Slow, "a").quick(), 0);
   });
 

@@ -29,19 +29,19 @@ _PAUSE_MIN, _PAUSE_MAX = 0.1, 10.0  # s, between attempts to connect
 def _arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="python3 -m troupe",
-        description="Runs the kinds of entities that files of Python define, for a Troupe node.",
-        epilog=f"The node's address is in {ADDRESS}: the path of a Unix socket, or HOST:PORT.",
+        description="Runs the kinds defined in Python files as a worker for a Troupe node.",
+        epilog=f"Reads the node's address from {ADDRESS}: a Unix socket path or HOST:PORT.",
     )
-    parser.add_argument("files", nargs="+", metavar="FILE", help="a file, or the name of a module")
+    parser.add_argument("files", nargs="+", metavar="FILE", help="a file or module name")
     parser.add_argument(
         "--reconnect",
         action="store_true",
-        help="connect again when the connection ends, for workers that no node has started",
+        help="reconnect when the connection closes; for workers not started by a node",
     )
     parser.add_argument(
         "--strict",
         action="store_true",
-        help="check more, as tests do: read each state back, and fail calls whose changes would be lost",
+        help="enable the checks used in tests: read each state back, and fail calls whose changes would be lost",
     )
     return parser.parse_args()
 
@@ -101,7 +101,7 @@ class _Program:
             self._worker = Worker(self._about, self._kinds, node)
             self._worker.run()
         except (TurnedAway, OSError) as error:
-            _say(f"the node at {address} has ended the connection: {error}")
+            _say(f"the node at {address} closed the connection: {error}")
             return False
         finally:
             self._worker = None
@@ -140,8 +140,8 @@ def main() -> int:
     address = os.environ.get(ADDRESS)
     if not address:
         _say(
-            f"{' '.join(files)}: {', '.join(kinds)}. A node runs them, and starts this program: "
-            f"troupe-node --worker 'python3 -m troupe {' '.join(files)}'"
+            f"{' '.join(files)}: {', '.join(kinds)}. To run these kinds, let a node start this worker: troupe-node "
+            f"--worker 'python3 -m troupe {' '.join(files)}'"
         )
         return 2
     _tune_memory()

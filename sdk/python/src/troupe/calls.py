@@ -27,7 +27,7 @@ class Calls:
     def __getattr__(self, name: str) -> Callable[..., Any]:
         """Return a method of the entity."""
         if name.startswith("_"):  # also what `copy` looks for before there is a kind
-            raise AttributeError(f"others cannot call {name}")
+            raise AttributeError(f"{name} is not a public method")
         method = self._kind.methods.get(name)
         if method is None:
             raise AttributeError(self._kind.lacks(name))
@@ -51,5 +51,5 @@ def address(kind: Kind, id: str) -> str:
     """Return an entity's kind and id, as effects have them."""
     given: Any = id
     if not isinstance(given, str) or not 1 <= len(id.encode()) <= _ID_BYTES_MAX:
-        raise ValueError(f"an id is a str of 1 to {_ID_BYTES_MAX} bytes, not {code(given)}")
+        raise ValueError(f"an id must be a str of 1 to {_ID_BYTES_MAX} bytes, not {code(given)}")
     return f'"{kind.name}",{write(id)}'

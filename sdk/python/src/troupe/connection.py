@@ -69,7 +69,7 @@ class Connection:
             begin = at + 4
             end = begin + int.from_bytes(data[at:begin], "big")
             if end - begin > FRAME_MAX:
-                raise Closed(f"the node has sent a frame of {end - begin} bytes")
+                raise Closed(f"the node sent a frame with an invalid size of {end - begin} bytes")
             if end > len(data):
                 break
             messages.append(data[begin:end].decode())

@@ -20,4 +20,4 @@ def milliseconds(duration: Duration) -> int:
     try:
         return round(seconds(duration) * 1000)
     except TypeError:
-        raise TypeError(f"{code(duration)} is neither seconds nor a timedelta") from None
+        raise TypeError(f"expected seconds or a timedelta, not {code(duration)}") from None

@@ -50,7 +50,7 @@ class _WhoCalls:
 
     def __get__(self, entity: Entity | None, owner: type[Entity]) -> Caller:
         if entity is None:
-            raise AttributeError("caller: only an entity has one, while it is called")
+            raise AttributeError("caller is only available in an entity, during a call")
         return entity._turn.caller()  # pyright: ignore[reportPrivateUsage]
 
 
@@ -259,10 +259,10 @@ class Entity:
         ``catch_up`` says what follows if periods were missed: one call for all, each, or none.
         """
         if at is not None and after is not None:  # remind(self.lapse, 7, after=60): 7 is `at`
-            raise TypeError("say at=… or after=…, and the method's arguments by their names")
+            raise TypeError("specify at=… or after=…, and pass the method's arguments by keyword")
         period_ms = 0 if every is None else milliseconds(every)
         if every is not None and period_ms < limits.PERIOD_MS_MIN:
-            raise ValueError(f"every={code(every)} is too often: a second is the least")
+            raise ValueError(f"every={code(every)} is too short: the minimum is 1 second")
         if isinstance(at, datetime):
             due_ms = round(at.timestamp() * 1000)
         elif at is not None:
@@ -270,7 +270,7 @@ class Entity:
         elif after is not None or every is not None:
             due_ms = self._turn.call[3] + (period_ms if after is None else milliseconds(after))
         else:
-            raise TypeError("when? Say at=…, after=… or every=…")
+            raise TypeError("missing time: specify at=…, after=… or every=…")
         name, request = self._plan(method, label, args, kwargs)
         self._turn.effects.append(f'["remind",{name},{due_ms},{period_ms},"{catch_up}",{request}]')
 
@@ -305,9 +305,9 @@ class Entity:
         own = self._turn.kind.own(method.__name__)
         assert own is not None
         for word in _PLAN_WORDS & own.request.members.keys():
-            raise TypeError(f"{own.title} cannot have a parameter `{word}`: take another name")
+            raise TypeError(f"{own.title} cannot have a parameter `{word}`: rename it")
         request = own.bind(args, named)
-        check_size(request, limits.PLAN_BYTES_MAX, "what", own.title, "is to be called with")
+        check_size(request, limits.PLAN_BYTES_MAX, "the request to", own.title)
         return name, request
 
     def _plan_name(self, method: Any, label: str) -> str:
@@ -429,7 +429,7 @@ def _topic(name: str | None) -> str:
     """Return a topic as JSON. Raises ValueError if it cannot be one."""
     if name is not None:
         if not name:
-            raise ValueError("a topic is a text that is not empty")
+            raise ValueError("a topic must be a non-empty string")
         check_size(name, limits.TOPIC_BYTES_MAX, "the topic", code(name))
     return write(name)
 
@@ -440,7 +440,7 @@ async def _answer(asked: Awaitable[T]) -> T:
 
 
 def _ask_nobody(*_: Any) -> Any:
-    raise RuntimeError("an entity that is made by hand has nobody to ask")
+    raise RuntimeError("`ask` is not available in an entity created with `new`; use a World")
 
 
 _kinds: dict[type[Entity], Kind] = {}
@@ -452,7 +452,7 @@ def kind_of(cls: type[Entity]) -> Kind:
     if kind is None:
         given: Any = cls
         if not isinstance(given, type) or not issubclass(given, Entity) or given is Entity:
-            raise TypeError(f"a class of Entity is wanted, such as Venue, not {code(cls)}")
+            raise TypeError(f"expected an Entity subclass, such as Venue, not {code(cls)}")
         kind = _kinds[cls] = Kind(cls, Entity)
     return kind
 
@@ -464,7 +464,7 @@ def copy_of(kind: type[E], id: str, state: dict[str, Any] | None) -> E:
         fields = about.fields.load(state)[0].__dict__
     except Misfit as why:
         raise TypeError(
-            f"the state of {about.name}/{id} is not one of {kind.__name__}: {why}"
+            f"the state of {about.name}/{id} does not match {kind.__name__}: {why}"
         ) from None
     entity = kind.__new__(kind)
     entity.__troupe_be__(id, fields)

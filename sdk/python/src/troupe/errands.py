@@ -65,7 +65,7 @@ class Errands:
             except Refused as why:
                 result = turn.refused(why)
             except self.faults as why:
-                _logger.exception("%s has failed", turn.method.title)
+                _logger.exception("%s failed", turn.method.title)
                 result = turn.failed(why)
             size += len(result)
             if size > SURELY_FITS and results:
@@ -96,7 +96,7 @@ class Errands:
             except GeneratorExit:  # the errand is closed
                 raise
             except self.faults as why:
-                _logger.exception("%s has failed", turn.method.title)
+                _logger.exception("%s failed", turn.method.title)
                 result = turn.failed(why)
             size += len(result)
             if size > SURELY_FITS and results:

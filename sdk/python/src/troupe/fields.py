@@ -44,7 +44,7 @@ class Fields:
         try:
             self.annotations = hints_of(cls)
         except Unsuitable as why:
-            raise mistake(f"has a field that cannot be JSON: {why}", "") from None
+            raise mistake(f"has a field that is not JSON serializable: {why}", "") from None
         self._types: dict[str, Any] = {}
         self._defaults: Makers = {}
         self.members: dict[str, Hint] = {}
@@ -64,27 +64,27 @@ class Fields:
 
     def _add(self, name: str, annotation: Any) -> None:
         if hasattr(self._base, name) and name not in ADDED_NAMES:
-            raise self._mistake("is something that each entity has; take another name", name)
+            raise self._mistake("is reserved by Entity: rename it", name)
         given = self._given(name)
         self._types[name] = with_field_info(annotation, given)
         try:
             hint = self.members[name] = hint_of(self._types[name], open=True)
         except Unsuitable as why:
-            raise self._mistake(f"cannot be JSON: {why}", name) from None
+            raise self._mistake(f"is not JSON serializable: {why}", name) from None
         self.warnings += [self._mistake(f"is ambiguous: {w}", name) for w in warnings_of(hint)]
         make = maker_of_default(given) or hint.empty
         if make is None:
-            raise self._mistake(f"needs a value to begin with, such as `{name}: … = …`", name)
+            raise self._mistake(f"needs a default value, such as `{name}: … = …`", name)
         self._defaults[name] = make
         try:
             if not hint.fits(make()):
                 raise self._mistake(
-                    f"begins with {code(make())}, which is not of type {hint.code}", name
+                    f"defaults to {code(make())}, which is not of type {hint.code}", name
                 )
         except Violation:
             pass  # see `violations`
         except (TypeError, ValueError) as why:
-            self.warnings.append(self._mistake(f"begins with what cannot be saved: {why}", name))
+            self.warnings.append(self._mistake(f"has a default that cannot be saved: {why}", name))
 
     def _given(self, name: str) -> Any:
         """Return what the class assigns to a field, or MISSING."""
@@ -149,7 +149,7 @@ class Fields:
         texts = {name: self._write_field(name, values, violations) for name in self.members}
         for name in values.keys() - self.members.keys():
             raise TypeError(
-                f"{title} has no field {name}: write it into the class with a type, `{name}: … = …`"
+                f"{title} has no field {name}: declare it in the class with a type, `{name}: … = …`"
             )
         texts |= {name: write(value) for name, value in (others or {}).items()}
         return "{" + ",".join(f"{write(name)}:{text}" for name, text in texts.items()) + "}"
@@ -157,7 +157,7 @@ class Fields:
     def _write_field(self, name: str, values: dict[str, Any], violations: Mapping[str, str]) -> str:
         title, hint = f"{self._cls.__name__}.{name}", self.members[name]
         if name not in values:
-            raise TypeError(f"{title} is deleted; give it a value")
+            raise TypeError(f"{title} was deleted; assign a value instead")
         try:
             if hint.fits(values[name]):
                 return write(values[name])

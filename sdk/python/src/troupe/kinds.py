@@ -21,7 +21,7 @@ from .values.records import Schema, Unsuitable
 
 _NAME = re.compile(r"[a-z][a-z0-9_]{0,62}")
 _METHODS_MAX = 250
-_HOLDS_UP = "what it awaits would hold up the entity"
+_HOLDS_UP = "awaiting would block the entity"
 
 # Types of calls, with the methods for which a class gets them. Reminders and timers are not here:
 # they name the method that they call.
@@ -73,13 +73,13 @@ class Kind:
         self.name: str = cls.__troupe_kind__
         if not _NAME.fullmatch(self.name):
             raise self.mistake(
-                f'cannot be the kind "{self.name}": a name has small letters, digits and _. '
-                f'Say `class {cls.__name__}({base.__name__}, kind="…")`'
+                f'has the invalid kind name "{self.name}": use lowercase letters, digits and _ in `class '
+                f'{cls.__name__}({base.__name__}, kind="…")`'
             )
         try:
             self.events = hint_of(self.options.events or Any, open=True)
         except Unsuitable as why:
-            raise self.mistake(f"has events that cannot be JSON: {why}") from None
+            raise self.mistake(f"has events that are not JSON serializable: {why}") from None
         self.fields = Fields(cls, base, self.mistake)
         self.take_over = self.fields.take_over
         self.same_objects = self.fields.same_objects
@@ -105,7 +105,7 @@ class Kind:
                 method.answer = answerer_of(method.keep or "durable", method.reply, fields)
         if cls.__init__ is not base.__init__ and not hasattr(cls, "__dataclass_fields__"):
             mine = self._method("__init__", cls.__init__, open=True)
-            raise mine.mistake("would not run: fields begin with their values in the class")
+            raise mine.mistake("would never run: set field defaults in the class body")
         self.waits = any(inspect.iscoroutinefunction(getattr(cls, name, None)) for name in dir(cls))
         if self.start.waits:
             raise self.start.mistake(f"cannot be async: {_HOLDS_UP}")
@@ -129,7 +129,7 @@ class Kind:
         wanted = _signature(self.base, name)
         hook, wrong = self._hook(name), ""
         if _signature(self.cls, name) != wanted:
-            wrong = f"has to be `{wanted}`, as in Entity"
+            wrong = f"must be `{wanted}`, as in Entity"
         elif hook.waits and name in ADDED_NAMES:
             wrong = f"cannot be async: {_HOLDS_UP}"
         if wrong and name not in ADDED_NAMES:
@@ -166,16 +166,16 @@ class Kind:
                 continue
             method = self._method(name, getattr(self.cls, name), open=False)
             if isinstance(inspect.getattr_static(self.cls, name), (staticmethod, classmethod)):
-                raise method.mistake(f"is called for an entity: write `def {name}(self, …)`")
+                raise method.mistake(f"must be an instance method: write `def {name}(self, …)`")
             if terms_of(method.function) is None:
-                raise method.mistake("needs a decorator, as the method that it overrides has")
+                raise method.mistake("needs a decorator, like the method that it overrides")
             if hasattr(self.base, name) and name not in ADDED_NAMES:
-                raise method.mistake("is something that each entity can do; take another name")
+                raise method.mistake("is reserved by Entity: rename it")
             if not _NAME.fullmatch(name):
-                raise method.mistake(f"cannot be called so: write `{snake(name)}`")
+                raise method.mistake(f"is not a valid method name: use `{snake(name)}`")
             methods[name] = method
         if len(methods) > _METHODS_MAX:
-            raise self.mistake(f"has {len(methods)} methods; {_METHODS_MAX} are possible")
+            raise self.mistake(f"has {len(methods)} methods; the limit is {_METHODS_MAX}")
         return methods
 
     def _is_decorated(self, name: str) -> bool:
@@ -198,11 +198,11 @@ class Kind:
         """Return why others cannot call a method of that name."""
         title = f"{self.cls.__name__}.{name}"
         if name in self.fields.members:
-            return f"{title} is a field, and others see only what methods return"
+            return f"{title} is a field; callers can only call methods"
         if self.has(name):
             return f"{title} has no decorator, such as @durable: only the entity itself can call it"
         known = ", ".join(self.methods) or "none"
-        return f"{self.cls.__name__} has no method {name}; there are: {known}"
+        return f"{self.cls.__name__} has no method {name}; available methods: {known}"
 
     def own(self, name: str) -> Method | None:
         """Return a method that the entity calls by itself: planned by it, or a hook."""

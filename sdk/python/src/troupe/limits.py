@@ -18,4 +18,4 @@ def check_size(text: str, most: int, *what: object) -> None:
         return
     size = len(text.encode("utf-8", "surrogatepass"))
     if size > most:
-        raise ValueError(f"{' '.join(map(str, what))} has {size:,} bytes; {most:,} is the limit")
+        raise ValueError(f"{' '.join(map(str, what))} has {size:,} bytes; the limit is {most:,}")

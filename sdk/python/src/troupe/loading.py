@@ -21,7 +21,9 @@ def load(names: list[str], *, strict: bool = False) -> dict[str, Kind]:
         module = _module(name)
         found = [cls for cls in vars(module).values() if _is_kind(cls)]
         if not found:
-            raise Mistake("there is no class of Entity, such as `class Counter(Entity):`", name)
+            raise Mistake(
+                "no Entity subclass found; expected, for example, `class Counter(Entity):`", name
+            )
         for cls in found:
             kind = kind_of(cls)
             if strict:
@@ -29,8 +31,8 @@ def load(names: list[str], *, strict: bool = False) -> dict[str, Kind]:
             other = kinds.setdefault(kind.name, kind)
             if other is not kind:
                 raise kind.mistake(
-                    f"is the kind {kind.name}, and so is {other.cls.__name__} in "
-                    f'{other.where}; say `kind="…"` in one of them'
+                    f'has the same kind name, {kind.name}, as {other.cls.__name__} in {other.where}; set `kind="…"` '
+                    "in one of them"
                 )
     return kinds
 
@@ -49,7 +51,7 @@ def _module(name: str) -> ModuleType:
         if path.suffix != ".py" and "/" not in name:
             return importlib.import_module(name)
         if not path.is_file():
-            raise Mistake("there is no such file", name)
+            raise Mistake("no such file", name)
         return _file(path.resolve(), name)
     except Mistake:
         raise
@@ -65,7 +67,7 @@ def _module(name: str) -> ModuleType:
 def _file(path: Path, name: str) -> ModuleType:
     """Import a file, as Python does when it runs it: what is beside it can be imported, too."""
     if path.stem in sys.stdlib_module_names:
-        raise Mistake("a module of Python itself has this name; rename the file", name)
+        raise Mistake("a standard library module has this name; rename the file", name)
     if str(path.parent) not in sys.path:
         sys.path.insert(0, str(path.parent))
     known = sys.modules.get(path.stem)

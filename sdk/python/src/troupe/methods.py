@@ -75,7 +75,7 @@ class Method:
         try:
             self._look(open)
         except Unsuitable as why:
-            raise self.mistake(f"cannot be JSON: {why}") from None
+            raise self.mistake(f"is not JSON serializable: {why}") from None
 
     def mistake(self, text: str) -> Mistake:
         """Return what is wrong with the method."""
@@ -90,7 +90,7 @@ class Method:
         for parameter in list(inspect.signature(self.function).parameters.values())[1:]:
             name = parameter.name
             if parameter.kind not in (parameter.POSITIONAL_OR_KEYWORD, parameter.KEYWORD_ONLY):
-                raise self.mistake(f"has {parameter}; callers give each argument by its name")
+                raise self.mistake(f"has {parameter}, but callers pass every argument by name")
             members[name], is_required = self._parameter(parameter, hints.get(name, Any), open)
             if is_required:
                 required.append(name)
@@ -122,7 +122,7 @@ class Method:
         try:
             hint = hint_of(of | None if default is None else of, open=open)
         except Unsuitable as why:
-            raise self.mistake(f"has `{name}`, which cannot be JSON: {why}") from None
+            raise self.mistake(f"has `{name}`, which is not JSON serializable: {why}") from None
         if default is parameter.empty:
             return hint, True
         is_of_type = hint.keeps(default)
@@ -193,7 +193,7 @@ class Method:
         try:
             return self.reply.read(reply)
         except Misfit as misfit:
-            raise TypeError(f"{self.title} returned something else: {misfit}") from None
+            raise TypeError(f"{self.title} returned an unexpected value: {misfit}") from None
 
     def describe(self) -> Schema:
         """Return the method as ``hello`` has it."""

@@ -159,8 +159,8 @@ class Turn:
                 entity, self._others = kind.fields.load(state)
             except Misfit as misfit:
                 raise TypeError(
-                    f"the saved state is not one of {self.kind.cls.__name__}: {misfit}; "
-                    "give the class a higher `version`, and a method `upgrade`"
+                    f"the saved state does not match {self.kind.cls.__name__}: {misfit}; increase the class's "
+                    "`version` and add an `upgrade` method"
                 ) from None
             if kind.fields.constrained:
                 self._violations = kind.fields.violations(entity)
@@ -206,7 +206,9 @@ class Turn:
                 effects.append(self._view())
         result = f'["{keep}",{told},{state},[{",".join(effects)}]]'
         if len(result) > SURELY_FITS and len(result.encode()) > FRAME_MAX - 1000:
-            raise ResourceExhausted(f"{method.title} would answer with {len(result) >> 20} MiB")
+            raise ResourceExhausted(
+                f"the result of {method.title} is too large: {len(result) >> 20} MiB"
+            )
         if keep != "read":
             self._saved = result
         return result
@@ -223,7 +225,7 @@ class Turn:
     def _write_reply(self, reply: Any) -> str:
         method, hint = self.method, self.method.reply
         text = _quickly(hint.text, reply)
-        text = text or self.outgoing(hint, reply, f"what {method.title} returns")
+        text = text or self.outgoing(hint, reply, f"the return value of {method.title}")
         if text is None and LATER not in self.effects:
             raise TypeError(
                 f"{method.title} returns {code(reply)}, which is not of type {hint.code}"
@@ -255,7 +257,7 @@ class Turn:
 
     def _view(self) -> str:
         text = write(self.entity.view())
-        check_size(text, VIEW_BYTES_MAX, "what", f"{self.kind.cls.__name__}.view", "returns")
+        check_size(text, VIEW_BYTES_MAX, "the return value of", f"{self.kind.cls.__name__}.view")
         return f'["view",{text}]'
 
     def _end_reading(self) -> None:
@@ -266,11 +268,11 @@ class Turn:
         if not names or method.blamed:
             return
         fields = ", ".join(f"`{name}`" for name in names)
-        text = f"{method.title} is @read and has changed {fields}"
+        text = f"{method.title} is @read but changed {fields}"
         if self.kind.strict:
             raise TypeError(text)
         method.blamed = True
-        _logger.error("%s, which is forgotten: give it another decorator (%s)", text, method.where)
+        _logger.error("%s; the change is discarded. Use another decorator (%s)", text, method.where)
 
     def run(self, call: list[Any]) -> str:
         """Run a call that does not wait, of whatever type, and return its result."""
@@ -354,7 +356,11 @@ class Turn:
     def refused(self, why: Refused) -> str:
         """Return the result of a call that is refused. Where nobody has called, that is a fault."""
         if self.call[0] != "call" and not self._drops_offer():
-            _logger.error("%s refuses, but nobody has called", self.method.title, exc_info=why)
+            _logger.error(
+                "%s raised Refused, but there is no caller to receive it",
+                self.method.title,
+                exc_info=why,
+            )
             return self.failed(why)
         self.entity = None
         return f'["refused",{write(why.status)},{write_line(why.text)}]'
@@ -366,7 +372,7 @@ class Turn:
         method = self.method
         if isinstance(why, TookTooLong) and self.call[0] == "call":
             limit = seconds(method.terms.timeout)
-            return self.refused(DeadlineExceeded(f"{method.title} takes longer than {limit:g} s"))
+            return self.refused(DeadlineExceeded(f"{method.title} timed out after {limit:g} s"))
         return f'["failed",{write_line(one_line(why, method.where))}]'
 
     # ---- what the entity asks ----

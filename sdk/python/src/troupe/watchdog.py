@@ -149,7 +149,9 @@ def watched(errands: Errands, node: Connection, send: Callable[[], None]) -> Gen
         if guard.is_needed(node.link):
             the_guard.start(node, _longest_timeout(errands))
     except OSError as error:
-        print(f"troupe: cannot start the guard that ends a hung worker: {error}", file=sys.stderr)
+        print(
+            f"troupe: cannot start the watchdog process for hung workers: {error}", file=sys.stderr
+        )
     thread = threading.Thread(target=look, name="troupe-watchdog", daemon=True)
     vars(thread)["pydev_do_not_trace"] = True  # VS Code and PyCharm pause all other threads
     thread.start()

@@ -140,11 +140,11 @@ WRONG: list[tuple[Any, Any, str]] = [
     (int, True, "true is not an integer"),
     (int, 5.5, "5.5 is not an integer"),
     (int, "5", '"5" is not an integer'),
-    (str, None, "null is not a text"),
+    (str, None, "null is not a string"),
     (bool, 1, "1 is not true or false"),
     (list[int], {"a": 1}, '{"a": 1} is not a list'),
     (list[int], [1, "a"], '[1]: "a" is not an integer'),
-    (list[Point], [{"x": 1}, {}], "[1].x: is missing; it has to be an integer"),
+    (list[Point], [{"x": 1}, {}], "[1].x: is missing; expected an integer"),
     (dict[str, list[int]], {"a": [None]}, '["a"][0]: null is not an integer'),
     (dict[int, str], {"07a": ""}, '"07a" is not an integer'),
     (tuple[int, str], [1], "[1] is not a list of 2"),
@@ -165,8 +165,8 @@ WRONG: list[tuple[Any, Any, str]] = [
     (Decimal, "NaN", "is not a decimal number"),
     (Decimal, "1e1000000", "is not a decimal number"),
     (Decimal, 0.1 + 0.2, "put it in quotes"),
-    (bytes, "no base64!", "is not a text in base64"),
-    (bytes, "YQ==YQ==", "is not a text in base64"),
+    (bytes, "no base64!", "is not a base64 string"),
+    (bytes, "YQ==YQ==", "is not a base64 string"),
     (timedelta, "P1M", "without months and years"),
     (timedelta, "PT", "is not a duration"),
     (timedelta, "P9999999999D", "is not a duration"),
@@ -265,7 +265,7 @@ class Hints(unittest.TestCase):
             (Sequence[int], "Sequence; use a list"),
             (defaultdict[str, int], "defaultdict; use a dict"),
             (Rights, "Rights, whose members can be combined"),
-            (Literal[b"a"], "a Literal or Enum of other things"),
+            (Literal[b"a"], "a Literal or Enum with values other than"),
         ):
             with self.subTest(hint=hint):
                 with self.assertRaises(Unsuitable) as caught:

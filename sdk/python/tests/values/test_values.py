@@ -301,7 +301,7 @@ class States(Case):
             self.assert_refused("would come back as {Decimal('7')}", self.store, {Decimal(1)})
 
     def test_a_default_that_cannot_be_saved_warns(self):
-        with self.assertWarnsRegex(UserWarning, "Box.v begins with what cannot be saved"):
+        with self.assertWarnsRegex(UserWarning, "Box.v has a default that cannot be saved"):
             self.start(kind({"v": Any}, v=(1, 2), on_start=lambda self: None))
         self.assert_refused("Box.v: (1, 2)", self.run_in, lambda box: None)
         self.assertEqual([1], self.store([1]))

@@ -25,6 +25,6 @@ export interface Problem {
 }
 
 /** Returns the refusal that a node tells. */
-export function refusalOf({ title = "UNKNOWN", detail = "the node does not say why" }: Problem): Refused {
+export function refusalOf({ title = "UNKNOWN", detail = "the node gave no reason" }: Problem): Refused {
   return new Refused(title, detail);
 }

@@ -76,7 +76,9 @@ class Tries {
     const { refused, afterMs = 0, late = false } = answer;
     if (refused?.status === "OUT_OF_RANGE" && refused.message.includes("request id")) return this.#renew(refused);
     if (refused?.status === "UNAUTHENTICATED" && this.#mayBeDone)
-      throw new Unanswered(`an earlier attempt may have been executed; of the latest: ${refused.message}`);
+      throw new Unanswered(
+        `an earlier attempt may have been executed; the last attempt failed with: ${refused.message}`,
+      );
     if (refused && !passing.has(refused.status)) throw refused;
     this.#mayBeDone ||= !refused?.message.startsWith("not executed");
     if (late || refused?.status === "DEADLINE_EXCEEDED") this.#attemptMs *= 2;

@@ -153,7 +153,7 @@ export class Client<Kinds = AnyKinds> extends Opaque {
    * the connection. All watches of a client share one.
    */
   watch(topic: string, options: PageWatchOptions = {}): Watch {
-    if (!isWellFormed(topic)) throw new TypeError("the topic has half of a character that was cut in two");
+    if (!isWellFormed(topic)) throw new TypeError("the topic contains an unpaired surrogate");
     return new PageWatch(this.#watching, topic, options);
   }
 
@@ -177,7 +177,7 @@ export class Client<Kinds = AnyKinds> extends Opaque {
 /** An id may have slashes of its own. */
 function partsOf(entity: string): { kind: string; id: string } {
   const slash = entity.indexOf("/");
-  if (slash < 1) throw new TypeError(`"${entity}": an entity's name is kind/id, as in venue/42`);
+  if (slash < 1) throw new TypeError(`invalid entity name "${entity}": expected kind/id, such as venue/42`);
   return { kind: entity.slice(0, slash), id: entity.slice(slash + 1) };
 }
 

@@ -29,7 +29,7 @@ export async function ask(nodes: Nodes, { path, body, key }: Question, signal: A
   } catch {
     nodes.leave(address);
     const late = signal.aborted;
-    return { lost: late ? "no answer has come in time" : "no connection", late };
+    return { lost: late ? "timed out waiting for a reply" : "no connection", late };
   }
 }
 
@@ -46,7 +46,7 @@ export async function refusedBy(response: Response): Promise<Answer> {
   const problem = isJson(response) ? ((await response.json()) as Problem) : {};
   const afterMs = 1000 * (Number(response.headers.get("Retry-After")) || 0);
   if (problem.title) return { refused: refusalOf(problem), afterMs };
-  const text = `the answer was ${response.status} ${response.statusText}`.trim();
+  const text = `unexpected HTTP response: ${response.status} ${response.statusText}`.trim();
   if (response.status >= 500 || response.status === 429) return { lost: text, afterMs };
   return { refused: new Refused(statuses[response.status] ?? `HTTP ${response.status}`, text) };
 }

@@ -54,6 +54,6 @@ export function parseAddresses(text: string): string[] {
   return text.split(",").map((item) => {
     const address = item.trim().replace(/\/+$/, "");
     if (/^https?:\/\/[^/?#\s]+$/.test(address)) return address;
-    throw new TypeError(`address "${address}": write https://host:port, as in "https://n1.example:7780"`);
+    throw new TypeError(`invalid address "${address}": expected https://host:port, such as "https://n1.example:7780"`);
   });
 }

@@ -63,7 +63,7 @@ export class Socket {
         this.#send();
       };
       const end = () => {
-        answer(this.#sent.has(n) ? { lost: "no answer has come in time", late: true } : undefined);
+        answer(this.#sent.has(n) ? { lost: "timed out waiting for a reply", late: true } : undefined);
         if (Date.now() - this.#heardAt > SILENCE_MS) this.#socket?.close();
       };
       signal.addEventListener("abort", end);

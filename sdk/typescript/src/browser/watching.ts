@@ -21,7 +21,9 @@ export class Watching {
     for (const feed of this.#feeds) if (feed.isOver) this.#feeds.delete(feed);
     const joined = after ? undefined : [...this.#feeds].find((feed) => feed.takes(topic, latest));
     if (!joined && [...this.#feeds].filter((one) => one.isWanted).length >= FEEDS_MAX) {
-      const why = `${topic} is not watched: the page has ${FEEDS_MAX} streams already. 100 topics share one, if they begin now`;
+      const why =
+        `cannot watch ${topic}: the page has reached the limit of ${FEEDS_MAX} streams. Up to 100 topics share ` +
+        "a stream if they start from now";
       watcher.end(new Refused("RESOURCE_EXHAUSTED", why));
       return () => {};
     }

@@ -21,7 +21,7 @@ export function textOf(address: Address): string {
 export function parseAddresses(text: string): Address[] {
   const items = text.split(",").map((item) => item.trim());
   const addresses = items.filter(Boolean).map(parseAddress);
-  if (addresses.length === 0) throw new TypeError('there is no address; write host:port, as in "127.0.0.1:7700"');
+  if (addresses.length === 0) throw new TypeError('no address given; expected host:port, such as "127.0.0.1:7700"');
   if (addresses.length > ADDRESSES_MAX) throw new TypeError(`more than ${ADDRESSES_MAX} addresses`);
   return addresses;
 }
@@ -30,7 +30,7 @@ export function parseAddresses(text: string): Address[] {
 export function parseAddress(item: string): Address {
   const read = readAddress(item);
   if (typeof read !== "string") return read;
-  const advice = "write host:port, tcp://host:port or ipc:///path";
+  const advice = "expected host:port, tcp://host:port or ipc:///path";
   throw new TypeError(`address "${item.slice(0, 200)}": ${read}; ${advice}`);
 }
 
@@ -41,14 +41,14 @@ function readAddress(item: string): Address | string {
   const rest = item.slice(scheme[0].length);
   if (scheme[1] === "tcp") return readTcp(rest);
   if (scheme[1] === "ipc") return readIpc(rest);
-  if (scheme[1]?.includes("tls")) return "TLS comes with the files for it (tlsCa and so on), not here";
-  return "this version speaks tcp and ipc only";
+  if (scheme[1]?.includes("tls")) return "enable TLS with options such as tlsCa, not in the address";
+  return "only tcp and ipc are supported";
 }
 
 function readIpc(path: string): Address | string {
   if (!path || path.includes("\0")) return "the path is missing";
   if (Buffer.byteLength(path) > UNIX_PATH_BYTES_MAX)
-    return `the path is longer than the ${UNIX_PATH_BYTES_MAX} bytes of a unix socket`;
+    return `the path exceeds the Unix socket limit of ${UNIX_PATH_BYTES_MAX} bytes`;
   return { path };
 }
 
@@ -57,9 +57,9 @@ function readTcp(text: string): Address | string {
   const colon = text.indexOf(":");
   const host = colon < 0 ? text : text.slice(0, colon);
   if (text.indexOf(":", colon + 1) > colon && colon >= 0)
-    return `an IPv6 address belongs in brackets, [::1]:${DEFAULT_PORT}`;
+    return `an IPv6 address must be in brackets, such as [::1]:${DEFAULT_PORT}`;
   if (!host || (colon < 0 && /^\d+$/.test(host))) return "the host is missing"; // a port alone
-  if (!/^[A-Za-z0-9._-]+$/.test(host)) return "a host consists of letters, digits, dots and hyphens";
+  if (!/^[A-Za-z0-9._-]+$/.test(host)) return "a host may contain only letters, digits, dots and hyphens";
   if (host.length > 253) return "the host is longer than 253 bytes";
   return withPort(host, colon < 0 ? undefined : text.slice(colon + 1));
 }
@@ -70,7 +70,7 @@ function readV6(text: string): Address | string {
   const host = text.slice(1, end);
   const rest = text.slice(end + 1);
   if (rest && !rest.startsWith(":")) return 'only ":port" may follow the "]"';
-  if (!isIPv6(host)) return "what is in brackets is not an IPv6 address"; // with a zone, too: fe80::1%eth0
+  if (!isIPv6(host)) return "the text in brackets is not an IPv6 address"; // with a zone, too: fe80::1%eth0
   return withPort(host, rest ? rest.slice(1) : undefined);
 }
 

@@ -55,7 +55,7 @@ export function bodyOf(target: Target, request: string, ack: Ack): Buffer {
   if (body.length > FRAME_BYTES_MAX - HEAD_BYTES_MAX)
     throw new Refused(
       "RESOURCE_EXHAUSTED",
-      `${target}: the request is ${body.length >> 20} MiB of JSON, and a message has at most 32`,
+      `${target}: the request is ${body.length >> 20} MiB of JSON; the limit is 32 MiB`,
     );
   return body;
 }

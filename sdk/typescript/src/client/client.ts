@@ -147,7 +147,7 @@ export class Client<Kinds = AnyKinds> extends Opaque {
     return new Promise((resolve, reject) => {
       const giveUp = () => {
         const maybe = this.#core.drop(call);
-        reject(new Unanswered(`given up; the call ${maybe ? "may have been" : "was not"} executed`, maybe));
+        reject(new Unanswered(`aborted; the call ${maybe ? "may have been" : "was not"} executed`, maybe));
       };
       const call = new Call(target, body, timeout, () => {
         signal?.removeEventListener("abort", giveUp);

@@ -72,7 +72,7 @@ export class Core {
   /** Ends everything, for good. */
   close(): void {
     this.closed = true;
-    for (const call of [...this.#open]) this.#fail(call, "the client was closed before an answer came");
+    for (const call of [...this.#open]) this.#fail(call, "the client was closed before a reply arrived");
     this.#nodes.close();
   }
 
@@ -201,7 +201,7 @@ export class Core {
       for (const call of calls)
         this.#fail(
           call,
-          `the node's reply cannot be read (${why}); check that client and node are of matching versions`,
+          `the node's reply cannot be read (${why}); check that the client and node versions are compatible`,
         );
       return;
     }
@@ -240,7 +240,7 @@ export class Core {
     const { unknown, result: before } = call;
     if (unknown && rpc.isRefusal(result)) {
       const latest = `${rpc.statusOf(result.code)}: ${result.message}`;
-      const text = `an earlier attempt may have been executed; of the latest the node says: ${latest}`;
+      const text = `an earlier attempt may have been executed; the last attempt failed with: ${latest}`;
       call.result = rpc.result(Code.UNKNOWN, text);
     } else {
       call.result = result;
@@ -331,12 +331,12 @@ export class Core {
     else if (call.flies) this.#fail(call, `no answer from ${call.flies} within ${call.timeout / 1000} s`);
     else if (!this.#nodes.seed) this.#fail(call, this.whyNoNode());
     else if (call.unknown) this.#fail(call, "the connection was lost, and no time is left for another attempt");
-    else this.#fail(call, `not sent within ${call.timeout / 1000} s, because too many other calls were before it`);
+    else this.#fail(call, `not sent within ${call.timeout / 1000} s: too many other calls were queued`);
   }
 
   /** Returns what is known of why there is no answer. */
   whyNoNode(): string {
-    return `no node answers (${this.#nodes.why || this.#addresses})`;
+    return `no node is reachable (${this.#nodes.why || this.#addresses})`;
   }
 }
 

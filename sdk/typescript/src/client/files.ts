@@ -20,14 +20,14 @@ export function readPrivate(path: string): Buffer {
   const bytes = readFile(path);
   const status = statSync(path);
   if (process.platform !== "win32" && status.isFile() && status.mode & 0o004)
-    fault(path, "everybody on this machine can read it; chmod o-rwx it, and think about a new one");
+    fault(path, "the file is world-readable; run chmod o-rwx on it and consider replacing the credential");
   return bytes;
 }
 
 /** Returns the lines of a file with a secret, whatever system has written it. */
 export function readLines(path: string): Buffer[] {
   const bytes = readPrivate(path);
-  if (bytes.includes(0)) fault(path, "this is no text, or it is UTF-16: save it as UTF-8");
+  if (bytes.includes(0)) fault(path, "the file is binary or UTF-16; save it as UTF-8");
   return bytes
     .toString("latin1")
     .split(/\r*\n|\r/)

@@ -18,7 +18,7 @@ const COUNTER = (1n << SEQUENCE_COUNTER_BITS) - 1n;
 export function idOfKey(method: string, key: string, user = ""): { span: Span; sequence: bigint } {
   const size = Buffer.byteLength(key);
   if (size < 1 || size > KEY_BYTES_MAX)
-    throw new Refused("INVALID_ARGUMENT", `a key has 1 to ${KEY_BYTES_MAX} bytes, like a UUID`);
+    throw new Refused("INVALID_ARGUMENT", `a key must be 1 to ${KEY_BYTES_MAX} bytes long; use a UUID, for example`);
   const hash = xxh3(Buffer.from(`${method}\0${key}`));
   const made = timeOf(key);
   const client = user && made !== 0n ? boundTo(user, clientOf(hash)) : clientOf(hash); // nodes bind other keys

@@ -39,7 +39,7 @@ export class Keys {
 
   /** Reads the files. Throws an error that names the bad one, and what to do. */
   constructor(files: KeyFiles, token: string | TokenFunction = "") {
-    if (token && files.token) throw new TypeError("token and tokenFile: give one of them");
+    if (token && files.token) throw new TypeError("set either token or tokenFile, not both");
     this.#files = files;
     if (typeof token === "function") this.renewal = new Renewal(token);
     else this.#token = checkToken(token);
@@ -95,9 +95,9 @@ export class Keys {
 }
 
 function tlsOptions(files: KeyFiles): ConnectionOptions | undefined {
-  if (Boolean(files.certificate) !== Boolean(files.key))
-    throw new TypeError("a certificate and its key go together: tlsCert and tlsKey");
-  if (files.certificate && !files.ca) throw new TypeError("tlsCa is missing: the CA by which nodes are known");
+  if (Boolean(files.certificate) !== Boolean(files.key)) throw new TypeError("tlsCert and tlsKey must be set together");
+  if (files.certificate && !files.ca)
+    throw new TypeError("tlsCa is missing: a CA certificate is required to verify nodes");
   if (!files.ca && !files.secret) return undefined;
   const own = files.certificate ? readCertificate(files.certificate, files.key) : {};
   // Without a CA nobody's certificate will do, rather than those of the whole world's CAs.
@@ -115,7 +115,7 @@ function readCa(path: string): Buffer {
   try {
     new X509Certificate(pem);
   } catch {
-    fault(path, "there is no certificate of a CA in it that can be read");
+    fault(path, "no valid CA certificate found");
   }
   return pem;
 }
@@ -124,7 +124,7 @@ function readCertificate(path: string, keyPath: string): { cert: Buffer; key: Bu
   const [cert, key] = [readFile(path), readPrivate(keyPath)];
   const certificate = tryTo(
     () => new X509Certificate(cert),
-    () => fault(path, "there is no certificate in it that can be read"),
+    () => fault(path, "no valid certificate found"),
   );
   const own = tryTo(
     () => createPrivateKey(key),
@@ -132,8 +132,8 @@ function readCertificate(path: string, keyPath: string): { cert: Buffer; key: Bu
       fault(
         keyPath,
         /passphrase|password/i.test(String(error))
-          ? "the key has a password, and nobody is there to type it: openssl pkey -in OLD -out NEW writes it without"
-          : "there is no key in it that can be read",
+          ? "password-protected keys are not supported; remove the password with: openssl pkey -in OLD -out NEW"
+          : "no valid key found",
       ),
   );
   if (!certificate.checkPrivateKey(own)) fault(keyPath, `the key does not belong to ${path}`);
@@ -163,21 +163,18 @@ function readSecret(path: string): Buffer {
     if (secret.length < SECRET_BYTES_MIN || secret.length > SECRET_BYTES_MAX)
       fault(
         path,
-        `line ${i + 1} has ${secret.length} characters, and a secret needs ${SECRET_BYTES_MIN} to ` +
-          `${SECRET_BYTES_MAX}: openssl rand -hex 32`,
+        `line ${i + 1} has ${secret.length} characters, but a secret needs ${SECRET_BYTES_MIN} to ` +
+          `${SECRET_BYTES_MAX}; generate one with: openssl rand -hex 32`,
       );
     return Buffer.from(secret, "latin1");
   }
-  fault(path, `there is no secret in it: openssl rand -hex 32 >${path}`);
+  fault(path, `no secret found; generate one with: openssl rand -hex 32 >${path}`);
 }
 
 function readToken(path: string): string {
   const token = firstWord(Buffer.from(tidyToken(readLines(path)[0]?.toString() ?? "")));
   const size = Buffer.byteLength(token);
   if (size < TOKEN_BYTES_MIN || size > TOKEN_BYTES_MAX || /^["'«»\u2018-\u201f]/.test(token))
-    fault(
-      path,
-      `its first line is no token, which has ${TOKEN_BYTES_MIN} to ${TOKEN_BYTES_MAX} signs, and no quotation marks`,
-    );
+    fault(path, `invalid token on line 1: expected ${TOKEN_BYTES_MIN} to ${TOKEN_BYTES_MAX} characters without quotes`);
   return token;
 }

@@ -1,7 +1,7 @@
 /**
  * A connection to a node: the greeting, and then frames with ids both ways.
  *
- * The framing is SP's, as nng's REQ sockets speak it (docs/protocol.md, "On the wire"). Requests go out in one piece
+ * The framing is SP's, as nng's REQ sockets speak it (docs/protocol.md, "Transport"). Requests go out in one piece
  * when `flush` is called, so that many share a system call. No connection keeps the process alive.
  */
 import { connect, type Socket } from "node:net";
@@ -77,7 +77,7 @@ export class Link {
 
   /** Connects, and greets. Throws a `LinkError`. */
   async dial(tls: ConnectionOptions | undefined): Promise<void> {
-    const late = setTimeout(() => this.end("it did not answer in time"), 2 * times.connect).unref();
+    const late = setTimeout(() => this.end("the node did not respond in time"), 2 * times.connect).unref();
     this.#connect("path" in this.address ? undefined : tls);
     await this.#greeting.promise;
     clearTimeout(late);
@@ -90,7 +90,7 @@ export class Link {
     const socket = (this.#socket = tls ? connectTls(options as ConnectionOptions) : connect({ ...address }));
     socket.unref();
     socket.setNoDelay(true);
-    const late = setTimeout(() => this.end("it did not answer in time"), times.connect).unref();
+    const late = setTimeout(() => this.end("the node did not respond in time"), times.connect).unref();
     socket.once(tls ? "secureConnect" : "connect", () => {
       clearTimeout(late);
       this.heard = performance.now();
@@ -103,7 +103,7 @@ export class Link {
     socket.on("error", (error) => this.end(explain(error)));
     socket.on("close", () => {
       clearTimeout(late);
-      this.end("it hung up");
+      this.end("the node closed the connection");
     });
   }
 
@@ -172,8 +172,8 @@ export class Link {
     if (!said.equals(HELLO_OF_NODES.subarray(0, said.length))) {
       this.end(
         said[0] === TLS_ALERT
-          ? "the node there takes TLS only: a CA and a certificate are needed, or the cluster's secret"
-          : "what answers there does not speak Troupe's RPC; is it the right port?",
+          ? "the node requires TLS: provide a CA and a certificate, or the cluster secret"
+          : "the server does not speak Troupe's RPC protocol; check the port",
       );
       return false;
     }
@@ -194,7 +194,7 @@ export class Link {
       if (body > data.length) break;
       const length = data.readUInt32BE(body - 8) * 2 ** 32 + data.readUInt32BE(body - 4);
       if (length < 4 || length > FRAME_BYTES_MAX + 4 || (prefix > 0 && data[at] !== 1)) {
-        this.end("it sent a frame that is malformed or over the limit");
+        this.end("the node sent a malformed or oversized frame");
         break;
       }
       this.#need += length;

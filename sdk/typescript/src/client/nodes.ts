@@ -116,7 +116,7 @@ export class Nodes {
     const link = new Link(place.address, (link) => this.#change(link));
     try {
       const status = await greet(link, place, this.#keys);
-      if (isIdle(status)) throw new LinkError("it does not serve");
+      if (isIdle(status)) throw new LinkError("the node is not serving");
       place.pause = times.redialMin;
       this.#add(link);
     } catch (error) {
@@ -133,7 +133,7 @@ export class Nodes {
     if (link.why) return;
     const former = this.#links.get(link.node);
     if (link.node) this.#links.set(link.node, link);
-    if (former && former !== link && former !== this.seed) former.end("there is another connection");
+    if (former && former !== link && former !== this.seed) former.end("duplicate connection");
   }
 
   // ---- the seed ----
@@ -171,7 +171,7 @@ export class Nodes {
     const former = this.seed;
     this.seed = link;
     this.#add(link);
-    if (former && former !== link && this.#links.get(former.node) !== former) former.end("another node serves");
+    if (former && former !== link && this.#links.get(former.node) !== former) former.end("another node is serving");
     this.#events.room();
   }
 
@@ -222,7 +222,7 @@ export class Nodes {
     }
     const place = this.#named.get(link.node);
     if (place) place.retryAt = performance.now() + times.quiet;
-    link.end("it does not serve, and others do");
+    link.end("the node is not serving, but other nodes are");
   }
 
   // ---- what the connections say ----

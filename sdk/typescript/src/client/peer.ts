@@ -5,25 +5,25 @@ import { ALPN } from "./keys.ts";
 
 /** Returns what is wrong with the other end of a connection; empty: it is a node. */
 export function checkPeer(tls: TLSSocket): string {
-  if (tls.alpnProtocol !== ALPN) return "it is another port than the one that was meant";
+  if (tls.alpnProtocol !== ALPN) return "the port serves a different protocol";
   const certificate = tls.getPeerX509Certificate();
-  if (!certificate) return tls.isSessionReused() ? "" : "it has proved nothing"; // a secret counts as a session
+  if (!certificate) return tls.isSessionReused() ? "" : "the server presented no credentials"; // a secret counts as a session
   const name = /(?:^|, )URI:(troupe:\/\/[^,"]*)/.exec(certificate.subjectAltName ?? "")?.[1];
-  if (name === undefined) return "its certificate does not say which node it is";
-  return name.includes("/node/") ? "" : `its certificate is a user's: ${name}`;
+  if (name === undefined) return "the server's certificate has no node name";
+  return name.includes("/node/") ? "" : `the server presented a user certificate: ${name}`;
 }
 
 /** By words in the code of an error of OpenSSL. */
 const ALERTS = [
-  ["ALERT_BAD_CERTIFICATE", "it does not take our certificate: another cluster's"],
-  ["ALERT_UNKNOWN_CA", "it does not know the CA of our certificate"],
-  ["ALERT_CERTIFICATE_EXPIRED", "our certificate has expired, it says"],
-  ["ALERT_CERTIFICATE_REVOKED", "our certificate has been revoked, it says"],
-  ["CERTIFICATE_REQUIRED", "it wants a certificate or the cluster's secret"],
-  ["HANDSHAKE_FAILURE", "it shares no secret with us, and has no certificate"],
-  ["NO_APPLICATION_PROTOCOL", "it is another port than the one that was meant"],
-  ["WRONG_VERSION_NUMBER", "the node there speaks without TLS"],
-  ["RECORD_LAYER_FAILURE", "the node there speaks without TLS"],
+  ["ALERT_BAD_CERTIFICATE", "the node rejected the client certificate: it is for another cluster"],
+  ["ALERT_UNKNOWN_CA", "the node does not trust the CA of the client certificate"],
+  ["ALERT_CERTIFICATE_EXPIRED", "the node reports that the client certificate has expired"],
+  ["ALERT_CERTIFICATE_REVOKED", "the node reports that the client certificate has been revoked"],
+  ["CERTIFICATE_REQUIRED", "the node requires a certificate or the cluster secret"],
+  ["HANDSHAKE_FAILURE", "the node has no matching secret and no certificate"],
+  ["NO_APPLICATION_PROTOCOL", "the port serves a different protocol"],
+  ["WRONG_VERSION_NUMBER", "the node does not use TLS"],
+  ["RECORD_LAYER_FAILURE", "the node does not use TLS"],
 ] as const;
 
 /** Returns why a connection did not come about, or ended. */
@@ -35,6 +35,6 @@ export function explain(error: Error & { code?: string; errno?: number; reason?:
   if (system) return system[1];
   if (code.startsWith("ERR_SSL") || code === "EPROTO")
     return ALERTS.find(([word]) => code.includes(word))?.[1] ?? `TLS: ${error.reason ?? error.message}`;
-  if (/CERT|SIGNATURE|ISSUER|CRL/.test(code)) return `its certificate is not good: ${error.message}`;
-  return error.message || code || "it hung up";
+  if (/CERT|SIGNATURE|ISSUER|CRL/.test(code)) return `the node's certificate is invalid: ${error.message}`;
+  return error.message || code || "the node closed the connection";
 }

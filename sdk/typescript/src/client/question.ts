@@ -17,7 +17,7 @@ export async function greet(link: Link, place: Place, keys: Keys): Promise<NodeS
   await link.dial(keys.tls);
   const status = await statusFrom(link, times.connect, keys.token);
   if (place.node && (place.node !== status.name || place.clusterUid !== status.clusterUid))
-    throw new LinkError("another node answers there");
+    throw new LinkError("a different node responded at this address");
   link.node = status.name;
   return status;
 }
@@ -30,7 +30,7 @@ export function statusFrom(link: Link, patience: number, token: string): Promise
     const unknown = { name: "", clusterUid: "", state: "" };
     const late = setTimeout(() => {
       if (link.heard > sent) resolve(unknown);
-      else reject(new LinkError("it does not tell whether it is there"));
+      else reject(new LinkError("the node did not respond to a health check"));
     }, patience).unref();
     const onReply = (body: Buffer) => {
       clearTimeout(late);
@@ -38,7 +38,7 @@ export function statusFrom(link: Link, patience: number, token: string): Promise
         const [result] = readReply(body, 1);
         resolve(result?.code === Code.OK ? readStatus(result.payload) : unknown);
       } catch (error) {
-        reject(new LinkError(`its answer cannot be read: ${String(error)}`));
+        reject(new LinkError(`the node's reply cannot be read: ${String(error)}`));
       }
     };
     const onLost = (why: string) => {

@@ -124,7 +124,7 @@ export function isRefusal(of: Result): boolean {
   return of.version === 0 && of.ack !== ACK_DURABLE && REFUSALS.has(of.code);
 }
 
-const TOO_OLD = "not executed: this node is too old for calls in a user's name: upgrade it";
+const TOO_OLD = "not executed: this node is too old to support impersonation; upgrade it";
 
 /** Reads the results of so many calls. A refusal of the whole request is that of each call. */
 export function readReply(message: Buffer, calls: number, forUser = false): Result[] {
@@ -138,7 +138,7 @@ export function readReply(message: Buffer, calls: number, forUser = false): Resu
   }
   if (code !== Code.OK) return Array.from({ length: calls }, () => result(code, why));
   if (forUser && results.length === 0) return Array.from({ length: calls }, () => result(Code.UNAVAILABLE, TOO_OLD));
-  if (results.length !== calls) throw new Malformed(`it has ${results.length} results for ${calls} calls`);
+  if (results.length !== calls) throw new Malformed(`got ${results.length} results for ${calls} calls`);
   return results;
 }
 

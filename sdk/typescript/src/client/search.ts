@@ -57,7 +57,7 @@ export class Search {
       await Promise.race([...running, ...(tries.length > 0 ? [pause(times.nextAddress)] : [])]);
     }
     if (!best && orAny) best = idle.find((link) => !link.why);
-    for (const link of links) if (link !== best) link.end("another node serves");
+    for (const link of links) if (link !== best) link.end("another node is serving");
     this.why = [...reasons].join("; ");
     return best;
   }

@@ -35,5 +35,5 @@ export function settingsOf(addresses: string | undefined, options: ClientOptions
 /** Returns a time for which a node waits, or throws. */
 export function checkTimeout(timeout: number): number {
   if (timeout > 0 && timeout <= TIMEOUT_MS_MAX) return timeout;
-  throw new RangeError(`a timeout is above 0 and at most 3,600,000 ms, not ${timeout}`);
+  throw new RangeError(`a timeout must be above 0 and at most 3,600,000 ms, not ${timeout}`);
 }

@@ -18,10 +18,10 @@ export class Target {
   constructor(entity: string, method: string) {
     const slash = entity.indexOf("/");
     const kind = entity.slice(0, slash);
-    if (slash < 0) refuse(`"${entity}": an entity's name is kind/id, as in venue/42`);
+    if (slash < 0) refuse(`invalid entity name "${entity}": expected kind/id, such as venue/42`);
     if (!/^\$?[a-z][a-z0-9_]*$/.test(kind) || kind.length > 63)
-      refuse(`"${entity}": a kind is 1 to 63 characters out of a-z, 0-9 and _, a letter first`);
-    if (!/^\$?\w+$/.test(method)) refuse(`"${method}" is no name of a method`);
+      refuse(`"${entity}": a kind must be 1 to 63 characters from a-z, 0-9 and _, starting with a letter`);
+    if (!/^\$?\w+$/.test(method)) refuse(`"${method}" is not a valid method name`);
     checkName(entity.slice(slash + 1), "an id");
     this.head = callHead(kind, entity.slice(slash + 1), method);
     this.entity = entity;
@@ -61,13 +61,13 @@ export function targetOf(entity: string, method: string): Target {
 export function checkName(name: string, what: string): void {
   const size = Buffer.byteLength(name);
   if (size < 1 || size > 255 || /\p{Surrogate}/u.test(name))
-    refuse(`${JSON.stringify(name.slice(0, 300))}: ${what} is 1 to 255 bytes of UTF-8`);
+    refuse(`${JSON.stringify(name.slice(0, 300))}: ${what} must be 1 to 255 bytes of UTF-8`);
 }
 
 /** Throws `Refused` if a value is no name of a user. An empty one would mean the client itself, with all its rights. */
 export function checkUser(name: unknown): void {
   if (typeof name !== "string" || !name || Buffer.byteLength(name) > USER_BYTES_MAX || !isWellFormed(name))
-    refuse(`a user's name is 1 to ${USER_BYTES_MAX} bytes of UTF-8`);
+    refuse(`a user name must be 1 to ${USER_BYTES_MAX} bytes of UTF-8`);
 }
 
 function refuse(text: string): never {

@@ -102,11 +102,11 @@ export class Reader {
       this.#number = this.#varint();
     } else {
       const size = this.#type === 2 ? this.#varint() : this.#type === 1 ? 8 : this.#type === 5 ? 4 : -1;
-      if (size < 0) throw new Malformed("there is a field of an unknown type in it");
+      if (size < 0) throw new Malformed("unknown field type");
       this.#from = this.#at;
       this.#at += size;
     }
-    if (this.#at > this.#message.length) throw new Malformed("it is cut short");
+    if (this.#at > this.#message.length) throw new Malformed("truncated message");
     return true;
   }
 
@@ -131,17 +131,17 @@ export class Reader {
   }
 
   #expect(type: number): void {
-    if (this.#type !== type) throw new Malformed("there is a field of another type in it");
+    if (this.#type !== type) throw new Malformed("unexpected field type");
   }
 
   #varint(): number {
     let value = 0;
     for (let i = 0, weight = 1; i < 10; i++, weight *= 0x80) {
       const byte = this.#message[this.#at++];
-      if (byte === undefined) throw new Malformed("it is cut short");
+      if (byte === undefined) throw new Malformed("truncated message");
       value += (byte & 0x7f) * weight;
       if (byte < 0x80) return value;
     }
-    throw new Malformed("there is a number of more than ten bytes in it");
+    throw new Malformed("varint longer than ten bytes");
   }
 }

@@ -13,16 +13,16 @@ export function lostImports(folder: string, name: string, code: string): string[
   const found = Array.from(code.matchAll(IMPORTS), ([, from]) => from!);
   return found.flatMap((from) => {
     const why = whyLost(folder, name, from);
-    return why === undefined ? [] : [`${join(folder, name)}: browsers do not find "${from}": ${why}`];
+    return why === undefined ? [] : [`${join(folder, name)}: browsers cannot resolve "${from}": ${why}`];
   });
 }
 
 function whyLost(folder: string, name: string, from: string): string | undefined {
   if (from === OWN || /^(?:\/|[a-z]+:)/.test(from)) return undefined;
-  if (!from.startsWith(".")) return "for packages of npm, take a bundler, such as vite";
+  if (!from.startsWith(".")) return "npm packages require a bundler, such as Vite";
   const path = join(folder, dirname(name), from);
-  if (relative(folder, path).startsWith("..")) return "it is not in the folder of the pages. For types: `import type`";
+  if (relative(folder, path).startsWith("..")) return "it is outside the pages directory; for types, use `import type`";
   if (existsSync(path)) return undefined;
   const ending = [".ts", ".js"].find((ending) => existsSync(path.replace(/\.js$/, "") + ending));
-  return ending === undefined ? "there is no such file" : `its name ends with ${ending}`;
+  return ending === undefined ? "no such file" : `use the file extension ${ending}`;
 }

@@ -79,7 +79,7 @@ export class Hand extends Worker {
   protected override answer(errand: number, answer: string): void {
     for (const [, kind] of answer.matchAll(/\["(?:send|cast)","(\w+)",/g)) {
       if (!this.errands.kinds.has(kind!))
-        this.#faults.add("a message", `this world has no kind ${kind}: give World that class, too`, undefined);
+        this.#faults.add("a message", `this world has no kind ${kind}: pass its class to World`, undefined);
     }
     super.answer(errand, answer);
   }

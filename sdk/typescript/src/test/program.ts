@@ -24,14 +24,13 @@ export class Program {
     this.connection = new Connection(child.stdin, frames);
     this.#streams = [child, child.stdin as unknown as Waited, child.stdout as unknown as Waited];
     this.ended = new Promise((resolve) => {
-      child.once("exit", (code, signal) =>
-        resolve(`${NAME} has ended with ${signal ?? `code ${code}`}; what it said is on stderr`),
-      );
+      child.once("exit", (code, signal) => resolve(`${NAME} exited with ${signal ?? `code ${code}`}; see stderr`));
       child.once("error", (error: NodeJS.ErrnoException) => {
         const isMissing = error.code === "ENOENT";
         resolve(
           isMissing
-            ? `tests of kinds need the program ${NAME}, and it is not on the PATH. It comes with Troupe, beside the command troupe`
+            ? `tests of kinds need the program ${NAME}, which is not on the PATH. It is installed next to the ` +
+                "troupe command"
             : error.message,
         );
       });

@@ -135,7 +135,7 @@ export class World extends Opaque {
         if (name === "result" || name === "welcome") resolve(body);
         else if (name === "error") reject(new Error(body));
         else if (name === "refused") reject(new Error(`troupe-world: ${body}`));
-        else if (name === "mistake") this.#faults.add("a mistake", body, undefined);
+        else if (name === "mistake") this.#faults.add("an error", body, undefined);
       };
     });
     this.#program.busy(true);
@@ -149,9 +149,7 @@ export class World extends Opaque {
   /** Has the world do something after all that it was told before, and returns the result. Arguments are JSON. */
   #tell(command: string, ...words: (string | undefined)[]): Promise<any> {
     if (this.#hand.isAtWork) {
-      throw new Error(
-        "a method of an entity cannot use the world that it runs in; this.send and this.ask reach other entities",
-      );
+      throw new Error("an entity method cannot use the test world; use this.send or this.ask to reach other entities");
     }
     if (this.#closed) throw new Error("this world is closed");
     const next = this.#last.then(() => {
@@ -212,8 +210,7 @@ export class World extends Opaque {
 
   #named(entity: AnyInWorld): { name: string; kind: Kind } {
     const known = this.#names.get(unwrap(entity));
-    if (known === undefined)
-      throw new TypeError('an entity of this world is wanted, such as world.get(Venue, "opera")');
+    if (known === undefined) throw new TypeError('expected an entity of this world, such as world.get(Venue, "opera")');
     return known;
   }
 

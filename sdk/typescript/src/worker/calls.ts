@@ -38,7 +38,7 @@ const made = new WeakMap<Kind, typeof StandIn>();
 /** Returns what stands for an entity: each call of a method becomes a request, and leaves. */
 export function standIn(of: KindClass | Kind | string, id: string, leave: Leave): object {
   if (typeof id !== "string" || id === "" || (id.length > ID_BYTES_MAX / 3 && Buffer.byteLength(id) > ID_BYTES_MAX)) {
-    throw new TypeError(`an id is a string of 1 to ${ID_BYTES_MAX} bytes, not ${JSON.stringify(id)}`);
+    throw new TypeError(`an id must be a string of 1 to ${ID_BYTES_MAX} bytes, not ${JSON.stringify(id)}`);
   }
   if (typeof of === "string") return standInByName(of, id, leave);
   const kind = of instanceof Kind ? of : kindOf(of);
@@ -67,7 +67,7 @@ function standInByName(kind: string, id: string, leave: Leave): object {
   const to = `${write(kind, "a kind")},${write(id, "an id")}`;
   return newHandle(`${kind}/${id}`, isMethodName, (name, request?: unknown) => {
     const method = { outside: snake(name), title: `${kind}.${name}`, terms: {} };
-    if (!NAME.test(method.outside)) throw new TypeError(`${method.title}: no method can have that name`);
+    if (!NAME.test(method.outside)) throw new TypeError(`${method.title}: invalid method name`);
     return leave(to, method, request);
   });
 }

@@ -47,7 +47,8 @@ export class Frames {
     let at = 0;
     while (data.length - at >= 4) {
       const end = at + 4 + data.readUInt32BE(at);
-      if (end > at + 4 + FRAME_MAX) throw new Error(`the node has sent a frame of ${end - at - 4} bytes`);
+      if (end > at + 4 + FRAME_MAX)
+        throw new Error(`the node sent a frame with an invalid size of ${end - at - 4} bytes`);
       if (end > data.length) break;
       messages.push(data.toString("utf8", at + 4, end));
       at = end;

@@ -198,9 +198,9 @@ export class Entity {
   remind(method: (request: any) => unknown, when: When, request?: unknown): void {
     const name = planName(this, method, when.label);
     const every = wholeMs(when.every ?? 0, "every");
-    if (when.at !== undefined && when.after !== undefined) throw new TypeError("when? Say `at` or `after`, not both");
+    if (when.at !== undefined && when.after !== undefined) throw new TypeError("specify `at` or `after`, not both");
     if (when.at === undefined && when.after === undefined && every === 0) {
-      throw new TypeError("when? Say { at: … }, { after: … } or { every: … }");
+      throw new TypeError("missing time: specify { at: … }, { after: … } or { every: … }");
     }
     const due = when.at === undefined ? this.now + wholeMs(when.after ?? every, "after") : wholeMs(when.at, "at");
     const what = write(request, "the request of a reminder");
@@ -339,7 +339,7 @@ export class Entity {
 function wholeMs(ms: number | Date, name: string): number {
   const whole = Math.round(Number(ms));
   if (!(whole >= 0 && whole <= Number.MAX_SAFE_INTEGER))
-    throw new TypeError(`\`${name}\` is ${String(ms)}: a time in ms is wanted`);
+    throw new TypeError(`\`${name}\` is ${String(ms)}: expected a time in ms`);
   return whole;
 }
 
@@ -347,6 +347,6 @@ function wholeMs(ms: number | Date, name: string): number {
 function planName(entity: Entity, method: Function, label = ""): string {
   const own = kindOf(entity.constructor as EntityClass).own(method?.name ?? "");
   if (own === undefined || Reflect.get(entity, own.name) !== method)
-    throw new TypeError("a method of this entity is wanted, such as this.lapse");
+    throw new TypeError("expected a method of this entity, such as this.lapse");
   return write(label === "" ? own.name : `${own.name} ${label}`, "a label");
 }

@@ -95,7 +95,7 @@ export class Fields {
     const state: State = Object.fromEntries([...Object.entries(entity), ...Object.entries(others ?? {})]);
     const missing = this.#defined.find((name) => !Object.hasOwn(state, name) || state[name] === undefined);
     if (missing !== undefined)
-      throw new TypeError(`${this.#title}.${missing} is undefined, and would begin anew: use null`);
+      throw new TypeError(`${this.#title}.${missing} is undefined and would revert to its default: use null`);
     const text = write(state, this.#title);
     const lost = this.verifies ? difference(state, read(text), this.#title) : undefined;
     if (lost !== undefined) throw new TypeError(`${lost} would not be the same when the state is read back`);

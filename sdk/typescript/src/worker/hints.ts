@@ -21,7 +21,7 @@ const HINTS: readonly [RegExp, (found: string) => string][] = [
   ],
   [
     /enum is not supported in strip-only mode/,
-    () => `Node.js only strips types: write \`type Size = "S" | "M"\` in place of an enum, or ${USE_TSX}`,
+    () => `Node.js only strips types: write \`type Size = "S" | "M"\` instead of an enum, or ${USE_TSX}`,
   ],
   [
     /parameter property is not supported in strip-only mode/,
@@ -54,7 +54,7 @@ function missing(name: string): string {
 function nearby(path: string): string {
   const stem = path.replace(/\.[cm]?js$/, "");
   const ending = ENDINGS.find((ending) => existsSync(stem + ending));
-  return ending === undefined ? "" : `there is ${short(stem + ending)}: an import names the file with its ending`;
+  return ending === undefined ? "" : `did you mean ${short(stem + ending)}? An import must include the file extension`;
 }
 
 /**

@@ -19,7 +19,7 @@ export function judged(state: Members, fields: Members, schema: StandardSchema<a
 
 function bySchema(state: Members, schema: StandardSchema<any, any>): Members {
   const checked = schema["~standard"].validate(state);
-  if (checked instanceof Promise) throw new TypeError("`stateSchema` cannot wait for anything");
+  if (checked instanceof Promise) throw new TypeError("`stateSchema` must be synchronous");
   if (checked.issues !== undefined) throw new Refused("INVALID_ARGUMENT", issuesText(checked.issues));
   const lost = Object.keys(state).find((name) => !Object.hasOwn(checked.value, name));
   if (lost !== undefined) throw new Refused("INVALID_ARGUMENT", `there is no field ${JSON.stringify(lost)}`);
@@ -45,7 +45,7 @@ function like(value: unknown, first: unknown, path: string): unknown {
     return new Date(value);
   const bytes = wanted === "a Uint8Array" ? fromBase64(value) : undefined;
   if (bytes !== undefined) return bytes;
-  throw new Refused("INVALID_ARGUMENT", `${path}: ${typeOf(value)} is given, and the field begins as ${wanted}`);
+  throw new Refused("INVALID_ARGUMENT", `${path}: expected ${wanted} like the field's default, got ${typeOf(value)}`);
 }
 
 function typeOf(value: unknown): string {

@@ -13,7 +13,7 @@ const TIMEOUT = 10_000;
 const KEEPS: readonly unknown[] = ["durable", "soon", "volatile", "read"] satisfies Keep[];
 // Members that Entity got after its first release. An author's member of such a name wins.
 const ADDED_NAMES = ["caller", "onTaken", "onReread"];
-const HOLDS_UP = "cannot be async: what it awaits would hold up the entity";
+const HOLDS_UP = "cannot be async: awaiting would block the entity";
 
 /** A method of a class, and on which terms it runs. */
 export interface Method {
@@ -64,7 +64,8 @@ export class Kind {
     this.stateSchema = "~standard" in Object(cls.stateSchema) ? cls.stateSchema : undefined;
     if (!NAME.test(this.name)) {
       throw this.mistake(
-        `cannot be the kind "${this.name}": say \`static override kind = "…"\`, with small letters, digits and _`,
+        `has the invalid kind name "${this.name}": set \`static override kind = "…"\` using lowercase letters, ` +
+          "digits and _",
       );
     }
     this.fields = this.#lookAtFields();
@@ -83,7 +84,11 @@ export class Kind {
     if (owner === this.#base.prototype) return;
     const isMethod = typeof Object.getOwnPropertyDescriptor(owner, name)?.value === "function";
     const method = isMethod && !(name in this.cls.calls) ? this.own(name) : undefined;
-    const wrong = method?.isAsync ? HOLDS_UP : (method?.run.length ?? 0) > parameters ? "has fewer parameters" : "";
+    const wrong = method?.isAsync
+      ? HOLDS_UP
+      : (method?.run.length ?? 0) > parameters
+        ? "must have fewer parameters"
+        : "";
     if (wrong !== "") this.warnings.push(this.mistake(`is not called by Troupe: as a hook it ${wrong}`, name));
     if (method === undefined || wrong !== "") this.#notHooks.add(name);
   }
@@ -106,11 +111,11 @@ export class Kind {
     const made = this.#make();
     for (const name of Object.keys(made)) {
       if (this.#isTaken(name))
-        throw this.mistake(`has a field ${name}, which each entity has already: take another name`);
+        throw this.mistake(`has a field ${name}, but that name is reserved by Entity: rename it`);
       if (typeof Reflect.get(made, name) === "function")
-        throw this.mistake(`has a field ${name} with a function: write a method, \`${name}() { … }\``);
+        throw this.mistake(`has a function in the field ${name}: use a method instead, \`${name}() { … }\``);
     }
-    if ("toJSON" in made) throw this.mistake("has toJSON, which has no use: the fields are the state");
+    if ("toJSON" in made) throw this.mistake("defines toJSON, which is not supported: the fields are the state");
     try {
       return new Fields(this.cls.name, made);
     } catch (error) {
@@ -122,7 +127,7 @@ export class Kind {
     try {
       return new this.cls();
     } catch (error) {
-      throw this.mistake(`cannot begin without a state: ${(error as Error).message}`);
+      throw this.mistake(`cannot create its initial state: ${(error as Error).message}`);
     }
   }
 
@@ -130,21 +135,22 @@ export class Kind {
     for (const [name, given] of Object.entries(this.cls.calls)) {
       const method = this.#method(name, given === undefined ? {} : termsOf(given));
       if (method === undefined || given === undefined)
-        throw this.mistake(`has no method ${name}, which is in \`calls\``);
+        throw this.mistake(`has no method ${name}, which is listed in \`calls\``);
       if (!KEEPS.includes(method.terms.keep))
         throw this.mistake(
-          `is ${JSON.stringify(method.terms.keep)} in \`calls\`: say "durable", "soon", "volatile" or "read"`,
+          `is ${JSON.stringify(method.terms.keep)} in \`calls\`: expected "durable", "soon", "volatile" or "read"`,
           name,
         );
-      if (this.#isTaken(name)) throw this.mistake(`is something that each entity can do: take another name`, name);
-      if (!NAME.test(method.outside)) throw this.mistake(`cannot be called so: take small letters and digits`, name);
+      if (this.#isTaken(name)) throw this.mistake("is reserved by Entity: rename it", name);
+      if (!NAME.test(method.outside))
+        throw this.mistake("is not a valid method name: use lowercase letters and digits", name);
       if (this.methods.has(method.outside))
-        throw this.mistake(`is ${method.outside} outside, and so is another method`, name);
+        throw this.mistake(`has the same external name as another method: ${method.outside}`, name);
       this.methods.set(method.outside, change(method, this));
       this.#own.set(name, method);
     }
     if (this.methods.size > METHODS_MAX)
-      throw this.mistake(`has ${this.methods.size} methods; ${METHODS_MAX} are possible`);
+      throw this.mistake(`has ${this.methods.size} methods; the limit is ${METHODS_MAX}`);
   }
 
   #method(name: string, terms: Partial<Terms>): Method | undefined {
@@ -180,7 +186,7 @@ export class Kind {
     const { name, prototype } = this.cls;
     const known = Object.getOwnPropertyNames(prototype).find((own) => own !== "constructor" && snake(own) === outside);
     if (known !== undefined) return `${name}.${known} is not in \`calls\`: only the entity itself can call it`;
-    return `${name} has no method ${outside}; there are: ${[...this.methods.keys()].join(", ") || "none"}`;
+    return `${name} has no method ${outside}; available methods: ${[...this.methods.keys()].join(", ") || "none"}`;
   }
 
   /** Throws a TypeError if the class says that its events are different. */
@@ -188,7 +194,8 @@ export class Kind {
     const checked = this.events?.["~standard"].validate(event);
     if (checked !== undefined && "issues" in checked && checked.issues !== undefined) {
       throw new TypeError(
-        `what ${this.cls.name} publishes is not as its \`events\` say: ${issuesText(checked.issues)}`,
+        `${this.cls.name} published an event that does not match its \`events\` schema: ` +
+          `${issuesText(checked.issues)}`,
       );
     }
   }

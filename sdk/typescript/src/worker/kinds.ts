@@ -15,7 +15,7 @@ export function kindOf(cls: KindClass): Kind {
   let kind = known.get(cls);
   if (kind === undefined) {
     if (isForeign(cls)) throw new TypeError(FOREIGN);
-    if (!isKind(cls)) throw new TypeError(`a class of Entity is wanted, such as Venue, not a ${typeof cls}`);
+    if (!isKind(cls)) throw new TypeError(`expected an Entity subclass, such as Venue, not a ${typeof cls}`);
     kind = new Kind(cls, Entity);
     known.set(cls, kind);
   }

@@ -24,7 +24,9 @@ export async function load(files: readonly string[]): Promise<Map<string, Kind>>
     const source = readFileSync(file, "utf8");
     if (found.length === 0) {
       if (values.some(isForeign)) throw new Mistake(`${file}: ${FOREIGN}`);
-      throw new Mistake(`${file}: there is no class to run, such as \`export class Counter extends Entity\``);
+      throw new Mistake(
+        `${file}: no Entity subclass is exported; expected, for example, \`export class Counter extends Entity\``,
+      );
     }
     for (const cls of found) {
       const exportNames = exported.filter(([, value]) => value === cls).map(([name]) => name);
@@ -33,7 +35,8 @@ export async function load(files: readonly string[]): Promise<Map<string, Kind>>
       const other = kinds.get(kind.name) ?? kind;
       if (other !== kind)
         throw kind.mistake(
-          `is the kind ${kind.name}, as is another class: say \`static override kind = "…"\` in one of them`,
+          `has the same kind name as another class, ${kind.name}: set \`static override kind = "…"\` in one of ` +
+            "them",
         );
       kinds.set(kind.name, kind);
       const comments = commentsOf(source, kind.cls.name);
@@ -45,7 +48,7 @@ export async function load(files: readonly string[]): Promise<Map<string, Kind>>
 
 async function importFile(file: string): Promise<Record<string, unknown>> {
   const path = resolve(file);
-  if (!existsSync(path)) throw new Mistake(`${file}: there is no such file`);
+  if (!existsSync(path)) throw new Mistake(`${file}: no such file`);
   if (/\.[cm]?tsx?$/.test(file)) await learnTypeScript(path);
   try {
     return (await import(pathToFileURL(path).href)) as Record<string, unknown>;

@@ -15,13 +15,13 @@ const PAUSE_MAX = 10_000;
 
 const USAGE = `Usage: troupe-worker [--reconnect] [--strict] FILE…
 
-Runs the kinds of entities that files of TypeScript or JavaScript export, for a Troupe node.
+Runs the kinds exported by TypeScript or JavaScript files as a worker for a Troupe node.
 
-  --reconnect   connect again when the connection ends, for workers that no node has started
-  --strict      check more, as tests do: read each state back, and fail calls whose changes would be lost
+  --reconnect   reconnect when the connection closes; for workers not started by a node
+  --strict      enable the checks used in tests: read each state back, and fail calls whose changes would be lost
   --help
 
-The node's address is in ${ADDRESS}: the path of a Unix socket, or HOST:PORT.
+Reads the node's address from ${ADDRESS}: a Unix socket path or HOST:PORT.
 `;
 
 function say(text: string): void {
@@ -64,7 +64,7 @@ class Program {
     }
     const why = await this.#worker.run();
     this.#worker = undefined;
-    if (why !== undefined) say(`the node at ${address} has ended the connection: ${why}`);
+    if (why !== undefined) say(`the node at ${address} closed the connection: ${why}`);
     return why === undefined;
   }
 
@@ -101,7 +101,8 @@ async function main(): Promise<number> {
   if (!address) {
     const names = [...kinds.keys()].join(", ");
     say(
-      `${files.join(" ")}: ${names}. A node runs them, and starts this program: troupe-node --worker 'npx troupe-worker ${files.join(" ")}'`,
+      `${files.join(" ")}: ${names}. To run these kinds, let a node start this worker: troupe-node --worker 'npx ` +
+        `troupe-worker ${files.join(" ")}'`,
     );
     return 2;
   }

@@ -21,7 +21,7 @@ function watchReader(method: Method, kind: Kind): Method {
     const after = kind.fields.write(entity, undefined);
     if (after === before) return;
     const fields = changed(JSON.parse(before), JSON.parse(after)).join(", ");
-    throw new TypeError(`${method.title} is "read" in \`calls\`, and has changed ${fields}, which would be lost`);
+    throw new TypeError(`${method.title} is "read" in \`calls\` but changed ${fields}; the change would be lost`);
   };
   return {
     ...method,

@@ -17,7 +17,7 @@ export interface Surroundings {
 
 /** Has nothing to offer, for entities that are made by hand. */
 export const NOBODY: Surroundings = {
-  ask: () => Promise.reject(new Error("an entity that is made by hand has nobody to ask")),
+  ask: () => Promise.reject(new Error("`ask` is not available in an entity created with `new`; use a World")),
   within: (_, run) => run(),
   after: () => () => {},
   inTime: (run) => run(),

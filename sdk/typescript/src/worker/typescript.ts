@@ -58,7 +58,8 @@ function tsxOf(path: string): string {
   const tsx = findFrom(path, "tsx");
   if (tsx !== undefined) return tsx;
   throw new Mistake(
-    `${short(path)}: Node.js ${process.versions.node} does not run TypeScript by itself: npm install --save-dev tsx, or take Node.js 22.18 or later`,
+    `${short(path)}: Node.js ${process.versions.node} cannot run TypeScript natively: run npm install --save-dev ` +
+      "tsx, or use Node.js 22.18 or later",
   );
 }
 

@@ -248,7 +248,7 @@ export class Worker implements Surroundings {
   }
 
   failed(turn: Turn, thrown: unknown): void {
-    this.log(turn, "error", `${turn.title} has failed\n${whole(thrown)}`);
+    this.log(turn, "error", `${turn.title} failed\n${whole(thrown)}`);
   }
 
   log(turn: Turn, level: Level, text: string): void {

@@ -71,7 +71,7 @@ test("a level is asked for, and the one that was reached is told", async (t) => 
   await opera.book({});
   assert.equal(node.asked[0]?.path, "/v1/call/venue/opera/book?ack=replica");
   assert.deepEqual(told, ["durable", "replica"]);
-  await assert.rejects(opera.book({}, { ack: "Replica" as "replica" }), /there are memory, replica and durable/);
+  await assert.rejects(opera.book({}, { ack: "Replica" as "replica" }), /expected memory, replica or durable/);
 });
 
 test("a node that wants to be left in peace is", async (t) => {
@@ -103,7 +103,7 @@ test("who gets no answer knows whether anything may have happened", async (t) =>
   node.answer = ({ response }) => refuse(response, 503, "UNAVAILABLE", "not executed: no node owns it");
   await assert.rejects(troupe.call("venue/opera", "book"), { name: "Refused", status: "UNAVAILABLE" });
   node.answer = () => {}; // for ever
-  await assert.rejects(troupe.call("venue/opera", "book"), new Unanswered("no answer has come in time"));
+  await assert.rejects(troupe.call("venue/opera", "book"), new Unanswered("timed out waiting for a reply"));
   const ending = new AbortController();
   node.answer = () => ending.abort();
   const given = troupe.call("venue/opera", "book", {}, { signal: ending.signal, timeout: 60_000 });
@@ -159,7 +159,7 @@ test("a page whose clock is wrong learns the time", async (t) => {
   node.answer = ({ key, response }) =>
     Math.abs(timeOf(key) - now()) < 30_000
       ? reply(response, "done")
-      : refuse(response, 400, "OUT_OF_RANGE", "this request id is older than what the entity remembers");
+      : refuse(response, 400, "OUT_OF_RANGE", "this request id is older than the entity's deduplication window");
   assert.equal(await new Client(node.url).call("venue/opera", "book"), "done");
   assert.equal(node.asked.length, 2);
   t.mock.restoreAll();
@@ -170,7 +170,7 @@ test("a call that may have been done is never made with another key", async (t) 
   const node = await MockNode.start(t);
   node.answer = ({ response }) => {
     if (node.asked.length === 1) response.destroy();
-    else refuse(response, 400, "OUT_OF_RANGE", "this request id is older than what the entity remembers");
+    else refuse(response, 400, "OUT_OF_RANGE", "this request id is older than the entity's deduplication window");
   };
   await assert.rejects(new Client(node.url).call("venue/opera", "book"), Unanswered);
   assert.equal(node.asked.length, 2);
@@ -184,7 +184,9 @@ test("a call that takes long gets more time with each attempt", async () => {
   const asked: (number | undefined)[] = [];
   const attempt = (_: string, ms: number | undefined) => {
     asked.push(ms);
-    return Promise.resolve(asked.length < 3 ? { lost: "no answer has come in time", late: true } : { reply: "done" });
+    return Promise.resolve(
+      asked.length < 3 ? { lost: "timed out waiting for a reply", late: true } : { reply: "done" },
+    );
   };
   assert.equal(await insist(attempt, 60_000, {}), "done");
   assert.deepEqual(asked, [undefined, 20_000, 40_000]);
@@ -196,7 +198,7 @@ test("a key is a UUID with the time in it", () => {
 });
 
 test("names that no node would take are refused at once", async () => {
-  assert.throws(() => new Client("n1:7700"), /write https:\/\/host:port/);
+  assert.throws(() => new Client("n1:7700"), /expected https:\/\/host:port/);
   await assert.rejects(new Client().call("opera", "book"), /kind\/id/);
 });
 
@@ -206,7 +208,7 @@ test("where nobody tells the time, keys have none", async (t) => {
   node.answer = ({ key, response }) => {
     response.sendDate = false; // as a browser has it from another origin
     if (key[14] === "4") reply(response, "done");
-    else refuse(response, 400, "OUT_OF_RANGE", "this request id is older than what the entity remembers");
+    else refuse(response, 400, "OUT_OF_RANGE", "this request id is older than the entity's deduplication window");
   };
   assert.equal(await new Client(node.url).call("venue/opera", "book"), "done");
 });

@@ -51,7 +51,7 @@ test("a function that throws or hangs is named, and no token is", async (t) => {
   let asked = 0;
   const throws = open(t, node, { timeout: 600, token: () => Promise.reject(new Error(`${++asked} ${signed(1)}`)) });
   await assert.rejects(throws.call("a/1", "b"), {
-    message: /^not executed: the token function has failed: \d \(a token\)$/,
+    message: /^not executed: the token function failed: \d \(a token\)$/,
   });
   assert.ok(asked <= 5);
   const hangs = open(t, node, { timeout: 50, token: () => new Promise<string>(() => {}) });

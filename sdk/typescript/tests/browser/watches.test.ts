@@ -159,7 +159,7 @@ test("a signal ends watches, and keeps none that is over", async (t) => {
 test("a topic that cannot be written is refused, and costs the others nothing", async (t) => {
   const node = await MockNode.start(t);
   const troupe = open(t, node);
-  assert.throws(() => troupe.watch("chat:\ud83c"), /^TypeError: the topic has half of a character/);
+  assert.throws(() => troupe.watch("chat:\ud83c"), /^TypeError: the topic contains an unpaired surrogate/);
   troupe.watch("a:1");
   await until(() => node.streams.length === 1, "a stream");
 });

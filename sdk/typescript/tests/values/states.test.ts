@@ -92,7 +92,7 @@ describe("states", needs("troupe-world"), () => {
       [(user) => void (user.note = /(a)/.exec("a")), /User\.note\.index would not be the same/],
       [(user) => void (user.note = new Set([{ [Symbol("id")]: 1 }])), /User\.note\.0\.Symbol\(id\) would not/],
       [(user) => void (user.note = new Map([["a", /a/.exec("a")]])), /User\.note\.0\.1\.index would not/],
-      [(user) => void (user.note = Buffer.from("a")), /User\.note is of the class Buffer: use new Uint8Array/],
+      [(user) => void (user.note = Buffer.from("a")), /User\.note is an instance of Buffer: use new Uint8Array/],
     ];
     for (const [action, why] of cases) await assert.rejects(run("a", action), why);
   });

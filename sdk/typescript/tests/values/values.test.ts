@@ -104,15 +104,15 @@ describe("what is refused", () => {
     [new Map([["a", () => 1]]), /^TypeError: x\.0 is a function, /],
     [{ a: Symbol("b") }, /^TypeError: x\.a is a symbol, /],
     [{ at: new Date(NaN) }, /^TypeError: x\.at is an invalid Date/],
-    [{ line: new Line() }, /^TypeError: x\.line is of the class Line, /],
-    [{ url: new URL("http://a") }, /^TypeError: x\.url is of the class URL, /],
-    [{ bytes: new ArrayBuffer(3) }, /^TypeError: x\.bytes is of the class ArrayBuffer: use new Uint8Array/],
+    [{ line: new Line() }, /^TypeError: x\.line is an instance of Line, /],
+    [{ url: new URL("http://a") }, /^TypeError: x\.url is an instance of URL, /],
+    [{ bytes: new ArrayBuffer(3) }, /^TypeError: x\.bytes is an instance of ArrayBuffer: use new Uint8Array/],
     [10n ** 100_000n, /^TypeError: x has more than 100000 digits/],
-    [{ name: "a\ud83c" }, /^TypeError: x\.name has half of a character/],
-    [{ "\ud83c": 1 }, /^TypeError: x has half of a character/],
+    [{ name: "a\ud83c" }, /^TypeError: x\.name contains an unpaired surrogate/],
+    [{ "\ud83c": 1 }, /^TypeError: x contains an unpaired surrogate/],
     [Promise.resolve(1), /^TypeError: x is a Promise: an `await` is missing/],
     [{ circle }, /^TypeError: x\.circle\.0\.circle contains itself/],
-    [deep, /is inside of more than 100 others/],
+    [deep, /is nested more than 100 levels deep/],
   ];
   for (const [value, text] of cases) test(text.source, () => assert.throws(() => there(value), text));
 });

@@ -203,9 +203,10 @@ static void a_reply_of_another_type_is_told(void **state)
     struct troupe_answer a;
     troupe_client_call(f->client, "venue", "42", "noise", NULL, LEAF, &a);
     expect_failure(&a, TROUPE_INTERNAL,
-                   "executed, but the reply of 3 bytes is no valid sample.Leaf");
+                   "executed, but the reply of 3 bytes is not a valid sample.Leaf");
     troupe_client_call(f->client, "venue", "42", "book", NULL, &sample2__old__descriptor, &a);
-    expect_failure(&a, TROUPE_INTERNAL, "is no valid sample2.Old"); /* it lacks what is required */
+    expect_failure(&a, TROUPE_INTERNAL,
+                   "is not a valid sample2.Old"); /* it lacks what is required */
 }
 
 static void what_cannot_be_sent_is_explained(void **state)
@@ -221,10 +222,10 @@ static void what_cannot_be_sent_is_explained(void **state)
     large.a_bytes.len = RPC_FRAME_BYTES_MAX + 1;
     large.a_bytes.data = calloc(1, large.a_bytes.len);
     troupe_client_call(f->client, "venue", "42", "book", &large.base, NULL, &a);
-    expect_failure(&a, TROUPE_RESOURCE_EXHAUSTED, "larger than the 32 MiB of a message");
+    expect_failure(&a, TROUPE_RESOURCE_EXHAUSTED, "exceeds the limit of 32 MiB");
     large.a_bytes.len = RPC_FRAME_BYTES_MAX - 10; /* with all that goes along it is too much */
     troupe_client_call(f->client, "venue", "42", "book", &large.base, NULL, &a);
-    expect_failure(&a, TROUPE_RESOURCE_EXHAUSTED, "larger than the 32 MiB of a message");
+    expect_failure(&a, TROUPE_RESOURCE_EXHAUSTED, "exceeds the limit of 32 MiB");
     free(large.a_bytes.data);
     assert_false(a.answered);
     assert_int_equal(f->seen.calls, 0);

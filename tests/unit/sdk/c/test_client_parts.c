@@ -66,8 +66,8 @@ static void bad_addresses_are_explained(void **state)
         {"[venue]:1", "not an IPv6 address"},
         {"[venue:1]", "not an IPv6 address"},
         {"ho st:1", "letters, digits"},
-        {"http://host:1", "tcp and ipc only"},
-        {"tls+tcp://host:1", "tcp and ipc only"},
+        {"http://host:1", "only tcp and ipc"},
+        {"tls+tcp://host:1", "only tcp and ipc"},
         {"ipc://", "path is missing"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {

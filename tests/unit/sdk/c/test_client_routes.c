@@ -313,7 +313,7 @@ static void a_call_that_nobody_answers_says_why(void **state)
     assert_int_equal(troupe_batch_send_wait(f->batch, 2500), 0);
     const struct troupe_call_result *r = troupe_batch_result(f->batch, 0);
     assert_int_equal(r->status, TROUPE_UNAVAILABLE);
-    assert_non_null(memmem(r->message.data, r->message.len, "waits for its store", 19));
+    assert_non_null(memmem(r->message.data, r->message.len, "is waiting for its store", 19));
 }
 
 /* What has no request id is not sent twice: it waits there. */

@@ -26,7 +26,7 @@ static void payloads_info_and_start_are_looked_at(void **state)
     assert_int_equal(world_call(w, "lender/2", "keep", dangling_request(DANGLING_TIMER, 0)),
                      TROUPE_OK);
     world_advance(w, 10);
-    assert_true(world_logged(w, "points into what the callback was given"));
+    assert_true(world_logged(w, "points into the callback's arguments"));
     assert_int_not_equal(world_call(w, "lender/s", "keep", NULL), TROUPE_OK);
     assert_says(w->text, "field `a_string` points into");
     world_close(w);

@@ -23,7 +23,7 @@ static void a_hidden_change_is_found(void **state)
     tell(seen->w, "probe/1", "set_silently", 3, "");
     assert_string_equal(seen->mistake, "");
     tell(seen->w, "probe/1", "set_silently", 4, "");
-    assert_says(seen->mistake, "probe/1: set_silently says TROUPE_UNCHANGED");
+    assert_says(seen->mistake, "probe/1: set_silently returned TROUPE_UNCHANGED");
     assert_says(seen->mistake, "{\"value\":\"3\"} to {\"value\":\"4\"}");
 }
 
@@ -71,7 +71,8 @@ static void a_state_that_is_not_whole_is_found(void **state)
     tell(seen->w, "restless/1", "set", 3, "");
     assert_string_equal(seen->mistake, "");
     tell(seen->w, "restless/1", "set", 3, "x");
-    assert_says(seen->mistake, "restless/1, after set: saved, started and saved again");
+    assert_says(seen->mistake,
+                "restless/1, after set: the state changed in a save/start round trip");
     assert_says(seen->mistake, "{\"value\":\"4\",\"note\":\"eA==\"} became {\"value\":\"5\"");
 }
 
@@ -81,7 +82,7 @@ static void a_state_that_does_not_start_is_found(void **state)
     tell(seen->w, "strict/1", "set", 99, "");
     assert_string_equal(seen->mistake, "");
     tell(seen->w, "strict/1", "set", 100, "");
-    assert_says(seen->mistake, "strict/1, after set: does not start from the state that it saves");
+    assert_says(seen->mistake, "strict/1, after set: cannot start from its own saved state");
     assert_says(seen->mistake, "100 is too much");
 }
 
@@ -91,7 +92,7 @@ static void messages_to_nobody_are_found(void **state)
 {
     struct seen *seen = *state;
     assert_int_equal(tell(seen->w, "probe/1", "tell_nobody", 1, "9"), TROUPE_UNAVAILABLE);
-    assert_says(seen->mistake, "\"set\" to stock/9, and this world has no kind \"stock\"");
+    assert_says(seen->mistake, "\"set\" to stock/9, but this world has no kind \"stock\"");
     assert_int_equal(tell(seen->w, "probe/1", "tell_nonsense", 1, "9"), TROUPE_UNAVAILABLE);
     assert_says(seen->mistake, "\"nonsense\" to probe/9, whose kind has no such method");
 }
@@ -102,7 +103,7 @@ static void a_timer_that_nobody_hears_is_found(void **state)
     tell(seen->w, "strict/1", "wake", 5, "");
     assert_string_equal(seen->mistake, "");
     world_advance(seen->w, 10);
-    assert_says(seen->mistake, "strict/1: a timer has run out, and the kind has no `info`");
+    assert_says(seen->mistake, "strict/1: a timer expired, but the kind has no `info`");
 }
 
 /* ---- the end of the process ---- */
@@ -115,12 +116,12 @@ static void what_ends_the_process_is_a_failed_call(void **state)
     w->in_child = true;
     assert_int_equal(tell(w, "probe/1", "fault", 0, ""), TROUPE_INTERNAL);
 #ifdef __SANITIZE_ADDRESS__ /* it takes the signal, and ends the process in its own way */
-    assert_says(w->text, "the method fault of probe/1 ended the process");
+    assert_says(w->text, "the method fault of probe/1 crashed the process");
 #else
-    assert_says(w->text, "the method fault of probe/1 ended the process: SIGSEGV");
+    assert_says(w->text, "the method fault of probe/1 crashed the process: SIGSEGV");
 #endif
     assert_int_equal(tell(w, "probe/1", "quit", 0, ""), TROUPE_INTERNAL);
-    assert_says(w->text, "the method quit of probe/1 ended the process with exit code 3");
+    assert_says(w->text, "the method quit of probe/1 exited the process with code 3");
     w->child_ms = 50;
     assert_int_equal(tell(w, "probe/1", "hang", 0, ""), TROUPE_INTERNAL);
     assert_says(w->text, "the method hang of probe/1 did not return within 50 ms");
@@ -140,7 +141,7 @@ static void a_kept_pointer_is_found(void **state)
     seen->w->in_child = true;
     assert_int_equal(tell(seen->w, "probe/1", "keep", 0, "long enough"), TROUPE_OK);
     assert_int_equal(tell(seen->w, "probe/1", "keep", 0, "long enough"), TROUPE_INTERNAL);
-    assert_says(seen->w->text, "the method keep of probe/1 ended the process");
+    assert_says(seen->w->text, "the method keep of probe/1 crashed the process");
 }
 #endif
 
@@ -194,10 +195,10 @@ static void what_cannot_be_ends_the_program(void **state)
     assert_aborts(call_unknown_method, "probe/1: kind probe has no method \"sell\"");
     assert_aborts(call_with_another_message, "method set takes a counter.State");
     assert_aborts(call_with_bad_json, "valu");
-    assert_aborts(call_without_id, "\"probe\" is no name of an entity");
+    assert_aborts(call_without_id, "invalid entity name \"probe\"");
     assert_aborts(open_without_kinds, "plug-in \"none\" has no kinds");
     assert_aborts(open_one_twice, "kind 'probe': the name is taken");
-    assert_aborts(lie_without_listener, "set_silently says TROUPE_UNCHANGED");
+    assert_aborts(lie_without_listener, "set_silently returned TROUPE_UNCHANGED");
 }
 
 int main(void)

@@ -19,14 +19,14 @@ enum handling {
 };
 
 static const char *const SAYS[ACTS_N] = {
-    [REMIND] = "troupe_remind had succeeded, which has returned EINVAL: the kind has no `info`",
-    [VIEW] = "troupe_view_set had succeeded, which has returned ELIMIT: a view has 64 KiB",
-    [SEND_65] = "troupe_send had succeeded, which has returned ELIMIT: an entity has 64",
-    [PUBLISH] = "an event has 64 KiB",
+    [REMIND] = "troupe_remind, which returned EINVAL: the kind has no `info`",
+    [VIEW] = "troupe_view_set, which returned ELIMIT: a view is limited to 64 KiB",
+    [SEND_65] = "troupe_send, which returned ELIMIT: an entity is limited to 64",
+    [PUBLISH] = "an event is limited to 64 KiB",
     [SUBSCRIBE] = "a topic is 1 to 255 bytes",
-    [TIMER] = "a timer's name has 1 to 63 bytes",
-    [CAST] = "troupe_cast had succeeded, which has returned EINVAL: an id is 1 to 255",
-    [CALL] = "a timeout is 1 to",
+    [TIMER] = "a timer's name must be 1 to 63 bytes",
+    [CAST] = "troupe_cast, which returned EINVAL: an id is 1 to 255",
+    [CALL] = "the timeout must be 1 to",
 };
 
 static int be_refused(struct troupe_ctx *ctx, enum act act)
@@ -126,11 +126,11 @@ static void each_ignored_refusal_is_found(void **state)
 {
     for (enum act a = 0; a < ACTS_N; a++) {
         assert_int_equal(tell(*state, "deaf/1", "act", a, ""), TROUPE_OK);
-        assert_says(mistake, "deaf/1: act goes on as if ");
+        assert_says(mistake, "deaf/1: act ignores the failure of ");
         assert_says(mistake, SAYS[a]);
     }
     assert_int_equal(value_of(*state, "deaf/1"), ACTS_N);
-    assert_true(world_logged(*state, "a function has refused what an entity asked for"));
+    assert_true(world_logged(*state, "an entity API call failed"));
 }
 
 static void a_heeded_refusal_is_no_mistake(void **state)
@@ -147,8 +147,8 @@ static void start_is_looked_at_but_not_in_a_move(void **state)
     world_handoff(*state);
     assert_string_equal(mistake, "");
     tell(*state, "deaf/r", "act", CHANGES * ACTS_N, "");
-    assert_says(mistake, "deaf/r: (start) goes on as if troupe_remind had succeeded");
-    assert_says(mistake, "start cannot plan");
+    assert_says(mistake, "deaf/r: (start) ignores the failure of troupe_remind");
+    assert_says(mistake, "start cannot schedule");
 }
 
 static void an_error_that_the_test_asks_for_is_no_mistake(void **state)

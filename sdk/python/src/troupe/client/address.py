@@ -34,7 +34,7 @@ def parse_addresses(text: str) -> list[Address]:
     items = [item.strip() for item in text.split(",")]
     addresses = [parse_address(item) for item in items if item]
     if not addresses:
-        raise ValueError('there is no address; write host:port, as in "127.0.0.1:7700"')
+        raise ValueError('no address given; expected host:port, such as "127.0.0.1:7700"')
     if len(addresses) > ADDRESSES_MAX:
         raise ValueError(f"more than {ADDRESSES_MAX} addresses")
     return addresses
@@ -51,11 +51,11 @@ def parse_address(item: str) -> Address:
         if scheme == "ipc":
             return _parse_ipc(rest)
         if "tls" in scheme:
-            raise ValueError("TLS comes with the files for it (tls_ca and so on), not here")
-        raise ValueError("this version speaks tcp and ipc only")
+            raise ValueError("enable TLS with options such as tls_ca, not in the address")
+        raise ValueError("only tcp and ipc are supported")
     except ValueError as why:
         raise ValueError(
-            f'address "{item[:200]}": {why}; write host:port, tcp://host:port or ipc:///path'
+            f'address "{item[:200]}": {why}; expected host:port, tcp://host:port or ipc:///path'
         ) from None
 
 
@@ -63,9 +63,7 @@ def _parse_ipc(path: str) -> Address:
     if not path or "\0" in path:
         raise ValueError("the path is missing")
     if len(path.encode()) > _UNIX_PATH_BYTES_MAX:
-        raise ValueError(
-            f"the path is longer than the {_UNIX_PATH_BYTES_MAX} bytes of a unix socket"
-        )
+        raise ValueError(f"the path exceeds the Unix socket limit of {_UNIX_PATH_BYTES_MAX} bytes")
     return Address(path=path)
 
 
@@ -80,11 +78,11 @@ def _parse_tcp(text: str) -> Address:
         return Address(host, _parse_port(port[1:]) if port else DEFAULT_PORT)
     host, colon, port = text.partition(":")
     if ":" in port:
-        raise ValueError(f"an IPv6 address belongs in brackets, [::1]:{DEFAULT_PORT}")
+        raise ValueError(f"an IPv6 address must be in brackets, such as [::1]:{DEFAULT_PORT}")
     if not host or (not colon and host.isdigit()):  # a port alone
         raise ValueError("the host is missing")
     if not _HOST.fullmatch(host):
-        raise ValueError("a host consists of letters, digits, dots and hyphens")
+        raise ValueError("a host may contain only letters, digits, dots and hyphens")
     if len(host) > 253:
         raise ValueError("the host is longer than 253 bytes")
     return Address(host, _parse_port(port) if colon else DEFAULT_PORT)
@@ -94,7 +92,7 @@ def _check_v6(host: str) -> None:
     try:
         ipaddress.IPv6Address(host)  # with a zone, too: fe80::1%eth0
     except ValueError:
-        raise ValueError("what is in brackets is not an IPv6 address") from None
+        raise ValueError("the text in brackets is not an IPv6 address") from None
 
 
 def _parse_port(text: str) -> int:

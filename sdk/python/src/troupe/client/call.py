@@ -119,7 +119,7 @@ class Request:
 def level_of(ack: Ack, *, durable: bool) -> int:
     """Return the number of the level that a caller asks for. Raises ``InvalidArgument``."""
     if ack not in _ACKS:
-        raise InvalidArgument(f'ack={ack!r}: there are "memory", "replica" and "durable"')
+        raise InvalidArgument(f'invalid ack={ack!r}: expected "memory", "replica" or "durable"')
     return rpc.ACK_DURABLE if durable else _ACKS.index(ack)
 
 
@@ -128,8 +128,7 @@ def body_of(entity: str, method: str, request: str, ack: int = 0) -> bytes:
     body = rpc.call_body(_head_of(entity, method), request.encode(), json=True, ack=ack)
     if len(body) > rpc.FRAME_BYTES_MAX - rpc.HEAD_BYTES_MAX:
         raise ResourceExhausted(
-            f"{entity} {method}: the arguments are {len(body) >> 20} MiB of JSON, and a message has "
-            "at most 32"
+            f"{entity} {method}: the arguments are {len(body) >> 20} MiB of JSON; the limit is 32 MiB"
         )
     return body
 
@@ -142,7 +141,7 @@ def look_at(kind: type[Entity] | str, id: str | None) -> tuple[bytes, Callable[[
     if isinstance(kind, str):
         return body_of(kind, "$get", ""), lambda state: state
     if id is None:
-        raise TypeError(f'which {kind.__name__}? Write get({kind.__name__}, "…")')
+        raise TypeError(f'missing id for {kind.__name__}: use get({kind.__name__}, "…")')
     body = body_of(f"{kind_of(kind).name}/{id}", "$get", "")
     return body, partial(copy_of, kind, id)
 
@@ -166,14 +165,14 @@ def answer_of(call: Call, on_ack: OnAck | None = None) -> Any:
 def _head_of(entity: str, method: str) -> bytes:
     kind, slash, name = entity.partition("/")
     if not slash:
-        raise InvalidArgument(f'"{entity}": an entity\'s name is kind/id, as in venue/42')
+        raise InvalidArgument(f'invalid entity name "{entity}": expected kind/id, such as venue/42')
     letters = kind.removeprefix("$")
     if not (len(kind) <= 63 and _is_word(letters) and "a" <= letters[0] <= "z"):
         raise InvalidArgument(
-            f'"{entity}": a kind is 1 to 63 characters out of a-z, 0-9 and _, a letter first'
+            f'"{entity}": a kind must be 1 to 63 characters from a-z, 0-9 and _, starting with a letter'
         )
     if not _is_word(method.removeprefix("$")):
-        raise InvalidArgument(f'"{method}" is no name of a method')
+        raise InvalidArgument(f'"{method}" is not a valid method name')
     return rpc.call_head(kind.encode(), check_name(name, "an id"), method.encode())
 
 
@@ -188,7 +187,7 @@ def check_user(name: object) -> bytes:
     except UnicodeEncodeError:
         data = b""
     if not 1 <= len(data) <= rpc.USER_BYTES_MAX:
-        raise InvalidArgument(f"a user's name is 1 to {rpc.USER_BYTES_MAX} bytes of UTF-8")
+        raise InvalidArgument(f"a user name must be 1 to {rpc.USER_BYTES_MAX} bytes of UTF-8")
     return data
 
 
@@ -199,5 +198,5 @@ def check_name(name: str, what: str) -> bytes:
     except UnicodeEncodeError:
         data = b""
     if not 1 <= len(data) <= 255:
-        raise InvalidArgument(f"{name[:300]!a}: {what} is 1 to 255 bytes of UTF-8")
+        raise InvalidArgument(f"{name[:300]!a}: {what} must be 1 to 255 bytes of UTF-8")
     return data

@@ -87,7 +87,7 @@ class Core:
         self._take_new(self.loop.time())
         for calls in list(self._due.values()):
             for call in list(calls):
-                self._fail(call, "the client was closed before an answer came")
+                self._fail(call, "the client was closed before a reply arrived")
         if self._alarm is not None:
             self._alarm.cancel()
 
@@ -236,8 +236,8 @@ class Core:
             for call in request.calls:
                 self._fail(
                     call,
-                    f"the node's reply cannot be read ({why}); check that client and node are of "
-                    "matching versions",
+                    f"the node's reply cannot be read ({why}); check that the client and node versions are "
+                    "compatible",
                 )
             return
         self._answer_bytes = max(len(body) // len(results), self._answer_bytes * 7 // 8)
@@ -272,7 +272,7 @@ class Core:
         before, was_unknown = call.result.status, call.unknown
         if was_unknown and result.is_refusal:
             text = (
-                "an earlier attempt may have been executed; of the latest the node says: "
+                "an earlier attempt may have been executed; the last attempt failed with: "
                 f"{rpc.status_name(result.status)}: {result.message}"
             )
             call.result = rpc.Result(Status.UNKNOWN, message=text)
@@ -372,14 +372,14 @@ class Core:
         else:
             self._fail(
                 call,
-                f"not sent within {call.timeout:g} s, because too many other calls were before it",
+                f"not sent within {call.timeout:g} s: too many other calls were queued",
             )
 
     def why_no_node(self) -> str:
         """Return what is known of why there is no answer."""
         if self._renewal is not None and self._awaits_token:
             return self._renewal.why
-        return f"no node answers ({self._nodes.why or self._addresses})"
+        return f"no node is reachable ({self._nodes.why or self._addresses})"
 
     # ---- deadlines ----
 

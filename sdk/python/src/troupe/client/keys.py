@@ -55,7 +55,7 @@ class Keys:
     def __init__(self, files: KeyFiles, token: str | TokenFunction = "") -> None:
         """Read the files. Raises ``ValueError``, which names the bad one and what to do."""
         if token and files.token:
-            raise ValueError("token and token_file: give one of them")
+            raise ValueError("set either token or token_file, not both")
         self._files = files
         self._looked_at = 0.0
         self._looks = _look_at(files)
@@ -96,14 +96,14 @@ def _look_at(files: KeyFiles) -> list[tuple[int, int, int]]:
 def check_token(text: object) -> bytes:
     """Return a token without what is pasted with it. Errors do not show it."""
     if not isinstance(text, str):
-        raise TypeError(f"a token is a str, not {type(text).__name__}")
+        raise TypeError(f"a token must be a str, not {type(text).__name__}")
     token = _AROUND_TOKEN.sub("", text)
     if len(token) > TOKEN_BYTES_MAX:
         raise ValueError(
-            f"a token has at most {TOKEN_BYTES_MAX} signs, and this has {len(token)}: leave out claims"
+            f"the token has {len(token)} characters, but the limit is {TOKEN_BYTES_MAX}; remove some claims"
         )
     if re.search("[^!-~]|[\"']", token):
-        raise ValueError("a token is one word of ASCII, without quotation marks")
+        raise ValueError("a token must be ASCII without whitespace or quotes")
     return token.encode()
 
 
@@ -113,9 +113,9 @@ def _read(files: KeyFiles, token: bytes) -> tuple[ssl.SSLContext | None, bytes]:
 
 def _tls_context(files: KeyFiles) -> ssl.SSLContext | None:
     if bool(files.certificate) != bool(files.key):
-        raise ValueError("a certificate and its key go together: tls_cert and tls_key")
+        raise ValueError("tls_cert and tls_key must be set together")
     if files.certificate and not files.ca:
-        raise ValueError("tls_ca is missing: the CA by which nodes are known")
+        raise ValueError("tls_ca is missing: a CA certificate is required to verify nodes")
     if not files.ca and not files.secret:
         return None
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -135,9 +135,7 @@ def _use_ca(context: ssl.SSLContext, path: str) -> None:
     try:
         context.load_verify_locations(path)
     except ssl.SSLError as why:
-        raise ValueError(
-            f"{path}: there is no certificate of a CA in it that can be read ({why.reason})"
-        ) from None
+        raise ValueError(f"{path}: no valid CA certificate found ({why.reason})") from None
     except OSError as why:
         raise ValueError(f"{path}: {why.strerror}") from None
 
@@ -147,8 +145,8 @@ def _use_certificate(context: ssl.SSLContext, certificate: str, key: str) -> Non
 
     def no_password() -> str:  # else OpenSSL asks at the terminal
         raise ValueError(
-            f"{key}: the key has a password, and nobody is there to type it: "
-            "openssl pkey -in OLD -out NEW writes it without"
+            f"{key}: password-protected keys are not supported; remove the password with: openssl pkey -in OLD -out "
+            "NEW"
         )
 
     try:
@@ -156,7 +154,9 @@ def _use_certificate(context: ssl.SSLContext, certificate: str, key: str) -> Non
     except ssl.SSLError as why:
         if why.reason == "KEY_VALUES_MISMATCH":
             raise ValueError(f"{key}: the key does not belong to {certificate}") from None
-        raise ValueError(f"{certificate}, {key}: no certificate and key ({why.reason})") from None
+        raise ValueError(
+            f"{certificate}, {key}: cannot load the certificate and key ({why.reason})"
+        ) from None
     except OSError as why:
         raise ValueError(f"{certificate}: {why.strerror}") from None
 
@@ -171,8 +171,7 @@ def _use_secret(context: ssl.SSLContext, path: str) -> None:
     )
     if set_callback is None:
         raise ValueError(
-            "a cluster's secret needs Python 3.13 or later; certificates work with this one: "
-            "troupe cert client NAME"
+            "a cluster secret needs Python 3.13 or later; upgrade, or use a certificate: troupe cert client NAME"
         )
     key = hmac.digest(secret, b"troupe 1 key", hashlib.sha256)
     name = hmac.digest(secret, b"troupe 1 id", hashlib.sha256).hex()[:32]
@@ -187,11 +186,11 @@ def _read_secret(path: str) -> bytes:
             continue
         if not _SECRET_BYTES_MIN <= len(secret) <= _SECRET_BYTES_MAX:
             raise ValueError(
-                f"{path}: line {number} has {len(secret)} characters, and a secret needs "
-                f"{_SECRET_BYTES_MIN} to {_SECRET_BYTES_MAX}: openssl rand -hex 32"
+                f"{path}: line {number} has {len(secret)} characters, but a secret needs {_SECRET_BYTES_MIN} to "
+                f"{_SECRET_BYTES_MAX}; generate one with: openssl rand -hex 32"
             )
         return secret
-    raise ValueError(f"{path}: there is no secret in it: openssl rand -hex 32 >{path}")
+    raise ValueError(f"{path}: no secret found; generate one with: openssl rand -hex 32 >{path}")
 
 
 def _read_token(path: str) -> bytes:
@@ -200,8 +199,8 @@ def _read_token(path: str) -> bytes:
     token = word.encode(errors="surrogateescape")
     if not _TOKEN_BYTES_MIN <= len(token) <= TOKEN_BYTES_MAX or _QUOTES.match(word):
         raise ValueError(
-            f"{path}: its first line is no token, which has {_TOKEN_BYTES_MIN} to "
-            f"{TOKEN_BYTES_MAX} signs, and no quotation marks"
+            f"{path}: invalid token on line 1: expected {_TOKEN_BYTES_MIN} to {TOKEN_BYTES_MAX} characters without "
+            "quotes"
         )
     return token
 
@@ -220,7 +219,7 @@ def _read_lines(path: str) -> list[bytes]:
     except OSError as why:
         raise ValueError(f"{path}: {why.strerror}") from None
     if b"\0" in text:
-        raise ValueError(f"{path}: this is no text, or it is UTF-16: save it as UTF-8")
+        raise ValueError(f"{path}: the file is binary or UTF-16; save it as UTF-8")
     return re.split(rb"\r*\n|\r", text)
 
 
@@ -231,8 +230,7 @@ def _check_private(path: str) -> None:
         raise ValueError(f"{path}: {why.strerror}") from None
     if os.name == "posix" and stat.S_ISREG(mode) and mode & stat.S_IROTH:
         raise ValueError(
-            f"{path}: everybody on this machine can read it; chmod o-rwx it, and think about a "
-            "new one"
+            f"{path}: the file is world-readable; run chmod o-rwx on it and consider replacing the credential"
         )
 
 
@@ -242,40 +240,44 @@ def _check_private(path: str) -> None:
 def check_peer(tls: ssl.SSLObject) -> str:
     """Return what is wrong with the other end of a connection; empty: it is a node."""
     if tls.selected_alpn_protocol() != ALPN:
-        return "it is another port than the one that was meant"
+        return "the port serves a different protocol"
     certificate = tls.getpeercert()
     if not certificate:
-        return "" if tls.session_reused else "it has proved nothing"  # a secret counts as a session
+        return (
+            "" if tls.session_reused else "the server presented no credentials"
+        )  # a secret counts as a session
     names = cast("tuple[tuple[str, str], ...]", certificate.get("subjectAltName", ()))
     for kind, name in names:
         if kind == "URI" and name.startswith("troupe://"):
-            return "" if "/node/" in name else f"its certificate is a user's: {name}"
-    return "its certificate does not say which node it is"
+            return "" if "/node/" in name else f"the server presented a user certificate: {name}"
+    return "the server's certificate has no node name"
 
 
 _ALERTS = {
-    "ALERT_BAD_CERTIFICATE": "it does not take our certificate: another cluster's",
-    "ALERT_UNKNOWN_CA": "it does not know the CA of our certificate",
-    "ALERT_CERTIFICATE_EXPIRED": "our certificate has expired, it says",
-    "ALERT_CERTIFICATE_REVOKED": "our certificate has been revoked, it says",
-    "ALERT_CERTIFICATE_REQUIRED": "it wants a certificate or the cluster's secret",
-    "ALERT_HANDSHAKE_FAILURE": "it shares no secret with us, and has no certificate",
-    "NO_APPLICATION_PROTOCOL": "it is another port than the one that was meant",
-    "WRONG_VERSION_NUMBER": "the node there speaks without TLS",
-    "RECORD_LAYER_FAILURE": "the node there speaks without TLS",
+    "ALERT_BAD_CERTIFICATE": "the node rejected the client certificate: it is for another cluster",
+    "ALERT_UNKNOWN_CA": "the node does not trust the CA of the client certificate",
+    "ALERT_CERTIFICATE_EXPIRED": "the node reports that the client certificate has expired",
+    "ALERT_CERTIFICATE_REVOKED": "the node reports that the client certificate has been revoked",
+    "ALERT_CERTIFICATE_REQUIRED": "the node requires a certificate or the cluster secret",
+    "ALERT_HANDSHAKE_FAILURE": "the node has no matching secret and no certificate",
+    "NO_APPLICATION_PROTOCOL": "the port serves a different protocol",
+    "WRONG_VERSION_NUMBER": "the node does not use TLS",
+    "RECORD_LAYER_FAILURE": "the node does not use TLS",
 }
 
 
 def explain(error: BaseException) -> str:
     """Return why a connection did not come about, or ended, in words that tell what to do."""
     if isinstance(error, ssl.SSLCertVerificationError):
-        return f"its certificate is not good: {error.verify_message}"
+        return f"the node's certificate is invalid: {error.verify_message}"
     if isinstance(error, ssl.SSLError):
-        reason = error.reason or "it broke off"
+        reason = error.reason or "connection aborted"
         return next((text for word, text in _ALERTS.items() if word in reason), f"TLS: {reason}")
     if isinstance(error, socket.gaierror):
-        return error.strerror or "the name is not known"
+        return error.strerror or "unknown host name"
     if isinstance(error, OSError):
         number = error.errno or next(map(int, re.findall(r"\[Errno (\d+)\]", str(error))), 0)
-        return os.strerror(number) if number else "it hung up"  # asyncio's text has the address
+        return (
+            os.strerror(number) if number else "the node closed the connection"
+        )  # asyncio's text has the address
     return str(error) or type(error).__name__

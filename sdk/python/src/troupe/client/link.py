@@ -1,6 +1,6 @@
 """One connection to a node: the greeting, and then frames with ids both ways.
 
-The framing is SP's, as nng's REQ sockets speak it (``docs/protocol.md``, "On the wire"). Requests go
+The framing is SP's, as nng's REQ sockets speak it (``docs/protocol.md``, "Transport"). Requests go
 out in one piece when ``flush`` is called, so that many share a system call.
 """
 
@@ -70,11 +70,11 @@ class Link(asyncio.Protocol):
             await asyncio.wait_for(self._connect(tls), CONNECT_S)
             await asyncio.wait_for(self._greeted, CONNECT_S)
         except (asyncio.TimeoutError, TimeoutError):
-            self.end("it did not answer in time")
+            self.end("the node did not respond in time")
         except (OSError, RuntimeError) as why:  # RuntimeError: the interpreter is about to end
             self.end(keys.explain(why))
         except asyncio.CancelledError:
-            self.end("given up")
+            self.end("cancelled")
             raise
         if self.why:
             raise LinkError(self.why)
@@ -150,7 +150,7 @@ class Link(asyncio.Protocol):
 
     def connection_lost(self, exc: Exception | None) -> None:
         """Note the end."""
-        self.end("it hung up" if exc is None else keys.explain(exc))
+        self.end("the node closed the connection" if exc is None else keys.explain(exc))
 
     def pause_writing(self) -> None:
         """Note that enough waits to be sent."""
@@ -183,12 +183,9 @@ class Link(asyncio.Protocol):
         if data.startswith(_HELLO_OF_NODES):
             self._greeted.set_result(None)
         elif data[0] == _TLS_ALERT:
-            self.end(
-                "the node there takes TLS only: a CA and a certificate are needed, or the "
-                "cluster's secret"
-            )
+            self.end("the node requires TLS: provide a CA and a certificate, or the cluster secret")
         else:
-            self.end("what answers there does not speak Troupe's RPC; is it the right port?")
+            self.end("the server does not speak Troupe's RPC protocol; check the port")
         return len(_HELLO)
 
     def _take_frames(self, data: bytes, at: int) -> int:
@@ -200,7 +197,7 @@ class Link(asyncio.Protocol):
                 break
             length = int.from_bytes(data[body - 8 : body], "big")
             if not 4 <= length <= FRAME_BYTES_MAX + 4 or not data.startswith(self._prefix, at):
-                raise LinkError("it sent a frame that is malformed or over the limit")
+                raise LinkError("the node sent a malformed or oversized frame")
             end = body + length
             if end > len(data):
                 self._need = end - at

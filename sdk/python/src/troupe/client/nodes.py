@@ -118,7 +118,7 @@ class Nodes:
     def _use(self, link: Link) -> None:
         former, self.link = self.link, link
         if former is not None:
-            former.end("another node serves")
+            former.end("another node is serving")
         self._on_room()
 
     def _places(self) -> Iterator[Place]:
@@ -159,7 +159,7 @@ class Nodes:
                 task.cancel()
             for link in found:
                 if link is not best:
-                    link.end("another node serves")
+                    link.end("another node is serving")
             self.why = "; ".join(reasons)
 
     async def _try(self, place: Place, found: dict[Link, bool], reasons: dict[str, None]) -> None:
@@ -169,13 +169,13 @@ class Nodes:
             await link.dial(None if place.address.path else self._keys.tls)
             status = await self._ask(link, CONNECT_S)
             if place.node and (place.node, place.cluster_uid) != status[:2]:
-                raise LinkError("another node answers there")
+                raise LinkError("a different node responded at this address")
             found[link] = status.state not in _IDLE_STATES
         except LinkError as why:
             link.end(str(why))
             reasons[f"{place.address}: {why}"] = None
         except asyncio.CancelledError:
-            link.end("given up")
+            link.end("cancelled")
             raise
 
     async def _ask(self, link: Link, patience: float) -> rpc.NodeStatus:
@@ -200,9 +200,9 @@ class Nodes:
         except (asyncio.TimeoutError, TimeoutError):
             if link.heard > now:
                 return rpc.NodeStatus()
-            raise LinkError("it does not tell whether it is there") from None
+            raise LinkError("the node did not respond to a health check") from None
         except rpc.Malformed as why:
-            raise LinkError(f"its answer cannot be read: {why}") from None
+            raise LinkError(f"the node's reply cannot be read: {why}") from None
         finally:
             del self._questions[question]
 

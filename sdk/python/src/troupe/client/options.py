@@ -20,7 +20,7 @@ Path = str | os.PathLike[str]
 def _check_timeout(timeout: Duration) -> float:
     time = seconds(timeout)
     if not 0 < time <= rpc.TIMEOUT_MS_MAX / 1000:
-        raise ValueError(f"a timeout is above 0 and at most 3,600 seconds, not {time}")
+        raise ValueError(f"a timeout must be above 0 and at most 3,600 seconds, not {time}")
     return time
 
 

@@ -86,7 +86,7 @@ class Renewal:
             self.why, self._pause = _NOT_RETURNED, PAUSE_S
         except Exception as error:  # noqa: BLE001  # the application's, whatever it is
             text = re.sub(r"eyJ[\w.-]+", "(a token)", f"{type(error).__name__}: {error}")
-            self.why = f"the token function has failed: {text}"
+            self.why = f"the token function failed: {text}"
             self._pause = min(2 * self._pause, PAUSE_MAX_S)
             if isinstance(error, Refused) and error.status != "UNAVAILABLE":
                 refusal = error
@@ -98,7 +98,7 @@ class Renewal:
         try:
             await asyncio.wait([fetch], timeout=PATIENCE_S)
             if not fetch.done() or fetch.cancelled():
-                raise TimeoutError(f"it has not returned within {PATIENCE_S:g} s")
+                raise TimeoutError(f"it did not return within {PATIENCE_S:g} s")
             return fetch.result()
         finally:
             fetch.cancel()

@@ -113,11 +113,11 @@ def read_fields(message: bytes) -> Iterator[tuple[int, int | bytes]]:
                 yield tag >> 3, int.from_bytes(message[at : at + size], "little")
                 at += size
             else:
-                raise Malformed("there is a field of an unknown type in it")
+                raise Malformed("unknown field type")
     except IndexError:
         at = end + 1
     if at != end:
-        raise Malformed("it is cut short")
+        raise Malformed("truncated message")
 
 
 def _read_varint(message: bytes, at: int) -> tuple[int, int]:
@@ -128,18 +128,18 @@ def _read_varint(message: bytes, at: int) -> tuple[int, int]:
         value |= (byte & 0x7F) << shift
         if byte < 0x80:
             return value & 0xFFFF_FFFF_FFFF_FFFF, at
-    raise Malformed("there is a number of more than ten bytes in it")
+    raise Malformed("varint longer than ten bytes")
 
 
 def _bytes(value: int | bytes) -> bytes:
     if isinstance(value, int):
-        raise Malformed("there is a number in it where bytes belong")
+        raise Malformed("expected bytes, got a number")
     return value
 
 
 def _number(value: int | bytes) -> int:
     if isinstance(value, bytes):
-        raise Malformed("there are bytes in it where a number belongs")
+        raise Malformed("expected a number, got bytes")
     return value
 
 
@@ -222,7 +222,7 @@ _REFUSALS = frozenset(
         Status.UNAUTHENTICATED,
     )
 )
-_TOO_OLD = "not executed: this node is too old for calls in a user's name: upgrade it"
+_TOO_OLD = "not executed: this node is too old to support impersonation; upgrade it"
 
 
 def read_reply(message: bytes, calls: int, *, for_user: bool = False) -> list[Result]:
@@ -241,7 +241,7 @@ def read_reply(message: bytes, calls: int, *, for_user: bool = False) -> list[Re
     if for_user and not results:
         return [Result(Status.UNAVAILABLE, message=_TOO_OLD)] * calls
     if len(results) != calls:
-        raise Malformed(f"it has {len(results)} results for {calls} calls")
+        raise Malformed(f"got {len(results)} results for {calls} calls")
     return results
 
 

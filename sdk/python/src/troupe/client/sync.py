@@ -181,7 +181,7 @@ class Watch(Iterator[News], Uncopied):
                 self.close()
                 if isinstance(error, queue.Empty):
                     why = thread.core.why_no_node()
-                    raise Unanswered(f"the watch of {topic} has not begun: {why}") from None
+                    raise Unanswered(f"cannot start watching {topic}: {why}") from None
                 raise
 
     def __next__(self) -> News:

@@ -52,7 +52,7 @@ class CoreThread:
         try:
             self.core.put(call)
             if not over.acquire(timeout=timeout + GRACE_S):
-                raise Unanswered("the client's thread does not run any more", maybe_executed=True)
+                raise Unanswered("the client's thread has stopped", maybe_executed=True)
         except RuntimeError:
             raise RuntimeError("the client is closed") from None
         except BaseException:  # Ctrl-C, for instance

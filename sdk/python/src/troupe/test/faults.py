@@ -99,7 +99,7 @@ class Faults(logging.Filter):
             self._faults.append(Fault(entity, call[1] or call[0], text, error))
         for effect in result[3] if result[0] not in ("failed", "refused") else ():
             if effect[0] in ("send", "cast") and effect[1] not in self._kinds:
-                text = f"this world has no kind {effect[1]}: give World that class, too"
+                text = f"this world has no kind {effect[1]}: pass its class to World"
                 self._faults.append(Fault(entity, call[1] or call[0], text))
 
     # ---- what the test is told ----

@@ -81,7 +81,7 @@ class _SharedLoop(asyncio.SelectorEventLoop):
         """Use a world's clock and callbacks. The world owns whatever is begun meanwhile."""
         with self._lock:
             if self.is_running():
-                raise RuntimeError("a method of an entity cannot use a world of its test")
+                raise RuntimeError("an entity method cannot use the test world")
             self.waits.world, self._ready, self._scheduled = world, world.ready, world.timers
             self.set_exception_handler(world.fail)
             try:

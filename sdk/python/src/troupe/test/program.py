@@ -26,8 +26,8 @@ def find_program() -> str:
     found = shutil.which(_NAME)
     if found is None:
         raise FileNotFoundError(
-            f"tests of kinds need the program {_NAME}, and it is not on the PATH. It comes with "
-            "Troupe, beside the command troupe"
+            f"tests of kinds need the program {_NAME}, which is not on the PATH. It is installed next to the troupe "
+            "command"
         )
     return found
 
@@ -67,7 +67,7 @@ class Line(Connection):
 
     def fate(self) -> str:
         """Return how the program has ended, if the line has."""
-        return f"{_NAME} has ended with code {self._process.wait()}; what it said is on stderr"
+        return f"{_NAME} exited with code {self._process.wait()}; see stderr"
 
     def close(self) -> None:
         """End the program, and with it the world."""

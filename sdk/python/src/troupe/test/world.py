@@ -126,7 +126,7 @@ def _name(entity: Entity | None) -> str:
         return "null"
     if isinstance(entity, _Entity):
         return write(str(entity))
-    raise TypeError(f'an entity of a world is wanted, such as world(Venue, "opera"): {entity!r}')
+    raise TypeError(f'expected an entity of a world, such as world(Venue, "opera"), not {entity!r}')
 
 
 def _terms(timeout: Duration, caller: Caller | str | None) -> list[str]:
@@ -233,8 +233,7 @@ class World:
         """Have the world do something, and return the result. Arguments are JSON."""
         if self._works:
             raise RuntimeError(
-                "a method of an entity cannot use the world that it runs in; "
-                "self.send and self.ask reach other entities"
+                "an entity method cannot use the test world; use self.send or self.ask to reach other entities"
             )
         if self._closed:
             raise RuntimeError("this world is closed")
@@ -321,7 +320,7 @@ class World:
     def wait(self, begun: Coroutine[Any, Any, T]) -> T:
         """Return the answer to a call of :meth:`begin`, while time goes on. Once for each."""
         if not isinstance(begun, Begun):
-            raise TypeError(f"a call of world.begin is wanted, not {begun!r}")
+            raise TypeError(f"expected a call returned by world.begin, not {begun!r}")
         reply: T = begun.wait()
         return reply
 

@@ -55,7 +55,7 @@ def _stand_in(value: Any) -> Any:
     if isinstance(value, CoroutineType):
         value.close()  # or Python warns that it was never awaited
         raise TypeError(f"{value.__name__}() is async: `await` is missing before its call")
-    raise TypeError(f"{code(value)} cannot be JSON")
+    raise TypeError(f"{code(value)} is not JSON serializable")
 
 
 def dump_model(value: Any, *, exclude_unset: bool = False) -> Any:
@@ -66,7 +66,7 @@ def dump_model(value: Any, *, exclude_unset: bool = False) -> Any:
             return value.model_dump(exclude_unset=exclude_unset, **options)
         return import_module("pydantic").TypeAdapter(value.__class__).dump_python(value, **options)
     except (RuntimeError, ValueError) as error:
-        raise TypeError(f"{code(value)} cannot be JSON: {error}") from None
+        raise TypeError(f"{code(value)} is not JSON serializable: {error}") from None
 
 
 def _with_text_keys(value: Any) -> Any:
@@ -125,7 +125,9 @@ def _check(text: str) -> None:
         text.encode()
     except UnicodeEncodeError as error:
         half = ascii(text[error.start])
-        raise ValueError(f"a text with {half}, half a surrogate pair, cannot be JSON") from None
+        raise ValueError(
+            f"a string with the unpaired surrogate {half} is not JSON serializable"
+        ) from None
 
 
 def is_whole(text: str) -> bool:

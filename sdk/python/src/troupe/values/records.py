@@ -188,7 +188,7 @@ class Record:
                 except Misfit as misfit:
                     raise misfit.inside(name) from None
             elif name in self.required:
-                raise Misfit(f"is missing; it has to be {hint.name}", name)
+                raise Misfit(f"is missing; expected {hint.name}", name)
         if len(made) < len(given):
             others = {name: given[name] for name in given if name not in made}
             if not self.open:

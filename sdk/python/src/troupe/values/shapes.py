@@ -57,7 +57,7 @@ ATOMS: dict[Any, Hint] = {
     bool: _atom("true or false", {"type": "boolean"}, bool),
     int: _atom("an integer", {"type": "integer"}, int, key=int),
     float: _atom("a number", {"type": "number"}, float, int),
-    str: _atom("a text", {"type": "string"}, str, key=str),
+    str: _atom("a string", {"type": "string"}, str, key=str),
 }
 
 
@@ -256,7 +256,7 @@ def literal_of(values: tuple[Any, ...]) -> Hint:
     """Return the hint of some values, which are texts or integers."""
     kinds: set[type] = {type(value) for value in values}
     if not kinds <= {str, int, bool, type(None)}:
-        raise Unsuitable("a Literal or Enum of other things than texts and integers")
+        raise Unsuitable("a Literal or Enum with values other than strings and integers")
     allowed: set[tuple[type, Any]] = {(type(value), value) for value in values}
     name = ("one of " if len(values) > 1 else "") + ", ".join(map(show, values))
 

@@ -82,7 +82,7 @@ def _decimal() -> Hint:
 
 
 def _bytes() -> Hint:
-    hint = _text_hint(bytes, "a text in base64", "byte", scalars.read_bytes)
+    hint = _text_hint(bytes, "a base64 string", "byte", scalars.read_bytes)
     return replace(hint, schema={**hint.schema, "contentEncoding": "base64"}, empty=bytes)
 
 

@@ -11,7 +11,7 @@ from .records import Hint, Lossy, Misfit, Schema
 from .roundtrip import fits_by_trial
 from .shapes import NULL
 
-_FIX = 'make each choice of the union a class with a field such as `kind: Literal["…"]`'
+_FIX = 'make each member of the union a class with a field such as `kind: Literal["…"]`'
 _JSON_TYPES: dict[type, str] = {
     str: "string",
     int: "integer",
@@ -175,7 +175,7 @@ def union_of(choices: list[Hint], exact: list[Hint]) -> Hint:
     union = _Union(choices, exact)
     plain = all(choice.types for choice in choices)
     warnings = (
-        f"{later.code} can look like {first.code} in JSON, and such a value is refused; {_FIX}"
+        f"{later.code} can look like {first.code} in JSON, and such a value is rejected; {_FIX}"
         for first, later in combinations(choices, 2)
         if _is_confusing(first, later)
     )
