@@ -82,7 +82,7 @@ test(
   "overview_shows_nodes_and_who_owns_what",
   look("", async (page) => {
     for (const node of nodes) await page.getByRole("row", { name: node.name }).getByText("active").waitFor();
-    const ring = page.getByRole("img", { name: /Who owns the partitions/ });
+    const ring = page.getByRole("img", { name: /Partition owners/ });
     const owned = (await ring.getAttribute("aria-label"))
       .match(/[\d,]+(?= partition)/g)
       .map((text) => Number(text.replace(",", "")));
@@ -99,7 +99,7 @@ test(
 test(
   "partitions_are_seen_as_they_move",
   look("", async (page) => {
-    await page.getByRole("img", { name: /Who owns the partitions/ }).waitFor();
+    await page.getByRole("img", { name: /Partition owners/ }).waitFor();
     const ask = (method) => fetch(`${third.url}/v1/cluster/${method}`, { method: "POST" });
     assert.equal((await ask("drain")).status, 200);
     await page.getByText(`${third.name}: drained by an operator`).waitFor();
@@ -112,7 +112,7 @@ test(
       .waitFor();
     await forDocs(page, "moves", 880);
     assert.equal((await ask("undrain")).status, 200);
-    await page.getByText("all is well").waitFor();
+    await page.getByText("cluster healthy").waitFor();
   }),
   PATIENCE,
 );
@@ -136,10 +136,10 @@ test(
       await route.fulfill({ json: { name: "any", diagnoses: true, troubles: [away] } }).catch(() => {}); // the page may have given up
     });
     await page.goto(first.url);
-    await page.getByText("not known at present").waitFor();
+    await page.getByText("health unknown").waitFor();
     assert.equal(await page.getByRole("term").first().textContent(), "Failed calls");
     answer();
-    await page.getByText("1 thing to look at").waitFor();
+    await page.getByText("1 problem").waitFor();
     assert.equal(await page.getByRole("heading", { name: away.title }).count(), 1);
     await page.getByText(away.avoid).waitFor();
     await page.context().close();
@@ -161,7 +161,7 @@ for (const [name, [hash, text]] of Object.entries(pages))
     `page_${name}_is_whole`,
     look(hash, async (page) => {
       await page.getByRole("main").getByText(text).first().waitFor();
-      await until(async () => (await page.getByText("Asking…").count()) === 0, `all of ${name} is there`);
+      await until(async () => (await page.getByText("Loading…").count()) === 0, `all of ${name} is there`);
       await picture(page, `dashboard-${name}`);
       if (name === "kind") await forDocs(page, name, 760);
       assert.equal(await page.getByRole("alert").count(), 0, `${name} shows an error`);
@@ -238,7 +238,7 @@ test(
     const page = await open();
     await page.clock.install();
     await page.goto(first.url);
-    await page.getByText("all is well").waitFor();
+    await page.getByText("cluster healthy").waitFor();
     let asked = 0;
     page.on("request", () => asked++);
     const show = (hidden) =>
@@ -263,7 +263,7 @@ test(
   "a_node_that_is_away_is_told",
   () =>
     see(second.url, async (page) => {
-      await page.getByText("all is well").waitFor();
+      await page.getByText("cluster healthy").waitFor();
       await second.stop();
       await page.getByRole("alert").getByText("cannot be reached").waitFor();
       await second.start();
@@ -286,12 +286,12 @@ test(
     await see(node.url, async (page) => {
       await page.getByLabel("Your token").fill("anns");
       await page.keyboard.press("Enter");
-      await page.getByText("You may not look at this cluster").waitFor();
+      await page.getByText("Access denied").waitFor();
       await picture(page, "dashboard-not-allowed", { fullPage: false });
       await page.getByRole("button", { name: "Use another token" }).click();
       await page.getByLabel("Your token").fill("olgas");
       await page.keyboard.press("Enter");
-      await page.getByText("all is well").waitFor();
+      await page.getByText("cluster healthy").waitFor();
     });
     await node.stop();
   },

@@ -25,11 +25,11 @@ test("a signed token lets in until it ends, and what is none is named", async ()
   };
 
   await enter("“eyJ…”");
-  await page.getByRole("alert").getByText("without quotation marks").waitFor();
+  await page.getByRole("alert").getByText("without whitespace or quotes").waitFor();
   await enter(`Bearer ${troupe("token sign --for olga --valid 1s")}`);
   await page.getByRole("alert").getByText("expired").waitFor();
   await enter(`Bearer ${troupe(`token sign --for olga --claim padding=${"x".repeat(4000)}`)}`);
-  await page.getByText("all is well").waitFor();
+  await page.getByText("cluster healthy").waitFor();
   assert.deepEqual(page.complaints, []);
 });
 

@@ -119,7 +119,7 @@ function App() {
           document.getElementById("main")?.focus();
         }}
       >
-        Skip to the page
+        Skip to content
       </a>
       <Bar route={route} cluster={cluster} />
       <main class="page" id="main" tabIndex={-1}>

@@ -37,7 +37,7 @@ export function usePoll<T>(key: string | undefined, everyMs: number, question: (
         if (!over) setState({ key, data, at: Date.now() });
       } catch (error) {
         const isTold = error instanceof Refused || error instanceof Unanswered;
-        const why = isTold ? error : new Error(`The page has a mistake: ${String(error)}`);
+        const why = isTold ? error : new Error(`Dashboard error: ${String(error)}`);
         if (!over) setState((old) => ({ ...(old.key === key ? old : { key }), error: why }));
       }
       asking = false;

@@ -130,14 +130,14 @@ test("one cause is one box, the worst first", () => {
 
 test("the page adds only what no node can tell", () => {
   assert.match(boxes({}, { partitions_owned: 5 }).join(), /The nodes own 13 of 16 partitions in all/);
-  assert.deepEqual(boxes({}), ["A node does not answer: n2 does not say how it is"]);
+  assert.deepEqual(boxes({}), ["A node is not responding: n2 does not report its status"]);
   assert.deepEqual(boxes({ strains: ["slow"] }, {}), []);
 });
 
 test("a node of an earlier version is heard", () => {
   assert.deepEqual(boxes({ diagnoses: false }, {}), []);
   assert.deepEqual(boxes({ diagnoses: false, strains: ["slow"], store_ok: false, store_error: "away" }, {}), [
-    "The database does not do what it is asked: n1 away",
-    "A node is not well: n1 slow",
+    "Database requests are failing: n1 away",
+    "A node is unhealthy: n1 slow",
   ]);
 });

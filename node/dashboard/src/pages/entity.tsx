@@ -46,7 +46,7 @@ export function EntitySearch() {
     <>
       <h1>Entity</h1>
       <FindEntity />
-      <Empty>Say which entity you want to see, or pick one of those that cost most on the page “Hot”.</Empty>
+      <Empty>Enter a kind and an id, or pick a busy entity on the Hot page.</Empty>
     </>
   );
 }
@@ -93,11 +93,11 @@ function Facts({ told }: { told: Inspect }) {
       <dd>{here ? bytes(told.memory_bytes) : "–"}</dd>
       <dt>Waiting</dt>
       <dd>
-        {plural(told.mailbox ?? 0, "call")} for it, {plural(told.gated ?? 0, "reply", "replies")} for a commit
+        {plural(told.mailbox ?? 0, "call")} queued, {plural(told.gated ?? 0, "reply", "replies")} awaiting commit
       </dd>
-      <dt>Calls out</dt>
+      <dt>Outgoing calls</dt>
       <dd>
-        {count(told.calls_out)}; answers owed: {count(told.answers_owed)}
+        {count(told.calls_out)}; pending replies: {count(told.answers_owed)}
       </dd>
       <dt>Crashes</dt>
       <dd>{count(told.crashes)}</dd>
@@ -122,11 +122,11 @@ function State({ kind, id, told, held }: { kind: string; id: string; told: Inspe
         <div class="empty stack">
           <p>
             {held
-              ? "It is held back. Reading it starts it again, as soon as its calls are answered."
-              : "It is not in memory. Reading it loads it from the store."}
+              ? "The entity is quarantined. Once the quarantine ends, reading its state restarts it."
+              : "The entity is not in memory. Reading its state loads it from the store."}
           </p>
           <div>
-            <button onClick={read}>Read it</button>
+            <button onClick={read}>Read state</button>
           </div>
         </div>
       )}
@@ -151,10 +151,11 @@ function heldOf(told: Inspect | undefined, all: Quarantined[] | undefined): Held
 function HeldBack({ held, released }: { held: Held | undefined; released: boolean }) {
   if (!held) return null;
   const over = released || held.leftMs === 0;
-  const until = held.leftMs > 0 ? `for ${time(held.leftMs)} still` : "until it is released";
+  const until = held.leftMs > 0 ? `for another ${time(held.leftMs)}` : "until it is released";
   return (
     <p class={`notice ${over ? "warn" : "bad"}`}>
-      {over ? "It was held back, and is started again by its next call" : `Its calls are refused ${until}`}: {held.why}
+      {over ? "The quarantine has ended, and the next call restarts the entity" : `Calls are rejected ${until}`}:{" "}
+      {held.why}
     </p>
   );
 }
@@ -189,17 +190,17 @@ function Actions({ kind, id, told, held, done }: Acting) {
     const { released } = await askNode<{ released?: boolean }>("", "release", request);
     if (!released)
       throw new Error(
-        `${told.owner} itself holds it back. Release it on the dashboard of that node, or by: troupe release ${name}`,
+        `${told.owner} has quarantined it locally. Release it on that node's dashboard, or run: troupe release ${name}`,
       );
     later("release");
-    return "Released: its next call starts it again.";
+    return "Released: the next call restarts the entity.";
   };
   const here = told.phase !== undefined && told.phase !== "absent" && !held;
   return (
     <div class="row end">
       {(held || acted === "release") && (
         <Act name="Release" question={`Release ${name}?`} act={release}>
-          Its calls are answered again at once. If it crashes again, it is held back again.
+          The entity accepts calls again immediately. If it crashes again, it returns to quarantine.
         </Act>
       )}
       {(here || acted === "stop") && (
@@ -208,8 +209,7 @@ function Actions({ kind, id, told, held, done }: Acting) {
             Its latest changes are written to the store without waiting for the next commit.
           </Act>
           <Act name="Stop" danger question={`Stop ${name}?`} act={act("stop", "Stopped.")}>
-            It is saved and leaves the memory; its timers are gone. The next call, or a reminder, starts it again.
-            Nothing that it has saved is lost.
+            The entity is saved and unloaded, and its timers are cancelled. The next call or reminder loads it again.
           </Act>
         </>
       )}
@@ -254,7 +254,7 @@ export function EntityPage({ kind, id }: { kind: string; id: string }) {
                   <Facts told={inspected} />
                 </section>
                 <section class="card stack">
-                  <h2>Where it lives, and why</h2>
+                  <h2>Placement</h2>
                   <dl class="facts">
                     <dt>Owner</dt>
                     <dd>
@@ -264,7 +264,7 @@ export function EntityPage({ kind, id }: { kind: string; id: string }) {
                     <dd>
                       {inspected.partition ?? 0}, epoch {count(inspected.epoch)}
                     </dd>
-                    <dt>After it</dt>
+                    <dt>Next owner</dt>
                     <dd>
                       <NodeName name={inspected.backup} />
                     </dd>

@@ -15,17 +15,17 @@ const ORDERS = [
   ["bytes", "By bytes"],
 ] as const;
 type Order = (typeof ORDERS)[number][0];
-const SORTS: Record<Order, string> = { time: "-Processor", calls: "-Calls /s", bytes: "-Bytes /s" };
+const SORTS: Record<Order, string> = { time: "-CPU", calls: "-Calls /s", bytes: "-Bytes /s" };
 
 type Costs = Pick<HotEntity, "busy_percent" | "calls_per_s" | "bytes_per_s" | "us_per_call">;
 
 /** A bar is as long as its part of the busiest. */
 const costs = <Row extends Costs>(rows: Row[]): Column<Row>[] => [
   {
-    name: "Processor",
+    name: "CPU",
     number: true,
     by: (row) => row.busy_percent ?? 0,
-    title: "How much of a core its handlers take",
+    title: "Share of one core used by its handlers",
     cell: (row) => (
       <>
         {digits(row.busy_percent ?? 0)} %
@@ -36,7 +36,7 @@ const costs = <Row extends Costs>(rows: Row[]): Column<Row>[] => [
   { name: "Calls /s", number: true, by: (row) => row.calls_per_s ?? 0, cell: (row) => count(row.calls_per_s) },
   { name: "Bytes /s", number: true, by: (row) => row.bytes_per_s ?? 0, cell: (row) => bytes(row.bytes_per_s) },
   {
-    name: "A call takes",
+    name: "Time per call",
     number: true,
     by: (row) => row.us_per_call ?? 0,
     cell: (row) => time((row.us_per_call ?? 0) / 1000),
@@ -95,7 +95,7 @@ export function HotPage() {
   return (
     <>
       <header class="row">
-        <h1>What costs most</h1>
+        <h1>Hot entities and methods</h1>
         <div class="end">
           <Choice label="Order" options={ORDERS} value={by} onChange={setBy} />
         </div>
@@ -108,15 +108,15 @@ export function HotPage() {
           const counting = Math.min(...tops.map((top) => top.counting_ms ?? 0));
           const empty =
             counting < 2000
-              ? "Counting begins when this page is opened. The first figures come in a second."
-              : "No entity has been called in the last seconds.";
+              ? "Measuring starts when you open this page. The first results appear in a second."
+              : "No entity has been called in the last few seconds.";
           const rows = [...all].flatMap(([node, top]) => (top.entities ?? []).map((entity) => ({ ...entity, node })));
           const methods = addMethods(all);
           return (
             <>
               <dl class="figures card">
                 <Figure name="Calls" value={count(sum((top) => top.calls_per_s))} unit="/s" />
-                <Figure name="Handlers take" value={digits(sum((top) => top.busy_percent))} unit="% of a core" />
+                <Figure name="Handler CPU" value={digits(sum((top) => top.busy_percent))} unit="% of a core" />
                 <Figure
                   name="Nodes"
                   value={count(all.size)}

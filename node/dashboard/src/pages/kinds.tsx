@@ -47,11 +47,11 @@ export function KindsPage() {
     { name: "Calls /s", number: true, by: (flow) => flow.callsPerS || 0, cell: (flow) => count(flow.callsPerS) },
     { name: "Median", number: true, by: (flow) => flow.p50 || 0, cell: (flow) => latency(flow.p50) },
     {
-      name: "99 %",
+      name: "p99",
       number: true,
       by: (flow) => flow.p99 || 0,
       cell: (flow) => latency(flow.p99),
-      title: "99 % of all calls were answered within",
+      title: "99th percentile of call latency",
     },
     {
       name: "Failed",
@@ -77,7 +77,7 @@ export function KindsPage() {
               filter="Find a kind"
               empty={
                 <>
-                  The nodes have no kinds of entities. Start them with a plug-in:{" "}
+                  No kinds are loaded. Start the nodes with a worker or a plugin, for example:{" "}
                   <code>troupe-node --kinds gigbook.so</code>
                 </>
               }
@@ -99,7 +99,7 @@ function Methods({ kind, flows }: { kind: string; flows: MethodFlow[] }) {
   type Row = (typeof all)[number];
   const columns: Column<Row>[] = [
     { name: "Method", by: (row) => row.name, cell: (row) => <span class="mono">{row.name}</span> },
-    { name: "Does", by: (row) => (row.read ? "reads" : row.durable ? "writes, then saves" : "writes") },
+    { name: "Mode", by: (row) => (row.read ? "reads" : row.durable ? "writes, then saves" : "writes") },
     {
       name: "Calls /s",
       number: true,
@@ -161,7 +161,8 @@ export function KindPage({ kind }: { kind: string }) {
       </header>
       {flow?.held.map((why) => (
         <p key={why} class="notice bad">
-          Calls are refused on {why}. They are tried again by themselves; the log tells what has crashed.
+          The circuit breaker is open on {why}. Calls are rejected until it closes automatically. See the log for the
+          crashes.
         </p>
       ))}
       <Loaded from={flows}>
@@ -170,8 +171,8 @@ export function KindPage({ kind }: { kind: string }) {
             <dl class="figures card">
               <Figure name="Calls" value={count(flow.callsPerS)} unit="/s" />
               <Figure name="Median" value={latency(flow.p50)} />
-              <Figure name="99 % within" value={latency(flow.p99)} />
-              <Figure name="99.9 % within" value={latency(flow.p999)} />
+              <Figure name="p99 latency" value={latency(flow.p99)} />
+              <Figure name="p99.9 latency" value={latency(flow.p999)} />
               <Figure
                 name="Failed"
                 value={percent(flow.errors, flow.calls)}
@@ -186,7 +187,7 @@ export function KindPage({ kind }: { kind: string }) {
             </dl>
           ) : (
             <Empty>
-              No node that is shown has a kind “{kind}”. <a href={href("kinds")}>See which there are.</a>
+              None of the selected nodes has the kind “{kind}”. <a href={href("kinds")}>Show all kinds.</a>
             </Empty>
           )
         }

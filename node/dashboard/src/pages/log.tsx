@@ -74,7 +74,7 @@ export function LogPage() {
             aria-pressed={held !== undefined}
             onClick={() => setHeld(held ? undefined : polled.data)}
           >
-            {held ? "Go on" : "Hold"}
+            {held ? "Resume" : "Pause"}
           </button>
         </div>
       </header>
@@ -101,8 +101,8 @@ export function LogPage() {
                 {lines.length === 0 ? (
                   <Empty>
                     {tail.lines.length > 0
-                      ? `No line has “${wanted}”.`
-                      : "Nothing has been logged at this level lately."}
+                      ? `No line contains “${wanted}”.`
+                      : "Nothing has been logged at this level recently."}
                   </Empty>
                 ) : (
                   <ol class="lines">

@@ -14,17 +14,17 @@ const CHARTS: ChartOf[] = [
     lines: [
       ["calls", "answered"],
       ["errors", "failed"],
-      ["forwarded", "sent on"],
+      ["forwarded", "forwarded"],
     ],
   },
   {
     title: "Latency",
     lines: [
       ["latency_p50", "median"],
-      ["latency_p99", "99 %"],
+      ["latency_p99", "p99"],
     ],
   },
-  { title: "Processor", lines: [["cpu", "of one core"]] },
+  { title: "CPU", lines: [["cpu", "of one core"]] },
   { title: "Loop lag", lines: [["loop_lag", "lag"]] },
   {
     title: "Memory",
@@ -42,10 +42,10 @@ const CHARTS: ChartOf[] = [
     ],
   },
   {
-    title: "What waits",
+    title: "Queues",
     lines: [
       ["waiting", "calls"],
-      ["gated", "replies, for a commit"],
+      ["gated", "replies awaiting commit"],
     ],
   },
   {
@@ -83,7 +83,7 @@ function Facts({ status }: { status: NodeStatus }) {
         <dd class="mono">{status.address || "–"}</dd>
         {status.peer_address && (
           <>
-            <dt>For other nodes</dt>
+            <dt>Peer address</dt>
             <dd class="mono">{status.peer_address}</dd>
           </>
         )}
@@ -94,7 +94,7 @@ function Facts({ status }: { status: NodeStatus }) {
         </dd>
       </dl>
       <dl class="facts">
-        <dt>Runs for</dt>
+        <dt>Uptime</dt>
         <dd>
           {since(num(status.uptime_ms))}, generation {count(status.generation)}
         </dd>
@@ -133,13 +133,13 @@ export function NodePage({ name }: { name: string }) {
                 unit={`of ${count(status.partitions)}`}
               />
               <Figure name="Entities in memory" value={count(status.entities_resident)} />
-              <Figure name="Their memory" value={bytes(status.memory_bytes)} />
+              <Figure name="Entity memory" value={bytes(status.memory_bytes)} />
               <Figure name="Lease renewed" value={time(status.lease_age_ms)} unit="ago" />
               <Figure
                 name="Crashes"
                 value={count(status.crashes)}
                 tone={num(status.crashes) > 0 ? "warn" : ""}
-                title="Of entities, since the node was started"
+                title="Entity crashes since the node started"
               />
             </dl>
             <Facts status={status} />

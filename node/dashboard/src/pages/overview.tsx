@@ -17,11 +17,11 @@ const CHARTS: ChartOf[] = [
   { title: "Calls", lines: [["calls", "calls"]] },
   { title: "Entities in memory", lines: [["resident", "resident"]] },
   { title: "Oldest unsaved change", lines: [["loss_window", "unsaved"]] },
-  { title: "Processor", lines: [["cpu", "cpu"]] },
+  { title: "CPU", lines: [["cpu", "cpu"]] },
 ];
 
 export function memberTag(member: Member) {
-  if (member.suspect) return <Tag tone="warn">does not answer</Tag>;
+  if (member.suspect) return <Tag tone="warn">not responding</Tag>;
   const tone = { active: "ok", dead: "bad", draining: "warn", joining: "accent" } as const;
   return <Tag tone={tone[member.state as keyof typeof tone] ?? ""}>{member.state ?? "unknown"}</Tag>;
 }
@@ -36,7 +36,7 @@ function Nodes({ statuses }: { statuses: Map<string, NodeStatus> }) {
       name: "Partitions",
       number: true,
       by: (member) => member.owned ?? 0,
-      title: "Of all partitions, those that the node owns",
+      title: "Partitions owned by this node",
       cell: (member) => (
         <>
           {count(member.owned)}
@@ -74,10 +74,9 @@ function Nodes({ statuses }: { statuses: Map<string, NodeStatus> }) {
 
 /** boxes undefined: the nodes have not been heard. some: not all nodes were asked. */
 function Verdict({ boxes, some }: { boxes: Box[] | undefined; some: boolean }) {
-  if (!boxes) return <Tag>not known at present</Tag>;
-  if (boxes[0])
-    return <Tag tone={toneOf(boxes[0])}>{plural(boxes.length, "thing to look at", "things to look at")}</Tag>;
-  return some ? <Tag>the nodes shown are well</Tag> : <Tag tone="ok">all is well</Tag>;
+  if (!boxes) return <Tag>health unknown</Tag>;
+  if (boxes[0]) return <Tag tone={toneOf(boxes[0])}>{plural(boxes.length, "problem")}</Tag>;
+  return some ? <Tag>the nodes shown are healthy</Tag> : <Tag tone="ok">cluster healthy</Tag>;
 }
 
 /** Returns the failed calls of all nodes in a second, as the mean of the last ten; NaN: it is not known. */
@@ -118,8 +117,8 @@ export function Overview() {
       <Trouble error={statuses.error} at={statuses.at} />
       {nodes.length > shown.length && (
         <p class="notice">
-          The figures are those of {list(shown)}. Choose one of the other {nodes.length - shown.length} nodes above to
-          see its own.
+          Showing metrics for {list(shown)}. Choose one of the other {nodes.length - shown.length} nodes above to see
+          its metrics.
         </p>
       )}
       <dl class="figures card">
@@ -128,12 +127,12 @@ export function Overview() {
           value={known(failed, digits)}
           unit="/s"
           tone={failed > 0 ? "warn" : ""}
-          title="Answered with any status but OK, in the last 10 s; the page Kinds has them by status"
+          title="Calls with a status other than OK in the last 10 s; see the Kinds page for details"
         />
         <Figure
-          name="99 % answered within"
+          name="p99 latency"
           value={known(worst("latency_p99") || NaN, time)}
-          title="On the slowest node, in the last second; –: nothing was called"
+          title="On the slowest node, in the last second; – means no calls"
         />
         <Figure
           name="Calls"
@@ -156,7 +155,7 @@ export function Overview() {
           )}
         />
         <Figure
-          name="Their memory"
+          name="Entity memory"
           value={known(
             sum((status) => num(status.memory_bytes)),
             bytes,
@@ -165,7 +164,7 @@ export function Overview() {
         <Figure
           name="Oldest unsaved change"
           value={known(worst("loss_window"), time)}
-          title="Acknowledged, not yet in the store: how far back the loss of a machine would reach at level memory"
+          title="Age of the oldest acknowledged, unsaved change: what a machine failure could lose at ack level memory"
         />
       </dl>
       <Troubles troubles={troubles ?? []} />

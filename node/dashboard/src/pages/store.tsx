@@ -11,8 +11,8 @@ import { fromAll, usePoll } from "../poll";
 import type { NodeStatus, Planned, PlannedEntity, Quarantined } from "../types";
 
 const CHARTS: ChartOf[] = [
-  { title: "A commit takes", lines: [["commit_time", "commit"]] },
-  { title: "Entities in a commit", lines: [["commit_rows", "mean"]] },
+  { title: "Commit latency", lines: [["commit_time", "commit"]] },
+  { title: "Entities per commit", lines: [["commit_rows", "mean"]] },
   { title: "Commits", lines: [["commits", "commits"]] },
   {
     title: "Saved and loaded entities",
@@ -25,8 +25,8 @@ const CHARTS: ChartOf[] = [
   {
     title: "Oldest unsaved change",
     lines: [
-      ["persist_lag", "of all"],
-      ["loss_window", "of those acknowledged"],
+      ["persist_lag", "all changes"],
+      ["loss_window", "acknowledged changes"],
     ],
   },
   {
@@ -47,8 +47,8 @@ const CHARTS: ChartOf[] = [
     ],
   },
   {
-    title: "Memory of copies",
-    each: "Memory of the trail",
+    title: "Replica memory",
+    each: "Trail memory",
     lines: [
       ["trail", "trail"],
       ["copies_held", "held for others"],
@@ -81,20 +81,20 @@ function HeldBack() {
       cell: (row) => (
         <Tag tone={refused(row) ? "bad" : "ok"}>
           {row.until_released
-            ? "refused until released"
+            ? "rejected until released"
             : refused(row)
-              ? `refused for ${time(row.left_ms)}`
-              : "answered again"}
+              ? `rejected for ${time(row.left_ms)}`
+              : "accepted again"}
         </Tag>
       ),
     },
-    { name: "What happened", by: (row) => row.why ?? "" },
-    { name: "Times", number: true, by: (row) => row.strikes ?? 0 },
-    { name: "Ago", number: true, by: (row) => num(row.age_ms), cell: (row) => time(row.age_ms) },
+    { name: "Reason", by: (row) => row.why ?? "" },
+    { name: "Count", number: true, by: (row) => row.strikes ?? 0 },
+    { name: "Age", number: true, by: (row) => num(row.age_ms), cell: (row) => time(row.age_ms) },
   ];
   return (
     <section class="card stack">
-      <h2>Entities that are held back</h2>
+      <h2>Quarantined entities</h2>
       <Loaded from={polled}>
         {(told) => (
           <Table
@@ -102,9 +102,9 @@ function HeldBack() {
             rows={told.entities ?? []}
             rowKey={(row) => row.entity}
             columns={columns}
-            sort="Ago"
+            sort="Age"
             filter={(told.entities?.length ?? 0) > 8 ? "Find an entity" : undefined}
-            empty="None. An entity that crashes again and again, or ends a node, would stand here."
+            empty="None. Entities that crash repeatedly or crash a node appear here."
           />
         )}
       </Loaded>
@@ -138,7 +138,7 @@ function PlannedTable() {
   ];
   return (
     <section class="card stack">
-      <h2>Messages under way, and what is parked</h2>
+      <h2>Pending messages and parked work</h2>
       <Loaded from={polled}>
         {(told) => (
           <>
@@ -149,7 +149,7 @@ function PlannedTable() {
               columns={columns}
               sort="-Parked"
               filter={(told.entities?.length ?? 0) > 8 ? "Find an entity" : undefined}
-              empty="No durable message is under way, and nothing is parked."
+              empty="No durable message is pending, and nothing is parked."
             />
             {told.more && (
               <p class="soft">
@@ -202,11 +202,11 @@ export function StorePage() {
                 />
                 <Figure name="Oldest unsaved change" value={time(worst((status) => status.persist_lag_ms))} />
                 <Figure name="Unsaved entities" value={count(sum((status) => status.entities_dirty))} />
-                <Figure name="Saved" value={count(sum((status) => status.rows_saved))} unit="since the start" />
+                <Figure name="Saved" value={count(sum((status) => status.rows_saved))} unit="since startup" />
                 <Figure
                   name="Overdue"
                   value={count(sum((status) => status.overdue))}
-                  title="Entities that should have been woken for their plans"
+                  title="Entities with overdue reminders or messages"
                 />
               </dl>
               <Copies nodes={nodes} />

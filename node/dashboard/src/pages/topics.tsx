@@ -44,7 +44,7 @@ function Ear() {
     const watch = troupe.watch(topic, {
       hear: (news) =>
         setHeard((old) => [{ number: number++, at: Date.now(), ...heardOf(news) }, ...old].slice(0, HEARD_MAX)),
-      connected: (is) => setWhy(is ? "" : "The connection is lost. What is missed comes when it is back."),
+      connected: (is) => setWhy(is ? "" : "Connection lost. The watch resumes after reconnecting."),
       refused: (refusal) => setWhy(refusal.message),
     });
     return () => watch.close();
@@ -60,7 +60,7 @@ function Ear() {
         <label class="field grow">
           Topic <input name="topic" placeholder="venue:42" autocomplete="off" spellcheck={false} />
         </label>
-        <button>{topic ? "Listen to this one" : "Listen"}</button>
+        <button>{topic ? "Switch topic" : "Listen"}</button>
         {topic && (
           <button type="button" onClick={() => setTopic("")}>
             Stop
@@ -74,7 +74,7 @@ function Ear() {
       )}
       {topic && heard.length === 0 && !why && (
         <Empty>
-          Listening to {topic}. What is published on it appears here.
+          Listening to {topic}. Published events appear here.
           {topic.includes("/") && !topic.includes(":") && " The topic of an entity has a colon: venue:42."}
         </Empty>
       )}
@@ -109,13 +109,13 @@ export function TopicsPage() {
   ): Column<Row> => ({ name, number: true, title, by: pick, cell: (row) => text(pick(row)) });
   const columns: Column<Row>[] = [
     { name: "Node", by: (row) => row.node, cell: (row) => <NodeName name={row.node} /> },
-    column("Topics here", (row) => num(row.owned), "Topics that live on the node and that somebody watches"),
+    column("Owned topics", (row) => num(row.owned), "Watched topics owned by this node"),
     column("Watched", (row) => num(row.watched), "Topics that clients of this node watch"),
-    column("Watchers", (row) => num(row.polls), "Requests that wait for news"),
-    column("Followers", (row) => num(row.followers), "Other nodes that follow topics which live here"),
-    column("Events /s", (row) => num(row.published_per_s), "Events that somebody wanted"),
-    column("Lag", (row) => num(row.lag_ms), "How old the news from other nodes are", time),
-    column("Memory", (row) => num(row.memory_bytes), "Of the events and views that are kept", bytes),
+    column("Watchers", (row) => num(row.polls), "Requests waiting for events"),
+    column("Followers", (row) => num(row.followers), "Other nodes that follow this node's topics"),
+    column("Events /s", (row) => num(row.published_per_s), "Events published to watched topics"),
+    column("Lag", (row) => num(row.lag_ms), "Delay of events from other nodes", time),
+    column("Memory", (row) => num(row.memory_bytes), "Memory used by buffered events and views", bytes),
   ];
   return (
     <>
@@ -130,18 +130,18 @@ export function TopicsPage() {
           return (
             <>
               <dl class="figures card">
-                <Figure name="Topics that are watched" value={count(sum((row) => row.owned))} />
+                <Figure name="Watched topics" value={count(sum((row) => row.owned))} />
                 <Figure name="Watchers" value={count(sum((row) => row.polls))} />
                 <Figure name="Events" value={count(sum((row) => row.published_per_s))} unit="/s" />
               </dl>
               <section class="card">
                 <Table
-                  label="Topics of the nodes"
+                  label="Topics by node"
                   rows={rows}
                   rowKey={(row) => row.node}
                   columns={columns}
                   sort="Node"
-                  empty="No node answers."
+                  empty="No node is responding."
                 />
               </section>
             </>

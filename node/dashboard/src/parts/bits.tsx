@@ -47,7 +47,7 @@ export function Trouble({ error, at }: { error: Error | undefined; at?: number |
   return (
     <p class="notice bad" role="alert">
       {error.message}
-      {at && <> The figures are from {clock(at)}.</>}
+      {at && <> Last updated at {clock(at)}.</>}
     </p>
   );
 }
@@ -57,8 +57,8 @@ export function Away({ error, at }: { error: Error | undefined; at: number | und
   if (!(error instanceof Unanswered)) return null;
   return (
     <p class="notice bad away" role="alert">
-      {location.host} cannot be reached: {error.message}. Look whether the node runs, or open the dashboard of another
-      one. The page goes on trying.{at && <> What it shows is from {clock(at)}.</>}
+      {location.host} cannot be reached: {error.message}. Check that the node is running, or open another node's
+      dashboard. This page keeps retrying.{at && <> Last updated at {clock(at)}.</>}
     </p>
   );
 }
@@ -68,14 +68,14 @@ export function Loaded<T>({ from, children }: { from: Polled<T>; children: (data
   return (
     <>
       <Trouble error={from.error} at={from.at} />
-      {from.data !== undefined ? children(from.data) : !from.error && <p class="empty waiting">Asking…</p>}
+      {from.data !== undefined ? children(from.data) : !from.error && <p class="empty waiting">Loading…</p>}
     </>
   );
 }
 
 export function NodeName({ name }: { name: string | undefined }) {
   const { members } = useCluster();
-  if (!name) return <span class="soft">nobody</span>;
+  if (!name) return <span class="soft">none</span>;
   return (
     <a class="node" href={href("", [], name)}>
       <i style={{ background: `var(--hue-${hueOf(members, name)})` }} />
@@ -185,7 +185,7 @@ export function Act({
               {name}
             </button>
             <button type="button" onClick={() => dialog.current?.close()}>
-              {said ? "Close" : "Leave it"}
+              {said ? "Close" : "Cancel"}
             </button>
           </div>
         </div>

@@ -29,7 +29,7 @@ export function useSpan() {
     chosen = next;
     setSpan(next);
   };
-  return { span, picker: <Choice label="Window of the charts" options={spans} value={span} onChange={choose} /> };
+  return { span, picker: <Choice label="Chart time range" options={spans} value={span} onChange={choose} /> };
 }
 
 const UNITS: Record<string, string> = {

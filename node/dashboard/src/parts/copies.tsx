@@ -31,7 +31,7 @@ const COLUMNS: Column<NodeStatus>[] = [
     cell: (row) => count(row.copies?.replica_as_durable),
   },
   {
-    name: "Holds for others",
+    name: "Held for others",
     number: true,
     by: (row) => num(row.copies?.held_bytes),
     cell: (row) => bytes(row.copies?.held_bytes),
@@ -48,11 +48,11 @@ export function Copies({ nodes }: { nodes: NodeStatus[] }) {
         rowKey={(row) => row.name ?? ""}
         columns={COLUMNS}
         sort="Node"
-        empty="No node answers."
+        empty="No node is responding."
       />
       <p class="soft">
-        The trail outlives a node's process. A backup outlives its machine; a node gets backups with its first call at
-        level <code>replica</code>.
+        The trail survives a process crash, and a backup survives a machine failure. A node gets backups with its first
+        call at ack level <code>replica</code>.
       </p>
     </section>
   );

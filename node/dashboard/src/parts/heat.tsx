@@ -101,7 +101,7 @@ export function HeatMap({ heat }: { heat: Heat }) {
     <figure class="card chart heat">
       <figcaption>
         <h2>Latency</h2>
-        <span class="soft small">calls per minute and class of latency, {window}</span>
+        <span class="soft small">calls per minute and latency bucket, {window}</span>
       </figcaption>
       <p class="legend">
         {at ? (
@@ -110,11 +110,11 @@ export function HeatMap({ heat }: { heat: Heat }) {
             {count(column?.calls)} calls
           </span>
         ) : (
-          <span class="soft">Point at a cell for its figures.</span>
+          <span class="soft">Hover over a cell for details.</span>
         )}
       </p>
       <Canvas
-        label={`Latency of calls in the last hour; the most frequent class had ${count(most)} calls in a minute`}
+        label={`Latency of calls in the last hour; the largest bucket had ${count(most)} calls in a minute`}
         height={height}
         draw={draw}
         onPoint={point}

@@ -9,16 +9,16 @@ const CHANGES_MAX = 5;
 
 /** Why, as the store tells it. */
 function because(change: OwnerChange): string {
-  const who = change.previous || "the owner before";
+  const who = change.previous || "the previous owner";
   const causes: Record<string, string> = {
-    first: "nobody had owned it",
+    first: "first assignment",
     left: `${who} had left`,
     dead: `${who} had died`,
-    restart: "the node was started again",
-    join: `${who} gave it away, for there was room`,
+    restart: "the node was restarted",
+    join: `${who} handed it over to rebalance`,
     drain: `${who} was drained`,
   };
-  return causes[change.cause ?? ""] ?? change.cause ?? "nobody knows why";
+  return causes[change.cause ?? ""] ?? change.cause ?? "unknown reason";
 }
 
 export function Changes({ partition }: { partition: number }) {
@@ -34,7 +34,7 @@ export function Changes({ partition }: { partition: number }) {
               {change.lost && <Tag tone="bad">changes at level replica may be lost</Tag>}
             </li>
           ))}
-          {(told.changes ?? []).length === 0 && <li class="soft">The store remembers no change.</li>}
+          {(told.changes ?? []).length === 0 && <li class="soft">No ownership changes are recorded.</li>}
         </ol>
       )}
     </Loaded>

@@ -9,7 +9,7 @@ export function Login() {
   useEffect(() => {
     signIn.needed = (reason) => {
       if (dialog.current?.open) return;
-      setWhy(troupe.token && reason ? `The node says: ${reason}` : "");
+      setWhy(troupe.token && reason ? `The node reports: ${reason}` : "");
       dialog.current?.showModal();
     };
     return () => {
@@ -25,14 +25,14 @@ export function Login() {
       troupe.token = text;
       location.reload();
     } catch (error) {
-      setWhy(`Mind that ${(error as TypeError).message}.`);
+      setWhy(`Invalid token: ${(error as TypeError).message}.`);
     }
   };
   return (
-    <dialog ref={dialog} aria-label="Who are you?" onCancel={(event) => event.preventDefault()}>
+    <dialog ref={dialog} aria-label="Authentication required" onCancel={(event) => event.preventDefault()}>
       <form class="stack" onSubmit={enter}>
-        <h2>Who are you?</h2>
-        <p>This cluster answers only those whom it knows.</p>
+        <h2>Authentication required</h2>
+        <p>Sign in with a token to view this cluster.</p>
         {why && (
           <p class="notice bad" role="alert">
             That token is not accepted. {why}
@@ -42,7 +42,7 @@ export function Login() {
           Your token
           <input name="token" type="password" autocomplete="current-password" required />
           <small>
-            Paste a signed token of your login service, or have an operator make one:{" "}
+            Paste a JWT from your identity provider, or ask an operator to create a token:{" "}
             <code>troupe token create --role observe --for YOU</code>. It stays in this tab until you close it.
           </small>
         </label>
@@ -58,11 +58,11 @@ export function Login() {
 export function NotAllowed({ why }: { why: string }) {
   return (
     <section class="card stack">
-      <h1>You may not look at this cluster</h1>
-      <p>The node says: {why.replace(/^not executed: /, "")}.</p>
+      <h1>Access denied</h1>
+      <p>The node reports: {why.replace(/^not executed: /, "")}.</p>
       <p>
-        The dashboard needs the role <code>observe</code> or <code>operate</code>. An operator gives it with{" "}
-        <code>bind observe YOU</code> in the node’s access list; for a signed token, with{" "}
+        The dashboard needs the role <code>observe</code> or <code>operate</code>. An operator can grant it with{" "}
+        <code>bind observe YOU</code> in the node’s access list; for a JWT, with{" "}
         <code>bind observe jwt:YOU</code>.
       </p>
       <div class="row">

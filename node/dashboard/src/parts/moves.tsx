@@ -45,7 +45,7 @@ export function RingCard({ ring }: { ring: Watched }) {
   const [partition, setPartition] = useState<number>();
   return (
     <section class="card stack ring">
-      <h2>Who owns what</h2>
+      <h2>Partition ownership</h2>
       <Loaded from={ring}>{(data) => <RingPicture ring={data} fresh={ring.fresh} onPick={setPartition} />}</Loaded>
       <PartitionHistory partition={partition} onPick={setPartition} />
     </section>
@@ -81,12 +81,12 @@ export function Moves({ lately }: { lately: Watched["lately"] }) {
           <>
             {moves.length === 0 && (
               <p class="soft">
-                Nothing moves at this moment. Partitions move when a node joins, drains, leaves or dies.
+                No transfers are in progress. Partitions move when a node joins, drains, leaves or dies.
               </p>
             )}
             {moves.length > 0 && (
               <Table
-                label="Partitions that move"
+                label="Partition transfers"
                 rows={moves}
                 rowKey={(move) => `${move.from} ${move.node} ${move.phase} ${move.partitions}`}
                 columns={columns}
@@ -109,8 +109,8 @@ export function Moves({ lately }: { lately: Watched["lately"] }) {
             )}
             {moved > 0 && (
               <p class="soft small">
-                {plural(moved, "partition")} moved since the nodes were started. Calls waited {time(freeze / 1000)} for
-                it at most.
+                {plural(moved, "partition")} moved since the nodes were started. Calls were delayed by at most{" "}
+                {time(freeze / 1000)}.
               </p>
             )}
           </>

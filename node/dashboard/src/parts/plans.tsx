@@ -8,7 +8,7 @@ import { Table, type Column } from "./table";
 
 export function EntityPlans({ kind, id, told }: { kind: string; id: string; told: Inspect }) {
   const unknown =
-    told.phase === "absent" && "Not known while it is not in memory. The page Store lists what is planned.";
+    told.phase === "absent" && "Unknown while the entity is not in memory. The Store page lists pending work.";
   const some = (told.reminders ?? 0) + (told.messages ?? 0) > 0;
   const plans = usePoll(some ? `plans ${kind}/${id}` : undefined, 3000, () =>
     callEntity<Plans>(kind, id, "$plans", {}),
@@ -52,8 +52,8 @@ export function EntityPlans({ kind, id, told }: { kind: string; id: string; told
     },
     {
       name: "State",
-      by: (row) => (row.parked ? "parked" : row.sent ? "on its way" : "waits"),
-      cell: (row) => parked(row.parked) || (row.sent ? "on its way" : "waits"),
+      by: (row) => (row.parked ? "parked" : row.sent ? "in flight" : "queued"),
+      cell: (row) => parked(row.parked) || (row.sent ? "in flight" : "queued"),
     },
   ];
   return (
@@ -66,18 +66,18 @@ export function EntityPlans({ kind, id, told }: { kind: string; id: string; told
           rowKey={(row) => row.name ?? ""}
           columns={reminders}
           sort="Due"
-          empty={unknown || "It has planned nothing."}
+          empty={unknown || "No reminders."}
         />
       </section>
       <section class="card stack">
         <h2>Outbox</h2>
         <Table
-          label="Messages on their way"
+          label="Pending messages"
           rows={plans.data?.messages ?? []}
           rowKey={(row) => JSON.stringify(row)}
           columns={messages}
           sort="To"
-          empty={unknown || "No durable message waits to be delivered."}
+          empty={unknown || "No pending durable messages."}
         />
       </section>
       <section class="card stack">
@@ -91,7 +91,7 @@ export function EntityPlans({ kind, id, told }: { kind: string; id: string; told
             ))}
           </ul>
         ) : (
-          <Empty>It has set no timer.</Empty>
+          <Empty>No timers.</Empty>
         )}
       </section>
     </div>

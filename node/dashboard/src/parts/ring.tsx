@@ -41,7 +41,7 @@ function drawName(pen: CanvasRenderingContext2D, arc: Arc) {
   pen.textAlign = right ? "left" : left ? "right" : "center";
   pen.fillStyle = colour(arc.node ? "text" : "bad");
   pen.fillText(
-    arc.node ? short(arc.node) : "nobody",
+    arc.node ? short(arc.node) : "no node",
     (OUTER + 10) * Math.sin(middle),
     -(OUTER + 14) * Math.cos(middle),
   );
@@ -100,12 +100,12 @@ export function RingPicture({
     const angle = (Math.atan2(x, -y) + 2 * Math.PI) % (2 * Math.PI);
     return partitionAt(arcs, angle, (Math.hypot(x, y) - INNER) / (OUTER - INNER));
   };
-  const nodeOf = (number: number | undefined) => (number ? ring.nodes?.[number - 1] : undefined) ?? "nobody";
-  const shares = arcs.map((arc) => `${arc.node || "nobody"} ${plural(arc.partitions.length, "partition")}`);
+  const nodeOf = (number: number | undefined) => (number ? ring.nodes?.[number - 1] : undefined) ?? "no node";
+  const shares = arcs.map((arc) => `${arc.node || "no node"} ${plural(arc.partitions.length, "partition")}`);
   return (
     <div>
       <Canvas
-        label={`Who owns the partitions: ${list(shares)}`}
+        label={`Partition owners: ${list(shares)}`}
         height={heightOf}
         draw={draw}
         onPoint={(spot) => setAt(spot && find(spot))}
@@ -116,8 +116,8 @@ export function RingPicture({
       />
       <p class="soft small center">
         {at === undefined
-          ? "Point at a partition to see whose it is; click for its history."
-          : `Partition ${at}: ${nodeOf(ring.owner?.[at])}, epoch ${ring.epoch?.[at] ?? 0}; after it ${nodeOf(ring.backup?.[at])}`}
+          ? "Hover over a partition to see its owner; click for its history."
+          : `Partition ${at}: ${nodeOf(ring.owner?.[at])}, epoch ${ring.epoch?.[at] ?? 0}; next owner: ${nodeOf(ring.backup?.[at])}`}
       </p>
     </div>
   );

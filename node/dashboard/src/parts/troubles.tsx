@@ -20,16 +20,16 @@ export const toneOf = ({ lead }: Box) => (lead.level === "critical" ? "bad" : "w
 /** Passes on the fields of a node that does not diagnose itself, without judging what they mean. */
 function ofEarlierVersion(status: NodeStatus): NodeTrouble[] {
   const tell = (cause: string, level: string, title: string, texts: (string | false | undefined)[]) =>
-    texts.flatMap((text) => (text ? [{ cause, level, title, text, advice: "`troupe status` says more." }] : []));
+    texts.flatMap((text) => (text ? [{ cause, level, title, text, advice: "Run `troupe status` for details." }] : []));
   return [
-    ...tell("store_fails", "critical", "The database does not do what it is asked", [
+    ...tell("store_fails", "critical", "Database requests are failing", [
       status.store_ok !== true && (status.store_error || "no answer"),
     ]),
     ...tell("earlier", "critical", "Calls are refused", [
       status.state === "suspended" && "it is suspended",
       ...(status.kinds_held ?? []),
     ]),
-    ...tell("earlier_degraded", "degraded", "A node is not well", [
+    ...tell("earlier_degraded", "degraded", "A node is unhealthy", [
       ...(status.strains ?? []),
       ...(status.waits ?? []).map((wait) => `it waits for ${wait.node}`),
       ...(status.kinds_closed ?? []).map((kind) => `kind ${kind} is not open`),
@@ -93,14 +93,19 @@ function seenFromHere(members: Members, statuses: Map<string, NodeStatus>, asked
     see(
       "critical",
       "Calls to some entities fail",
-      `The nodes own ${count(owned)} of ${count(members.partitions)} partitions in all`,
+      `The nodes own ${count(owned)} of ${count(members.partitions)} partitions in total`,
       "`troupe check` shows which.",
     );
   for (const name of asked.filter((node) => !statuses.has(node)))
-    see("degraded", "A node does not answer", `${name} does not say how it is`, "`troupe status` asks it directly.");
+    see(
+      "degraded",
+      "A node is not responding",
+      `${name} does not report its status`,
+      "Run `troupe status` to query it directly.",
+    );
   if ([...statuses.values()].some((status) => status.diagnoses)) return found;
   if (members.unowned)
-    see("critical", "Partitions have no owner", `Nobody owns ${plural(members.unowned, "partition")}`, "Wait.");
+    see("critical", "Partitions have no owner", `No node owns ${plural(members.unowned, "partition")}`, "Wait.");
   for (const member of members.members ?? [])
     if (member.state === "dead") see("degraded", "A node has died", `${member.name} has died`, "Start it again.");
   return found;
