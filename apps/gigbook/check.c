@@ -181,7 +181,7 @@ static bool refuse_time(struct troupe_ctx *ctx, const char *field, const char *t
     else if (form == SLOT_NO_ZONE)
         troupe_fail(ctx, TROUPE_INVALID_ARGUMENT,
                     "%s: \"%s\" has no time zone: write \"%s\" for UTC, or an offset such as "
-                    "+01:00 in place of the Z",
+                    "+01:00 instead of the Z",
                     field, text, slot);
     else if (form == SLOT_DAY)
         troupe_fail(ctx, TROUPE_INVALID_ARGUMENT,
@@ -222,7 +222,7 @@ bool check_limit(struct troupe_ctx *ctx, uint32_t asked, size_t *limit)
     if (*limit <= PAGE_MAX)
         return true;
     troupe_fail(ctx, TROUPE_INVALID_ARGUMENT,
-                "limit: at most %d at once; go on with `after` set to the `next` of the reply",
+                "limit: at most %d at once; continue with `after` set to the `next` of the reply",
                 PAGE_MAX);
     return false;
 }

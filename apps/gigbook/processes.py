@@ -130,10 +130,10 @@ class Node:
         began = time.monotonic()
         while not os.path.exists(self.ready):
             if self.process.poll() is not None:
-                raise Broken("troupe-node ended with %d at its start:\n%s"
+                raise Broken("troupe-node exited with code %d during startup:\n%s"
                              % (self.process.returncode, self.log_tail()))
             if time.monotonic() - began > START_S:
-                raise Broken("troupe-node does not serve within %d s:\n%s"
+                raise Broken("troupe-node was not ready within %d s:\n%s"
                              % (START_S, self.log_tail()))
             time.sleep(0.01)
         return time.monotonic() - began
@@ -165,9 +165,9 @@ class Node:
             code = self.process.wait(STOP_S)
         except subprocess.TimeoutExpired:
             self.kill()
-            raise Broken("troupe-node does not stop within %d s:\n%s" % (STOP_S, self.log_tail()))
+            raise Broken("troupe-node did not stop within %d s:\n%s" % (STOP_S, self.log_tail()))
         if code != 0:
-            raise Broken("troupe-node ended with %d:\n%s" % (code, self.log_tail()))
+            raise Broken("troupe-node exited with code %d:\n%s" % (code, self.log_tail()))
 
     def log_tail(self):
         with open(self.log, encoding="utf-8", errors="replace") as log:

@@ -103,7 +103,7 @@ class Story:
         for number in range(1, len(lines) + 1):
             reply = replies.get(number)
             if reply is None or reply["status"] != "OK":
-                raise Broken("%s\n    was answered: %s\n%s"
+                raise Broken("%s\n    returned: %s\n%s"
                              % (lines[number - 1], json.dumps(reply), load.said()))
         return [replies[number].get("reply") or {} for number in range(1, len(lines) + 1)], load
 
@@ -131,8 +131,8 @@ class Story:
         self.loads.append(self.login)
         self.wait_healthy()
         say("1. Three nodes")
-        say("   They share a store, and found each other there in %.1f s; each has a third of the"
-            " partitions." % (time.monotonic() - began))
+        say("   They found each other through their shared store in %.1f s. Each owns a third of the partitions."
+            % (time.monotonic() - began))
         say("   Store: %s" % mask(self.args.store))
         self.show_members()
 
@@ -153,10 +153,10 @@ class Story:
         while True:
             asked = self.troupe("status", "--json")
             ring = self.troupe("ring")
-            if asked.returncode == 0 and "all are where the ring wants them" in ring.stdout:
+            if asked.returncode == 0 and "all on their target nodes" in ring.stdout:
                 return
             if time.monotonic() > deadline:
-                raise Broken("the nodes do not come to rest:\n%s%s\n%s"
+                raise Broken("the cluster did not stabilize:\n%s%s\n%s"
                              % (asked.stdout, asked.stderr, ring.stdout))
             time.sleep(0.05)
 
@@ -165,7 +165,7 @@ class Story:
         _, load = self.ask("venues", lines, "--ack", "durable")
         say()
         say("2. Venues")
-        say("   %s venues made of real places in %.1f s, all of them committed: %s/s."
+        say("   %s venues created from real places and committed in %.1f s: %s/s."
             % (count(len(lines)), load.seconds, count(int(len(lines) / load.seconds))))
 
     # -- booking, and a crash --
@@ -187,8 +187,8 @@ class Story:
         gigs = self.make_gigs()
         rivals = len(gigs) - GIGS
         say()
-        say("3. Gigs, and everything that can happen to a node")
-        say("   Booking %s slots at %s venues for %s users; %s of the slots are wanted by two."
+        say("3. Bookings during node failures")
+        say("   Booking %s slots at %s venues for %s users; two users compete for %s of the slots."
             % (count(GIGS), count(VENUES), count(USERS), count(rivals)))
         lines = [line("venue/" + gig.venue, "book",
                       {"slot": gig.slot, "user": gig.user, "reference": gig.reference})
@@ -198,7 +198,7 @@ class Story:
         self.loads.append(self.watch)
         while len(self.watch.seen()[0]) < WATCHED:
             if self.watch.process.poll() is not None:
-                raise Broken("troupe watch has ended:\n" + self.watch.said())
+                raise Broken("troupe watch exited:\n" + self.watch.said())
             time.sleep(0.05)
         load = self.load("gigs", lines, "--timeout", "120s")
         acknowledged, refused = set(), 0
@@ -213,7 +213,7 @@ class Story:
                 elif reply["status"] == "ALREADY_EXISTS":
                     refused += 1
                 else:
-                    raise Broken("%s\n    was answered: %s" % (lines[reply["line"] - 1],
+                    raise Broken("%s\n    returned: %s" % (lines[reply["line"] - 1],
                                                               json.dumps(reply)))
             if events and len(acknowledged) >= GIGS * events[0][0]:
                 early = early or frozenset(acknowledged)
@@ -224,10 +224,10 @@ class Story:
             time.sleep(0.005)
         load.wait()
         if events:
-            raise Broken("the bookings ended before everything had happened:\n" + load.said())
-        say("   The clients retried by themselves until they knew: %s bookings acknowledged, %s"
-            " refused as taken" % (count(len(acknowledged)), count(refused)))
-        say("   (%.1f s in all)." % load.seconds)
+            raise Broken("the bookings finished before all faults were injected:\n" + load.said())
+        say("   The clients retried automatically: %s bookings acknowledged, %s refused as taken"
+            % (count(len(acknowledged)), count(refused)))
+        say("   (%.1f s in total)." % load.seconds)
         if len(acknowledged) != GIGS or refused != rivals:
             raise Broken("%d slots should have been booked, and %d requests refused:\n%s"
                          % (GIGS, rivals, load.said()))
@@ -244,15 +244,15 @@ class Story:
     def fall_silent(self, acknowledged):
         node = self.nodes[2]
         node.kill()
-        say("   After %s: kill -9 of %s and its guardian, as if the machine were gone. The others take"
+        say("   After %s: kill -9 of %s and its guardian, like a machine failure. The others take"
             % (count(acknowledged), node.name))
-        say("   over what it had when its lease of 5 s has run out; calls for that wait.")
+        say("   over its partitions when its 5 s lease expires; calls to them wait.")
 
     def come_back(self, acknowledged):
         node = self.nodes[2]
         node.start()
         node.wait_ready()
-        say("   After %s: %s is started again, and its partitions move to it while calls go on."
+        say("   After %s: %s is restarted, and its partitions move back while calls continue."
             % (count(acknowledged), node.name))
 
     def stop_one(self, acknowledged):
@@ -270,7 +270,7 @@ class Story:
 
     def check_venues(self, gigs, acknowledged, early):
         say()
-        say("4. Is everything there?")
+        say("4. Checking the data")
         names = [place["geonameid"] for place in self.places]
         replies, _ = self.ask("check-venues",
                               [line("venue/" + name, "bookings", {"limit": 1000}) for name in names])
@@ -293,7 +293,7 @@ class Story:
         if missing or doubles:
             raise Broken("lost: %s" % missing[:5] if missing else "booked twice")
         if len(there) != len(acknowledged):
-            raise Broken("%d bookings are there that nobody was told of"
+            raise Broken("%d bookings exist that were never acknowledged"
                          % (len(there) - len(acknowledged)))
         return there
 
@@ -309,16 +309,16 @@ class Story:
             if len(seen) == WATCHED and not lacking:
                 break
             if time.monotonic() > deadline:
-                raise Broken("who has watched %d venues has not seen all bookings, those of venue/%s for one"
+                raise Broken("the watcher of %d venues missed bookings, for example of venue/%s"
                              % (len(seen), (lacking or ["?"])[0]))
             time.sleep(0.2)
         for venue, references in seen.items():
             times = [made[venue][reference] for reference in references]
             if times != sorted(times) or len(references) != len(made[venue]):
-                raise Broken("the bookings of venue/%s were seen in another order, or twice" % venue)
-        say("   Somebody has watched %s of the venues: their %s bookings were all seen, once and in order"
+                raise Broken("the bookings of venue/%s were seen out of order, or twice" % venue)
+        say("   A client watched %s of the venues and saw all %s bookings, once and in order"
             % (count(WATCHED), count(sum(map(len, seen.values())))))
-        say("   (%s of them in the calendars that are shown when a venue's node has died)." % count(shown))
+        say("   (%s of them in the snapshots sent after a venue's node failed)." % count(shown))
 
     def check_users(self, gigs, acknowledged):
         """The venues tell the users, and that takes a moment after the crash."""
@@ -336,28 +336,28 @@ class Story:
             if not wrong:
                 break
             if time.monotonic() > deadline:
-                raise Broken("the lists of %d users differ from what the venues say, user/%s for one"
+                raise Broken("the lists of %d users do not match the venues, for example user/%s"
                              % (len(wrong), wrong[0]))
             time.sleep(0.2)
-        say("   The lists of all %s users say the same." % count(len(users)))
+        say("   The lists of all %s users match the venues." % count(len(users)))
 
     # -- a mistake in C --
 
     def make_a_mistake(self):
         say()
-        say("5. A mistake in C")
+        say("5. A crash in a C plugin")
         self.ask("works", [line("mistake/%d" % i, "work", {}) for i in range(100)])
         say("   troupe call mistake/7 slip      # writes to a null pointer, in the node's own process")
         began = time.monotonic()
         slipped = self.troupe("call", "mistake/7", "slip")
         if "FAILED_PRECONDITION" not in slipped.stderr or "segmentation fault" not in slipped.stderr:
-            raise Broken("a mistake was answered: %s%s" % (slipped.stdout, slipped.stderr))
+            raise Broken("the crashing call returned: %s%s" % (slipped.stdout, slipped.stderr))
         for text in textwrap.wrap(slipped.stderr.strip(), 94):
             say("      " + text)
         self.ask("works-on", [line("mistake/%d" % i, "work", {}) for i in range(100) if i != 7])
-        say("   It cost one process, whose guardian started it again; the 99 others have all answered %.2f s"
+        say("   The node crashed and its guardian restarted it; the 99 other entities had all replied %.2f s"
             % (time.monotonic() - began))
-        say("   after the call. `troupe quarantine` shows such entities, `troupe release` lets them go.")
+        say("   after the call. `troupe quarantine` lists crashed entities; `troupe release` re-enables them.")
         if self.troupe("release", "mistake/7").returncode != 0:
             raise Broken("mistake/7 cannot be released")
         self.ask("works-again", [line("mistake/7", "work", {})])
@@ -379,7 +379,7 @@ class Story:
                 raise Broken("%s does not answer: %s" % (url, why))
             with answer:
                 if answer.status != expected:
-                    raise Broken("%s was answered %d: %s" % (url, answer.status, answer.read().decode()))
+                    raise Broken("%s returned %d: %s" % (url, answer.status, answer.read().decode()))
                 return json.load(answer)
 
         post(self.login.url + "sign-up", {"name": "Zoë", "password": secrets.token_urlsafe()}, 200)
@@ -403,7 +403,7 @@ class Story:
             try:
                 urllib.request.urlopen(page, timeout=START_S).close()
             except OSError as why:
-                raise Broken("%s does not come: %s" % (page, why))
+                raise Broken("%s cannot be loaded: %s" % (page, why))
 
     def stay(self):
         venue = self.make_gigs()[0].venue
@@ -421,18 +421,19 @@ class Story:
         say("    kill -9 %d     # %s: watch it come back with troupe members"
             % (self.nodes[1].proper(), self.nodes[1].name))
         say()
-        say("And some pages to look at, best in two windows beside each other:")
+        say("Open these pages side by side:")
         say()
-        say("    a venue, to book at      %s" % self.pages()[0])
-        say("    the cluster at work      %s" % self.pages()[1])
+        say("    book at a venue          %s" % self.pages()[0])
+        say("    cluster dashboard        %s" % self.pages()[1])
         say()
-        say("To book, sign up there. The dashboard shows entities to whoever signs in with the token in that file.")
+        say("Sign up on the venue page to book. To see entities in the dashboard, sign in with the token in that "
+            "file.")
         say("The logs: %s" % os.path.join(self.data, "*.log"))
-        say("Ctrl-C stops the nodes, and deletes this folder.")
+        say("Ctrl-C stops the nodes and deletes this directory.")
         while True:
             for node in self.nodes:
                 if node.process.poll() is not None:
-                    raise Broken("%s ended by itself with %d:\n%s"
+                    raise Broken("%s exited unexpectedly with code %d:\n%s"
                                  % (node.name, node.process.returncode, node.log_tail()))
             time.sleep(0.2)
 
@@ -461,9 +462,9 @@ def parse_arguments():
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--build", required=True, metavar="DIR", help="where bin/ and lib/ are")
     parser.add_argument("--data", required=True, metavar="DIR",
-                        help="for a folder of this run with the log and, by default, the store")
+                        help="parent directory for this run's logs and default store")
     parser.add_argument("--store", metavar="URL", help="default: a new SQLite file")
-    parser.add_argument("--once", action="store_true", help="exit after the story")
+    parser.add_argument("--once", action="store_true", help="exit after the demo")
     args = parser.parse_args()
     args.build = os.path.abspath(args.build)
     os.makedirs(args.data, exist_ok=True)
@@ -499,7 +500,7 @@ def main():
             told = True
             if args.once:
                 say()
-                say("Everything was as promised.")
+                say("All checks passed.")
             else:
                 story.stay()
         except Interrupted:
@@ -517,8 +518,8 @@ def main():
         code = 1
         if late not in (None, broken):
             broken = Broken("%s\nand then, at the end: %s" % (broken, late))
-        print("quickstart: not as promised: %s" % broken, file=sys.stderr)
-        print("quickstart: what happened is in %s" % args.data, file=sys.stderr)
+        print("quickstart: check failed: %s" % broken, file=sys.stderr)
+        print("quickstart: the logs are in %s" % args.data, file=sys.stderr)
     if code == 0:
         shutil.rmtree(args.data, ignore_errors=True)
     return code

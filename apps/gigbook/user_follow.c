@@ -62,10 +62,10 @@ enum troupe_outcome user_follow(struct troupe_ctx *ctx, struct user *u, struct t
         return TROUPE_UNCHANGED;
     bool is_new = !idset_has(&c->followers, r->follower);
     if (is_new && !has_room(&c->followers, r->follower, USER_FOLLOWERS_BYTES_MAX))
-        return troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED,
-                           "this user has %u followers, and no more fit in %d KiB: somebody has to "
-                           "unfollow first",
-                           c->followers.n, USER_FOLLOWERS_BYTES_MAX >> 10);
+        return troupe_fail(
+            ctx, TROUPE_RESOURCE_EXHAUSTED,
+            "this user has %u followers, and no more fit in %d KiB: a follower must unfollow first",
+            c->followers.n, USER_FOLLOWERS_BYTES_MAX >> 10);
     if (is_new && idset_add(&c->followers, r->follower) != 0)
         return user_no_memory(ctx);
     cast_following(ctx, r->follower, true);
@@ -101,10 +101,10 @@ enum troupe_outcome user_note_following(struct troupe_ctx *ctx, struct user *u,
     if (idset_has(&c->following, r->user))
         return TROUPE_UNCHANGED;
     if (!has_room(&c->following, r->user, USER_FOLLOWING_BYTES_MAX))
-        return troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED,
-                           "this user follows %u others, and no more fit in %d KiB: unfollow "
-                           "somebody first",
-                           c->following.n, USER_FOLLOWING_BYTES_MAX >> 10);
+        return troupe_fail(
+            ctx, TROUPE_RESOURCE_EXHAUSTED,
+            "this user follows %u others, and no more fit in %d KiB: unfollow a user first",
+            c->following.n, USER_FOLLOWING_BYTES_MAX >> 10);
     if (idset_add(&c->following, r->user) != 0)
         return user_no_memory(ctx);
     return TROUPE_DIRTY;

@@ -30,7 +30,7 @@ static enum troupe_outcome call(struct troupe_ctx *ctx, void *state, size_t meth
         0)
         return TROUPE_DURABLE;
     --*number;
-    return troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "too many messages are under way");
+    return troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "too many messages are in flight");
 }
 
 static enum troupe_outcome info(struct troupe_ctx *ctx, void *state, const struct troupe_info *info)

@@ -1,4 +1,4 @@
-/* The kind `sample`: each entity keeps a text, and counts how often it was written. */
+/* The kind `sample`: each entity stores a string and counts its changes. */
 #include <troupe/entity.h>
 
 #include "sample.pb-c.h"
@@ -13,7 +13,7 @@ static enum troupe_outcome write_text(struct troupe_ctx *ctx, void *state, const
         return troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "out of memory");
     s->changes++;
     troupe_reply_message(ctx, &s->base);
-    return TROUPE_DURABLE; /* the reply leaves when the change is in the database */
+    return TROUPE_DURABLE; /* replies after the change is committed */
 }
 
 static enum troupe_outcome read_text(struct troupe_ctx *ctx, void *state, const void *request)

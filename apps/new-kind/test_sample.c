@@ -1,5 +1,5 @@
-/* The test of the kind `sample`. It needs no node: the entities live in a world of the test's own,
- * where time passes as the test says. troupe/test.h tells what else can happen there. */
+/* Tests the kind `sample` in a world: a simulated node with a virtual clock.
+ * See troupe/test.h for the full API. */
 #include <assert.h>
 #include <string.h>
 #include <troupe/test.h>
@@ -15,7 +15,7 @@ int main(void)
 
     assert(world_call_json(w, "sample/1", "write", "{\"text\": \"\"}") == TROUPE_INVALID_ARGUMENT);
 
-    world_crash(w, NULL); /* the whole node: what was saved is there again */
+    world_crash(w, NULL); /* restarts the node; saved state survives */
     assert(world_call(w, "sample/1", "read", NULL) == TROUPE_OK);
     const Sample__State *reply = world_reply(w);
     assert(strcmp(reply->text, "hello") == 0);

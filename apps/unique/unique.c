@@ -31,8 +31,8 @@ static bool refuse_spelling(struct troupe_ctx *ctx, const Unique__Claim *claim, 
     if (strlen(plain) == troupe_self_id(ctx).len && strcmp(id, plain) == 0)
         return false;
     troupe_fail(ctx, TROUPE_INVALID_ARGUMENT,
-                "the value has capital letters, stray blanks or unseen signs: call \"%s\". Where "
-                "these make a difference, say \"exact\": true",
+                "the value has uppercase letters, extra whitespace or invisible characters: call "
+                "\"%s\". If they are significant, set \"exact\": true",
                 plain);
     return true;
 }
@@ -50,7 +50,7 @@ static enum troupe_outcome give(struct troupe_ctx *ctx, Unique__Claim *claim, co
         return troupe_fail(ctx, TROUPE_INVALID_ARGUMENT, "owner: must not be empty");
     bool is_held = !is_free(ctx, claim);
     if (is_held && strcmp(claim->owner, owner) != 0)
-        return troupe_fail(ctx, TROUPE_ALREADY_EXISTS, "the name belongs to somebody else");
+        return troupe_fail(ctx, TROUPE_ALREADY_EXISTS, "the name belongs to another owner");
     if (is_held && (claim->lapses_at_ms == 0 || (until_ms != 0 && until_ms <= claim->lapses_at_ms)))
         return TROUPE_UNCHANGED;
     if ((until_ms != 0 && plan_lapse(ctx, until_ms) != 0) ||

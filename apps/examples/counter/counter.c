@@ -1,5 +1,5 @@
 /* A kind `counter`: a number that goes up, and a note of up to 64 bytes. It makes its memory itself
- * (docs/kinds.md, "Memory of your own"): the benchmark has a million counters, and each is one
+ * (docs/reference/c-kinds.md): the benchmark has a million counters, and each is one
  * small block. The other examples leave that to the node. */
 #include <stdlib.h>
 #include <string.h>

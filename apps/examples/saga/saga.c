@@ -30,7 +30,8 @@ static enum troupe_outcome take(struct troupe_ctx *ctx, void *state, const void 
     answer.money = r->money;
     answer.refused = r->amount > store->free;
     if (troupe_send_message(ctx, "order", r->order, "taken", &answer.base, 0) != 0)
-        return troupe_fail(ctx, TROUPE_UNAVAILABLE, "too many answers are under way: come again");
+        return troupe_fail(ctx, TROUPE_UNAVAILABLE,
+                           "too many replies are pending: try again later");
     store->free -= answer.refused ? 0 : r->amount;
     return TROUPE_DURABLE;
 }

@@ -29,7 +29,7 @@ static enum troupe_outcome reserve(struct troupe_ctx *ctx, void *state, const vo
         notify(ctx, r->guest, "your table is held for 15 minutes") != 0 ||
         troupe_set_text(&table->guest, r->guest) != 0)
         return troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED,
-                           "too much is under way: try again later");
+                           "too many messages are pending: try again later");
     return TROUPE_DURABLE;
 }
 
@@ -59,9 +59,9 @@ static enum troupe_outcome table_info(struct troupe_ctx *ctx, void *state,
     Tables__Table *table = state;
     if (info->type != TROUPE_INFO_REMINDER)
         return TROUPE_UNCHANGED; /* a guest's name was wrong */
-    if (notify(ctx, table->guest, "your table was given to somebody else") != 0 ||
+    if (notify(ctx, table->guest, "your table was given to another guest") != 0 ||
         troupe_set_text(&table->guest, "") != 0)
-        return troupe_crash(ctx, "too much is under way"); /* the reminder comes again */
+        return troupe_crash(ctx, "too many messages are pending"); /* the reminder comes again */
     return TROUPE_DURABLE;
 }
 

@@ -1,16 +1,16 @@
-"""The kind `sample`: each entity keeps a text, and counts how often it was written."""
+"""The kind `sample`: each entity stores a string and counts its changes."""
 
 from troupe import Entity, InvalidArgument, durable, read
 
 
 class Sample(Entity):
-    # The state of each entity, and the values that a new one begins with.
+    # The entity's state, with its default values.
     text: str = ""
     changes: int = 0
 
-    @durable  # the caller is answered when the change is in the database
+    @durable  # replies after the change is committed
     def write(self, text: str) -> int:
-        """Write another text. Returns how often that was done."""
+        """Replace the text and return the number of changes."""
         if not text:
             raise InvalidArgument("text: must not be empty")
         self.text = text

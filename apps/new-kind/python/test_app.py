@@ -1,5 +1,4 @@
-"""The test of the kind `sample`. It needs no node: the entities live in a world of the
-test's own, where time passes as the test says."""
+"""Tests the kind `sample` in a World: a simulated node with a virtual clock."""
 
 import unittest
 
@@ -10,11 +9,11 @@ from app import Sample
 
 
 class SampleTest(unittest.TestCase):
-    def test_a_text_is_kept(self) -> None:
+    def test_text_survives_a_crash(self) -> None:
         with World(Sample) as world:
             one = world(Sample, "1")
             self.assertEqual(one.write(text="hello"), 1)
             with self.assertRaises(InvalidArgument):
                 one.write(text="")
-            world.crash()  # the whole node: what was saved is there again
+            world.crash()  # restarts the node; saved state survives
             self.assertEqual(one.show(), "hello")

@@ -1,15 +1,14 @@
-/** The test of the kind `sample`. It needs no node: the entities live in a world of the test's own, where time passes as the
- * test says. */
+/** Tests the kind `sample` in a World: a simulated node with a virtual clock. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { World } from "troupe/test";
 import { Sample } from "./app.ts";
 
-test("a text is kept", async () => {
+test("the text survives a crash", async () => {
   const world = new World(Sample);
   const one = world.get(Sample, "1");
   assert.equal(await one.write({ text: "hello" }), 1);
   await assert.rejects(one.write({ text: "" }), /must not be empty/);
-  await world.crash(); // the whole node: what was saved is there again
+  await world.crash(); // restarts the node; saved state survives
   assert.equal(await one.show(), "hello");
 });

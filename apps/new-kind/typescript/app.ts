@@ -1,16 +1,16 @@
-/** The kind `sample`: each entity keeps a text, and counts how often it was written. */
+/** The kind `sample`: each entity stores a string and counts its changes. */
 import { type Calls, Entity, invalidArgument } from "troupe";
 
 export class Sample extends Entity {
   static override kind = "sample";
-  // Names the methods that others can call. A durable change is in the database when its caller is answered.
+  // The methods that clients can call. A durable method replies after its change is committed.
   static override calls = { write: "durable", show: "read" } satisfies Calls<Sample>;
 
-  // The state of each entity, and the values that a new one begins with.
+  // The entity's state, with its default values.
   text = "";
   changes = 0;
 
-  /** Writes another text. Returns how often that was done. */
+  /** Replaces the text and returns the number of changes. */
   write({ text }: { text: string }): number {
     if (!text) throw invalidArgument("text: must not be empty");
     this.text = text;
@@ -24,11 +24,11 @@ export class Sample extends Entity {
     return this.text;
   }
 
-  /** Returns what a page is told first. */
+  /** Returns the snapshot that a new watcher receives. */
   override view(): { text: string; changes: number } {
     return { text: this.text, changes: this.changes };
   }
 }
 
-/** For pages and other programs, which import this type alone. */
+/** Clients import this type to get typed calls. */
 export type Kinds = { sample: typeof Sample };

@@ -52,7 +52,7 @@ class UserLive {
     const began = Date.now();
     const retrying = () => {
       if (Date.now() - began < GRACE_MS) return;
-      this.problem = "The user does not answer yet. The page goes on trying.";
+      this.problem = "The user is not available yet. Retrying…";
       this.changed();
     };
     const patiently = troupe.get("user", this.id, { timeout: Infinity, retrying, signal: this.signal });

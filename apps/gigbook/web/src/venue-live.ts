@@ -64,7 +64,7 @@ export class VenueLive {
     const began = Date.now();
     const retrying = () => {
       if (Date.now() - began < GRACE_MS) return;
-      this.problem = "The venue does not answer yet. The page goes on trying.";
+      this.problem = "The venue is not available yet. Retrying…";
       this.changed();
     };
     try {

@@ -1,6 +1,6 @@
-/** Shows an entity, whoever changes it, and calls it. Open the page in two windows. */
+/** Calls an entity and shows its changes live. Try it in two windows. */
 import { Client } from "troupe/browser";
-import type { Kinds } from "../app.ts"; // the types alone: none of the kind's code gets into the page
+import type { Kinds } from "../app.ts"; // types only: no server code reaches the browser
 
 const troupe = new Client<Kinds>();
 const form = document.querySelector("form")!;
@@ -20,7 +20,7 @@ form.addEventListener("submit", async (submitted) => {
   }
 });
 
-// First comes what the entity shows now, then each event.
+// A watch yields the current view first, then each event.
 for await (const { now, event } of troupe.watch("sample:1")) {
   const { text, changes } = now ?? event;
   show("text", changes > 0 ? `${text} (change ${changes})` : "Nothing has been written yet.");
