@@ -1,0 +1,155 @@
+#!/usr/bin/env python3
+"""Compares the values in docs/reference/limits.md with the constants and default settings in the source.
+
+    limits_doc.py SOURCE
+"""
+import re
+import sys
+from pathlib import Path
+
+SOURCE = Path(sys.argv[1])
+DIRECTORIES = "cluster common include node proto storage sdk/c sdk/python/src sdk/typescript/src".split()
+UNITS = {"": 1, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30, "s": 1000, "m": 60_000, "min": 60_000, "h": 3_600_000}
+QUANTITY = re.compile(r"(\d[\d,_]*)(?: << (\d+))? ?(?:([KMG]iB|min|[smh])\b)?")
+DEFINITIONS = [
+    re.compile(r"\b(\w+) = (?:or_default\(c->\w+, )?(\d[\d_]*(?: << \d+)?)"),
+    re.compile(r'\{"([a-z-]+)", CONFIG_\w+, AT\([\w.]+\),\s+"(\d\w*)"'),
+]
+
+# For each row, the names of the numbers in its value. DIRECTORY:NAME selects one of several definitions.
+ROWS = {
+    "Kind name": "NAME_KIND_BYTES_MAX",
+    "Entity ID": "NAME_ID_BYTES_MAX",
+    "Topic name": "TOPIC_BYTES_MAX",
+    "Reminder or timer name": "PLAN_NAME_BYTES_MAX",
+    "Node or cluster name": "STORE_NAME_BYTES_MAX",
+    "Zone name": "CONFIG_ZONE_BYTES_MAX",
+    "User name": "RPC_CALLER_BYTES_MAX",
+    "State": "state_bytes_max",
+    "State copied at ack level `replica`": "COPY_STATE_BYTES_MAX",
+    "Kinds per node": "KINDS_MAX",
+    "Methods per kind": "METHODS_MAX",
+    "Queued calls per entity": "mailbox_max",
+    "Deferred replies per entity": "DEFERRED_MAX",
+    "Default deadline": "RPC_TIMEOUT_MS_DEFAULT",
+    "Longest deadline": "RPC_TIMEOUT_MS_MAX",
+    "RPC request or reply": "RPC_FRAME_BYTES_MAX",
+    "Calls per batch": "RPC_CALLS_MAX",
+    "Calls to `$node` per batch": "NODE_CALLS_MAX",
+    "Idempotency key": "GATEWAY_KEY_BYTES_MAX",
+    "Retention of request IDs and keys": "DEDUP_WINDOW_MS",
+    "Retention on a busy entity": "DEDUP_KEEP_MS DEDUP_BUDGET_BYTES",
+    "Remembered IDs and replies per entity": "DEDUP_BYTES_MAX",
+    "Remembered reply": "DEDUP_REPLY_BYTES_MAX",
+    "Message nesting for a C kind": "JSON_DEPTH_MAX UNPACK_DEPTH_MAX",
+    "JSON values in a request to a C kind": "JSON_VALUES_MAX",
+    "Pending `send` messages per entity": "PLANNED_SENDS_MAX",
+    "Total size of pending `send` messages": "PLANNED_SENDS_BYTES_MAX",
+    "Senders tracked per recipient": "RECEIPTS_MAX",
+    "Retention of an unconfirmed `send` receipt": "RECEIPT_S",
+    "Other messages and events per call": "SENDS_MAX",
+    "Queued messages per kind and node": "LETTERS_BYTES_MAX",
+    "Reminders per entity": "REMINDERS_MAX",
+    "Reminder payload": "PLAN_PAYLOAD_BYTES_MAX",
+    "Missed periods replayed with catch-up `each`": "PLAN_TURNS_MAX",
+    "Handler failures per `send` or reminder": "PLAN_ATTEMPTS_MAX",
+    "Backoff between attempts": "PLAN_PAUSE_MS_MAX",
+    "Timers per entity": "TIMERS_MAX",
+    "Timer payload": "TIMER_PAYLOAD_BYTES_MAX",
+    "Event": "TROUPE_EVENT_BYTES_MAX",
+    "View": "TROUPE_VIEW_BYTES_MAX",
+    "Buffer per topic": "TOPIC_EVENTS_MAX TOPIC_RING_BYTES",
+    "Buffered events per node": "TOPICS_RING_BYTES_MAX",
+    "Subscriptions per entity": "TROUPE_SUBSCRIPTIONS_MAX",
+    "Watched topics per node": "node/topics:TOPICS_MAX",
+    "Topics per RPC poll": "POLL_TOPICS_MAX",
+    "Waiting RPC polls per node": "node/topics:POLLS_MAX",
+    "Run time of a method": "WORKER_TIMEOUT_MS",
+    "Unresponsive worker": "worker-timeout",
+    "Worker startup": "worker-wait",
+    "Concurrent invocations per worker": "WORKER_SLOTS",
+    "Worker commands per node": "POOL_COMMANDS_MAX",
+    "Worker processes started by a node": "POOL_CHILDREN_MAX",
+    "Worker frame": "WORKER_FRAME_BYTES_MAX",
+    "Batching": "ERRAND_CALLS_MAX FRAME_ERRANDS_MAX",
+    "`ask` request in Python": "QUESTION_BYTES_MAX",
+    "JSON nesting": "JSON_CALLER_DEPTH_MAX sdk/python:DEPTH_MAX JSON_SCAN_DEPTH_MAX",
+    "Digits of an integer": "sdk/typescript:DIGITS_MAX _KEY_DIGITS_MAX",
+    "Request body": "GATEWAY_BODY_BYTES_MAX",
+    "Request headers": "HTTP_FIELDS_MAX HTTP_HEAD_BYTES_MAX",
+    "Incoming WebSocket message": "GATEWAY_SOCKET_BYTES_MAX",
+    "Calls in flight per WebSocket": "WEB_SOCKET_CALLS_MAX",
+    "Topics per stream": "GATEWAY_TOPICS_MAX",
+    "Event streams and WebSockets per node": "http-streams-max",
+    "Idle HTTP connection": "http-idle",
+    "Requests in flight per node": "rpc-inflight-max",
+    "Client connections per node": "rpc-connections-max",
+    "Connections per address": "rpc-connections-per-address",
+    "Idle RPC connection": "rpc-idle",
+    "Calls in flight per user": "SHARES_CALLS_DEFAULT",
+    "Connections per user": "SHARES_CONNECTIONS_DEFAULT",
+    "Addresses per client": "sdk/python:ADDRESSES_MAX",
+    "Requests in flight per client": "CLIENT_IN_FLIGHT_DEFAULT",
+    "Queued batches in the C client": "CLIENT_QUEUE_DEFAULT",
+    "Token or JWT": "JWT_TOKEN_BYTES_MAX",
+    "JWT claims passed to handlers": "JWT_CLAIMS_BYTES_MAX",
+    "Role names from a JWT": "RPC_ROLES_BYTES_MAX",
+    "JWKS file": "JWT_KEYS_MAX JWT_KEYS_FILE_BYTES_MAX",
+    "ACL file": "ACL_ROLES_MAX ACL_FILE_BYTES_MAX",
+    "Cluster secrets": "TLS_SECRETS_MAX",
+    "Nodes": "MEMBERS_MAX_DEFAULT",
+    "Partitions": "PARTITIONS_DEFAULT",
+    "Node weight": "RING_WEIGHT_MAX",
+    "Entries in `join`": "DISCOVER_ENTRIES_MAX",
+    "Queued calls per node": "calls_waiting_max",
+    "Replies waiting for a commit per node": "calls_gated_max",
+    "Deferred replies awaited from other nodes": "LONES_MAX",
+    "Queue to each other node": "PEERS_QUEUE_MAX PEERS_QUEUE_BYTES_MAX",
+    "Memory for large requests and unread replies": "rpc-memory-max",
+    "Trail": "trail-max",
+    "Copies held for other nodes": "copies-max",
+    "Serving without the database": "outage-grace",
+    "Shutdown": "stop-timeout",
+    "Ownership changes recorded per partition": "STORE_HISTORY_MAX",
+}
+
+
+def quantities(text):
+    """Returns the numbers in the text, with sizes in bytes and times in milliseconds."""
+    return [(int(digits.replace(",", "")) << int(shift or 0)) * UNITS[unit]
+            for digits, shift, unit in QUANTITY.findall(text)]
+
+
+def definitions():
+    """Yields the path, name and value of each constant and default setting."""
+    for directory in DIRECTORIES:
+        for path in (SOURCE / directory).rglob("*"):
+            if path.suffix not in (".c", ".h", ".py", ".ts"):
+                continue
+            text = path.read_text(encoding="utf-8")
+            for name, value in (match for pattern in DEFINITIONS for match in pattern.findall(text)):
+                scale = UNITS["s"] if name.endswith("_S") else 1
+                yield str(path.relative_to(SOURCE)), name, quantities(value)[0] * scale
+
+
+def values_of(reference, defined):
+    directory, _, wanted = reference.rpartition(":")
+    return {value for path, name, value in defined if name == wanted and path.startswith(directory)}
+
+
+def main():
+    page = (SOURCE / "docs/reference/limits.md").read_text(encoding="utf-8")
+    cells = dict(re.findall(r"^\| (.+?) \| (.+?) \|", page, re.M))
+    defined = list(definitions())
+    errors = []
+    for row, references in ROWS.items():
+        actual = [values_of(reference, defined) for reference in references.split()]
+        if actual != [{value} for value in quantities(cells.get(row, ""))]:
+            errors.append(f"{row}: the page has {cells.get(row)!r}, but the source has {references} = {actual}")
+    if errors:
+        sys.exit("\n".join(errors))
+    print(f"limits_doc: {len(ROWS)} rows match the source")
+
+
+if __name__ == "__main__":
+    main()
