@@ -57,7 +57,7 @@ test("the venue books a seat once", needs("troupe-world"), async () => {
 for (const { name, price, lost, expected } of [
   { name: "completes despite lost messages", price: 9, lost: 2, expected: ["confirmed", 4, 41] },
   { name: "returns the item if the payment fails", price: 51, lost: 2, expected: ["cancelled", 5, 50] },
-  { name: "refunds a payment after the deadline", price: 9, lost: 600, expected: ["cancelled", 5, 50] },
+  { name: "refunds a payment after the deadline", price: 9, lost: 1800, expected: ["cancelled", 5, 50] },
 ]) {
   test(`the saga ${name}`, needs("troupe-world"), async () => {
     const world = new World(Order, Balance);
@@ -67,7 +67,7 @@ for (const { name, price, lost, expected } of [
     await world.lose(ann, lost);
     await order.place({ item: "tea", account: "ann", price });
     await world.crash();
-    await world.advance(lost * 6 * 60_000); // retries are about 5 minutes apart at most
+    await world.advance(lost * 90_000); // about one attempt a minute, so 1,800 losses outlast the deadline
     const amounts = [(await world.state(tea)).amount, (await world.state(ann)).amount];
     assert.deepEqual([(await world.state(order)).status, ...amounts], expected);
   });
