@@ -96,10 +96,10 @@ def environment(found, secrets, kind="StatefulSet"):
 
 
 def page(name="kubernetes.md"):
-    with open(os.path.join(ROOT, "docs", name), encoding="utf-8") as file:
+    with open(os.path.join(ROOT, "docs/operations", name), encoding="utf-8") as file:
         return file.read()
 
 
 def example(name):
-    """Returns the file of docs/kubernetes.md whose first line names it."""
+    """Returns the file of docs/operations/kubernetes.md whose first line names it."""
     return re.search(r"^```yaml\n(# %s\b.*?)^```$" % re.escape(name), page(), re.M | re.S).group(1)

@@ -106,7 +106,7 @@ def check_values():
 
 
 def check_refusals():
-    for name, values, words in (("a", {"overlay": "sqlite-dev", "replicas": 2}, "a cluster by itself"),
+    for name, values, words in (("a", {"overlay": "sqlite-dev", "replicas": 2}, "supports only one replica"),
                                 ("a", {"acl": "bind read alice"}, "needs the overlay ha"),
                                 ("a", {"replicaCount": 2}, "replicaCount"),
                                 ("a", {"settings": {"TROUPE_KINDS": "a.so"}}, "TROUPE_KINDS"),

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The job and a node of deploy/k8s, with the variables of their pods and the secrets of docs/kubernetes.md, against a real
+"""The job and a node of deploy/k8s, with the variables of their pods and the secrets of docs/operations/kubernetes.md, against a real
 PostgreSQL that takes TLS only and has the two roles of the manual. Then a pod whose machine was lost comes back elsewhere.
 
     test_database.py TROUPE_NODE TROUPE KINDS
@@ -14,11 +14,9 @@ import tempfile
 import urllib.request
 
 from control_plane import wait_for
-from manifests import ROOT, environment, find_kubectl, overlay, page, pod_of, run
+from manifests import environment, find_kubectl, overlay, page, pod_of, run
 from ports import free_ports
-
-sys.path.insert(0, os.path.join(ROOT, "tests/integration/fixtures"))
-from doc_cluster import Database  # noqa: E402
+from tls_database import database_with_tls
 
 NODE, TROUPE, KINDS = sys.argv[1:]
 SOON_S = 120
@@ -27,33 +25,6 @@ SOON_S = 120
 def check(good, text):
     if not good:
         sys.exit(text)
-
-
-def statements(name, role):
-    return re.search(r"^```sql %s\n(.*?)^```$" % role, page(name), re.M | re.S).group(1)
-
-
-@contextlib.contextmanager
-def database_with_tls(work):
-    """Yields a server whose certificate, db-ca.pem, is for localhost. other-ca.pem has not signed it."""
-    database = Database(work)
-    data = database.folder + "/data"
-    for name in ("other-ca", "db-ca"):
-        run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=localhost",
-            "-keyout", data + "/server.key", "-out", "%s/%s.pem" % (work, name))
-    os.chown(data + "/server.key", os.stat(data).st_uid, -1)
-    os.chmod(work + "/db-ca.pem", 0o644)
-    with open(data + "/postgresql.conf", "a", encoding="utf-8") as file:
-        file.write("ssl = on\nssl_cert_file = '%s/db-ca.pem'\nfsync = off\n" % work)
-    with open(data + "/pg_hba.conf", "w", encoding="utf-8") as file:
-        file.write("hostssl all all 127.0.0.1/32 scram-sha-256\n")
-    try:
-        database.start()
-        database.sql(statements("operations.md", "administrator"))
-        database.sql(statements("store-postgres.md", "owner"), "troupe_owner", "owner-secret", "troupe")
-        yield database
-    finally:
-        database.stop()
 
 
 def variables(found, kind, secrets, ca):

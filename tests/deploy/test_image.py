@@ -27,9 +27,9 @@ def check(good, text):
 
 
 def make_application(work):
-    """By the two lines of docs/kubernetes.md, with another kind."""
-    with open(ROOT + "/docs/kubernetes.md", encoding="utf-8") as file:
-        lines = re.search(r"^```dockerfile\n(.*?)^```$", file.read(), re.M | re.S).group(1)
+    """By the two lines of docs/operations/kubernetes.md, with another kind."""
+    with open(ROOT + "/docs/operations/kubernetes.md", encoding="utf-8") as file:
+        lines = re.search(r"^```dockerfile\n(FROM troupe:local\n.*?)^```$", file.read(), re.M | re.S).group(1)
     folder = os.path.join(work, "application")
     os.mkdir(folder)
     shutil.copy(os.path.join(BUILD, "lib", APPLICATION + ".so"), folder)

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """What does Kubernetes say to deploy/k8s? A real API server takes all of it, refuses unknown fields, and lets the
-pods into a namespace that only has room for restricted ones. Then stories that docs/kubernetes.md tells: how
+pods into a namespace that only has room for restricted ones. Then stories that docs/operations/kubernetes.md tells: how
 machines are emptied, what becomes of a pod that sticks, and how clusters of kustomize and of Helm share a namespace.
 
     test_kubernetes.py SOURCE
@@ -52,7 +52,7 @@ def apply(plane, bin, name):
 
 
 def write(folder, name, text):
-    """Writes a file of docs/kubernetes.md into a folder directly below build."""
+    """Writes a file of docs/operations/kubernetes.md into a folder directly below build."""
     with open(os.path.join(folder, name), "w", encoding="utf-8") as file:
         file.write(text.replace("../troupe/", "../../"))
 
@@ -63,8 +63,8 @@ def as_typed(plane, bin, namespace, command, folder):
 
 
 def secrets_are_made(plane, bin, name):
-    """By the commands of docs/kubernetes.md."""
-    commands = re.findall(r"^    kubectl (create secret .*)$", page(), re.M)
+    """By the commands of docs/operations/kubernetes.md."""
+    commands = re.findall(r"^kubectl (create secret .*)$", page(), re.M)
     with tempfile.TemporaryDirectory() as folder:
         write(folder, "db-ca.pem", "a certificate")
         for command in commands:
@@ -75,7 +75,7 @@ def secrets_are_made(plane, bin, name):
 
 
 def an_application_is_added(plane, bin):
-    """The folder of one's own in docs/kubernetes.md, with the kinds of an init container."""
+    """The folder of one's own in docs/operations/kubernetes.md, with the kinds of an init container."""
     with tempfile.TemporaryDirectory(dir=SOURCE + "/build") as folder:
         write(folder, "kustomization.yaml", example("kustomization.yaml") + "patches:\n  - path: kinds.yaml\n")
         write(folder, "kinds.yaml", example("kinds.yaml"))
@@ -127,7 +127,7 @@ def a_stuck_pod_is_replaced(plane, name):
 
 
 def a_second_cluster_gets_its_label(plane, bin, name):
-    """A cluster that has only a prefix gets the label of docs/kubernetes.md, by the commands there, and keeps its pods."""
+    """A cluster that has only a prefix gets the label of docs/operations/kubernetes.md, by the commands there, and keeps its pods."""
     def second():
         return {key: pod["metadata"] for key, pod in pods(plane, name).items() if key.startswith("second-")}
 
@@ -139,7 +139,7 @@ def a_second_cluster_gets_its_label(plane, bin, name):
         before = second()
         make_ready(plane, name, *before)
         write(folder, "kustomization.yaml", whole)
-        for command in re.findall(r"^    kubectl (.*\bsecond\b.*)$", page(), re.M):
+        for command in re.findall(r"^kubectl (.*\bsecond\b.*)$", page(), re.M):
             as_typed(plane, bin, name, command.replace("-k second", "-k ."), folder)
     owner = plane.get("-n", name, "statefulset", "second-troupe")["metadata"]["uid"]
     wait_for("the pods are adopted", lambda: [p.get("ownerReferences", [{}])[0].get("uid") for p in second().values()]
@@ -201,7 +201,7 @@ def main():
         secrets_are_made(plane, bin, "postgres")
         an_application_is_added(plane, bin)
         the_schema_is_migrated(plane, bin, "sqlite-dev")
-        print("the commands and files of docs/kubernetes.md work")
+        print("the commands and files of docs/operations/kubernetes.md work")
         machines_are_emptied_one_at_a_time(plane, "postgres")
         print("machines are emptied one at a time")
         a_stuck_pod_is_replaced(plane, "ha")

@@ -12,12 +12,11 @@ import ssl
 import subprocess
 import sys
 import tempfile
-import textwrap
 import time
 import urllib.error
 import urllib.request
 
-from manifests import CLUSTERS, environment, find_kubectl, objects, only, overlay, page, pod_of, render, run
+from manifests import CLUSTERS, environment, example, find_kubectl, objects, only, overlay, page, pod_of, render, run
 from ports import free_ports
 
 SOURCE, NODE, TROUPE, KINDS = sys.argv[1:]
@@ -140,7 +139,7 @@ def check_access(found, env, node, folder):
 
 
 def check_own_acl(kubectl):
-    """The line of docs/kubernetes.md replaces the rules, and restarts no pod."""
+    """The line of docs/operations/kubernetes.md replaces the rules, and restarts no pod."""
     line = re.search(r"^ +(- \{name: troupe-access.*)$", page(), re.M).group(1)
     with tempfile.TemporaryDirectory(dir=os.path.join(SOURCE, "build")) as folder:
         shutil.copy(os.path.join(SOURCE, "deploy/k8s/overlays/ha/acl"), folder)
@@ -153,9 +152,8 @@ def check_own_acl(kubectl):
 
 
 def check_worker(kubectl):
-    """The folder of one's own in docs/workers.md: both containers mean the same socket, and the node knows the settings."""
-    with open(os.path.join(SOURCE, "docs/workers.md"), encoding="utf-8") as file:
-        own = textwrap.dedent(re.search(r"^  ```yaml\n(.*?)^  ```$", file.read(), re.M | re.S).group(1))
+    """In the manual's example, both containers use the same socket, and the node accepts the settings."""
+    own = example("shop/kustomization.yaml")
     with tempfile.TemporaryDirectory(dir=os.path.join(SOURCE, "build")) as folder:
         with open(os.path.join(folder, "kustomization.yaml"), "w", encoding="utf-8") as file:
             file.write(own.replace("../troupe/", "../../"))
@@ -163,6 +161,7 @@ def check_worker(kubectl):
     config = settings_in_force(environment(found, SECRETS))
     node, worker = only(found, "StatefulSet")["spec"]["template"]["spec"]["containers"]
     check(worker["image"] == "registry.example/shop:1.0" and config["worker-kinds"] == "shop", "the worker is another one")
+    check(node["image"].startswith("registry.example/troupe:"), "the node's image is not from the registry")
     check(worker["env"] == [{"name": "TROUPE_WORKER_SOCKET", "value": config["worker-listen"]}], "the worker connects elsewhere")
     check(worker["volumeMounts"][0] in node["volumeMounts"], "the socket is not in both containers")
     for action in (worker["lifecycle"]["preStop"], worker["startupProbe"], worker["livenessProbe"]):

@@ -65,7 +65,7 @@ def install(plane, kubelet, image, build):
 
 
 def migrate(url):
-    """Before the first node of this version, as docs/kubernetes.md has it."""
+    """Before the first node of this version, as docs/operations/kubernetes.md has it."""
     subprocess.run([BUILD + "/bin/troupe-node", "migrate", "--store", url], check=True, stdout=subprocess.DEVNULL)
 
 

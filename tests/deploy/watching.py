@@ -3,10 +3,10 @@
 
 - The alerts do what their tests say (promtool test rules).
 - Every expression of the dashboard can be read, and its panels do not lie on each other.
-- Each alert has its section in docs/alerts.md, and each section there an alert.
-- Each alert has a test, and each cause that a rule names is one that nodes have, and docs/metrics.md lists.
+- Each alert has its section in docs/reference/alerts.md, and each section there an alert.
+- Each alert has a test, and each cause that a rule names is one that nodes have, and docs/reference/metrics.md lists.
 - The example for Alertmanager sends pages and tickets to different receivers, if amtool is there.
-- Every metric that either of them names is one that nodes have: docs/metrics.md, which is made from the code.
+- Every metric that either of them names is one that nodes have: docs/reference/metrics.md, which is made from the code.
 
 Exit code: 0 all is well, 1 not, 77 promtool is missing."""
 
@@ -67,33 +67,33 @@ def check_places(dashboard):
 
 
 def check_names(source, texts):
-    known = set(re.findall(r"^\| `(\w+)` \|", (source / "docs/metrics.md").read_text(), re.M))
+    known = set(re.findall(r"^\| `(\w+)` \|", (source / "docs/reference/metrics.md").read_text(), re.M))
     for path, text in texts.items():
         for name in set(re.findall(r"\b(?:troupe|process)_[a-z_]+", text)):
             if name not in known and re.sub(SUFFIXES, "", name) not in known:
-                fail(f"{path} names the metric {name}, which docs/metrics.md does not have")
+                fail(f"{path} names the metric {name}, which docs/reference/metrics.md does not have")
 
 
 def check_runbook(alerts, page):
     """Each alert has its section, and names it; each section has an alert."""
-    named = re.findall(r"^ +- alert: (\w+)\n(?: {8}.*\n)*? +runbook_url: \"docs/alerts.md#(\w+)\"$", alerts, re.M)
+    named = re.findall(r"^ +- alert: (\w+)\n(?: {8}.*\n)*? +runbook_url: \"docs/reference/alerts.md#(\w+)\"$", alerts, re.M)
     names, sections = re.findall(r"^ +- alert: (\w+)", alerts, re.M), re.findall(r"^## (\w+)$", page, re.M)
     for name in names:
         if (name, name.lower()) not in named:
-            fail(f"the alert {name} lacks: runbook_url: \"docs/alerts.md#{name.lower()}\"")
+            fail(f"the alert {name} lacks: runbook_url: \"docs/reference/alerts.md#{name.lower()}\"")
     if set(names) != set(sections):
-        fail(f"docs/alerts.md and alerts.yml differ: {', '.join(sorted(set(names) ^ set(sections)))}")
+        fail(f"docs/reference/alerts.md and alerts.yml differ: {', '.join(sorted(set(names) ^ set(sections)))}")
     for section in page.split("\n## ")[1:]:
-        for part in ("**See more:**", "**Do:**", "**Over**"):
+        for part in ("**Check:**", "**Fix:**", "**Clears**"):
             if part not in section:
-                fail(f"docs/alerts.md: {section.split()[0]} lacks {part}")
+                fail(f"docs/reference/alerts.md: {section.split()[0]} lacks {part}")
 
 
 def check_causes(source, alerts):
     causes = set(re.findall(r'\[CAUSE_\w+\] =\s+\{"(\w+)"', (source / "node/ops/troubles.c").read_text()))
-    listed = set(re.findall(r"^\| `(\w+)` \| (?:note|degraded|critical) ", (source / "docs/metrics.md").read_text(), re.M))
+    listed = set(re.findall(r"^\| `(\w+)` \| (?:note|degraded|critical) ", (source / "docs/reference/metrics.md").read_text(), re.M))
     if causes != listed:
-        fail(f"docs/metrics.md and node/ops/troubles.c differ: {', '.join(sorted(causes ^ listed))}")
+        fail(f"docs/reference/metrics.md and node/ops/troubles.c differ: {', '.join(sorted(causes ^ listed))}")
     for patterns in re.findall(r'cause=~?"(.*?)"', alerts):
         for pattern in patterns.split("|"):
             if not any(re.fullmatch(pattern, cause) for cause in causes):
@@ -125,7 +125,7 @@ def main():
     alerts = source / "deploy/prometheus"
     dashboard_path = source / "deploy/grafana/troupe.json"
     dashboard = json.loads(dashboard_path.read_text())
-    check_runbook((alerts / "alerts.yml").read_text(), (source / "docs/alerts.md").read_text())
+    check_runbook((alerts / "alerts.yml").read_text(), (source / "docs/reference/alerts.md").read_text())
     tests = sorted(alerts.glob("*_test.yml"))
     check_causes(source, (alerts / "alerts.yml").read_text())
     check_tested((alerts / "alerts.yml").read_text(), "".join(path.read_text() for path in tests))

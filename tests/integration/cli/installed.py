@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Installs Troupe into a directory, moves that elsewhere, and builds and runs against it what others
-write with a compiler and pkg-config alone: the kind of docs/kinds.md, an example, loaded by the installed
-node, its test, and the program of docs/client.md.
+write with a compiler and pkg-config alone: the kind of docs/guides/c-plugins.md, an example, loaded by the installed
+node, its test, and the program of docs/reference/c-client.md.
 
     installed.py SOURCE BUILD [COMPILER OPTION]...
 """
@@ -18,10 +18,10 @@ SOURCE, BUILD, OPTIONS = sys.argv[1], sys.argv[2], sys.argv[3:]
 
 
 def build_client(work, env):
-    """The program of docs/client.md, built by the command there. It uses the messages of the counter."""
-    with open(os.path.join(SOURCE, "docs/client.md"), encoding="utf-8") as file:
+    """The program of docs/reference/c-client.md, built by the command there. It uses the messages of the counter."""
+    with open(os.path.join(SOURCE, "docs/reference/c-client.md"), encoding="utf-8") as file:
         page = file.read()
-    command = re.search(r"^    (cc -o client .*\n.*-rpath.*)$", page, re.M).group(1)
+    command = re.search(r"^(cc -o client .*\n.*-rpath.*)$", page, re.M).group(1)
     with open(os.path.join(work, "client.c"), "w", encoding="utf-8") as file:
         file.write(re.search(r"^```c client\.c\n(.*?)^```$", page, re.M | re.S).group(1))
     run("sh", "-ec", command + " -Wall -Wextra -Werror " + shlex.join(OPTIONS), cwd=work, env=env)
@@ -31,7 +31,7 @@ def build_client(work, env):
 def build_counter(work, env, prefix):
     """The example that is installed, by the commands of docs/install.md for a kind."""
     with open(os.path.join(SOURCE, "docs/install.md"), encoding="utf-8") as file:
-        commands = re.search(r"^    protoc-c .*\n(?:    .+\n)+", file.read(), re.M).group(0)
+        commands = re.search(r"^protoc-c .*\n(?:[^`\n].*\n)+", file.read(), re.M).group(0)
     for name in ("counter.proto", "counter.c"):
         shutil.copy(os.path.join(prefix, "share/troupe/examples/counter", name), work)
     commands = commands.replace("chat_room", "counter").rstrip() + " " + shlex.join(OPTIONS)
@@ -40,10 +40,10 @@ def build_counter(work, env, prefix):
 
 
 def run_test_of_counter(work, env):
-    """The test of docs/testing-kinds.md, built by the command of docs/install.md, and run from another folder."""
+    """The test of docs/reference/c-testing.md, built by the command of docs/install.md, and run from another folder."""
     with open(os.path.join(SOURCE, "docs/install.md"), encoding="utf-8") as file:
-        command = re.search(r"^    (cc .*troupe-test.*)$", file.read(), re.M).group(1)
-    with open(os.path.join(SOURCE, "docs/testing-kinds.md"), encoding="utf-8") as file:
+        command = re.search(r"^(cc .*troupe-test.*)$", file.read(), re.M).group(1)
+    with open(os.path.join(SOURCE, "docs/reference/c-testing.md"), encoding="utf-8") as file:
         source = "".join(re.findall(r"^```c test_counter\.c\n(.*?)^```$", file.read(), re.M | re.S))
     with open(os.path.join(work, "test_counter.c"), "w", encoding="utf-8") as file:
         file.write(source)
@@ -72,11 +72,19 @@ def check_components(prefix, work):
         fail("the component runtime has %s" % sorted(runtime))
 
 
+def check_manual(prefix):
+    """The installed manual keeps its directories, so that links between pages work."""
+    missing = files_below(os.path.join(SOURCE, "docs")) - files_below(os.path.join(prefix, "share/doc/troupe"))
+    if missing:
+        fail("missing from the installed manual: %s" % sorted(missing))
+
+
 def main():
     with tempfile.TemporaryDirectory() as work:
         prefix = install(BUILD, work)
         env = environment(prefix)
         check_components(prefix, work)
+        check_manual(prefix)
         run(sys.executable, os.path.join(SOURCE, "tests/unit/apps/examples/kinds_doc.py"), SOURCE, prefix, *OPTIONS)
         # gigbook.so is found by its name, as it is installed.
         with running_node(prefix, build_counter(work, env, prefix) + ",gigbook.so", work) as address:

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the commands of docs/operations.md and docs/alerts.md in their order, against a real database and real nodes, while clients
+"""Runs the commands of docs/operations and docs/reference/alerts.md against a real database and real nodes, while clients
 count with durable calls. Around them happens what the pages are about: machines die, the database goes away.
 
     operations_doc.py SOURCE BUILD
@@ -17,10 +17,13 @@ from installed_tree import fail
 
 THREE = ("node-1", "node-2", "node-3")
 COUNTERS = 300
-# The sections of operations.md that are one story. Others have tests of their own, test_recover for instance.
-STORY = ("Rights in the database", "What to watch", "Upgrade, and back", "Add and remove nodes", "Change the database's password",
-         "Rename a cluster", "Rename a node", "The log", "A report for support", "A machine is gone", "All nodes are gone",
-         "The database is gone", "A disk is full", "A clock is wrong")
+# The sections to run, in order. deploy_doc, test_recover and test_restore cover deployment and backups.
+STORY = {
+    "postgresql.md": ("Roles", "Schema migrations", "Switch an existing database to two roles", "Locks and long transactions"),
+    "monitoring.md": ("", "Logs"),
+    "upgrades.md": ("Upgrade Troupe", "Add and remove nodes", "Rename a cluster", "Rename a node", "Remove tombstones"),
+    "troubleshooting.md": ("", "Collect a report", "A machine is down", "All nodes are down"),
+}
 
 
 def page(name):
@@ -54,9 +57,9 @@ class Story:
             self.cluster.on(THREE, "stop")
         elif heading == "Rename a node":  # the node reads it when it starts
             self.cluster.configure("node-3", name="shop-3")
-        elif heading == "A machine is gone":
+        elif heading == "A machine is down":
             self.cluster.signal(["node-3"], signal.SIGKILL)
-        elif heading == "All nodes are gone":  # as silent as if they were; that they have ended cannot be seen
+        elif heading == "All nodes are down":  # as silent as if they were; that they have ended cannot be seen
             self.cluster.signal(THREE, signal.SIGSTOP)
             self.cluster.env["TROUPE_NODE"] = self.cluster.address["node-4"]
             self.cluster.configure("node-4", cluster="shop")
@@ -65,7 +68,9 @@ class Story:
 
     def after(self, heading):
         cluster = self.cluster
-        if heading == "Rights in the database":
+        if heading == "Roles":
+            return
+        if heading == "Schema migrations":
             with open(cluster.env["PGPASSFILE"], "w", encoding="ascii") as file:
                 file.write("*:*:*:troupe:node-secret\n")
             os.chmod(cluster.env["PGPASSFILE"], 0o600)
@@ -80,15 +85,15 @@ class Story:
             cluster.on(THREE, "start")
         elif heading == "Rename a node":
             self.rename_back()
-        elif heading == "The log":
+        elif heading == "Logs":
             cluster.run("troupe log-level reset")
             return
-        elif heading == "A report for support":
+        elif heading == "Collect a report":
             self.check_report()
             return
-        elif heading == "A machine is gone":
+        elif heading == "A machine is down":
             cluster.on(["node-3"], "start")
-        elif heading == "All nodes are gone":
+        elif heading == "All nodes are down":
             cluster.run("troupe evict --yes node-3")
             cluster.becomes_healthy(["node-4"])
             self.check_counters()
@@ -142,9 +147,10 @@ class Story:
         elif language == "sql":
             self.database.sql(text, database="troupe")
         elif text.split()[0] in COMMANDS:
-            acts = any(word in text for word in (" evict ", " drain ", " migrate ", " systemctl ", " log-level ", " report"))
+            acts = any(word in text for word in (" evict ", " drain ", " migrate ", " systemctl ", " log-level ", " report", " purge "))
             tells = not acts or text.endswith("status")  # then 1 says that there is something to tell
-            self.cluster.run("set -e\n" * acts + text, codes=(0, 1) if tells else (0,))
+            password = "export PGPASSWORD=owner-secret\n" * ("troupe_owner@" in text)
+            self.cluster.run(password + "set -e\n" * acts + text, codes=(0, 1) if tells else (0,))
         else:
             return False
         return True
@@ -153,22 +159,21 @@ class Story:
 def main():
     with running(BUILD) as (cluster, database):
         os.chdir(cluster.work)  # for files that commands write
-        story, at, ran = Story(cluster, database), None, 0
-        operations = page("operations.md")
-        for heading, language, text in [block for block in blocks(operations) if block[0] in STORY] + [("", "", "")]:
-            if heading != at:
-                if at is not None:
-                    story.after(at)
-                if at == "Add and remove nodes":
-                    story.change_password(operations)
+        story, ran = Story(cluster, database), 0
+        for name, headings in STORY.items():
+            found = blocks(page("operations/" + name))
+            for heading in headings:
                 story.before(heading)
-                at = heading
-            ran += story.run(heading, language, text) if text else 0
-        transactions = [block for block in blocks(operations) if block[0] == "Forgotten transactions"]
-        ran += sum(story.run(*block) for block in transactions + blocks(page("alerts.md")))
+                count = sum(story.run(*block) for block in found if block[0] == heading)
+                if count == 0:
+                    fail("%s has no commands under '%s'" % (name, heading))
+                ran += count
+                story.after(heading)
+        story.change_password(page("operations/postgresql.md"))
+        ran += sum(story.run(*block) for block in blocks(page("reference/alerts.md")))
         story.lose_database()
         cluster.run("journalctl | troupe explain - >/dev/null")  # there is something about each line
-    if ran < 25:
+    if ran < 40:
         fail("only %d blocks of commands were found: are the pages written in another way?" % ran)
     print("%d blocks of commands" % ran)
 

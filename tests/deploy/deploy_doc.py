@@ -1,0 +1,135 @@
+#!/usr/bin/env python3
+"""Follows docs/operations/deploy.md and backups.md: three nodes with workers on PostgreSQL, a release, a backup and restores.
+Shell functions replace ssh and systemd; test_packages.py covers the real units.
+
+    deploy_doc.py BUILD python|typescript
+"""
+import contextlib
+import os
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from doc_cluster import blocks
+from manifests import ROOT, page, skip
+from ports import free_address
+from tls_database import database_with_tls, statements
+
+BUILD, LANGUAGE = os.path.abspath(sys.argv[1]), sys.argv[2]
+HOSTS = ("node-1", "node-2", "node-3")
+TSX = Path(ROOT, "sdk/typescript/node_modules/tsx")
+DEADLINE_S = 240
+
+# Services get none of the administration shell's credentials.
+PRELUDE = r"""
+sudo() { "$@"; }
+ssh() { local HOST=$1; shift; "$@"; }
+npm() { ln -s "$TSX" node_modules/tsx; }
+service() { exec env -i PATH="$PATH" PYTHONPATH="$PYTHONPATH" PYTHONDONTWRITEBYTECODE=1 "$@"; }
+worker() {
+    trap 'kill $! || true; exit 0' TERM
+    while :; do
+        service TROUPE_WORKER_SOCKET="$PWD/$HOST/workers" sh troupe-worker &
+        wait $! || true
+        sleep 1
+    done
+}
+systemctl() {
+    local unit=${!#}
+    local pid=$HOST/$unit.pid
+    if [ -e "$pid" ]; then
+        kill "$(cat "$pid")"
+        wait "$(cat "$pid")"
+        rm "$pid"
+    fi
+    [ "$1" != stop ] || return 0
+    if [ "$unit" = troupe-node ]; then
+        service troupe-node --config "$HOST/node.conf" --run-folder "$HOST/run" --ready-file "$HOST/ready" &
+        until [ -s "$HOST/ready" ]; do kill -0 $!; sleep 0.1; done
+    else
+        worker &
+    fi
+    echo $! >"$pid"
+}
+write() { troupe call shop/1 write "{\"text\": \"$1\"}" --timeout 30s; }
+expect() { troupe call shop/1 "${2-show}" --timeout 30s | grep -x "\"$1\""; }
+trap 'echo "failed: $BASH_COMMAND"' ERR
+"""
+
+
+def section(name, heading, language="sh"):
+    found = [text for at, label, text in blocks(page(name)) if (at, label) == (heading, language)]
+    if not found:
+        sys.exit("%s has no block '%s' under '%s'" % (name, language, heading))
+    return found
+
+
+def start(host):
+    """Returns the commands that configure and start one machine."""
+    (files,), (settings,) = (section("deploy.md", "Start the nodes", label) for label in ("sh files", "ini"))
+    settings = re.sub(r"node-1|0\.0\.0\.0", host, settings).replace("127.0.0.1:7780", free_address())
+    settings += "\npeer-listen = %s\ngossip-listen = %s\nslow-call = 0\nslow-commit = 0" % (free_address(), free_address())
+    steps = ["HOST=%s; mkdir $HOST" % host, files.replace("-o troupe ", ""), "cat >/etc/troupe/node.conf <<END\n%s\nEND" % settings]
+    return re.sub("/(etc|run)/troupe/", "$PWD/$HOST/", "\n".join(steps + section("deploy.md", "Start the nodes")))
+
+
+def release():
+    """Returns the commands that rename a method, one machine at a time."""
+    steps = re.findall(r"`(sudo systemctl .*?)`", page("deploy.md").split("## Deploy new code")[1])
+    return ["sed -i s/show/display/ shop/app.??", "for HOST in %s; do %s; done" % (" ".join(HOSTS), "; ".join(steps)),
+            "expect hello display"]
+
+
+def restores():
+    """Returns the commands that restore in place, under running nodes, and into a new database."""
+    stop, drop, *restore = section("backups.md", "Restore PostgreSQL")
+    psql = "psql -v ON_ERROR_STOP=1 postgres://%s <<END\n%sEND"
+    recreate = [psql % ("postgres:admin@db.example/postgres",
+                        "DROP DATABASE troupe; DROP ROLE troupe, troupe_owner;\n" + statements("administrator")),
+                psql % ("troupe_owner@db.example/troupe", statements("owner"))]
+    (repair,) = section("backups.md", "Repair PostgreSQL while nodes run")
+    return ["write later", stop, drop, *restore, "expect hello",
+            "write kept", repair, "expect kept",
+            stop, *recreate, *restore, "expect hello", "write hello"]
+
+
+def certificates():
+    """Returns the commands that add certificates to the running cluster and call it from Python."""
+    (create, use), (settings,) = (section("deploy.md", "Connect clients", label) for label in ("sh", "ini"))
+    settings = settings.replace("/etc/troupe/", "").replace("node-1", "$HOST")
+    return [create, "for HOST in %s; do" % " ".join(HOSTS), 'echo "%s" >>$HOST/node.conf' % settings,
+            "systemctl restart troupe-node", "until troupe status --expect-nodes 3; do sleep 1; done", "done", use,
+            """python3 -Bc 'import troupe; assert troupe.Client().call("shop/1", "display") == "hello"'"""]
+
+
+def script(database):
+    text = "\n".join([
+        PRELUDE, *section("deploy.md", "Set up an administration shell"), *section("deploy.md", "Prepare the database"),
+        *section("deploy.md", "Install the application", "sh " + LANGUAGE), *map(start, HOSTS),
+        *section("deploy.md", "Check the cluster"), *section("backups.md", "Back up PostgreSQL"), *restores(), *release(),
+        *certificates()])
+    for host in HOSTS:
+        text = text.replace(host + ":7700", free_address())
+    return text.replace("db.example", "localhost:%d" % database.port)
+
+
+def main():
+    if LANGUAGE == "typescript" and not (TSX.exists() and Path(BUILD, "share/troupe/typescript/dist").exists()):
+        skip("the TypeScript SDK is not built")
+    with tempfile.TemporaryDirectory() as work, database_with_tls(work) as database:
+        env = {"PATH": os.pathsep.join((BUILD + "/bin", database.bin, os.environ["PATH"])), "HOME": work, "TSX": str(TSX),
+               "PYTHONPATH": ROOT + "/sdk/python/src"}
+        with subprocess.Popen(["bash", "-eEc", script(database)], cwd=work, env=env, stdin=subprocess.DEVNULL,
+                              start_new_session=True) as shell:
+            try:
+                sys.exit(shell.wait(DEADLINE_S))
+            finally:
+                with contextlib.suppress(ProcessLookupError):
+                    os.killpg(shell.pid, signal.SIGKILL)
+
+
+if __name__ == "__main__":
+    main()
