@@ -30,7 +30,7 @@ function(troupe_add_kind name)
   if(ARG_TEST AND CMAKE_TESTING_ENABLED)
     troupe__add_test(${name} ${ARG_TEST} ${ARG_SOURCES} ${generated})
   elseif(ARG_TEST)
-    message(STATUS "${name}: no test, as the project does not call enable_testing()")
+    message(STATUS "${name}: test skipped because the project does not call enable_testing()")
   endif()
 endfunction()
 

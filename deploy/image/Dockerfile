@@ -1,7 +1,7 @@
 # The image of a node:
 #   docker build -t troupe -f deploy/image/Dockerfile --build-arg REVISION="$(git rev-parse --short=9 HEAD)" .
 #
-# An image with an application's kinds takes two lines more, see docs/kubernetes.md.
+# An image with an application's kinds takes two lines more, see docs/operations/kubernetes.md.
 ARG BASE=debian:bookworm-slim
 
 FROM ${BASE} AS build

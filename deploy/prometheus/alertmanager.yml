@@ -1,5 +1,5 @@
-# An example for Alertmanager: pages go to whoever is on call at once, tickets to a queue. Put in your own receivers.
-# It needs no inhibit_rules: the rules of alerts.yml about symptoms are silent while a cause explains them.
+# Sample Alertmanager configuration: pages go to the on-call receiver, tickets to a queue. Use your own receivers.
+# No inhibit_rules are needed, because alerts.yml already suppresses symptoms of a known cause.
 route:
   receiver: tickets
   # One notification for each alert and cluster, however many nodes or kinds it is about.
@@ -11,7 +11,7 @@ route:
     - matchers: ['severity = "page"']
       receiver: on-call
       group_wait: 5s
-      # The end of an alert waits for so long, too.
+      # Also delays notifications about resolved alerts.
       group_interval: 10s
       repeat_interval: 4h
 

@@ -126,5 +126,5 @@ tests:
           - exp_labels: {job: t, cluster: c, severity: page}
             exp_annotations:
               summary: "A certificate of c expires in 12h 0m 0s"
-              action: "Put a new one in its place. Do not restart nodes before: open connections go on, new ones fail."
-              runbook_url: "docs/alerts.md#troupecertificateexpires"
+              action: "Replace the certificate before restarting any node. After expiry, open connections work but new ones fail."
+              runbook_url: "docs/reference/alerts.md#troupecertificateexpires"

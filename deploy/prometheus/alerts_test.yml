@@ -176,8 +176,8 @@ tests:
           - exp_labels: {job: t, cluster: c, severity: page}
             exp_annotations:
               summary: "The database of c cannot be reached"
-              action: "`troupe status` has the database's own words. Do not restart nodes: changes that are only in memory would be lost."
-              runbook_url: "docs/alerts.md#troupestorefails"
+              action: "Run `troupe status` to see the database error. Do not restart nodes: unsaved changes could be lost."
+              runbook_url: "docs/reference/alerts.md#troupestorefails"
 
   - name: a disk is full, which one node learns late
     interval: 15s
@@ -204,8 +204,8 @@ tests:
           - exp_labels: {job: t, cluster: c, severity: page}
             exp_annotations:
               summary: "The database of c has a full disk"
-              action: "`troupe status` has the database's own words. Do not restart nodes: changes that are only in memory would be lost."
-              runbook_url: "docs/alerts.md#troupestorefails"
+              action: "Run `troupe status` to see the database error. Do not restart nodes: unsaved changes could be lost."
+              runbook_url: "docs/reference/alerts.md#troupestorefails"
 
   - name: a hot entity, for which others wait
     interval: 15s

@@ -57,18 +57,18 @@ spec:
           for: 30s
           labels: {severity: page}
           annotations:
-            summary: "No node of {{ $labels.cluster }} answers"
-            action: "Start the nodes, or mend the way from Prometheus to them. Their logs say why they have ended."
-            runbook_url: "docs/alerts.md#troupeclusterdown"
+            summary: "No node of {{ $labels.cluster }} is reachable"
+            action: "Start the nodes, or fix the network between Prometheus and the nodes. Their logs show why they exited."
+            runbook_url: "docs/reference/alerts.md#troupeclusterdown"
 
         - alert: TroupeNodeDied
           expr: troupe:cluster:trouble{cause="node_dead"} and on (job, namespace, cluster) troupe:node:up == 0
           for: 15s
           labels: {severity: page}
           annotations:
-            summary: "{{ $labels.member }} of {{ $labels.cluster }} has died, or is cut off"
-            action: "Start it again. Only if it is gone for good: `troupe evict {{ $labels.member }}`, and remove the target."
-            runbook_url: "docs/alerts.md#troupenodedied"
+            summary: "{{ $labels.member }} of {{ $labels.cluster }} is dead or unreachable"
+            action: "Restart it. Only if it is permanently lost, run `troupe evict {{ $labels.member }}` and remove the target."
+            runbook_url: "docs/reference/alerts.md#troupenodedied"
 
         # The second part is for a target that has never answered, and so has no cluster.
         - alert: TroupeNodeDown
@@ -83,9 +83,9 @@ spec:
           for: 2m
           labels: {severity: ticket}
           annotations:
-            summary: "{{ $labels.instance }} does not answer"
-            action: "It was stopped, or only Prometheus cannot reach it: `troupe members` tells which."
-            runbook_url: "docs/alerts.md#troupenodedown"
+            summary: "Prometheus cannot reach {{ $labels.instance }}"
+            action: "Run `troupe members` to see whether the node was stopped or is still active."
+            runbook_url: "docs/reference/alerts.md#troupenodedown"
 
         - alert: TroupeFewerNodes
           expr: |
@@ -94,9 +94,9 @@ spec:
           for: 15m
           labels: {severity: ticket}
           annotations:
-            summary: "{{ $labels.cluster }} has {{ $value }} nodes left, fewer than within the last day"
-            action: "A node is not even a target any more: look for a pod that is pending. If that is meant, silence this for a day."
-            runbook_url: "docs/alerts.md#troupefewernodes"
+            summary: "{{ $labels.cluster }} has {{ $value }} nodes, fewer than its peak in the last day"
+            action: "Look for a pending pod or a removed target. If you scaled down on purpose, silence this alert for a day."
+            runbook_url: "docs/reference/alerts.md#troupefewernodes"
 
         - alert: TroupeNodeDoesNotServe
           expr: |
@@ -106,9 +106,9 @@ spec:
           for: 2m
           labels: {severity: page}
           annotations:
-            summary: "{{ $labels.instance }} runs, but does not serve"
-            action: "`troupe status` and its log say what it waits for: its name, a lease of another run."
-            runbook_url: "docs/alerts.md#troupenodedoesnotserve"
+            summary: "{{ $labels.instance }} is running but not serving"
+            action: "Check `troupe status` and the node's log. An earlier process may still hold its name or lease."
+            runbook_url: "docs/reference/alerts.md#troupenodedoesnotserve"
 
         - alert: TroupeNodesDisagree
           expr: |
@@ -118,9 +118,9 @@ spec:
           for: 3m
           labels: {severity: ticket}
           annotations:
-            summary: "The nodes of {{ $labels.cluster }} do not agree on how many there are"
-            action: "Some cannot reach each other at the gossip port. `troupe status` says which."
-            runbook_url: "docs/alerts.md#troupenodesdisagree"
+            summary: "The nodes of {{ $labels.cluster }} disagree on the number of members"
+            action: "Run `troupe check`, and make sure that all nodes can reach each other on the gossip port."
+            runbook_url: "docs/reference/alerts.md#troupenodesdisagree"
 
         - alert: TroupePartitionsWithoutOwner
           expr: |
@@ -134,9 +134,9 @@ spec:
           for: 1m
           labels: {severity: page}
           annotations:
-            summary: "Partitions of {{ $labels.cluster }} have no owner that serves them: their entities do not answer"
-            action: "`troupe status` says for whom the nodes wait, or which kind they lack."
-            runbook_url: "docs/alerts.md#troupepartitionswithoutowner"
+            summary: "Some partitions of {{ $labels.cluster }} have no serving owner, so their entities are unavailable"
+            action: "Run `troupe status` to see which node is unresponsive or which kind is missing."
+            runbook_url: "docs/reference/alerts.md#troupepartitionswithoutowner"
 
         # The store.
 
@@ -152,18 +152,18 @@ spec:
           annotations:
             summary: >-
               The database of {{ $labels.cluster }}
-              {{ if eq $value 3.0 }}has a full disk{{ else if eq $value 2.0 }}cannot be reached{{ else }}does not do what it is asked{{ end }}
-            action: "`troupe status` has the database's own words. Do not restart nodes: changes that are only in memory would be lost."
-            runbook_url: "docs/alerts.md#troupestorefails"
+              {{ if eq $value 3.0 }}has a full disk{{ else if eq $value 2.0 }}cannot be reached{{ else }}is failing requests{{ end }}
+            action: "Run `troupe status` to see the database error. Do not restart nodes: unsaved changes could be lost."
+            runbook_url: "docs/reference/alerts.md#troupestorefails"
 
         - alert: TroupeCommitsSlow
           expr: max_over_time(troupe:cluster:trouble{cause="commits_slow"}[1m])
           for: 5m
           labels: {severity: ticket}
           annotations:
-            summary: "The database of {{ $labels.cluster }} is slow to commit, while the nodes have time"
-            action: "Durable calls wait for it. Look at the database's disk and load, and at the network between."
-            runbook_url: "docs/alerts.md#troupecommitsslow"
+            summary: "Database commits of {{ $labels.cluster }} are slow"
+            action: "Durable calls are delayed. Check the database's disk, load and network latency."
+            runbook_url: "docs/reference/alerts.md#troupecommitsslow"
 
         # Copies of unsaved changes.
 
@@ -175,9 +175,9 @@ spec:
                 troupe_copies_lost_total > 0 unless troupe_copies_lost_total == troupe_copies_lost_total offset 15m))
           labels: {severity: page}
           annotations:
-            summary: "Changes that {{ $labels.cluster }} has acknowledged at level replica may be lost"
-            action: "`troupe status` names the owner and its backup; `troupe why KIND/ID` tells whether an entity is concerned."
-            runbook_url: "docs/alerts.md#troupecopieslost"
+            summary: "Changes that {{ $labels.cluster }} acknowledged at level replica may be lost"
+            action: "`troupe status` names the owner and its backup node. `troupe why KIND/ID` shows whether an entity is affected."
+            runbook_url: "docs/reference/alerts.md#troupecopieslost"
 
         - alert: TroupeTrailFull
           expr: |
@@ -186,9 +186,9 @@ spec:
           for: 1m
           labels: {severity: ticket}
           annotations:
-            summary: "The trail of {{ $labels.instance }} is full: replies wait for the database instead"
-            action: "Raise `trail-max`, or have kinds with large states saved more often."
-            runbook_url: "docs/alerts.md#troupetrailfull"
+            summary: "The trail of {{ $labels.instance }} is full, so replies wait for the database"
+            action: "Raise `trail-max`, or save kinds with large states more often."
+            runbook_url: "docs/reference/alerts.md#troupetrailfull"
 
         - alert: TroupeReplicaAsDurable
           expr: |
@@ -199,9 +199,9 @@ spec:
           for: 30m
           labels: {severity: ticket}
           annotations:
-            summary: "Calls at level replica wait for the database of {{ $labels.cluster }}: {{ $labels.reason }}"
-            action: "They are as safe, but slower. `troupe status` says why in words."
-            runbook_url: "docs/alerts.md#troupereplicaasdurable"
+            summary: "Calls at level replica are waiting for the database of {{ $labels.cluster }}: {{ $labels.reason }}"
+            action: "The calls are safe, but slower. Run `troupe status` for the reason."
+            runbook_url: "docs/reference/alerts.md#troupereplicaasdurable"
 
         # Kinds.
 
@@ -210,27 +210,27 @@ spec:
           expr: max_over_time(troupe:cluster:trouble{cause="kind_held"}[20s])
           labels: {severity: page}
           annotations:
-            summary: "Calls of {{ $labels.kind }} are refused: its entities crash in numbers"
-            action: "`troupe status` says why. A faulty version of the plug-in? Go back to the one before."
-            runbook_url: "docs/alerts.md#troupekindheld"
+            summary: "The circuit breaker of {{ $labels.kind }} is open: many entities crashed, and calls are rejected"
+            action: "Run `troupe status` for the reason. If a release caused this, roll it back."
+            runbook_url: "docs/reference/alerts.md#troupekindheld"
 
         - alert: TroupeKindBusy
           expr: troupe:cluster:trouble{cause="kind_busy"}
           for: 30s
           labels: {severity: page}
           annotations:
-            summary: "Slow handlers of {{ $labels.kind }} keep a node busy, and its other entities wait"
-            action: "`troupe status` names the entity, `troupe top` the methods. Call it less, or have the handler shortened."
-            runbook_url: "docs/alerts.md#troupekindbusy"
+            summary: "Slow handlers of {{ $labels.kind }} are delaying other entities on a node"
+            action: "`troupe status` names the entity, and `troupe top` the methods. Reduce the call rate or speed up the handler."
+            runbook_url: "docs/reference/alerts.md#troupekindbusy"
 
         - alert: TroupeKindUnserved
           expr: troupe:cluster:trouble{cause="kind_unserved"}
           for: 30s
           labels: {severity: page}
           annotations:
-            summary: "No node runs {{ $labels.kind }}: its calls are refused"
-            action: "`troupe status` says whether its workers have died, or the nodes lack the plug-in."
-            runbook_url: "docs/alerts.md#troupekindunserved"
+            summary: "No node can run {{ $labels.kind }}, so its calls are rejected"
+            action: "Run `troupe status` to see whether its workers exited or its plugin is missing."
+            runbook_url: "docs/reference/alerts.md#troupekindunserved"
 
         - alert: TroupeKindsDiffer
           expr: max by (job, namespace, cluster) (troupe:cluster:trouble{cause=~"kind_lacking|kind_closed"})
@@ -238,8 +238,8 @@ spec:
           labels: {severity: ticket}
           annotations:
             summary: "The nodes of {{ $labels.cluster }} do not have the same kinds"
-            action: "`troupe kinds` shows who has what. Finish the rollout, or take it back."
-            runbook_url: "docs/alerts.md#troupekindsdiffer"
+            action: "`troupe kinds` lists each node's kinds. Finish the rollout or roll it back."
+            runbook_url: "docs/reference/alerts.md#troupekindsdiffer"
 
         - alert: TroupeCrashes
           expr: |
@@ -249,9 +249,9 @@ spec:
           for: 1m
           labels: {severity: ticket}
           annotations:
-            summary: "{{ $value | humanize }} entities of {{ $labels.kind }} have crashed in 10 minutes"
-            action: "The log names them and why. `troupe quarantine` lists those that are held back."
-            runbook_url: "docs/alerts.md#troupecrashes"
+            summary: "{{ $value | humanize }} entities of {{ $labels.kind }} crashed in 10 minutes"
+            action: "Check the log for the causes. `troupe quarantine` lists quarantined entities."
+            runbook_url: "docs/reference/alerts.md#troupecrashes"
 
         - alert: TroupeEntityEndsNodes
           expr: |
@@ -259,9 +259,9 @@ spec:
               troupe:node_seen:timestamp_seconds and on (job, namespace, instance) increase(troupe_blamed_total[10m]) > 0)
           labels: {severity: page}
           annotations:
-            summary: "An entity has ended the process of a node of {{ $labels.cluster }}, and is held back"
-            action: "`troupe quarantine` names it. When the plug-in is mended: `troupe release KIND/ID`."
-            runbook_url: "docs/alerts.md#troupeentityendsnodes"
+            summary: "An entity crashed a node of {{ $labels.cluster }} and is quarantined"
+            action: "`troupe quarantine` names the entity. Fix the plugin, then run `troupe release KIND/ID`."
+            runbook_url: "docs/reference/alerts.md#troupeentityendsnodes"
 
         # What a node runs out of.
 
@@ -270,9 +270,9 @@ spec:
           for: 30s
           labels: {severity: page}
           annotations:
-            summary: "Nodes of {{ $labels.cluster }} refuse calls for lack of memory"
+            summary: "Nodes of {{ $labels.cluster }} are rejecting calls because a memory limit is reached"
             action: "`troupe status` names the limit. Raise it, or add a node."
-            runbook_url: "docs/alerts.md#troupememoryshort"
+            runbook_url: "docs/reference/alerts.md#troupememoryshort"
 
         # The lowest values are compared, as peaks come and go.
         - alert: TroupeMemoryGrows
@@ -284,27 +284,27 @@ spec:
           for: 45m
           labels: {severity: ticket}
           annotations:
-            summary: "{{ $labels.instance }} takes {{ $value | humanize1024 }}B more every 15 minutes, and its entities do not explain it"
-            action: "A plug-in probably leaks. Restart the node before the machine is full, and tell the kind's author."
-            runbook_url: "docs/alerts.md#troupememorygrows"
+            summary: "Memory use of {{ $labels.instance }} grows by {{ $value | humanize1024 }}B every 15 minutes, faster than its entities"
+            action: "A plugin may be leaking memory. Restart the node before memory runs out, and fix the leak."
+            runbook_url: "docs/reference/alerts.md#troupememorygrows"
 
         - alert: TroupeLoopLate
           expr: max_over_time(troupe:node:trouble{cause="overloaded"}[1m])
           for: 5m
           labels: {severity: ticket}
           annotations:
-            summary: "{{ $labels.instance }} has too little processor time"
-            action: "The log names a callback that held it up; if none, take load off the machine, or add a node."
-            runbook_url: "docs/alerts.md#troupelooplate"
+            summary: "{{ $labels.instance }} is not getting enough CPU time"
+            action: "Check the log for a blocking callback. If there is none, reduce the machine's load or add a node."
+            runbook_url: "docs/reference/alerts.md#troupelooplate"
 
         - alert: TroupeFewDescriptors
           expr: process_open_fds / process_max_fds * on (job, namespace, instance) group_left (cluster) troupe:node:up > 0.8
           for: 5m
           labels: {severity: ticket}
           annotations:
-            summary: "{{ $labels.instance }} has used {{ $value | humanizePercentage }} of its file descriptors"
-            action: "Raise the limit on open files (LimitNOFILE= in a unit), or see who keeps so many connections."
-            runbook_url: "docs/alerts.md#troupefewdescriptors"
+            summary: "{{ $labels.instance }} is using {{ $value | humanizePercentage }} of its file descriptors"
+            action: "Raise the open file limit (LimitNOFILE= in systemd), or find the client that holds the connections."
+            runbook_url: "docs/reference/alerts.md#troupefewdescriptors"
 
         - record: troupe:cluster_certificate_left:seconds
           expr: |
@@ -318,8 +318,8 @@ spec:
           labels: {severity: ticket}
           annotations:
             summary: "A certificate of {{ $labels.cluster }} expires in {{ $value | humanizeDuration }}"
-            action: "`troupe status` names the nodes. Put a new one in its place: it is read within a minute."
-            runbook_url: "docs/alerts.md#troupecertificateexpiressoon"
+            action: "`troupe status` names the nodes. Replace the certificate; nodes reload it within a minute."
+            runbook_url: "docs/reference/alerts.md#troupecertificateexpiressoon"
 
         - alert: TroupeCertificateExpires
           expr: troupe:cluster_certificate_left:seconds < 86400
@@ -328,8 +328,8 @@ spec:
             summary: >-
               A certificate of {{ $labels.cluster }}
               {{ if gt $value 0.0 }}expires in {{ $value | humanizeDuration }}{{ else }}has expired{{ end }}
-            action: "Put a new one in its place. Do not restart nodes before: open connections go on, new ones fail."
-            runbook_url: "docs/alerts.md#troupecertificateexpires"
+            action: "Replace the certificate before restarting any node. After expiry, open connections work but new ones fail."
+            runbook_url: "docs/reference/alerts.md#troupecertificateexpires"
 
         # Symptoms that no cause above explains.
 
@@ -346,9 +346,9 @@ spec:
           for: 3m
           labels: {severity: page}
           annotations:
-            summary: "{{ $value | humanizePercentage }} of the calls to {{ $labels.kind }} fail"
-            action: "`troupe_calls_total` has them by method and status; the callers have the reason in words."
-            runbook_url: "docs/alerts.md#troupeerrors"
+            summary: "{{ $value | humanizePercentage }} of calls to {{ $labels.kind }} are failing"
+            action: "Break down `troupe_calls_total` by method and status. Callers receive the full error message."
+            runbook_url: "docs/reference/alerts.md#troupeerrors"
 
         - alert: TroupeSlow
           expr: |
@@ -358,6 +358,6 @@ spec:
           for: 10m
           labels: {severity: ticket}
           annotations:
-            summary: "One call in 100 to {{ $labels.kind }} takes longer than {{ $value | humanizeDuration }}"
-            action: "`troupe top` shows what takes the time, and the node's log where that of the slowest call went."
-            runbook_url: "docs/alerts.md#troupeslow"
+            summary: "The p99 latency of {{ $labels.kind }} is {{ $value | humanizeDuration }}"
+            action: "`troupe top` shows the busiest entities and methods. The node's log breaks down the slowest calls."
+            runbook_url: "docs/reference/alerts.md#troupeslow"

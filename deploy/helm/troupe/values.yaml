@@ -1,45 +1,46 @@
-# docs/kubernetes.md tells which secrets a release needs.
+# See docs/operations/kubernetes.md for the secrets that a release needs.
 
-# sqlite-dev: one node to try things out. postgres: a database, and TLS with a secret. ha: the same in three zones, with
+# sqlite-dev: one trial node. postgres: three nodes with a shared secret. ha: three nodes in three zones, with
 # certificates and an ACL.
 overlay: postgres
 
 image: troupe:local
 imagePullSecrets: []
 
-# Without a number: as many as the overlay has.
+# Number of nodes. null uses the overlay's default.
 replicas: null
 
-# The nodes' settings, by their names in docs/configuration.md:
+# Node settings, named as in docs/reference/settings.md. cluster defaults to the StatefulSet's name. For example:
 #   kinds: my-kinds.so
 #   lease-ttl: 10s
 settings: {}
 
-# How the database is reached, unless its URL says otherwise. verify-full needs the key ca.crt in the secret of the URL.
+# TLS mode for the database, unless its URL sets one. verify-full needs the key ca.crt in the store's secret.
 sslmode: verify-full
 
-# With the overlay ha: the text of the ACL, in the place of the overlay's.
+# For the overlay ha: ACL text that replaces the default rules.
 acl: ""
 
-# Changes to the resources of the node's container. Change the settings memory-max and rpc-memory-max with its memory.
+# Overrides for the node container's resources. Adjust the settings memory-max and rpc-memory-max to match.
 resources: {}
 
-# Changes to the pods' spec. Containers are merged by their names; other items with a name are added or replaced:
+# Overrides for the pod spec. Containers are merged by name; other named items are added or replaced:
 #   tolerations: [{key: dedicated, operator: Exists}]
 #   containers: [{name: node, env: [{name: TZ, value: UTC}]}]
 pod: {}
 podAnnotations: {}
 
-# A container with this image runs beside each node, with the kinds that the setting worker-kinds names.
+# Image of a worker container that runs next to each node. List its kinds in the setting worker-kinds.
 worker:
   image: ""
 
-# A job brings the database's schema up to date before each installation and upgrade. pod: as above, for the job's.
+# A Job migrates the schema before each install and upgrade. If it fails, the nodes are left unchanged.
+# pod overrides the Job's pod spec.
 migrate:
   enabled: true
   pod: {}
 
-# Has the Prometheus Operator ask the nodes for their metrics.
+# Creates a ServiceMonitor for the Prometheus Operator.
 serviceMonitor:
   enabled: false
   labels: {}

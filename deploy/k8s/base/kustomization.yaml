@@ -16,7 +16,7 @@ resources:
   - disruption-budget.yaml
   - network-policy.yaml
 
-# The nodes' settings: docs/configuration.md, in capitals. An overlay adds or replaces single ones with
+# The nodes' settings: docs/reference/settings.md, in capitals. An overlay adds or replaces single ones with
 # "behavior: merge". The map's name ends in a hash of its contents, so that a change restarts the pods, one
 # after the other.
 configMapGenerator:

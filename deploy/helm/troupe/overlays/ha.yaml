@@ -10,11 +10,11 @@ metadata:
 apiVersion: v1
 data:
   acl: |
-    # Who may do what: docs/security.md. What no line allows is refused.
+    # Access rules: see docs/reference/acl.md. Anything not allowed here is denied.
 
-    # Applications, by the client's certificate: they call entities, and can neither drain nodes nor export or purge.
+    # Applications with the client certificate can call entities, but cannot drain nodes, export or purge.
     bind write client
-    # Operators, by "kubectl exec": in a pod the command has the node's certificate.
+    # Operators use "kubectl exec", where the troupe command has the node's certificate.
     bind operate node:*
 kind: ConfigMap
 metadata:

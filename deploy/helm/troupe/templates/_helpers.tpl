@@ -3,7 +3,7 @@ that selects its pods, too; the suffix keeps that apart from the labels of the a
 {{- define "troupe.name" -}}
   {{- $name := contains "troupe" .Release.Name | ternary .Release.Name (print .Release.Name "-troupe") -}}
   {{- if gt (len $name) 52 -}}
-    {{- fail (printf "%s is too long for a StatefulSet, which may have 52 characters: take a shorter name for the release" $name) -}}
+    {{- fail (printf "%s is too long for a StatefulSet name (at most 52 characters); use a shorter release name" $name) -}}
   {{- end -}}
   {{- $name -}}
 {{- end -}}

@@ -37,10 +37,10 @@ would not start again with a setting that it does not know. */ -}}
 
 {{- $hasReplicas := not (kindIs "invalid" .Values.replicas) -}}
 {{- if and (eq .Values.overlay "sqlite-dev") $hasReplicas (gt (int .Values.replicas) 1) -}}
-  {{- fail "with the overlay sqlite-dev each pod would be a cluster by itself: more replicas need the overlay postgres or ha" -}}
+  {{- fail "the overlay sqlite-dev supports only one replica; use the overlay postgres or ha for more" -}}
 {{- end -}}
 {{- if and .Values.acl (ne .Values.overlay "ha") -}}
-  {{- fail "acl needs the overlay ha, in which callers have names" -}}
+  {{- fail "acl needs the overlay ha, which identifies callers by certificate; set overlay to ha or remove acl" -}}
 {{- end -}}
 
 {{- $name := include "troupe.name" . }}{{ $objects := list }}{{ $settings := dict -}}

@@ -1,5 +1,5 @@
-# Kinds in Python or another language, run by a container beside each node: on top of any cluster's overlay, by
-# "components:". The image and TROUPE_WORKER_KINDS are yours: docs/workers.md tells how.
+# Runs TypeScript, Python or other kinds in a container next to each node. Add it to an overlay under
+# "components:", and set the image and TROUPE_WORKER_KINDS. See docs/operations/kubernetes.md.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

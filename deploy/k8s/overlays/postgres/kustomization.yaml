@@ -1,5 +1,5 @@
 # Three nodes with a PostgreSQL database. The secrets troupe-secret and troupe-store have to be there:
-# docs/kubernetes.md has the commands.
+# docs/operations/kubernetes.md has the commands.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 
