@@ -27,7 +27,7 @@
  * tells what was found wrong; the driver then reads the store again. So all maps heal.
  *
  * All memory is taken at init. Whatever comes in, the result is a value, and the map stays sound.
- * docs/protocol.md, "The owner map", has the format. */
+ * docs/internals/cluster-protocols.md, "The owner map", has the format. */
 #ifndef TROUPE_CLUSTER_OWNER_MAP_H
 #define TROUPE_CLUSTER_OWNER_MAP_H
 

@@ -27,7 +27,7 @@ static int read_source(struct reading *r, struct wire_reader *in, uint32_t *sour
     if (*sources_n == OWNER_MAP_SOURCES_MAX)
         return fail(r, TROUPE_ELIMIT, "owners: too many different owners in one field");
     if (!wire_read_bytes(in, &name))
-        return fail(r, TROUPE_EMALFORMED, "owners: the name of an owner is cut short");
+        return fail(r, TROUPE_EMALFORMED, "owners: truncated owner name");
     r->m->sources[(*sources_n)++] = (struct owner_map_source){.name = name};
     return 0;
 }
@@ -54,22 +54,22 @@ static int read_run(struct reading *r, struct wire_reader *in, uint64_t expected
     if (!wire_read_varint(in, WIRE_SHORT_BYTES_MAX, &head) ||
         ((head & OWNER_MAP_GAP) != 0 && !wire_read_varint(in, WIRE_SHORT_BYTES_MAX, &gap)) ||
         ((head & OWNER_MAP_MORE) != 0 && !wire_read_varint(in, WIRE_SHORT_BYTES_MAX, &more)))
-        return fail(r, TROUPE_EMALFORMED, "owners: a record is cut short");
+        return fail(r, TROUPE_EMALFORMED, "owners: truncated record");
     more += (head & OWNER_MAP_MORE) != 0;
     int rc = place_run(r, expected, gap, more, run);
     uint64_t source = head >> OWNER_MAP_RUN_BITS;
     if (rc == 0 && source > *sources_n)
-        rc = fail(r, TROUPE_EMALFORMED, "owners: a record of an owner that has not been named");
+        rc = fail(r, TROUPE_EMALFORMED, "owners: a record refers to an undeclared owner");
     if (rc == 0 && source == *sources_n)
         rc = read_source(r, in, sources_n);
     if (rc != 0)
         return rc;
     if ((head & OWNER_MAP_EPOCH) != 0 && !wire_read_varint(in, WIRE_VARINT_BYTES_MAX, &epoch))
-        return fail(r, TROUPE_EMALFORMED, "owners: an epoch is cut short");
+        return fail(r, TROUPE_EMALFORMED, "owners: truncated epoch");
     run->source = &r->m->sources[source];
     run->source->epoch += owner_map__unzigzag(epoch);
     if (run->source->epoch > OWNER_MAP_EPOCH_MAX)
-        return fail(r, TROUPE_EMALFORMED, "owners: an epoch that no store gives out");
+        return fail(r, TROUPE_EMALFORMED, "owners: epoch out of range");
     return 0;
 }
 
@@ -106,10 +106,9 @@ static int read_records(struct reading *r, struct troupe_bytes records, bool is_
 static int read_bits(const struct reading *r, uint64_t bits, bool *is_ours)
 {
     *is_ours = bits == (uint64_t)name_partition_bits(r->m->partitions);
-    return *is_ours ? 0
-                    : fail(r, TROUPE_EMALFORMED,
-                           "owners: of a map with another number of "
-                           "partitions");
+    return *is_ours
+               ? 0
+               : fail(r, TROUPE_EMALFORMED, "owners: the map has a different number of partitions");
 }
 
 /* The fields in their order; the digest is for later. */
@@ -125,7 +124,7 @@ static int read_fields(struct reading *r, struct wire_reader *in, struct troupe_
         if (field.tag == WIRE_TAG(OWNER_MAP_BITS, WIRE_VARINT))
             rc = read_bits(r, field.value, &is_ours);
         else if (!is_ours)
-            rc = fail(r, TROUPE_EMALFORMED, "owners: the number of partitions is not told first");
+            rc = fail(r, TROUPE_EMALFORMED, "owners: the number of partitions must come first");
         else if (field.tag == WIRE_TAG(OWNER_MAP_NEWS, WIRE_BYTES))
             rc = read_records(r, field.bytes, true);
         else if (field.tag == WIRE_TAG(OWNER_MAP_ROWS, WIRE_BYTES))

@@ -59,12 +59,12 @@ int owner_map__compare(const struct owner_map *m, struct troupe_bytes digest,
     uint64_t chunk = 0, gap, hash;
     for (; !wire_at_end(&in); chunk++) {
         if (!wire_read_varint(&in, WIRE_SHORT_BYTES_MAX, &gap) || !wire_read_fixed(&in, 8, &hash)) {
-            *why = "owners: the digest is cut short";
+            *why = "owners: truncated digest";
             return TROUPE_EMALFORMED;
         }
         chunk += gap;
         if (chunk >= m->chunks) {
-            *why = "owners: a digest of more chunks than there are";
+            *why = "owners: the digest has too many chunks";
             return TROUPE_EMALFORMED;
         }
         if (hash == m->sums[chunk])

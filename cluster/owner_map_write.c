@@ -1,9 +1,9 @@
-/* Writes records of the owner map (owner_map.h; docs/protocol.md has the format). Three things make
- * records small, so that most entries take one or two bytes: neighbours with the same owner and
- * epoch are one run; an owner is named once and is a number afterwards; and an epoch is the
- * difference to the owner's last one. The upper 24 bits of an epoch are the store's timeline. An
- * owner counts as another source for each timeline, because differences between two timelines would
- * be as large as 2^40. */
+/* Writes records of the owner map (owner_map.h; docs/internals/cluster-protocols.md has the
+ * format). Three things make records small, so that most entries take one or two bytes: neighbours
+ * with the same owner and epoch are one run; an owner is named once and is a number afterwards; and
+ * an epoch is the difference to the owner's last one. The upper 24 bits of an epoch are the store's
+ * timeline. An owner counts as another source for each timeline, because differences between two
+ * timelines would be as large as 2^40. */
 #include "cluster/owner_map_impl.h"
 
 enum {

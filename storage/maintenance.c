@@ -85,7 +85,7 @@ static int check_exists(const struct job *job, const char *cluster)
     if (names == NULL)
         return TROUPE_EUNAVAILABLE;
     snprintf(job->errmsg, STORE_ERRMSG_BYTES,
-             "there is no cluster '%s' in this database; there is %.150s", cluster,
+             "there is no cluster '%s' in this database; found: %.150s", cluster,
              names[0] == '\0' ? "none" : names);
     free(names);
     return TROUPE_EVERSION;
@@ -100,7 +100,7 @@ static int check_silence(const struct job *job)
     bool silent = lives[0] == '\0';
     if (!silent)
         snprintf(job->errmsg, STORE_ERRMSG_BYTES,
-                 "nodes of the cluster run, and renew their leases: %.150s. Stop them first",
+                 "nodes are still running and renewing their leases: %.150s. Stop them first",
                  lives);
     free(lives);
     return silent ? 0 : TROUPE_EBUSY;
@@ -151,9 +151,10 @@ int maintenance_recover(const struct maintenance_db *maintenance, const char *cl
         snprintf(line, sizeof line, "leases marked as dead: %.900s",
                  held[0] == '\0' ? "none was active" : held);
         report(data, line);
-        snprintf(line, sizeof line,
-                 "cluster '%s' has a new incarnation: epochs go on from %s; nodes can be started",
-                 cluster, epoch);
+        snprintf(
+            line, sizeof line,
+            "cluster '%s' has a new incarnation: epochs continue from %s; nodes can be started",
+            cluster, epoch);
         report(data, line);
     }
     free(held);
@@ -178,8 +179,8 @@ static int check_no_maps(const struct job *job)
     struct troupe_bytes kind = maintenance_first_map(kinds);
     if (kind.len > 0)
         snprintf(job->errmsg, STORE_ERRMSG_BYTES,
-                 "the cluster has a map, whose triggers would stay on your tables. First: troupe "
-                 "map drop %.*s",
+                 "the cluster has a map, whose triggers would stay on your tables. First run: "
+                 "troupe map drop %.*s",
                  (int)kind.len, (const char *)kind.data);
     free(kinds);
     return kind.len > 0 ? TROUPE_EINVAL : 0;
@@ -202,7 +203,7 @@ int maintenance_drop(const struct maintenance_db *maintenance, const char *clust
         rc = run(&job, maintenance->sql->drop);
     rc = end(&job, rc);
     if (rc == 0) {
-        snprintf(line, sizeof line, "cluster '%s' is gone, with %s entities", cluster, entities);
+        snprintf(line, sizeof line, "dropped cluster '%s' with %s entities", cluster, entities);
         report(data, line);
     }
     free(entities);

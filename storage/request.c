@@ -22,7 +22,7 @@ int store__fail(struct store_request *request, int error, const char *format, ..
 int store__fail_memory(struct store_request *request)
 {
     return store__fail(request, TROUPE_ENOMEM,
-                       "out of memory for the answer; ask for less at once or raise the limit");
+                       "out of memory for the result; request less data or raise the limit");
 }
 
 int store__fail_no_cluster(struct store_request *request, const char *cluster)
@@ -31,10 +31,10 @@ int store__fail_no_cluster(struct store_request *request, const char *cluster)
     if (request->u.reg.rejoins)
         return store__fail(request, TROUPE_EUNAVAILABLE,
                            "the cluster '%s' is gone from the database: waiting until it is "
-                           "restored; if a new one is meant, start the nodes again",
+                           "restored; to create a new one, restart the nodes",
                            cluster);
     return store__fail(request, TROUPE_EVERSION,
-                       "there is no cluster '%s' in this database (there is %s), and create is "
+                       "there is no cluster '%s' in this database (found: %s), and create is "
                        "never: correct cluster or store, or set create to auto once",
                        cluster, others[0] == '\0' ? "none" : others);
 }
@@ -51,11 +51,11 @@ int store__check_options(const struct store_options *options, char errmsg[STORE_
 {
     const char *why = NULL;
     if (options->url == NULL || options->url[0] == '\0')
-        why = "the store has no url; give it one, such as sqlite:troupe.db";
+        why = "the store needs a URL, such as sqlite:troupe.db";
     else if (!is_text(options->cluster, 1, STORE_NAME_BYTES_MAX))
-        why = "a cluster's name is 1 to 63 bytes of UTF-8";
+        why = "a cluster's name must be 1 to 63 bytes of UTF-8";
     else if (name_partition_bits(store__partitions(options)) < 0)
-        why = "the number of partitions is a power of two from 256 to 65536";
+        why = "the number of partitions must be a power of two from 256 to 65536";
     if (why != NULL)
         snprintf(errmsg, STORE_ERRMSG_BYTES, "%s", why);
     return why == NULL ? 0 : TROUPE_EINVAL;
@@ -72,7 +72,7 @@ static int check_name(struct store_request *r, const char *name)
 {
     if (is_text(name, 1, STORE_NAME_BYTES_MAX))
         return 0;
-    return store__fail(r, TROUPE_EINVAL, "a node's name is 1 to %d bytes of UTF-8",
+    return store__fail(r, TROUPE_EINVAL, "a node's name must be 1 to %d bytes of UTF-8",
                        STORE_NAME_BYTES_MAX);
 }
 
@@ -80,7 +80,7 @@ static int check_run(struct store_request *r, const char *name, uint64_t generat
 {
     int rc = check_name(r, name);
     if (rc == 0 && generation > INT64_MAX)
-        rc = store__fail(r, TROUPE_EINVAL, "a generation is below 2^63");
+        rc = store__fail(r, TROUPE_EINVAL, "a generation must be below 2^63");
     return rc;
 }
 
@@ -102,10 +102,10 @@ static int check_death(struct store_request *r, const struct store_death *death)
     if (death == NULL)
         return 0;
     if (death->generation == 0 || death->generation > INT64_MAX)
-        return store__fail(r, TROUPE_EINVAL, "a generation is below 2^63, and not 0");
+        return store__fail(r, TROUPE_EINVAL, "a generation must be nonzero and below 2^63");
     if (!is_text(death->why, 1, STORE_WHY_BYTES_MAX) || death->version == NULL ||
         !is_text(death->version, 0, STORE_WHY_BYTES_MAX))
-        return store__fail(r, TROUPE_EINVAL, "why a run has died is at most %d bytes of UTF-8",
+        return store__fail(r, TROUPE_EINVAL, "a crash reason must be at most %d bytes of UTF-8",
                            STORE_WHY_BYTES_MAX);
     return death->blamed.kind.len == 0 ? 0 : check_key(r, &death->blamed);
 }
@@ -115,7 +115,7 @@ static int check_leave(struct store_request *r)
     const struct store_leave *leave = &r->u.leave;
     int rc = check_run(r, leave->name, leave->generation);
     if (rc == 0 && leave->death != NULL && leave->death->generation != leave->generation)
-        rc = store__fail(r, TROUPE_EINVAL, "the death that is told is that of another run");
+        rc = store__fail(r, TROUPE_EINVAL, "the crash report is for another run");
     return rc == 0 ? check_death(r, leave->death) : rc;
 }
 
@@ -130,10 +130,10 @@ static int check_register(struct store_request *r)
     reg->proof = reg->proof == NULL ? "" : reg->proof;
     if (!is_text(reg->addr, 0, STORE_ADDR_BYTES_MAX) ||
         !is_text(reg->gossip, 0, STORE_ADDR_BYTES_MAX))
-        return store__fail(r, TROUPE_EINVAL, "a node's address is at most %d bytes of UTF-8",
+        return store__fail(r, TROUPE_EINVAL, "a node's address must be at most %d bytes of UTF-8",
                            STORE_ADDR_BYTES_MAX);
     if (!is_text(reg->proof, 0, STORE_PROOF_BYTES_MAX))
-        return store__fail(r, TROUPE_EINVAL, "a node's proof is at most %d bytes of UTF-8",
+        return store__fail(r, TROUPE_EINVAL, "a node's proof must be at most %d bytes of UTF-8",
                            STORE_PROOF_BYTES_MAX);
     return check_death(r, reg->former);
 }
@@ -145,8 +145,7 @@ static int check_claim(struct store_request *r)
     if (rc != 0)
         return rc;
     if (claim->pids_n > STORE_PIDS_MAX)
-        return store__fail(r, TROUPE_EINVAL, "a claim is for at most %d partitions",
-                           STORE_PIDS_MAX);
+        return store__fail(r, TROUPE_EINVAL, "a claim is limited to %d partitions", STORE_PIDS_MAX);
     for (size_t i = 1; i < claim->pids_n; i++) {
         if (claim->pids[i] <= claim->pids[i - 1])
             return store__fail(r, TROUPE_EINVAL, "the partitions of a claim must ascend");
@@ -168,15 +167,16 @@ static int check_recent(struct store_request *r)
     const struct store_recent *recent = &r->u.recent;
     if (recent->pids_n > STORE_RECENT_MAX || recent->rows_max == 0 ||
         recent->rows_max > STORE_RECENT_MAX)
-        return store__fail(r, TROUPE_EINVAL, "at most %d partitions, and 1 to %d rows, at once",
+        return store__fail(r, TROUPE_EINVAL,
+                           "expected at most %d partitions and 1 to %d rows per request",
                            STORE_RECENT_MAX, STORE_RECENT_MAX);
     if (recent->within_ms >> 42 != 0)
-        return store__fail(r, TROUPE_EINVAL, "a time to look back is below 2^42 ms");
+        return store__fail(r, TROUPE_EINVAL, "a lookback time must be below 2^42 ms");
     int rc = check_pids(r, recent->pids, recent->pids_n);
     if (rc != 0 || recent->after.kind.len == 0)
         return rc;
     if (recent->pids_n == 0 || recent->after.pid != recent->pids[0])
-        return store__fail(r, TROUPE_EINVAL, "the row to go on behind is in the first partition");
+        return store__fail(r, TROUPE_EINVAL, "the cursor row must be in the first partition");
     return check_key(r, &recent->after);
 }
 
@@ -184,7 +184,7 @@ static int check_load(struct store_request *r)
 {
     const struct store_load *load = &r->u.load;
     if (load->keys_n > STORE_KEYS_MAX)
-        return store__fail(r, TROUPE_EINVAL, "a load is for at most %d keys", STORE_KEYS_MAX);
+        return store__fail(r, TROUPE_EINVAL, "a load is limited to %d keys", STORE_KEYS_MAX);
     for (size_t i = 0; i < load->keys_n; i++) {
         int rc = check_key(r, &load->keys[i]);
         if (rc != 0)
@@ -198,15 +198,16 @@ static int check_wakes(struct store_request *r)
     const struct store_wakes *wakes = &r->u.wakes;
     if (wakes->pids_n > STORE_WAKES_MAX || wakes->rows_max == 0 ||
         wakes->rows_max > STORE_WAKES_MAX)
-        return store__fail(r, TROUPE_EINVAL, "at most %d partitions, and 1 to %d rows, at once",
+        return store__fail(r, TROUPE_EINVAL,
+                           "expected at most %d partitions and 1 to %d rows per request",
                            STORE_WAKES_MAX, STORE_WAKES_MAX);
     if (wakes->until_ms >= STORE_WAKE_NEVER || wakes->after.wake.due_ms > STORE_WAKE_NEVER)
-        return store__fail(r, TROUPE_EINVAL, "a time to wake is below 2^63 ms");
+        return store__fail(r, TROUPE_EINVAL, "a wake time must be below 2^63 ms");
     int rc = check_pids(r, wakes->pids, wakes->pids_n);
     if (rc != 0 || wakes->after.key.kind.len == 0)
         return rc;
     if (wakes->pids_n == 0 || wakes->after.key.pid != wakes->pids[0])
-        return store__fail(r, TROUPE_EINVAL, "the row to go on behind is in the first partition");
+        return store__fail(r, TROUPE_EINVAL, "the cursor row must be in the first partition");
     return check_key(r, &wakes->after.key);
 }
 
@@ -215,9 +216,9 @@ static int check_planned(struct store_request *r)
     const struct store_planned *planned = &r->u.planned;
     const char *why;
     if (planned->rows_max == 0 || planned->rows_max > STORE_PLANNED_MAX)
-        return store__fail(r, TROUPE_EINVAL, "a list is of 1 to %d rows", STORE_PLANNED_MAX);
+        return store__fail(r, TROUPE_EINVAL, "a list must request 1 to %d rows", STORE_PLANNED_MAX);
     if (planned->kind.len == 0 && planned->id.len > 0)
-        return store__fail(r, TROUPE_EINVAL, "an id says nothing without its kind");
+        return store__fail(r, TROUPE_EINVAL, "an id needs its kind");
     if ((planned->kind.len > 0 && name_check_kind(planned->kind, &why) != 0) ||
         (planned->id.len > 0 && name_check_id(planned->id, &why) != 0))
         return store__fail(r, TROUPE_EINVAL, "%s", why);
@@ -230,15 +231,15 @@ static int check_list(struct store_request *r)
     const struct store_key *after = &list->after;
     const char *why;
     if (list->rows_max == 0 || list->rows_max > STORE_LIST_MAX)
-        return store__fail(r, TROUPE_EINVAL, "a list is of 1 to %d rows", STORE_LIST_MAX);
+        return store__fail(r, TROUPE_EINVAL, "a list must request 1 to %d rows", STORE_LIST_MAX);
     if (list->older_ms >> 42 != 0)
-        return store__fail(r, TROUPE_EINVAL, "an age is below 2^42 ms");
+        return store__fail(r, TROUPE_EINVAL, "an age must be below 2^42 ms");
     if (list->kind.len > 0 && name_check_kind(list->kind, &why) != 0)
         return store__fail(r, TROUPE_EINVAL, "%s", why);
     if (after->kind.len == 0)
         return after->id.len == 0 ? 0 : store__fail(r, TROUPE_EINVAL, "an id needs its kind");
     if (list->kind.len > 0 && !troupe_bytes_equal(list->kind, after->kind))
-        return store__fail(r, TROUPE_EINVAL, "the row to go on behind is of another kind");
+        return store__fail(r, TROUPE_EINVAL, "the cursor row belongs to another kind");
     return check_key(r, after);
 }
 
@@ -247,7 +248,7 @@ static int check_purge(struct store_request *r)
     const struct store_purge *purge = &r->u.purge;
     int rc = check_run(r, purge->name, purge->generation);
     if (rc == 0 && (purge->epoch > INT64_MAX || purge->version > INT64_MAX))
-        rc = store__fail(r, TROUPE_EINVAL, "epochs and versions are below 2^63");
+        rc = store__fail(r, TROUPE_EINVAL, "epochs and versions must be below 2^63");
     return rc == 0 ? check_key(r, &purge->key) : rc;
 }
 
@@ -256,9 +257,9 @@ static int check_sweep(struct store_request *r)
     const struct store_sweep *sweep = &r->u.sweep;
     int rc = 0;
     if (sweep->keys_n > STORE_LIST_MAX)
-        return store__fail(r, TROUPE_EINVAL, "a sweep is of at most %d rows", STORE_LIST_MAX);
+        return store__fail(r, TROUPE_EINVAL, "a sweep is limited to %d rows", STORE_LIST_MAX);
     if (sweep->older_ms >> 42 != 0)
-        return store__fail(r, TROUPE_EINVAL, "an age is below 2^42 ms");
+        return store__fail(r, TROUPE_EINVAL, "an age must be below 2^42 ms");
     for (size_t i = 0; rc == 0 && i < sweep->keys_n; i++)
         rc = check_key(r, &sweep->keys[i]);
     return rc;
@@ -269,11 +270,13 @@ static int check_wake(struct store_request *r, const struct store_wake *wake)
     if (!wake->changed)
         return 0;
     if (wake->due_ms > STORE_WAKE_NEVER)
-        return store__fail(r, TROUPE_EINVAL, "a time to wake is below 2^63 ms");
+        return store__fail(r, TROUPE_EINVAL, "a wake time must be below 2^63 ms");
     if (wake->due_ms == 0 && (wake->reminders_n | wake->sends_n | wake->parked_n) != 0)
-        return store__fail(r, TROUPE_EINVAL, "an entity that has plans has a time to wake");
+        return store__fail(r, TROUPE_EINVAL,
+                           "an entity with reminders or sends must have a wake time");
     if (wake->reminders_n > INT32_MAX || wake->sends_n > INT32_MAX || wake->parked_n > INT32_MAX)
-        return store__fail(r, TROUPE_EINVAL, "an entity has fewer than 2^31 plans");
+        return store__fail(r, TROUPE_EINVAL,
+                           "an entity must have fewer than 2^31 reminders and sends");
     return 0;
 }
 
@@ -283,9 +286,9 @@ static int check_row(struct store_request *r, const struct store_row *row)
     if (rc != 0)
         return rc;
     if (row->epoch > INT64_MAX || row->version > INT64_MAX)
-        return store__fail(r, TROUPE_EINVAL, "epochs and versions are below 2^63");
+        return store__fail(r, TROUPE_EINVAL, "epochs and versions must be below 2^63");
     if (row->deleted && row->state.len != 0)
-        return store__fail(r, TROUPE_EINVAL, "a deleted row has no state");
+        return store__fail(r, TROUPE_EINVAL, "a deleted row must not have a state");
     size_t longest = row->state.len > row->dedup.len ? row->state.len : row->dedup.len;
     longest = row->plans.len > longest ? row->plans.len : longest;
     if (longest > STORE_STATE_BYTES_MAX)
@@ -298,7 +301,7 @@ static int check_row(struct store_request *r, const struct store_row *row)
 static int check_rows(struct store_request *r, struct store_row *rows, size_t rows_n)
 {
     if (rows_n > STORE_ROWS_MAX)
-        return store__fail(r, TROUPE_EINVAL, "a save is for at most %d rows", STORE_ROWS_MAX);
+        return store__fail(r, TROUPE_EINVAL, "a save is limited to %d rows", STORE_ROWS_MAX);
     for (size_t i = 0; i < rows_n; i++) {
         rows[i].locked_by = NULL;
         int rc = check_row(r, &rows[i]);
@@ -310,11 +313,11 @@ static int check_rows(struct store_request *r, struct store_row *rows, size_t ro
         int order = store_compare_rows(a, b);
         if (order > 0)
             return store__fail(r, TROUPE_EINVAL,
-                               "the rows of a save are sorted by partition, kind and id");
+                               "the rows of a save must be sorted by partition, kind and id");
         if (order == 0)
             return store__fail(r, TROUPE_EINVAL, "two rows of one save are for the same entity");
         if (a->key.pid == b->key.pid && a->epoch != b->epoch)
-            return store__fail(r, TROUPE_EINVAL, "two rows of one partition bear different epochs");
+            return store__fail(r, TROUPE_EINVAL, "two rows of one partition have different epochs");
     }
     return 0;
 }
@@ -328,7 +331,8 @@ static int check_save(struct store_request *r)
     for (size_t i = 0; rc == 0 && save->rescue && i < save->rows_n; i++) {
         save->rows[i].wake.changed = true;
         if (save->rows[i].tables != STORE_TABLES_NOTHING)
-            rc = store__fail(r, TROUPE_EINVAL, "a rescue writes none of the application's tables");
+            rc =
+                store__fail(r, TROUPE_EINVAL, "a recovery write must not write application tables");
     }
     return rc != 0 ? rc : check_rows(r, save->rows, save->rows_n);
 }
@@ -351,13 +355,13 @@ static int check_evict(struct store_request *r)
     if (rc != 0)
         return rc;
     if (evict->why == STORE_EVICT_FORGET && evict->target_generation != 0)
-        return store__fail(r, TROUPE_EINVAL, "a name is forgotten, and not a run of it");
+        return store__fail(r, TROUPE_EINVAL, "forget applies to a name, not to a run");
     if (evict->why > STORE_EVICT_FORGET)
         return store__fail(r, TROUPE_EINVAL, "there is no reason number %d", (int)evict->why);
     if (evict->target_renew_seq > INT64_MAX)
-        return store__fail(r, TROUPE_EINVAL, "a renew_seq is below 2^63");
+        return store__fail(r, TROUPE_EINVAL, "a renew_seq must be below 2^63");
     if (is_same_run(evict->name, evict->generation, evict->target, evict->target_generation))
-        return store__fail(r, TROUPE_EINVAL, "a run does not evict itself; let it leave");
+        return store__fail(r, TROUPE_EINVAL, "a run cannot evict itself; it must leave");
     return 0;
 }
 
@@ -370,17 +374,17 @@ static int check_transfer(struct store_request *r)
     if (rc != 0)
         return rc;
     if (is_same_run(t->name, t->generation, t->to, t->to_generation))
-        return store__fail(r, TROUPE_EINVAL, "a transfer is to another run");
+        return store__fail(r, TROUPE_EINVAL, "a transfer must go to another run");
     if (t->cause != STORE_CAUSE_JOIN && t->cause != STORE_CAUSE_DRAIN)
-        return store__fail(r, TROUPE_EINVAL, "the cause of a transfer is to join or to drain");
+        return store__fail(r, TROUPE_EINVAL, "the cause of a transfer must be join or drain");
     if (t->moves_n > STORE_PIDS_MAX)
-        return store__fail(r, TROUPE_EINVAL, "a transfer is of at most %d partitions",
+        return store__fail(r, TROUPE_EINVAL, "a transfer is limited to %d partitions",
                            STORE_PIDS_MAX);
     for (size_t i = 0; i < t->moves_n; i++) {
         if (i > 0 && t->moves[i].pid <= t->moves[i - 1].pid)
             return store__fail(r, TROUPE_EINVAL, "the partitions of a transfer must ascend");
         if (t->moves[i].epoch > INT64_MAX)
-            return store__fail(r, TROUPE_EINVAL, "epochs and versions are below 2^63");
+            return store__fail(r, TROUPE_EINVAL, "epochs and versions must be below 2^63");
     }
     return 0;
 }
@@ -390,9 +394,9 @@ static int check_pair(struct store_request *r)
     const struct store_backup *b = &r->u.backup;
     int rc = check_run(r, b->backup, b->backup_generation);
     if (rc == 0 && strcmp(b->name, b->backup) == 0)
-        rc = store__fail(r, TROUPE_EINVAL, "a backup is a run of another name");
+        rc = store__fail(r, TROUPE_EINVAL, "a backup must be a different node");
     if (rc == 0 && b->number == STORE_BACKUP_LAST)
-        rc = store__fail(r, TROUPE_EINVAL, "the last number is for clearing only");
+        rc = store__fail(r, TROUPE_EINVAL, "the highest number is reserved for clearing");
     return rc;
 }
 
@@ -403,16 +407,17 @@ static int check_backup(struct store_request *r)
     if (rc != 0)
         return rc;
     if (b->what < STORE_BACKUP_PAIR || b->what > STORE_BACKUP_RELEASE)
-        return store__fail(r, TROUPE_EINVAL, "a backup is paired, cleared or released");
+        return store__fail(r, TROUPE_EINVAL, "the backup action must be pair, clear or release");
     if (b->what != STORE_BACKUP_RELEASE && (b->number == 0 || b->number > STORE_BACKUP_LAST))
-        return store__fail(r, TROUPE_EINVAL, "a request's number is below 2^63, and not 0");
+        return store__fail(r, TROUPE_EINVAL, "a request's number must be nonzero and below 2^63");
     if (b->partitions_n > STORE_PIDS_MAX)
-        return store__fail(r, TROUPE_EINVAL, "at most %d partitions at once", STORE_PIDS_MAX);
+        return store__fail(r, TROUPE_EINVAL, "expected at most %d partitions per request",
+                           STORE_PIDS_MAX);
     for (size_t i = 0; i < b->partitions_n; i++) {
         if (i > 0 && b->partitions[i].pid <= b->partitions[i - 1].pid)
             return store__fail(r, TROUPE_EINVAL, "the partitions must ascend");
         if (b->partitions[i].epoch > INT64_MAX)
-            return store__fail(r, TROUPE_EINVAL, "epochs and versions are below 2^63");
+            return store__fail(r, TROUPE_EINVAL, "epochs and versions must be below 2^63");
     }
     return b->what == STORE_BACKUP_PAIR ? check_pair(r) : 0;
 }
@@ -421,7 +426,7 @@ static int check_kinds(struct store_request *r, const char *kinds)
 {
     if (kinds == NULL || is_text(kinds, 0, STORE_KINDS_BYTES_MAX))
         return 0;
-    return store__fail(r, TROUPE_EINVAL, "a list of kinds is at most %d bytes of UTF-8",
+    return store__fail(r, TROUPE_EINVAL, "a list of kinds must be at most %d bytes of UTF-8",
                        STORE_KINDS_BYTES_MAX);
 }
 
@@ -436,7 +441,7 @@ static int check_open_kinds(struct store_request *r)
     const struct store_kinds *k = &r->u.kinds;
     int rc = check_run(r, k->name, k->generation);
     if (rc == 0 && (k->was == NULL || k->is == NULL))
-        rc = store__fail(r, TROUPE_EINVAL, "the kinds before and after must be given");
+        rc = store__fail(r, TROUPE_EINVAL, "the old and new lists of kinds are required");
     if (rc == 0)
         rc = check_kinds(r, k->was);
     return rc != 0 ? rc : check_kinds(r, k->is);

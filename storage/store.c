@@ -46,8 +46,7 @@ static const struct scheme *find_scheme(const char *url, char errmsg[STORE_ERRMS
     store_url_show(url, shown, sizeof shown);
     int n = (int)strcspn(shown, ":");
     int at = snprintf(errmsg, STORE_ERRMSG_BYTES,
-                      "the store's url begins with '%.*s', which is no kind of store; known are",
-                      n < 40 ? n : 40, shown);
+                      "unknown store URL scheme '%.*s'; expected one of", n < 40 ? n : 40, shown);
     for (size_t i = 0; i < sizeof schemes / sizeof schemes[0] && at < STORE_ERRMSG_BYTES; i++)
         at += snprintf(errmsg + at, (size_t)(STORE_ERRMSG_BYTES - at), "%s %s", i == 0 ? "" : ",",
                        schemes[i].prefix);
@@ -80,7 +79,7 @@ int store_migrate_within(const char *url, bool dry_run, uint32_t lock_wait_ms,
         return TROUPE_EINVAL;
     if (scheme->migrate != NULL)
         return scheme->migrate(url, dry_run, lock_wait_ms, report, data, errmsg);
-    report(data, "a store in memory has no schema: nothing to do");
+    report(data, "an in-memory store has no schema: nothing to do");
     return 0;
 }
 
@@ -99,7 +98,8 @@ static int open_side(struct copy_side **side, const char *which, const char *url
     const struct scheme *scheme = find_scheme(url, why);
     int rc = TROUPE_EINVAL;
     if (scheme != NULL && scheme->copy_open == NULL)
-        snprintf(why, sizeof why, "a store in memory ends with its process, and cannot be copied");
+        snprintf(why, sizeof why,
+                 "an in-memory store exists only inside its process and cannot be copied");
     else if (scheme != NULL)
         rc = scheme->copy_open(side, url, fresh, why);
     if (rc != 0)
@@ -131,7 +131,7 @@ static int maintenance(const char *url, const char *cluster, store_maintenance_f
         return TROUPE_EINVAL;
     if (scheme->maintenance != NULL)
         return scheme->maintenance(url, cluster, what, report, data, errmsg);
-    snprintf(errmsg, STORE_ERRMSG_BYTES, "a store in memory ends with its process");
+    snprintf(errmsg, STORE_ERRMSG_BYTES, "an in-memory store exists only inside its process");
     return TROUPE_EINVAL;
 }
 

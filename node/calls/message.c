@@ -144,8 +144,8 @@ void message_refuse(struct calls *calls, struct message *m, enum troupe_status s
     INVARIANT(status != TROUPE_OK);
     if (m->unsure && status != TROUPE_UNKNOWN && !has_request_id(m)) {
         message_refuse(calls, m, TROUPE_UNKNOWN,
-                       "the node that had the entity has executed the call, and its answer is "
-                       "lost. Read the state before trying again (now: %.300s)",
+                       "the entity's previous owner executed the call, but the reply was lost. "
+                       "Read the state before trying again (now: %.300s)",
                        text);
         return;
     }
@@ -178,7 +178,7 @@ bool message_wait(struct calls *calls, struct message *m, struct list *in)
 {
     if (!calls_may_wait(calls)) {
         char why[64];
-        snprintf(why, sizeof why, "%llu calls are waiting already: retry later",
+        snprintf(why, sizeof why, "%llu calls are already waiting: retry later",
                  (unsigned long long)calls->waiting_n);
         message_shed(calls, m, why);
         return false;

@@ -87,10 +87,9 @@ static void revoke_lost(struct calls *calls, struct runtime_request *r, bool now
     for (size_t i = 0; i < r->reply.results_n; i++) {
         struct message *m = &r->calls[i];
         if (is_lost(calls, m, now))
-            revoke(
-                calls, m,
-                "executed, but this node had lost the entity: the effect may be gone. Retry with "
-                "the same request id");
+            revoke(calls, m,
+                   "executed, but this node no longer owned the entity: the effect may be lost. "
+                   "Retry with the same request id");
         executed |= m->executed;
     }
     r->executed = executed;
@@ -140,7 +139,7 @@ void request_fail(struct calls *calls, struct message *m, enum troupe_status sta
     va_end(args);
     struct troupe_bytes copy = arena_copy(m->request->arena, troupe_bytes_of(text));
     if (copy.data == NULL)
-        copy = troupe_bytes_of("the node has no memory left to say why (rpc-memory-max)");
+        copy = troupe_bytes_of("out of memory for the error message (rpc-memory-max)");
     request_finish(calls, m, status, troupe_bytes(NULL, 0), copy);
 }
 
@@ -148,7 +147,7 @@ void request_finish_packed(struct calls *calls, struct message *m, struct troupe
 {
     if (packed.data == NULL)
         request_fail(calls, m, TROUPE_RESOURCE_EXHAUSTED,
-                     "no memory for the reply: ask for less at once");
+                     "no memory for the reply: request less data");
     else
         request_finish(calls, m, TROUPE_OK, packed, troupe_bytes(NULL, 0));
 }
@@ -177,9 +176,8 @@ void request_expire_held(struct calls *calls)
 void request_revoke_all(struct calls *calls)
 {
     revoke_since(calls, UINT64_MAX,
-                 "executed, but this node stops without its lease being confirmed: the effect may "
-                 "be lost. Retry "
-                 "with the same request id");
+                 "executed, but this node is stopping and its lease is unconfirmed: the effect may "
+                 "be lost. Retry with the same request id");
 }
 
 /* Revokes replies that were finished since the last collect, or are held, if something was lost

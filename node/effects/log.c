@@ -23,7 +23,7 @@ static void forget_taken(struct effects *fx)
     fx->log.taken = false;
     if (dropped > 0) {
         char count[LOG_NUMBER_BYTES];
-        log_add(fx, RUNTIME_WARN, "more happened than could be logged", "lines_dropped",
+        log_add(fx, RUNTIME_WARN, "log buffer overflowed; lines were dropped", "lines_dropped",
                 log_number(count, dropped), NULL);
     }
 }

@@ -67,8 +67,8 @@ bool gateway__take_body(struct work *w, struct rpc_call *call)
         call->format = RPC_PROTOBUF;
     else if (!type_is(type, "application/json") && (type.len > 0 || call->payload.len > 0))
         return gateway__refuse_as(w, 415, TROUPE_INVALID_ARGUMENT,
-                                  "the body is of type '%s': send JSON with `Content-Type: "
-                                  "application/json`, or a message with `application/protobuf`",
+                                  "unsupported content type '%s': send JSON with `Content-Type: "
+                                  "application/json`, or protobuf with `application/protobuf`",
                                   gateway__show(w->arena, type));
     return true;
 }
@@ -82,9 +82,7 @@ static bool check_name(struct work *w, struct troupe_bytes kind, struct troupe_b
         return gateway__refuse(w, TROUPE_NOT_FOUND, "there is no kind '%s'",
                                gateway__show(w->arena, kind));
     if (id.len == 0 || id.len > NAME_ID_BYTES_MAX)
-        return gateway__refuse(w, TROUPE_INVALID_ARGUMENT,
-                               "an id has 1 to %d bytes, and this has "
-                               "%zu",
+        return gateway__refuse(w, TROUPE_INVALID_ARGUMENT, "an id must be 1 to %d bytes, got %zu",
                                NAME_ID_BYTES_MAX, id.len);
     if (method.len == 0 || method.len > NAME_KIND_BYTES_MAX)
         return gateway__refuse(w, TROUPE_UNIMPLEMENTED, "there is no method '%s'",
@@ -96,7 +94,7 @@ static bool check_name(struct work *w, struct troupe_bytes kind, struct troupe_b
      * have their own slots. */
     if (text_is(kind, "$topic") && text_is(method, "poll"))
         return gateway__refuse(w, TROUPE_INVALID_ARGUMENT,
-                               "not executed: watch topics by /v1/watch?topic=TOPIC, or by "
+                               "not executed: to watch topics, use /v1/watch?topic=TOPIC, or send "
                                "{\"watch\":[\"TOPIC\"]} over a WebSocket");
     return true;
 }
@@ -112,7 +110,7 @@ static bool take_ack(struct work *w, struct rpc_call *call)
         call->ack = TROUPE_ACK_REPLICA;
     else
         return gateway__refuse(w, TROUPE_INVALID_ARGUMENT,
-                               "ack=%s: there are memory, replica and durable",
+                               "ack=%s: expected memory, replica or durable",
                                gateway__show(w->arena, p->value));
     return true;
 }
@@ -146,13 +144,13 @@ bool gateway__take_payload(struct work *w, struct rpc_call *call)
     const ProtobufCMessageDescriptor *request = NULL, *response = NULL;
     if (!w->reads)
         return gateway__take_body(w, call) &&
-               gateway__end_params(w, "are ack and timeout_ms; the request is in the body");
+               gateway__end_params(w, "ack and timeout_ms; the request belongs in the body");
     if (w->config->method != NULL)
         w->config->method(w->config->method_data, call->kind, call->method, &request, &response);
     if (is_protobuf(media_type(w->request->accept)))
         call->format = RPC_PROTOBUF;
     if (call->format == RPC_PROTOBUF)
-        return gateway__end_params(w, "are ack and timeout_ms, where a message is wanted");
+        return gateway__end_params(w, "ack and timeout_ms when protobuf is requested");
     return gateway__params_to_json(w, request, &call->payload);
 }
 
@@ -171,7 +169,7 @@ void gateway__route_state(struct work *w)
         return;
     if (is_protobuf(media_type(w->request->accept)))
         call->format = RPC_PROTOBUF;
-    gateway__end_params(w, "is timeout_ms");
+    gateway__end_params(w, "timeout_ms");
 }
 
 void gateway__route_view(struct work *w)
@@ -180,7 +178,7 @@ void gateway__route_view(struct work *w)
     struct rpc_call *call =
         gateway__begin_call(w, w->parts[2], w->parts[3], troupe_bytes_of("$view"));
     if (call == NULL || !gateway__number_param(w, "max_age_ms", MAX_AGE_MS_MAX, &max_age_ms) ||
-        !gateway__end_params(w, "are max_age_ms and timeout_ms"))
+        !gateway__end_params(w, "max_age_ms and timeout_ms"))
         return;
     const char *request = arena_printf(w->arena, "{\"max_age_ms\":%u}", max_age_ms);
     call->payload = troupe_bytes_of(request);

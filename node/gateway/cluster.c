@@ -62,7 +62,7 @@ void gateway__route_whoami(struct work *w)
 {
     struct rpc_call *call = gateway__begin_call(w, troupe_bytes_of("$node"),
                                                 troupe_bytes_of("self"), troupe_bytes_of("drain"));
-    if (call != NULL && gateway__end_params(w, "are none"))
+    if (call != NULL && gateway__end_params(w, "none"))
         w->route->what = GATEWAY_LOOK;
 }
 
@@ -131,7 +131,7 @@ void gateway__route_publish(struct work *w)
 {
     struct rpc_call *call =
         gateway__begin_call(w, troupe_bytes_of("$topic"), w->parts[2], troupe_bytes_of("publish"));
-    if (call == NULL || !gateway__end_params(w, "is timeout_ms"))
+    if (call == NULL || !gateway__end_params(w, "timeout_ms"))
         return;
     struct json_text t = {.arena = w->arena};
     bool is_json = has_events(w, call->id);
@@ -139,7 +139,7 @@ void gateway__route_publish(struct work *w)
         return;
     is_json = is_json && call->format == RPC_JSON;
     if (is_json && !utf8_is_valid(w->request->body)) {
-        gateway__refuse(w, TROUPE_INVALID_ARGUMENT, "the body is no UTF-8, as JSON has to be");
+        gateway__refuse(w, TROUPE_INVALID_ARGUMENT, "the JSON body is not valid UTF-8");
         return;
     }
     json_text_put_literal(&t, is_json ? "{\"json\":" : "{\"payload\":");

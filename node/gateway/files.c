@@ -36,7 +36,7 @@ void gateway__route_file(struct work *w)
     path = troupe_bytes(path.data + from, path.len - from);
     if (gateway__decode(w->arena, path, false, &decoded) != NULL || !is_file(decoded)) {
         gateway__refuse(w, TROUPE_NOT_FOUND,
-                        "no such page: the dashboard is at /, an application below /app/");
+                        "no such page: the dashboard is at /, and the application is under /app/");
         return;
     }
     route->what = GATEWAY_FILE;

@@ -51,7 +51,7 @@ bool gateway__take_key(struct work *w)
         return true; /* an empty one is a client's mistake, who takes the call for protected */
     if (key.len == 0 || key.len > GATEWAY_KEY_BYTES_MAX)
         return gateway__refuse(w, TROUPE_INVALID_ARGUMENT,
-                               "Idempotency-Key: 1 to %d characters are wanted, such as a UUID",
+                               "Idempotency-Key: expected 1 to %d characters, such as a UUID",
                                GATEWAY_KEY_BYTES_MAX);
     uint64_t hash = name_hash(call->method, key), made_ms;
     w->route->rpc.client = rpc_key_client(hash);

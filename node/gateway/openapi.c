@@ -6,42 +6,42 @@
 /* Parts that are the same for all paths. */
 static const char COMPONENTS[] =
     "\"parameters\":{"
-    "\"id\":{\"name\":\"id\",\"in\":\"path\",\"required\":true,\"description\":\"The entity: 1 to "
+    "\"id\":{\"name\":\"id\",\"in\":\"path\",\"required\":true,\"description\":\"The entity id: 1 "
+    "to "
     "255 bytes of UTF-8, percent-encoded.\",\"schema\":{\"type\":\"string\"}},"
-    "\"ack\":{\"name\":\"ack\",\"in\":\"query\",\"description\":\"How safe the change has to be "
-    "before the answer.\",\"schema\":{\"type\":\"string\",\"enum\":[\"memory\",\"replica\","
+    "\"ack\":{\"name\":\"ack\",\"in\":\"query\",\"description\":\"The durability required before "
+    "the reply.\",\"schema\":{\"type\":\"string\",\"enum\":[\"memory\",\"replica\","
     "\"durable\"]}},"
     "\"timeout_ms\":{\"name\":\"timeout_ms\",\"in\":\"query\",\"schema\":{\"type\":\"integer\","
     "\"minimum\":0,\"maximum\":3600000,\"default\":5000}},"
-    "\"max_age_ms\":{\"name\":\"max_age_ms\",\"in\":\"query\",\"description\":\"How old the view "
-    "may be.\",\"schema\":{\"type\":\"integer\",\"minimum\":0,\"maximum\":3600000}},"
-    "\"key\":{\"name\":\"Idempotency-Key\",\"in\":\"header\",\"description\":\"The call is "
-    "executed "
-    "once, however often it is sent with this key.\",\"schema\":{\"type\":\"string\",\"maxLength\":"
+    "\"max_age_ms\":{\"name\":\"max_age_ms\",\"in\":\"query\",\"description\":\"Maximum age of the "
+    "view.\",\"schema\":{\"type\":\"integer\",\"minimum\":0,\"maximum\":3600000}},"
+    "\"key\":{\"name\":\"Idempotency-Key\",\"in\":\"header\",\"description\":\"Deduplicates "
+    "retries while the entity retains this key.\",\"schema\":{\"type\":\"string\",\"maxLength\":"
     "255}}},"
-    "\"responses\":{\"problem\":{\"description\":\"It was refused or has failed.\",\"content\":{"
+    "\"responses\":{\"problem\":{\"description\":\"The request was rejected or "
+    "failed.\",\"content\":{"
     "\"application/problem+json\":{\"schema\":{\"$ref\":\"#/components/schemas/"
     "troupe.http.Problem\"}}}}},"
     "\"securitySchemes\":{\"token\":{\"type\":\"http\",\"scheme\":\"bearer\",\"description\":"
-    "\"A token of the ACL, or a signed one "
-    "(JWT).\"},\"user\":{\"type\":\"apiKey\",\"in\":\"header\","
-    "\"name\":\"Troupe-User\",\"description\":\"In whose name a caller with the role impersonate "
-    "calls.\"}},"
+    "\"A static ACL token or a JWT.\"},\"user\":{\"type\":\"apiKey\",\"in\":\"header\","
+    "\"name\":\"Troupe-User\",\"description\":\"The user to act as; requires the role "
+    "impersonate.\"}},"
     "\"schemas\":{\"troupe.http.Problem\":{\"type\":\"object\",\"required\":[\"type\",\"title\","
     "\"status\","
     "\"detail\",\"code\"],\"properties\":{\"type\":{\"type\":\"string\"},\"title\":{\"type\":"
-    "\"string\",\"description\":\"The status of the call, by name.\"},\"status\":{\"type\":"
+    "\"string\",\"description\":\"The status name.\"},\"status\":{\"type\":"
     "\"integer\"},\"detail\":{\"type\":\"string\",\"description\":\"What is wrong, and what to "
-    "do.\"},\"code\":{\"type\":\"integer\",\"description\":\"The status by its gRPC number.\"}}}";
+    "do.\"},\"code\":{\"type\":\"integer\",\"description\":\"The gRPC status code.\"}}}";
 
 static const char TOPICS[] =
     "\"/v1/topic/{topic}\":{\"post\":{\"operationId\":\"publish\",\"summary\":\"Publish an event\","
     "\"parameters\":[{\"name\":\"topic\",\"in\":\"path\",\"required\":true,\"schema\":{\"type\":"
     "\"string\"}}],\"requestBody\":{\"content\":{\"application/json\":{\"schema\":{}},"
     "\"text/plain\":{\"schema\":{\"type\":\"string\"}}}},\"responses\":{\"200\":{\"description\":"
-    "\"It is published.\"},\"default\":{\"$ref\":\"#/components/responses/problem\"}}}},"
-    "\"/v1/watch\":{\"get\":{\"operationId\":\"watch\",\"summary\":\"Events of topics, as they "
-    "happen\",\"parameters\":[{\"name\":\"topic\",\"in\":\"query\",\"required\":true,\"schema\":{"
+    "\"The event was published.\"},\"default\":{\"$ref\":\"#/components/responses/problem\"}}}},"
+    "\"/v1/watch\":{\"get\":{\"operationId\":\"watch\",\"summary\":\"Stream the events of "
+    "topics\",\"parameters\":[{\"name\":\"topic\",\"in\":\"query\",\"required\":true,\"schema\":{"
     "\"type\":\"array\",\"items\":{\"type\":\"string\"}}},{\"name\":\"ids\",\"in\":\"query\","
     "\"schema\":{\"enum\":[\"each\",\"sparse\"]}},"
     "{\"name\":\"lag\",\"in\":\"query\","
@@ -228,7 +228,7 @@ void gateway__route_openapi(struct work *w)
     /* For who may ask for the methods of kinds. */
     if (gateway__begin_call(w, troupe_bytes_of("$node"), troupe_bytes_of("self"),
                             troupe_bytes_of("methods")) == NULL ||
-        !gateway__end_params(w, "are none"))
+        !gateway__end_params(w, "none"))
         return;
     put(&d, "{\"openapi\":\"3.1.0\",\"info\":{\"title\":\"Troupe\",\"version\":");
     json_text_put_string(&d.t, troupe_bytes_of(w->config->version));

@@ -138,7 +138,7 @@ static bool take_user(struct work *w)
         (w->route->rpc.user.len > 0 && w->route->rpc.user.len <= RPC_CALLER_BYTES_MAX))
         return true;
     return gateway__refuse(w, TROUPE_INVALID_ARGUMENT,
-                           "not executed: Troupe-User has to be a user's name of 1 to %d bytes",
+                           "not executed: Troupe-User must be a user name of 1 to %d bytes",
                            RPC_CALLER_BYTES_MAX);
 }
 
@@ -151,16 +151,17 @@ bool gateway__take_token(struct work *w)
     *token = by_cookie ? cookie_token(w->request->cookie) : trim(rest);
     if (token->len > RPC_TOKEN_BYTES_MAX)
         return gateway__refuse(w, TROUPE_UNAUTHENTICATED,
-                               "the token has %zu bytes, and at most %d are taken: have the login "
-                               "service put fewer claims into it",
+                               "the token has %zu bytes, but the limit is %d: configure the "
+                               "identity provider to include fewer claims",
                                token->len, RPC_TOKEN_BYTES_MAX);
     if (by_cookie && token->len > 0 && !is_token(*token))
-        return gateway__refuse(w, TROUPE_UNAUTHENTICATED,
-                               "the cookie troupe-token is no token: remove it, and log in again");
+        return gateway__refuse(
+            w, TROUPE_UNAUTHENTICATED,
+            "the cookie troupe-token is not a valid token: remove it and log in again");
     if (!by_cookie && (!is_same(scheme, troupe_bytes_of("Bearer")) || !is_token(*token)))
         return gateway__refuse(w, TROUPE_UNAUTHENTICATED,
-                               "this node takes tokens: send `Authorization: Bearer TOKEN`, with a "
-                               "token of at most %d characters",
+                               "this node requires a token: send `Authorization: Bearer TOKEN`, "
+                               "with a token of at most %d characters",
                                RPC_TOKEN_BYTES_MAX);
     return take_user(w);
 }

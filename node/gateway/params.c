@@ -28,8 +28,7 @@ bool gateway__read_params(struct work *w)
         if (why == NULL)
             why = gateway__decode(w->arena, value, true, &p->value);
         if (why != NULL)
-            return gateway__refuse(w, TROUPE_INVALID_ARGUMENT,
-                                   "the parameter '%s' of the query: %s",
+            return gateway__refuse(w, TROUPE_INVALID_ARGUMENT, "invalid query parameter '%s': %s",
                                    gateway__show(w->arena, name), why);
     }
     return true;
@@ -57,7 +56,7 @@ bool gateway__number_param(struct work *w, const char *name, uint32_t max, uint3
     while (i < p->value.len && isdigit(p->value.data[i]) && number <= max)
         number = number * 10 + (uint64_t)(p->value.data[i++] - '0');
     if (i == 0 || i < p->value.len || number > max)
-        return gateway__refuse(w, TROUPE_INVALID_ARGUMENT, "%s=%s: a number up to %u is wanted",
+        return gateway__refuse(w, TROUPE_INVALID_ARGUMENT, "%s=%s: expected a number up to %u",
                                name, gateway__show(w->arena, p->value), max);
     *value = (uint32_t)number;
     return true;
@@ -67,11 +66,9 @@ bool gateway__end_params(struct work *w, const char *known)
 {
     for (size_t i = 0; i < w->params_n; i++) {
         if (!w->params[i].used)
-            return gateway__refuse(
-                w, TROUPE_INVALID_ARGUMENT,
-                "the query has a parameter '%s', which means nothing here, or is "
-                "there twice; there %s",
-                gateway__show(w->arena, w->params[i].name), known);
+            return gateway__refuse(w, TROUPE_INVALID_ARGUMENT,
+                                   "unknown or duplicate query parameter '%s'; allowed: %s",
+                                   gateway__show(w->arena, w->params[i].name), known);
     }
     return true;
 }
@@ -164,7 +161,7 @@ bool gateway__params_to_json(struct work *w, const ProtobufCMessageDescriptor *d
                                                       descriptor, (const char *)p->name.data);
         if (f != NULL && f->type == PROTOBUF_C_TYPE_MESSAGE)
             return gateway__refuse(w, TROUPE_INVALID_ARGUMENT,
-                                   "the field %s is a message, which does not fit into a query: "
+                                   "the field %s is a message and cannot be a query parameter: "
                                    "POST the request as JSON",
                                    f->name);
         put_field(w, &t, f, p);

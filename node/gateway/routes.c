@@ -71,9 +71,8 @@ static bool check_method(struct work *w, unsigned methods)
         return true;
     const char *why = "";
     if (w->reads && w->parts_n >= 3) /* of calls, some may be asked so */
-        why = ". GET is for methods that change nothing; this one may, or does not exist";
-    gateway__refuse_as(w, 405, TROUPE_UNIMPLEMENTED,
-                       "%s does not go with this address: it takes %s%s",
+        why = ". GET is for read-only methods; this method is not read-only, or does not exist";
+    gateway__refuse_as(w, 405, TROUPE_UNIMPLEMENTED, "%s is not allowed for this path: use %s%s",
                        gateway__show(w->arena, w->request->method), allow(methods), why);
     gateway__add_field(&w->route->response, "Allow", troupe_bytes_of(allow(methods)));
     return false;
@@ -88,7 +87,7 @@ static bool split_path(struct work *w, struct troupe_bytes path)
         struct troupe_bytes part = gateway__take(&path, '/');
         const char *why = gateway__decode(w->arena, part, false, &w->parts[w->parts_n++]);
         if (why != NULL)
-            return gateway__refuse(w, TROUPE_INVALID_ARGUMENT, "the part '%s' of the path: %s",
+            return gateway__refuse(w, TROUPE_INVALID_ARGUMENT, "invalid path segment '%s': %s",
                                    gateway__show(w->arena, part), why);
         if (!last && path.len == 0 && w->parts_n < PARTS_MAX)
             w->parts[w->parts_n++] = troupe_bytes("", 0); /* it ends with a slash */
@@ -102,7 +101,7 @@ static void refuse_address(struct work *w)
     for (size_t i = 0, used = 0; i < ENDPOINTS_N; i++)
         used += (size_t)snprintf(known + used, sizeof known - used, "%s%s", i == 0 ? "" : ", ",
                                  endpoints[i].form);
-    gateway__refuse(w, TROUPE_NOT_FOUND, "there is no such address; there are %s", known);
+    gateway__refuse(w, TROUPE_NOT_FOUND, "unknown path; available paths: %s", known);
 }
 
 static const struct endpoint *find_endpoint(struct work *w)
@@ -114,8 +113,7 @@ static const struct endpoint *find_endpoint(struct work *w)
         if (endpoint->parts == w->parts_n)
             return endpoint;
         gateway__refuse(w, TROUPE_NOT_FOUND,
-                        "the address has to be %s; a slash within a name is written %%2F",
-                        endpoint->form);
+                        "the path must be %s; encode a slash in a name as %%2F", endpoint->form);
         return NULL;
     }
     refuse_address(w);
@@ -128,8 +126,8 @@ static bool check_body(struct work *w)
     struct troupe_bytes body = w->request->body;
     return !w->reads || body.len == 0 || troupe_bytes_equal(body, troupe_bytes_of("{}")) ||
            gateway__refuse(w, TROUPE_INVALID_ARGUMENT,
-                           "not executed: the body of a GET is not read: put its fields into the "
-                           "query, as in ?name=value, or POST it");
+                           "not executed: a GET request cannot have a body: use query parameters, "
+                           "as in ?name=value, or use POST");
 }
 
 static void route_api(struct work *w)
@@ -153,15 +151,14 @@ static bool is_welcome(struct work *w)
     if (!gateway__is_named(w->config, w->request))
         return gateway__refuse(
             w, TROUPE_PERMISSION_DENIED,
-            "not executed: this node listens for its own machine, and '%s' may be "
-            "anybody's name. Call it localhost, or add http://%s to the setting "
-            "http-origins",
+            "not executed: this node listens on loopback and does not trust the host name '%s'. "
+            "Use localhost, or add http://%s to the setting http-origins",
             gateway__show(w->arena, w->request->host), gateway__show(w->arena, w->request->host));
     bool harmless = method_is(w, "GET") || method_is(w, "HEAD") || method_is(w, "OPTIONS");
     return harmless || gateway__is_welcome(w->config, w->request) ||
            gateway__refuse(w, TROUPE_PERMISSION_DENIED,
-                           "not executed: pages from %s may not change anything here. If they "
-                           "should, add that origin to the setting http-origins",
+                           "not executed: origin %s may not make changes. To allow it, add it to "
+                           "the setting http-origins",
                            gateway__show(w->arena, w->request->origin));
 }
 
@@ -201,10 +198,10 @@ void gateway_route(const struct gateway_config *config, struct arena *arena,
     struct troupe_bytes path = request->path;
     *route = (struct gateway_route){.request = *request, .response = {.status = 200}};
     if (path.len == 0 || path.data[0] != '/')
-        gateway__refuse(&w, TROUPE_INVALID_ARGUMENT, "an address begins with a slash");
+        gateway__refuse(&w, TROUPE_INVALID_ARGUMENT, "the path must begin with a slash");
     else if (request->body.len > GATEWAY_BODY_BYTES_MAX)
         gateway__refuse_as(&w, 413, TROUPE_RESOURCE_EXHAUSTED,
-                           "the body has %zu bytes, and at most %d are taken", request->body.len,
+                           "the body has %zu bytes, and the limit is %d", request->body.len,
                            GATEWAY_BODY_BYTES_MAX);
     else if (!route_probe(&w, path) && is_welcome(&w)) {
         if (path.len >= 3 && memcmp(path.data, "/v1", 3) == 0 &&

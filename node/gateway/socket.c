@@ -12,13 +12,13 @@ void gateway__route_socket(struct work *w)
 {
     struct stream s = {0};
     if (!gateway__is_welcome(w->config, w->request)) {
-        gateway__refuse(w, TROUPE_PERMISSION_DENIED,
-                        "pages from %s may not open a socket here. If they should, add that origin "
-                        "to the setting http-origins",
-                        gateway__show(w->arena, w->request->origin));
+        gateway__refuse(
+            w, TROUPE_PERMISSION_DENIED,
+            "origin %s may not open a WebSocket. To allow it, add it to the setting http-origins",
+            gateway__show(w->arena, w->request->origin));
         return;
     }
-    if (!gateway__take_token(w) || !gateway__end_params(w, "are none"))
+    if (!gateway__take_token(w) || !gateway__end_params(w, "none"))
         return;
     s.caller = w->route->rpc.token;
     s.user = w->route->rpc.user;

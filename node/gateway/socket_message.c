@@ -109,16 +109,16 @@ struct shape {
     struct key keys[8]; /* up to one without a name */
 };
 
-#define A_TEXT  "a text, in quotes"
-#define A_LABEL "a whole number, or a text of up to 64 bytes"
-#define A_LIST  "a list of texts, such as [\"venue:42\"]"
+#define A_TEXT  "a string"
+#define A_LABEL "an integer, or a string of up to 64 bytes"
+#define A_LIST  "an array of strings, such as [\"venue:42\"]"
 #define THE_CALL                                                                                   \
     "{\"call\":{\"kind\":\"venue\",\"id\":\"42\",\"method\":\"book\",\"request\":{},\"key\":"      \
     "\"order-17\",\"ack\":\"durable\",\"timeout_ms\":5000},\"n\":1}"
 
 static const struct shape beside_call = {
-    "beside \"call\"", THE_CALL, {{"call", is_object, "an object"}, {"n", is_label, A_LABEL}}};
-static const struct shape within_call = {"within \"call\"",
+    "next to \"call\"", THE_CALL, {{"call", is_object, "an object"}, {"n", is_label, A_LABEL}}};
+static const struct shape within_call = {"inside \"call\"",
                                          THE_CALL,
                                          {{"kind", is_text, A_TEXT},
                                           {"id", is_text, A_TEXT},
@@ -128,7 +128,7 @@ static const struct shape within_call = {"within \"call\"",
                                           {"ack", is_text, A_TEXT},
                                           {"timeout_ms", NULL, NULL}}};
 static const struct shape of_topics = {
-    "in a message about topics",
+    "in a watch message",
     "{\"watch\":[\"venue:42\"],\"unwatch\":[\"venue:7\"],\"lag\":\"resync\",\"id\":\"THE LAST "
     "ID\"}",
     {{"watch", is_topics, A_LIST},
@@ -159,12 +159,12 @@ static bool check_keys(struct saying *s, json_t *object, const struct shape *sha
         if (k != NULL && (k->takes == NULL || k->takes(json_object_iter_value(at))))
             continue;
         if (k != NULL)
-            snprintf(why, sizeof why, "not executed: \"%s\" has to be %s", name, k->wanted);
+            snprintf(why, sizeof why, "not executed: \"%s\" must be %s", name, k->wanted);
         else if (other != NULL && find_key(other, name) != NULL)
             snprintf(why, sizeof why, "not executed: \"%s\" belongs %s: write %s", name,
                      other->where, shape->example);
         else
-            snprintf(why, sizeof why, "not executed: \"%s\" means nothing %s: write %s",
+            snprintf(why, sizeof why, "not executed: \"%s\" is not allowed %s: write %s",
                      gateway__show(s->arena, troupe_bytes_of(name)), shape->where, shape->example);
         refuse(s, why);
         return false;
@@ -187,7 +187,7 @@ static bool check_call(struct saying *s, json_t *message, json_t *call)
         !check_keys(s, call, &within_call, &beside_call))
         return false;
     if (s->said->number.len == 0)
-        refuse(s, "a call needs an \"n\", a number or a text that its reply will have");
+        refuse(s, "a call needs an \"n\": a number or string that identifies its reply");
     else if (json_object_get(call, "kind") == NULL || json_object_get(call, "id") == NULL ||
              json_object_get(call, "method") == NULL)
         refuse(s, "not executed: a call needs \"kind\", \"id\" and \"method\": write " THE_CALL);
@@ -311,11 +311,11 @@ static void say_topics(struct saying *s, struct troupe_bytes state, const json_t
         return;
     }
     if (lag.len > 0 && !stream__set_lag(&stream, lag)) {
-        refuse(s, "lag: there are resync, latest and close");
+        refuse(s, "lag: expected resync, latest or close");
         return;
     }
     if (ids.len > 0 && !stream__set_ids(&stream, ids)) {
-        refuse(s, "ids: there are each and sparse");
+        refuse(s, "ids: expected each or sparse");
         return;
     }
     say_unwatch(&stream, json_object_get(message, "unwatch"));
@@ -336,7 +336,7 @@ static json_t *load(struct saying *s, struct troupe_bytes message)
     char why[JSON_ERROR_TEXT_LENGTH + 64];
     json_error_t error;
     if (message.len > GATEWAY_SOCKET_BYTES_MAX) {
-        refuse(s, "the message has more than 256 KiB");
+        refuse(s, "the message is larger than 256 KiB");
         return NULL;
     }
     json_t *json = json_loadb((const char *)message.data, message.len, LOAD_FLAGS, &error);

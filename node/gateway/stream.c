@@ -40,11 +40,11 @@ const char *stream__add(struct stream *s, struct troupe_bytes name)
 {
     if (name.len == 0 || name.len > NAME_ID_BYTES_MAX || !utf8_is_valid(name) ||
         memchr(name.data, '\0', name.len) != NULL)
-        return "a topic's name has 1 to 255 bytes of UTF-8, such as venue:42";
+        return "a topic name must be 1 to 255 bytes of UTF-8, such as venue:42";
     if (stream__find(s, name) != NULL)
         return NULL;
     if (s->topics_n == GATEWAY_TOPICS_MAX)
-        return "a stream has at most 100 topics: open another one";
+        return "a stream can watch at most 100 topics: open another stream";
     s->topics[s->topics_n++] = (struct stream_topic){.name = name, .token = troupe_bytes("", 0)};
     return NULL;
 }

@@ -18,26 +18,26 @@ const char *gateway__decode(struct arena *arena, struct troupe_bytes text, bool 
     uint8_t *to = arena_alloc(arena, text.len + 1);
     size_t n = 0;
     if (to == NULL)
-        return "there is no memory for it";
+        return "out of memory";
     for (size_t i = 0; i < text.len; i++) {
         uint8_t c = text.data[i];
         if (c == '%') {
             int high = i + 2 < text.len ? hex(text.data[i + 1]) : -1;
             int low = high < 0 ? -1 : hex(text.data[i + 2]);
             if (low < 0)
-                return "after % come two hexadecimal digits, and a % itself is %25";
+                return "expected two hexadecimal digits after %; encode a literal % as %25";
             c = (uint8_t)(high << 4 | low);
             i += 2;
         } else if (c == '+' && form) {
             c = ' ';
         }
         if (c == '\0')
-            return "it has a zero byte (%00), which no name can have";
+            return "a name cannot contain a zero byte (%00)";
         to[n++] = c;
     }
     to[n] = '\0';
     *out = troupe_bytes(to, n);
-    return utf8_is_valid(*out) ? NULL : "it is no UTF-8: encode the text as UTF-8 first";
+    return utf8_is_valid(*out) ? NULL : "not valid UTF-8: encode the text as UTF-8 first";
 }
 
 static bool is_plain(uint8_t c)

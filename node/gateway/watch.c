@@ -21,14 +21,14 @@ static bool take_topics(struct work *w, struct stream *s)
     }
     return s->topics_n > 0 ||
            gateway__refuse(w, TROUPE_INVALID_ARGUMENT,
-                           "which topics? Say /v1/watch?topic=venue:42&topic=user:ann");
+                           "a topic is required, as in /v1/watch?topic=venue:42&topic=user:ann");
 }
 
 static bool take_lag(struct work *w, struct stream *s)
 {
     const struct param *p = gateway__param(w, "lag");
     return p == NULL || stream__set_lag(s, p->value) ||
-           gateway__refuse(w, TROUPE_INVALID_ARGUMENT, "lag=%s: there are resync, latest and close",
+           gateway__refuse(w, TROUPE_INVALID_ARGUMENT, "lag=%s: expected resync, latest or close",
                            gateway__show(w->arena, p->value));
 }
 
@@ -41,7 +41,7 @@ static bool take_ids(struct work *w, struct stream *s)
     s->is_sparse =
         accept.len > 0 && memmem(accept.data, accept.len, sparse, sizeof sparse - 1) != NULL;
     return p == NULL || stream__set_ids(s, p->value) ||
-           gateway__refuse(w, TROUPE_INVALID_ARGUMENT, "ids=%s: there are each and sparse",
+           gateway__refuse(w, TROUPE_INVALID_ARGUMENT, "ids=%s: expected each or sparse",
                            gateway__show(w->arena, p->value));
 }
 
@@ -72,7 +72,7 @@ void gateway__route_watch(struct work *w)
         !take_ids(w, &s))
         return;
     take_id(w, &s);
-    if (!gateway__end_params(w, "are topic, lag, ids and last_event_id"))
+    if (!gateway__end_params(w, "topic, lag, ids and last_event_id"))
         return;
     s.caller = w->route->rpc.token;
     s.user = w->route->rpc.user;

@@ -56,21 +56,22 @@ static struct peer_answer begin_batch(struct handoffs *hs, const Troupe__Peer__T
 {
     if (!can_come(hs, take))
         return ANSWER(TROUPE_FAILED_PRECONDITION,
-                      "one of these partitions is this node's, or no partition");
+                      "a partition is invalid or already owned by this node");
     uint32_t node = nodes_find(&hs->members->nodes, transfer_bytes(take->transfer->from));
     if (!members_is_listed(hs->members, node, take->transfer->from_generation))
-        return ANSWER(TROUPE_UNAVAILABLE, "the giver is not in the store, as far as this node has "
-                                          "read: retry later");
+        return ANSWER(TROUPE_UNAVAILABLE,
+                      "this node has not seen the sender in the store yet: retry later");
     if (is_over(members_node(hs->members, node), take->transfer))
-        return ANSWER(TROUPE_FAILED_PRECONDITION, "this batch is over");
+        return ANSWER(TROUPE_FAILED_PRECONDITION, "this batch has already finished");
     if (is_blocked(hs, take))
-        return ANSWER(TROUPE_UNAVAILABLE, "an earlier batch with these partitions may not be over: "
-                                          "retry later");
+        return ANSWER(
+            TROUPE_UNAVAILABLE,
+            "an earlier batch with these partitions may still be in progress: retry later");
     struct incoming *in = incoming__place(hs);
     store_pid *pids = calloc(HANDOFF_PIDS_MAX, sizeof *pids);
     if (in == NULL || pids == NULL) {
         free(pids);
-        return ANSWER(TROUPE_RESOURCE_EXHAUSTED, "too many batches are being taken: retry later");
+        return ANSWER(TROUPE_RESOURCE_EXHAUSTED, "too many incoming batches: retry later");
     }
     *in = (struct incoming){.node = node,
                             .from_generation = take->transfer->from_generation,
@@ -123,9 +124,9 @@ static bool build_all(struct handoffs *hs, struct incoming *in, const Troupe__Pe
 static struct peer_answer may_take(const struct handoffs *hs, const Troupe__Peer__Transfer *t)
 {
     if (!incoming__is_valid(t) || !members_is_on(hs->members))
-        return ANSWER(TROUPE_INVALID_ARGUMENT, "this is no transfer");
+        return ANSWER(TROUPE_INVALID_ARGUMENT, "invalid transfer");
     if (t->to_generation != hs->self->generation)
-        return ANSWER(TROUPE_NOT_FOUND, "this is another run of the node than the one meant");
+        return ANSWER(TROUPE_NOT_FOUND, "the request is for a different run of this node");
     return ANSWER(TROUPE_OK, "");
 }
 
@@ -136,14 +137,14 @@ struct peer_answer incoming_take(struct handoffs *hs, const Troupe__Peer__Take *
         return answer;
     if (hs->self->phase != RUNTIME_SERVING || hs->self->draining || hs->self->drain_asked ||
         kinds_lacks(hs->kinds) || !hs->self->timeline_known)
-        return ANSWER(TROUPE_UNAVAILABLE, "the node does not take partitions now");
+        return ANSWER(TROUPE_UNAVAILABLE, "the node is not accepting partitions");
     struct incoming *in = incoming__find(hs, take->transfer);
     if (in == NULL && take->part == 0)
         answer = begin_batch(hs, take, &in);
     if (answer.status != TROUPE_OK)
         return answer;
     if (in == NULL || in->phase != INCOMING_COMING || take->part != in->parts_got)
-        return ANSWER(TROUPE_FAILED_PRECONDITION, "a part before this one is missing");
+        return ANSWER(TROUPE_FAILED_PRECONDITION, "an earlier part is missing");
     if (!build_all(hs, in, take))
         return ANSWER(
             TROUPE_RESOURCE_EXHAUSTED,
@@ -204,7 +205,8 @@ struct peer_answer incoming_given(struct handoffs *hs, const Troupe__Peer__Given
         return answer;
     }
     if (!vouch__is_true(hs, in, given->token))
-        return ANSWER(TROUPE_UNAVAILABLE, "this node asks the giver first: retry later");
+        return ANSWER(TROUPE_UNAVAILABLE,
+                      "this node is verifying the handoff with the sender: retry later");
     bool whole = incoming__is_whole(in);
     if (whole && is_of_deposed(hs, given)) {
         if (in->phase != INCOMING_ORPHAN)
@@ -240,7 +242,8 @@ struct peer_answer incoming_keep(struct handoffs *hs, const Troupe__Peer__Keep *
     if (in == NULL)
         return answer;
     if (!vouch__is_true(hs, in, keep->token))
-        return ANSWER(TROUPE_UNAVAILABLE, "this node asks the giver first: retry later");
+        return ANSWER(TROUPE_UNAVAILABLE,
+                      "this node is verifying the handoff with the sender: retry later");
     incoming__forget(hs, in);
     return answer;
 }

@@ -124,5 +124,5 @@ void handoff__stream(struct handoffs *hs, struct handoff *h)
     arena_close(&a);
     pace(hs, h->bytes);
     if (p.failed)
-        handoff__abort(hs, h, "not everything could be captured: out of memory, or a bad state");
+        handoff__abort(hs, h, "cannot capture all entities: out of memory, or an invalid state");
 }

@@ -30,7 +30,7 @@ struct peer_answer handoff_vouch(struct handoffs *hs, const Troupe__Peer__Vouch 
         h->token = vouch->token;
         return (struct peer_answer){TROUPE_OK, ""};
     }
-    return (struct peer_answer){TROUPE_NOT_FOUND, "this node gives no such batch"};
+    return (struct peer_answer){TROUPE_NOT_FOUND, "this node is not sending that batch"};
 }
 
 /* ---- the answer ---- */

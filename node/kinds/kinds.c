@@ -38,7 +38,7 @@ bool state_version_can_write(const struct troupe_kind *def, uint32_t version)
 static const char *check_versions(const struct troupe_kind *def)
 {
     if (def->save_as == NULL && def->save_as_oldest != 0)
-        return "save_as_oldest is set, and save_as is not";
+        return "save_as_oldest is set, but save_as is not";
     if (def->save_as != NULL && def->save_as_oldest >= def->state_version)
         return "save_as_oldest must be below state_version";
     return NULL;
@@ -48,11 +48,11 @@ static const char *check_versions(const struct troupe_kind *def)
 static const char *check_callbacks(const struct troupe_kind *def)
 {
     if (def->state_is_message && def->state == NULL)
-        return "state_is_message is set, and state does not say which message";
+        return "state_is_message is set, but state does not name a message type";
     if (!def->state_is_message && (def->start == NULL || def->save == NULL || def->stop == NULL))
         return "start, save and stop must be set, or state_is_message";
     if (def->methods != NULL && def->methods_n == 0)
-        return "it has methods, and methods_n is 0";
+        return "it has methods, but methods_n is 0";
     return NULL;
 }
 
@@ -62,16 +62,16 @@ static const char *check_method(const struct troupe_kind *def, size_t i)
     const struct troupe_method *method = &def->methods[i];
     const char *why;
     if (method->name == NULL || name_check_kind(troupe_bytes_of(method->name), &why) != 0)
-        return "its name must be 1 to 63 characters out of a-z, 0-9 and _, a letter first. Is "
-               "methods_n right?";
+        return "its name must be 1 to 63 characters from a-z, 0-9 and _, starting with a letter; "
+               "also check methods_n";
     for (size_t j = 0; j < i; j++) {
         if (strcmp(def->methods[j].name, method->name) == 0)
             return "another method has the same name";
     }
     if (method->handle == NULL && def->call == NULL)
-        return "it has no handle, and the kind no call";
+        return "it has no handle, and the kind has no call";
     if (method->handle != NULL && method->request == NULL)
-        return "it has a handle, so `request` must say which message that gets";
+        return "it has a handle, so `request` must name a message type";
     return NULL;
 }
 
@@ -79,7 +79,7 @@ static int check_kind(const struct kinds *kinds, const struct troupe_kind *def, 
 {
     const char *name = def->name == NULL ? "" : def->name, *why = NULL;
     if (name_check_kind(troupe_bytes_of(name), &why) != 0 || name[0] == '$')
-        why = why != NULL ? why : "names that begin with $ are the node's own";
+        why = why != NULL ? why : "names that begin with $ are reserved";
     else if (kinds_named(kinds, troupe_bytes_of(name)) != NULL)
         why = "the name is taken by another kind";
     else if (def->methods_n > METHODS_MAX)
@@ -166,7 +166,7 @@ int kinds_init(struct kinds *kinds, const struct runtime_config *config, char *e
     }
     if (kinds__init_opened(kinds))
         return 0;
-    snprintf(errmsg, STORE_ERRMSG_BYTES, "the names of the kinds have more than %d bytes in all",
+    snprintf(errmsg, STORE_ERRMSG_BYTES, "the kind names exceed %d bytes in total",
              STORE_KINDS_BYTES_MAX - 64);
     return TROUPE_EINVAL;
 }

@@ -73,10 +73,10 @@ static bool outdoes(const struct kinds *kinds, const struct kinds_row *r)
 static void explain_version(const struct kind *k, uint32_t version, char *text, size_t bytes)
 {
     if (version > k->def->state_version)
-        snprintf(text, bytes, "it has kind %s in version %u, and states are of %u", k->def->name,
-                 k->def->state_version, version);
+        snprintf(text, bytes, "it has kind %s at version %u, but states have version %u",
+                 k->def->name, k->def->state_version, version);
     else
-        snprintf(text, bytes, "it cannot write kind %s in version %u, which the others read",
+        snprintf(text, bytes, "it cannot write kind %s in version %u, which other nodes need",
                  k->def->name, version);
 }
 
@@ -97,7 +97,7 @@ static void explain_lack(const struct kinds *kinds, struct troupe_bytes name, ui
     else if (k != NULL)
         explain_version(k, version, text, bytes);
     else if (lacks_worker(kinds, name))
-        snprintf(text, bytes, "it has no worker for kind %.*s: its log says why", (int)name.len,
+        snprintf(text, bytes, "it has no worker for kind %.*s: see its log", (int)name.len,
                  (const char *)name.data);
     else
         snprintf(text, bytes, "it does not have kind %.*s", (int)name.len, (const char *)name.data);
@@ -141,11 +141,10 @@ bool kinds_refuses(const struct kinds *kinds, struct troupe_bytes name, char why
                  "(--kinds)",
                  holder);
     } else if (lacks_worker(kinds, name)) {
-        snprintf(why, KINDS_WHY_BYTES,
-                 "its workers have died, here and on all nodes that had some: their logs say why");
+        snprintf(why, KINDS_WHY_BYTES, "its workers have died on all nodes: see the node logs");
     } else {
         snprintf(why, KINDS_WHY_BYTES,
-                 "no node has it: start one with it (--kinds), or, if it is given up, `troupe "
+                 "no node has it: start a node with it (--kinds) or, if it is retired, run `troupe "
                  "kinds forget %.*s`",
                  (int)name.len, (const char *)name.data);
     }
@@ -170,11 +169,11 @@ static void tell_refused(struct kinds *kinds)
         return;
     if (names[0] != '\0')
         log_add(kinds->fx, RUNTIME_ERROR,
-                "calls of kinds are refused: no node that takes partitions has them. Start nodes "
-                "with them (--kinds), or: troupe kinds forget NAME",
+                "rejecting calls to kinds that no eligible node runs. Start nodes with them "
+                "(--kinds), or run: troupe kinds forget NAME",
                 "kinds", names, NULL);
     else if (!o->lacks)
-        log_add(kinds->fx, RUNTIME_INFO, "no kind is refused any more", NULL);
+        log_add(kinds->fx, RUNTIME_INFO, "all kinds are served again", NULL);
     memcpy(o->refused, names, sizeof names);
 }
 
@@ -208,8 +207,8 @@ bool kinds__find_lacks(struct kinds *kinds)
     explain_lacks(kinds);
     if (o->lacks && !lacked)
         log_add(kinds->fx, RUNTIME_ERROR,
-                "this node takes no partitions: it cannot run a kind that the cluster has opened. "
-                "Give it that (--kinds), or: troupe kinds forget NAME",
+                "this node takes no partitions: it cannot run a kind that the cluster uses. Add "
+                "the kind (--kinds), or run: troupe kinds forget NAME",
                 "why", o->why, NULL);
     else if (lacked && !o->lacks)
         log_add(kinds->fx, RUNTIME_INFO, "this node takes partitions now", NULL);

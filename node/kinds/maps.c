@@ -46,7 +46,7 @@ static void set_map(struct kinds *kinds, struct kind *k, uint32_t revision)
         log_add(kinds->fx, RUNTIME_INFO, "a kind has a map", "kind", k->def->name, "revision", text,
                 NULL);
     else
-        log_add(kinds->fx, RUNTIME_INFO, "a kind has no map any more", "kind", k->def->name, NULL);
+        log_add(kinds->fx, RUNTIME_INFO, "a kind no longer has a map", "kind", k->def->name, NULL);
 }
 
 bool kinds__learn_maps(struct kinds *kinds)

@@ -134,7 +134,7 @@ static void tell_closed(struct kinds *kinds)
         bool closed = !k->open && !k->opening && !kinds_find(kinds->opened.open, k->name, &version);
         if (closed && !k->closed_told) {
             kinds_list_lacking(kinds, k->name, names, sizeof names);
-            log_add(kinds->fx, RUNTIME_WARN, "a kind is not open: it waits for nodes that lack it",
+            log_add(kinds->fx, RUNTIME_WARN, "a kind is not open: some nodes do not have it yet",
                     "kind", k->def->name, "nodes", names, NULL);
         }
         k->closed_told = closed;

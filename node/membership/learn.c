@@ -19,21 +19,21 @@ static struct node_info *node_of(const struct members *m, swim_id id)
 static void log_change(struct members *m, const struct node_info *n, uint8_t was)
 {
     static const char *const texts[GOSSIP_STATES] = {
-        [GOSSIP_JOINING] = "a node joins",
+        [GOSSIP_JOINING] = "a node is joining",
         [GOSSIP_ACTIVE] = "a node is active",
-        [GOSSIP_DRAINING] = "a node drains: it gives its partitions away",
+        [GOSSIP_DRAINING] = "a node is draining: handing off its partitions",
         [GOSSIP_LEFT] = "a node has left",
     };
     if (n->state == was)
         return;
     if (n->state == GOSSIP_DRAINING && n->without_lease) {
         log_add(m->fx, RUNTIME_INFO,
-                "a node is without a lease: the ring leaves it out until it has one", "node",
-                n->name, "address", n->address, "zone", n->zone, NULL);
+                "a node has no lease: excluded from the ring until it gets one", "node", n->name,
+                "address", n->address, "zone", n->zone, NULL);
         return;
     }
     if (n->state == GOSSIP_DEAD)
-        log_add(m->fx, RUNTIME_WARN, "a node is dead: it does not answer anybody", "node", n->name,
+        log_add(m->fx, RUNTIME_WARN, "a node is dead: no other node can reach it", "node", n->name,
                 "address", n->address, "zone", n->zone, NULL);
     else if (texts[n->state] != NULL)
         log_add(m->fx, RUNTIME_INFO, texts[n->state], "node", n->name, "address", n->address,

@@ -18,11 +18,11 @@ void members__report(struct members *m)
     m->report_ns = m->fx->now.mono_ns + REPORT_EVERY_MS * NS_PER_MS;
     swim_stats(m->swim, &s);
     report_one(m, s.foreign, &m->told.foreign,
-               "gossip of another cluster comes in: do two clusters use one address, or --join?");
+               "received gossip from another cluster: check --join and reused addresses");
     report_one(m, s.malformed + m->owners_malformed_n, &m->told.malformed,
-               "gossip that cannot be read comes in: is a node of another version, or no node?");
+               "received invalid gossip: the sender is incompatible or is not a node");
     report_one(m, s.conflicts, &m->told.conflicts,
-               "another node bears this node's name: give one of them another --name");
+               "another node has this node's name: give one of them a different --name");
     report_one(m, s.refused, &m->told.refused,
-               "more members than can be known: names of nodes must be stable");
+               "the member table is full: node names must be stable across restarts");
 }

@@ -1,6 +1,6 @@
 /* A node speaks for itself only. With certificates each connection between nodes has proved who the
  * other side is, and what it says in its own name has to bear that name. Whoever has a node's key
- * can do harm as that node, and not as any other (docs/security.md).
+ * can do harm as that node, and not as any other (docs/internals/security.md).
  *
  * With a secret, or without either, connections have no names: then what trust.c says is all. */
 #include "node/membership/membership_impl.h"

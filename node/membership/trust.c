@@ -33,21 +33,16 @@ enum {
 /* ---- telling ---- */
 
 static const char *const texts[REFUSALS] = {
-    [REFUSED_RUN] = "gossip tells of a node that is not in the store: not believed",
-    [REFUSED_LEFT] =
-        "gossip says that a node has left, and the store that it has not: not believed",
-    [REFUSED_ADDRESS] = "gossip gives a node another address than the store: not believed",
-    [REFUSED_INCARNATION] = "gossip of a node has an incarnation that it cannot have reached: not "
-                            "believed",
-    [REFUSED_DRAINING] = "gossip said that a node drains, and the node took it back: not believed",
-    [REFUSED_OWNER] =
-        "gossip tells of an owner of partitions that the store cannot have named: not "
-        "believed",
-    [REFUSED_TAKE] = "partitions came in the name of a node that does not give them: not taken",
-    [REFUSED_GIVEN] = "this node was told that partitions are its own, and not by their giver: the "
-                      "store is asked",
-    [REFUSED_SPEAKER] = "a node spoke in the name of another one, which its certificate does not "
-                        "bear: not believed. Has its key been stolen?",
+    [REFUSED_RUN] = "ignored gossip about a node that is not in the store",
+    [REFUSED_LEFT] = "ignored gossip that a node has left: the store disagrees",
+    [REFUSED_ADDRESS] = "ignored gossip with a node address that differs from the store",
+    [REFUSED_INCARNATION] = "ignored gossip with an impossible incarnation number",
+    [REFUSED_DRAINING] = "ignored gossip that a node is draining: the node denied it",
+    [REFUSED_OWNER] = "ignored gossip with an impossible partition owner",
+    [REFUSED_TAKE] = "rejected a handoff that the owner did not confirm",
+    [REFUSED_GIVEN] = "a handoff notice did not come from the previous owner; checking the store",
+    [REFUSED_SPEAKER] =
+        "ignored a node whose certificate does not match the name it claims: its key may be stolen",
 };
 
 void members_refuse(struct members *m, enum members_refusal why, struct troupe_bytes name,

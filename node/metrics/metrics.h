@@ -1,6 +1,6 @@
 /* The node's figures as Prometheus reads them (https://prometheus.io/docs/instrumenting/
  * exposition_formats/): text, a line for each figure. The table of all metrics is in table.c; from
- * it docs/metrics.md is made, too.
+ * it docs/reference/metrics.md is made, too.
  *
  * Labels are kinds, methods, statuses and the like, never ids: their number has to stay small. */
 #ifndef TROUPE_NODE_METRICS_H

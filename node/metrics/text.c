@@ -135,7 +135,7 @@ struct troupe_bytes metrics_write(const struct metrics_source *source, bool open
 struct troupe_bytes metrics_document(struct arena *arena)
 {
     struct metrics_text t = {.arena = arena};
-    print(&t, "| metric | type | labels | what it is |\n| --- | --- | --- | --- |\n");
+    print(&t, "| Metric | Type | Labels | Description |\n| --- | --- | --- | --- |\n");
     for (size_t i = 0; i < metrics_table_n; i++) {
         const struct metric *m = &metrics_table[i];
         print(&t, "| `%s` | %s | %s | %s |\n", m->name, type_names[m->type],

@@ -38,13 +38,13 @@ static bool begin_history(struct ops *ops, struct message *m, struct store_reque
     if (unpack_message(m->request->arena, &troupe__rpc__history_request__descriptor,
                        message_payload(m), &message) != 0) {
         request_fail(ops->calls, m, TROUPE_INVALID_ARGUMENT,
-                     "the payload is no HistoryRequest: {\"partition\": 7}");
+                     "the payload is not a valid HistoryRequest: {\"partition\": 7}");
         return false;
     }
     uint32_t pid = ((const Troupe__Rpc__HistoryRequest *)(const void *)message)->partition;
     if (pid >= ops->self->config.partitions) {
         request_fail(ops->calls, m, TROUPE_INVALID_ARGUMENT,
-                     "there is no partition %u: they are 0 to %u", pid,
+                     "there is no partition %u: expected 0 to %u", pid,
                      ops->self->config.partitions - 1);
         return false;
     }
@@ -181,7 +181,7 @@ void ops__ask(struct ops *ops, struct message *m, const struct node_answer *answ
 {
     struct node_ask *ask = free_ask(ops);
     if (ops->self->phase >= RUNTIME_STOPPING) {
-        request_fail(ops->calls, m, TROUPE_UNAVAILABLE, "the node is stopping: ask another one");
+        request_fail(ops->calls, m, TROUPE_UNAVAILABLE, "the node is stopping: use another node");
         return;
     }
     if (health_is_away(ops->view)) { /* it would wait for its deadline */
@@ -191,7 +191,8 @@ void ops__ask(struct ops *ops, struct message *m, const struct node_answer *answ
     }
     if (ask == NULL) {
         request_fail(ops->calls, m, TROUPE_RESOURCE_EXHAUSTED,
-                     "%d such questions wait for the store already: retry later", NODE_ASKS_MAX);
+                     "%d such queries are already waiting for the store: retry later",
+                     NODE_ASKS_MAX);
         return;
     }
     if (!answer->begin(ops, m, &ask->slot.request)) {
@@ -251,7 +252,7 @@ static void finish(struct ops *ops, const struct node_ask *ask, struct message *
 {
     const struct store_request *request = &ask->slot.request;
     if (request->error != 0)
-        request_fail(ops->calls, m, TROUPE_UNAVAILABLE, "the store does not tell: %s",
+        request_fail(ops->calls, m, TROUPE_UNAVAILABLE, "the store query failed: %s",
                      request->errmsg);
     else
         request_finish_packed(ops->calls, m, ask->answer->pack(ops, request, m->request->arena));

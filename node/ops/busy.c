@@ -50,7 +50,7 @@ void ops__tell_busy(const struct ops *ops, struct troubles *list)
     }
     troubles_add(list, CAUSE_KIND_BUSY, k->def->name,
                  "kind %s keeps it busy: its slow callbacks take %" PRIu64
-                 " %% of the time%s. Others wait for them: a handler should take "
-                 "microseconds; `troupe top` has the methods",
+                 " %% of the time%s. They block other entities: a handler should take "
+                 "microseconds; see `troupe top`",
                  k->def->name, k->slow.last_ns / (NS_PER_S / 100), most);
 }

@@ -77,21 +77,21 @@ static void diagnose_serving(const struct ops *ops, const Troupe__Rpc__NodeStatu
                      "it is drained, %" PRIu32 " partitions left", s->partitions_owned);
     else if (drained)
         troubles_add(list, CAUSE_DRAINED, "",
-                     "drained by an operator, %" PRIu32 " partitions left; `troupe drain --cancel "
-                     "%s` takes it back",
+                     "drained by an operator, %" PRIu32
+                     " partitions left; undo with `troupe drain --cancel %s`",
                      s->partitions_owned, s->name);
     else if (strcmp(s->state, "serving") != 0)
-        troubles_add(list, why_not, "", "it does not serve; it is %s", s->state);
+        troubles_add(list, why_not, "", "it is not serving; it is %s", s->state);
     if (name_taken)
         troubles_add(list, CAUSE_NAME_TAKEN, "",
-                     "it waits for an earlier run of its name, at %s, which may live, for at most "
-                     "%s: stop that one, or, if it is gone for good, `troupe evict %s`",
+                     "an earlier run with its name may still be alive at %s; waiting at most %s. "
+                     "Stop that run or, if it is gone permanently, run `troupe evict %s`",
                      s->waits[s->n_waits - 1]->address,
                      span(s->waits[s->n_waits - 1]->left_ms).text, s->name);
     for (size_t i = 0; i < s->n_store_troubles; i++) {
         const Troupe__Rpc__StoreTrouble *t = s->store_troubles[i];
-        troubles_add(list, store, "", "%s does not work, for %s: %s", t->doing,
-                     span(t->for_ms).text, t->why);
+        troubles_add(list, store, "", "%s is failing (for %s): %s", t->doing, span(t->for_ms).text,
+                     t->why);
     }
     if (!s->store_ok && s->n_store_troubles == 0 && !name_taken)
         troubles_add(list, store, "", "it cannot use its store: %s",
@@ -112,17 +112,17 @@ static void diagnose_kinds(const struct ops *ops, const Troupe__Rpc__NodeStatus 
                            struct troubles *list)
 {
     if (s->lacks[0] != '\0')
-        troubles_add(list, CAUSE_KIND_LACKING, "",
-                     "it takes no partitions: %s; `troupe kinds` shows who has what", s->lacks);
+        troubles_add(list, CAUSE_KIND_LACKING, "", "it takes no partitions: %s; see `troupe kinds`",
+                     s->lacks);
     for (size_t i = 0; i < s->n_kinds_closed; i++)
         troubles_add(list, CAUSE_KIND_CLOSED, s->kinds_closed[i],
-                     "kind %s is not open, for other nodes lack it: `troupe kinds`",
+                     "kind %s is not open because other nodes do not have it: see `troupe kinds`",
                      s->kinds_closed[i]);
     for (size_t i = 0; i < s->n_kinds_held; i++) {
         const char *held = s->kinds_held[i];
         const char *kind = arena_printf(list->arena, "%.*s", (int)strcspn(held, ":"), held);
         troubles_add(list, is_held_back(ops, kind) ? CAUSE_KIND_HELD : CAUSE_KIND_UNSERVED, kind,
-                     "it refuses calls of kind %s", held);
+                     "it rejects calls to kind %s", held);
     }
 }
 
@@ -140,15 +140,16 @@ static void diagnose_entities(const Troupe__Rpc__NodeStatus *s, struct troubles 
 {
     if (s->crowded[0] != '\0')
         troubles_add(list, CAUSE_ENTITY_CROWDED, "",
-                     "%s is hot: up to %" PRIu64 " calls have waited for it at a time; it runs one "
-                     "after the other, so ask it for less, or spread it over several entities",
+                     "%s is hot: up to %" PRIu64
+                     " calls were queued for it. An entity runs one call at a time: send fewer "
+                     "calls, or split it into several entities",
                      s->crowded, s->mailbox_highest);
     if (s->entities_quarantined != 0)
-        troubles_add(list, CAUSE_ENTITIES_QUARANTINED, "",
-                     "%" PRIu64 " %s in quarantine, after crashes or for rows that make no state: "
-                     "see `troupe quarantine`",
-                     s->entities_quarantined,
-                     s->entities_quarantined == 1 ? "entity is" : "entities are");
+        troubles_add(
+            list, CAUSE_ENTITIES_QUARANTINED, "",
+            "%" PRIu64
+            " %s in quarantine because of crashes or invalid rows: see `troupe quarantine`",
+            s->entities_quarantined, s->entities_quarantined == 1 ? "entity is" : "entities are");
 }
 
 static void diagnose_tables(const struct ops *ops, struct troubles *list)
@@ -157,7 +158,7 @@ static void diagnose_tables(const struct ops *ops, struct troubles *list)
         const char *refusal = behind_refusal(ops->entities, i);
         if (refusal[0] != '\0')
             troubles_add(list, CAUSE_ROWS_REFUSED, ops->kinds->all[i].def->name,
-                         "rows have been refused for more than a minute, first those of %s",
+                         "rows have been rejected for more than a minute, starting with %s",
                          refusal);
     }
 }
@@ -170,7 +171,7 @@ static void diagnose_copies(const struct ops *ops, const Troupe__Rpc__NodeCopies
     uint64_t now_ms = ops->fx->now.wall_ms;
     if (c->partitions_awaited > 0)
         troubles_add(list, CAUSE_BACKUP_AWAITED, "",
-                     "%" PRIu32 " partitions wait until their backup has written what it holds",
+                     "%" PRIu32 " partitions are waiting for their backup to write its copies",
                      c->partitions_awaited);
     for (size_t i = 0; i < c->n_losses; i++) {
         const Troupe__Rpc__CopiesLoss *l = c->losses[i];
@@ -182,7 +183,7 @@ static void diagnose_copies(const struct ops *ops, const Troupe__Rpc__NodeCopies
                      l->partitions, span(now_ms > l->at_ms ? now_ms - l->at_ms : 0).text,
                      l->owner[0] == '\0' ? "(unknown)" : l->owner,
                      l->backup[0] == '\0' ? "(unknown)" : l->backup,
-                     l->backup_lived ? "did not write them in time" : "died, too",
+                     l->backup_lived ? "did not write them in time" : "also died",
                      l->first_partition);
     }
 }
@@ -197,12 +198,13 @@ static void diagnose_security(const struct ops *ops, const Troupe__Rpc__NodeStat
     if (s->security[0] != '\0')
         troubles_add(list, CAUSE_SECURITY, "", "%s", s->security);
     if (has_expired(ops))
-        troubles_add(list, CAUSE_CERTIFICATE_ENDED, "",
-                     "its certificate, or that of a CA, has expired %s ago: new connections fail",
-                     span((now_s - ends_s) * 1000).text);
+        troubles_add(
+            list, CAUSE_CERTIFICATE_ENDED, "",
+            "its certificate or a CA certificate has expired (%s ago): new connections fail",
+            span((now_s - ends_s) * 1000).text);
     else if (ends_s != 0 && ends_s - now_s < (uint64_t)CERTIFICATE_TOLD_DAYS * DAY_S)
         troubles_add(list, CAUSE_CERTIFICATE_ENDS, "",
-                     "its certificate, or that of a CA, expires in %s",
+                     "its certificate or a CA certificate expires in %s",
                      span((ends_s - now_s) * 1000).text);
 }
 
@@ -236,8 +238,8 @@ static void diagnose_cluster(const struct ops *ops, const Troupe__Rpc__NodeStatu
     for (size_t i = 0; i < s->n_waits; i++)
         if (s->waits[i]->partitions > 0)
             troubles_add(list, CAUSE_PARTITIONS_WAIT, s->waits[i]->node,
-                         "%" PRIu32 " partitions wait for %s, which is silent, and may serve them "
-                         "without the store",
+                         "%" PRIu32 " partitions wait for %s, which is unresponsive but may still "
+                         "serve them without the store",
                          s->waits[i]->partitions, s->waits[i]->node);
     /* A node that has no lease, or no store, does not know who owns what. */
     if (s->partitions_unowned != 0 && s->store_ok && ops->self->phase == RUNTIME_SERVING)

@@ -10,9 +10,8 @@
 
 /* ---- drain ---- */
 
-static const char nobody[] =
-    "there is no other active node that could take the partitions: start one, or "
-    "`troupe drain --cancel` another";
+static const char nobody[] = "there is no other active node to take the partitions: start one, or "
+                             "run `troupe drain --cancel` for a drained node";
 
 static struct troupe_bytes pack_state(const struct ops *ops, struct arena *arena)
 {
@@ -30,8 +29,8 @@ static bool begin(struct ops *ops, struct message *m, struct store_request *requ
     bool heir = !drain || members_has_heir(ops->members);
     if (ops->self->draining) {
         request_fail(ops->calls, m, TROUPE_FAILED_PRECONDITION, "%s",
-                     drain ? "the node is stopping: it gives its partitions away as it is"
-                           : "the node is stopping, which cannot be taken back: start it again");
+                     drain ? "the node is stopping and is already handing off its partitions"
+                           : "the node is stopping, which cannot be cancelled: start it again");
         return false;
     }
     if (drain && ops->self->drain_asked) {
@@ -44,7 +43,7 @@ static bool begin(struct ops *ops, struct message *m, struct store_request *requ
     }
     if (!ops->lease->held) {
         request_fail(ops->calls, m, TROUPE_UNAVAILABLE,
-                     "the node has no lease at the moment, and so nothing to give away: retry");
+                     "the node currently has no lease, so it has no partitions to hand off: retry");
         return false;
     }
     request->u.drain = (struct store_drain){
@@ -89,8 +88,8 @@ static void drain_done(struct ops *ops, struct message *m, const struct store_re
         request_fail(ops->calls, m, TROUPE_FAILED_PRECONDITION, "%s", nobody);
     else
         request_fail(ops->calls, m, TROUPE_UNAVAILABLE,
-                     "the store has not written it down: %s. Try again",
-                     ours ? request->errmsg : "the node has registered anew");
+                     "the store did not record the change: %s. Try again",
+                     ours ? request->errmsg : "the node has registered again");
 }
 
 const struct node_answer ops__drain = {.op = STORE_DRAIN, .begin = begin_drain, .done = drain_done};

@@ -49,17 +49,16 @@ static uint32_t may_live(const struct ops *ops, const struct node_info *n, char 
         return 0;
     if (silent_ms < need_ms) {
         snprintf(why, WHY_BYTES,
-                 "%s may live: it has not been seen silent for longer than %" PRIu64
-                 " ms, and %" PRIu64 " are needed",
+                 "%s may be alive: it has been silent for only %" PRIu64
+                 " ms of the required %" PRIu64 " ms",
                  n->name, silent_ms, need_ms);
         return (uint32_t)(need_ms - silent_ms);
     }
     if (node_is_live(n) && n->generation >= n->row_generation) {
-        snprintf(
-            why, WHY_BYTES,
-            "%s lives: it does not renew its lease, but it answers other nodes, at %s. Stop it "
-            "first",
-            n->name, n->gossip);
+        snprintf(why, WHY_BYTES,
+                 "%s is alive: it is not renewing its lease, but it responds to other nodes at %s. "
+                 "Stop it first",
+                 n->name, n->gossip);
         return ASK_AGAIN_MS;
     }
     return 0;
@@ -76,18 +75,19 @@ static void evict_holder(struct ops *ops, struct message *m)
     char why[WHY_BYTES];
     if (ops->self->phase != RUNTIME_STARTING || ops->lease->held || other->generation == 0) {
         request_fail(ops->calls, m, TROUPE_FAILED_PRECONDITION,
-                     "%s is the node that you ask, and alive: to have it gone, stop it (SIGTERM "
-                     "moves its partitions first), or `troupe drain %s`",
+                     "%s is alive and is handling this request: stop it (SIGTERM moves its "
+                     "partitions first), or run `troupe drain %s`",
                      ops->self->config.name, ops->self->config.name);
     } else if (silent_ms < need_ms) {
         snprintf(why, sizeof why,
-                 "the run that holds the name %s may live: it has been silent for %" PRIu64
-                 " ms, and %" PRIu64 " are needed",
+                 "the run that holds the name %s may be alive: it has been silent for only %" PRIu64
+                 " ms of the required %" PRIu64 " ms",
                  ops->self->config.name, silent_ms, need_ms);
         answer(ops, m, "watched", why, (uint32_t)(need_ms - silent_ms), &holder);
     } else {
-        log_add(ops->fx, RUNTIME_WARN, "an operator gives the run up that holds this node's name",
-                "name", ops->self->config.name, NULL);
+        log_add(ops->fx, RUNTIME_WARN,
+                "an operator evicted the earlier run that holds this node's name", "name",
+                ops->self->config.name, NULL);
         ownership_part_give_up_holder(ops->ownership_part);
         answer(ops, m, "evicted", "", 0, &holder);
     }
@@ -105,7 +105,7 @@ static const char *read_name(struct ops *ops, struct message *m)
             return name;
     }
     request_fail(ops->calls, m, TROUPE_INVALID_ARGUMENT,
-                 "the payload is no EvictRequest: {\"node\": \"n2\"}");
+                 "the payload is not a valid EvictRequest: {\"node\": \"n2\"}");
     return NULL;
 }
 
@@ -117,14 +117,14 @@ static void lives_without_lease(struct ops *ops, struct message *m, const struct
     uint64_t silent_ms = failover_seen_for_ns(ops->ownership_part, n->row_since_ns) / NS_PER_MS;
     if (silent_ms < silence_ms(ops, ops->self->config.lease_ttl_ms)) {
         snprintf(why, WHY_BYTES,
-                 "%s has lost its lease just now, and the others do not know yet whether it lives",
+                 "%s has just lost its lease; the other nodes do not know yet whether it is alive",
                  n->name);
         answer(ops, m, "watched", why, ASK_AGAIN_MS, n);
         return;
     }
     request_fail(ops->calls, m, TROUPE_FAILED_PRECONDITION,
-                 "%s has been evicted before, or has left, and lives all the same: it answers "
-                 "other nodes, at %s, and takes its name again. Stop it first",
+                 "%s was evicted or has left, but is still alive: it responds to other nodes at %s "
+                 "and will register again. Stop it first",
                  n->name, n->gossip);
 }
 
@@ -140,8 +140,8 @@ static bool begin_evict(struct ops *ops, struct message *m, struct store_request
     }
     if (!ops->lease->held) {
         request_fail(ops->calls, m, TROUPE_UNAVAILABLE,
-                     "this node, %s, has no lease at the moment, and may evict nobody: ask "
-                     "another one, or see why in `troupe status`",
+                     "this node, %s, has no lease and cannot evict nodes: use another node, or "
+                     "check `troupe status`",
                      ops->self->config.name);
         return false;
     }
@@ -161,7 +161,7 @@ static bool begin_evict(struct ops *ops, struct message *m, struct store_request
     struct arena *arena = &LIST_ENTRY(request, struct store_slot, request)->arena;
     const char *target = arena_printf(arena, "%s", name);
     if (target == NULL) {
-        request_fail(ops->calls, m, TROUPE_RESOURCE_EXHAUSTED, "no memory: retry");
+        request_fail(ops->calls, m, TROUPE_RESOURCE_EXHAUSTED, "out of memory: retry");
         return false;
     }
     request->u.evict = (struct store_evict){.name = ops->self->config.name,
@@ -176,8 +176,7 @@ static bool begin_evict(struct ops *ops, struct message *m, struct store_request
 static void given_up(struct ops *ops, const struct store_evict *evict)
 {
     uint32_t node = nodes_find(&ops->members->nodes, troupe_bytes_of(evict->target));
-    log_add(ops->fx, RUNTIME_WARN, "a node is evicted by an operator: it is gone for good", "node",
-            evict->target, NULL);
+    log_add(ops->fx, RUNTIME_WARN, "an operator evicted a node", "node", evict->target, NULL);
     if (evict->target_generation != 0)
         failover_given_up(ops->ownership_part, node, evict->target_generation);
     ops__changed(ops);
@@ -193,21 +192,19 @@ static void evict_done(struct ops *ops, struct message *m, const struct store_re
         return;
     if (done)
         answer(ops, m, "evicted",
-               e->target_generation == 0 ? "it had no lease any more: if it still runs, it comes "
-                                           "back by itself; stop it then"
-                                         : "",
+               e->target_generation == 0
+                   ? "it no longer had a lease: if it is still running, stop it, or it will rejoin"
+                   : "",
                0, NULL);
     else if (request->error != 0)
         request_fail(ops->calls, m, TROUPE_UNAVAILABLE,
-                     "the store has not written it down: %s. Try again", request->errmsg);
+                     "the store did not record the change: %s. Try again", request->errmsg);
     else if (e->target_generation != 0)
         request_fail(ops->calls, m, TROUPE_ABORTED,
-                     "%s has renewed its lease just now, or is another run by now: it lives",
-                     e->target);
+                     "%s is alive: it has just renewed its lease or restarted", e->target);
     else
         request_fail(ops->calls, m, TROUPE_NOT_FOUND,
-                     "the store knows of no node %s that could be missing: see `troupe members` "
-                     "and `troupe status`",
+                     "the store has no node %s to evict: see `troupe members` and `troupe status`",
                      e->target);
 }
 

@@ -13,15 +13,14 @@ static bool begin_forget(struct ops *ops, struct message *m, struct store_reques
     if (in == NULL)
         return false;
     if (in->node[0] == '\0' || strlen(in->node) > STORE_NAME_BYTES_MAX) {
-        request_fail(ops->calls, m, TROUPE_INVALID_ARGUMENT, "the name of a node has 1 to %d bytes",
+        request_fail(ops->calls, m, TROUPE_INVALID_ARGUMENT, "a node name must be 1 to %d bytes",
                      STORE_NAME_BYTES_MAX);
         return false;
     }
     if (strcmp(in->node, ops->self->config.name) == 0 || !ops->lease->held) {
         request_fail(ops->calls, m, TROUPE_FAILED_PRECONDITION,
-                     ops->lease->held ? "%s is the node that you ask, and alive"
-                                      : "%s has no lease at the moment, and may forget nobody: "
-                                        "ask another node",
+                     ops->lease->held ? "%s is alive and is handling this request"
+                                      : "%s has no lease and cannot forget nodes: use another node",
                      ops->self->config.name);
         return false;
     }
@@ -29,7 +28,7 @@ static bool begin_forget(struct ops *ops, struct message *m, struct store_reques
     struct arena *arena = &LIST_ENTRY(request, struct store_slot, request)->arena;
     const char *target = arena_printf(arena, "%s", in->node);
     if (target == NULL) {
-        request_fail(ops->calls, m, TROUPE_RESOURCE_EXHAUSTED, "no memory: retry");
+        request_fail(ops->calls, m, TROUPE_RESOURCE_EXHAUSTED, "out of memory: retry");
         return false;
     }
     request->u.evict = (struct store_evict){.name = ops->self->config.name,
@@ -45,8 +44,7 @@ static void forget(struct ops *ops, const char *name)
         members_node(ops->members, nodes_find(&ops->members->nodes, troupe_bytes_of(name)));
     if (n != NULL)
         n->forgotten_generation = n->generation + 1;
-    log_add(ops->fx, RUNTIME_INFO, "an operator has the name of a node forgotten", "node", name,
-            NULL);
+    log_add(ops->fx, RUNTIME_INFO, "an operator removed a node's name", "node", name, NULL);
     ops__changed(ops);
 }
 
@@ -61,11 +59,11 @@ static void forget_done(struct ops *ops, struct message *m, const struct store_r
     out.node = pack_text(e->target);
     if (request->error != 0)
         request_fail(ops->calls, m, TROUPE_UNAVAILABLE,
-                     "the store has not written it down: %s. Try again", request->errmsg);
+                     "the store did not record the change: %s. Try again", request->errmsg);
     else if (!e->evicted)
         request_fail(ops->calls, m, TROUPE_FAILED_PRECONDITION,
-                     "%s is not forgotten: it lives, or may live, or owns partitions, or there is "
-                     "no such node. If it is gone for good: `troupe evict %s` first",
+                     "cannot forget %s: it may be alive, owns partitions, or does not exist. If it "
+                     "is gone permanently, run `troupe evict %s` first",
                      e->target, e->target);
     else
         request_finish_packed(ops->calls, m, pack_message(m->request->arena, &out.base));

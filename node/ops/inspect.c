@@ -141,6 +141,6 @@ void ops__stop(struct ops *ops, struct message *m)
         return;
     }
     request_fail(ops->calls, m, TROUPE_FAILED_PRECONDITION,
-                 "the entity does not run on this node, %s: `inspect` tells where it is",
+                 "the entity is not running on this node, %s: use `inspect` to find its owner",
                  ops->self->config.name);
 }

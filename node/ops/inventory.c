@@ -29,7 +29,7 @@ static const void *read(struct ops *ops, struct message *m, struct store_request
     ProtobufCMessage *message;
     if (unpack_message(arena_of(request), descriptor, message_payload(m), &message) == 0)
         return message;
-    request_fail(ops->calls, m, TROUPE_INVALID_ARGUMENT, "the payload is no %s",
+    request_fail(ops->calls, m, TROUPE_INVALID_ARGUMENT, "the payload is not a valid %s",
                  descriptor->short_name);
     return NULL;
 }
@@ -79,7 +79,8 @@ static bool begin_list(struct ops *ops, struct message *m, struct store_request 
         request_fail(ops->calls, m, TROUPE_INVALID_ARGUMENT, "%s", why);
     else if (list->rows_max > STORE_LIST_MAX || list->older_ms >> 42 != 0)
         request_fail(ops->calls, m, TROUPE_INVALID_ARGUMENT,
-                     "at most %d rows at once, and ages below 2^42 ms", STORE_LIST_MAX);
+                     "expected at most %d rows per request, and ages below 2^42 ms",
+                     STORE_LIST_MAX);
     else
         return in->after.len == 0 ||
                make_key(ops, m, in->kind[0] != '\0' ? in->kind : in->after_kind, in->after,
@@ -140,8 +141,8 @@ static bool begin_export(struct ops *ops, struct message *m, struct store_reques
         return false;
     struct store_key *keys = arena_calloc(arena_of(request), in->n_ids + 1, sizeof *keys);
     if (in->n_ids > LIST_ROWS || keys == NULL) {
-        request_fail(ops->calls, m, TROUPE_RESOURCE_EXHAUSTED, "at most %d entities at once",
-                     LIST_ROWS);
+        request_fail(ops->calls, m, TROUPE_RESOURCE_EXHAUSTED,
+                     "expected at most %d entities per request", LIST_ROWS);
         return false;
     }
     for (size_t i = 0; i < in->n_ids; i++)
@@ -221,17 +222,17 @@ static bool begin_sweep(struct ops *ops, struct message *m, struct store_request
     if (in == NULL)
         return false;
     if (in->older_ms < older_ms_min(ops) || in->older_ms >> 42 != 0) {
-        request_fail(ops->calls, m, TROUPE_INVALID_ARGUMENT,
-                     "nothing was removed: what was deleted less than %llu h ago is still needed. "
-                     "It keeps late retries from being executed again, and late writes from "
-                     "bringing the entity back",
-                     (unsigned long long)(older_ms_min(ops) / 3600000));
+        request_fail(
+            ops->calls, m, TROUPE_INVALID_ARGUMENT,
+            "nothing was removed: records of deletions from less than %llu h ago are still needed. "
+            "They stop late retries from running again and late writes from recreating the entity",
+            (unsigned long long)(older_ms_min(ops) / 3600000));
         return false;
     }
     struct store_key *keys = arena_calloc(arena_of(request), in->n_entities + 1, sizeof *keys);
     if (in->n_entities > STORE_LIST_MAX || keys == NULL) {
-        request_fail(ops->calls, m, TROUPE_RESOURCE_EXHAUSTED, "at most %d entities at once",
-                     STORE_LIST_MAX);
+        request_fail(ops->calls, m, TROUPE_RESOURCE_EXHAUSTED,
+                     "expected at most %d entities per request", STORE_LIST_MAX);
         return false;
     }
     for (size_t i = 0; i < in->n_entities; i++)

@@ -114,7 +114,8 @@ static bool read_name(struct ops *ops, struct message *m, struct troupe_bytes *n
     ProtobufCMessage *message;
     if (unpack_message(m->request->arena, &troupe__rpc__forget_kind__descriptor,
                        m->request->rpc->calls[m->index].payload, &message) != 0) {
-        request_fail(ops->calls, m, TROUPE_INVALID_ARGUMENT, "the payload is no ForgetKind");
+        request_fail(ops->calls, m, TROUPE_INVALID_ARGUMENT,
+                     "the payload is not a valid ForgetKind");
         return false;
     }
     *name = troupe_bytes_of(((const Troupe__Rpc__ForgetKind *)(void *)message)->name);
@@ -133,18 +134,19 @@ static bool begin_forget(struct ops *ops, struct message *m, struct store_reques
     const char *has = kinds_holder(ops->kinds, name), *was, *is;
     if (!kinds_find(o->open, name, &version))
         request_fail(ops->calls, m, TROUPE_NOT_FOUND,
-                     "no kind '%.*s' has opened in this cluster: `troupe kinds`", (int)name.len,
-                     (const char *)name.data);
+                     "no kind '%.*s' has been opened in this cluster: see `troupe kinds`",
+                     (int)name.len, (const char *)name.data);
     else if (has != NULL)
         request_fail(ops->calls, m, TROUPE_FAILED_PRECONDITION,
-                     "node %s has kind %.*s, or does not tell: start the nodes without it first",
+                     "node %s has kind %.*s, or does not report its kinds: restart the nodes "
+                     "without the kind first",
                      has, (int)name.len, (const char *)name.data);
     else if (!ops->lease->held)
         request_fail(ops->calls, m, TROUPE_UNAVAILABLE,
                      "the node has no lease at the moment: retry");
     else if ((was = arena_printf(arena, "%s", o->open)) == NULL ||
              (is = kinds_without(o->open, name, arena)) == NULL)
-        request_fail(ops->calls, m, TROUPE_RESOURCE_EXHAUSTED, "no memory: retry");
+        request_fail(ops->calls, m, TROUPE_RESOURCE_EXHAUSTED, "out of memory: retry");
     else {
         request->u.kinds = (struct store_kinds){.name = ops->self->config.name,
                                                 .generation = ops->self->generation,

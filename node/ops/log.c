@@ -69,7 +69,7 @@ void ops__log(struct ops *ops, struct message *m)
         return;
     if (level == 4)
         request_fail(ops->calls, m, TROUPE_INVALID_ARGUMENT,
-                     "there is no level '%.40s': they are debug, info, warn and error", in->level);
+                     "unknown level '%.40s': expected debug, info, warn or error", in->level);
     else
         request_finish_packed(ops->calls, m, pack_log(ops, in, level, m->request->arena));
 }

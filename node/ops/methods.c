@@ -124,7 +124,7 @@ void ops__methods(struct ops *ops, struct message *m)
     if (unpack_message(arena, &troupe__rpc__methods_request__descriptor, message_payload(m),
                        &message) != 0) {
         request_fail(ops->calls, m, TROUPE_INVALID_ARGUMENT,
-                     "the payload is no MethodsRequest: {\"kind\": \"venue\"}");
+                     "the payload is not a valid MethodsRequest: {\"kind\": \"venue\"}");
         return;
     }
     const Troupe__Rpc__MethodsRequest *wanted = (const void *)message;

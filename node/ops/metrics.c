@@ -11,7 +11,7 @@ const void *ops__read(struct ops *ops, struct message *m,
     ProtobufCMessage *message;
     if (unpack_message(m->request->arena, descriptor, message_payload(m), &message) == 0)
         return message;
-    request_fail(ops->calls, m, TROUPE_INVALID_ARGUMENT, "the payload is no %s: %s",
+    request_fail(ops->calls, m, TROUPE_INVALID_ARGUMENT, "the payload is not a valid %s: %s",
                  descriptor->short_name, example);
     return NULL;
 }

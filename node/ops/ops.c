@@ -27,7 +27,7 @@ static void reload(struct ops *ops, struct message *m)
     out.node = pack_text(ops->self->config.name);
     out.workers = count_own_workers(ops);
     ops->reloads = true;
-    log_add(ops->fx, RUNTIME_INFO, "an operator has the node reload", NULL);
+    log_add(ops->fx, RUNTIME_INFO, "an operator requested a reload", NULL);
     request_finish_packed(ops->calls, m, pack_message(m->request->arena, &out.base));
 }
 
@@ -179,7 +179,7 @@ static void call(void *owner, struct message *m)
     bool acts = method != NULL && method->acts;
     if (m->request->from_peer && acts) /* who has a node's key must not operate others */
         request_fail(ops->calls, m, TROUPE_PERMISSION_DENIED,
-                     "not executed: that is for clients, on the port for clients");
+                     "not executed: this method is available only on the client port");
     else if (++m->request->node_calls_n > NODE_CALLS_MAX)
         request_fail(ops->calls, m, TROUPE_RESOURCE_EXHAUSTED,
                      "not executed: at most %d calls to $node in one batch: send the others in "

@@ -6,7 +6,7 @@
 static bool begin_planned(struct ops *ops, struct message *m, struct store_request *request)
 {
     ProtobufCMessage *message;
-    const char *why = "the payload is no PlannedRequest";
+    const char *why = "the payload is not a valid PlannedRequest";
     /* The caller may be gone when the store answers. */
     struct arena *arena = &LIST_ENTRY(request, struct store_slot, request)->arena;
     if (unpack_message(arena, &troupe__rpc__planned_request__descriptor, message_payload(m),

@@ -107,7 +107,7 @@ static const char *read_key(const struct message *m, struct store_key *key)
     const char *why = NULL;
     if (unpack_message(m->request->arena, &troupe__rpc__release_request__descriptor,
                        message_payload(m), &message) != 0)
-        return "the payload is no ReleaseRequest";
+        return "the payload is not a valid ReleaseRequest";
     const Troupe__Rpc__ReleaseRequest *in =
         (const Troupe__Rpc__ReleaseRequest *)(const void *)message;
     *key = (struct store_key){.kind = troupe_bytes_of(in->kind),
@@ -120,8 +120,8 @@ static bool begin_release(struct ops *ops, struct message *m, struct store_reque
     struct store_key *key = &request->u.release.key;
     const char *why = read_key(m, key);
     if (why != NULL) {
-        request_fail(ops->calls, m, TROUPE_INVALID_ARGUMENT, "release takes a kind and an id: %s",
-                     why);
+        request_fail(ops->calls, m, TROUPE_INVALID_ARGUMENT,
+                     "release requires a kind and an id: %s", why);
         return false;
     }
     /* The caller may be gone when the store answers. */
@@ -131,7 +131,7 @@ static bool begin_release(struct ops *ops, struct message *m, struct store_reque
     key->id = arena_copy(arena, key->id);
     if (key->kind.data != NULL && key->id.data != NULL)
         return true;
-    request_fail(ops->calls, m, TROUPE_RESOURCE_EXHAUSTED, "no memory: retry");
+    request_fail(ops->calls, m, TROUPE_RESOURCE_EXHAUSTED, "out of memory: retry");
     return false;
 }
 
@@ -159,7 +159,8 @@ void ops__release_kind(struct ops *ops, struct message *m)
     if (in == NULL)
         return;
     if (name_check_kind(troupe_bytes_of(in->kind), &why) != 0) {
-        request_fail(ops->calls, m, TROUPE_INVALID_ARGUMENT, "release_kind takes a kind: %s", why);
+        request_fail(ops->calls, m, TROUPE_INVALID_ARGUMENT, "release_kind requires a kind: %s",
+                     why);
         return;
     }
     Troupe__Rpc__Release out = TROUPE__RPC__RELEASE__INIT;

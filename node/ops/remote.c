@@ -48,7 +48,7 @@ static void answer(struct ops *ops, const struct remote *r, struct message *m)
         return;
     }
     if (reply->status != TROUPE_OK || reply->results_n != 1) {
-        request_fail(ops->calls, m, TROUPE_UNAVAILABLE, "node %s refuses the question: %.*s",
+        request_fail(ops->calls, m, TROUPE_UNAVAILABLE, "node %s rejected the request: %.*s",
                      r->name, (int)reply->message.len, (const char *)reply->message.data);
         return;
     }
@@ -112,7 +112,7 @@ static void ask(struct ops *ops, struct message *m, const struct node_info *node
     uint64_t left_ms = until > now ? (until - now) / NS_PER_MS : 0;
     if (r == NULL) {
         request_fail(ops->calls, m, TROUPE_RESOURCE_EXHAUSTED,
-                     "too many questions to other nodes are under way: retry later");
+                     "too many requests to other nodes are in flight: retry later");
         return;
     }
     node_is_asked(node, &r->peer);
@@ -146,19 +146,19 @@ void ops__pass_on(struct ops *ops, struct message *m, bool acts)
     int len = (int)(id.len < STORE_NAME_BYTES_MAX ? id.len : STORE_NAME_BYTES_MAX);
     if (m->request->from_peer)
         request_fail(ops->calls, m, TROUPE_UNAVAILABLE,
-                     "this is node %s, and not %.*s: has that one moved? Retry",
+                     "this is node %s, not %.*s, whose address may have changed: retry",
                      ops->self->config.name, len, (const char *)id.data);
     else if (node == NULL)
-        request_fail(ops->calls, m, TROUPE_NOT_FOUND,
-                     "there is no node '%.*s': `troupe members` lists them, and `self` is the one "
-                     "that you ask",
-                     len, (const char *)id.data);
+        request_fail(
+            ops->calls, m, TROUPE_NOT_FOUND,
+            "there is no node '%.*s': see `troupe members`, or use `self` for the connected node",
+            len, (const char *)id.data);
     else if (!node_is_live(node) || node->peer[0] == '\0')
         request_fail(ops->calls, m, TROUPE_UNAVAILABLE, "node %s is gone", node->name);
     else if (acts)
         request_fail(ops->calls, m, TROUPE_FAILED_PRECONDITION,
-                     "not executed: nodes do not pass that on. Ask %s itself, at %s", node->name,
-                     node->address);
+                     "not executed: this method is not forwarded. Call %s directly at %s",
+                     node->name, node->address);
     else
         ask(ops, m, node);
 }

@@ -46,7 +46,7 @@ void ops__log_level(struct ops *ops, struct message *m)
         return;
     if (!outside->set_log_level(in->level, in->for_ms)) {
         request_fail(ops->calls, m, TROUPE_INVALID_ARGUMENT,
-                     "there is no level '%.40s': they are debug, info, warn and error", in->level);
+                     "unknown level '%.40s': expected debug, info, warn or error", in->level);
         return;
     }
     Troupe__Rpc__LogLevel out = log_level_of(outside);

@@ -244,10 +244,9 @@ static bool list_locked(const struct ops *ops, struct arena *arena, struct store
 {
     out->doing = "saving some of its entities";
     out->for_ms = entities_locked_ms(ops->entities);
-    out->why = arena_printf(arena,
-                            "somebody has locked their rows in the database (%s); end that "
-                            "session",
-                            entities_locked_by(ops->entities));
+    out->why =
+        arena_printf(arena, "another database session has locked their rows (%s); end that session",
+                     entities_locked_by(ops->entities));
     return out->why != NULL;
 }
 

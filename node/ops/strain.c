@@ -56,12 +56,12 @@ static void judge_refusals(const struct strain_sums *s, struct troubles *list)
         [STRAIN_MEMORY] = "its entities need more than memory-max; raise memory-max",
         [STRAIN_ENTITIES] = "more entities are in use than entities-max; raise entities-max",
         [STRAIN_RPC_MEMORY] = ("requests and replies need more than rpc-memory-max; raise "
-                               "rpc-memory-max, send less at once"),
+                               "rpc-memory-max, send smaller batches"),
     };
     for (size_t i = 0; i < STRAIN_LIMITS; i++)
         if (s->refused[i] > 0)
             troubles_add(list, CAUSE_MEMORY_SHORT, "",
-                         "it refuses calls for lack of memory (%" PRIu64
+                         "it rejects calls for lack of memory (%" PRIu64
                          " in the last %d s): %s, or add a node",
                          s->refused[i], STRAIN_SECONDS, advice[i]);
 }
@@ -69,20 +69,20 @@ static void judge_refusals(const struct strain_sums *s, struct troubles *list)
 void strain_judge_copies(const struct strain_sums *s, struct troubles *list)
 {
     static const char *const reasons[FALLBACKS] = {
-        [FALLBACK_ALONE] = "there is no other node that could be the backup",
+        [FALLBACK_ALONE] = "there is no other node to act as the backup",
         [FALLBACK_UNPAIRED] = "their partitions had no backup yet, or were changing it",
-        [FALLBACK_OLD_PEER] = "the backup's version keeps no copies; upgrade it",
+        [FALLBACK_OLD_PEER] = "the backup's version does not support replication; upgrade it",
         [FALLBACK_LARGE] = "states above 64 KiB are not copied",
         [FALLBACK_SLOW] = "the backup did not confirm in time",
-        [FALLBACK_NO_ROOM] = "the backup has no room; raise copies-max",
+        [FALLBACK_NO_ROOM] = "the backup is full; raise copies-max",
     };
     if (s->trail_full > 0)
-        troubles_add(list, CAUSE_TRAIL_FULL, "",
-                     "its trail had no room or time for %" PRIu64
-                     " changes in the last %d s, so their replies waited for the store: raise "
-                     "trail-max, make room in run-folder, or, if its log names a kind, have that "
-                     "one's states made smaller",
-                     s->trail_full, STRAIN_SECONDS);
+        troubles_add(
+            list, CAUSE_TRAIL_FULL, "",
+            "its trail could not record %" PRIu64
+            " changes in the last %d s, so their replies waited for the store: raise trail-max, "
+            "free space in run-folder or, if the log names a kind, reduce its state size",
+            s->trail_full, STRAIN_SECONDS);
     for (size_t i = 0; i < FALLBACKS; i++)
         if (s->fallbacks[i] > 0)
             troubles_add(list, CAUSE_REPLICA_AS_DURABLE, "",
@@ -116,8 +116,8 @@ static void judge_commits(const struct strain_sums *s, uint64_t slow_commit_ms,
                  "(slow-commit is %" PRIu64 " ms)",
                  s->commit_mean_us / 1000,
                  root.cause == CAUSE_COMMITS_SLOW
-                     ? "look at the database's disk and load, and at the network between"
-                     : "the node itself is busy, so it need not be the database",
+                     ? "check the database's disk and load, and the network"
+                     : "the node itself is busy, so the database may not be the cause",
                  slow_commit_ms);
 }
 
@@ -129,15 +129,16 @@ void strain_judge(const struct strain_sums *s, uint64_t slow_commit_ms, uint64_t
     if (s->late_seconds >= STRAIN_LOOP_SECONDS)
         troubles_add(list, root.cause, root.subject,
                      "its event loop is up to %" PRIu64
-                     " ms late: the machine has too little processor "
-                     "time for it, or a callback blocks (its log names slow ones)",
+                     " ms late: the node is short of CPU time, or a callback is blocking (the log "
+                     "names slow callbacks)",
                      s->loop_lag_us / 1000);
     judge_commits(s, slow_commit_ms, list);
     root = root_of(list, CAUSE_CALLS_SLOW);
     if (slow_call_ms != 0 && s->slow_calls >= STRAIN_CALLS_MIN &&
         s->slow_calls * STRAIN_CALLS_PART >= s->calls)
         troubles_add(list, root.cause, root.subject,
-                     "%" PRIu64 " calls took longer than %" PRIu64 " ms in the last %d s: its log "
-                     "says where the time of the slowest went, `troupe top` what keeps it busy",
+                     "%" PRIu64 " calls took longer than %" PRIu64
+                     " ms in the last %d s: see its log for the timing of the slowest, and `troupe "
+                     "top` for the load",
                      s->slow_calls, slow_call_ms, STRAIN_SECONDS);
 }

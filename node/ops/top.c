@@ -164,7 +164,7 @@ void ops__top(struct ops *ops, struct message *m)
     size_t limit = in->limit == 0 ? LIMIT_DEFAULT : in->limit < LIMIT_MAX ? in->limit : LIMIT_MAX;
     if (by == BY_NOTHING)
         request_fail(ops->calls, m, TROUPE_INVALID_ARGUMENT,
-                     "`by` is time, calls or bytes, not '%.40s'", in->by);
+                     "`by` must be time, calls or bytes, not '%.40s'", in->by);
     else
         request_finish_packed(ops->calls, m, pack_top(ops, by, limit, m->request->arena));
 }

@@ -9,105 +9,103 @@ enum { FIRST_MAX = 8, TEXT_BYTES = 2048 };
 
 static const char NOTE[] = "note", DEGRADED[] = "degraded", CRITICAL[] = "critical";
 static const char NO_RESTART[] =
-    "Do not restart nodes meanwhile: changes that are only in their memory would be lost.";
+    "Do not restart nodes during the outage: unsaved changes could be lost.";
 static const char NO_EVICTION[] =
-    "Do not evict a node that may still run: two nodes could answer for one entity.";
+    "Do not evict a node that may still be running: two nodes could serve one entity.";
 
 const struct cause_info causes[CAUSES] = {
-    [CAUSE_STORE_AWAY] = {"store_away", CRITICAL, "The database cannot be reached",
-                          "Start the database, or mend the way to it. The nodes go on by "
-                          "themselves when it is back.",
-                          NO_RESTART},
-    [CAUSE_STORE_FULL] = {"store_full", CRITICAL, "The database's disk is full",
-                          "Free some space, or enlarge the disk. The nodes then save what has "
-                          "gathered.",
-                          "Do not delete the database's write-ahead log, and do not restart nodes "
-                          "meanwhile: changes would be lost."},
-    [CAUSE_STORE_FAILS] = {"store_fails", CRITICAL, "The database does not do what it is asked",
-                           "Look at the database's locks, load and log. The nodes keep trying.",
+    [CAUSE_STORE_AWAY] =
+        {"store_away", CRITICAL, "The database cannot be reached",
+         "Start the database, or fix the network path to it. The nodes resume automatically.",
+         NO_RESTART},
+    [CAUSE_STORE_FULL] =
+        {"store_full", CRITICAL, "The database's disk is full",
+         "Free some space, or enlarge the disk. The nodes then save their pending changes.",
+         "Do not delete the database's write-ahead log or restart nodes: changes would be lost."},
+    [CAUSE_STORE_FAILS] = {"store_fails", CRITICAL, "Database requests are failing",
+                           "Check the database's locks, load and log. The nodes keep retrying.",
                            NO_RESTART},
-    [CAUSE_NOT_SERVING] = {"not_serving", CRITICAL, "A node does not serve",
-                           "If it lasts, read the node's log: it says what the node waits for.",
+    [CAUSE_NOT_SERVING] = {"not_serving", CRITICAL, "A node is not serving",
+                           "If this persists, check the node's log to see what it is waiting for.",
                            ""},
     [CAUSE_NAME_TAKEN] = {"name_taken", DEGRADED, "A node's name is still in use",
-                          "Give each node a name of its own.", NO_EVICTION},
+                          "Give each node a unique name.", NO_EVICTION},
     [CAUSE_DRAINED] = {"drained", NOTE, "A node is drained",
-                       "Stop it when it has no partitions left, or take it back.", ""},
-    [CAUSE_KIND_LACKING] = {"kind_lacking", DEGRADED, "A node lacks a kind",
+                       "Stop it when it has no partitions left, or cancel the drain.", ""},
+    [CAUSE_KIND_LACKING] = {"kind_lacking", DEGRADED, "A node is missing a kind",
                             "Start it with the same kinds as the others.", ""},
     [CAUSE_KIND_CLOSED] = {"kind_closed", DEGRADED, "A kind is not on all nodes yet",
-                           "Start the other nodes with it, too.", "", "kind"},
-    [CAUSE_KIND_HELD] = {"kind_held", CRITICAL, "Entities of a kind crash in numbers",
-                         "If the kind was changed lately, go back to the version before. The log "
-                         "has the first crashes.",
-                         "Do not drain or restart nodes for it: the fault follows the entities.",
-                         "kind"},
+                           "Deploy the kind to the other nodes.", "", "kind"},
+    [CAUSE_KIND_HELD] =
+        {"kind_held", CRITICAL, "Many entities of a kind are crashing",
+         "If the kind changed recently, roll it back. The log shows the first crashes.",
+         "Do not drain or restart nodes: the entities will crash on any node.", "kind"},
     [CAUSE_KIND_UNSERVED] = {"kind_unserved", CRITICAL, "No node runs a kind",
-                             "`troupe kinds` shows which node has what.", "", "kind"},
+                             "`troupe kinds` lists the kinds of each node.", "", "kind"},
     [CAUSE_KIND_BUSY] = {"kind_busy", DEGRADED, "Slow handlers keep a node busy",
-                         "Call the entity less often, or have its handler shortened.",
-                         "Do not add or restart nodes for one entity: it runs on one node, "
-                         "wherever that is.",
+                         "Call the entity less often, or make its handler faster.",
+                         "Do not add or restart nodes: an entity always runs on a single node.",
                          "kind"},
-    [CAUSE_MEMORY_SHORT] = {"memory_short", DEGRADED, "Calls are refused for lack of memory",
-                            "Raise the limit that is named, or add a node.",
-                            "Do not raise it beyond what the machine or the container has."},
+    [CAUSE_MEMORY_SHORT] = {"memory_short", DEGRADED, "Calls are rejected for lack of memory",
+                            "Raise the reported limit, or add a node.",
+                            "Do not raise it above the memory of the machine or container."},
     [CAUSE_COMMITS_SLOW] = {"commits_slow", DEGRADED, "The database is slow",
-                            "Look at its disk and load, and at the network.",
-                            "Do not add nodes for it: they share the database."},
-    [CAUSE_OVERLOADED] = {"overloaded", DEGRADED, "A node has too little processor time",
-                          "Take load off its machine, raise its limit, or add a node.",
-                          "Do not begin with the database: a busy node makes commits look slow."},
+                            "Check its disk and load, and the network.",
+                            "Do not add nodes: they share the database."},
+    [CAUSE_OVERLOADED] = {"overloaded", DEGRADED, "A node is short of CPU time",
+                          "Reduce the load on its machine, raise its CPU limit, or add a node.",
+                          "Do not tune the database first: a busy node makes commits look slow."},
     [CAUSE_CALLS_SLOW] = {"calls_slow", DEGRADED, "Calls are slow",
-                          "Look for the largest part of a slow call in the node's log.", ""},
+                          "Check the node's log to see where slow calls spend their time.", ""},
     [CAUSE_ENTITY_CROWDED] = {"entity_crowded", NOTE, "Many calls wait for one entity",
                               "`troupe top` shows which methods are called.",
-                              "Do not add nodes for one entity: it runs on one of them."},
-    [CAUSE_ENTITIES_QUARANTINED] = {"entities_quarantined", NOTE, "Entities are in quarantine",
-                                    "`troupe quarantine` names them, and says why.",
-                                    "Do not release one that has ended a node before its code is "
-                                    "mended."},
-    [CAUSE_ROWS_REFUSED] = {"rows_refused", DEGRADED, "A table refuses rows of a kind",
-                            "Mend what the reason names. The rows are tried again within 5 "
-                            "minutes, or at once by `troupe map rebuild KIND`.",
-                            "Do not restart nodes for it: the entities are saved.", "kind"},
+                              "Do not add nodes: an entity always runs on a single node."},
+    [CAUSE_ENTITIES_QUARANTINED] =
+        {"entities_quarantined", NOTE, "Entities are in quarantine",
+         "`troupe quarantine` lists them with the reasons.",
+         "Do not release an entity that crashed a node until its code is fixed."},
+    [CAUSE_ROWS_REFUSED] = {"rows_refused", DEGRADED, "A table rejects rows of a kind",
+                            "Fix the reported error. The rows are retried within 5 minutes; "
+                            "`troupe map rebuild KIND` retries them now.",
+                            "Do not restart nodes: the entities are saved.", "kind"},
     [CAUSE_TRAIL_FULL] = {"trail_full", DEGRADED, "A node's trail is full",
-                          "Raise trail-max, or have kinds with large states saved more often.", ""},
+                          "Raise trail-max, or save kinds with large states more often.", ""},
     [CAUSE_REPLICA_AS_DURABLE] =
         {"replica_as_durable", NOTE, "Calls at level replica wait for the database",
-         "They are as safe, but slower. If it lasts, mend the reason that is named.", ""},
+         "The calls are just as safe, but slower. If this persists, fix the reported cause.", ""},
     [CAUSE_BACKUP_AWAITED] =
         {"backup_awaited", CRITICAL, "Partitions wait for their backup",
-         "Wait some seconds: the backup writes what it holds of their former owner.",
+         "Wait a few seconds: the backup is writing the previous owner's unsaved changes.",
          "Do not kill the backup: it has the only copy."},
     [CAUSE_COPIES_LOST] = {"copies_lost", NOTE, "Changes at level replica may be lost",
-                           "`troupe why KIND/ID` tells whether an entity is concerned. Give nodes "
-                           "that fail together the same zone.",
+                           "`troupe why KIND/ID` shows whether an entity is affected. Put nodes "
+                           "that can fail together in the same zone.",
                            ""},
-    [CAUSE_SECURITY] = {"security", NOTE, "A node is not as safe as it should be",
-                        "Mend the setting or the file that is named.", ""},
-    [CAUSE_CERTIFICATE_ENDS] = {"certificate_ends", NOTE, "A certificate expires soon",
-                                "Put a new one in its place: it is read within a minute, without "
-                                "a restart.",
-                                ""},
-    [CAUSE_CERTIFICATE_ENDED] = {"certificate_ended", CRITICAL, "A certificate has expired",
-                                 "Put a new one in its place: it is read within a minute.",
-                                 "Do not restart nodes before: open connections go on, new ones "
-                                 "fail."},
-    [CAUSE_NODE_SUSPECT] = {"node_suspect", DEGRADED, "A node does not answer",
-                            "Wait some seconds: if it stays silent, the others take over.", "",
-                            "member", true},
+    [CAUSE_SECURITY] = {"security", NOTE, "A node has a security problem",
+                        "Fix the reported setting or file.", ""},
+    [CAUSE_CERTIFICATE_ENDS] =
+        {"certificate_ends", NOTE, "A certificate expires soon",
+         "Replace the certificate. The node reloads it within a minute, without a restart.", ""},
+    [CAUSE_CERTIFICATE_ENDED] =
+        {"certificate_ended", CRITICAL, "A certificate has expired",
+         "Replace the certificate. The node reloads it within a minute.",
+         "Do not restart nodes until then: open connections still work, but new ones fail."},
+    [CAUSE_NODE_SUSPECT] =
+        {"node_suspect", DEGRADED, "A node does not answer",
+         "Wait a few seconds: if it stays unresponsive, the other nodes take over.", "", "member",
+         true},
     [CAUSE_NODE_DEAD] = {"node_dead", DEGRADED, "A node has died",
-                         "Start it again; its log tells why it ended. If it is gone for good, "
-                         "`troupe evict NODE`, then `troupe forget NODE`.",
+                         "Start it again, and check its log for the cause. If it is gone "
+                         "permanently, run `troupe evict NODE`, then `troupe forget NODE`.",
                          NO_EVICTION, "member", true},
-    [CAUSE_PARTITIONS_WAIT] = {"partitions_wait", CRITICAL, "Partitions wait for a silent node",
-                               "Start it again, or, if it is gone for good, `troupe evict NODE`.",
-                               NO_EVICTION, "member", true},
-    [CAUSE_PARTITIONS_UNOWNED] = {"partitions_unowned", CRITICAL, "Partitions have no owner",
-                                  "The nodes take them by themselves. If it lasts, `troupe status` "
-                                  "says what keeps them.",
-                                  "", NULL, true},
+    [CAUSE_PARTITIONS_WAIT] =
+        {"partitions_wait", CRITICAL, "Partitions wait for an unresponsive node",
+         "Start it again or, if it is gone permanently, run `troupe evict NODE`.", NO_EVICTION,
+         "member", true},
+    [CAUSE_PARTITIONS_UNOWNED] =
+        {"partitions_unowned", CRITICAL, "Partitions have no owner",
+         "The nodes claim them automatically. If this persists, check `troupe status`.", "", NULL,
+         true},
 };
 
 static bool make_room(struct troubles *list)

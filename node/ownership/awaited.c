@@ -128,10 +128,9 @@ static void log_waiting(struct ownership_part *st, uint32_t pid)
     const char *backup = awaited__backup(st, pid, &left_ms);
     st->awaited_told = true;
     log_add(st->fx, RUNTIME_WARN,
-            "partitions wait until their backup has written what their owner had not saved",
-            "backup", backup == NULL ? "" : backup, "partitions",
-            log_number(partitions, st->awaited_n), "for_at_most_ms", log_number(left, left_ms),
-            NULL);
+            "partitions are waiting for their backup to write unsaved changes", "backup",
+            backup == NULL ? "" : backup, "partitions", log_number(partitions, st->awaited_n),
+            "for_at_most_ms", log_number(left, left_ms), NULL);
 }
 
 void awaited__tick(struct ownership_part *st)
@@ -221,10 +220,9 @@ static void log_loss(struct ownership_part *st, struct loss_line *line, bool imp
     if (line->n == 0)
         return;
     log_add(st->fx, RUNTIME_ERROR,
-            "partitions were taken over without their backup's copies: changes that were not saved "
-            "may be lost, also those acknowledged at level replica",
-            "why",
-            impatient ? "the backup has not written them in time" : "the backup has ended, too",
+            "partitions were taken over without their backup's copies: unsaved changes may be "
+            "lost, including those acknowledged at level replica",
+            "why", impatient ? "the backup did not write them in time" : "the backup also exited",
             "owner", or_unknown(line->owner), "backup", or_unknown(line->backup), "partitions",
             log_number(n, line->n), "which", which(pids, line), NULL);
     line->ranges_n = line->n = 0;

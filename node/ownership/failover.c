@@ -270,9 +270,8 @@ void failover__done(void *owner, struct store_slot *slot)
     }
     char ttl[LOG_NUMBER_BYTES];
     log_add(st->fx, RUNTIME_WARN,
-            request->u.evict.why == STORE_EVICT_GONE
-                ? "evicted a node: its process is known to have ended"
-                : "evicted a node: its lease ran out and it did not renew it",
+            request->u.evict.why == STORE_EVICT_GONE ? "evicted a node: its process has exited"
+                                                     : "evicted a node: its lease expired",
             "node", n->name, "address", n->address, "ttl_ms", log_number(ttl, n->row_ttl_ms), NULL);
     failover_given_up(st, st->evict_node, n->row_generation);
 }

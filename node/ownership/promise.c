@@ -36,16 +36,17 @@ struct peer_answer promise_asked(struct ownership_part *st, const Troupe__Peer__
     uint32_t at = nodes_find(&st->members->nodes, troupe_bytes(p->from.data, p->from.len));
     struct node_info *n = members_node(st->members, at);
     if (n == NULL || n->row_generation != p->from_generation)
-        return (struct peer_answer){TROUPE_NOT_FOUND, "this node knows no such run"};
+        return (struct peer_answer){TROUPE_NOT_FOUND, "unknown run"};
     /* The other node would count a shorter promise as the one it has asked for. */
     if (p->ttl_ms > failover__outage_ms(st, n->row_outage_ms))
         return (struct peer_answer){TROUPE_FAILED_PRECONDITION,
-                                    "by its row it may not serve for so long without the store"};
+                                    "the request exceeds the run's registered outage limit"};
     /* It asks for one lease at a time; a longer promise would only keep others from taking over. */
     if (p->ttl_ms > n->row_ttl_ms)
-        return (struct peer_answer){TROUPE_FAILED_PRECONDITION, "by its row its lease is shorter"};
+        return (struct peer_answer){TROUPE_FAILED_PRECONDITION,
+                                    "the request exceeds the run's registered lease"};
     if (!is_in_doubt(st))
-        return (struct peer_answer){TROUPE_FAILED_PRECONDITION, "this node reaches the store"};
+        return (struct peer_answer){TROUPE_FAILED_PRECONDITION, "this node can reach the store"};
     uint64_t until_ns = st->fx->now.mono_ns + p->ttl_ms * NS_PER_MS;
     if (until_ns > n->promised_until_ns)
         n->promised_until_ns = until_ns;

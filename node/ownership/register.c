@@ -99,7 +99,7 @@ static void watch_holder(struct ownership_part *st, const struct store_register 
         char text[STORE_ERRMSG_BYTES + 128];
         snprintf(text, sizeof text,
                  "the name '%s' is taken: a node of that name is running at %s (generation %" PRIu64
-                 "). Give this one another --name, or stop the other",
+                 "). Use another --name, or stop that node",
                  st->self->config.name, holder->addr, holder->generation);
         UPCALL(st->fx->upcalls, failed, TROUPE_EBUSY, text);
         return;
@@ -124,11 +124,11 @@ static void watch_holder(struct ownership_part *st, const struct store_register 
 static void fail_replaced(struct ownership_part *st, const char *uid)
 {
     char text[STORE_ERRMSG_BYTES + 128];
-    snprintf(text, sizeof text,
-             "the store has been replaced: cluster '%s' was %s when this node joined it, and is %s "
-             "now. Put the database back and start the nodes again; or, if the new one is meant, "
-             "just start them again",
-             st->self->config.cluster, st->self->cluster_uid, uid);
+    snprintf(
+        text, sizeof text,
+        "the store has been replaced: cluster '%s' was %s when this node joined it, and is %s now. "
+        "Restore the original database and restart the nodes, or restart them to use the new one",
+        st->self->config.cluster, st->self->cluster_uid, uid);
     UPCALL(st->fx->upcalls, failed, TROUPE_EVERSION, text);
 }
 
@@ -138,8 +138,8 @@ static void tell_made(const struct ownership_part *st, const struct store_regist
     log_add(st->fx, RUNTIME_WARN, "made a new cluster: there was none of this name in the store",
             "cluster", st->self->config.cluster, "store", st->self->config.store_url,
             "other_clusters", reg->others[0] == '\0' ? "none" : reg->others, "do",
-            "if it was to be there: stop this node, correct cluster or store, and troupe-node "
-            "drop-cluster; create = never keeps it from happening again",
+            "if the cluster should already exist: stop this node, correct cluster or store, and "
+            "run troupe-node drop-cluster; set create = never to prevent this",
             NULL);
 }
 
@@ -177,7 +177,7 @@ static void registered(struct ownership_part *st)
     st->gossip_hash_told = 0; /* membership begins anew without the hash */
     lease_grant(st->lease, st->fx->now.mono_ns, st->fx->now.wall_ms);
     if (members_begin(st->members) != 0) {
-        UPCALL(st->fx->upcalls, failed, TROUPE_ENOMEM, "out of memory for the table of members");
+        UPCALL(st->fx->upcalls, failed, TROUPE_ENOMEM, "out of memory for the member table");
         return;
     }
     failover__registered(st);

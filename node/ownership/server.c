@@ -36,7 +36,7 @@ static void disbelieve(struct ownership_part *st, struct store_request *request)
         claims__hear(st);
     request->error = store_op_writes(request->op) ? TROUPE_EOUTCOME : TROUPE_EUNAVAILABLE;
     snprintf(request->errmsg, sizeof request->errmsg,
-             "the answer came from a server of the database that has been succeeded by another");
+             "the reply came from a former primary of the database");
 }
 
 /* The new server's copy of the data may lack the last commits, and the last renewals: other nodes

@@ -89,9 +89,9 @@ bool waits_text(const struct ownership_part *st, uint32_t pid, char *text, size_
     uint32_t node = st->ownership->entries[pid].node;
     if (waits_has_holder(st)) {
         snprintf(text, size,
-                 "not executed: node %s waits for an earlier run of its name, at %.80s, which may "
-                 "live, for at most %s. Stop that one; or, if it is gone for good, `troupe evict "
-                 "%s`",
+                 "not executed: node %s waits for an earlier run of its name, which may be alive "
+                 "at %.80s, for at most %s. Stop that run or, if it is gone permanently, run "
+                 "`troupe evict %s`",
                  st->self->config.name, st->holder.address,
                  duration(time, waits_holder_left_ms(st)), st->self->config.name);
         return true;
@@ -100,20 +100,19 @@ bool waits_text(const struct ownership_part *st, uint32_t pid, char *text, size_
     const char *backup = awaited__backup(st, pid, &backup_ms);
     if (backup != NULL) {
         snprintf(text, size,
-                 "not executed: the entity's node has ended, and its backup, node %s, has yet to "
-                 "write what was not saved. That is waited for at most %s more. Retry later",
+                 "not executed: the entity's node has exited, and its backup, node %s, has yet to "
+                 "write the unsaved changes. The wait ends within %s. Retry later",
                  backup, duration(time, backup_ms));
         return true;
     }
     if (ownership_is_held(st->ownership, pid) || !waits_is_silent(st, node))
         return false;
     const struct node_info *n = members_node(st->members, node);
-    snprintf(
-        text, size,
-        "not executed: the entity is with node %s, at %.80s, which is silent, and may serve it "
-        "without the store for at most %s more. Start that node again; or, if it is gone for "
-        "good, `troupe evict %s`",
-        n->name, n->address, duration(time, waits_left_ms(st, node)), n->name);
+    snprintf(text, size,
+             "not executed: the entity is owned by node %s, at %.80s, which is unresponsive but "
+             "may serve it without the store for at most %s more. Restart that node or, if it is "
+             "gone permanently, run `troupe evict %s`",
+             n->name, n->address, duration(time, waits_left_ms(st, node)), n->name);
     return true;
 }
 
@@ -126,12 +125,12 @@ static void tell(struct ownership_part *st, uint32_t node)
         return;
     n->wait_told_ns = st->fx->now.mono_ns;
     snprintf(what, sizeof what,
-             "start it again; if it is gone for good: troupe evict %s; after a restore: stop all "
-             "nodes, and troupe-node recover",
+             "restart it; if it is gone permanently: troupe evict %s; after a restore: stop all "
+             "nodes, run troupe-node recover",
              n->name);
-    log_add(st->fx, RUNTIME_WARN, "partitions wait for a node that is silent", "node", n->name,
-            "address", n->address, "partitions", log_number(partitions, waiting), "for_at_most_ms",
-            log_number(left, waits_left_ms(st, node)), "do", what, NULL);
+    log_add(st->fx, RUNTIME_WARN, "partitions are waiting for an unresponsive node", "node",
+            n->name, "address", n->address, "partitions", log_number(partitions, waiting),
+            "for_at_most_ms", log_number(left, waits_left_ms(st, node)), "do", what, NULL);
 }
 
 static bool is_due(const struct ownership_part *st, uint64_t told_ns)
@@ -160,13 +159,12 @@ void waits__holder_seen(struct ownership_part *st, const struct store_node *hold
     if (!first && !is_due(st, st->holder.told_ns))
         return;
     st->holder.told_ns = st->fx->now.mono_ns;
-    snprintf(
-        what, sizeof what,
-        "stop it; if it is gone for good: troupe evict %s; after a restore: stop all nodes, and "
-        "troupe-node recover",
-        st->self->config.name);
+    snprintf(what, sizeof what,
+             "stop it; if it is gone permanently: troupe evict %s; after a restore: stop all "
+             "nodes, run troupe-node recover",
+             st->self->config.name);
     log_add(st->fx, RUNTIME_WARN,
-            "the name is held by another run; watching whether it still lives", "name",
+            "the name is held by another run; checking whether it is still alive", "name",
             st->self->config.name, "address", holder->addr, "for_at_most_ms",
             log_number(left, left_ms(st, until_ns)), "do", what, NULL);
 }

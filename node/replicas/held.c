@@ -47,8 +47,8 @@ static void tell_written(struct held *h, struct backup_source *w)
     bool is_last = w->gone || h->state->stopping;
     if (w->untold_rows == 0 || w->rounds_n > 0 || (!is_last && h->fx->now.mono_ns < w->tell_ns))
         return;
-    log_add(h->fx, RUNTIME_INFO, "copies of another node's changes are written", "owner", w->name,
-            "generation", log_number(generation, w->generation), "rows",
+    log_add(h->fx, RUNTIME_INFO, "wrote copies of another node's changes to the store", "owner",
+            w->name, "generation", log_number(generation, w->generation), "rows",
             log_number(rows, w->untold_rows), "why", w->untold_why, NULL);
     w->untold_rows = 0;
     w->tell_ns = h->fx->now.mono_ns + TELL_MS * NS_PER_MS;

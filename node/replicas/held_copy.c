@@ -170,7 +170,7 @@ static void note_no_room(struct held *h, const struct backup_source *w)
         return;
     s->no_room_told_ns = now;
     log_add(h->fx, RUNTIME_WARN,
-            "no room for the copies of another node: its calls at level replica wait for the store",
+            "no space for another node's copies: its calls at level replica wait for the store",
             "owner", w->name, "held_bytes", log_number(bytes, s->bytes), "do",
             "raise copies-max on this node", NULL);
 }
@@ -194,7 +194,7 @@ static struct peer_answer take(struct taking *t, struct troupe_bytes *reply)
         t->no_memory |= reply->data == NULL;
     }
     if (t->no_memory)
-        return (struct peer_answer){TROUPE_RESOURCE_EXHAUSTED, "no memory for the answer"};
+        return (struct peer_answer){TROUPE_RESOURCE_EXHAUSTED, "no memory for the reply"};
     return (struct peer_answer){TROUPE_OK, ""};
 }
 
@@ -209,17 +209,19 @@ struct peer_answer held_copy(struct held *h, const Troupe__Peer__Copy *copy, str
     struct troupe_bytes from = troupe_bytes(copy->from.data, copy->from.len);
     uint32_t node = nodes_find(&h->members->nodes, from);
     if (!held__is_for_this_run(h, copy->to_generation))
-        return (struct peer_answer){TROUPE_NOT_FOUND, "this is another run of the node"};
+        return (struct peer_answer){TROUPE_NOT_FOUND,
+                                    "the request is for a different run of this node"};
     /* Without a lease this run may have been evicted, and then no claim waits for it. */
     if (!lease_is_valid(h->lease, h->fx->now.mono_ns, h->fx->now.wall_ms))
         return (struct peer_answer){TROUPE_UNAVAILABLE, "this node has no lease"};
     bool listed =
         node != h->members->me && members_is_listed(h->members, node, copy->from_generation);
     if (!listed && !has_ended(members_node(h->members, node), copy->from_generation))
-        return (struct peer_answer){TROUPE_UNAVAILABLE, "this node knows no such run yet"};
+        return (struct peer_answer){TROUPE_UNAVAILABLE, "this node does not know that run yet"};
     bool stops = h->self->draining || h->self->phase >= RUNTIME_STOPPING;
     if (copy->records.len == 0 && (stops || !listed))
-        return (struct peer_answer){TROUPE_UNAVAILABLE, "this node stops, or that run is over"};
+        return (struct peer_answer){TROUPE_UNAVAILABLE,
+                                    "this node is stopping, or that run has ended"};
 
     struct taking t = {.h = h, .copy = copy, .arena = arena, .answer = TROUPE__PEER__COPIED__INIT};
     if (!held__open(h))

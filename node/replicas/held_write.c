@@ -71,7 +71,7 @@ static void note_failure(struct held *h, const struct round *round, struct backu
     if (*told_ns != 0 && now - *told_ns < TOLD_MS * NS_PER_MS)
         return;
     *told_ns = now;
-    log_add(h->fx, RUNTIME_WARN, "the store does not take some copies of another node's changes",
+    log_add(h->fx, RUNTIME_WARN, "cannot write some copies of another node's changes to the store",
             "owner", round->source->name, "partition", log_number(pid, g->pid), "error",
             rescue_errmsg(round->rescue), NULL);
 }
@@ -137,10 +137,10 @@ uint64_t held__rounds_next_ns(const struct held *h)
 static const char *why_written(const struct held *h, const struct backup_source *w)
 {
     return h->state->leaseless  ? "this node has lost its lease"
-           : w->gone            ? "the owner has ended"
-           : w->doubted         ? "the owner may have ended"
-           : h->state->stopping ? "this node stops or drains"
-                                : "the store may lack them";
+           : w->gone            ? "the owner has exited"
+           : w->doubted         ? "the owner may have exited"
+           : h->state->stopping ? "this node is stopping or draining"
+                                : "the store may be missing them";
 }
 
 static struct round *open_round(struct held *h, struct backup_source *w)

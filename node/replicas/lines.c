@@ -141,8 +141,7 @@ void lines__close(struct line *line, enum fallback why)
     line->queue.closed = why;
     log_add(r->fx, RUNTIME_INFO, "calls at level replica wait for the store instead of a backup",
             "backup", line->name, "why",
-            why == FALLBACK_NO_ROOM ? "it has no room (copies-max)"
-                                    : "it has not confirmed in time",
+            why == FALLBACK_NO_ROOM ? "it is full (copies-max)" : "it did not confirm in time",
             NULL);
     copies_hurry(r->entities, &line->queue.waiting, why);
     for (struct list *l = line->flights.next; l != &line->flights; l = l->next)
@@ -160,8 +159,8 @@ void lines__kept_up(struct line *line)
         return;
     line->queue.closed = FALLBACKS;
     if (line->greeted)
-        log_add(line->replicas->fx, RUNTIME_INFO, "a backup is asked again", "backup", line->name,
-                NULL);
+        log_add(line->replicas->fx, RUNTIME_INFO, "retrying replication to a backup", "backup",
+                line->name, NULL);
     else
         line->replicas->pairs->review_ns = now;
     line->greeted = true;

@@ -254,10 +254,11 @@ static void tidy_lines(struct replicas *r, bool pairs)
         char number[LOG_NUMBER_BYTES];
         next = l->next;
         if (line->ended_n > 0)
-            log_add(r->fx, RUNTIME_INFO, "partitions change their backup: its records are saved",
+            log_add(r->fx, RUNTIME_INFO, "partitions are changing their backup: saving its records",
                     "backup", line->name, "why",
-                    line->gone ? "its run has ended"
-                               : "it stops, the ring names another, or the store has failed over",
+                    line->gone
+                        ? "its run has ended"
+                        : "it is stopping, the ring chose another node, or the store failed over",
                     "partitions", log_number(number, line->ended_n), NULL);
         bool tells = line->tell_ns != UINT64_MAX && line->queue.closed == FALLBACKS;
         bool idle = line->gone || (pairs && line->wanted_n == 0 && !tells);

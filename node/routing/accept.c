@@ -19,10 +19,9 @@ static struct troupe_bytes stranger_text(const struct router *router, struct run
     static const char other[] = "not executed: this is a node of another cluster";
     if (r->rpc->cluster_uid.len > 0)
         return troupe_bytes_of(other);
-    const char *text = arena_printf(r->arena,
-                                    "not executed: this is the port on which nodes talk to each "
-                                    "other (peer-listen); clients ask this node at %s",
-                                    router->self->config.address);
+    const char *text = arena_printf(
+        r->arena, "not executed: this is the peer port (peer-listen); clients must connect to %s",
+        router->self->config.address);
     return troupe_bytes_of(text != NULL ? text : other);
 }
 
@@ -36,10 +35,8 @@ static void tell_of_stranger(struct router *router, const struct runtime_request
     uid[len] = '\0';
     router->stranger_told_ns = router->fx->now.mono_ns;
     log_add(router->fx, RUNTIME_WARN,
-            len > 0 ? "a node of another cluster takes this one for one of its own; nothing of "
-                      "what it asks for is executed"
-                    : "a client asks at the port of the nodes (peer-listen); nothing of what it "
-                      "asks for is executed",
+            len > 0 ? "rejected requests from a node of another cluster"
+                    : "rejected client requests on the peer port (peer-listen)",
             "its_cluster", uid, "so_far", log_number(n, router->strangers_n), NULL);
 }
 

@@ -30,11 +30,10 @@ static void send_on(struct router *router, struct message *m, struct troupe_byte
     else if (kinds_may_move(router->kinds) && members_is_on(router->members))
         route__park(router, m);
     else
-        message_refuse(router->calls, m, TROUPE_UNAVAILABLE, "kind %.*s is not served: %s",
-                       shown(name), (const char *)name.data,
-                       kinds_refuses(router->kinds, name, why)
-                           ? why
-                           : "another node has it, and this one cannot reach that");
+        message_refuse(
+            router->calls, m, TROUPE_UNAVAILABLE, "kind %.*s is not served: %s", shown(name),
+            (const char *)name.data,
+            kinds_refuses(router->kinds, name, why) ? why : "the node that has it is unreachable");
 }
 
 static void refuse_closed(struct router *router, struct message *m, struct troupe_bytes name)
@@ -42,8 +41,8 @@ static void refuse_closed(struct router *router, struct message *m, struct troup
     char names[NAMES_BYTES];
     kinds_list_lacking(router->kinds, name, names, sizeof names);
     message_refuse(router->calls, m, TROUPE_UNAVAILABLE,
-                   "kind %.*s is not open yet: it opens when every node has it. These lack it: %s. "
-                   "Start them with it (--kinds), or stop them",
+                   "kind %.*s is not open yet: it opens when every node has it. Missing on: %s. "
+                   "Start those nodes with it (--kinds), or stop them",
                    shown(name), (const char *)name.data, names);
 }
 
@@ -61,7 +60,7 @@ static void refuse_unknown(struct router *router, struct message *m, struct trou
     if (kinds_may_have_somebody(router->kinds) || m->request->from_peer ||
         m->request->rpc->hops > 0) {
         message_refuse(router->calls, m, TROUPE_UNAVAILABLE,
-                       "node %s does not have kind %.*s, and does not know who has: retry",
+                       "node %s does not have kind %.*s and does not know which node does: retry",
                        router->self->config.name, shown(name), (const char *)name.data);
         return;
     }

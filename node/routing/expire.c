@@ -7,18 +7,17 @@ static void fail_homeless(struct router *router, struct message *m)
 {
     if (kinds_lacks(router->kinds))
         request_fail(router->calls, m, TROUPE_UNAVAILABLE,
-                     "not executed: the entity's partition has no owner that can be reached, and "
-                     "node %s takes none: %s. Start it with that (--kinds), or another node",
+                     "not executed: the entity's partition has no reachable owner, and node %s "
+                     "takes no partitions: %s. Add the kind (--kinds), or start another node",
                      router->self->config.name, kinds_why(router->kinds));
     else if (router->self->draining || router->self->drain_asked)
         request_fail(router->calls, m, TROUPE_UNAVAILABLE,
-                     "not executed: the entity's partition has no owner that can be reached, and "
-                     "node %s takes none: it drains. Start another node",
+                     "not executed: the entity's partition has no reachable owner, and node %s is "
+                     "draining. Start another node",
                      router->self->config.name);
     else
         request_fail(router->calls, m, TROUPE_UNAVAILABLE,
-                     "not executed: the entity's partition has no owner that can be reached just "
-                     "now. Retry later");
+                     "not executed: the entity's partition has no reachable owner. Retry later");
 }
 
 /* Returns the kind of a message that waits for its entity, if no worker is there to run it. */
@@ -46,36 +45,34 @@ static void expire_call(struct router *router, struct message *m)
     uint32_t purge_ms = parked ? entities_purge_left_ms(router->entities, m) : 0;
     if (locked_by != NULL) {
         request_fail(router->calls, m, TROUPE_UNAVAILABLE,
-                     "executed, but not committed in time: somebody has locked the entity's row in "
-                     "the database (%s); it may still be. Retry with the same request id",
+                     "executed, but not committed in time: another database session has locked the "
+                     "entity's row (%s); it may still commit. Retry with the same request id",
                      locked_by);
     } else if (gated) {
-        request_fail(
-            router->calls, m, TROUPE_UNAVAILABLE,
-            "executed, but not committed in time (the store: %s); it may still be. Retry with the "
-            "same request id",
-            store);
+        request_fail(router->calls, m, TROUPE_UNAVAILABLE,
+                     "executed, but not committed in time (the store: %s); it may still commit. "
+                     "Retry with the same request id",
+                     store);
     } else if (owed) {
         request_fail(router->calls, m, TROUPE_DEADLINE_EXCEEDED,
-                     "executed, but not answered within %u ms: the entity answers later. To wait "
-                     "on, try again with the same request id",
+                     "executed, but not answered within %u ms: the entity deferred its reply. To "
+                     "keep waiting, retry with the same request id",
                      m->request->rpc->timeout_ms);
     } else if (asking) {
-        request_fail(router->calls, m, TROUPE_UNAVAILABLE, "the store has not answered in time: %s",
-                     store);
+        request_fail(router->calls, m, TROUPE_UNAVAILABLE, "the store timed out: %s", store);
     } else if (away || m->unsure) {
         request_fail(router->calls, m, TROUPE_UNAVAILABLE,
-                     "the node that owns the entity has not answered in time; it may have executed "
+                     "the node that owns the entity did not reply in time; it may have executed "
                      "the call. Retry with the same request id");
     } else if (purge_ms > 0) {
         request_fail(router->calls, m, TROUPE_UNAVAILABLE,
-                     "not executed: the store did not say whether it has purged the entity, and "
-                     "might do it yet. Retry in %u s",
+                     "not executed: a purge of the entity has an unknown outcome and may still be "
+                     "applied. Retry in %u s",
                      purge_ms / 1000 + 1);
     } else if (helpless != NULL) {
         request_fail(router->calls, m, TROUPE_UNAVAILABLE,
-                     "not executed: kind %s has no worker on node %s just now; the node's log says "
-                     "what it died of. Retry later",
+                     "not executed: kind %s has no worker on node %s; see the node's log for the "
+                     "cause. Retry later",
                      helpless->def->name, router->self->config.name);
     } else if (parked && waits_text(router->ownership_part, m->pid, waits, sizeof waits)) {
         request_fail(router->calls, m, TROUPE_UNAVAILABLE, "%s", waits);
@@ -83,14 +80,14 @@ static void expire_call(struct router *router, struct message *m)
         fail_homeless(router, m);
     } else if (parked && router->self->phase != RUNTIME_SERVING) {
         request_fail(router->calls, m, TROUPE_UNAVAILABLE,
-                     "not executed: the node waits for the store (%s). Retry later", store);
+                     "not executed: the node is waiting for the store (%s). Retry later", store);
     } else if (parked && !health_is_ok(router->view)) {
         request_fail(router->calls, m, TROUPE_UNAVAILABLE,
                      "not executed: the entity could not be loaded (the store: %s). Retry later",
                      store);
     } else {
         request_fail(router->calls, m, TROUPE_DEADLINE_EXCEEDED,
-                     "not executed within %u ms: allow more time or send less at once",
+                     "not executed within %u ms: raise the timeout or send fewer calls",
                      m->request->rpc->timeout_ms);
     }
 }

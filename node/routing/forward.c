@@ -261,8 +261,8 @@ static void refuse_large(struct router *router, struct message *m, uint32_t node
 {
     const struct node_info *n = members_node(router->members, node);
     message_refuse(router->calls, m, TROUPE_RESOURCE_EXHAUSTED,
-                   "not executed: the call is too large to be forwarded to node %s, which owns "
-                   "the entity (32 MiB with all that is around it): send less, or ask it at %s",
+                   "not executed: the call is too large to be forwarded to node %s, which owns the "
+                   "entity (32 MiB including overhead): send less data, or call that node at %s",
                    n->name, n->address);
 }
 

@@ -95,7 +95,7 @@ static void answer(struct router *router, const struct forward *f, struct messag
         follow__ask(router, m, result->owner->later);
     } else if (follow__is_unknown(m, result)) {
         message_refuse(router->calls, m, TROUPE_UNKNOWN,
-                       "the call was executed, and its answer was lost when the entity moved to a "
+                       "the call was executed, but the reply was lost when the entity moved to a "
                        "node of an older version. Read the state before trying again");
     } else if (result->status == TROUPE_UNIMPLEMENTED && b != NULL && b->too_old != NULL) {
         message_refuse(router->calls, m, TROUPE_UNIMPLEMENTED,
@@ -134,7 +134,7 @@ static void answer_unknown(struct router *router, struct message *m, const char 
     else
         message_refuse(router->calls, m, TROUPE_UNKNOWN,
                        "node %s, which owns the entity, did not answer: the call may have been "
-                       "executed or not. Read the state before trying again",
+                       "executed. Read the state before trying again",
                        node);
 }
 
@@ -146,7 +146,7 @@ static void answer_not_executed(struct router *router, struct message *m, const 
     if (m->type == MESSAGE_REQUEST &&
         (reply->status == TROUPE_RESOURCE_EXHAUSTED || reply->status == TROUPE_INVALID_ARGUMENT))
         message_refuse(router->calls, m, (enum troupe_status)reply->status,
-                       "node %s, which owns the entity, refused it: %.*s", node,
+                       "node %s, which owns the entity, rejected the call: %.*s", node,
                        (int)reply->message.len, (const char *)reply->message.data);
     else
         forward__retry_later(router, m);

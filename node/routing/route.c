@@ -71,7 +71,7 @@ void route__park(struct router *router, struct message *m)
         char waits[512];
         bool silent = waits_text(router->ownership_part, m->pid, waits, sizeof waits);
         message_refuse(router->calls, m, TROUPE_UNAVAILABLE, "%s",
-                       silent ? waits : "no node that owns the entity could be reached");
+                       silent ? waits : "the entity's owner is unreachable");
         return;
     }
     calls_park(router->calls, m);
@@ -83,7 +83,7 @@ static void refuse_foreign(struct router *router, struct message *m)
     const struct node_info *node = members_node(router->members, entry->node);
     if (node == NULL) {
         message_refuse(router->calls, m, TROUPE_UNAVAILABLE,
-                       "another node owns partition %u: ask that one, or retry later", m->pid);
+                       "another node owns partition %u: call that node, or retry later", m->pid);
         return;
     }
     char waits[512];
@@ -98,7 +98,7 @@ static void refuse_foreign(struct router *router, struct message *m)
     if (m->type == MESSAGE_REQUEST && !m->unsure)
         m->request->reply.results[m->index].owner = forward__owner(router, m, entry->node);
     message_refuse(router->calls, m, TROUPE_UNAVAILABLE,
-                   "partition %u is owned by node %s: ask it at %s", m->pid, node->name,
+                   "partition %u is owned by node %s: call it at %s", m->pid, node->name,
                    node->address);
 }
 
@@ -122,7 +122,7 @@ static bool refuse_when_stopping(struct router *router, struct message *m)
         router->fx->now.mono_ns < until_ns && entities_have_active(router->entities, m))
         return false;
     message_refuse(router->calls, m, TROUPE_UNAVAILABLE,
-                   "the node is stopping: retry, with another node if there is one");
+                   "the node is stopping: retry, on another node if possible");
     return true;
 }
 
@@ -159,7 +159,7 @@ static bool refuse_from_entity(struct router *router, struct message *m)
 {
     if (m->type == MESSAGE_REPLY || !method_has(m->method, BUILT_IN_OPERATES))
         return false;
-    message_refuse(router->calls, m, TROUPE_PERMISSION_DENIED, "only operators %s entities",
+    message_refuse(router->calls, m, TROUPE_PERMISSION_DENIED, "only operators can %s entities",
                    method_built_in(m->method)->operators_do);
     return true;
 }
@@ -222,8 +222,8 @@ static bool refuse_durable(struct router *router, struct message *m, const struc
          (m->ack == TROUPE_ACK_REPLICA && copies_are_taken(router->entities, m->pid))))
         return false;
     request_fail(router->calls, m, TROUPE_UNAVAILABLE,
-                 "not executed: the store takes no changes (%s) and %llu calls wait for it "
-                 "already. Retry later",
+                 "not executed: the store is not accepting writes (%s), and %llu calls are already "
+                 "waiting for it. Retry later",
                  health_error(router->view), (unsigned long long)calls_gated(router->calls));
     return true;
 }
@@ -255,7 +255,7 @@ static bool resolve(struct router *router, struct message *m)
     }
     if (call->ack > TROUPE_ACK_DURABLE || call->format > RPC_JSON) {
         request_fail(router->calls, m, TROUPE_INVALID_ARGUMENT,
-                     "ack must be 0 to 2 and format 0 or 1: this node knows no others");
+                     "ack must be 0 to 2, and format must be 0 or 1");
         return false;
     }
     m->kind = (uint8_t)(k == NULL ? router->kinds->n : (size_t)(k - router->kinds->all));

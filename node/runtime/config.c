@@ -59,7 +59,7 @@ static int check_config(const struct runtime_config *c, char *errmsg)
 {
     const char *why = NULL;
     if (c->name == NULL || c->name[0] == '\0' || strlen(c->name) > STORE_NAME_BYTES_MAX)
-        why = "the node's name must have 1 to 63 bytes";
+        why = "the node's name must be 1 to 63 bytes";
     else if (name_partition_bits(c->partitions) < 0)
         why = "partitions must be a power of two from 256 to 65536";
     else if (c->lease_ttl_ms < 2 * LEASE_MARGIN_MS || c->lease_renew_ms >= c->lease_ttl_ms / 2)
@@ -69,15 +69,15 @@ static int check_config(const struct runtime_config *c, char *errmsg)
     else if (c->state_bytes_max > STORE_STATE_BYTES_MAX)
         why = "a state may have 16 MiB at most";
     else if (c->weight > RING_WEIGHT_MAX)
-        why = "a node's weight is 1 to 100";
+        why = "a node's weight must be 1 to 100";
     else if (c->members_max > SWIM_MEMBERS_MAX)
-        why = "at most 16384 members can be known";
+        why = "at most 16384 members are supported";
     else if (is_long(c->address, RUNTIME_ADDRESS_BYTES) ||
              is_long(c->zone, NODE_ZONE_BYTES_MAX + 1) ||
              is_long(c->gossip_address, RUNTIME_ADDRESS_BYTES) ||
              is_long(c->peer_address, RUNTIME_ADDRESS_BYTES) || !fits_meta(c))
-        why = "addresses, zone and version are too long: 63 bytes for a zone, 255 for an address, "
-              "490 for all of them";
+        why = "addresses, zone or version are too long: the limits are 63 bytes for a zone, 255 "
+              "for an address and 490 in total";
     else if (c->kinds_n > KINDS_MAX)
         why = "a node can have 250 kinds at most";
     if (why == NULL)

@@ -71,7 +71,7 @@ void life__check_lease(struct runtime *rt)
 {
     if (rt->self.phase == RUNTIME_SERVING &&
         !lease_is_valid(&rt->lease, rt->fx.now.mono_ns, rt->fx.now.wall_ms))
-        suspend(rt, "the lease ran out before it could be renewed, or the clock jumped");
+        suspend(rt, "the lease expired before it could be renewed, or the clock jumped");
 }
 
 void life__evicted(struct runtime *rt)

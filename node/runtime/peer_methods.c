@@ -167,9 +167,8 @@ static struct troupe_bytes from_listen(struct troupe_bytes payload)
     return from;
 }
 
-static const struct peer_answer not_itself = {
-    TROUPE_PERMISSION_DENIED,
-    "a node speaks for itself only, and its certificate bears another name"};
+static const struct peer_answer not_itself = {TROUPE_PERMISSION_DENIED,
+                                              "the sender's name does not match its certificate"};
 
 static const struct {
     const char *name;
@@ -215,7 +214,7 @@ static struct peer_answer dispatch(struct runtime *rt, const struct message *m, 
         return answer;
     }
     return (struct peer_answer){TROUPE_UNIMPLEMENTED,
-                                "$peer has no such method: is the other node newer?"};
+                                "$peer has no such method: the calling node may be newer"};
 }
 
 static void call(void *owner, struct message *m)
@@ -223,7 +222,7 @@ static void call(void *owner, struct message *m)
     struct runtime *rt = owner;
     if (!m->request->from_peer) {
         request_fail(&rt->calls, m, TROUPE_PERMISSION_DENIED,
-                     "$peer is for the nodes of the cluster, on their peer ports");
+                     "$peer is available only to cluster nodes, on the peer port");
         return;
     }
     const struct rpc_call *c = &m->request->rpc->calls[m->index];

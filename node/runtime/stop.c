@@ -130,7 +130,7 @@ static void finish(struct runtime *rt)
         return;
     if (rt->lease.held)
         log_add(&rt->fx, RUNTIME_WARN,
-                "stopped, but the lease could not be given back: it will run out by itself", "name",
+                "stopped, but the lease could not be released; it will expire", "name",
                 rt->self.config.name, NULL);
     else
         log_add(&rt->fx, RUNTIME_INFO, "stopped", "name", rt->self.config.name, NULL);

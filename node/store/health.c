@@ -84,8 +84,8 @@ static void tell_well(struct store_view *view)
         health->why[0] = '\0';
         health->why_told = false;
         health->why_asked_ns = 0; /* the next trouble is another one */
-        log_add(view->fx, RUNTIME_INFO, "the store answers", "store", view->self->config.store_url,
-                NULL);
+        log_add(view->fx, RUNTIME_INFO, "the store is responding", "store",
+                view->self->config.store_url, NULL);
     }
     health->well = well;
 }
@@ -117,13 +117,13 @@ static void tell_failure(struct store_view *view, enum store_op op)
     bool tells = !h->told && (h->refused || !is_away(lease) || !lease->told || h == lease);
     h->told = true;
     if (tells && h->refused)
-        log_add(view->fx, RUNTIME_WARN,
-                "the store answers, but refuses what it is asked; trying again", "store",
-                view->self->config.store_url, "for", store__purpose(op), "why", h->why, NULL);
+        log_add(view->fx, RUNTIME_WARN, "the store is reachable but rejects requests; trying again",
+                "store", view->self->config.store_url, "for", store__purpose(op), "why", h->why,
+                NULL);
     else if (tells)
         log_add(view->fx, RUNTIME_WARN,
                 is_of_the_lease(op) ? "the store cannot be reached; trying again"
-                                    : "the store does not do what it is asked; trying again",
+                                    : "store requests are failing; trying again",
                 "store", view->self->config.store_url, "for", store__purpose(op), "why", h->why,
                 NULL);
 }
@@ -169,7 +169,7 @@ static void note_lock(struct store_view *view, const char *holder)
         return;
     }
     snprintf(health->lock.why, sizeof health->lock.why,
-             "somebody has its lock in the database (%.128s), so that saves are slower and its "
+             "another database session holds its lock (%.128s), so saves are slower and its "
              "partitions cannot move; end that session",
              holder);
     health->lock.seen_ns = view->fx->now.mono_ns;
@@ -179,7 +179,7 @@ static void note_lock(struct store_view *view, const char *holder)
         return;
     health->lock.told = true;
     log_add(view->fx, RUNTIME_WARN,
-            "somebody has this node's lock in the database: saves are slower, and partitions "
+            "another database session holds this node's lock: saves are slower, and partitions "
             "cannot move",
             "locked_by", holder, NULL);
 }
@@ -221,8 +221,8 @@ static void look_at(struct store_view *view, enum store_op op, const struct stor
         return;
     view->health.well = false;
     if (!h->told)
-        log_add(view->fx, RUNTIME_WARN, "the store does not keep up with what it is asked; waiting",
-                "store", view->self->config.store_url, "for", store__purpose(op), NULL);
+        log_add(view->fx, RUNTIME_WARN, "the store is slow to respond; waiting", "store",
+                view->self->config.store_url, "for", store__purpose(op), NULL);
     h->told = true;
 }
 
@@ -287,7 +287,7 @@ void health_told_why(struct store_view *view, const char *why)
     if (health->why_told)
         return;
     health->why_told = true;
-    log_add(view->fx, RUNTIME_WARN, "the database tells what commits wait for", "store",
+    log_add(view->fx, RUNTIME_WARN, "commits are blocked in the database", "store",
             view->self->config.store_url, "why", health->why, NULL);
 }
 
@@ -314,7 +314,7 @@ const char *health_error(const struct store_view *view)
 
 void health_init(struct store_view *view)
 {
-    snprintf(view->error, sizeof view->error, "not reached yet");
+    snprintf(view->error, sizeof view->error, "not connected yet");
 }
 
 bool health_is_away(const struct store_view *view)
@@ -332,8 +332,8 @@ bool health_takes_writes(const struct store_view *view)
 static const char *lateness(enum store_op op)
 {
     return op == STORE_SAVE || op == STORE_LOAD
-               ? "the store neither does nor refuses it: look at its load and locks"
-               : "no answer for longer than it lasts";
+               ? "the store has not responded: check its load and locks"
+               : "no answer within the lease period";
 }
 
 static const char *why_of(const struct store_view *view, enum store_op op)
@@ -361,7 +361,7 @@ size_t health_troubles(const struct store_view *view, struct store_trouble out[S
     }
     if (is_lock_kept(view)) /* there is room: several operations never count as failed */
         out[n++] = (struct store_trouble){
-            .doing = "saving by one lock",
+            .doing = "saving with the advisory lock",
             .why = view->health.lock.why,
             .for_ms = (view->fx->now.mono_ns - view->health.lock.since_ns) / NS_PER_MS,
         };

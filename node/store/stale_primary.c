@@ -79,9 +79,8 @@ void stale_primary_look(struct store_view *view, bool said)
     snprintf(theirs, sizeof theirs, "%" PRIu64, d->timeline);
     snprintf(ours, sizeof ours, "%" PRIu64, view->self->timeline);
     log_add(view->fx, RUNTIME_WARN,
-            "another node knows a later timeline of the store than this one: looking where new "
-            "connections lead",
-            "store", view->self->config.store_url, "theirs", theirs, "ours", ours, NULL);
+            "another node reports a newer store timeline; checking with a new connection", "store",
+            view->self->config.store_url, "theirs", theirs, "ours", ours, NULL);
 }
 
 bool stale_primary_allows(struct store_view *view, bool said)

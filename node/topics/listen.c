@@ -242,7 +242,7 @@ static void refuse_all(struct topics *ts, const char *why)
 void listen__flush(struct topics *ts)
 {
     if (ts->self->phase != RUNTIME_SERVING) {
-        refuse_all(ts, "the node does not serve now");
+        refuse_all(ts, "the node is not serving");
         return;
     }
     for (struct list *at = ts->listeners.next; at != &ts->listeners; at = at->next) {
@@ -358,12 +358,12 @@ static void take(struct topics *ts, struct message *m, const Troupe__Peer__Liste
     uint32_t node =
         nodes_find(&ts->members->nodes, troupe_bytes(listen->from.data, listen->from.len));
     if (node == NODE_NONE) {
-        request_fail(ts->calls, m, TROUPE_UNAVAILABLE, "no member of that name is known here");
+        request_fail(ts->calls, m, TROUPE_UNAVAILABLE, "unknown member name");
         return;
     }
     struct listener *l = find_listener(ts, node);
     if (l == NULL) {
-        request_fail(ts->calls, m, TROUPE_RESOURCE_EXHAUSTED, "too many nodes listen here");
+        request_fail(ts->calls, m, TROUPE_RESOURCE_EXHAUSTED, "too many nodes are listening");
         return;
     }
     bool good = follows(ts, l, listen) && l->asks[EARLIER] == NULL;
@@ -375,15 +375,15 @@ static void take(struct topics *ts, struct message *m, const Troupe__Peer__Liste
     }
     l->session = 0;
     request_fail(ts->calls, m, TROUPE_FAILED_PRECONDITION,
-                 "an earlier listen of this session is missing, or this one cannot be kept: begin "
-                 "a new session");
+                 "an earlier listen request of this session is missing, or this one cannot be "
+                 "stored: start a new session");
 }
 
 void topics_listen(struct topics *ts, struct message *m)
 {
     ProtobufCMessage *message;
     if (ts->self->phase != RUNTIME_SERVING) {
-        request_fail(ts->calls, m, TROUPE_UNAVAILABLE, "the node does not serve now");
+        request_fail(ts->calls, m, TROUPE_UNAVAILABLE, "the node is not serving");
         return;
     }
     if (unpack_message(m->request->arena, &troupe__peer__listen__descriptor, message_payload(m),
@@ -395,7 +395,7 @@ void topics_listen(struct topics *ts, struct message *m)
     if (listen->to_generation != ts->self->generation || listen->number == 0 ||
         listen->session == 0)
         request_fail(ts->calls, m, TROUPE_FAILED_PRECONDITION,
-                     "this is another run of the node than the one meant");
+                     "the request is for a different run of this node");
     else
         take(ts, m, listen);
 }

@@ -77,9 +77,9 @@ static bool read_event(struct topics *ts, struct message *m,
         const struct kind *k =
             name_split_topic(message_id(m), &kind, &id) ? kinds_named(ts->kinds, kind) : NULL;
         if (k == NULL || k->def->events == NULL) {
-            request_fail(ts->calls, m, TROUPE_INVALID_ARGUMENT,
-                         "events of this topic have no type that JSON could be read by: send "
-                         "`payload`, as bytes");
+            request_fail(
+                ts->calls, m, TROUPE_INVALID_ARGUMENT,
+                "this topic has no event type to convert JSON to: send `payload` as bytes");
             return false;
         }
         int rc = json_to_message(m->request->arena, k->def->events, text, event, why);
@@ -92,9 +92,10 @@ static bool read_event(struct topics *ts, struct message *m,
     }
     if (event->len <= TROUPE_EVENT_BYTES_MAX)
         return true;
-    request_fail(ts->calls, m, TROUPE_INVALID_ARGUMENT,
-                 "the event has %zu bytes, and may have %u: publish where it can be found",
-                 event->len, TROUPE_EVENT_BYTES_MAX);
+    request_fail(
+        ts->calls, m, TROUPE_INVALID_ARGUMENT,
+        "the event has %zu bytes, and the limit is %u: publish a reference to the data instead",
+        event->len, TROUPE_EVENT_BYTES_MAX);
     return false;
 }
 
@@ -106,7 +107,8 @@ static void publish_call(struct topics *ts, struct message *m)
     if (unpack_message(arena, &troupe__rpc__publish_request__descriptor, message_payload(m),
                        &message) != 0 ||
         unpack_has_cut_text(&troupe__rpc__publish_request__descriptor, message_payload(m))) {
-        request_fail(ts->calls, m, TROUPE_INVALID_ARGUMENT, "the payload is no PublishRequest");
+        request_fail(ts->calls, m, TROUPE_INVALID_ARGUMENT,
+                     "the payload is not a valid PublishRequest");
         return;
     }
     const Troupe__Rpc__PublishRequest *request =
@@ -149,7 +151,7 @@ static void subscribe(struct topics *ts, const struct letter *l)
     struct topic *t = topic__take(ts, l->id);
     if (t == NULL || !subscribe__add(t, l))
         log_add(ts->fx, RUNTIME_WARN,
-                "an entity gets no events: out of memory, or too many topics are in use", NULL);
+                "an entity cannot subscribe: out of memory, or too many topics are in use", NULL);
 }
 
 /* Has all who watch our topics that begin so get the views anew. */

@@ -53,7 +53,8 @@ static void send_to_owner(struct topics *ts, struct message *m)
 {
     const char *why = NULL;
     if (name_check_topic(message_id(m), &why) != 0) {
-        request_fail(ts->calls, m, TROUPE_INVALID_ARGUMENT, "the call's id is the topic: %s", why);
+        request_fail(ts->calls, m, TROUPE_INVALID_ARGUMENT, "the call's id must be a topic: %s",
+                     why);
         return;
     }
     m->kind = KIND_TOPIC;
@@ -67,15 +68,15 @@ void topics_call(struct topics *ts, struct message *m)
     const struct rpc_call *call = &m->request->rpc->calls[m->index];
     if (ts->self->phase >= RUNTIME_STOPPING)
         request_fail(ts->calls, m, TROUPE_UNAVAILABLE,
-                     "the node is stopping: ask another one, with the same tokens");
+                     "the node is stopping: use another node, with the same tokens");
     else if (troupe_bytes_equal(call->method, troupe_bytes_of("poll")))
         watch__poll(ts, m);
     else if (troupe_bytes_equal(call->method, troupe_bytes_of("publish")))
         send_to_owner(ts, m);
     else
-        request_fail(ts->calls, m, TROUPE_UNIMPLEMENTED,
-                     "$topic has the methods poll and publish; a view is read by the method $view "
-                     "of its entity");
+        request_fail(
+            ts->calls, m, TROUPE_UNIMPLEMENTED,
+            "$topic has the methods poll and publish; to read a view, call $view on its entity");
 }
 
 /* ---- time ---- */

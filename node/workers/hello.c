@@ -32,7 +32,7 @@ static int fail(struct reader *r, const char *field, const char *wanted)
 static int fail_memory(struct reader *r)
 {
     if (r->rc == 0)
-        snprintf(r->why, WORKER_WHY_BYTES, "the node is out of memory, or the hello too large");
+        snprintf(r->why, WORKER_WHY_BYTES, "the node is out of memory, or the hello is too large");
     return r->rc = TROUPE_ENOMEM;
 }
 
@@ -45,7 +45,7 @@ static const char *text(struct reader *r, const json_t *object, const char *fiel
     if (value == NULL || json_is_null(value))
         return fallback;
     if (!json_is_string(value)) {
-        fail(r, field, "a string is wanted");
+        fail(r, field, "expected a string");
         return fallback;
     }
     const char *copy = arena_printf(r->arena, "%s", json_string_value(value));
@@ -64,7 +64,7 @@ static uint32_t number(struct reader *r, const json_t *object, const char *field
     if (n >= 0 && n <= (json_int_t)max)
         return (uint32_t)n;
     char wanted[64];
-    snprintf(wanted, sizeof wanted, "a whole number from 0 to %u is wanted", max);
+    snprintf(wanted, sizeof wanted, "expected an integer from 0 to %u", max);
     fail(r, field, wanted);
     return fallback;
 }
@@ -82,7 +82,7 @@ static const ProtobufCMessageDescriptor *type(struct reader *r, const json_t *ob
     if (schema != NULL)
         copy = arena_copy(r->arena, troupe_bytes_of(schema));
     if (value != NULL && !json_is_null(value) && !json_is_object(value))
-        fail(r, field, "a JSON Schema is wanted, which is an object");
+        fail(r, field, "expected a JSON Schema object");
     else if (t == NULL || name == NULL || (schema != NULL && copy.data == NULL))
         fail_memory(r);
     free(schema);
@@ -108,12 +108,12 @@ static unsigned read_flags(struct reader *r, const json_t *from)
     const json_t *ids = json_object_get(from, "ids");
     unsigned forget = json_is_false(ids) ? TROUPE_METHOD_NO_IDS : 0;
     if (ids != NULL && !json_is_boolean(ids))
-        fail(r, "ids", "true or false is wanted");
+        fail(r, "ids", "expected true or false");
     for (size_t i = 0; i < sizeof keeps / sizeof keeps[0]; i++) {
         if (strcmp(keep, keeps[i].name) == 0)
             return keeps[i].flags | forget;
     }
-    fail(r, "keep", "durable, soon, volatile, read or delete is wanted");
+    fail(r, "keep", "expected durable, soon, volatile, read or delete");
     return 0;
 }
 
@@ -121,7 +121,7 @@ static int read_methods(struct reader *r, const json_t *from, struct worker_kind
 {
     const json_t *all = json_object_get(from, "methods");
     if (all != NULL && !json_is_array(all))
-        return fail(r, "methods", "a list is wanted");
+        return fail(r, "methods", "expected a list");
     size_t n = json_array_size(all);
     struct troupe_method *methods = arena_calloc(r->arena, n + 1, sizeof *methods);
     uint32_t *timeouts_ms = arena_calloc(r->arena, n + 1, sizeof *timeouts_ms);
@@ -131,7 +131,7 @@ static int read_methods(struct reader *r, const json_t *from, struct worker_kind
     for (size_t i = 0; i < n && r->rc == 0; i++) {
         const json_t *m = json_array_get(all, i);
         if (!json_is_object(m))
-            return fail(r, "methods", "a list of objects is wanted");
+            return fail(r, "methods", "expected a list of objects");
         r->method = "";
         r->method = text(r, m, "name", "");
         methods[i] = (struct troupe_method){.name = r->method,
@@ -156,7 +156,7 @@ static unsigned read_handles(struct reader *r, const json_t *from)
     const json_t *all = json_object_get(from, "handles");
     unsigned handles = 0;
     if (all != NULL && !json_is_array(all))
-        fail(r, "handles", "a list of names is wanted");
+        fail(r, "handles", "expected a list of names");
     for (size_t i = 0; i < json_array_size(all); i++) {
         const char *name = json_string_value(json_array_get(all, i));
         for (unsigned t = 0; name != NULL && t < WORKER_TYPES_N;
@@ -170,7 +170,7 @@ static struct troupe_kind_options read_options(struct reader *r, const json_t *f
 {
     const json_t *o = json_object_get(from, "options");
     if (o != NULL && !json_is_object(o))
-        fail(r, "options", "an object is wanted");
+        fail(r, "options", "expected an object");
     return (struct troupe_kind_options){
         .idle_timeout_ms = number(r, o, "idle_timeout_ms", 0, UINT32_MAX),
         .persist_interval_ms = number(r, o, "persist_interval_ms", 0, UINT32_MAX),
@@ -186,7 +186,7 @@ static int read_kind(struct reader *r, const json_t *from, const struct troupe_k
                      struct worker_kind *k)
 {
     if (!json_is_object(from))
-        return fail(r, "kinds", "a list of objects is wanted");
+        return fail(r, "kinds", "expected a list of objects");
     r->kind = "";
     r->kind = text(r, from, "name", "");
     k->kind = (struct troupe_kind){
@@ -213,7 +213,7 @@ static int read_kinds(struct reader *r, const json_t *from, const struct troupe_
     const json_t *all = json_object_get(from, "kinds");
     size_t n = json_array_size(all);
     if (n == 0)
-        return fail(r, "kinds", "a list with one kind at least is wanted");
+        return fail(r, "kinds", "expected a list of at least one kind");
     struct worker_kind *kinds = arena_calloc(r->arena, n, sizeof *kinds);
     if (kinds == NULL)
         return fail_memory(r);
@@ -234,12 +234,12 @@ int worker_hello_read(struct arena *arena, struct troupe_bytes bytes,
     *hello = (struct worker_hello){.program = "", .code = ""};
     why[0] = '\0';
     if (!json_is_object(from)) {
-        snprintf(why, WORKER_WHY_BYTES, "hello: an object is wanted: %s", error.text);
+        snprintf(why, WORKER_WHY_BYTES, "hello: expected an object: %s", error.text);
         json_decref(from);
         return TROUPE_EMALFORMED;
     }
     if (number(&r, from, "protocol", 0, UINT32_MAX) != WORKER_PROTOCOL && r.rc == 0) {
-        snprintf(why, WORKER_WHY_BYTES, "the node speaks protocol %d of workers, and no other one",
+        snprintf(why, WORKER_WHY_BYTES, "the node supports only worker protocol %d",
                  WORKER_PROTOCOL);
         r.rc = TROUPE_EVERSION;
     }
@@ -247,7 +247,7 @@ int worker_hello_read(struct arena *arena, struct troupe_bytes bytes,
     hello->code = text(&r, from, "code", "");
     hello->slots = number(&r, from, "slots", WORKER_SLOTS, WORKER_SLOTS_MAX);
     if (hello->slots == 0)
-        fail(&r, "slots", "at least 1 is wanted");
+        fail(&r, "slots", "expected at least 1");
     if (r.rc == 0)
         read_kinds(&r, from, callbacks, hello);
     json_decref(from);
@@ -268,7 +268,7 @@ static const char *compare(const struct worker_kind *a, const struct worker_kind
         if (strcmp(a->kind.methods[i].name, b->kind.methods[i].name) != 0)
             return a->kind.methods[i].name;
         if (a->kind.methods[i].flags != b->kind.methods[i].flags)
-            return "what a method keeps";
+            return "the persistence mode of a method";
     }
     return NULL;
 }

@@ -103,8 +103,8 @@ static void move(struct workers *ws, struct worker *w)
     w->program->again_n += n;
     if (n > 0 && stays != NULL)
         ws->owner.says(ws->owner.owner, stays, RUNTIME_WARN,
-                       troupe_bytes_of("its handler takes long, and holds up its worker: others "
-                                       "take over what else that has"));
+                       troupe_bytes_of("a slow handler is blocking its worker: other workers take "
+                                       "over its remaining calls"));
 }
 
 /* Returns whether the worker takes nothing that comes, and has not for a while. */
@@ -168,9 +168,9 @@ static void look_after(struct workers *ws, struct worker *w)
     w->silent_n = silent ? w->silent_n + 1 : 0;
     bool lingers = w->leaves && r == NULL && now - w->first_ns > time_ns;
     if (w->silent_n >= SILENT_MAX)
-        workers__end(ws, w, WORKER_END, "it does not answer: some handler does not return");
+        workers__end(ws, w, WORKER_END, "it is not responding: a handler has not returned");
     else if (lingers)
-        workers__end(ws, w, WORKER_END, "it was to leave, has nothing to do, and does not end");
+        workers__end(ws, w, WORKER_END, "it is idle but did not exit when asked to");
     else if (now - w->pinged_ns > workers__ping_ms(ws) * NS_PER_MS)
         ping(ws, w);
 }

@@ -154,8 +154,8 @@ static void lose(struct workers *ws, struct worker *w)
 void workers__end(struct workers *ws, struct worker *w, enum worker_frame_what how, const char *why)
 {
     char number[LOG_NUMBER_BYTES];
-    log_add(ws->fx, RUNTIME_ERROR, "a worker is ended", "worker", log_number(number, w->id), "why",
-            why, NULL);
+    log_add(ws->fx, RUNTIME_ERROR, "terminating a worker", "worker", log_number(number, w->id),
+            "why", why, NULL);
     if (w->program != NULL)
         w->program->deaths_n++;
     lose(ws, w);
@@ -208,7 +208,7 @@ static void hello(struct workers *ws, struct worker *w, struct troupe_bytes text
     if (rc != 0 || i == n) {
         char more[WORKER_WHY_BYTES + 80];
         snprintf(more, sizeof more, "%s%s", why,
-                 rc != 0 ? "" : ". The node has to start anew to take other kinds or methods");
+                 rc != 0 ? "" : ". Restart the node to change its kinds or methods");
         refuse(ws, w, more);
         arena_close(&arena);
         return;
@@ -342,13 +342,12 @@ static void end_strange(struct workers *ws, struct worker *w, struct troupe_byte
     char why[JSON_SCAN_WHY_BYTES + 80], more[JSON_SCAN_WHY_BYTES];
     struct troupe_bytes name, text;
     if (json_scan_explain(frame, more))
-        snprintf(why, sizeof why, "it has sent what is no message of the protocol: %s", more);
+        snprintf(why, sizeof why, "it sent an invalid protocol message: %s", more);
     else if (!read_frame(frame, &name, &text))
-        snprintf(
-            why, sizeof why,
-            "it has sent what is no message of the protocol, which is an object with one member");
+        snprintf(why, sizeof why,
+                 "it sent an invalid protocol message: expected an object with one member");
     else
-        snprintf(why, sizeof why, "it has sent a message '%.*s' that is not as the protocol has it",
+        snprintf(why, sizeof why, "it sent a malformed '%.*s' message",
                  name.len < 40 ? (int)name.len : 40, (const char *)name.data);
     workers__end(ws, w, WORKER_CLOSE, why);
 }

@@ -626,7 +626,7 @@ static int prepare_save(struct cluster *c, uint64_t now_ms, struct store_request
         }
         const struct stored_row *stored = rows_find(&c->rows, &row->key);
         if (cluster_is_locked(c, &row->key)) {
-            row->locked_by = "somebody";
+            row->locked_by = "another session";
             save->locked_n++;
             continue;
         }

@@ -97,7 +97,7 @@ int partitions_claim(struct cluster *c, uint64_t now_ms, struct store_request *r
         uint32_t backup = p->changes[(p->changes_n - 1) % STORE_HISTORY_MAX].lost_backup;
         won->lost = backup != UINT32_MAX;
         if (won->lost && !copy_name(c, r->arena, backup, &won->backup))
-            return store__fail(r, TROUPE_EOUTCOME, "out of memory for the answer to a claim");
+            return store__fail(r, TROUPE_EOUTCOME, "out of memory for the result of a claim");
     }
     return 0;
 }

@@ -165,7 +165,7 @@ bool tables_refuse(const struct tables *t, struct troupe_bytes id)
 static int fail_query(struct store_request *r)
 {
     r->refused = true;
-    return store__fail(r, TROUPE_EUNAVAILABLE, "the table refuses");
+    return store__fail(r, TROUPE_EUNAVAILABLE, "the table rejects the row");
 }
 
 int tables_in(const struct tables *t, const struct store_key *key, struct store_request *r,

@@ -38,7 +38,7 @@ static void write_one(struct tables *t, uint64_t now_ms, const struct store_row 
         return;
     }
     if (tables_refuse(t, row->key.id)) {
-        note_refused(t, now_ms, &row->key, troupe_bytes_of("the table refuses"));
+        note_refused(t, now_ms, &row->key, troupe_bytes_of("the table rejects the row"));
         return;
     }
     tables_remove(&t->behind, &row->key);

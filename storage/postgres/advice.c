@@ -36,12 +36,12 @@ static void warn_of_loss(struct pg_store *s, const PGresult *result)
     bool no_pages = strcmp(PQgetvalue(result, 0, PAGES), "off") == 0;
     if (no_fsync && !s->advised.no_fsync)
         pg_log(s, STORE_LOG_WARN,
-               "postgres: fsync is off at the server: when its machine crashes, commits that were "
-               "acknowledged are lost, and the database may be damaged");
+               "postgres: fsync is off: a crash of the server's machine can lose acknowledged "
+               "commits and corrupt the database");
     else if (no_pages && !s->advised.no_pages)
         pg_log(s, STORE_LOG_WARN,
-               "postgres: full_page_writes is off at the server: when its machine crashes, the "
-               "database may be damaged");
+               "postgres: full_page_writes is off: a crash of the server's machine can corrupt the "
+               "database");
     s->advised.no_fsync = no_fsync;
     s->advised.no_pages = no_pages;
 }
@@ -51,8 +51,8 @@ static void warn_of_unlogged(struct pg_store *s, const PGresult *result)
     const char *tables = PQgetvalue(result, 0, UNLOGGED); /* "": none */
     if (tables[0] != '\0' && strncmp(tables, s->advised.unlogged, PG_TEXT_BYTES - 1) != 0)
         pg_log(s, STORE_LOG_WARN,
-               "postgres: tables of the schema troupe are unlogged: %.200s: when the server "
-               "crashes, all that is in them is lost",
+               "postgres: tables in schema troupe are unlogged: %.200s: a server crash erases "
+               "their contents",
                tables);
     snprintf(s->advised.unlogged, PG_TEXT_BYTES, "%s", tables);
 }
@@ -71,9 +71,10 @@ static void warn_of_limits(struct pg_store *s, const PGresult *result)
         at = i;
     }
     if (least < wanted && least != s->advised.limit)
-        pg_log(s, STORE_LOG_WARN,
-               "postgres: too few connections: %s allows %ld in all, and this node alone wants %ld",
-               whose[at], least, wanted);
+        pg_log(
+            s, STORE_LOG_WARN,
+            "postgres: too few connections: %s allows %ld in total, but this node alone needs %ld",
+            whose[at], least, wanted);
     s->advised.limit = least;
 }
 

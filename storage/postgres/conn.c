@@ -108,7 +108,7 @@ static void settle(struct pg_conn *c, struct store_request *r, const char *why)
         return;
     }
     if (writes && t->sent && !t->refused && r->error != TROUPE_EOUTCOME)
-        store__fail(r, TROUPE_EOUTCOME, "the connection broke before the answer came: %s", why);
+        store__fail(r, TROUPE_EOUTCOME, "the connection broke before the reply arrived: %s", why);
     else if (r->error == 0)
         store__fail(r, TROUPE_EUNAVAILABLE, "%s", why);
     pg_done(c->store, r);
@@ -141,7 +141,7 @@ void pg_conn_break(struct pg_conn *c, const char *why)
     if (!scout)
         snprintf(s->last_error, sizeof s->last_error, "%s", text);
     if (news && !scout && !s->closing)
-        pg_log_rarely(s, "postgres: a connection has ended: %s", text);
+        pg_log_rarely(s, "postgres: connection closed: %s", text);
     struct store_request *r = c->head;
     c->head = NULL;
     c->tail = &c->head;
@@ -174,7 +174,7 @@ static void on_notice(void *data, const PGresult *result)
     const char *function = PQresultErrorField(result, PG_DIAG_SOURCE_FUNCTION);
     c->unreplicated |= pg_verdict_is_unreplicated(severity, function, text);
     if (!keep_farewell(c, result) && severity != NULL && strcmp(severity, "NOTICE") != 0)
-        pg_log_rarely(c->store, "postgres: the server says: %.*s", (int)strcspn(text, "\n"), text);
+        pg_log_rarely(c->store, "postgres: server warning: %.*s", (int)strcspn(text, "\n"), text);
 }
 
 void pg_conn_begun(struct pg_conn *c)
@@ -236,11 +236,11 @@ static bool is_narrow(PGconn *pg)
 static void arrive(struct pg_conn *c)
 {
     if (PQenterPipelineMode(c->pg) == 0) {
-        pg_dial_next(c, "the connection refuses pipeline mode");
+        pg_dial_next(c, "cannot enter pipeline mode");
         return;
     }
     if (pg_server_is_asked(c->store) && c->server != c->store->server.number) {
-        pg_dial_next(c, "another connection has found a later server meanwhile");
+        pg_dial_next(c, "another connection found a newer primary");
         return;
     }
     if (pg_redial_arrived(c))
@@ -259,7 +259,7 @@ static const char *on_takes_writes(struct pg_conn *c, const PGresult *result)
 {
     bool is_only = c->dial.hosts.n == 1 && !pg_dial_has_more(c);
     c->takes_writes = strcmp(PQgetvalue(result, 0, 0), "off") == 0;
-    return c->takes_writes || is_only ? NULL : "the server takes no writes";
+    return c->takes_writes || is_only ? NULL : "the server is read-only";
 }
 
 /* Returns why the connection is of no use; NULL: it may be. */
@@ -400,9 +400,9 @@ static void on_error(struct pg_conn *c, struct store_request *r, const PGresult 
     pg_op_fail(r, v, sqlstate, text == NULL ? PQresultErrorMessage(result) : text, PQuser(c->pg));
     pg_restored_missing(c->store, r);
     if (v->stay == PG_LEAVES)
-        c->leaving = "the connection is of no more use";
+        c->leaving = "the connection is no longer usable";
     else if (v->stay == PG_LEAVES_SERVER)
-        leave_server(c->store, "the server takes no writes: looking for one that does");
+        leave_server(c->store, "the server is read-only: looking for a writable one");
 }
 
 static void on_answer(struct pg_conn *c, struct store_request *r, const struct pg_op *op,
@@ -499,9 +499,8 @@ static const char *why_closed(struct pg_conn *c)
 {
     if (c->farewell[0] != '\0')
         return c->farewell;
-    return PQconsumeInput(c->pg) == 0
-               ? PQerrorMessage(c->pg)
-               : "the server, or a pooler before it, has closed the connection";
+    return PQconsumeInput(c->pg) == 0 ? PQerrorMessage(c->pg)
+                                      : "the server or a pooler closed the connection";
 }
 
 /* libuv calls any error of the socket EBADF, and has stopped watching it; libpq knows which. */
@@ -573,10 +572,10 @@ void pg_conn_tick(struct pg_conn *c, uint64_t now_ms)
     } else if (c->state != PG_READY) {
         pg_dial_tick(c, now_ms);
     } else if (!pg_conn_is_lease(c) && pg_hang_is_sure(c, now_ms)) {
-        pg_conn_break(c, "a connection does not answer while others do: it is made anew");
+        pg_conn_break(c, "one connection is unresponsive while others work: reconnecting");
     } else if (is_late(c, now_ms)) {
         pg_dial_note_silent(c);
-        pg_conn_break(c, "the server does not answer in time");
+        pg_conn_break(c, "the server did not respond in time");
         if (pg_conn_is_lease(c)) /* the server may be well: another path to it may be open */
             c->retry_ms = now_ms;
     } else {

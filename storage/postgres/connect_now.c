@@ -45,7 +45,7 @@ int pg_connect_now(PGconn **pg, const char *url, const char *application,
         bool is_there = PQstatus(*pg) == CONNECTION_OK;
         if (is_there && (hosts.n == 1 || takes_writes(*pg)))
             return 0;
-        note(is_there ? "the server takes no writes" : PQerrorMessage(*pg), errmsg);
+        note(is_there ? "the server is read-only" : PQerrorMessage(*pg), errmsg);
         PQfinish(*pg);
     }
     *pg = NULL;

@@ -31,7 +31,7 @@ static int fail(struct pg_side *s)
 {
     const char *text = PQerrorMessage(s->pg);
     snprintf(s->side.errmsg, sizeof s->side.errmsg, "%.*s", (int)strcspn(text, "\n"),
-             text[0] == '\0' ? "the server answers strangely" : text);
+             text[0] == '\0' ? "unexpected response from the server" : text);
     return TROUPE_EUNAVAILABLE;
 }
 
@@ -324,9 +324,9 @@ static int check_schema(const char *url, bool fresh, char errmsg[STORE_ERRMSG_BY
         rc = store_postgres_migrate(url, true, STORE_LOCK_WAIT_MS, count_steps, &steps, errmsg);
     if (rc != 0 || steps == 0)
         return rc;
-    snprintf(errmsg, STORE_ERRMSG_BYTES,
-             "the database's schema is older than this program: `troupe-node migrate --store URL` "
-             "brings it up to date");
+    snprintf(
+        errmsg, STORE_ERRMSG_BYTES,
+        "the database's schema is older than this program: run `troupe-node migrate --store URL`");
     return TROUPE_EVERSION;
 }
 

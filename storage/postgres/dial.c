@@ -116,7 +116,7 @@ static bool look_up(struct pg_conn *c)
     c->state = PG_RESOLVING;
     c->resolve.data = c;
     if (uv_getaddrinfo(c->store->loop, &c->resolve, resolved, h->name, h->port, &hints) != 0) {
-        note(&c->dial, "the host's name cannot be looked up");
+        note(&c->dial, "cannot resolve the host name");
         return false;
     }
     c->resolving = true;
@@ -147,7 +147,7 @@ static bool begin(struct pg_conn *c)
         return look_up(c);
     d->found = is_known(d);
     if (!d->found)
-        note(d, "looking the database's host up takes too long");
+        note(d, "DNS lookup of the database host timed out");
     return d->found && connect_now(c);
 }
 
@@ -216,7 +216,7 @@ void pg_dial_give_up(struct pg_conn *c, const char *why)
 
 void pg_dial_follow(struct pg_conn *c, const struct pg_conn *other)
 {
-    static const char WHY[] = "connecting takes longer than for another connection";
+    static const char WHY[] = "connecting is taking longer than it did for another connection";
     if (c->state != PG_DOWN && strcmp(target_of(&c->dial), target_of(&other->dial)) != 0)
         pg_dial_give_up(c, WHY);
     else if (c->state != PG_DOWN)
@@ -265,7 +265,7 @@ static void keep_addresses(struct pg_conn *c, const struct addrinfo *found)
 static const char *why_not_found(int status)
 {
     bool is_answer = status <= UV_EAI_ADDRFAMILY && status >= UV_EAI_PROTOCOL;
-    return is_answer ? uv_strerror(status) : "the system's resolver fails";
+    return is_answer ? uv_strerror(status) : "the system resolver failed";
 }
 
 static void resolved(uv_getaddrinfo_t *req, int status, struct addrinfo *res)
@@ -300,12 +300,12 @@ static void resolve_late(struct pg_conn *c)
     c->started_ms = pg_now_ms(c->store);
     d->found = is_known(d);
     if (!d->found) {
-        pg_dial_next(c, "looking the database's host up takes too long");
+        pg_dial_next(c, "DNS lookup of the database host timed out");
         return;
     }
     pg_log_rarely(
         c->store,
-        "postgres: looking the database's host up takes too long: trying %s, where it was",
+        "postgres: DNS lookup of the database host timed out: trying the last known address %s",
         target_of(d));
     if (!connect_now(c))
         go_on(c);
@@ -331,6 +331,6 @@ void pg_dial_tick(struct pg_conn *c, uint64_t now_ms)
         if (now_ms > c->started_ms + PG_RESOLVE_MS)
             resolve_late(c);
     } else if (now_ms > c->started_ms + connect_ms(c)) {
-        pg_dial_give_up(c, "connecting takes too long");
+        pg_dial_give_up(c, "the connection attempt timed out");
     }
 }

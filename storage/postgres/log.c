@@ -28,7 +28,7 @@ static void tell_more(struct pg_store *s, struct pg_said *said)
 {
     char line[PG_TEXT_BYTES * 2 + 64];
     if (said->more > 0 && s->log != NULL) {
-        snprintf(line, sizeof line, "%s (%u times more within %d s)", said->text, said->more,
+        snprintf(line, sizeof line, "%s (%u more times within %d s)", said->text, said->more,
                  PG_SAID_MS / 1000);
         s->log(s->log_data, STORE_LOG_WARN, line);
     }

@@ -63,8 +63,8 @@ static void tell_error(const PGresult *result, PGconn *pg, char errmsg[STORE_ERR
     const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE), *text = PQerrorMessage(pg);
     bool older = state != NULL && (strncmp(state, "42", 2) == 0 || strncmp(state, "3F", 2) == 0);
     snprintf(errmsg, STORE_ERRMSG_BYTES, "%s%.*s",
-             older ? "the schema is not that of this program (run: troupe-node migrate), or the "
-                     "role may not do it: "
+             older ? "the schema does not match this program (run: troupe-node migrate), or the "
+                     "role lacks a privilege: "
                    : "",
              (int)strcspn(text, "\n"), text);
 }

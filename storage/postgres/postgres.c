@@ -128,7 +128,7 @@ static void expire(struct pg_store *s, struct store_request **head, struct store
             store__fail(r, TROUPE_EVERSION, "%s", s->migrate_error);
         else if (late)
             store__fail(r, TROUPE_EUNAVAILABLE, "no connection to the database: %s",
-                        s->last_error[0] == '\0' ? "it is being made" : s->last_error);
+                        s->last_error[0] == '\0' ? "still connecting" : s->last_error);
         if (r->error != 0)
             pg_done(s, r);
         else
@@ -162,7 +162,7 @@ static void migrate_done(uv_work_t *work, int status)
     if (!s->migrated) {
         s->migrate_ms = pg_now_ms(s) + PG_BACKOFF_MS_MAX / 4;
         if (strncmp(s->last_error, s->migrate_error, sizeof s->last_error - 1) != 0)
-            pg_log(s, STORE_LOG_WARN, "postgres: the schema cannot be read or made: %s",
+            pg_log(s, STORE_LOG_WARN, "postgres: cannot read or create the schema: %s",
                    s->migrate_error);
         snprintf(s->last_error, sizeof s->last_error, "%.*s", PG_TEXT_BYTES - 1, s->migrate_error);
     }
@@ -263,7 +263,8 @@ int store_postgres_open(struct store **store, const struct store_options *option
     if (rc != 0)
         return rc;
     if (options->loop == NULL || options->connections > PG_CONNECTIONS_MAX) {
-        snprintf(errmsg, STORE_ERRMSG_BYTES, "Postgres needs a loop, and 64 connections at most");
+        snprintf(errmsg, STORE_ERRMSG_BYTES,
+                 "the PostgreSQL store needs an event loop and at most 64 connections");
         return TROUPE_EINVAL;
     }
     struct pg_store *s = calloc(1, sizeof *s);
@@ -309,10 +310,9 @@ int store_postgres_open(struct store **store, const struct store_options *option
     s->tick.data = s;
     uv_timer_start(&s->tick, on_tick, 0, PG_TICK_MS);
     if (!pg_server_is_asked(s))
-        pg_log(
-            s, STORE_LOG_WARN,
-            "postgres: store-timeline is none: failovers of the database are not noticed, so that "
-            "one that can lose commits is yours to exclude");
+        pg_log(s, STORE_LOG_WARN,
+               "postgres: store-timeline is none: database failovers are not detected; ensure that "
+               "a failover cannot lose commits");
     errmsg[0] = '\0';
     *store = &s->base;
     return 0;

@@ -31,9 +31,9 @@ bool pg_redial_arrived(struct pg_conn *c)
         return false;
     c->store->scout_arrived = true;
     if (pg_dial_has_more(c))
-        pg_dial_next(c, "the scout looks at the next host");
+        pg_dial_next(c, "the failover probe is trying the next host");
     else
-        end(c->store, "the scout has seen where new connections lead");
+        end(c->store, "the failover probe has finished");
     return true;
 }
 
@@ -54,7 +54,7 @@ void pg_redial_tick(struct pg_store *s, uint64_t now_ms)
     if (s->scout_until_ms == 0)
         return;
     if (now_ms >= s->scout_until_ms || (s->scout_arrived && s->scout.state == PG_DOWN))
-        end(s, "the scout has found no later server");
+        end(s, "the failover probe found no newer primary");
     else
         pg_conn_tick(&s->scout, now_ms);
 }

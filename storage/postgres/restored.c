@@ -45,8 +45,8 @@ static void turn(struct pg_conn *c, struct store_request *r)
     t->turns = ++s->restored.turns;
     s->restored.tables = 0;
     pg_log(s, STORE_LOG_WARN,
-           "postgres: the database has gone back to an earlier state, as after a restore: looking "
-           "again who owns what, and writing again what is in memory");
+           "postgres: the database has gone back to an earlier state, as after a restore: "
+           "rechecking ownership and rewriting the entities in memory");
 }
 
 void pg_restored_told(struct pg_conn *c, struct store_request *r, const PGresult *result)
@@ -80,9 +80,9 @@ int pg_restored_check(const struct pg_store *s, struct store_request *r, uint64_
 {
     if (s->restored.tables == 0 || tables == s->restored.tables)
         return 0;
-    return store__fail(r, store_op_writes(r->op) ? TROUPE_EOUTCOME : TROUPE_EUNAVAILABLE,
-                       "the database's tables are not those that this node's lease is in: they "
-                       "have been restored");
+    return store__fail(
+        r, store_op_writes(r->op) ? TROUPE_EOUTCOME : TROUPE_EUNAVAILABLE,
+        "the database's tables have been restored since this node acquired its lease");
 }
 
 void pg_restored_missing(const struct pg_store *s, struct store_request *r)

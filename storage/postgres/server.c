@@ -71,8 +71,7 @@ static void leave_all_but(struct pg_store *s, const struct pg_conn *c)
         struct pg_conn *other = &s->conns[i];
         if (other == c || other->state != PG_READY || other->server == s->server.number)
             continue;
-        pg_conn_break(other, "the connection leads to a server that is deposed: another one has "
-                             "taken over");
+        pg_conn_break(other, "connected to a former primary: another server has taken over");
         other->retry_ms = pg_now_ms(s);
     }
 }
@@ -99,7 +98,7 @@ static void ask_lease(struct pg_store *s)
     if (lease->state != PG_READY || now_ms < s->ask_lease_ms)
         return;
     s->ask_lease_ms = now_ms + PG_ASK_LEASE_MS;
-    pg_conn_break(lease, "another connection leads to another database: where does this one?");
+    pg_conn_break(lease, "another connection reached a different database: rechecking this one");
     lease->retry_ms = now_ms;
 }
 
@@ -110,10 +109,10 @@ static const char *judge(struct pg_conn *c, const struct pg_server *found)
     c->server = 0;
     c->system = found->system;
     if (!first && same_system && found->timeline < last->timeline)
-        return "the connection leads to a server that is deposed, of an earlier timeline";
+        return "connected to a former primary with an earlier timeline";
     if (!first && !same_system && !is_lease(c)) {
         ask_lease(c->store);
-        return "the connection leads to another database than the lease's";
+        return "connected to a database that does not hold this node's lease";
     }
     if (!first && same_system && found->timeline == last->timeline)
         c->server = last->number;
@@ -127,7 +126,7 @@ const char *pg_server_met(struct pg_conn *c, const PGresult *result)
     if (!pg_server_is_asked(c->store))
         return NULL;
     if (PQntuples(result) != 1 || PQnfields(result) != 2)
-        return "the server answers strangely when it is asked for its timeline";
+        return "unexpected result from the timeline query";
     const struct pg_server found = {.timeline = read_number(result, 0),
                                     .system = read_number(result, 1)};
     return judge(c, &found);
@@ -154,10 +153,9 @@ const char *pg_server_hidden(const struct pg_conn *c, const char *sqlstate)
     size_t n = sizeof STATES / sizeof STATES[0] - (c->takes_writes ? 0 : 1);
     for (size_t i = 0; i < n; i++) {
         if (sqlstate != NULL && strcmp(sqlstate, STATES[i]) == 0)
-            return "the server does not tell its timeline, so that a failover could not be "
-                   "noticed; "
-                   "if it cannot (some managed services), set store-timeline = none "
-                   "(docs/store-postgres.md)";
+            return "cannot read the server's timeline, which is needed to detect failovers; if it "
+                   "is unavailable (some managed services), set store-timeline = none "
+                   "(docs/operations/postgresql.md)";
     }
     return NULL;
 }

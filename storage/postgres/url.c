@@ -13,8 +13,7 @@
 static int refuse(const char *url, const char *why, int len, char errmsg[STORE_ERRMSG_BYTES])
 {
     char stray = store_url_stray(url);
-    int at =
-        snprintf(errmsg, STORE_ERRMSG_BYTES, "the url is not one of Postgres: %.*s; ", len, why);
+    int at = snprintf(errmsg, STORE_ERRMSG_BYTES, "invalid PostgreSQL URL: %.*s; ", len, why);
     if (stray == '\0')
         snprintf(errmsg + at, (size_t)(STORE_ERRMSG_BYTES - at), "%s", HOW_TO_WRITE);
     else
@@ -40,7 +39,7 @@ static const char *find_stray(const PQconninfoOption *o)
     if (o->val == NULL)
         return NULL;
     if (strcmp(o->keyword, "port") == 0 && o->val[strspn(o->val, "0123456789, ")] != '\0')
-        return "its port is no number";
+        return "its port is not a number";
     /* "@name" is an abstract socket. */
     if (strcmp(o->keyword, "host") == 0 && o->val[0] != '/' && o->val[0] != '@' &&
         strchr(o->val, '@') != NULL)

@@ -20,8 +20,8 @@
 #define STAYS   PG_STAYS
 
 #define NO_SESSION   "behind a pooler set --prepared-statements off"
-#define NO_RIGHT     "the nodes' role lacks a right"
-#define OTHER_SCHEMA "the schema does not fit this program; run: troupe-node migrate --store …"
+#define NO_RIGHT     "the node's role lacks a privilege"
+#define OTHER_SCHEMA "the schema does not match this program; run: troupe-node migrate --store …"
 
 static const struct pg_verdict VERDICTS[] = {
     {"", ROW, STAYS, TROUPE_EUNAVAILABLE, "unexpected error"}, /* XX001: a damaged page */
@@ -37,7 +37,7 @@ static const struct pg_verdict VERDICTS[] = {
     {"55", REFUSED, STAYS, TROUPE_EUNAVAILABLE, NULL},    /* lock_timeout */
     {"57014", REFUSED, STAYS, TROUPE_EUNAVAILABLE, NULL}, /* statement_timeout, or cancelled */
     /* not on this connection */
-    {"25006", REFUSED, PG_LEAVES_SERVER, TROUPE_EUNAVAILABLE, "this server takes no writes"},
+    {"25006", REFUSED, PG_LEAVES_SERVER, TROUPE_EUNAVAILABLE, "this server is read-only"},
     {"25", REFUSED, LEAVES, TROUPE_EUNAVAILABLE, NULL}, /* somebody else's transaction in it */
     {"26", REFUSED, STAYS, TROUPE_EUNAVAILABLE, NO_SESSION},
     {"42P05", REFUSED, LEAVES, TROUPE_EUNAVAILABLE, NO_SESSION}, /* else for each time we ask */

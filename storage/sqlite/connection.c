@@ -100,7 +100,7 @@ static int fail_replaced(struct sqlite_connection *c, struct store_request *r, c
 {
     return store__fail(r, TROUPE_EVERSION,
                        "the database has been replaced: cluster '%s' was %s and is %s now; put the "
-                       "file back, or restart the node to go on with this one: %s",
+                       "file back, or restart the node to use this one: %s",
                        c->config->cluster, before, now, c->config->path);
 }
 

@@ -46,8 +46,8 @@ static int check_names(sqlite3 *db, char errmsg[STORE_ERRMSG_BYTES])
         if (name == NULL || !sqlite__is_own_name(name))
             continue;
         snprintf(errmsg, STORE_ERRMSG_BYTES,
-                 "the file's %s '%s' has a name that the store needs; rename it, or give the store "
-                 "a file of its own: %s",
+                 "the file's %s '%s' has a name that the store needs; rename it, or use a separate "
+                 "file for the store: %s",
                  sqlite3_column_text(s, 0), name, sqlite3_db_filename(db, "main"));
         rc = TROUPE_EVERSION;
     }
@@ -68,15 +68,15 @@ int sqlite__guest_check(struct sqlite_connection *c, char errmsg[STORE_ERRMSG_BY
     uint32_t library = header_word(c, AT_LIBRARY);
     if (header_word(c, AT_ENCODING) > SQLITE_UTF8) {
         snprintf(errmsg, STORE_ERRMSG_BYTES,
-                 "the file keeps its text in UTF-16, and the store needs UTF-8; convert it with "
+                 "the file is encoded in UTF-16, but the store needs UTF-8; convert it with "
                  "'sqlite3 FILE .dump | sqlite3 NEW': %s",
                  c->config->path);
         return TROUPE_EVERSION;
     }
     if (library != 0 && library < LIBRARY_MIN) {
         snprintf(errmsg, STORE_ERRMSG_BYTES,
-                 "the file was last written by SQLite %u.%u, which could not open it with the "
-                 "store's tables in it; give its program 3.31 or later, and VACUUM with that: %s",
+                 "the file was last written by SQLite %u.%u, which cannot read the store's tables; "
+                 "upgrade that program to SQLite 3.31 or later and run VACUUM with it: %s",
                  library / 1000000, library / 1000 % 1000, c->config->path);
         return TROUPE_EVERSION;
     }

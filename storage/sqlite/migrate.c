@@ -41,7 +41,7 @@ static int check_foreign(struct sqlite_connection *c, char errmsg[STORE_ERRMSG_B
     if (c->config->moves_in)
         return sqlite__guest_check(c, errmsg);
     snprintf(errmsg, STORE_ERRMSG_BYTES,
-             "the file is another program's SQLite database; name another one, or add the store's "
+             "the file is another program's SQLite database; use another file, or add the store's "
              "tables to it with troupe-node migrate: %s",
              sqlite3_db_filename(c->db, "main"));
     return TROUPE_EVERSION;
@@ -68,10 +68,10 @@ static int read_version(struct sqlite_connection *c, uint32_t *version,
     if (!empty && !ours)
         return check_foreign(c, errmsg);
     if (n[VERSION] > (int64_t)store_sqlite_migrations_n) {
-        snprintf(errmsg, STORE_ERRMSG_BYTES,
-                 "the schema has version %lld and this program knows %zu; use a newer program: %s",
-                 (long long)n[VERSION], store_sqlite_migrations_n,
-                 sqlite3_db_filename(c->db, "main"));
+        snprintf(
+            errmsg, STORE_ERRMSG_BYTES,
+            "the schema has version %lld but this program supports %zu; use a newer program: %s",
+            (long long)n[VERSION], store_sqlite_migrations_n, sqlite3_db_filename(c->db, "main"));
         return TROUPE_EVERSION;
     }
     *version = (uint32_t)n[VERSION];

@@ -59,24 +59,24 @@ static struct list all = {&all, &all};
 static int fail_links(struct store_request *r, const char *path, nlink_t links)
 {
     return store__fail(r, TROUPE_EUNAVAILABLE,
-                       "the file has %lu names (hard links), and each has a log of its own: remove "
-                       "the others, and stop who has it open under one of them: %s",
+                       "the file has %lu names (hard links), each with its own WAL: remove the "
+                       "other links and stop any process that uses them: %s",
                        (unsigned long)links, path);
 }
 
 static int fail_shared(struct store_request *r, const char *path)
 {
     return store__fail(r, TROUPE_EUNAVAILABLE,
-                       "the file is in use under another name, with another log: is the file alone "
-                       "mounted there or here? Mount its directory instead: %s",
+                       "the file is in use under another name, with another WAL; if only the file "
+                       "is mounted, mount its directory instead: %s",
                        path);
 }
 
 static int fail_before(struct store_request *r, const char *path)
 {
     return store__fail(r, TROUPE_EUNAVAILABLE,
-                       "a process still has the log open that was deleted or replaced; it goes on "
-                       "as soon as that one has noticed, or is stopped: %s",
+                       "another process still has the deleted or replaced WAL open; waiting until "
+                       "it notices or is stopped: %s",
                        path);
 }
 
@@ -176,9 +176,10 @@ static int lock_place(struct sqlite_connection *c, struct sqlite_names *n, struc
     if (rc > 0)
         return fail_shared(r, c->config->path);
     if (rc < 0)
-        sqlite__log(c->config, STORE_LOG_WARN,
-                    "a second name of the file would not be noticed, as it cannot be locked (%s)",
-                    strerror(errno));
+        sqlite__log(
+            c->config, STORE_LOG_WARN,
+            "cannot lock the database file, so access under a second name cannot be detected (%s)",
+            strerror(errno));
     return 0;
 }
 
@@ -359,8 +360,8 @@ void sqlite__names_look(struct sqlite_connection *c)
     if (!atomic_compare_exchange_strong(&c->config->links_told_ns, &told_ns, now_ns))
         return; /* another thread tells it */
     sqlite__log(c->config, STORE_LOG_WARN,
-                "the file has been given another name (a hard link): remove that, as no node opens "
-                "the file while it is there, and nobody may write to it by that name: %s",
+                "the database file has another name (a hard link): remove it and never write "
+                "through it; nodes cannot open the file while it exists: %s",
                 c->config->path);
 }
 
@@ -441,13 +442,13 @@ int sqlite__names_fail_log(struct sqlite_connection *c, struct store_request *r)
     const char *file = c->config->path;
     if (!rescue(c)) /* it stays open: the next request tries again */
         return store__fail(r, TROUPE_EUNAVAILABLE,
-                           "the log was deleted or replaced while it was in use, and cannot be "
-                           "copied into the database just now (%s): do not kill the node: %s",
+                           "the WAL was deleted or replaced while in use and cannot be "
+                           "checkpointed now (%s): do not kill the node: %s",
                            sqlite3_errmsg(c->db), file);
     c->has_failed = true;
     atomic_store(&c->config->log_gone, true);
     return store__fail(r, TROUPE_EUNAVAILABLE,
-                       "the log (-wal, -shm) was deleted or replaced while it was in use: what it "
-                       "had is in the database now; never touch it while nodes run: %s",
+                       "the WAL (-wal, -shm) was deleted or replaced while in use; its contents "
+                       "were recovered. Never touch it while nodes run: %s",
                        file);
 }

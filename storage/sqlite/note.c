@@ -107,8 +107,8 @@ static int read_note(sqlite3 *db, struct note *note)
 static int fail_name(struct store_request *r, const struct note *found, const char *path)
 {
     return store__fail(r, TROUPE_EVERSION,
-                       "its last commits are in %s: open it by that name, or put that beside it, "
-                       "as %s-wal; to go on without: sqlite3 FILE 'DELETE FROM log_note'",
+                       "its last commits are in %s: use the original path, or move that file to "
+                       "%s-wal; to discard them: sqlite3 FILE 'DELETE FROM log_note'",
                        found->path, path);
 }
 
@@ -120,11 +120,11 @@ int sqlite__note_look(struct sqlite_connection *c, struct store_request *r)
     if (found.file[0] == '\0' || !make_note(c, &ours))
         return 0;
     if (strcmp(found.file, ours.file) != 0) {
-        sqlite__log(c->config, STORE_LOG_WARN,
-                    "the database is a copy that was made while nodes ran: complete if that was by "
-                    ".backup or VACUUM INTO; a copy by cp lacks the last commits, which are in %s: "
-                    "%s",
-                    found.path, c->config->path);
+        sqlite__log(
+            c->config, STORE_LOG_WARN,
+            "the database was copied while nodes were running: .backup and VACUUM INTO copies are "
+            "complete, but a cp copy lacks the last commits, which are in %s: %s",
+            found.path, c->config->path);
         return 0;
     }
     if (strcmp(found.log, ours.log) == 0)
@@ -132,9 +132,9 @@ int sqlite__note_look(struct sqlite_connection *c, struct store_request *r)
     if (strcmp(found.place, ours.place) != 0)
         return fail_name(r, &found, c->config->path);
     sqlite__log(c->config, STORE_LOG_WARN,
-                "the database was not closed, and the log that it had then is not there any more: "
-                "if another program (sqlite3) has opened and closed it since, nothing is missing; "
-                "if the log was deleted, the last commits are lost: %s",
+                "the database was not closed cleanly and its WAL is missing: if another program "
+                "(sqlite3) has opened and closed it since, nothing is lost; if the WAL was "
+                "deleted, the last commits are lost: %s",
                 found.path);
     return 0;
 }
@@ -169,8 +169,8 @@ static int copy_note(struct sqlite_connection *c)
         nanosleep(&(struct timespec){.tv_nsec = COPY_PAUSE_MS * 1000000L}, NULL);
     }
     sqlite__log(c->config, STORE_LOG_WARN,
-                "another program reads the database for long: until the log is copied into it, do "
-                "not move the file while a node runs: %s",
+                "a long-running reader is blocking the WAL checkpoint: do not move the file while "
+                "a node runs: %s",
                 c->config->path);
     return SQLITE_OK;
 }

@@ -44,9 +44,8 @@ static int fail(struct sqlite_connection *c, struct store_request *r, int how)
                            c->config->path);
     return store__fail(
         r, TROUPE_EVERSION,
-        "the file was replaced while nodes ran, and its log is not its own: stop all "
-        "nodes, remove FILE-wal, FILE-shm and FILE-replaced, and put the backup in "
-        "place again: %s",
+        "the file was replaced while nodes ran, and its WAL does not match: stop all nodes, remove "
+        "FILE-wal, FILE-shm and FILE-replaced, and restore the backup again: %s",
         c->config->path);
 }
 

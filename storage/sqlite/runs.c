@@ -108,8 +108,8 @@ void sqlite__run_hold(struct sqlite_connection *c, const char *name, uint64_t ge
     c->config->run = named ? hold(path) : NULL;
     if (c->config->run == NULL)
         sqlite__log(c->config, STORE_LOG_WARN,
-                    "should this node die, others cannot prove it and wait for its lease: its file "
-                    "beside the database cannot be locked, or not be relied upon: %s",
+                    "cannot reliably lock this node's liveness file: if the node dies, other nodes "
+                    "must wait for its lease to expire: %s",
                     path);
 }
 

@@ -206,7 +206,7 @@ int store_sqlite_open(struct store **store, const struct store_options *options,
                       char errmsg[STORE_ERRMSG_BYTES])
 {
     if (options->loop == NULL) {
-        snprintf(errmsg, STORE_ERRMSG_BYTES, "an SQLite store needs a loop");
+        snprintf(errmsg, STORE_ERRMSG_BYTES, "an SQLite store needs an event loop");
         return TROUPE_EINVAL;
     }
     struct sqlite_store *s = calloc(1, sizeof *s);

@@ -14,15 +14,15 @@ int sqlite__parse_url(const char *url, char **path, char errmsg[STORE_ERRMSG_BYT
     *path = NULL;
     if (name[0] == '\0' || strcmp(name, ":memory:") == 0) {
         snprintf(errmsg, STORE_ERRMSG_BYTES,
-                 "sqlite: needs the name of a file, as in sqlite:troupe.db (for a store without a "
-                 "file there is memory:)");
+                 "sqlite: needs a file name, as in sqlite:troupe.db (use memory: for a store "
+                 "without a file)");
         return TROUPE_EINVAL;
     }
     /* With two slashes, as others write urls, it would be a file in the root folder. */
     if (strncmp(name, "//", 2) == 0 && name[2] != '/' && access(name, F_OK) != 0) {
         snprintf(errmsg, STORE_ERRMSG_BYTES,
-                 "sqlite: a file's name has no // before it: write sqlite:%.60s, or sqlite:/%.60s "
-                 "if it is in the root folder",
+                 "sqlite: a file name must not start with //: write sqlite:%.60s, or sqlite:/%.60s "
+                 "for an absolute path",
                  name + 2, name + 2);
         return TROUPE_EINVAL;
     }

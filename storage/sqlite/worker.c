@@ -198,7 +198,7 @@ static int keep_commit(struct sqlite_connection *c, struct store_request *r)
     if (sqlite__names_has_log(c))
         return 0;
     sqlite__names_fail_log(c, r);
-    sqlite__log(c->config, STORE_LOG_ERROR, "a commit found its log gone: %s", r->errmsg);
+    sqlite__log(c->config, STORE_LOG_ERROR, "the WAL disappeared during a commit: %s", r->errmsg);
     if (c->has_failed) { /* it is in the file: the next request opens it anew */
         clear_error(r);
         return 0;
@@ -261,7 +261,7 @@ static void open_anew(struct sqlite_worker *w, const char *why)
     uint64_t now = uv_hrtime();
     if (w->told_ns == 0 || now - w->told_ns >= TOLD_EVERY_MS * UINT64_C(1000000)) {
         w->told_ns = now;
-        sqlite__log(w->connection.config, STORE_LOG_WARN, "the database is opened anew%s%s",
+        sqlite__log(w->connection.config, STORE_LOG_WARN, "reopening the database%s%s",
                     why[0] == '\0' ? "" : ": ", why);
     }
     sqlite__close(&w->connection);
@@ -357,8 +357,7 @@ static void tidy_log(struct sqlite_worker *w)
         c->wal_tidied = c->wal_pages;
     if (rc == SQLITE_OK || is_busy)
         return;
-    sqlite__log(c->config, STORE_LOG_WARN, "the write-ahead log could not be written back: %s",
-                sqlite3_errmsg(c->db));
+    sqlite__log(c->config, STORE_LOG_WARN, "WAL checkpoint failed: %s", sqlite3_errmsg(c->db));
 }
 
 /* Whether the disk has less room than the log has taken by now. A log that has filled the disk

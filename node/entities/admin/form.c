@@ -15,13 +15,13 @@ static int fail(int rc, char why[JSON_WHY_BYTES], const char *text)
 static int check_known(const struct troupe_kind *def, uint32_t version, char why[JSON_WHY_BYTES])
 {
     if (def->state == NULL)
-        return fail(TROUPE_EINVAL, why, "the kind does not say what its states look like");
+        return fail(TROUPE_EINVAL, why, "the kind does not declare a state type");
     if (version > def->state_version)
         return fail(TROUPE_EVERSION, why,
-                    "the state is of a newer version than the kind on the node that was asked");
+                    "the state version is newer than this node's version of the kind");
     if (version < def->state_version && def->upgrade != NULL)
         return fail(TROUPE_EVERSION, why,
-                    "the state is of an older version; it is upgraded when the entity starts");
+                    "the state has an older version; it is upgraded when the entity starts");
     return 0;
 }
 
@@ -34,7 +34,8 @@ int form_to_json(const struct kind *k, uint32_t version, struct troupe_bytes sav
     if (rc != 0 || (rc = json_from_message(arena, k->def->state, saved, true, json, what)) == 0)
         return rc;
     *json = troupe_bytes(NULL, 0);
-    snprintf(why, JSON_WHY_BYTES, "the state is no valid %.60s: %.160s", k->def->state->name, what);
+    snprintf(why, JSON_WHY_BYTES, "the state is not a valid %.60s: %.160s", k->def->state->name,
+             what);
     return rc;
 }
 
@@ -47,7 +48,8 @@ int form_from_json(const struct kind *k, uint32_t version, struct troupe_bytes j
     if ((rc = json_to_message(arena, k->def->state, json, saved, why)) != 0)
         return rc;
     if (k->worker != NULL && (saved->len == 0 || saved->data[0] != '{'))
-        return fail(TROUPE_EMALFORMED, why, "a state is a JSON object, as in {\"name\": 1}");
+        return fail(TROUPE_EMALFORMED, why,
+                    "the state must be a JSON object, such as {\"name\": 1}");
     return 0;
 }
 

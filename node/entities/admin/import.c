@@ -38,13 +38,13 @@ static bool check_version(struct troupe_ctx *ctx, uint32_t version)
     const struct kind *k = ctx->kind;
     if (version > k->def->state_version)
         troupe_fail(ctx, TROUPE_FAILED_PRECONDITION,
-                    "the state is of version %u, and node %s knows kind %s up to version %u: "
+                    "the state has version %u, but node %s supports kind %s up to version %u: "
                     "upgrade the kind first",
                     version, ctx->es->self->config.name, k->def->name, k->def->state_version);
     else if (version > k->write_version && k->worker == NULL)
         troupe_fail(ctx, TROUPE_FAILED_PRECONDITION,
-                    "the state is of version %u, and kind %s is saved in version %u while some "
-                    "nodes know only that: upgrade all nodes first",
+                    "the state has version %u, but kind %s is saved as version %u until all nodes "
+                    "support a newer one: upgrade all nodes first",
                     version, k->def->name, k->write_version);
     return ctx->status == TROUPE_OK;
 }
@@ -55,11 +55,12 @@ static bool read_json(struct troupe_ctx *ctx, struct troupe_bytes json, struct o
     int rc = form_from_json(ctx->kind, o->version, json, &ctx->es->scratch, &o->given, why);
     if (rc == TROUPE_EVERSION)
         troupe_fail(ctx, TROUPE_FAILED_PRECONDITION,
-                    "the kind reads states of version %u only as they were saved, not as JSON. If "
-                    "the state has the fields of version %u, leave its version out",
+                    "the kind reads states of version %u only in their saved form, not as JSON. If "
+                    "the state has the fields of version %u, omit the version",
                     o->version, ctx->kind->def->state_version);
     else if (rc == TROUPE_EINVAL)
-        troupe_fail(ctx, TROUPE_FAILED_PRECONDITION, "%s: give the state as it is saved", why);
+        troupe_fail(ctx, TROUPE_FAILED_PRECONDITION, "%s: provide the state in its saved form",
+                    why);
     else if (rc != 0)
         troupe_fail(ctx,
                     rc == TROUPE_EMALFORMED ? TROUPE_INVALID_ARGUMENT : TROUPE_RESOURCE_EXHAUSTED,
@@ -77,8 +78,7 @@ static bool read_state(struct import *im)
                                                                   : r->state_version_1 - 1,
                                .news = TROUPE_INFO_TAKEN};
     if (json.len > 0 && r->saved.len > 0) {
-        troupe_fail(ctx, TROUPE_INVALID_ARGUMENT,
-                    "give the state as state_json or as saved, not both");
+        troupe_fail(ctx, TROUPE_INVALID_ARGUMENT, "set either state_json or saved, not both");
         return false;
     }
     if (!check_version(ctx, im->offer.version))
@@ -151,7 +151,7 @@ static enum offer_end meet(struct import *im)
     if (im->request->replace)
         return create(im);
     troupe_fail(ctx, TROUPE_ALREADY_EXISTS,
-                "%s exists with another state, and keeps it; --replace would overwrite it",
+                "%s already exists with a different state; use --replace to overwrite it",
                 entity__name(ctx->es, ctx->e));
     return OFFER_REFUSED;
 }

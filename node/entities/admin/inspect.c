@@ -116,9 +116,9 @@ bool entities_read_saved(const struct entities *es, struct troupe_bytes kind,
     char why[JSON_WHY_BYTES];
     *out = (struct entity_saved){0};
     if (state_version__unseal(row->dedup, &out->version, &window) != 0) {
-        out->why = "nobody can tell of which version the state is: the row is damaged";
+        out->why = "cannot determine the state version: the row is damaged";
     } else if (k == NULL) {
-        out->why = "the node that was asked does not have the kind";
+        out->why = "the queried node does not have the kind";
     } else {
         out->kind_version = k->def->state_version;
         if (form_to_json(k, out->version, row->state, arena, &out->json, why) != 0)

@@ -60,18 +60,16 @@ static void tell(struct entities *es, const struct purge *p, struct message *m)
     const struct store_request *request = &p->slot.request;
     m->waiter = NULL;
     if (request->error == TROUPE_EOUTCOME)
-        message_refuse(
-            es->calls, m, TROUPE_UNKNOWN,
-            "nobody knows whether the store has removed it (%s), and it might do so yet. "
-            "Calls of the entity wait for %d s: purge it again then",
-            request->errmsg, DOUBT_MS / 1000);
+        message_refuse(es->calls, m, TROUPE_UNKNOWN,
+                       "the outcome of the purge is unknown (%s); the store may still apply it. "
+                       "Calls to the entity wait for %d s: purge it again after that",
+                       request->errmsg, DOUBT_MS / 1000);
     else if (request->error != 0)
-        message_refuse(es->calls, m, TROUPE_UNAVAILABLE, "the store has removed nothing: %s",
+        message_refuse(es->calls, m, TROUPE_UNAVAILABLE, "the store removed nothing: %s",
                        request->errmsg);
     else if (request->u.purge.fenced)
         message_refuse(es->calls, m, TROUPE_UNAVAILABLE,
-                       "nothing was removed: the entity has moved to another node meanwhile. "
-                       "Purge it again");
+                       "nothing was removed: the entity moved to another node. Purge it again");
     else
         answer(es, p, m);
 }
@@ -204,13 +202,13 @@ static bool must_wait(struct entities *es, struct message *m, struct entity *e)
 {
     uint64_t since_ms = (es->fx->now.mono_ns - es->doubt_ns) / NS_PER_MS;
     if (m->type != MESSAGE_REQUEST) {
-        message_refuse(es->calls, m, TROUPE_PERMISSION_DENIED, "only operators purge entities");
+        message_refuse(es->calls, m, TROUPE_PERMISSION_DENIED, "only operators can purge entities");
         return true;
     }
     if (es->doubt_ns != 0 && since_ms < DOUBT_MS) {
         message_refuse(es->calls, m, TROUPE_UNAVAILABLE,
-                       "nothing was removed: %llu ms ago the store did not say what has become of "
-                       "a change, and might write it yet. Purge it in %llu s",
+                       "nothing was removed: a write from %llu ms ago has an unknown outcome and "
+                       "may still be applied. Purge it in %llu s",
                        (unsigned long long)since_ms,
                        (unsigned long long)((DOUBT_MS - since_ms) / 1000 + 1));
         return true;
@@ -304,7 +302,7 @@ static bool would_bring_back(const struct message *m)
 static void refuse(struct entities *es, const struct entity *e, struct message *m)
 {
     message_refuse(es->calls, m, TROUPE_NOT_FOUND,
-                   "not executed: %s has been purged. For %d days only a client can make it anew",
+                   "not executed: %s has been purged. For %d days only a client can recreate it",
                    entity__name(es, e), STORE_MARK_DAYS);
 }
 

@@ -26,7 +26,7 @@ static bool refuse(struct troupe_ctx *ctx, enum troupe_status status, const char
     if (ctx->crash[0] != '\0')
         troupe_fail(ctx, status, "%s", ctx->crash);
     else if (ctx->status == TROUPE_OK)
-        troupe_fail(ctx, status, "the kind's `%s` refuses the state", callback);
+        troupe_fail(ctx, status, "the kind's `%s` rejected the state", callback);
     ctx->crash[0] = '\0';
     return false;
 }
@@ -165,7 +165,7 @@ static enum offer_end run(struct troupe_ctx *ctx, struct offer *o, const struct 
     ctx->planned = false;
     if (rc == 0)
         return taken ? OFFER_TAKEN : OFFER_REFUSED;
-    troupe_crash(ctx, "there is no memory to take back what an offered state has done");
+    troupe_crash(ctx, "out of memory while rolling back a candidate state");
     return OFFER_CRASHED;
 }
 

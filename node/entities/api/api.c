@@ -13,7 +13,7 @@ static void fail_for_memory(struct troupe_ctx *ctx)
     ctx->status = TROUPE_RESOURCE_EXHAUSTED;
     ctx->payload = troupe_bytes(NULL, 0);
     ctx->text = "executed, but there is no memory for the reply: it is too large, or "
-                "rpc-memory-max is used up. Ask for less at once, or later";
+                "rpc-memory-max is reached. Request less data, or retry later";
 }
 
 void troupe_reply(struct troupe_ctx *ctx, struct troupe_bytes payload)
@@ -48,7 +48,7 @@ enum troupe_outcome troupe_fail(struct troupe_ctx *ctx, enum troupe_status statu
     ctx->payload = troupe_bytes(NULL, 0);
     ctx->text = (const char *)arena_copy(ctx->replies, troupe_bytes_of(text)).data;
     if (ctx->text == NULL)
-        ctx->text = "no memory is left to say why (rpc-memory-max)";
+        ctx->text = "out of memory for the error message (rpc-memory-max)";
     return TROUPE_UNCHANGED;
 }
 
@@ -170,7 +170,8 @@ int troupe_call(struct troupe_ctx *ctx, const char *kind, struct troupe_bytes id
     struct entities *es = ctx->es;
     struct letter *l = NULL;
     if (timeout_ms == 0 || timeout_ms > RPC_TIMEOUT_MS_MAX)
-        return api__refuse(ctx, TROUPE_EINVAL, "troupe_call", "a timeout is 1 to 3,600,000 ms");
+        return api__refuse(ctx, TROUPE_EINVAL, "troupe_call",
+                           "the timeout must be 1 to 3,600,000 ms");
     struct entity_extra *x = entity__extra(ctx->e);
     struct troupe_bytes behalf = context__behalf(ctx);
     struct outcall *call = x == NULL ? NULL : calloc(1, sizeof *call + id.len + behalf.len);

@@ -55,7 +55,7 @@ static struct deferred *make_own(struct troupe_ctx *ctx)
     uint64_t client = 0, sequence = 0;
     if (e->owes && e->extra->deferred_n >= DEFERRED_MAX && !make_room(ctx->es, e)) {
         troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED,
-                    "%s owes %d answers already, and somebody waits for each: retry later",
+                    "%s already has %d deferred replies with waiting callers: retry later",
                     entity__name(ctx->es, e), DEFERRED_MAX);
         return NULL;
     }
@@ -81,7 +81,7 @@ uint64_t troupe_reply_later(struct troupe_ctx *ctx)
         return 0;
     if (ctx->m->type != MESSAGE_CAST && !calls_may_wait(ctx->es->calls)) {
         troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED,
-                    "too many calls are waiting already (calls-waiting-max): retry later");
+                    "too many calls are already waiting (calls-waiting-max): retry later");
         return 0;
     }
     struct deferred *l = own(ctx);
@@ -109,7 +109,7 @@ static struct deferred *owed(const struct troupe_ctx *ctx, uint64_t number, bool
 static uint8_t *give(struct troupe_ctx *ctx, struct deferred *l, enum troupe_status status,
                      size_t len)
 {
-    static const char none[] = "executed, but there is no memory for the reply: ask for less";
+    static const char none[] = "executed, but there is no memory for the reply: request less data";
     l->answer = malloc(len == 0 ? 1 : len);
     l->answer_len = len;
     l->status = (uint8_t)status;

@@ -13,14 +13,15 @@ static const char *check_reminder(const struct troupe_ctx *ctx, size_t name_len,
                                   uint64_t period_ms, enum troupe_catch_up catch_up)
 {
     if (ctx->kind->def->info == NULL)
-        return "the kind has no `info`, to which the reminder would come";
+        return "the kind has no `info` callback to receive the reminder";
     if (name_len == 0 || name_len > PLAN_NAME_BYTES_MAX)
-        return "a reminder's name has 1 to 63 bytes";
+        return "a reminder's name must be 1 to 63 bytes";
     if (due_ms > PLAN_TIME_MS_MAX || period_ms > PLAN_TIME_MS_MAX)
-        return "times are in ms, and 2^53 at most";
+        return "times must be at most 2^53 ms";
     if (period_ms != 0 && period_ms < PLAN_PERIOD_MS_MIN)
-        return "a period is 0, or 1,000 ms at least";
-    return (unsigned)catch_up > TROUPE_CATCH_UP_SKIP ? "catch_up is no TROUPE_CATCH_UP_…" : NULL;
+        return "the period must be 0 or at least 1,000 ms";
+    return (unsigned)catch_up > TROUPE_CATCH_UP_SKIP ? "catch_up must be a TROUPE_CATCH_UP_… value"
+                                                     : NULL;
 }
 
 int troupe_remind(struct troupe_ctx *ctx, const char *name, uint64_t due_ms, uint64_t period_ms,
@@ -40,8 +41,8 @@ int troupe_remind(struct troupe_ctx *ctx, const char *name, uint64_t due_ms, uin
     if (rc == TROUPE_ELIMIT)
         return api__refuse(ctx, rc, __func__,
                            payload.len > PLAN_PAYLOAD_BYTES_MAX
-                               ? "a reminder's payload has 4 KiB at most"
-                               : "an entity has 64 reminders at most");
+                               ? "a reminder's payload is limited to 4 KiB"
+                               : "an entity is limited to 64 reminders");
     ctx->planned |= rc == 0;
     return rc;
 }
@@ -61,7 +62,7 @@ static const char *check_send(int method, struct troupe_bytes id, uint64_t delay
         return API_NO_METHOD;
     if (name_check_id(id, &why) != 0)
         return why;
-    return delay_ms > PLAN_TIME_MS_MAX ? "a delay is in ms, and 2^53 at most" : NULL;
+    return delay_ms > PLAN_TIME_MS_MAX ? "the delay must be at most 2^53 ms" : NULL;
 }
 
 int troupe_send_tagged(struct troupe_ctx *ctx, const char *kind, struct troupe_bytes id,
@@ -94,7 +95,7 @@ int troupe_send_tagged(struct troupe_ctx *ctx, const char *kind, struct troupe_b
     rc = plans_send(p, &message, delay_ms, es->fx->now.wall_ms);
     if (rc == TROUPE_ELIMIT)
         return api__refuse(ctx, rc, function,
-                           "an entity has 64 messages under way at most, of 256 KiB together");
+                           "an entity is limited to 64 pending messages and 256 KiB in total");
     ctx->planned |= rc == 0;
     return rc;
 }

@@ -22,7 +22,7 @@ int troupe_publish(struct troupe_ctx *ctx, const char *topic, struct troupe_byte
     if (name.len == 0) /* the entity has no topic, so nobody can miss the event */
         return TROUPE_ELIMIT;
     if (payload.len > TROUPE_EVENT_BYTES_MAX)
-        return api__refuse(ctx, TROUPE_ELIMIT, __func__, "an event has 64 KiB at most");
+        return api__refuse(ctx, TROUPE_ELIMIT, __func__, "an event is limited to 64 KiB");
     if (ctx->letters_n == SENDS_MAX)
         return api__refuse(ctx, TROUPE_ELIMIT, __func__, API_TOO_MANY_LETTERS);
     if (!limit__has_room(ctx, KIND_TOPIC))
@@ -50,7 +50,7 @@ int troupe_view_set(struct troupe_ctx *ctx, struct troupe_bytes view)
     if (!ctx->callable && !ctx->starts)
         return api__refuse_here(ctx, __func__);
     if (view.len > TROUPE_VIEW_BYTES_MAX)
-        return api__refuse(ctx, TROUPE_ELIMIT, __func__, "a view has 64 KiB at most");
+        return api__refuse(ctx, TROUPE_ELIMIT, __func__, "a view is limited to 64 KiB");
     struct letter *l = entity__extra(ctx->e) == NULL ? NULL
                                                      : publish__letter(ctx->es, ctx->e, TOPIC_VIEW,
                                                                        troupe_bytes("-", 1), view);
@@ -84,7 +84,8 @@ int troupe_subscribe(struct troupe_ctx *ctx, const char *topic)
     if (*at != NULL)
         return 0;
     if (x->subscriptions_n == TROUPE_SUBSCRIPTIONS_MAX)
-        return api__refuse(ctx, TROUPE_ELIMIT, __func__, "an entity has 100 subscriptions at most");
+        return api__refuse(ctx, TROUPE_ELIMIT, __func__,
+                           "an entity is limited to 100 subscriptions");
     struct subscription *s = calloc(1, sizeof *s + name.len + 1);
     struct letter *l =
         publish__letter(ctx->es, ctx->e, TOPIC_SUBSCRIBE, name, (struct troupe_bytes){NULL, 0});

@@ -13,7 +13,7 @@ int api__refuse(struct troupe_ctx *ctx, int rc, const char *function, const char
         return rc;
     if (k->refusal_told_ns == 0 || now_ns - k->refusal_told_ns >= TOLD_S * NS_PER_S) {
         k->refusal_told_ns = now_ns;
-        log_add(es->fx, RUNTIME_WARN, "a function has refused what an entity asked for", "entity",
+        log_add(es->fx, RUNTIME_WARN, "an entity API call failed", "entity",
                 entity__name(es, ctx->e), "function", function, "why", why, NULL);
     }
     return es->watch == NULL ? rc : es->watch->refuses(es->watch->data, rc, function, why);
@@ -22,10 +22,10 @@ int api__refuse(struct troupe_ctx *ctx, int rc, const char *function, const char
 const char *api__why_barred(uint8_t barred)
 {
     if ((barred & BAR_PUBLISH) != 0)
-        return "an entity that is taken can plan reminders, but neither send nor publish";
+        return "while an entity is being taken, it can set reminders but neither send nor publish";
     if ((barred & BAR_CAST) != 0)
-        return "an entity that is read anew can publish, but neither plan nor send";
-    return "start cannot plan: do that in a handler";
+        return "while an entity is being reloaded, it can publish but cannot set reminders or send";
+    return "start cannot schedule reminders or durable sends: use a handler";
 }
 
 int api__refuse_here(struct troupe_ctx *ctx, const char *function)
@@ -34,5 +34,5 @@ int api__refuse_here(struct troupe_ctx *ctx, const char *function)
         return TROUPE_EINVAL;
     return api__refuse(ctx, TROUPE_EINVAL, function,
                        ctx->callable ? api__why_barred(ctx->barred)
-                                     : "save and stop can do nothing but that");
+                                     : "not allowed in save or stop");
 }

@@ -4,7 +4,7 @@
 
 #include "node/entities/entities_impl.h"
 
-static const char TOO_MANY[] = "an entity has 1,000 timers at most";
+static const char TOO_MANY[] = "an entity is limited to 1,000 timers";
 
 static uint32_t find_tag(const struct entity_extra *x, uint64_t tag)
 {
@@ -88,9 +88,9 @@ int troupe_timer_set_named(struct troupe_ctx *ctx, const char *name, uint64_t de
     if (!ctx->callable)
         return api__refuse_here(ctx, __func__);
     if (name_len == 0 || name_len >= TIMER_NAME_BYTES_MAX)
-        return api__refuse(ctx, TROUPE_EINVAL, __func__, "a timer's name has 1 to 63 bytes");
+        return api__refuse(ctx, TROUPE_EINVAL, __func__, "a timer's name must be 1 to 63 bytes");
     if (payload.len > TIMER_PAYLOAD_BYTES_MAX)
-        return api__refuse(ctx, TROUPE_ELIMIT, __func__, "a timer's payload has 4 KiB at most");
+        return api__refuse(ctx, TROUPE_ELIMIT, __func__, "a timer's payload is limited to 4 KiB");
     struct entity_extra *x = entity__extra(ctx->e);
     struct timer_label *label =
         x == NULL ? NULL : timers__new_label(troupe_bytes(name, name_len), payload);

@@ -91,10 +91,10 @@ static void note_full(struct entities *es, const struct entity *e, bool slow)
         return;
     t->told_ns = now_ns;
     log_add(es->fx, RUNTIME_WARN,
-            "the trail cannot take all changes: their replies wait for the store", "entity",
+            "the trail cannot record all changes: their replies wait for the store", "entity",
             entity__name(es, e), "why",
-            slow ? "its kind takes long to save a state: make states smaller, or save quicker"
-                 : "the trail is full: raise trail-max, or make room where it lies",
+            slow ? "the kind is slow to save a state: reduce the state size or speed up save"
+                 : "the trail is full: raise trail-max, or free space on its file system",
             NULL);
 }
 

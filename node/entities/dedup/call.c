@@ -23,8 +23,8 @@ void dedup_call__remember(struct troupe_ctx *ctx, bool durable)
     size_t before = dedup_memory(e->dedup);
     int rc = dedup_add(&e->dedup, &id, &time, &reply);
     if (rc != 0)
-        log_add(es->fx, RUNTIME_WARN, "out of memory: a request id could not be remembered",
-                "entity", entity__name(es, e), NULL);
+        log_add(es->fx, RUNTIME_WARN, "out of memory: cannot record a request id", "entity",
+                entity__name(es, e), NULL);
     size_t now = dedup_memory(e->dedup);
     if (now != before)
         entity__set_bytes(es, e, e->bytes + now - before);
@@ -37,17 +37,17 @@ static void reply_again(struct troupe_ctx *ctx, const struct dedup_reply *reply)
     ctx->m->unsure |= ctx->e->has_copy; /* the change may outlive the version that is waited for */
     if (reply->status == DEDUP_OWED) {  /* not UNKNOWN: clients would go on trying */
         ctx->status = TROUPE_ALREADY_EXISTS;
-        ctx->text = "this request was executed, and never answered: the entity has ended since, or "
-                    "owed too many answers. Read the state before trying again";
+        ctx->text = "this request was executed but never answered: the entity has since stopped, "
+                    "or had too many deferred replies. Read the state before trying again";
     } else if (!reply->kept) {
         ctx->status = TROUPE_ALREADY_EXISTS;
-        ctx->text = "this request was executed; its reply is not kept (any more). Read the state";
+        ctx->text = "this request was executed, but its reply was not retained. Read the state";
     } else if (reply->status == TROUPE_OK) {
         troupe_reply(ctx, reply->payload);
     } else {
         ctx->text = (const char *)arena_copy(ctx->replies, reply->payload).data;
         if (ctx->text == NULL)
-            ctx->text = "executed before; no memory is left for what it was told (rpc-memory-max)";
+            ctx->text = "already executed; out of memory for the stored reply (rpc-memory-max)";
     }
 }
 
@@ -58,22 +58,20 @@ static void refuse_id(struct troupe_ctx *ctx, const struct dedup_found *found, b
     struct message *m = ctx->m;
     m->request->reply.results[m->index].sequence_from = found->from;
     ctx->status = TROUPE_OUT_OF_RANGE;
-    ctx->text = "this request id is older than what the entity remembers: if this is not the first "
-                "attempt, it may have been executed. Read the state before trying again with a new "
-                "id; if it is the first one, the client's clock is behind";
+    ctx->text = "this request id is older than the entity's deduplication window. If this is a "
+                "retry, the call may have been executed. Read the state before trying again with a "
+                "new id. If this is the first attempt, the client's clock is behind";
     if (found->own)
-        ctx->text = "this request id is below what its client has acked, or was drawn before calls "
-                    "that it has not acked and that are too many to be remembered all: if this is "
-                    "not the first attempt, it may have been executed. Read the state before "
-                    "trying again with a new id";
+        ctx->text = "this request id is below the client's acked mark, or was displaced by too "
+                    "many unacknowledged calls. If this is a retry, the call may have been "
+                    "executed. Read the state before trying again with a new id";
     if (ahead)
-        ctx->text =
-            arena_printf(ctx->replies,
-                         "not executed: by this request id the client's clock is %llu.%03llu "
-                         "s ahead of this node's. Set it right, or make ids by a clock "
-                         "that is",
-                         (unsigned long long)(found->ahead_ms / 1000),
-                         (unsigned long long)(found->ahead_ms % 1000));
+        ctx->text = arena_printf(
+            ctx->replies,
+            "not executed: the request id shows that the client's clock is %llu.%03llu s ahead of "
+            "this node's. Correct the clock that generates the ids",
+            (unsigned long long)(found->ahead_ms / 1000),
+            (unsigned long long)(found->ahead_ms % 1000));
 }
 
 bool dedup_call__knows(const struct entities *es, const struct entity *e,
@@ -107,7 +105,7 @@ void dedup_call__lost(struct troupe_ctx *ctx)
     struct dedup_time time = dedup_time(ctx->es, ctx->e);
     struct dedup_found found;
     ctx->status = TROUPE_UNKNOWN;
-    ctx->text = "the call was executed, and its answer was lost when the entity moved between "
+    ctx->text = "the call was executed, but the reply was lost when the entity moved between "
                 "nodes. Read the state before trying again";
     if (ctx->m->type == MESSAGE_REQUEST && message_bears_id(ctx->m)) {
         struct dedup_id id = request_id(ctx->m);

@@ -159,7 +159,7 @@ static bool remember(struct entities *es, struct entity *e, const struct deferre
     int rc = owed ? dedup_answer(&e->dedup, &id, &time, &reply)
                   : dedup_add(&e->dedup, &id, &time, &reply);
     if (rc != 0)
-        log_add(es->fx, RUNTIME_WARN, "out of memory: the reply to a request id is not remembered",
+        log_add(es->fx, RUNTIME_WARN, "out of memory: cannot record the reply for a request id",
                 "entity", entity__name(es, e), NULL);
     entity__set_bytes(es, e, e->bytes + dedup_memory(e->dedup) - before);
     return rc == 0;

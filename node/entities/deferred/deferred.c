@@ -109,8 +109,8 @@ void deferred__forget(struct entities *es, struct entity *e)
         struct message *m;
         while ((m = deferred__next(es, l)) != NULL)
             message_refuse(es->calls, m, TROUPE_UNKNOWN,
-                           "the entity has taken the call, and has ended before it answered: it "
-                           "crashed, stopped or was lost. Read the state before trying again");
+                           "the entity accepted the call, but crashed, stopped or was lost before "
+                           "it replied. Read the state before trying again");
         deferred__free(e, l);
     }
 }

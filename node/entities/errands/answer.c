@@ -15,10 +15,10 @@ static void run_todo(struct entities *es, struct worker_entity *a)
     struct troupe_info none = {.type = TROUPE_INFO_REPLY, .name = "", .kind = "", .method = ""};
     bool upgrades = (a->todo & (1U << WORKER_UPGRADE)) != 0;
     struct troupe_bytes text = a->result->what == ERRAND_WORKED
-                                   ? troupe_bytes_of("it cannot take effect; see above")
+                                   ? troupe_bytes_of("its effects cannot be applied; see the log")
                                    : a->result->text;
     char why[160];
-    snprintf(why, sizeof why, "its %s fails: %.*s", upgrades ? "upgrade" : "start",
+    snprintf(why, sizeof why, "its %s failed: %.*s", upgrades ? "upgrade" : "start",
              (int)errands__cut(text, 120), (const char *)text.data);
     handler__info(es, a->e, &none, troupe_bytes(NULL, 0), INPUT_RESULT);
     if (es->worker_entity != a)
@@ -72,7 +72,7 @@ static bool take_results(struct entities *es, struct worker_entity *a, struct tr
     const struct errand_result none = {
         .what = ERRAND_FAILED,
         .status = TROUPE_INTERNAL,
-        .text = troupe_bytes_of("not executed: the worker has answered with what is no result")};
+        .text = troupe_bytes_of("not executed: the worker returned an invalid result")};
     struct json_scan s = json_scan(results);
     struct errand_result result;
     struct arena arena;
@@ -119,9 +119,9 @@ void errands__failed(void *entities, struct errand *r, enum errand_failure why)
     const struct errand_result result = {
         .what = ERRAND_REFUSED,
         .status = deadly ? TROUPE_INTERNAL : TROUPE_DEADLINE_EXCEEDED,
-        .text = troupe_bytes_of(deadly ? "not executed: the handler ends its worker, or never "
-                                         "returns; the node's log has what the worker said last"
-                                       : "not executed: the handler takes too long")};
+        .text = troupe_bytes_of(deadly ? "not executed: the handler crashes its worker or never "
+                                         "returns; see the worker's last output in the node's log"
+                                       : "not executed: the handler timed out")};
     es->worker_entity = a;
     if (errands__is_offering(a)) { /* the state that was offered is to blame, not the entity */
         errands__note_offer(a, &result);
@@ -131,7 +131,7 @@ void errands__failed(void *entities, struct errand *r, enum errand_failure why)
     if (entity__stops(es, a->e, INPUT_RESULT) == 0 && (!deadly || a->todo == 0))
         run_next(es, a, &result);
     if (es->worker_entity == a && deadly && a->e->phase == ENTITY_ACTIVE)
-        entity__quarantine(es, a->e, "a call has ended its worker twice");
+        entity__quarantine(es, a->e, "a call crashed its worker twice");
     end_errand(es, a);
 }
 

@@ -104,7 +104,7 @@ static int run_effects(struct troupe_ctx *ctx, struct worker_entity *a, struct t
         snprintf(why, WORKER_WHY_BYTES, "the node is out of memory");
     else if ((rc = errands__run_effects(ctx, a, effects, why)) != 0 &&
              undo__effects(&undo, ctx) != 0)
-        troupe_crash(ctx, "there is no memory to take back what its callback has done");
+        troupe_crash(ctx, "out of memory while rolling back the callback");
     if (rc != 0)
         ctx->planned = planned;
     arena_close(&arena);

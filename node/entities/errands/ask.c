@@ -107,7 +107,8 @@ static bool take_behalf(struct entities *es, struct question *q, struct json_sca
     *s = ahead;
     if (!errands__behalf_of(q->worker_entity, place, room, &behalf)) {
         answer(es, q, TROUPE_CANCELLED,
-               troupe_bytes_of("not executed: nobody waits any more for the call that asks this"));
+               troupe_bytes_of(
+                   "not executed: the call that made this request no longer has a waiting caller"));
         return false;
     }
     q->call.behalf = arena_copy(&q->arena, behalf);

@@ -78,8 +78,8 @@ int errands__convert(const struct entities *es, struct arena *arena, struct trou
     char what[JSON_WHY_BYTES];
     if (k == NULL) {
         snprintf(why, WORKER_WHY_BYTES,
-                 "there is no kind %.*s on this node: has the program of a worker that class, and "
-                 "exports it?",
+                 "there is no kind %.*s on this node: check that a worker defines and exports that "
+                 "class",
                  kind.len < 64 ? (int)kind.len : 64, (const char *)kind.data);
         return TROUPE_EINVAL;
     }
@@ -299,7 +299,7 @@ static int run_one(struct reader *r, const char *name)
         snprintf(r->why, WORKER_WHY_BYTES, "%s", api__why_barred(r->ctx->barred));
         return TROUPE_EINVAL;
     }
-    snprintf(r->why, WORKER_WHY_BYTES, "this node knows no effect '%.60s'", name);
+    snprintf(r->why, WORKER_WHY_BYTES, "unknown effect '%.60s'", name);
     return TROUPE_EINVAL;
 }
 
@@ -322,9 +322,9 @@ int errands__run_effects(struct troupe_ctx *ctx, struct worker_entity *a,
             continue;
         if (why[0] == '\0')
             snprintf(why, WORKER_WHY_BYTES, "the effect '%.60s' %s", name,
-                     r.s.failed            ? "has other members than it should"
-                     : rc == TROUPE_ENOMEM ? "finds no memory"
-                                           : "has a value that cannot be");
+                     r.s.failed            ? "has missing or unexpected fields"
+                     : rc == TROUPE_ENOMEM ? "ran out of memory"
+                                           : "has an invalid value");
         return rc == 0 ? TROUPE_EINVAL : rc;
     }
     return r.s.failed ? TROUPE_EINVAL : 0;

@@ -17,7 +17,7 @@ static int check_saved(struct troupe_ctx *ctx, struct troupe_bytes saved)
     struct troupe_bytes value;
     if (saved.len == 0 || (utf8_is_valid(saved) && json_is_value(saved, &value)))
         return 0;
-    troupe_crash(ctx, "its saved state is no JSON, which kinds that run in workers have");
+    troupe_crash(ctx, "its saved state is not JSON, which worker kinds require");
     return TROUPE_EMALFORMED;
 }
 
@@ -104,12 +104,13 @@ static enum troupe_outcome call(struct troupe_ctx *ctx, void *state, size_t meth
     if (a->result != NULL)
         return run(ctx, a);
     if (ctx->m->errand == ERRAND_STRANGE)
-        return troupe_fail(ctx, TROUPE_INVALID_ARGUMENT, "not executed: the request is no JSON");
+        return troupe_fail(ctx, TROUPE_INVALID_ARGUMENT,
+                           "not executed: the request is not valid JSON");
     if (payload.len + a->state.len > CALL_BYTES_MAX)
-        return troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED,
-                           "not executed: request and state are larger than %d MiB together, which "
-                           "a worker takes at most",
-                           CALL_BYTES_MAX >> 20);
+        return troupe_fail(
+            ctx, TROUPE_RESOURCE_EXHAUSTED,
+            "not executed: request and state together exceed the worker limit of %d MiB",
+            CALL_BYTES_MAX >> 20);
     return (enum troupe_outcome)ERRAND_ASKED;
 }
 

@@ -25,8 +25,8 @@ static bool is_no_name(char why[WORKER_WHY_BYTES], const char *what, const char 
 {
     size_t len = strlen(name);
     if (len == 0 || len > max)
-        snprintf(why, WORKER_WHY_BYTES, "the name of a %s has %zu bytes; it can have 1 to %zu",
-                 what, len, max);
+        snprintf(why, WORKER_WHY_BYTES, "the name of a %s has %zu bytes; expected 1 to %zu", what,
+                 len, max);
     return len == 0 || len > max;
 }
 
@@ -56,13 +56,12 @@ void errands__why_not_sent(const struct troupe_ctx *ctx, const struct plan_messa
     else if (bytes > PLANNED_SENDS_BYTES_MAX)
         say_size(why, what, bytes, PLANNED_SENDS_BYTES_MAX);
     else if (p != NULL && p->sends_n >= PLANNED_SENDS_MAX)
-        say_count(why, what, PLANNED_SENDS_MAX, "that this entity has under way");
+        say_count(why, what, PLANNED_SENDS_MAX, "in this entity's outbox");
     else if (p != NULL && bytes > PLANNED_SENDS_BYTES_MAX - p->sends_bytes)
-        snprintf(
-            why, WORKER_WHY_BYTES,
-            "%s has %zu bytes, and others of this entity that are under way have %zu; %d is the "
-            "limit for all of them",
-            what, bytes, p->sends_bytes, PLANNED_SENDS_BYTES_MAX);
+        snprintf(why, WORKER_WHY_BYTES,
+                 "%s has %zu bytes, and this entity's other pending messages have %zu; %d is the "
+                 "limit in total",
+                 what, bytes, p->sends_bytes, PLANNED_SENDS_BYTES_MAX);
 }
 
 /* Messages that are not kept, and events, leave in letters. */
@@ -70,10 +69,10 @@ static void say_letters(const struct troupe_ctx *ctx, const char *what, const ch
                         char why[WORKER_WHY_BYTES])
 {
     if (ctx->letters_n == SENDS_MAX)
-        say_count(why, what, SENDS_MAX, "that this call sends");
+        say_count(why, what, SENDS_MAX, "sent by this call");
     else
         snprintf(why, WORKER_WHY_BYTES,
-                 "%s has no room: %d MiB of them wait for %s already. Try again later", what,
+                 "%s cannot be queued: %d MiB are already waiting for %s. Try again later", what,
                  LETTERS_BYTES_MAX >> 20, to);
 }
 
@@ -103,7 +102,7 @@ void errands__why_no_reminder(const struct troupe_ctx *ctx, const char *name, ui
     if (due_ms > PLAN_TIME_MS_MAX || period_ms > PLAN_TIME_MS_MAX)
         snprintf(why, WORKER_WHY_BYTES, "%s has a time above 2^53 ms", what);
     else if (period_ms != 0 && period_ms < PLAN_PERIOD_MS_MIN)
-        snprintf(why, WORKER_WHY_BYTES, "%s has a period of %u ms; %d is the least", what,
+        snprintf(why, WORKER_WHY_BYTES, "%s has a period of %u ms; %d is the minimum", what,
                  (unsigned)period_ms, PLAN_PERIOD_MS_MIN);
     else if (payload.len > PLAN_PAYLOAD_BYTES_MAX)
         say_size(why, what, payload.len, PLAN_PAYLOAD_BYTES_MAX);
@@ -133,7 +132,7 @@ void errands__why_not_told(const struct troupe_ctx *ctx, const char *topic,
     char own[NAME_ID_BYTES_MAX];
     const char *topic_why;
     if (topic != NULL && name_check_topic(troupe_bytes_of(topic), &topic_why) != 0)
-        snprintf(why, WORKER_WHY_BYTES, "the event's topic cannot be: %s", topic_why);
+        snprintf(why, WORKER_WHY_BYTES, "invalid event topic: %s", topic_why);
     else if (topic == NULL && publish__own_topic(ctx->es, ctx->e, own).len == 0)
         snprintf(why, WORKER_WHY_BYTES,
                  "the entity has no topic: KIND:ID would be longer than %d bytes",
@@ -154,7 +153,7 @@ void errands__why_not_subscribed(const char *topic, int rc, char why[WORKER_WHY_
 {
     const char *topic_why;
     if (name_check_topic(troupe_bytes_of(topic), &topic_why) != 0)
-        snprintf(why, WORKER_WHY_BYTES, "a topic to subscribe to cannot be: %s", topic_why);
+        snprintf(why, WORKER_WHY_BYTES, "invalid subscription topic: %s", topic_why);
     else if (rc == TROUPE_ELIMIT)
         say_count(why, "the subscription", TROUPE_SUBSCRIPTIONS_MAX, "of this entity");
 }

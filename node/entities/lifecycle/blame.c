@@ -88,17 +88,17 @@ void blame__refuse(struct entities *es, const struct entity *e, struct message *
     enum troupe_status status = m->sent ? TROUPE_UNAVAILABLE : TROUPE_FAILED_PRECONDITION;
     if (b->left_ms == BLAME_FOR_EVER) {
         message_refuse(es->calls, m, status,
-                       "this attempt was not executed: the entity has ended nodes %" PRIu32
-                       " times, %" PRIu64
-                       " s ago the last: %s. Its calls are refused until `troupe release` lifts "
-                       "that, or its plug-in has another version than '%s'",
+                       "this attempt was not executed: the entity has crashed nodes %" PRIu32
+                       " times, last %" PRIu64
+                       " s ago: %s. It is quarantined until `troupe release` is run or its plugin "
+                       "version changes from '%s'",
                        b->strikes, age_s, b->why, b->version);
         return;
     }
     uint64_t left_ms = b->left_ms > since_ms ? b->left_ms - since_ms : 0;
     message_refuse(es->calls, m, status,
-                   "this attempt was not executed: the entity has ended a node, %" PRIu64
-                   " s ago: %s. Its calls are refused for another %" PRIu64
-                   " s, or until `troupe release` lifts that",
+                   "this attempt was not executed: the entity has crashed a node (%" PRIu64
+                   " s ago): %s. It is quarantined for another %" PRIu64
+                   " s, or until `troupe release` is run",
                    age_s, b->why, (left_ms + 999) / 1000);
 }

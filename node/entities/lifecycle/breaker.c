@@ -21,7 +21,7 @@ enum {
     QUIET_MS = 20000,
 };
 
-_Static_assert(2 * HOLD_MS_MAX < QUIET_MS, "a kind whose calls go on crashing stays held back");
+_Static_assert(2 * HOLD_MS_MAX < QUIET_MS, "the breaker must stay open while calls keep crashing");
 
 static void hold(struct entities *es, struct breaker *b, uint32_t ms)
 {
@@ -41,8 +41,8 @@ static void trip(struct entities *es, struct kind *k, const char *why)
              "%u of its entities have crashed within %llu ms, the last one: %s", b->crashed_n,
              (unsigned long long)((es->fx->now.mono_ns - b->since_ns) / NS_PER_MS), why);
     log_add(es->fx, RUNTIME_ERROR,
-            "too many entities of a kind crash: all of them are stopped, and their calls refused "
-            "until one works",
+            "circuit breaker opened: too many entities of a kind crashed; its calls are rejected "
+            "until one succeeds",
             "kind", k->def->name, "why", b->why, NULL);
 }
 
@@ -83,7 +83,7 @@ void breaker__worked(struct entities *es, const struct entity *e)
 {
     struct kind *k = &es->kinds->all[e->kind];
     if (k->breaker.tripped && k->breaker.probe == e->hash)
-        reset(es, k, "a call to a kind that was held back has worked: all are answered");
+        reset(es, k, "circuit breaker closed: a call to the kind succeeded");
 }
 
 uint64_t breaker__next_ns(const struct entities *es)
@@ -102,7 +102,7 @@ void breaker__tick(struct entities *es)
     for (size_t i = 0; es->kinds_held_n > 0 && i < es->kinds->n; i++) {
         struct kind *k = &es->kinds->all[i];
         if (k->breaker.tripped && es->fx->now.mono_ns >= k->breaker.opens_ns)
-            reset(es, k, "a kind that was held back has not crashed lately: all are answered");
+            reset(es, k, "circuit breaker closed: no recent crashes of the kind");
     }
 }
 
@@ -112,7 +112,7 @@ bool breaker_release(struct entities *es, struct troupe_bytes kind)
     if (k == NULL || !k->breaker.tripped)
         return false;
     reset(es, &es->kinds->all[k - es->kinds->all],
-          "an operator has released a kind that was held back: all are answered");
+          "circuit breaker closed: an operator released the kind");
     return true;
 }
 
@@ -138,7 +138,7 @@ bool breaker__refuses(struct entities *es, struct message *m)
     }
     uint64_t left_ms = now < b->until_ns ? (b->until_ns - now) / NS_PER_MS + 1 : 0;
     message_refuse(es->calls, m, TROUPE_UNAVAILABLE,
-                   "kind %s is held back on node %s: %s. It is tried again in %llu ms",
+                   "the circuit breaker of kind %s is open on node %s: %s. Next attempt in %llu ms",
                    k->def->name, es->self->config.name, b->why, (unsigned long long)left_ms);
     return true;
 }

@@ -83,8 +83,7 @@ void entity__outgrown(struct entities *es, struct entity *e)
 {
     INVARIANT(e->saving == 0);
     log_add(es->fx, RUNTIME_ERROR,
-            "an entity's state has become too large to be saved: it goes back to the last one that "
-            "was saved",
+            "an entity's state is too large to be saved: reverting to the last saved state",
             "entity", entity__name(es, e), NULL);
     save__abort_gate(es, e, copies__offered(e), TROUPE_RESOURCE_EXHAUSTED,
                      "not executed: the state of the entity would be too large to be saved");
@@ -94,8 +93,7 @@ void entity__outgrown(struct entities *es, struct entity *e)
 void entity__unread(struct entities *es, struct entity *e, const char *why)
 {
     struct entity_extra *x = entity__extra(e);
-    log_add(es->fx, RUNTIME_ERROR,
-            "an entity cannot be loaded: the database cannot read its row. The others go on",
+    log_add(es->fx, RUNTIME_ERROR, "an entity cannot be loaded: the database cannot read its row",
             "entity", entity__name(es, e), "why", why, NULL);
     if (x == NULL) { /* calls wait for it until there is memory */
         entity__load(es, e);

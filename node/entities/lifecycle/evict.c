@@ -48,13 +48,13 @@ void evict__refuse(struct entities *es, struct message *m)
     if (has_too_many(es)) {
         es->refused_entities_n++;
         message_shed(es->calls, m,
-                     "the node's limit of entities is reached and none can be stopped at once: "
-                     "retry later, raise entities-max, or add a node");
+                     "the node's entity limit is reached and no entity can be unloaded now: retry "
+                     "later, raise entities-max, or add a node");
     } else {
         es->refused_memory_n++;
         message_shed(es->calls, m,
-                     "the node's limit of memory is reached and no entity can be stopped at once: "
-                     "retry later, raise memory-max, or add a node");
+                     "the node's memory limit is reached and no entity can be unloaded now: retry "
+                     "later, raise memory-max, or add a node");
     }
 }
 

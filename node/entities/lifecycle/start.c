@@ -27,14 +27,14 @@ static void refuse_newer(struct entities *es, struct entity *e, uint32_t version
         es->fx->now.mono_ns - k->newer_told_ns >= NEWER_TOLD_S * NS_PER_S) {
         k->newer_told_ns = es->fx->now.mono_ns;
         log_add(es->fx, RUNTIME_ERROR,
-                "an entity was saved by a newer version of its kind: it is neither read nor "
-                "overwritten here. Upgrade this node's plug-in",
+                "an entity was saved by a newer version of its kind and cannot be loaded: upgrade "
+                "the kind on this node",
                 "entity", entity__name(es, e), "state_version", theirs, "this_node", ours, NULL);
     }
     while ((m = mailbox__pop(es, e)) != NULL)
         message_refuse(es->calls, m, TROUPE_UNAVAILABLE,
-                       "%s was saved in state version %s, and node %s knows kind %s up to version "
-                       "%s: it is neither read nor overwritten here. Upgrade the node's plug-in",
+                       "%s was saved in state version %s, but node %s supports kind %s up to "
+                       "version %s. The state is unchanged. Upgrade the kind on this node",
                        entity__name(es, e), theirs, es->self->config.name, k->def->name, ours);
     entity__remove(es, e);
 }
@@ -90,11 +90,10 @@ void entity__start(struct entities *es, struct entity *e, const struct store_row
         rc = row == NULL ? 0 : dedup_parse(&e->dedup, window, &time);
     int plans_rc = row == NULL || rc != 0 ? 0 : planning__read(es, e, row->plans);
     if (rc != 0) {
-        snprintf(ctx.crash, sizeof ctx.crash,
-                 "its window of request ids in the store is malformed");
+        snprintf(ctx.crash, sizeof ctx.crash, "its stored deduplication window is malformed");
     } else if (plans_rc != 0) {
         rc = plans_rc;
-        snprintf(ctx.crash, sizeof ctx.crash, "its plans in the store cannot be read: %s",
+        snprintf(ctx.crash, sizeof ctx.crash, "its stored reminders and sends cannot be read: %s",
                  troupe_error_text(rc));
     } else if (!is_new) {
         rc = state_version__upgrade(&ctx, version, &saved);
@@ -102,7 +101,7 @@ void entity__start(struct entities *es, struct entity *e, const struct store_row
     if (rc == 0) {
         rc = entity__run_start(&ctx, saved, is_new);
         if (rc != 0 && ctx.crash[0] == '\0')
-            snprintf(ctx.crash, sizeof ctx.crash, "start refuses its saved state (%d)", rc);
+            snprintf(ctx.crash, sizeof ctx.crash, "start rejected its saved state (%d)", rc);
     }
     if (rc == 0) {
         set_active(es, e, saved.len);

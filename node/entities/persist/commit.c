@@ -96,8 +96,8 @@ static void row_superseded(struct entities *es, struct store_row *row)
     }
     copies__refused(es, e, row->version);
     log_add(es->fx, RUNTIME_ERROR,
-            "the store has a newer version than this node, which owns it; it is loaded again",
-            "entity", entity__name(es, e), NULL);
+            "the store has a newer version of an entity than its owner; reloading", "entity",
+            entity__name(es, e), NULL);
     ownership_note_loss(es->ownership, row->key.pid);
     e->unsure = true;
     if (e->phase != ENTITY_ACTIVE && e->phase != ENTITY_STOPPING) {
@@ -338,7 +338,7 @@ static void row_rejected(struct entities *es, struct save_batch *b)
 {
     struct entity *e = b->rows[b->done_n].data;
     char why[160];
-    snprintf(why, sizeof why, "the store refuses its state: %.120s", b->request.errmsg);
+    snprintf(why, sizeof why, "the store rejected its state: %.120s", b->request.errmsg);
     b->moved_ns = es->fx->now.mono_ns;
     copies__refused(es, e, e->saving);
     e->saving = 0;

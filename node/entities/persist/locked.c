@@ -40,7 +40,7 @@ void locked__found(struct entities *es, struct entity *e, const char *by)
     if (e->locked && !e->told && may_tell(es)) {
         e->told = true;
         log_add(es->fx, RUNTIME_WARN,
-                "an entity cannot be saved: somebody has locked its row in the database", "entity",
+                "an entity cannot be saved: another database session has locked its row", "entity",
                 entity__name(es, e), "locked_by", es->locked.by, NULL);
     }
     if (e->locked)
@@ -56,8 +56,8 @@ void locked__found(struct entities *es, struct entity *e, const char *by)
 void locked__saved(struct entities *es, struct entity *e)
 {
     if (e->told)
-        log_add(es->fx, RUNTIME_INFO, "an entity is saved: its row is not locked any more",
-                "entity", entity__name(es, e), NULL);
+        log_add(es->fx, RUNTIME_INFO, "an entity was saved: its row is no longer locked", "entity",
+                entity__name(es, e), NULL);
     locked__over(es, e);
 }
 

@@ -60,7 +60,7 @@ int save__make_row(struct entities *es, struct entity *e, struct arena *arena,
     if ((row->dedup.data == NULL && row->dedup.len > 0) ||
         (k->map == 0 ? planning__write(e, arena, row) : keeper__write_plans(es, e, arena, row)) !=
             0) {
-        snprintf(why, why_bytes, "out of memory while it was persisted");
+        snprintf(why, why_bytes, "out of memory while saving the state");
         return TROUPE_ENOMEM;
     }
     return 0;

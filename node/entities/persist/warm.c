@@ -64,7 +64,7 @@ static void begin(struct entities *es)
     w->entities_n = 0;
     w->next_ns = 0;
     slot_worked(&w->look);
-    log_add(es->fx, RUNTIME_INFO, "warming: loading what was in use lately", "partitions",
+    log_add(es->fx, RUNTIME_INFO, "warming: loading recently used entities", "partitions",
             log_number(partitions, w->wanted_n), NULL);
 }
 
@@ -75,7 +75,7 @@ void warm__end(struct entities *es, const char *why)
     struct warm *w = es->warm;
     char entities[24], left[24], ms[24];
     if (w->active)
-        log_add(es->fx, RUNTIME_INFO, "warming has ended", "why", why, "entities",
+        log_add(es->fx, RUNTIME_INFO, "warming finished", "why", why, "entities",
                 log_number(entities, w->entities_n), "partitions_left",
                 log_number(left, w->wanted_n + w->pids_n), "ms",
                 log_number(ms, (es->fx->now.mono_ns - w->begun_ns) / NS_PER_MS), NULL);
@@ -153,7 +153,7 @@ static void load(struct entities *es)
         if (w->entities_n >= es->self->config.warm_entities_max)
             warm__end(es, "warm-entities is reached");
         else if (is_near_limit(es, w->loading_n + 1))
-            warm__end(es, "entities-max or memory-max is near");
+            warm__end(es, "entities-max or memory-max is almost reached");
         else if (!warm_one(es, &w->found[w->found_at++]))
             warm__end(es, "out of memory");
     }
@@ -203,7 +203,7 @@ void warm__tick(struct entities *es)
         return;
     if (es->self->phase != RUNTIME_SERVING || es->self->draining || es->self->drain_asked) {
         if (has_work(w) || w->active)
-            warm__end(es, "the node does not serve, or not for long");
+            warm__end(es, "the node is not serving, or is about to stop");
         return;
     }
     if (!w->active && has_work(w))

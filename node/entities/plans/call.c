@@ -137,11 +137,11 @@ int plans_call__run(struct troupe_ctx *ctx)
     struct arena *a = &ctx->es->scratch;
     if (unpack_message(a, &troupe__rpc__plans_request__descriptor, message_payload(ctx->m),
                        &message) != 0) {
-        return troupe_fail(ctx, TROUPE_INVALID_ARGUMENT, "the payload is no PlansRequest");
+        return troupe_fail(ctx, TROUPE_INVALID_ARGUMENT, "the payload is not a valid PlansRequest");
     }
     const Troupe__Rpc__PlansRequest *r = (const Troupe__Rpc__PlansRequest *)(const void *)message;
     if (r->retry && r->drop) {
-        return troupe_fail(ctx, TROUPE_INVALID_ARGUMENT, "retry or drop, not both");
+        return troupe_fail(ctx, TROUPE_INVALID_ARGUMENT, "set either retry or drop, not both");
     }
     bool all = !r->reminders && !r->messages;
     Troupe__Rpc__Plans out = TROUPE__RPC__PLANS__INIT;
@@ -149,7 +149,7 @@ int plans_call__run(struct troupe_ctx *ctx)
     const struct plans *p = entity__plans(ctx->e);
     if (p != NULL && (((all || r->reminders) && !show_reminders(p, a, &out)) ||
                       ((all || r->messages) && !show_sends(p, a, &out))))
-        return troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "no memory for the answer: retry");
+        return troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "no memory for the reply: retry");
     troupe_reply_message(ctx, &out.base);
     return TROUPE_UNCHANGED; /* what has changed is noted already */
 }

@@ -21,7 +21,8 @@ static void answer_forgotten(struct troupe_ctx *ctx, uint64_t above)
 {
     struct message *m = ctx->m;
     ctx->status = TROUPE_OUT_OF_RANGE;
-    ctx->text = "this message is older than what the entity remembers: it may have been executed";
+    ctx->text =
+        "this message is older than the entity's deduplication window: it may have been executed";
     if (m->type == MESSAGE_REQUEST)
         m->request->reply.results[m->index].sequence_from = above;
     else
@@ -56,7 +57,7 @@ bool receiving__knows(struct troupe_ctx *ctx)
     case PLANS_KNOWN:
         ctx->status = (enum troupe_status)status;
         if (status != TROUPE_OK)
-            ctx->text = "refused before";
+            ctx->text = "already rejected";
         ask_to_settle(ctx, p, from.sequence);
         break;
     case PLANS_FORGOTTEN:
@@ -64,7 +65,7 @@ bool receiving__knows(struct troupe_ctx *ctx)
         break;
     case PLANS_FULL:
         ctx->status = TROUPE_RESOURCE_EXHAUSTED;
-        ctx->text = "messages of too many senders are to be remembered already: later";
+        ctx->text = "too many senders are tracked for deduplication: retry later";
         break;
     }
     return true;
@@ -91,8 +92,9 @@ void receiving__note(struct troupe_ctx *ctx)
         return;
     struct plans *p = planning__plans(ctx->e);
     if (p == NULL || plans_note(p, from.sender, from.sequence, status, es->fx->now.wall_ms) != 0)
-        log_add(es->fx, RUNTIME_WARN, "out of memory: a durable send could not be remembered",
-                "entity", entity__name(es, ctx->e), NULL);
+        log_add(es->fx, RUNTIME_WARN,
+                "out of memory: cannot record a durable send for deduplication", "entity",
+                entity__name(es, ctx->e), NULL);
     else
         ask_to_settle(ctx, p, from.sequence);
 }

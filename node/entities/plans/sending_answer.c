@@ -77,7 +77,7 @@ static bool give_up(struct entities *es, struct entity *e, struct plan_send *s,
     tell(g, s, status, reply);
     g->send = s->parked ? NULL : s;
     log_add(es->fx, RUNTIME_WARN,
-            s->parked ? "a durable send is parked" : "a durable send is refused", "entity",
+            s->parked ? "a durable send is parked" : "a durable send was rejected", "entity",
             entity__name(es, e), "to", g->kind, "method", g->method, "status",
             troupe_status_name((int)status), NULL);
     if (e->absent) { /* it was deleted since */

@@ -140,8 +140,8 @@ int context__capture(struct entities *es, struct entity *e, struct arena *arena,
 
 /* ---- api/refusal.c ---- */
 
-#define API_NO_METHOD        "this node has no such kind, or the kind no such method"
-#define API_TOO_MANY_LETTERS "a callback can send 10,000 messages and events at most"
+#define API_NO_METHOD        "this node has no such kind or method"
+#define API_TOO_MANY_LETTERS "a callback is limited to 10,000 messages and events"
 
 /* Reports that a function of troupe/entity.h fails with rc: logs the reason, rate-limited, and
  * informs the test kit. Returns the code that the function must return. Both strings are static. */

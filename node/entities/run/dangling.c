@@ -81,16 +81,16 @@ static const char *name_place(const struct troupe_ctx *ctx, enum place place)
         return "the entity's id";
     if (place == SCRATCH && (ctx->scratched || !ctx->callable))
         return "the request or scratch memory";
-    return ctx->m != NULL ? "the request" : "what the callback was given";
+    return ctx->m != NULL ? "the request" : "the callback's arguments";
 }
 
 static const char *name_cure(const struct borrowed_search *s)
 {
     bool list = s->field->label == PROTOBUF_C_LABEL_REPEATED;
     if (s->field->type == PROTOBUF_C_TYPE_MESSAGE)
-        return list ? "use troupe_list_add" : "copy the message to memory of malloc";
+        return list ? "use troupe_list_add" : "copy the message to malloc'd memory";
     if (list && !s->element)
-        return "copy the list to memory of malloc";
+        return "copy the list to malloc'd memory";
     return s->field->type == PROTOBUF_C_TYPE_STRING ? "use troupe_set_text"
                                                     : "use troupe_set_bytes";
 }

@@ -91,8 +91,8 @@ __attribute__((noinline)) static void break_off(struct troupe_ctx *ctx, int outc
         return;
     }
     if (outcome >= 0)
-        snprintf(ctx->crash, sizeof ctx->crash, "its handler returned %d, which is no outcome",
-                 outcome);
+        snprintf(ctx->crash, sizeof ctx->crash,
+                 "its handler returned %d, which is not a valid outcome", outcome);
     crash(ctx);
 }
 

@@ -37,18 +37,18 @@ static void refuse(struct entities *es, const struct entity *e, struct message *
     if (e->extra->blame != NULL)
         blame__refuse(es, e, m);
     else if (e->extra->unread)
-        message_refuse(es->calls, m, TROUPE_UNAVAILABLE,
-                       "not executed: the database cannot read the row of %s: %s. It is tried "
-                       "again in %llu ms",
-                       entity__name(es, e), e->extra->crash_text,
-                       (unsigned long long)(left_ns / NS_PER_MS + 1));
+        message_refuse(
+            es->calls, m, TROUPE_UNAVAILABLE,
+            "not executed: the database cannot read the row of %s: %s. Next attempt in %llu ms",
+            entity__name(es, e), e->extra->crash_text,
+            (unsigned long long)(left_ns / NS_PER_MS + 1));
     else if (e->extra->damaged)
         message_refuse(es->calls, m, TROUPE_DATA_LOSS,
                        "%s cannot start from its saved state: %s. Nothing is overwritten",
                        entity__name(es, e), e->extra->crash_text);
     else
         message_refuse(es->calls, m, TROUPE_UNAVAILABLE,
-                       "%s crashed too often (last: %s): it is left alone for another %llu ms",
+                       "%s crashed too often (last: %s): it is quarantined for another %llu ms",
                        entity__name(es, e), e->extra->crash_text,
                        (unsigned long long)(left_ns / NS_PER_MS + 1));
 }
@@ -83,14 +83,14 @@ static void enqueue(struct entities *es, struct entity *e, struct message *m)
     }
     if (es->kinds->all[e->kind].worker != NULL && errands__is_circle(es, e, m)) {
         message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
-                       "not executed: %s waits for the answer to a call that this one belongs to, "
-                       "and would wait for ever. Have it send a message instead, or ask before",
+                       "not executed: deadlock: %s is waiting for the call that led to this one. "
+                       "Send a message instead, or make the request earlier",
                        entity__name(es, e));
         return;
     }
     if (mailbox__is_full(es, e)) {
         char why[512];
-        snprintf(why, sizeof why, "%u calls are waiting for %s already: retry later", e->mailbox_n,
+        snprintf(why, sizeof why, "%u calls are already waiting for %s: retry later", e->mailbox_n,
                  entity__name(es, e));
         message_shed(es->calls, m, why);
         return;

@@ -27,8 +27,8 @@ void limit__saved(struct entities *es, struct entity *e, size_t bytes)
     snprintf(size, sizeof size, "%zu", bytes);
     snprintf(limit, sizeof limit, "%u", es->self->config.state_bytes_max);
     log_add(es->fx, RUNTIME_WARN,
-            "an entity's state is large: each change writes all of it, and beyond the limit its "
-            "calls are refused",
+            "an entity's state is large: every save writes all of it, and calls that exceed the "
+            "limit are rejected",
             "entity", entity__name(es, e), "bytes", size, "limit", limit, NULL);
 }
 
@@ -82,8 +82,8 @@ bool limit__has_room(struct troupe_ctx *ctx, uint8_t kind)
     if (es->full_told_ns == 0 || now_ns - es->full_told_ns > FULL_TOLD_MS * NS_PER_MS) {
         es->full_told_ns = now_ns;
         log_add(es->fx, RUNTIME_WARN,
-                "entities send more messages than are executed; no more are taken", "entity",
-                entity__name(es, ctx->e), "to",
+                "entities send messages faster than they are executed; rejecting new messages",
+                "entity", entity__name(es, ctx->e), "to",
                 kind == KIND_TOPIC ? "topics" : es->kinds->all[kind].def->name, NULL);
     }
     return false;

@@ -18,7 +18,7 @@ static int unpack(struct troupe_ctx *ctx, struct troupe_bytes saved)
     if (rc == 0)
         ctx->e->state = message;
     else
-        snprintf(ctx->crash, sizeof ctx->crash, "its saved state is no valid %s (%s)",
+        snprintf(ctx->crash, sizeof ctx->crash, "its saved state is not a valid %s (%s)",
                  def->state->name, troupe_error_text(rc));
     return rc;
 }

@@ -1,4 +1,4 @@
-/* States of older and of newer programs (docs/kinds.md). A kind says of which
+/* States of older and of newer programs (docs/reference/c-kinds.md). A kind says of which
  * version its saved states are; that version is kept with each of them, in the row and in what is
  * handed over. A node upgrades an older state, and leaves a newer one alone: reading it would drop
  * what it does not know, and the next save would make that good for ever.
@@ -68,7 +68,7 @@ int state_version__upgrade(struct troupe_ctx *ctx, uint32_t version, struct trou
     if (rc != 0 && ctx->crash[0] == '\0')
         snprintf(ctx->crash, sizeof ctx->crash,
                  buffer.full ? "upgrading its state from version %u makes it too large (%d)"
-                             : "upgrade refuses its saved state of version %u (%d)",
+                             : "upgrade rejected its saved state of version %u (%d)",
                  version, rc);
     *saved = troupe_bytes(buffer.data, buffer.len);
     return rc;
@@ -90,9 +90,9 @@ static int check_readable(struct troupe_ctx *ctx, struct troupe_bytes saved)
     if (rc == 0 && owned_memory(ctx->e->state) > state_heap_max(ctx->es))
         rc = TROUPE_ELIMIT;
     if (rc != 0)
-        snprintf(ctx->crash, sizeof ctx->crash,
-                 "its state could not be read again: as a %s it is %s", type->name,
-                 rc == TROUPE_ELIMIT ? "nested too deep, or takes too much memory"
+        snprintf(ctx->crash, sizeof ctx->crash, "its state cannot be read back as a %s: %s",
+                 type->name,
+                 rc == TROUPE_ELIMIT ? "nested too deep, or needs too much memory"
                                      : troupe_error_text(rc));
     return rc == 0 ? 0 : TROUPE_EINVAL;
 }

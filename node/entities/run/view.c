@@ -104,9 +104,9 @@ void view__answer(struct entities *es, const struct entity *e, struct message *m
 {
     const struct letter *view = e->extra == NULL ? NULL : e->extra->view;
     if (view == NULL) {
-        message_refuse(es->calls, m, TROUPE_NOT_FOUND,
-                       "the entity shows no view. A kind shows one by its method `view`; in C, by "
-                       "troupe_view_set");
+        message_refuse(
+            es->calls, m, TROUPE_NOT_FOUND,
+            "the entity has no view. Define a `view` method or, in C, call troupe_view_set");
         return;
     }
     if (m->type == MESSAGE_REQUEST) {

@@ -95,8 +95,8 @@ void entity__outcall_expired(struct entities *es, struct outcall *call)
     }
     INVARIANT(timers__take_outcall(es, e, call->call_id) == call);
     if (stops == 0) {
-        struct troupe_info info = timers__reply_info(es, call, TROUPE_DEADLINE_EXCEEDED,
-                                                     troupe_bytes_of("no answer in time"));
+        struct troupe_info info = timers__reply_info(
+            es, call, TROUPE_DEADLINE_EXCEEDED, troupe_bytes_of("timed out waiting for the reply"));
         handler__info(es, e, &info, outcall_behalf(call), INPUT_TIMEOUT);
     }
     free(call);

@@ -221,9 +221,8 @@ static void fail(struct entities *es, struct store_slot *slot)
 {
     if (tables_in__may_tell(es, &es->tables_in->follow->told_ns))
         log_add(es->fx, RUNTIME_WARN,
-                "the notes of changed rows cannot be read or removed: entities may lag behind "
-                "their tables",
-                "why", slot->request.errmsg, NULL);
+                "cannot read or delete change records: entities may lag behind their tables", "why",
+                slot->request.errmsg, NULL);
     slot_failed(es->fx, slot);
 }
 

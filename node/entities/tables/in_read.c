@@ -218,7 +218,7 @@ static void failed(struct entities *es, struct tables_reader *r)
 {
     uint32_t window = r->window;
     if (tables_in__may_tell(es, &kind_of(es, r)->slow_told_ns))
-        log_add(es->fx, RUNTIME_WARN, "the tables of a kind cannot be read at present", "kind",
+        log_add(es->fx, RUNTIME_WARN, "cannot read the tables of a kind", "kind",
                 es->kinds->all[r->kind].def->name, "why", r->slot.request.errmsg, NULL);
     batch_size__cut(es, &window, r->slot.sent_ns, &r->keys_max);
     slot_failed(es->fx, &r->slot);

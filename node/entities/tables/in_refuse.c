@@ -92,42 +92,41 @@ static void refuse_change(struct entities *es, const struct entity *e, struct me
     if (message_is_of_entity(m) &&
         tables_in__may_tell(es, &es->tables_in->kinds[e->kind].refused_told_ns))
         log_add(es->fx, RUNTIME_WARN,
-                "a message of an entity is refused: tables keep its receiver, which only reads",
-                "entity", entity__name(es, e), "method", method, NULL);
+                "a message was rejected: its receiver is table-backed and read-only", "entity",
+                entity__name(es, e), "method", method, NULL);
     if (method_has(m->method, BUILT_IN_NO_STATE))
-        message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
-                       "nothing was removed: %.200s is kept by its tables. Delete its rows by SQL",
-                       entity__name(es, e));
+        message_refuse(
+            es->calls, m, TROUPE_FAILED_PRECONDITION,
+            "nothing was removed: %.200s is kept by its tables. Delete its rows with SQL",
+            entity__name(es, e));
     else if (e->absent && e->phase == ENTITY_ACTIVE)
         message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
-                       "not executed: %.120s is kept by its tables, which have no rows of it, and "
-                       "%s is not marked as only reading. Insert its rows by SQL, and `troupe take "
-                       "%s ID`; or let calls take names, by `-- changes: take` in the map",
+                       "not executed: %.120s is kept by its tables, which have no rows for it, and "
+                       "%s is not marked read-only. Insert its rows with SQL and run `troupe take "
+                       "%s ID`, or add `-- changes: take` to the map",
                        entity__name(es, e), method, kind);
     else
-        message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
-                       "not executed: %.120s is kept by its tables, and %s is not marked as only "
-                       "reading. Change its rows by SQL, or let Troupe keep it: `troupe take %s "
-                       "ID`, or `-- changes: take` in the map",
-                       entity__name(es, e), method, kind);
+        message_refuse(
+            es->calls, m, TROUPE_FAILED_PRECONDITION,
+            "not executed: %.120s is kept by its tables, and %s is not marked read-only. Change "
+            "its rows with SQL, run `troupe take %s ID`, or add `-- changes: take` to the map",
+            entity__name(es, e), method, kind);
 }
 
 static void refuse_failed(struct entities *es, const struct entity *e, struct message *m)
 {
     const char *kind = es->kinds->all[e->kind].def->name;
     if (e->extra->unread)
-        message_refuse(
-            es->calls, m, TROUPE_UNAVAILABLE,
-            "%.100s cannot be read from its tables: %s. Mend the rows, the node's rights "
-            "or the map of %s (`troupe map check`)",
-            entity__name(es, e), e->extra->rows_error, kind);
+        message_refuse(es->calls, m, TROUPE_UNAVAILABLE,
+                       "%.100s cannot be read from its tables: %s. Fix the rows, the node's "
+                       "privileges or the map of %s (`troupe map check`)",
+                       entity__name(es, e), e->extra->rows_error, kind);
     else /* the sender of a durable send keeps it, and tries again */
-        message_refuse(
-            es->calls, m,
-            m->sent && may_take(es, m) ? TROUPE_UNAVAILABLE : TROUPE_FAILED_PRECONDITION,
-            "the rows of %.100s make no state that its kind takes: %s. Mend them, or the "
-            "map of %s (`troupe map check`)",
-            entity__name(es, e), e->extra->rows_error, kind);
+        message_refuse(es->calls, m,
+                       m->sent && may_take(es, m) ? TROUPE_UNAVAILABLE : TROUPE_FAILED_PRECONDITION,
+                       "the rows of %.100s do not form a valid state: %s. Fix the rows or the map "
+                       "of %s (`troupe map check`)",
+                       entity__name(es, e), e->extra->rows_error, kind);
 }
 
 /* Answers for an entity whose rows make no state. */
@@ -139,8 +138,8 @@ static void answer_failed(struct entities *es, const struct entity *e, struct me
         keeper__answer(es, NULL, m, TROUPE__RPC__KEEPER__OUTCOME__ALREADY, NULL);
     else if (changes && was_executed(es, e, m))
         message_refuse(es->calls, m, TROUPE_UNKNOWN,
-                       "this request has come before, and may have been executed; the rows of "
-                       "%.100s make no state at present. Retry with the same request id",
+                       "this request is a retry and may have been executed; the rows of %.100s do "
+                       "not form a valid state now. Retry with the same request id",
                        entity__name(es, e));
     else if (changes && !may_take(es, m))
         refuse_change(es, e, m);
@@ -166,7 +165,7 @@ bool tables_in__refuses(struct entities *es, struct entity *e, struct message *m
         refuse_change(es, e, m);
     else
         message_refuse(es->calls, m, TROUPE_NOT_FOUND,
-                       "%s does not exist: its tables have no rows of it", entity__name(es, e));
+                       "%s does not exist: its tables have no rows for it", entity__name(es, e));
     return true;
 }
 
@@ -200,8 +199,8 @@ int tables_in__conclude(struct troupe_ctx *ctx, int outcome)
         plans_undo(p);
         if (tables_in__may_tell(es, &es->tables_in->kinds[ctx->e->kind].plans_told_ns))
             log_add(es->fx, RUNTIME_WARN,
-                    "reminders and durable sends of an entity are dropped: its tables keep it",
-                    "entity", entity__name(es, ctx->e), NULL);
+                    "dropped the reminders and durable sends of a table-backed entity", "entity",
+                    entity__name(es, ctx->e), NULL);
     }
     ctx->planned = false;
     return outcome == TROUPE_TRANSIENT ? outcome : TROUPE_UNCHANGED;

@@ -74,9 +74,10 @@ static void give_back(struct entities *es, struct entity *e, struct message *m, 
          writes = k->writes || !tables_in__knows_map(k);
     const char *why = keeper__under_way(e);
     if (!tables_in__applies(es, e->kind))
-        message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
-                       "not given back: the map of %s has no `in`, so its tables keep no entity",
-                       es->kinds->all[e->kind].def->name);
+        message_refuse(
+            es->calls, m, TROUPE_FAILED_PRECONDITION,
+            "not given back: the map of %s has no `in`, so entities cannot be read from its tables",
+            es->kinds->all[e->kind].def->name);
     else if (!writes && !discard && !provisional)
         keeper__refuse_without_out(es, m);
     else if (why != NULL)
@@ -94,17 +95,17 @@ static void run(struct entities *es, struct entity *e, struct message *m)
     m->ran_at = message_ticks(es->fx->now.mono_ns);
     if (side == TROUPE__RPC__KEEPER_REQUEST__SIDE__UNSPECIFIED)
         message_refuse(es->calls, m, TROUPE_INVALID_ARGUMENT,
-                       "say who is to keep the entity: {\"keeper\": \"TROUPE\"} or \"TABLES\"");
+                       "keeper is required: {\"keeper\": \"TROUPE\"} or \"TABLES\"");
     else if (es->kinds->all[e->kind].map == 0)
         message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
-                       "kind %s has no map, so only Troupe keeps it: see `troupe map use`",
+                       "kind %s has no map, so it is stored only in Troupe: see `troupe map use`",
                        es->kinds->all[e->kind].def->name);
     else if (e->tabled && takes)
         keeper__take(es, e, m);
     else if (e->tabled)
         answer(es, e, m, TROUPE__RPC__KEEPER__OUTCOME__ALREADY, NULL);
     else if (is_unsettled(es, e))
-        wait_for(es, e, m, "its tables have not been read since the map was put to use");
+        wait_for(es, e, m, "its tables have not been read since the map was activated");
     else if (takes)
         keep(es, e, m);
     else

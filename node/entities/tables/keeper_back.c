@@ -8,15 +8,15 @@ const char *keeper__under_way(const struct entity *e)
 {
     const struct plans *p = entity__plans(e);
     if (e->extra != NULL && !list_is_empty(&e->extra->outcalls))
-        return "it waits for the answer of another entity";
+        return "it is waiting for a reply from another entity";
     if (e->owes)
-        return "it owes answers to calls";
+        return "it has pending deferred replies";
     if (p == NULL)
         return NULL;
     for (struct list *l = p->sends.next; l != &p->sends; l = l->next) {
         const struct plan_send *s = LIST_ENTRY(l, struct plan_send, link);
         if (s->sequence != 0 && !s->parked)
-            return "its messages are under way: see `troupe outbox`";
+            return "it has pending messages: see `troupe outbox`";
     }
     return NULL;
 }

@@ -48,8 +48,8 @@ void keeper__answer(struct entities *es, struct entity *e, struct message *m,
 void keeper__refuse_without_out(struct entities *es, struct message *m)
 {
     message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
-                   "not given back: the map of %s has no `out`, so the tables lack the state. Use "
-                   "a map with `out`; or --discard, which loses the state",
+                   "not given back: the map of %s has no `out`, so the state is not in the tables. "
+                   "Use a map with `out`, or --discard to drop the state",
                    es->kinds->all[m->kind].def->name);
 }
 

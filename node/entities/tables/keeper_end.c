@@ -115,7 +115,7 @@ static void given_back(struct entities *es, struct entity *e, const struct keepe
     const struct plans *p = entity__plans(e);
     if (p != NULL && p->sends_n > 0)
         log_add(es->fx, RUNTIME_WARN,
-                "delayed or parked messages of an entity are dropped: it is given back", "entity",
+                "dropped the delayed or parked messages of an entity that was given back", "entity",
                 entity__name(es, e), NULL);
     es->keepers->given_back_n++;
     tell_topic(es, mv, TOPIC_RESET); /* the rows may make another view */
@@ -250,8 +250,8 @@ void keeper__tell_behind(struct entities *es, struct keeper_move *mv,
         keeper__refuse_without_out(es, m);
     else if (m != NULL)
         message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
-                       "not given back: its rows are behind%s%.300s. Mend that (`troupe map`); or "
-                       "--discard, which loses what the tables lack",
+                       "not given back: its rows are behind%s%.300s. Fix the cause (`troupe map`), "
+                       "or use --discard to drop the unwritten changes",
                        refusal[0] == '\0' ? ""
                        : own              ? ": "
                                           : ", as are those of ",

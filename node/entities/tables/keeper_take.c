@@ -27,10 +27,10 @@ static void refuse(struct troupe_ctx *ctx, struct message *m)
         status = m->sent ? TROUPE_UNAVAILABLE : ctx->status;
     message_refuse(
         es->calls, m, status,
-        "%s%.100s stays with its tables, as its kind refuses to take the state: %s. Mend "
-        "the rows, or the map of %s (`troupe map check`)",
+        "%s%.100s stays with its tables because its kind rejected the state: %s. Fix the rows or "
+        "the map of %s (`troupe map check`)",
         method_has(m->method, BUILT_IN_MOVES) ? "" : "not executed: ", entity__name(es, ctx->e),
-        ctx->text == NULL ? "no reason is given" : ctx->text, ctx->kind->def->name);
+        ctx->text == NULL ? "no reason given" : ctx->text, ctx->kind->def->name);
 }
 
 /* Makes the row of the entity, which has the offered state now. False: ctx->crash says why not. */
@@ -83,7 +83,7 @@ static void crash(struct troupe_ctx *ctx, struct message *m)
     char why[sizeof ctx->crash];
     snprintf(why, sizeof why, "%s", ctx->crash[0] == '\0' ? "out of memory" : ctx->crash);
     message_refuse(ctx->es->calls, m, TROUPE_INTERNAL,
-                   "not executed: %s crashed while it was taken, and stays with its tables: %s",
+                   "not executed: %s crashed while being taken, and stays with its tables: %s",
                    entity__name(ctx->es, ctx->e), why);
     context__close(ctx);
     entity__crash(ctx->es, ctx->e, why);

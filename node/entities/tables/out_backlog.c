@@ -73,7 +73,7 @@ static void take_counts(struct entities *es, const struct store_behind *answer)
         if (to->told_ns != 0 && now_ns - to->told_ns < TOLD_MS * NS_PER_MS)
             continue;
         to->told_ns = now_ns;
-        log_add(es->fx, RUNTIME_WARN, "entities are saved, but a table refuses their rows",
+        log_add(es->fx, RUNTIME_WARN, "entities are saved, but a table rejects their rows",
                 "entities", log_number(number, to->refused_n), "first", to->refusal, NULL);
     }
 }

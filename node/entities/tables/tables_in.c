@@ -325,9 +325,10 @@ void tables_in__fail(struct entities *es, struct entity *e, bool unread, const c
     struct entity_extra *x = entity__extra(e);
     uint64_t now = es->fx->now.mono_ns;
     if (tables_in__may_tell(es, &es->tables_in->kinds[e->kind].failed_told_ns))
-        log_add(es->fx, RUNTIME_ERROR,
-                "an entity cannot be made from its rows: mend them, the map or the node's rights",
-                "entity", entity__name(es, e), "why", why, NULL);
+        log_add(
+            es->fx, RUNTIME_ERROR,
+            "cannot load an entity from its rows: fix the rows, the map or the node's privileges",
+            "entity", entity__name(es, e), "why", why, NULL);
     breaker__not_tried(es, e);
     entity__dequeue(e);
     if (x != NULL) {

@@ -56,7 +56,7 @@ static int to_json(struct entities *es, const struct kind *k, struct entity *e, 
     int rc = state_version__unseal(row->dedup, &version, &window);
     if (rc == 0 && k->worker != NULL && (k->worker->handles & (1U << WORKER_UPGRADE)) != 0 &&
         version < k->def->state_version) {
-        snprintf(why, JSON_WHY_BYTES, "the state is of version %u, and no worker has upgraded it",
+        snprintf(why, JSON_WHY_BYTES, "the state has version %u, and no worker has upgraded it",
                  version);
         return TROUPE_EVERSION;
     }
@@ -76,7 +76,8 @@ int tables_out__say(struct entities *es, const struct kind *k, struct entity *e,
     row->tables = rc == 0 ? STORE_TABLES_STATE : STORE_TABLES_BEHIND;
     if (rc == 0)
         return 0;
-    row->json = arena_copy(arena, troupe_bytes_of(k == NULL ? "its owner lacks the kind" : why));
+    row->json =
+        arena_copy(arena, troupe_bytes_of(k == NULL ? "its owner does not have the kind" : why));
     if (row->json.data == NULL)
         row->json = troupe_bytes_of("its owner is out of memory");
     return rc;

@@ -31,7 +31,7 @@ int pg_backup_result(const struct pg_store *s, struct store_request *r, const PG
     if (PQntuples(result) == 0)
         return store__fail(r, TROUPE_EFENCED, "'%s' may not pair: its lease is gone", b->name);
     if ((size_t)PQntuples(result) != b->partitions_n + 1)
-        return store__fail(r, TROUPE_EVERSION, "a change of backups answers strangely");
+        return store__fail(r, TROUPE_EVERSION, "unexpected result from a backup change");
     for (size_t i = 0; i < b->partitions_n; i++)
         b->done[i] = pg_get_bool(result, (int)i + 1, 0);
     return 0;

@@ -96,7 +96,7 @@ int pg_purge_result(const struct pg_store *s, struct store_request *r, const PGr
     (void)s;
     struct store_purge *purge = &r->u.purge;
     if (PQntuples(result) != 1)
-        return store__fail(r, TROUPE_EVERSION, "a purge answers strangely");
+        return store__fail(r, TROUPE_EVERSION, "unexpected result from a purge");
     purge->fenced = !pg_get_bool(result, 0, 11);
     purge->blamed = pg_get_int(result, 0, 12) > 0;
     purge->found = !PQgetisnull(result, 0, 3);

@@ -36,7 +36,7 @@ static int keeper_result(const struct pg_store *s, struct store_request *r, cons
 {
     struct store_keeper *keeper = &r->u.keeper;
     if ((size_t)PQntuples(result) != keeper->rows_n)
-        return store__fail(r, TROUPE_EVERSION, "a change of keepers answers strangely");
+        return store__fail(r, TROUPE_EVERSION, "unexpected result from a keeper change");
     for (int row = 0; row < PQntuples(result); row++)
         keeper->moves[row].end = (uint8_t)pg_get_int(result, row, 0);
     return keeper->rows_n == 0 ? 0 : pg_restored_check(s, r, pg_get_int(result, 0, 1));

@@ -76,7 +76,7 @@ int pg_register_result(const struct pg_store *s, struct store_request *r, const 
     struct store_register *reg = &r->u.reg;
     if (PQntuples(result) != 1 || PQnfields(result) != 21)
         return store__fail(r, TROUPE_EVERSION,
-                           "node_register answers strangely; run: troupe-node migrate");
+                           "unexpected result from node_register; run: troupe-node migrate");
     uint64_t outcome = pg_get_int(result, 0, 0);
     reg->made = pg_get_bool(result, 0, 18);
     reg->others = text_of(r, result, 0, 19);
@@ -94,7 +94,7 @@ int pg_register_result(const struct pg_store *s, struct store_request *r, const 
     if (outcome == 2)
         return store__fail(r, TROUPE_EVERSION,
                            "the cluster '%s' has %d partitions, not %u, and that cannot be "
-                           "changed: set partitions to it",
+                           "changed: set partitions to match",
                            s->cluster, (int)pg_get_int(result, 0, 3), s->partitions);
     if (outcome == 0) {
         reg->generation = pg_get_int(result, 0, 1);
@@ -223,7 +223,7 @@ int pg_evict_result(const struct pg_store *s, struct store_request *r, const PGr
     (void)s;
     struct store_evict *evict = &r->u.evict;
     if (PQntuples(result) != 1)
-        return store__fail(r, TROUPE_EVERSION, "node_evict answers strangely");
+        return store__fail(r, TROUPE_EVERSION, "unexpected result from node_evict");
     uint64_t outcome = pg_get_int(result, 0, 0);
     evict->evicted = outcome == 2;
     if (outcome == 0)
@@ -245,7 +245,7 @@ int pg_drain_result(const struct pg_store *s, struct store_request *r, const PGr
     (void)s;
     struct store_drain *drain = &r->u.drain;
     if (PQntuples(result) != 1)
-        return store__fail(r, TROUPE_EVERSION, "node_drain answers strangely");
+        return store__fail(r, TROUPE_EVERSION, "unexpected result from node_drain");
     uint64_t outcome = pg_get_int(result, 0, 0);
     drain->refused = outcome == 1;
     if (outcome == 0)
@@ -268,7 +268,7 @@ int pg_kinds_result(const struct pg_store *s, struct store_request *r, const PGr
     (void)s;
     struct store_kinds *k = &r->u.kinds;
     if (PQntuples(result) != 1)
-        return store__fail(r, TROUPE_EVERSION, "the list of kinds answers strangely");
+        return store__fail(r, TROUPE_EVERSION, "unexpected result for the list of kinds");
     k->done = pg_get_bool(result, 0, 1);
     if (!pg_get_bool(result, 0, 0))
         return store__fail(r, TROUPE_EFENCED, "'%s' may not open kinds: its lease is gone",

@@ -389,7 +389,7 @@ void pg_op_fail(struct store_request *r, const struct pg_verdict *v, const char 
     char grant[PG_GRANT_BYTES];
     if (sqlstate != NULL && strcmp(sqlstate, "42501") == 0 && pg_missing_grant(text, role, grant)) {
         store__fail(r, pg_verdict_error(v, store_op_writes(r->op)),
-                    "%.*s (42501). As its owner, type: %s", (int)strcspn(text, "\n"), text, grant);
+                    "%.*s (42501). As its owner, run: %s", (int)strcspn(text, "\n"), text, grant);
         return;
     }
     store__fail(r, pg_verdict_error(v, store_op_writes(r->op)), "%s%s%.*s (%s)",
@@ -400,7 +400,7 @@ void pg_op_fail(struct store_request *r, const struct pg_verdict *v, const char 
 int pg_op_fail_row(struct store_request *r, const char *table, const char *key)
 {
     return store__fail(r, TROUPE_EUNAVAILABLE,
-                       "the row '%s' of table troupe.%s makes no sense: the database was "
-                       "damaged or edited; repair the row or restore a backup",
+                       "the row '%s' of table troupe.%s is invalid: the database was damaged or "
+                       "edited; repair the row or restore a backup",
                        key, table);
 }

@@ -34,12 +34,12 @@ int pg_claim_result(const struct pg_store *s, struct store_request *r, const PGr
         if (!lost && !PQgetisnull(result, row, 4)) {
             if (store__await(r, awaited, pg_get_bytes(result, row, 4)))
                 continue;
-            return store__fail(r, TROUPE_EOUTCOME, "out of memory for the answer to a claim");
+            return store__fail(r, TROUPE_EOUTCOME, "out of memory for the result of a claim");
         }
         const char *backup =
             lost ? (const char *)arena_copy(r->arena, pg_get_bytes(result, row, 4)).data : "";
         if (backup == NULL)
-            return store__fail(r, TROUPE_EOUTCOME, "out of memory for the answer to a claim");
+            return store__fail(r, TROUPE_EOUTCOME, "out of memory for the result of a claim");
         claim->claimed[claim->claimed_n++] = (struct store_claimed){
             .pid = (store_pid)pg_get_int(result, row, 0),
             .epoch = pg_get_int(result, row, 1),

@@ -57,7 +57,7 @@ int pg_load_result(const struct pg_store *s, struct store_request *r, const PGre
             continue;
         }
         if (at >= load->keys_n)
-            return store__fail(r, TROUPE_EVERSION, "a load answers what was not asked");
+            return store__fail(r, TROUPE_EVERSION, "a load returned a row that was not requested");
         if (PQgetisnull(result, i, 3)) {
             int rc = PQgetisnull(result, i, 4) ? load_mark(r, result, i, at)
                                                : pg_load_blame(r, result, i, at);

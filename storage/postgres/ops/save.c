@@ -176,7 +176,7 @@ int pg_save_own_result(const struct pg_store *s, struct store_request *r, const 
     struct store_save *save = &r->u.save;
     struct pg_task *t = r->impl;
     if (PQntuples(result) != 1 || PQnfields(result) != 2)
-        return store__fail(r, TROUPE_EVERSION, "a save answers strangely");
+        return store__fail(r, TROUPE_EVERSION, "unexpected result from a save");
     read_lock_holder(s, r, result);
     t->declined = PQgetisnull(result, 0, 0);
     save->applied = (size_t)pg_get_int(result, 0, 0);
@@ -209,7 +209,7 @@ int pg_save_result(const struct pg_store *s, struct store_request *r, const PGre
 {
     struct store_save *save = &r->u.save;
     if (PQntuples(result) < 1 || (int32_t)pg_get_int(result, 0, 0) != -1)
-        return store__fail(r, TROUPE_EVERSION, "a save answers strangely");
+        return store__fail(r, TROUPE_EVERSION, "unexpected result from a save");
     if (pg_restored_check(s, r, pg_get_int(result, 0, 2)) != 0)
         return r->error;
     save->applied = (size_t)pg_get_int(result, 0, 1);

@@ -22,7 +22,7 @@ static int fail_twice(struct store_request *r, struct troupe_bytes id)
 {
     r->refused = true;
     return store__fail(r, TROUPE_EUNAVAILABLE,
-                       "the map's `in` has more than one row with the id '%.*s'", (int)id.len,
+                       "the map's `in` returns more than one row with the id '%.*s'", (int)id.len,
                        (const char *)id.data);
 }
 
@@ -40,7 +40,7 @@ static int read_result(const struct pg_store *s, struct store_request *r, const 
     for (int row = 1; row < PQntuples(result); row++) {
         uint64_t at = pg_get_int(result, row, 0) - 1;
         if (at >= read->keys_n)
-            return store__fail(r, TROUPE_EVERSION, "a map answers what was not asked");
+            return store__fail(r, TROUPE_EVERSION, "a map returned a row that was not requested");
         struct store_tables_state *state = &read->states[at];
         if (state->kept_by_tables)
             return fail_twice(r, read->keys[at].id);

@@ -21,8 +21,8 @@ static const char *describe_holder(struct arena *arena, const PGresult *result)
         snprintf(since, sizeof since, ", %.30s for %" PRIu64 " s", state,
                  pg_get_int(result, 0, SECONDS));
     return arena_printf(arena,
-                        "a session of the database has a lock: pid %" PRIu64 ", %.40s%sof role "
-                        "%.40s%s; end it, or pg_terminate_backend(pid)",
+                        "a database session holds a lock: pid %" PRIu64
+                        ", %.40s%swith role %.40s%s; end it, or run pg_terminate_backend(pid)",
                         pg_get_int(result, 0, PID), program, program[0] == '\0' ? "" : " ",
                         PQgetvalue(result, 0, ROLE), since);
 }
@@ -35,11 +35,10 @@ int pg_waits_result(const struct pg_store *s, struct store_request *r, const PGr
     if (PQntuples(result) == 0)
         return 0;
     if (pg_get_bool(result, 0, IS_STANDBY))
-        waits->why = arena_printf(
-            r->arena,
-            "commits wait for a synchronous standby: start it, or take it out of the database's "
-            "synchronous_standby_names, which are '%.60s'",
-            PQgetvalue(result, 0, STANDBYS));
+        waits->why = arena_printf(r->arena,
+                                  "commits wait for a synchronous standby: start it, or remove it "
+                                  "from synchronous_standby_names (now '%.60s')",
+                                  PQgetvalue(result, 0, STANDBYS));
     else
         waits->why = describe_holder(r->arena, result);
     return waits->why == NULL ? store__fail_memory(r) : 0;

@@ -107,7 +107,7 @@ static int create_cluster(struct sqlite_connection *c, struct store_request *r)
     const struct sqlite_config *config = c->config;
     char uid[STORE_UID_BYTES + 1];
     if (random_uid(uid) != 0)
-        return store__fail(r, TROUPE_EUNAVAILABLE, "the system gives no random numbers");
+        return store__fail(r, TROUPE_EUNAVAILABLE, "cannot get random numbers from the system");
     sqlite3_stmt *add = sqlite__use(c, SQL_ADD_CLUSTER);
     sqlite3_stmt *fill = sqlite__use(c, SQL_ADD_PARTITIONS);
     if (add == NULL || fill == NULL)
@@ -142,8 +142,8 @@ static int check_constants(struct sqlite_connection *c, struct store_request *r,
                            c->config->partitions, (unsigned long long)partitions);
     if (version > sqlite__schema_version())
         return store__fail(r, TROUPE_EVERSION,
-                           "cluster '%s' needs schema version %llu and this program knows %u; use "
-                           "a newer program",
+                           "cluster '%s' needs schema version %llu but this program supports %u; "
+                           "use a newer program",
                            c->config->cluster, (unsigned long long)version,
                            sqlite__schema_version());
     memcpy(r->u.reg.cluster_uid, uid.data, STORE_UID_BYTES);

@@ -96,12 +96,12 @@ static enum sqlite_outcome judge(const struct sqlite_map *map, const char *table
         snprintf(refusal->why, sizeof refusal->why,
                  "%s is a table of the store, which a map may not use", map->guard->denied);
     if (code == SQLITE_CORRUPT_VTAB) /* SQLite's words blame the file, which is sound */
-        return refuse(refusal, table,
-                      "a full-text index or another virtual table is out of step with its rows: "
-                      "rebuild it");
+        return refuse(
+            refusal, table,
+            "a full-text index or another virtual table is out of sync with its rows: rebuild it");
     switch (code & 0xFF) {
     case SQLITE_INTERRUPT:
-        refuse(refusal, table, "the statement takes too long; is an index missing?");
+        refuse(refusal, table, "the statement takes too long; check for a missing index");
         refusal->overdue = true;
         return SQLITE_MAP_REFUSED;
     case SQLITE_ERROR:
@@ -162,7 +162,7 @@ enum sqlite_outcome sqlite_map_read(struct sqlite_map *map, struct troupe_bytes 
     map->guard->on = false;
     if (sqlite3_reset(map->in) != SQLITE_OK)
         return judge(map, "", refusal);
-    return step == SQLITE_ROW ? refuse(refusal, "", "`in` gives more than one row for the id")
+    return step == SQLITE_ROW ? refuse(refusal, "", "`in` returns more than one row for the id")
                               : SQLITE_MAP_DONE;
 }
 

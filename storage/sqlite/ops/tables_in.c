@@ -162,7 +162,7 @@ static int miss_triggers(struct sqlite_connection *c, struct store_request *r)
     while (sqlite3_step(s) == SQLITE_ROW)
         sqlite__log(c->config, STORE_LOG_ERROR,
                     "the table %s has lost the triggers of the map of %s, so its changes are "
-                    "neither followed nor refused; run troupe map use again",
+                    "neither tracked nor rejected; run troupe map use again",
                     sqlite3_column_text(s, 1), sqlite3_column_text(s, 0));
     c->tables.schema_seen = version;
     return sqlite3_reset(s) == SQLITE_OK ? 0 : sqlite__fail(c, r);

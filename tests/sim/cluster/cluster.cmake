@@ -6,7 +6,7 @@ troupe_test(test_cluster_sim_soak TIMEOUT 1800 SOURCES test_cluster_sim.c LIBS c
 
 add_test(NAME cluster_sim_command COMMAND troupe-sim --seeds 1..3 --nodes 3)
 set_tests_properties(cluster_sim_command PROPERTIES LABELS sim TIMEOUT 60
-  PASS_REGULAR_EXPRESSION "3 stories, 0 failed.*trace [0-9a-f]+")
+  PASS_REGULAR_EXPRESSION "3 runs, 0 failed.*trace [0-9a-f]+")
 
 # An author's kinds in the simulator.
 add_library(faulty_kind MODULE ${CMAKE_CURRENT_LIST_DIR}/faulty_kind.c)

@@ -42,25 +42,26 @@ static void check_wrong(const char *text, const char *expected)
 static void test_wrong_lines(void **state)
 {
     (void)state;
-    check_wrong("", "my.calls: there is no call in it; a line is: WEIGHT KIND/ID METHOD");
-    check_wrong("# nothing\n\n", "there is no call in it");
-    check_wrong("\nvenue/1 book", "my.calls:2: 'venue/1' is no weight from 1 to 1000000; a line");
-    check_wrong("0 venue/1 book", "'0' is no weight");
-    check_wrong("1000001 venue/1 book", "is no weight");
-    check_wrong("1 venue book", "'venue' names no entity, such as counter/{1..50}");
-    check_wrong("1", "names no entity");
+    check_wrong("", "my.calls: the file has no calls; expected: WEIGHT KIND/ID METHOD");
+    check_wrong("# nothing\n\n", "the file has no calls");
+    check_wrong("\nvenue/1 book", "my.calls:2: 'venue/1' is not a weight from 1 to 1000000; exp");
+    check_wrong("0 venue/1 book", "'0' is not a weight");
+    check_wrong("1000001 venue/1 book", "is not a weight");
+    check_wrong("1 venue book", "'venue' is not an entity name, such as counter/{1..50}");
+    check_wrong("1", "is not an entity name");
     check_wrong("1 veneu/1 book", "there is no kind 'veneu'; did you mean 'venue'?");
-    check_wrong("1 entirely/1 book", "there is no kind 'entirely'; there are: venue, bucket");
-    check_wrong("1 venue/1", "there is no method; a line is");
+    check_wrong("1 entirely/1 book", "there is no kind 'entirely'; available: venue, bucket");
+    check_wrong("1 venue/1", "the method is missing; expected");
     check_wrong("1 venue/1 bok", "kind venue has no method 'bok'; did you mean 'book'?");
-    check_wrong("1 venue/{1-5} book", "'{1-5}' is no range: write {1..50}");
-    check_wrong("1 venue/{5..1} book", "'{5..1}' is no range");
+    check_wrong("1 venue/{1-5} book", "'{1-5}' is not a range: use {1..50}");
+    check_wrong("1 venue/{5..1} book", "'{5..1}' is not a range");
     check_wrong("1 venue/ book", "the id '': ");
     check_wrong("1 venue/1 book {\"knid\": \"x\"}", "did you mean 'kind'?");
     check_wrong("1 venue/1 book {\"kind\": 7}",
-                "the request is no troupe.rpc.ReleaseRequest: kind: ");
-    check_wrong("1 venue/1 book {\"kind\": \"x\"", "the request is no troupe.rpc.ReleaseRequest");
-    check_wrong("1 venue/1 book safely", "the request is no troupe.rpc.ReleaseRequest");
+                "the request is not a valid troupe.rpc.ReleaseRequest: kind: ");
+    check_wrong("1 venue/1 book {\"kind\": \"x\"",
+                "the request is not a valid troupe.rpc.ReleaseRequest");
+    check_wrong("1 venue/1 book safely", "the request is not a valid troupe.rpc.ReleaseRequest");
 }
 
 /* As editors of Windows and old ones save it, and with blanks out of a web page. */
@@ -104,7 +105,7 @@ static void test_files(void **state)
     assert_true(fd >= 0);
     assert_int_equal(write(fd, "1 bucket/a\0 take", 16), 16);
     assert_int_not_equal(call_file_open(&f, path, kinds, KINDS_N, errmsg), 0);
-    assert_non_null(strstr(errmsg, ": line 1: there is a zero byte"));
+    assert_non_null(strstr(errmsg, ": line 1: found a zero byte"));
     call_file_close(&f);
     close(fd);
     unlink(path);
@@ -170,9 +171,9 @@ static void test_times(void **state)
                         "1800000000500 1800000010500 1800000000000");
     arena_close(&arena);
     call_file_close(&f);
-    check_wrong("1 bucket/a take {now+}", "'{now+}' is no range");
-    check_wrong("1 bucket/a take {now+-1}", "'{now+-1}' is no range");
-    check_wrong("1 bucket/a take {now + 1}", "'{now + 1}' is no range");
+    check_wrong("1 bucket/a take {now+}", "'{now+}' is not a range");
+    check_wrong("1 bucket/a take {now+-1}", "'{now+-1}' is not a range");
+    check_wrong("1 bucket/a take {now + 1}", "'{now + 1}' is not a range");
 }
 
 int main(void)

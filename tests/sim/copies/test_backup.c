@@ -40,12 +40,12 @@ static void read_log(struct testcluster *tc, uint32_t n)
 {
     for (size_t i = 0; i < tc->fx.logs_n; i++) {
         const struct runtime_log *l = &tc->fx.logs[i];
-        waiting_lines += strstr(l->message, "until their backup has written") != NULL;
+        waiting_lines += strstr(l->message, "waiting for their backup to write") != NULL;
         if (strstr(l->message, "without their backup's copies") != NULL) {
             keep_fields(lost_line, l);
             lost_named += count_which(strstr(lost_line, "which=") + strlen("which="));
         }
-        if (strcmp(l->message, "copies of another node's changes are written") == 0) {
+        if (strcmp(l->message, "wrote copies of another node's changes to the store") == 0) {
             keep_fields(written_line, l);
             written_lines++;
             written_rows += strtoull(strstr(written_line, "rows=") + strlen("rows="), NULL, 10);
@@ -164,7 +164,7 @@ static void the_owner_dies(void **state)
     assert_int_equal(written_lines, 2); /* each backup writes a line */
     assert_int_equal(written_rows, stats_of(1).copies.rescued + stats_of(2).copies.rescued);
     assert_non_null(strstr(written_line, "owner=n0 generation=1 rows="));
-    assert_non_null(strstr(written_line, "why=the owner may have ended"));
+    assert_non_null(strstr(written_line, "why=the owner may have exited"));
 
     for (uint32_t bag = 0; bag < BAGS; bag++) /* the request ids were in the records */
         add(1, bag, 1);
@@ -285,7 +285,7 @@ static void both_die(void **state)
     }
     assert_true(partitions > 0);
     assert_in_range(lost(), partitions, PARTITIONS / 2);
-    assert_non_null(strstr(lost_line, "why=the backup has ended, too owner=n"));
+    assert_non_null(strstr(lost_line, "why=the backup also exited owner=n"));
     assert_int_equal(lost_named, lost());
     const struct copies_losses *losses = stats_of(2).copies.losses;
     assert_false(losses->latest[0].impatient);
@@ -310,7 +310,7 @@ static void the_backup_cannot_write(void **state)
     assert_true(testcluster_until(&t, has_all, 1, 10000));
     assert_in_range((t.now.mono_ns - began_ns) / TESTCLUSTER_MS, 10000, 10500);
     assert_in_range(lost(), 1, partitions - 1); /* empty partitions were released */
-    assert_non_null(strstr(lost_line, "not written them in time owner=n0 backup=n1 "));
+    assert_non_null(strstr(lost_line, "not write them in time owner=n0 backup=n1 "));
     assert_false(awaits(&t, 1));
 
     t.nodes[1].saves_cut = false;

@@ -168,7 +168,8 @@ static void a_kind_that_crashes_in_numbers_is_held_back(void **state)
     crash_many(15, 16);
     struct ask *a = tried("good");
     assert_status(a, TROUPE_UNAVAILABLE);
-    assert_true(says(a, "kind bag is held back on node n1: 16 of its entities have crashed"));
+    assert_true(
+        says(a, "circuit breaker of kind bag is open on node n1: 16 of its entities have crashed"));
     assert_int_equal(stats().entities_dirty, 0);
     pass_ms(1000);
     assert_int_equal(stats().entities_resident, 1); /* the last that has crashed, and is back */

@@ -15,7 +15,7 @@ static void what_was_executed_is_not_after_a_crash(void **state)
     struct ask *retry = order_as(100, "ask", 7, TROUPE_DURABLE);
     pass_ms(50);
     assert_status(retry, TROUPE_ALREADY_EXISTS);
-    assert_true(says(retry, "was executed, and never answered") && says(retry, "Read the state"));
+    assert_true(says(retry, "was executed but never answered") && says(retry, "Read the state"));
     assert_int_equal(look("1").calls, 1);
     assert_int_equal(tell("1", "try", 0, number), TROUPE_ENOTFOUND);
 }

@@ -381,7 +381,7 @@ static void a_new_kind_opens_when_all_have_it(void **unused)
     for (uint32_t n = 0; n < 2; n++) {
         struct read r = look(n, "x");
         assert_int_equal(r.status, TROUPE_UNAVAILABLE);
-        assert_non_null(strstr(r.why, "lack it: n1"));
+        assert_non_null(strstr(r.why, "Missing on: n1"));
     }
     stop(1);
     start(1, v1, 2);

@@ -80,7 +80,7 @@ static void its_caller_is_told_why(void **state)
     struct ask *stuck = call("a", "put", 2);
     pass_ms(10000);
     assert_status(stuck, TROUPE_UNAVAILABLE);
-    assert_true(says(stuck, "somebody has locked the entity's row in the database (somebody)"));
+    assert_true(says(stuck, "session has locked the entity's row (another session)"));
     assert_int_equal(single.warns_n, warns_n + 1);
     testcluster_lock(&t, NULL);
     pass_ms(500);

@@ -126,7 +126,7 @@ static void nothing_is_purged_while_a_change_may_come(void **state)
     struct ask *a = purge("1");
     pass_ms(50);
     assert_status(a, TROUPE_UNAVAILABLE);
-    assert_true(says(a, "might write it yet"));
+    assert_true(says(a, "may still be applied. Purge it"));
     pass_ms(16000);
     a = purge("1");
     pass_ms(50);
@@ -181,7 +181,7 @@ static void a_late_purge_removes_nothing_that_was_acknowledged(void **state)
     ask_store(STORE_PURGE, &lost);
     assert_true(lost.u.purge.found && !lost.u.purge.fenced);
     assert_status(refused, TROUPE_UNAVAILABLE);
-    assert_true(says(refused, "might do it yet. Retry in 1"));
+    assert_true(says(refused, "may still be applied. Retry in 1"));
     assert_status(other, TROUPE_OK);
     assert_false(waits->answered);
     pass_ms(4000);

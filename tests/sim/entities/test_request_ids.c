@@ -103,8 +103,9 @@ static void a_clock_that_is_ahead_is_refused(void **state)
     uint64_t day = UINT64_C(86400000) << RPC_SEQUENCE_COUNTER_BITS;
     struct ask *ahead = ask_with_id("put", drawn_now(1) + day);
     assert_status(ahead, TROUPE_OUT_OF_RANGE);
-    assert_true(says(ahead, "not executed: by this request id the client's clock is 86399.9") ||
-                says(ahead, "not executed: by this request id the client's clock is 86400.0"));
+    assert_true(
+        says(ahead, "not executed: the request id shows that the client's clock is 86399.9") ||
+        says(ahead, "not executed: the request id shows that the client's clock is 86400.0"));
     assert_status(ask_with_id("put", result(ahead)->sequence_from + 1), TROUPE_OK);
     assert_status(ask_with_id("put", drawn_now(2)), TROUPE_OK);
     assert_int_equal(tokens("1"), 2);

@@ -259,7 +259,7 @@ static void strangers_have_nothing_executed(void **state)
         assert_int_equal(a->request.reply.status, TROUPE_FAILED_PRECONDITION);
         assert_int_equal(a->request.reply.results_n, 0);
         const char *text = (const char *)a->request.reply.message.data;
-        assert_non_null(strstr(text, uids[i][0] == '\0' ? "clients ask this node at sim-1:7700"
+        assert_non_null(strstr(text, uids[i][0] == '\0' ? "clients must connect to sim-1:7700"
                                                         : "of another cluster"));
     }
     assert_int_equal(tokens("1"), 0);

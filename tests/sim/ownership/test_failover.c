@@ -1,6 +1,6 @@
 /* Stories of a store that fails over to a standby which lacks what was committed last, or does not
- * know who owns what, and of the order in which its nodes hear of that (docs/ownership.md, "When
- * the store fails over"). What is lost is in the memory of whoever committed it, and is written
+ * know who owns what, and of the order in which its nodes hear of that (docs/ownership.md,
+ * "Database failover"). What is lost is in the memory of whoever committed it, and is written
  * again. */
 #include "tests/sim/fixtures/stories.h"
 

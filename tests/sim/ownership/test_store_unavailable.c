@@ -83,7 +83,7 @@ static void questions_to_the_store_tell_that_it_is_away(void **state)
     owners = send_off(prepare("$node", "self", "owners", 0));
     pass_ms(2100);
     assert_status(owners, TROUPE_UNAVAILABLE);
-    assert_true(says(owners, "the store has not answered in time"));
+    assert_true(says(owners, "the store timed out"));
 }
 
 /* Renewals succeed all the while, and do not make it look well; one line tells. */

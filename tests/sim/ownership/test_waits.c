@@ -226,7 +226,7 @@ static void who_waits_says_for_whom(void **state)
     struct testcluster_answer a =
         testcluster_call(&t, 1, "bag", "x", "$get", troupe_bytes(NULL, 0), 0, 3000);
     assert_int_equal(a.status, TROUPE_UNAVAILABLE);
-    assert_non_null(strstr(a.message, "the entity is with node n0, at "));
+    assert_non_null(strstr(a.message, "the entity is owned by node n0, at "));
     assert_non_null(strstr(a.message, " 9 min "));
     assert_non_null(strstr(a.message, "`troupe evict n0`"));
     Troupe__Rpc__NodeStatus *s = status_of(1);

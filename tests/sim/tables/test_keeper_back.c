@@ -32,7 +32,7 @@ static void a_give_back_waits_for_answers(void **state)
     store_memory_hold_keeper(t.store, "leaf", "y", true);
     ask("x", "call_on");
     assert_int_equal(moved("x", TO_TABLES), BUSY);
-    assert_non_null(strstr(said, "waits for the answer"));
+    assert_non_null(strstr(said, "waiting for a reply"));
     store_memory_hold_keeper(t.store, "leaf", "y", false);
     assert_true(moved("x", TO_TABLES) == MOVED && price_in_rows("y") == 1);
 }
@@ -66,7 +66,7 @@ static void tables_that_lack_the_state_refuse(void **state)
     store_memory_refuse(t.store, "x");
     assert_int_equal(ask("x", "add"), 2);
     ask("x", "tick");
-    assert_refused(move("x", TO_TABLES), TROUPE_FAILED_PRECONDITION, "the table refuses");
+    assert_refused(move("x", TO_TABLES), TROUPE_FAILED_PRECONDITION, "the table rejects");
     testcluster_run(&t, 3100);
     assert_true(ticks == 1 && ask("x", "add") == 3); /* even the timer has been kept */
     assert_int_equal(moved("x", TO_TABLES | DISCARD), MOVED);
@@ -92,7 +92,7 @@ static void a_late_retry_is_not_executed_again(void **state)
     assert_true(tables_keep("x"));
     set("x", "a", -1);
     testcluster_run(&t, 200);
-    assert_refused(ask_as("x", "add", id), TROUPE_UNKNOWN, "has come before");
+    assert_refused(ask_as("x", "add", id), TROUPE_UNKNOWN, "is a retry");
     set("x", "a", 10);
     testcluster_run(&t, 200);
     assert_int_equal(ask("x", "add"), 11);
@@ -109,7 +109,7 @@ static void messages_take_their_receiver_and_are_waited_for(void **state)
     store_memory_hold_keeper(t.store, "leaf", "y", true);
     ask("x", "pass_on");
     assert_int_equal(moved("x", TO_TABLES), BUSY);
-    assert_non_null(strstr(said, "messages are under way"));
+    assert_non_null(strstr(said, "has pending messages"));
     store_memory_hold_keeper(t.store, "leaf", "y", false);
     assert_int_equal(moved("x", TO_TABLES), MOVED);
     assert_true(!tables_keep("y") && price_in_rows("y") == 11 && sends_refused == 0);

@@ -41,7 +41,7 @@ static void the_kind_is_told_and_may_refuse(void **state)
     begin(1, true, false);
     set("r", "refuses", 1), set("d", "doubles", 2), set("p", "plans", 3), set("n", "a", -1);
     assert_refused(move("r", TO_TROUPE), TROUPE_FAILED_PRECONDITION, "not this one");
-    assert_refused(move("n", TO_TROUPE), TROUPE_FAILED_PRECONDITION, "make no state");
+    assert_refused(move("n", TO_TROUPE), TROUPE_FAILED_PRECONDITION, "do not form a valid state");
     assert_int_equal(moved("n", TO_TABLES), ALREADY);
     assert_int_equal(ask("r", "price"), 1);
     assert_int_equal(asked[STORE_KEEPER], 0);

@@ -235,7 +235,7 @@ static void bad_rows_stop_only_their_entities(void **state)
     assert_in_range(asked[STORE_TABLES_READ], 1, 40);
     assert_int_equal(stats_of(0).crashes + stats_of(0).kinds_held, 0);
     assert_refused("5", "price", TROUPE_FAILED_PRECONDITION, "a price is not negative");
-    assert_refused("777", "price", TROUPE_UNAVAILABLE, "the table refuses");
+    assert_refused("777", "price", TROUPE_UNAVAILABLE, "the table rejects");
     set("5", 5);
     assert_true(store_memory_set_rows(t.store, "leaf", "600", "{\"prize\":1}", 0));
     set("601", -1);

@@ -123,7 +123,7 @@ static void what_makes_no_sense_is_refused_with_a_reason(void **state)
     for (size_t i = 0; i < sizeof garbage / sizeof garbage[0]; i++) {
         w = watcher_of("x");
         snprintf(w.token, sizeof w.token, "%s", garbage[i]);
-        assert_refused(w, TROUPE_INVALID_ARGUMENT, "no token");
+        assert_refused(w, TROUPE_INVALID_ARGUMENT, "invalid token");
     }
     w = watcher_of("x");
     w.lag = 7;
@@ -136,7 +136,7 @@ static void what_makes_no_sense_is_refused_with_a_reason(void **state)
     size_t len = troupe__rpc__publish_request__pack(&request, packed);
     a = testcluster_call(&t, 0, "$topic", "x", "publish", troupe_bytes(packed, len), 0, 1000);
     assert_int_equal(a.status, TROUPE_INVALID_ARGUMENT);
-    assert_non_null(strstr(a.message, "65537 bytes, and may have 65536"));
+    assert_non_null(strstr(a.message, "65537 bytes, and the limit is 65536"));
     a = testcluster_call(&t, 0, "$topic", "x", "poll", troupe_bytes_of("\xff"), 0, 1000);
     assert_int_equal(a.status, TROUPE_INVALID_ARGUMENT);
     a = testcluster_call(&t, 0, "$topic", "x", "poll", troupe_bytes(NULL, 0), 0, 1000);

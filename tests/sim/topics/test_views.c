@@ -28,7 +28,7 @@ static void a_view_is_what_its_entity_shows(void **state)
     board_on(0, "n1", id);
     struct testcluster_answer a = read_view(0, id, 0);
     assert_int_equal(a.status, TROUPE_NOT_FOUND);
-    assert_non_null(strstr(a.message, "shows no view. A kind shows one by its method `view`"));
+    assert_non_null(strstr(a.message, "has no view. Define a `view` method"));
     put(0, id, "a");
     assert_view(0, id, 0, "a");
     assert_view(1, id, 0, "a");

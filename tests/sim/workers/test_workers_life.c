@@ -41,7 +41,7 @@ static void who_cannot_start_is_left_alone(void **state)
     fakes.fails_n = 1000;
     struct testcluster_answer a = call("a", "list", "");
     expect(a, TROUPE_DATA_LOSS, NULL);
-    assert_non_null(strstr(a.message, "start fails: ZeroDivisionError"));
+    assert_non_null(strstr(a.message, "start failed: ZeroDivisionError"));
     assert_int_equal(fakes.fails_n, 1000 - 4);
     fakes.fails_n = 0;
     testcluster_run(&t, 2000);
@@ -127,7 +127,7 @@ static void who_cannot_be_upgraded_is_not_overwritten(void **state)
     fakes.fails_n = 1000;
     struct testcluster_answer a = call("a", "put", "{\"n\":2}");
     expect(a, TROUPE_DATA_LOSS, NULL);
-    assert_non_null(strstr(a.message, "upgrade fails"));
+    assert_non_null(strstr(a.message, "upgrade failed"));
     fakes.fails_n = 0;
     testcluster_run(&t, 2000);
     expect(call("a", "$get", ""), TROUPE_OK, "{\"n\":[1],\"upgraded\":true}");

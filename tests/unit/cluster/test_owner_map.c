@@ -388,7 +388,7 @@ static void test_size(void **state)
 
 /* ---- the bytes ---- */
 
-/* The example of docs/protocol.md. */
+/* The example of docs/internals/cluster-protocols.md. */
 static void test_bytes(void **state)
 {
     (void)state;

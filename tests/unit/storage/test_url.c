@@ -96,7 +96,7 @@ static void errors_tell_no_secret(void **state)
     } WRONG[] = {
         {"postgres://u:Zx9%kQ@127.0.0.1:1/d", "password has a %: write % as %25"},
         {"postgres://u:Zx9/kQ@127.0.0.1:1/d",
-         "its port is no number; the user or password has a /"},
+         "its port is not a number; the user or password has a /"},
         {"postgres://u:12/Zx9kQ@127.0.0.1:1/d", "has a /: write / as %2F"},
         {"postgres://u:Zx9@kQ@127.0.0.1:1/d", "its host has an @; the user or password has a @"},
         {"postgres://u@x:Zx9@127.0.0.1:1/d", "write @ as %40"},
@@ -104,8 +104,8 @@ static void errors_tell_no_secret(void **state)
         {"postgres://u:p@h/d?kQZx9", "missing key/value separator"},
         {"postgres://u:p@[::1]Zx9kQ", "unexpected character"},
         {"postgres://u:p@[Zx9kQ", "IPv6"},
-        {"host=h password=Zx9kQ", "begins with 'host=h password"},
-        {"kQ", "is no kind of store"},
+        {"host=h password=Zx9kQ", "scheme 'host=h password"},
+        {"kQ", "unknown store URL scheme"},
     };
     (void)state;
     for (size_t i = 0; i < sizeof WRONG / sizeof WRONG[0]; i++) {

@@ -52,11 +52,11 @@ static void what_is_wrong_is_told(void **state)
         const char *word;
     } cases[] = {
         {"GET", "/v1", 404, "/v1/call/KIND/ID/METHOD"},
-        {"GET", "/v1/", 404, "there is no such address"},
-        {"GET", "/v1/wrong/x", 404, "there is no such address"},
-        {"POST", "/v1/call/shop/1", 404, "has to be /v1/call/KIND/ID/METHOD"},
+        {"GET", "/v1/", 404, "unknown path"},
+        {"GET", "/v1/wrong/x", 404, "unknown path"},
+        {"POST", "/v1/call/shop/1", 404, "must be /v1/call/KIND/ID/METHOD"},
         {"POST", "/v1/call/shop/a/b/buy", 404, "%2F"},
-        {"POST", "/v1/call/shop/1/buy/", 404, "has to be"},
+        {"POST", "/v1/call/shop/1/buy/", 404, "must be"},
         {"POST", "/v1/call/shop//buy", 400, "1 to 255 bytes"},
         {"POST", "/v1/call/shop/a%00b/buy", 400, "zero byte"},
         {"POST", "/v1/call/shop/a%2/buy", 400, "two hexadecimal digits"},
@@ -78,13 +78,13 @@ static void what_is_wrong_is_told(void **state)
         {"POST", "/v1/call/shop/1/buy?timeout_ms=5s", 400, "a number"},
         {"POST", "/v1/call/shop/1/buy?timeout_ms=99999999999999999999999", 400, "a number"},
         {"POST", "/v1/call/shop/1/buy?ack=sure", 400, "durable"},
-        {"POST", "/v1/call/shop/1/buy?ack=memory&ack=durable", 400, "there twice"},
+        {"POST", "/v1/call/shop/1/buy?ack=memory&ack=durable", 400, "duplicate"},
         {"GET", "/v1/call/shop/1/look?leaf=x", 400, "POST"},
         {"GET", "/v1/call/shop/1/look?%zz=x", 400, "hexadecimal"},
-        {"GET", "/v1/watch", 400, "which topics"},
+        {"GET", "/v1/watch", 400, "a topic is required"},
         {"GET", "/v1/watch?topic=", 400, "1 to 255 bytes"},
         {"GET", "/v1/watch?topic=a&lag=never", 400, "resync"},
-        {"GET", "/v1/watch?topics=a", 400, "which topics"},
+        {"GET", "/v1/watch?topics=a", 400, "a topic is required"},
         {"GET", "v1/watch", 400, "slash"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -136,7 +136,7 @@ static void bodies_have_a_type(void **state)
     }
     struct gateway_request request = fixture_request("POST", "/v1/call/shop/1/buy");
     request.body = troupe_bytes(calloc(1, GATEWAY_BODY_BYTES_MAX + 1), GATEWAY_BODY_BYTES_MAX + 1);
-    fixture_expect_problem(&fixture_route(&request, GATEWAY_ANSWER)->response, 413, "at most");
+    fixture_expect_problem(&fixture_route(&request, GATEWAY_ANSWER)->response, 413, "the limit is");
     free((void *)(uintptr_t)request.body.data);
 }
 

@@ -48,7 +48,7 @@ static void bodies_may_be_so_large(void **state)
     request.content_type = troupe_bytes_of("application/protobuf");
     for (size_t more = 0; more < 2; more++) {
         request.body = troupe_bytes(body, GATEWAY_BODY_BYTES_MAX + more);
-        expect(&request, GATEWAY_CALL, more == 0, 413, "at most");
+        expect(&request, GATEWAY_CALL, more == 0, 413, "the limit is");
     }
     free(body);
 }

@@ -182,7 +182,7 @@ static void what_nobody_gives_is_not_taken(void **state)
     assert_false(entry()->coming);
     assert_int_equal(resident(), 0);
     assert_int_equal(members_refused(&parts->members, REFUSED_TAKE), 1);
-    assert_true(node_parts_logged(parts, "does not give them"));
+    assert_true(node_parts_logged(parts, "the owner did not confirm"));
     claims_tick(&node_all.ownership_part); /* the epoch that it told is not believed either */
     assert_non_null(node_parts_asked(parts, STORE_OWNERS));
     n2_says = TROUPE_OK;

@@ -324,13 +324,13 @@ static void a_kind_that_nobody_has_stops_no_other(void **state)
     assert_true(kinds_refuses(&p.kinds, troupe_bytes_of("user"), why));
     assert_non_null(strstr(why, "`troupe kinds forget user`"));
     assert_false(kinds_refuses(&p.kinds, troupe_bytes_of("venue"), why));
-    assert_int_equal(node_parts_take_logged(&p, "calls of kinds are refused"), 1);
+    assert_int_equal(node_parts_take_logged(&p, "rejecting calls to kinds"), 1);
     renewed(&p, "venue:2,user:1", "5;+,venue:2", 1); /* node-2 does not have it either */
     assert_false(kinds_lacks(&p.kinds));
-    assert_int_equal(node_parts_take_logged(&p, "calls of kinds are refused"), 0);
+    assert_int_equal(node_parts_take_logged(&p, "rejecting calls to kinds"), 0);
     kinds_set_open(&p.kinds, "venue:2"); /* an operator has given it up */
     assert_false(kinds_refuses(&p.kinds, troupe_bytes_of("user"), why));
-    assert_int_equal(node_parts_take_logged(&p, "no kind is refused any more"), 1);
+    assert_int_equal(node_parts_take_logged(&p, "all kinds are served again"), 1);
     node_parts_close(&p);
 }
 
@@ -446,7 +446,8 @@ static void a_version_that_cannot_be_written_is_lacking(void **state)
     open_venue(&p);
     renewed(&p, "venue:3", "5;venue:3", 1);
     assert_true(kinds_lacks(&p.kinds) && !p.kinds.all[0].open);
-    assert_string_equal(kinds_why(&p.kinds), "it has kind venue in version 2, and states are of 3");
+    assert_string_equal(kinds_why(&p.kinds),
+                        "it has kind venue at version 2, but states have version 3");
     renewed(&p, "venue:0", "5;venue:0", 2);
     assert_true(kinds_lacks(&p.kinds) && !p.kinds.all[0].open);
     renewed(&p, "venue:1", "5;venue:1", 3);

@@ -157,8 +157,8 @@ static void a_node_without_lease_is_out_of_the_ring_until_it_has_one(void **stat
     run(3000, false);
     assert_int_equal(seen(&nodes[1], "n1")->state, GOSSIP_DRAINING);
     assert_true(seen(&nodes[1], "n1")->without_lease);
-    assert_true(node_parts_logged(&nodes[1], "a node is without a lease"));
-    assert_false(node_parts_logged(&nodes[1], "a node drains"));
+    assert_true(node_parts_logged(&nodes[1], "a node has no lease"));
+    assert_false(node_parts_logged(&nodes[1], "a node is draining"));
     assert_int_equal(members_share(b), TEST_PARTITIONS);
     run(1000, true);
     assert_int_equal(seen(&nodes[1], "n1")->state, GOSSIP_ACTIVE);
@@ -231,7 +231,7 @@ static void gossip_of_another_cluster_is_told_to_people(void **state)
     list(&nodes[1], "n1", 1, 1);
     run(61000, true);
     assert_null(seen(&nodes[0], "n2"));
-    assert_true(node_parts_logged(&nodes[0], "gossip of another cluster comes in"));
+    assert_true(node_parts_logged(&nodes[0], "received gossip from another cluster"));
 }
 
 static void without_addresses_a_node_is_a_cluster_by_itself(void **state)

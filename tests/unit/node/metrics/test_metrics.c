@@ -1,5 +1,5 @@
 /* The text that Prometheus reads, held against Prometheus' own checker, promtool; and the table of
- * docs/metrics.md, which is made from the code. TROUPE_REWRITE=1 writes it anew. */
+ * docs/reference/metrics.md, which is made from the code. TROUPE_REWRITE=1 writes it anew. */
 #include <unistd.h>
 
 #include "node/kinds/tally.h"
@@ -183,7 +183,7 @@ static const char begins[] = "<!-- from the code: node/metrics/table.c -->\n",
 static void the_document_is_true(void **state)
 {
     (void)state;
-    const char *path = TEST_SOURCE "/docs/metrics.md";
+    const char *path = TEST_SOURCE "/docs/reference/metrics.md";
     struct troupe_bytes table = metrics_document(&arena);
     char *old = arena_calloc(&arena, 1, DOCUMENT_BYTES);
     FILE *file = fopen(path, "r");
@@ -199,7 +199,7 @@ static void the_document_is_true(void **state)
         fprintf(file, "%.*s%s%s", (int)(begin - old), old, (const char *)table.data, end);
         fclose(file);
     } else if ((size_t)(end - begin) != table.len || memcmp(begin, table.data, table.len) != 0) {
-        fail_msg("docs/metrics.md is not what the code says: run this test with TROUPE_REWRITE=1");
+        fail_msg("docs/reference/metrics.md is out of date: run this test with TROUPE_REWRITE=1");
     }
 }
 

@@ -453,18 +453,18 @@ static void a_store_that_fails_is_one_cause(void **state)
     share_with_neighbour();
     expect_troubles("", NULL);
     fail_at(STORE_SAVE, "lock timeout");
-    expect_troubles("{cause=\"store_fails\"}", "saving entities does not work, for 100 ms: lock");
+    expect_troubles("{cause=\"store_fails\"}", "saving entities is failing (for 100 ms): lock");
     fail_at(STORE_RENEW, "the database is locked by another program");
-    expect_troubles("{cause=\"store_fails\"}", "does not work");
+    expect_troubles("{cause=\"store_fails\"}", "is failing");
     fail_at(STORE_RENEW, "the server is a standby");
-    expect_troubles("{cause=\"store_fails\"}", "does not work");
+    expect_troubles("{cause=\"store_fails\"}", "is failing");
     fail_at(STORE_RENEW, "connection refused");
     parts->self.phase = RUNTIME_SUSPENDED;
-    expect_troubles("{cause=\"store_away\"}", "does not work");
+    expect_troubles("{cause=\"store_away\"}", "is failing");
     fail_at(STORE_SAVE, "could not extend file: No space left on device");
-    expect_troubles("{cause=\"store_full\"}", "does not work");
+    expect_troubles("{cause=\"store_full\"}", "is failing");
     fail_at(STORE_SAVE, "database or disk is full");
-    expect_troubles("{cause=\"store_full\"}", "does not work");
+    expect_troubles("{cause=\"store_full\"}", "is failing");
     parts->self.phase = RUNTIME_SERVING;
 }
 

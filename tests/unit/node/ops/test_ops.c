@@ -155,8 +155,7 @@ static void a_full_trail_and_slow_replicas_are_told_for_some_seconds(void **stat
         assert_int_equal(list.n, second <= STRAIN_SECONDS ? 2 : 0);
         if (list.n == 2) {
             assert_int_equal(list.all[0].cause, CAUSE_TRAIL_FULL);
-            assert_non_null(
-                strstr(list.all[1].text, "(5 in the last 10 s): the backup has no room"));
+            assert_non_null(strstr(list.all[1].text, "(5 in the last 10 s): the backup is full"));
         }
         arena_close(&arena);
     }
@@ -226,14 +225,14 @@ static void what_acts_is_not_passed_on(void **state)
 {
     (void)state;
     node_parts_neighbour(parts, "n2");
-    assert_refused(ask_node("n2", "drain"), TROUPE_FAILED_PRECONDITION, "Ask n2 itself, at");
+    assert_refused(ask_node("n2", "drain"), TROUPE_FAILED_PRECONDITION, "Call n2 directly at");
     assert_refused(ask_node("n3", "status"), TROUPE_NOT_FOUND, "there is no node 'n3'");
     assert_null(node_parts_peer(parts));
     struct node_all_call *c =
         node_all_call(&node_all, "$node", "n1", "drain", troupe_bytes(NULL, 0));
     c->request.from_peer = true;
     node_kind.call(&ops, &c->request.calls[0]);
-    assert_refused(c, TROUPE_PERMISSION_DENIED, "on the port for clients");
+    assert_refused(c, TROUPE_PERMISSION_DENIED, "only on the client port");
     c = node_all_call(&node_all, "$node", "n1", "status", troupe_bytes(NULL, 0));
     c->request.from_peer = true;
     node_kind.call(&ops, &c->request.calls[0]);
@@ -259,7 +258,7 @@ static void the_store_is_asked_for_what_only_it_knows(void **state)
     (void)state;
     struct store_change change = {
         .epoch = 9, .owner = "n2", .previous = "n1", .cause = STORE_CAUSE_DRAIN, .at_ms = 5};
-    assert_refused(ask_history(TEST_PARTITIONS), TROUPE_INVALID_ARGUMENT, "they are 0 to 255");
+    assert_refused(ask_history(TEST_PARTITIONS), TROUPE_INVALID_ARGUMENT, "expected 0 to 255");
     assert_false(ops_are_asking(&ops));
     struct node_all_call *c = ask_history(7);
     struct store_request *r = node_parts_asked(parts, STORE_HISTORY);
@@ -350,9 +349,9 @@ static void only_a_node_that_is_silent_everywhere_is_evicted(void **state)
     n2->row_generation = 1;
     n2->row_ttl_ms = 5000;
     n2->row_since_ns = node_all.ownership_part.rows_ns = parts->fx.now.mono_ns;
-    assert_watched("it has not been seen silent for longer than 0 ms");
+    assert_watched("it has been silent for only 0 ms");
     node_all.ownership_part.rows_ns += 5 * NS_PER_S;
-    assert_watched("it does not renew its lease, but it answers other nodes");
+    assert_watched("it is not renewing its lease, but it responds to other nodes");
     n2->state = GOSSIP_DEAD;
     struct node_all_call *c = ask_to_evict("n2");
     struct store_request *r = node_parts_asked(parts, STORE_EVICT);
@@ -372,9 +371,9 @@ static void a_node_that_died_just_now_is_watched(void **state)
     struct node_info *n2 = members_node(&parts->members, node_parts_neighbour(parts, "n2"));
     n2->row_active = false;
     n2->row_since_ns = node_all.ownership_part.rows_ns = parts->fx.now.mono_ns;
-    assert_watched("the others do not know yet whether it lives");
+    assert_watched("the other nodes do not know yet whether it is alive");
     node_all.ownership_part.rows_ns += 5 * NS_PER_S;
-    assert_refused(ask_to_evict("n2"), TROUPE_FAILED_PRECONDITION, "lives all the same");
+    assert_refused(ask_to_evict("n2"), TROUPE_FAILED_PRECONDITION, "is still alive");
 }
 
 static struct node_all_call *ask_for_schemas(const char *kind, bool schemas)

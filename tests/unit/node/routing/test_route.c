@@ -348,7 +348,7 @@ static void a_call_that_waits_is_refused_at_its_deadline(void **state)
     struct node_all_call *c = read_note("a");
     assert_int_equal(c->request.deadline_ns, parts->fx.now.mono_ns + 2000 * NS_PER_MS);
     expire(c);
-    assert_refused(c, TROUPE_UNAVAILABLE, "has no owner that can be reached");
+    assert_refused(c, TROUPE_UNAVAILABLE, "has no reachable owner");
 }
 
 static void what_cannot_be_is_refused_at_once(void **state)

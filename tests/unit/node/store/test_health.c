@@ -37,7 +37,7 @@ static void before_the_first_answer_nothing_is_well(void **state)
     assert_false(health_is_ok(&a.p.view));
     assert_true(health_is_away(&a.p.view));
     assert_false(health_takes_writes(&a.p.view));
-    assert_string_equal(health_error(&a.p.view), "not reached yet");
+    assert_string_equal(health_error(&a.p.view), "not connected yet");
     answer(&a, STORE_REGISTER, 0, "");
     assert_true(health_is_ok(&a.p.view) && health_is_well(&a.p.view));
     assert_false(health_is_away(&a.p.view));
@@ -137,7 +137,7 @@ static void a_save_that_works_does_not_excuse_another(void **state)
     a.wants.saves_fail = false;
     answer(&a, STORE_SAVE, 0, "");
     assert_true(health_is_well(&a.p.view));
-    assert_int_equal(node_parts_take_logged(&a.p, "the store answers"), 1);
+    assert_int_equal(node_parts_take_logged(&a.p, "the store is responding"), 1);
     node_parts_close(&a.p);
 }
 
@@ -147,14 +147,14 @@ static void the_log_tells_once_of_an_outage_and_of_its_end(void **state)
     struct alone a;
     open_alone(&a);
     answer(&a, STORE_RENEW, 0, "");
-    assert_int_equal(node_parts_take_logged(&a.p, "the store answers"), 1);
+    assert_int_equal(node_parts_take_logged(&a.p, "the store is responding"), 1);
     answer(&a, STORE_RENEW, TROUPE_EUNAVAILABLE, "no way");
     assert_int_equal(node_parts_take_logged(&a.p, "the store cannot be reached"), 1);
     answer(&a, STORE_RENEW, TROUPE_EUNAVAILABLE, "no way");
     answer(&a, STORE_SAVE, TROUPE_EUNAVAILABLE, "no way"); /* that says nothing new */
     assert_int_equal(node_parts_take_logged(&a.p, ""), 0);
     answer(&a, STORE_RENEW, 0, "");
-    assert_int_equal(node_parts_take_logged(&a.p, "the store answers"), 1);
+    assert_int_equal(node_parts_take_logged(&a.p, "the store is responding"), 1);
     node_parts_close(&a.p);
 }
 
@@ -176,7 +176,7 @@ static void what_has_no_answer_for_long_is_late(void **state)
     health_look(&a.p.view, &a.wants);
     assert_false(health_is_well(&a.p.view));
     assert_true(health_is_ok(&a.p.view)); /* nothing has failed */
-    assert_int_equal(node_parts_take_logged(&a.p, "the store does not keep up"), 1);
+    assert_int_equal(node_parts_take_logged(&a.p, "the store is slow"), 1);
     a.wants.save_due_ns = 0;
     health_look(&a.p.view, &a.wants);
     assert_true(health_is_well(&a.p.view));

@@ -70,7 +70,8 @@ static void the_driver_looks_once_and_later_each_time(void **state)
         node_parts_pass(&a.p, 1);
     }
     assert_int_equal(stale_primary_redials(&a.p.view), 3);
-    assert_int_equal(node_parts_take_logged(&a.p, "another node knows a later timeline"), 1);
+    assert_int_equal(node_parts_take_logged(&a.p, "another node reports a newer store timeline"),
+                     1);
     stale_primary_settled(&a.p.view);
     assert_false(stale_primary_is_due(&a.p.view));
     assert_int_equal(stale_primary_redials(&a.p.view), 3);

@@ -18,9 +18,9 @@ static void polls_are_bounded(void **state)
         assert_null(node_all_result(&node_all, held));
         assert_null(node_all_result(&node_all, poll("x", 1, origin)));
         if (origin < 4)
-            assert_refused(poll("x", 1, origin), TROUPE_RESOURCE_EXHAUSTED, "of this connection");
+            assert_refused(poll("x", 1, origin), TROUPE_RESOURCE_EXHAUSTED, "on this connection");
     }
-    assert_refused(poll("x", 1, 5), TROUPE_RESOURCE_EXHAUSTED, "wait on this node");
+    assert_refused(poll("x", 1, 5), TROUPE_RESOURCE_EXHAUSTED, "waiting on this node");
     struct topics_stats stats;
     topics_stats(topics, &stats);
     assert_int_equal(stats.polls, 8);
@@ -28,7 +28,8 @@ static void polls_are_bounded(void **state)
     parts->self.config.web_polls_max = 2;
     assert_null(node_all_result(&node_all, poll("x", 1, WEB)));
     assert_null(node_all_result(&node_all, poll("x", 1, WEB)));
-    assert_refused(poll("x", 1, WEB), TROUPE_RESOURCE_EXHAUSTED, "streams wait on this node");
+    assert_refused(poll("x", 1, WEB), TROUPE_RESOURCE_EXHAUSTED,
+                   "streams are already open on this node");
     topics_stats(topics, &stats);
     assert_int_equal(stats.polls, 10);
     /* None of them counts as a call that waits. */
@@ -38,8 +39,8 @@ static void polls_are_bounded(void **state)
     /* A node that stops sends them away, with what they have. */
     parts->self.phase = RUNTIME_STOPPING;
     topics_stop(topics);
-    assert_refused(held, TROUPE_UNAVAILABLE, "ask another one, with the same tokens");
-    assert_refused(poll("x", 1, 5), TROUPE_UNAVAILABLE, "ask another one, with the same tokens");
+    assert_refused(held, TROUPE_UNAVAILABLE, "use another node, with the same tokens");
+    assert_refused(poll("x", 1, 5), TROUPE_UNAVAILABLE, "use another node, with the same tokens");
 }
 
 /* ---- n2 follows n1 ---- */
@@ -77,7 +78,7 @@ static void another_node_follows(void **state)
     assert_non_null(heard(held));
     assert_null(heard(next));
     /* One is missing: it begins anew, and says what it has. */
-    assert_refused(listen(1, 6, NULL, 0), TROUPE_FAILED_PRECONDITION, "begin a new session");
+    assert_refused(listen(1, 6, NULL, 0), TROUPE_FAILED_PRECONDITION, "start a new session");
     const struct interest_of back = {.topic = "x", .epoch = 1, .seq = seq + 1};
     news = heard(listen(2, 1, &back, 1));
     assert_non_null(news);

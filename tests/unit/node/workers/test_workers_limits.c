@@ -576,7 +576,7 @@ static void who_was_told_to_leave_ends_soon(void **state)
     look(TIMEOUT_MS);
     assert_int_equal(take(WORKER_END, ""), 0);
     look(500);
-    assert_int_equal(take(WORKER_END, "does not end"), 1);
+    assert_int_equal(take(WORKER_END, "did not exit"), 1);
 }
 
 static void what_it_has_is_waited_for(void **state)
@@ -591,7 +591,7 @@ static void what_it_has_is_waited_for(void **state)
     look(TIMEOUT_MS);
     assert_int_equal(take(WORKER_END, ""), 0);
     look(500);
-    assert_int_equal(take(WORKER_END, "does not end"), 1);
+    assert_int_equal(take(WORKER_END, "did not exit"), 1);
 }
 
 /* ---- what is no message ---- */
@@ -599,10 +599,10 @@ static void what_it_has_is_waited_for(void **state)
 static void who_breaks_the_protocol_is_told_how(void **state)
 {
     static const char *const all[][2] = {
-        {"{'done':[]}", "no message of the protocol: it is no JSON from byte 2 on: 'done':[]}"},
-        {"{\"done\":[[1", "no message of the protocol: the JSON ends too early, after 11 bytes"},
-        {"[]", "no message of the protocol, which is an object with one member"},
-        {"{\"done\":1}", "a message 'done' that is not as the protocol has it"},
+        {"{'done':[]}", "invalid protocol message: invalid JSON at byte 2: 'done':[]}"},
+        {"{\"done\":[[1", "invalid protocol message: the JSON ends too early, after 11 bytes"},
+        {"[]", "invalid protocol message: expected an object with one member"},
+        {"{\"done\":1}", "a malformed 'done' message"},
     };
     (void)state;
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {

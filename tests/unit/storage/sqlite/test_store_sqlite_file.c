@@ -121,7 +121,7 @@ static void urls_without_a_file_are_refused(void **state)
     for (size_t i = 0; i < 2; i++) {
         struct store_options options = {.url = urls[i], .cluster = "c", .loop = &loop};
         assert_int_equal(store_open(&store, &options, errmsg), TROUPE_EINVAL);
-        assert_non_null(strstr(errmsg, "name of a file"));
+        assert_non_null(strstr(errmsg, "needs a file name"));
     }
     struct store_options no_loop = {.url = "sqlite:x.db", .cluster = "c"};
     assert_int_equal(store_open(&store, &no_loop, errmsg), TROUPE_EINVAL);
@@ -536,7 +536,7 @@ static void rows_that_make_no_sense_are_errors(void **state)
             if (contract_wait(&s, &q) != want)
                 fail_msg("%s: %d %s", cases[i].spoil, q.r.error, q.r.errmsg);
             if (!repaired) {
-                assert_non_null(strstr(q.r.errmsg, "makes no sense"));
+                assert_non_null(strstr(q.r.errmsg, "is invalid"));
                 assert_non_null(strstr(q.r.errmsg, cases[i].table));
                 assert_int_equal(q.r.refused, cases[i].op == STORE_LOAD);
                 sqlite_fixture_exec(bed->url, cases[i].repair);

@@ -124,7 +124,7 @@ static void what_was_acknowledged_gets_into_the_file(void **state)
         assert_true(version_in_file(bed->url) < (int)version); /* it is in the log */
         ways[i]();
         assert_int_equal(try_save(&s, &q, epoch, version + 1), TROUPE_EUNAVAILABLE);
-        if (strstr(q.r.errmsg, "what it had is in the database") == NULL)
+        if (strstr(q.r.errmsg, "its contents were recovered") == NULL)
             fail_msg("%s", q.r.errmsg);
         contract_free(&q);
         assert_int_equal(version_in_file(bed->url), version);
@@ -224,7 +224,7 @@ static void nobody_begins_a_new_log_while_another_has_the_old_one(void **state)
     contract_free(&q);
     for (int i = 0; i < 20; i++) {
         assert_int_equal(try_save(&s, &q, epoch, 2), TROUPE_EUNAVAILABLE);
-        if (strstr(q.r.errmsg, "still has the log open") == NULL)
+        if (strstr(q.r.errmsg, "still has the deleted or replaced WAL open") == NULL)
             fail_msg("%s", q.r.errmsg);
         contract_free(&q);
     }

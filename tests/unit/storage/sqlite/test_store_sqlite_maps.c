@@ -424,7 +424,7 @@ static void a_slow_take_lets_go_of_the_lock_and_goes_on_when_repeated(void **sta
                   " SELECT i + 1 FROM c WHERE i < t.n) SELECT min(i) FROM c) AS n FROM t");
     if (said[0] !=
         '\0') /* SQLite 3.46 counts the steps of the recursion as a scan; 3.40 does not */
-        assert_has(said, "Reading one entity goes through");
+        assert_has(said, "Reading one entity scans");
     assert_string_equal(read_state("1000"), "{\"n\":1}");
     uint32_t revision = q.r.u.tables_read.revision;
     for (int i = 0; i < SLOW_N; i++) {
