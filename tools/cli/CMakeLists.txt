@@ -19,7 +19,8 @@ embed(embedded_kind apps/new-kind .gitignore CMakeLists.txt.in README.md.in samp
 embed(embedded_python apps/new-kind/python .gitignore README.md.in app.py test_app.py)
 embed(embedded_typescript apps/new-kind/typescript .gitignore .npmrc README.md.in app.test.ts app.ts package.json.in
   page/index.html page/page.ts tsconfig.json.in)
-embed(embedded_messages docs messages.md)
+embed(embedded_messages docs/reference log-messages.md)
+embed(embedded_former_messages tools/cli/admin former_messages.tsv)
 
 add_executable(troupe_cli main.c)
 target_link_libraries(troupe_cli PRIVATE troupe_os troupe_revision troupe_cli_parts)

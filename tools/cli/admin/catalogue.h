@@ -1,4 +1,5 @@
-/* The catalogue of log messages (docs/messages.md): finds what it says about a line of the log. */
+/* The catalogue of log messages (docs/reference/log-messages.md): finds the entry for a log line.
+ * former_messages.tsv maps the wording of earlier releases to the current entries. */
 #ifndef TROUPE_TOOLS_CLI_ADMIN_CATALOGUE_H
 #define TROUPE_TOOLS_CLI_ADMIN_CATALOGUE_H
 
@@ -15,6 +16,7 @@ struct catalogue_text {
 
 struct catalogue_entry {
     struct catalogue_text message, means, todo;
+    bool by_former; /* catalogue_find matched a former wording */
 };
 
 /* Goes to the next entry, from a zeroed one to the first. False when there is none left. */
@@ -24,11 +26,11 @@ bool catalogue_next(struct catalogue_entry *entry);
  * False when line is no line of a node's log. loud: it is a warning or an error. */
 bool catalogue_message(const char *line, char message[CATALOGUE_TEXT_BYTES], bool *loud);
 
-/* Finds the entry of a message as it was logged; zeroed: there is none. "…" in an entry stands for
- * anything. */
+/* Finds the entry of a message as this or an earlier release logged it; zeroed if there is none.
+ * "…" in an entry matches anything. */
 struct catalogue_entry catalogue_find(const char *message);
 
-/* Whether the words stand in the entry's message, whatever their case. */
+/* Whether the entry's message or a former wording of it contains the words, ignoring case. */
 bool catalogue_has(const struct catalogue_entry *entry, const char *words);
 
 #endif

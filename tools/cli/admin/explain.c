@@ -11,16 +11,15 @@
 enum { ENTRIES_MAX = 1024, WORDS_MAX = 512, LINE_WIDTH = 100 };
 
 static const char about[] =
-    "Tells what a warning or an error in a node's log means, and what to do. TEXT is a line of "
-    "the\n"
-    "log, or words of its message. With - it reads a log from standard input, and explains each\n"
-    "warning and error once.\n"
+    "Explain a warning or error from a node's log, and what to do about it. TEXT is a log line\n"
+    "or part of its message. With -, read a log (logfmt or JSON) from standard input and explain\n"
+    "each distinct warning and error. Also recognizes messages of earlier releases. Does not\n"
+    "connect to a node.\n"
     "\n"
     "  troupe explain 'the store cannot be reached'\n"
     "  journalctl -u troupe-node | troupe explain -";
 
-static const char epilogue[] =
-    "Exit codes: 0 OK; 1 there is nothing about it, or about one of the lines; 2 wrong usage.";
+static const char epilogue[] = "Exit codes: 0 OK; 1 a message was not recognized; 2 usage error.";
 
 static void print_wrapped(const char *label, struct catalogue_text text)
 {
@@ -48,8 +47,8 @@ static int unknown(const char *message)
 {
     fflush(stdout);
     fprintf(stderr,
-            "troupe explain: there is nothing about \"%s\": is it from another version, or from a "
-            "kind?\n",
+            "troupe explain: no entry for \"%s\": only warnings and errors of nodes up to this "
+            "version are covered\n",
             message);
     return EXIT_ANSWERED;
 }
@@ -63,11 +62,10 @@ static bool is_no_matter(const char *line)
 /* A file in which no line is of a log is another one than was meant. */
 static int refuse_log(size_t number)
 {
-    fprintf(
-        stderr,
-        "troupe explain: standard input, line %zu: this is no line of a node's log, and nor are "
-        "the others\n",
-        number);
+    fprintf(stderr,
+            "troupe explain: standard input, line %zu: not a node log line; expected a log in "
+            "logfmt or JSON\n",
+            number);
     return EXIT_ANSWERED;
 }
 
@@ -103,23 +101,31 @@ static int explain_log(FILE *in)
     return any || strange == 0 ? rc : refuse_log(strange);
 }
 
+/* Returns whether any entry contains the words. */
+static bool print_containing(const char *words)
+{
+    bool any = false;
+    for (struct catalogue_entry entry = {0}; catalogue_next(&entry);) {
+        if (catalogue_has(&entry, words)) {
+            print(&entry, !any);
+            any = true;
+        }
+    }
+    return any;
+}
+
 static int explain_words(const char *words)
 {
     char message[CATALOGUE_TEXT_BYTES];
-    bool loud, first = true;
-    bool is_line = catalogue_message(words, message, &loud);
+    bool loud, is_line = catalogue_message(words, message, &loud);
     struct catalogue_entry entry = catalogue_find(is_line ? message : words);
-    if (entry.message.at != NULL) {
-        print(&entry, true);
+    /* A former message as short as "gossip" must not hide the other entries with that word. */
+    if (!is_line && (entry.message.at == NULL || entry.by_former) && print_containing(words))
         return EXIT_OK;
-    }
-    while (!is_line && catalogue_next(&entry)) {
-        if (catalogue_has(&entry, words)) {
-            print(&entry, first);
-            first = false;
-        }
-    }
-    return first ? unknown(is_line ? message : words) : EXIT_OK;
+    if (entry.message.at == NULL)
+        return unknown(is_line ? message : words);
+    print(&entry, true);
+    return EXIT_OK;
 }
 
 int command_explain(int argc, char **argv)

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "tools/cli/admin/catalogue.h"
+#include "tools/cli/common/embedded.h"
 
 static void is_explained_as(const char *line, const char *expected)
 {
@@ -31,9 +32,9 @@ static void lines_of_all_forms(void **state)
     is_explained_as("Dec 23 h troupe[1]: {\"ts\":\"T\",\"level\":\"error\",\"msg\":\"the node "
                     "died\",\"how\":\"\\\"x\\\"\"}\n",
                     "the node died");
-    is_explained_as("ts=T level=error msg=store text=\"postgres: a connection has ended: \\\"h\\\" "
+    is_explained_as("ts=T level=error msg=store text=\"postgres: connection closed: \\\"h\\\" "
                     "is away\"",
-                    "postgres: a connection has ended: …");
+                    "postgres: connection closed: …");
 }
 
 /* Programs that collect logs write JSON in their own way. */
@@ -57,25 +58,59 @@ static void lines_that_need_no_explanation(void **state)
     assert_false(catalogue_message("no line of a node", message, &loud));
 }
 
-/* With values in the place of each "…". */
+/* Looks up the pattern with a value for each "…". */
+static struct catalogue_entry find_filled(const char *pattern, const char *end)
+{
+    char message[CATALOGUE_TEXT_BYTES] = "";
+    size_t len = 0;
+    for (const char *at = pattern; at < end; at++) {
+        bool gap = strncmp(at, "…", strlen("…")) == 0;
+        len += (size_t)snprintf(message + len, sizeof message - len, gap ? "a 7" : "%c", *at);
+        at += gap ? strlen("…") - 1 : 0;
+    }
+    return catalogue_find(message);
+}
+
 static void each_entry_is_found_by_its_own_message(void **state)
 {
     (void)state;
     struct catalogue_entry entry = {0};
     size_t n = 0;
     for (; catalogue_next(&entry); n++) {
-        char message[CATALOGUE_TEXT_BYTES];
-        size_t len = 0;
-        for (const char *at = entry.message.at; at < entry.message.at + entry.message.len; at++) {
-            bool gap = strncmp(at, "…", strlen("…")) == 0;
-            len += (size_t)snprintf(message + len, sizeof message - len, gap ? "a 7" : "%c", *at);
-            at += gap ? strlen("…") - 1 : 0;
-        }
-        struct catalogue_entry found = catalogue_find(message);
+        struct catalogue_entry found =
+            find_filled(entry.message.at, entry.message.at + entry.message.len);
+        assert_false(found.by_former);
         assert_ptr_equal(found.message.at, entry.message.at);
         assert_true(entry.means.len > 0 && entry.todo.len > 0);
     }
     assert_true(n > 100);
+}
+
+static void each_former_wording_finds_its_current_entry(void **state)
+{
+    (void)state;
+    size_t n = 0;
+    for (const char *row = strchr(embedded_former_messages[0].text, '\n') + 1; *row != '\0'; n++) {
+        const char *tab = row + strcspn(row, "\t"), *end = row + strcspn(row, "\n");
+        struct catalogue_entry found = find_filled(row, tab);
+        assert_true(found.by_former);
+        assert_int_equal(found.message.len, end - tab - 1);
+        assert_memory_equal(found.message.at, tab + 1, found.message.len);
+        row = end + 1;
+    }
+    assert_true(n > 100);
+    assert_null(catalogue_find("former").message.at); /* the header is not a row */
+}
+
+static void lines_and_words_of_earlier_releases(void **state)
+{
+    (void)state;
+    is_explained_as("ts=T level=warn msg=store text=\"postgres: a connection has ended: reset\"",
+                    "postgres: connection closed: …");
+    is_explained_as("ts=T level=error msg=kinds why=x", "cannot load the kinds");
+    struct catalogue_entry entry = catalogue_find("evicted a node: its lease expired");
+    assert_true(catalogue_has(&entry, "lease RAN out"));
+    assert_false(catalogue_has(&entry, "known to have ended"));
 }
 
 static void words_are_found_in_any_case(void **state)
@@ -93,6 +128,8 @@ int main(void)
         cmocka_unit_test(blanks_in_json_make_no_difference),
         cmocka_unit_test(lines_that_need_no_explanation),
         cmocka_unit_test(each_entry_is_found_by_its_own_message),
+        cmocka_unit_test(each_former_wording_finds_its_current_entry),
+        cmocka_unit_test(lines_and_words_of_earlier_releases),
         cmocka_unit_test(words_are_found_in_any_case),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
