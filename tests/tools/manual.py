@@ -10,6 +10,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from pathlib import Path
 
 BUILD = sys.argv[1]
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -78,7 +79,26 @@ def check_page(path):
     return re.sub(r"\s+", " ", run("man", "--warnings", "--no-hyphenation", "-l", path))
 
 
+def check_groups():
+    """Each command is in one group of --help, and in the same group in the man page and in zsh."""
+    text = help_of("troupe")
+    groups = [(title, re.findall(r"^  (\S+)", rows, re.M)) for title, rows in re.findall(r"^(\w.*):\n((?:  .*\n)+)", text, re.M)]
+    if len(groups) < 2 or sorted(name for _, names in groups for name in names) != sorted(set(re.findall(r"^  (\S+)", text, re.M))):
+        sys.exit("--help does not list each command in exactly one group: %s" % groups)
+    page = Path(MANUAL, "troupe.1").read_text(encoding="utf-8").replace("\\-", "-")
+    in_page = [(title, re.findall(r'^\.SS "troupe (\S+)', body, re.M))
+               for title, body in re.findall(r"\.SH COMMANDS: (.*?)\n(.*?)(?=\n\.SH)", page, re.S)]
+    if in_page != [(title.upper(), names) for title, names in groups]:
+        sys.exit("the groups of the man page differ from --help: %s" % in_page)
+    script = Path(MANUAL, "_troupe").read_text(encoding="utf-8")
+    in_zsh = [(title, re.findall(r"'([a-z-]+):", rows))
+              for rows, title in re.findall(r"commands=\((.*?)_describe -t \S+ '(.*?)'", script, re.S)]
+    if in_zsh != groups:
+        sys.exit("the groups of the zsh completion differ from --help: %s" % in_zsh)
+
+
 def check():
+    check_groups()
     lines = expected()
     pages = {name: check_page(os.path.join(MANUAL, name)) for name in os.listdir(MANUAL) if re.search(r"\.[1-8]$", name)}
     for line, words in lines.items():

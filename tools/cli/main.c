@@ -10,77 +10,107 @@
 #include "tools/cli/common/options.h"
 #include "tools/cli/common/terminal.h"
 
+enum group { DEVELOP, CALL, DATA, TABLES, MONITOR, NODES, TROUBLESHOOT, ACCESS, GROUPS_N };
+
+static const char *const group_titles[GROUPS_N] = {
+    [DEVELOP] = "Develop",
+    [CALL] = "Call entities",
+    [DATA] = "Manage data",
+    [TABLES] = "Work with SQL tables",
+    [MONITOR] = "Monitor the cluster",
+    [NODES] = "Manage nodes",
+    [TROUBLESHOOT] = "Troubleshoot",
+    [ACCESS] = "Control access",
+};
+
 static const struct {
+    enum group group;
     const char *name;
     int (*run)(int argc, char **argv);
     const char *help;
 } commands[] = {
-    {"acl", command_acl, "show whether somebody may make a call, and by which rule"},
-    {"call", command_call, "call a method of an entity"},
-    {"cert", command_cert, "make certificates for a cluster's nodes and clients"},
-    {"check", command_check, "compare what the nodes and the store know of the partitions"},
-    {"data", command_with_database, "print all that the cluster and the tables have of an entity"},
-    {"dev", command_dev, "run the kinds of a file while it is written"},
-    {"diff", command_with_database, "show where rows of tables and states of entities differ"},
-    {"drain", command_drain, "have a node give its partitions away, and stay"},
-    {"evict", command_evict, "say that a node is gone for good"},
-    {"explain", command_explain, "tell what a line of a node's log means, and what to do"},
-    {"export", command_export, "write the saved states of a kind, or of all, as lines of JSON"},
-    {"find", command_with_database, "list the entities whose rows meet some conditions"},
-    {"forget", command_forget, "forget the name of a node that will not come back"},
-    {"get", command_get, "show the state of an entity"},
-    {"give-back", command_with_database, "have their tables keep entities again"},
-    {"import", command_import, "give entities the states that a file has: CSV, or an export"},
-    {"kinds", command_kinds, "show which kinds there are, and who lacks one"},
-    {"list", command_list, "list the saved entities of a kind"},
-    {"load", command_load, "make many calls, one JSON object per line"},
-    {"log-level", command_log_level, "show or change from which level on the nodes log"},
-    {"map", command_map, "make entities of the rows of tables, and rows of entities"},
-    {"members", command_members, "show who is in the cluster"},
-    {"methods", command_methods, "show what the entities of a kind can be asked"},
-    {"new-kind", command_new_kind, "write a folder with a new kind, to start from"},
-    {"outbox", command_outbox, "show messages between entities that are not executed yet"},
-    {"publish", command_publish, "publish an event on a topic"},
-    {"purge", command_purge, "remove an entity, or old tombstones, for good"},
-    {"quarantine", command_quarantine, "show which entities are held back, and why"},
-    {"rebalance", command_rebalance, "show which partitions are to move"},
-    {"release", command_release, "have an entity or a kind that is held back answer calls again"},
-    {"reload", command_reload, "have a node read its files again, and start new workers"},
-    {"reminders", command_reminders, "show what an entity will be reminded of"},
-    {"report", command_report, "write what all nodes tell into one file, without secrets"},
-    {"ring", command_ring, "show who owns the partitions, and who should"},
-    {"status", command_status, "show how the cluster is doing"},
-    {"take", command_with_database, "have Troupe keep entities that their tables keep"},
-    {"token", command_token, "make, sign and check tokens, by which nodes know a client"},
-    {"top", command_top, "show which entities and methods cost most"},
-    {"topics", command_topics, "show how much is watched, by node"},
-    {"transfers", command_transfers, "show the partitions that are moving"},
-    {"types", command_types, "write the types of all kinds, for clients in TypeScript"},
-    {"view", command_view, "show what an entity shows of itself"},
-    {"watch", command_watch, "show the events of topics as they come"},
-    {"why", command_why, "show how an entity's partition came to its owner"},
+    {DEVELOP, "new-kind", command_new_kind, "create a project with a new kind"},
+    {DEVELOP, "dev", command_dev, "run kinds locally and reload them on changes"},
+    {DEVELOP, "types", command_types, "generate TypeScript client types"},
+
+    {CALL, "methods", command_methods, "list the methods of a kind"},
+    {CALL, "call", command_call, "call a method of an entity"},
+    {CALL, "get", command_get, "show the state of an entity"},
+    {CALL, "view", command_view, "show the published view of an entity"},
+    {CALL, "load", command_load, "send calls in bulk from a JSON Lines file"},
+    {CALL, "watch", command_watch, "stream the events of topics"},
+    {CALL, "publish", command_publish, "publish an event to a topic"},
+
+    {DATA, "list", command_list, "list the saved entities of a kind"},
+    {DATA, "export", command_export, "export saved states as JSON Lines"},
+    {DATA, "import", command_import, "import states from CSV or an export"},
+    {DATA, "data", command_with_database, "print all data about an entity, including its SQL rows"},
+    {DATA, "purge", command_purge, "permanently remove an entity or old tombstones"},
+
+    {TABLES, "map", command_map, "manage mappings between kinds and SQL tables"},
+    {TABLES, "find", command_with_database, "find entities by column values"},
+    {TABLES, "diff", command_with_database, "compare table rows with entity states"},
+    {TABLES, "take", command_with_database, "move write ownership from the SQL tables to Troupe"},
+    {TABLES, "give-back", command_with_database, "return write ownership to the SQL tables"},
+
+    {MONITOR, "status", command_status, "check the health of the cluster"},
+    {MONITOR, "members", command_members, "list the nodes"},
+    {MONITOR, "kinds", command_kinds, "list the kinds and the nodes that run them"},
+    {MONITOR, "top", command_top, "show the busiest entities and methods"},
+    {MONITOR, "topics", command_topics, "show topic activity for each node"},
+    {MONITOR, "ring", command_ring, "show current and target partition ownership"},
+    {MONITOR, "rebalance", command_rebalance, "show pending partition moves"},
+    {MONITOR, "transfers", command_transfers, "show the progress of partition moves"},
+
+    {NODES, "reload", command_reload, "reload a node's certificates, secrets, ACL and workers"},
+    {NODES, "log-level", command_log_level, "show or change the log level"},
+    {NODES, "drain", command_drain, "move all partitions off a running node"},
+    {NODES, "evict", command_evict, "declare a failed node permanently gone"},
+    {NODES, "forget", command_forget, "remove a retired node from the member list"},
+
+    {TROUBLESHOOT, "explain", command_explain, "explain a log message and what to do about it"},
+    {TROUBLESHOOT, "check", command_check, "check that the nodes and the store agree on ownership"},
+    {TROUBLESHOOT, "why", command_why, "show the ownership history of an entity's partition"},
+    {TROUBLESHOOT, "quarantine", command_quarantine, "list quarantined entities"},
+    {TROUBLESHOOT, "release", command_release,
+     "lift a quarantine or reset a kind's circuit breaker"},
+    {TROUBLESHOOT, "reminders", command_reminders, "list, retry or drop an entity's reminders"},
+    {TROUBLESHOOT, "outbox", command_outbox,
+     "list, retry or drop pending messages between entities"},
+    {TROUBLESHOOT, "report", command_report, "collect diagnostics from all nodes into one file"},
+
+    {ACCESS, "cert", command_cert, "create and revoke TLS certificates"},
+    {ACCESS, "token", command_token, "create, sign and check client tokens"},
+    {ACCESS, "acl", command_acl, "validate an ACL or check whether it allows a call"},
 };
 
 enum { COMMANDS_N = sizeof commands / sizeof commands[0] };
 
+static const char epilogue[] =
+    "Run `troupe COMMAND --help` for options and examples, or `troupe --version` for the\n"
+    "version.\n"
+    "\n"
+    "Commands that connect to a node accept --node ADDR (default: $TROUPE_NODE, or\n"
+    "127.0.0.1:7700), --timeout, --json and the TLS and token options, before or after the\n"
+    "command. If an option and its environment variable are both unset, the address, TLS\n"
+    "files and cluster secret come from the node configuration file in $TROUPE_CONFIG.\n"
+    "\n"
+    "Exit codes: 0 success; 1 error reply (status: the cluster is degraded); 2 usage error;\n"
+    "3 no reply (unreachable or timed out); 4 inconsistency found (status, check, diff,\n"
+    "purge).";
+
+/* tools/dev/manual parses this layout: a title that ends in a colon, then indented commands. */
 static void print_help(FILE *file)
 {
     fprintf(file, "Usage: troupe COMMAND [OPTION]... [ARGUMENT]...\n\n"
-                  "Talks to a Troupe cluster.\n\nCommands:\n");
-    for (int i = 0; i < COMMANDS_N; i++)
-        fprintf(file, "  %-11s%s\n", commands[i].name, commands[i].help);
-    fprintf(
-        file,
-        "\nEvery command but acl, cert, dev, explain, map, new-kind and token takes --node ADDR "
-        "(default: "
-        "$TROUPE_NODE, "
-        "or\n127.0.0.1:7700), --timeout, --json and what TLS needs, also before the command; every "
-        "command takes "
-        "--help.\n"
-        "`troupe --version` shows the version.\n\n"
-        "Exit codes: 0 OK; 1 the answer was an error (status: the cluster is degraded); 2 wrong\n"
-        "usage; 3 no answer: nobody there, or not in time; 4 status, check: the\n"
-        "nodes do not agree; diff: there are differences.\n");
+                  "Develop kinds, call entities and operate a Troupe cluster.\n");
+    for (enum group group = DEVELOP; group < GROUPS_N; group++) {
+        fprintf(file, "\n%s:\n", group_titles[group]);
+        for (int i = 0; i < COMMANDS_N; i++)
+            if (commands[i].group == group)
+                fprintf(file, "  %-12s%s\n", commands[i].name, commands[i].help);
+    }
+    fprintf(file, "\n%s\n", epilogue);
 }
 
 /* An option where a command should be: one of a single command, or a mistyped one of all. */
@@ -88,8 +118,7 @@ static int option_too_early(const char *word)
 {
     static const char *const names[] = {"--node", "--timeout", "--json", "--help", "--version"};
     const char *meant = near_find(word, names, sizeof names / sizeof names[0]);
-    fprintf(stderr, "troupe: \"%s\" comes before the command; options follow it: troupe COMMAND %s",
-            word, word);
+    fprintf(stderr, "troupe: \"%s\" must come after the command: troupe COMMAND %s", word, word);
     if (meant != NULL && strcmp(meant, word) != 0)
         fprintf(stderr, "; or did you mean %s?", meant);
     fprintf(stderr, "\n`troupe --help` lists the commands.\n");
@@ -104,7 +133,7 @@ static int unknown_command(const char *name)
     for (int i = 0; i < COMMANDS_N; i++)
         names[i] = commands[i].name;
     const char *meant = near_find(name, names, COMMANDS_N);
-    fprintf(stderr, "troupe: there is no command \"%s\"", name);
+    fprintf(stderr, "troupe: unknown command \"%s\"", name);
     if (meant != NULL)
         fprintf(stderr, "; did you mean \"%s\"?", meant);
     fprintf(stderr, "\n`troupe --help` lists the commands.\n");

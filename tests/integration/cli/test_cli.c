@@ -130,7 +130,7 @@ static void costs_are_shown(void **state)
 {
     (void)state;
     assert_int_equal(RUN("top", "--by", "calls"), 0);
-    expect_output("No entity has been called just now.");
+    expect_output("No entities were called recently.");
     assert_int_equal(RUN("call", "counter/7", "incr", "{\"by\": \"1\"}"), 0);
     assert_int_equal(RUN("top"), 0); /* the node has gone on counting */
     expect_output("ENTITY");
@@ -150,7 +150,7 @@ static void topics_are_watched(void **state)
     for (int i = 0; i < 2; i++) /* the topics may come in any order */
         assert_non_null(proc_wait_line(&other, "\"now\":", CLI_TIMEOUT_MS));
     assert_int_equal(RUN("topics"), 0);
-    expect_output("LIVE HERE");
+    expect_output("HOSTED");
     assert_int_equal(RUN("call", "chat/lobby", "say", "{\"name\": \"ann\", \"text\": \"hello\"}"),
                      0);
     assert_int_equal(RUN("publish", "news", "the doors are open", "--json"), 0);
@@ -172,7 +172,7 @@ static void topics_are_watched(void **state)
     assert_int_equal(RUN("view", "chat/lobby", "--max-age", "1s"), 0);
     expect_output("\"text\":\"hello\"");
     assert_int_equal(RUN("view", "counter/1"), 1);
-    expect_output("NOT_FOUND: the entity shows no view");
+    expect_output("NOT_FOUND: the entity has no view");
     assert_int_equal(RUN("publish", "chat:lobby", "{\"txt\": 1}"), 1);
     expect_output("INVALID_ARGUMENT: json: there is no field");
     assert_int_equal(RUN("watch", "news", "--from", "rubbish"), 1);
@@ -214,7 +214,7 @@ static void options_may_come_before_the_command(void **state)
     assert_int_equal(RUN("--node"), 2);
     assert_int_equal(RUN("--json"), 2);
     assert_int_equal(RUN("--ack", "durable", "call", "counter/1", "incr"), 2);
-    expect_output("options follow it");
+    expect_output("must come after the command");
     assert_int_equal(RUN("--nod", listen_on, "status"), 2);
     expect_output("did you mean --node?");
 }
@@ -340,7 +340,7 @@ static void a_load_waits_for_memory_and_the_status_tells(void **state)
     while ((RUN("status") != 1 || !proc_has_line(&cli, "raise memory-max")) &&
            proc_now_ms() < until)
         RUN("load", "lines"); /* the node notes its figures once in a second, and keeps ten */
-    expect_output("it refuses calls for lack of memory");
+    expect_output("it rejects calls for lack of memory");
 }
 
 static void a_list_goes_on_behind_a_name(void **state)
@@ -353,7 +353,7 @@ static void a_list_goes_on_behind_a_name(void **state)
         char *behind = strdup(cli.log);
         assert_int_equal(RUN("export", "counter", "--after", "counter/7"), 0);
         assert_int_equal(strcmp(cli.log, behind) != 0, odd);
-        assert_int_equal(proc_has_line(&cli, "going on behind counter/counter/7"), odd);
+        assert_int_equal(proc_has_line(&cli, "resuming after counter/counter/7"), odd);
         free(behind);
         assert_int_equal(RUN("call", "counter/counter/7", "incr", "--ack", "durable"), 0);
     }

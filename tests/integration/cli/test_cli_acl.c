@@ -72,7 +72,7 @@ static int set_up(void **state)
     (void)state;
     proc_temp_dir(dir);
     use_node("");
-    EXPECT(0, "for alice, who has the role write", "token", "create", "--role", "write", "--for",
+    EXPECT(0, "for alice, with the role write", "token", "create", "--role", "write", "--for",
            "alice");
     EXPECT(0, "", "token", "create", "--role", "read", "--for", "bob");
     EXPECT(0, "", "token", "create", "--role", "operate", "--for", "olga");
@@ -103,7 +103,8 @@ static void tokens(void **state)
     (void)state;
     char text[NODE_REPLY_BYTES];
     start_alone();
-    EXPECT(1, "UNAUTHENTICATED: not executed: who are you?", "call", "counter/a", "incr");
+    EXPECT(1, "UNAUTHENTICATED: not executed: authentication required", "call", "counter/a",
+           "incr");
     EXPECT(0, "{\"value\":\"1\"}", "call", "counter/a", "incr", "--token-file", "alice.token");
     EXPECT(0, "{\"value\":\"1\"}", "call", "counter/a", "read", "--token-file", "bob.token");
     EXPECT(0, "\"value\":\"1\"", "get", "counter/a", "--token-file", "bob.token");
@@ -113,8 +114,8 @@ static void tokens(void **state)
            "--token-file", "alice.token");
     EXPECT(0, "HEALTHY", "status", "--token-file", "olga.token");
     write_file("eve.token", "w", "troupe_0123456789012345678901234567890123456789\n");
-    EXPECT(2, "eve.token: everybody on this machine can read it", "call", "counter/a", "read",
-           "--token-file", "eve.token");
+    EXPECT(2, "eve.token: the file is world-readable", "call", "counter/a", "read", "--token-file",
+           "eve.token");
     char path[PATH_BYTES];
     snprintf(path, sizeof path, "%s/eve.token", dir);
     assert_int_equal(chmod(path, 0600), 0);
@@ -161,7 +162,7 @@ static void strangers_learn_nothing(void **state)
         if (len != first_len || (i > 0 && memcmp(first, reply, len) != 0))
             fail_msg("%s/%s %s is answered otherwise", asked[i][0], asked[i][1], asked[i][2]);
     }
-    assert_non_null(memmem(first, first_len, "who are you?", 12));
+    assert_non_null(memmem(first, first_len, "authentication required", 12));
     nng_close(socket);
 }
 
@@ -279,7 +280,7 @@ static void the_file_is_replaced(void **state)
     write_file("acl", "a", "deny write counter locked *\nalow write * *\n");
     proc_signal(&nodes[0], SIGHUP);
     assert_non_null(
-        proc_wait_line(&nodes[0], "acl: line 8, column 1: 'alow' is none of", PROC_TIMEOUT_MS));
+        proc_wait_line(&nodes[0], "acl: line 8, column 1: 'alow' is not one of", PROC_TIMEOUT_MS));
     EXPECT(0, "{\"value\":\"1\"}", "call", "counter/locked", "incr", "--token-file", "alice.token");
     EXPECT(1, "acl: line 8, column 1", "acl", "check");
 }
@@ -375,16 +376,15 @@ static void the_line_that_decides(void **state)
 {
     (void)state;
     write_file("acl", "a", "deny write venue vip-* *\n");
-    EXPECT(0, "ready-made rule: allow write * *", "acl", "check", "alice", "venue/42", "book");
+    EXPECT(0, "built-in rule: allow write * *", "acl", "check", "alice", "venue/42", "book");
     EXPECT(1, "line 7: deny write venue vip-* *", "acl", "check", "alice", "venue/vip-1", "book");
-    EXPECT(1, "it depends on whether the method only reads", "acl", "check", "bob", "venue/42",
+    EXPECT(1, "it depends on whether the method is read-only", "acl", "check", "bob", "venue/42",
            "book");
     EXPECT(1, "no rule allows it", "acl", "check", "eve", "venue/42", "book");
-    EXPECT(2, "is no caller", "acl", "check", "e/ve", "venue/42", "book");
+    EXPECT(2, "invalid caller", "acl", "check", "e/ve", "venue/42", "book");
     EXPECT(1, "alice.token: File exists", "token", "create", "--role", "read", "--for", "alice");
-    EXPECT(2, "says what the role \"wriet\" may do", "token", "create", "--role", "wriet", "--for",
-           "carl");
-    EXPECT(2, "a name has", "token", "create", "--role", "read", "--for", "uid:0");
+    EXPECT(2, "defines the role \"wriet\"", "token", "create", "--role", "wriet", "--for", "carl");
+    EXPECT(2, "a name must have", "token", "create", "--role", "read", "--for", "uid:0");
 }
 
 int main(void)

@@ -184,7 +184,7 @@ static void nodes_that_do_not_answer_degrade(void **state)
     f->fakes[2].action = FAKE_SILENCE;
     assert_int_equal(RUN(f, "status", "--timeout", "300ms"), 1);
     expect_output(f, "3 live nodes, 1 of them answered");
-    expect_output(f, "node-2: no node answers at 127.0.0.1:");
+    expect_output(f, "node-2: no node is reachable at 127.0.0.1:");
     expect_output(f, "node-3: no answer from 127.0.0.1:");
     stop_node(f, 0);
     assert_int_equal(RUN(f, "status", "--timeout", "300ms"), 3);
@@ -216,12 +216,12 @@ static void members_and_ring_are_shown(void **state)
     assert_int_equal(RUN(f, "members", "--json"), 0);
     expect_output(f, "{\"cluster\":\"troupe\",");
     assert_int_equal(RUN(f, "ring", "--partitions"), 0);
-    expect_output(f, "48 partitions: all are where the ring wants them");
+    expect_output(f, "48 partitions: all on their target nodes");
     expect_output(f, "       47  node-3     48  node-3  node-1");
     assert_int_equal(RUN(f, "ring", "nonsense"), 2);
     f->fakes[0].cluster.owner[0] = 9; /* there is no such node */
     assert_int_equal(RUN(f, "ring"), 1);
-    expect_output(f, "the answer cannot be read");
+    expect_output(f, "cannot decode the reply");
 }
 
 /* ---- kinds ---- */
@@ -264,8 +264,8 @@ static void entities_are_counted_on_all_nodes(void **state)
     stop_node(f, 2);
     assert_int_equal(RUN(f, "kinds", "--timeout=300ms"), 0);
     expect_output(f, "venue  open        0        9     1,000  node-1");
-    expect_output(f, "the entities of node-2 are not counted: it is too old to tell");
-    expect_output(f, "the entities of node-3 are not counted: it does not answer");
+    expect_output(f, "the entities on node-2 are not counted: it is too old to report them");
+    expect_output(f, "the entities on node-3 are not counted: it did not reply");
     assert_int_equal(RUN(f, "kinds", "--json", "--timeout=300ms"), 0);
     expect_output(f, "\"not_counted\":[\"node-2\",\"node-3\"]");
     f->fakes[1].is_old = false;
@@ -282,7 +282,7 @@ static void a_kind_that_another_node_holds_back_is_shown(void **state)
     venues.kind[2].held = cli_text("16 of its entities have crashed");
     assert_int_equal(RUN(f, "kinds"), 1);
     expect_output(f, "venue  refused");
-    expect_output(f, "node-3 refuses calls of kind venue: 16 of its entities have crashed");
+    expect_output(f, "node-3 rejects calls to kind venue: 16 of its entities have crashed");
     assert_int_equal(RUN(f, "kinds", "--json"), 1);
     expect_output(f, "\"refused\":[{\"kind\":\"venue\",\"node\":\"node-3\",\"why\":\"16 of");
 }
@@ -294,8 +294,8 @@ static void a_report_notes_nodes_that_are_old_or_away(void **state)
     stop_node(f, 2);
     assert_int_equal(RUN(f, "report", "-", "--timeout=2s"), 0);
     expect_output(f, "\"kinds\": \"node-2 is too old for this");
-    expect_output(f, "missing of node-2: log, settings, kinds,");
-    expect_output(f, "missing of node-3: all (");
+    expect_output(f, "missing from node-2: log, settings, kinds,");
+    expect_output(f, "missing from node-3: all (");
 }
 
 static void methods_are_shown_as_commands(void **state)
@@ -317,10 +317,10 @@ static void methods_are_shown_as_commands(void **state)
     read.request = cli_text("{}");
     read.response = cli_text("{\"n\": 1}");
     assert_int_equal(RUN(f, "methods", "venue"), 0);
-    expect_output(f, "book: waits for a commit, a retry is executed again");
+    expect_output(f, "book: waits for a commit, retries are not deduplicated");
     expect_output(f, "  troupe call venue/ID book '{\"slot\": \"text\"}'");
-    expect_output(f, "  (bytes that have no JSON form)");
-    expect_output(f, "read: changes nothing");
+    expect_output(f, "  (binary data)");
+    expect_output(f, "read: read-only");
     expect_output(f, "  {\"n\": 1}");
     assert_int_equal(RUN(f, "methods", "venue", "--json"), 0);
     expect_output(f, "\"request\":{\"slot\":\"text\"},\"response\":null}");
@@ -353,7 +353,7 @@ static void types_are_written(void **state)
     assert_int_equal(RUN(f, "types", "--typescript", "--output=/dev/null/kinds.ts"), 1);
     expect_output(f, "troupe types: /dev/null/kinds.ts: Not a directory");
     assert_int_equal(RUN(f, "types"), 2);
-    expect_output(f, "say in which form: --typescript, or --json");
+    expect_output(f, "choose a format: --typescript, or --json");
 }
 
 /* Whatever the command, and in words for people: not those of the node. */
@@ -383,12 +383,12 @@ static void what_an_old_node_lacks_is_explained(void **state)
         const char *words[5] = {0};
         memcpy(words, commands[i], sizeof commands[i]);
         assert_int_equal(run_cli(f, words), 1);
-        expect_output(f, " is too old for this: it is of version 0.0.9, and ");
+        expect_output(f, " is too old for this command: it runs version 0.0.9, and ");
         assert_false(proc_has_line(&f->cli, "$node"));
     }
     f->fakes[0].cluster.status[0].version = cli_text("1000.0.0");
     assert_int_equal(RUN(f, "methods", "venue"), 1);
-    expect_output(f, "node-1 is of version 1000.0.0, which does not know this any more");
+    expect_output(f, "node-1 runs version 1000.0.0, which no longer supports this request");
 }
 
 /* ---- watching ---- */

@@ -113,11 +113,11 @@ static void a_node_is_drained_and_taken_back(void **state)
     wait_fine(1, "status"); /* the others share anew */
     expect(RUN(1, "status"), 0, "n1: drained by an operator, 0 partitions left");
     expect(RUN(0, "members"), 0, "draining");
-    expect(RUN(0, "rebalance", "--plan"), 0, "nothing is to move");
+    expect(RUN(0, "rebalance", "--plan"), 0, "nothing to move");
     wait_fine(0, "check");
     expect(RUN(0, "call", "counter/7", "incr"), 0, "2"); /* it passes calls on */
     expect(RUN(1, "drain", "n1", "--cancel"), 0, "n1 takes partitions again");
-    expect(RUN(1, "drain", "n1", "--cancel"), 0, "n1 was not drained: nothing has changed");
+    expect(RUN(1, "drain", "n1", "--cancel"), 0, "n1 was not drained: nothing changed");
     cluster_wait_agreed(&c, CLUSTER_AGREE_MS);
     cluster_assert_balanced(&c);
     expect(RUN(2, "transfers"), 0, "moved so far ");
@@ -128,13 +128,13 @@ static void a_node_is_drained_and_taken_back(void **state)
 static void drains_are_refused(void **state)
 {
     (void)state;
-    expect(RUN(0, "drain", "n9"), 1, "there is no member \"n9\"");
+    expect(RUN(0, "drain", "n9"), 1, "unknown member \"n9\"");
     expect(RUN(0, "drain"), 2, "an argument is missing");
     expect(RUN(0, "drain", "n1"), 0, "n1 is drained");
     expect(RUN(0, "drain", "n2"), 0, "n2 is drained");
     expect(RUN(0, "drain", "n3"), 1, "there is no other active node");
-    expect(RUN(0, "rebalance"), 2, "by themselves");
-    expect(RUN(0, "why"), 2, "one of them");
+    expect(RUN(0, "rebalance"), 2, "automatically");
+    expect(RUN(0, "why"), 2, "expected either");
     expect(RUN(0, "why", "--partition", "4096"), 2, "there is no partition 4096");
 }
 
@@ -188,17 +188,17 @@ static void check_finds_what_is_wrong(void **state)
 static void who_dies_is_missed_until_it_is_evicted(void **state)
 {
     (void)state;
-    expect(RUN(0, "evict", "n3"), 2, "say --yes");
-    expect(RUN(0, "evict", "--yes", "n3"), 1, "n3 lives: it renews its lease");
-    expect(RUN(0, "evict", "--yes", "n1"), 1, "n1 is the node that you ask, and alive");
-    expect(RUN(0, "evict", "--yes", "n9"), 1, "the store knows of no node n9");
+    expect(RUN(0, "evict", "n3"), 2, "use --yes");
+    expect(RUN(0, "evict", "--yes", "n3"), 1, "n3 is still running: it renews its lease");
+    expect(RUN(0, "evict", "--yes", "n1"), 1, "n1 is alive and is handling this request");
+    expect(RUN(0, "evict", "--yes", "n9"), 1, "the store has no node n9");
     cluster_kill(&c, 2);
     assert_true(cluster_wait(&c, is_dead, NULL, CLUSTER_AGREE_MS));
     cluster_wait_agreed(&c, CLUSTER_AGREE_MS);
-    expect(RUN(0, "status"), 1, "n3: it is missing, for ");
+    expect(RUN(0, "status"), 1, "n3: it is missing for ");
     expect(RUN(1, "evict", "--yes", "--json", "n3"), 0, "{\"node\":\"n3\",\"state\":\"evicted\"}");
     expect(RUN(0, "status"), 0, "HEALTHY");
-    expect(RUN(0, "evict", "--yes", "n3"), 0, "has left already, or was evicted before");
+    expect(RUN(0, "evict", "--yes", "n3"), 0, "has already left or been evicted");
     cluster_start(&c, 2);
     cluster_wait_agreed(&c, CLUSTER_AGREE_MS);
     wait_fine(0, "status");
@@ -210,13 +210,13 @@ static void who_dies_is_missed_until_it_is_evicted(void **state)
 static void a_name_is_forgotten(void **state)
 {
     (void)state;
-    expect(RUN(0, "forget", "n2"), 1, "n2 is not forgotten: it lives, or may live");
-    expect(RUN(0, "forget", "n1"), 1, "n1 is the node that you ask, and alive");
+    expect(RUN(0, "forget", "n2"), 1, "cannot forget n2: it may be alive");
+    expect(RUN(0, "forget", "n1"), 1, "n1 is alive and is handling this request");
     cluster_kill(&c, 2);
     assert_true(cluster_wait(&c, is_dead, NULL, CLUSTER_AGREE_MS));
     cluster_wait_agreed(&c, CLUSTER_AGREE_MS);
     expect(RUN(0, "members"), 0, "n3 ");
-    expect(RUN(0, "forget", "n3"), 0, "n3 is forgotten\n");
+    expect(RUN(0, "forget", "n3"), 0, "n3 was removed from the member list\n");
     for (size_t i = 0; i < 2; i++) {
         expect(RUN(i, "members"), 0, "2 up, 0 suspect, 0 down");
         expect(RUN(i, "status"), 0, "HEALTHY");

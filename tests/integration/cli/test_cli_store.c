@@ -94,7 +94,7 @@ static void what_is_saved_is_told_by_any_node(void **state)
     char line[LINE_BYTES], *last;
     if (c.n == 0)
         skip();
-    expect(RUN(0, "list", "counter"), 0, "nothing of the kind counter is saved");
+    expect(RUN(0, "list", "counter"), 0, "no saved entities of kind counter");
     fill(ENTITIES);
     expect(RUN(1, "list", "counter"), 0, "  7");
     assert_int_equal(lines(), ENTITIES + 1);
@@ -112,7 +112,7 @@ static void what_is_saved_is_told_by_any_node(void **state)
     expect(RUN(0, "export", "counter", "--after", line), 0, "counter");
     assert_int_equal(lines(), ENTITIES - 100);
     expect(RUN(0, "list", "counter", "--after", line, "--limit", "1"), 0, "VERSION");
-    expect(RUN(0, "list", "conter"), 1, "there is no kind conter, and nothing of it is saved");
+    expect(RUN(0, "list", "conter"), 1, "there is no kind conter, and no saved entities of it");
     expect(RUN(0, "export", "conter", "--json"), 1, "NOT_FOUND");
     expect(RUN(0, "list", "Counter"), 2, "a kind is");
     expect(RUN(0, "list"), 2, "an argument is missing");
@@ -130,10 +130,10 @@ static void a_purged_entity_is_gone_everywhere(void **state)
         expect(RUN(i % NODES, "purge", name, "--yes"), 0, "is purged");
         expect(RUN((i + 1) % NODES, "get", name), 1, "NOT_FOUND");
     }
-    expect(RUN(0, "list", "counter"), 0, "nothing of the kind counter is saved");
-    expect(RUN(0, "purge", "counter/1", "--yes"), 1, "there is nothing of counter/1");
+    expect(RUN(0, "list", "counter"), 0, "no saved entities of kind counter");
+    expect(RUN(0, "purge", "counter/1", "--yes"), 1, "nothing to purge for counter/1");
     expect(RUN(0, "call", "counter/1", "incr_durable"), 0, "\"1\"");
-    expect(RUN(0, "purge", "counter/1"), 2, "say --yes");
+    expect(RUN(0, "purge", "counter/1"), 2, "use --yes");
     expect(RUN(0, "purge", "counter", "--yes"), 2, "");
     expect(RUN(0, "purge", "venue/1", "--yes"), 1, "venue");
     expect(RUN(0, "purge", "--tombstones", "--older", "5h", "--yes"), 1, "less than 24 h ago");
@@ -179,7 +179,7 @@ static void a_cluster_moves_to_another_store_and_back(void **state)
     fill(ENTITIES);
     snprintf(old, sizeof old, "%s", c.store);
     snprintf(file, sizeof file, "sqlite:%s/moved.db", c.dir);
-    expect(COPY("--from", old, "--to", file), 4, "runs, or may: stop it");
+    expect(COPY("--from", old, "--to", file), 4, "may be running: stop it");
     if (strncmp(old, "sqlite", 6) == 0) { /* where its end is proven, the last one may be killed */
         assert_int_equal(cluster_stop(&c, 0), 0);
         assert_int_equal(cluster_stop(&c, 1), 0);
@@ -187,10 +187,10 @@ static void a_cluster_moves_to_another_store_and_back(void **state)
     }
     stop_all();
     expect(COPY("--from", old, "--to", file, "--cluster", "other"), 2, "no cluster 'other'");
-    expect(COPY("--from", old), 2, "it takes --from");
+    expect(COPY("--from", old), 2, "expected --from");
     expect(COPY("--from", old, "--to", file), 0, "is complete in the new store");
     expect(0, 0, "entity                      400 rows");
-    expect(COPY("--from", old, "--to", file), 2, "has a cluster 'troupe' already");
+    expect(COPY("--from", old, "--to", file), 2, "already has a cluster 'troupe'");
     snprintf(c.store, sizeof c.store, "%s", file);
     cluster_start_all(&c);
     cluster_wait_agreed(&c, CLUSTER_AGREE_MS);

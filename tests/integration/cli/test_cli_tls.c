@@ -102,7 +102,7 @@ static void the_command_proves_itself(void **state)
     assert_int_equal(RUN(file, "status"), 0);
     expect_output("HEALTHY");
     assert_int_equal(RUN(plain, "call", "counter/a", "incr", "--timeout", "1s"), 3);
-    expect_output("takes TLS only");
+    expect_output("requires TLS");
     assert_int_equal(RUN(variables, "call", "counter/a", "incr", "--tls-key", "n1.key"), 2);
     expect_output("n1.key: the key does not belong to the certificate alice.pem");
 }
@@ -111,13 +111,13 @@ static void mistakes_are_explained(void **state)
 {
     (void)state;
     assert_int_equal(RUN(NULL, "cert", "node", "n1"), 1);
-    expect_output("n1.key is there already");
+    expect_output("n1.key already exists");
     assert_int_equal(RUN(NULL, "cert", "node"), 2);
     assert_int_equal(RUN(NULL, "cert", "ca", "x"), 2);
     assert_int_equal(RUN(NULL, "cert", "client", "ca"), 2);
     assert_int_equal(RUN(NULL, "cert", "client", "a/b"), 2);
     assert_int_equal(RUN(NULL, "cert", "client", "bob", "--host", "a b"), 1);
-    expect_output("'a b' is no name or address of a host");
+    expect_output("'a b' is not a valid host name or address");
     assert_int_equal(RUN(NULL, "cert", "client", "bob", "--dir", "nowhere"), 1);
     expect_output("nowhere/ca.pem: No such file");
 }
@@ -172,9 +172,9 @@ static void tls_to_a_node_without_it(void **state)
     assert_int_equal(RUN(NULL, "call", "counter/a", "incr", "--node", plain, "--tls-ca", "ca.pem",
                          "--tls-cert", "alice.pem", "--tls-key", "alice.key", "--timeout", "1s"),
                      3);
-    expect_output("the node there speaks without TLS");
+    expect_output("the node does not use TLS");
     assert_non_null(
-        proc_wait_line(&other, "it speaks TLS, and this node does not", PROC_TIMEOUT_MS));
+        proc_wait_line(&other, "the client uses TLS, but this node does not", PROC_TIMEOUT_MS));
     node_stop(&other);
 }
 

@@ -100,11 +100,11 @@ static void rights_that_are_gone(void **state)
     if (!has_pg)
         skip();
     pg_fixture_sql(&pg, "postgres", "REVOKE INSERT, UPDATE ON troupe.entity FROM app");
-    wait_for(1, "n1: saving entities does not work");
+    wait_for(1, "n1: saving entities is failing");
     assert_non_null(strstr(output, "permission denied for table entity"));
     assert_non_null(strstr(output, "GRANT SELECT, INSERT, UPDATE, DELETE ON troupe.entity TO app"));
     assert_int_equal(RUN("status", "--nagios"), 2);
-    assert_non_null(strstr(output, "TROUPE CRITICAL - n1: saving entities does not work"));
+    assert_non_null(strstr(output, "TROUPE CRITICAL - n1: saving entities is failing"));
     assert_non_null(strstr(output, " | nodes=1 answered=1 "));
     pg_fixture_sql(&pg, "postgres", "GRANT ALL ON troupe.entity TO app");
     wait_for(0, "HEALTHY");
@@ -128,9 +128,9 @@ static void a_table_that_is_locked(void **state)
     pg_fixture_url(&pg, "postgres", url, sizeof url);
     other = PQconnectdb(url);
     PQclear(PQexec(other, "BEGIN; LOCK TABLE troupe.entity"));
-    snprintf(who, sizeof who, "has a lock: pid %d, of role postgres", PQbackendPID(other));
+    snprintf(who, sizeof who, "holds a lock: pid %d, with role postgres", PQbackendPID(other));
     wait_for(1, who);
-    assert_non_null(strstr(output, "saving entities does not work"));
+    assert_non_null(strstr(output, "saving entities is failing"));
     end_session(state);
     wait_for(0, "HEALTHY");
 }
@@ -147,7 +147,7 @@ static void a_row_that_is_locked(void **state)
     PQclear(PQexec(other, "BEGIN; SELECT FROM troupe.entity WHERE id = 'a' FOR UPDATE"));
     snprintf(who, sizeof who, "pid %d", PQbackendPID(other));
     wait_for(1, who);
-    assert_non_null(strstr(output, "saving some of its entities does not work"));
+    assert_non_null(strstr(output, "saving some of its entities is failing"));
     assert_int_equal(RUN("status", "--nagios"), 2);
     end_session(state);
     wait_for(0, "HEALTHY");
@@ -165,10 +165,10 @@ static void a_key_that_is_held(void **state)
     PQclear(PQexec(other,
                    "SELECT pg_advisory_lock(hashtext('troupe.run'), troupe.run_key(c.name,"
                    " l.name, l.generation)) FROM troupe.cluster_meta c, troupe.node_lease l"));
-    snprintf(who, sizeof who, "has its lock in the database (pid %d", PQbackendPID(other));
+    snprintf(who, sizeof who, "holds its lock (pid %d", PQbackendPID(other));
     wait_for(1, who);
     assert_int_equal(RUN("call", "counter/a", "incr_durable"), 0);
-    assert_true(proc_has_line(&node, "somebody has this node's lock"));
+    assert_true(proc_has_line(&node, "session holds this node's lock"));
     end_session(state);
     wait_for(0, "HEALTHY");
 }
@@ -210,7 +210,7 @@ static void as_many_nodes_as_expected(void **state)
         skip();
     assert_int_equal(RUN("status", "--expect-nodes", "1"), 0);
     assert_int_equal(RUN("status", "--expect-nodes", "2"), 1);
-    assert_non_null(strstr(output, "2 nodes are expected, and 1 live"));
+    assert_non_null(strstr(output, "expected 2 nodes, found 1 live"));
     assert_int_equal(RUN("status", "--one", "--expect-nodes", "2"), 2);
     assert_int_equal(RUN("status", "--nagios", "--expect-nodes", "many"), 3);
     assert_non_null(strstr(output, "TROUPE UNKNOWN - "));

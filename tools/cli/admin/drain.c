@@ -21,17 +21,25 @@ enum {
 };
 
 static const char about[] =
-    "Has a node give all its partitions to the others, and take none until it is told otherwise, "
-    "or\n"
-    "started again. The process stays, and still answers calls: it passes them on. Waits until\n"
-    "nothing is left, and shows what is.\n"
+    "Moves all partitions of a node, with their loaded entities, to the other nodes, and\n"
+    "waits until none is left. The node keeps running and forwards calls. It takes no\n"
+    "partitions until you cancel the drain or restart it. You do not need to drain a node\n"
+    "before you stop it.\n"
     "\n"
+    "Examples:\n"
     "  troupe drain node-2\n"
     "  troupe drain --cancel node-2";
 
 static const char epilogue[] =
-    "Exit codes: 0 drained (--no-wait: begun; --cancel: active again); 1 refused, not done in\n"
-    "time or taken back by somebody else; 2 wrong usage; 3 no answer.";
+    "Both draining and --cancel need the store. The last active node cannot be drained. If\n"
+    "all active nodes fail later, a drained node serves only the partitions that it still\n"
+    "has; cancel the drain to let it take more.\n"
+    "\n"
+    "A locked database row with unsaved changes keeps its partition on the node. The\n"
+    "command names the session that holds the lock.\n"
+    "\n"
+    "Exit codes: 0 drained (--no-wait: started; --cancel: active again); 1 rejected,\n"
+    "cancelled elsewhere, or unfinished (the drain continues); 2 usage error; 3 no reply.";
 
 struct drain {
     struct common common;
@@ -61,8 +69,8 @@ static int refuse_name(const struct drain *d, const Troupe__Rpc__Members *member
     for (size_t i = 0; i < members->n_members && n < NAMES_MAX; i++)
         names[n++] = members->members[i]->name;
     const char *meant = near_find(d->name, names, n);
-    snprintf(text, sizeof text, "there is no member \"%.80s\"%s%.80s%s: see `troupe members`",
-             d->name, meant == NULL ? "" : "; did you mean \"", meant == NULL ? "" : meant,
+    snprintf(text, sizeof text, "unknown member \"%.80s\"%s%.80s%s: see `troupe members`", d->name,
+             meant == NULL ? "" : "; did you mean \"", meant == NULL ? "" : meant,
              meant == NULL ? "" : "\"?");
     return refuse(d, TROUPE_NOT_FOUND, text);
 }
@@ -73,8 +81,7 @@ static int open_node(struct drain *d, const Troupe__Rpc__Member *m)
     char text[VIEW_MESSAGE_BYTES];
     struct view view;
     if (view_is_gone(m)) {
-        snprintf(text, sizeof text, "%.80s is %.20s: it has nothing to give away", m->name,
-                 m->state);
+        snprintf(text, sizeof text, "cannot drain %.80s: its state is %.20s", m->name, m->state);
         return refuse(d, TROUPE_FAILED_PRECONDITION, text);
     }
     if (client_open(&d->client, m->address, d->common.timeout_ms, text, sizeof text) != 0)
@@ -84,7 +91,7 @@ static int open_node(struct drain *d, const Troupe__Rpc__Member *m)
     if (view.code != TROUPE_OK || view.status == NULL) {
         rc = view_show_error(&view, d->common.json, stdout, stderr);
     } else if (strcmp(view.status->name, m->name) != 0) {
-        snprintf(text, sizeof text, "at %.80s, the address of %.80s, there is %.80s", m->address,
+        snprintf(text, sizeof text, "wrong node at %.80s: expected %.80s, found %.80s", m->address,
                  m->name, view.status->name);
         rc = refuse(d, TROUPE_FAILED_PRECONDITION, text);
     } else {
@@ -115,13 +122,14 @@ static int find_node(struct drain *d, struct troupe_client *client)
 static void tell_cancelled(const struct drain *d)
 {
     if (!d->was_drained)
-        printf("%s was not drained: nothing has changed\n", d->name);
+        printf("%s was not drained: nothing changed\n", d->name);
     else if (d->lacks)
-        printf("%s is not drained any more, but takes no partitions, as it lacks a kind: `troupe "
-               "kinds`\n",
+        printf("%s is no longer drained, but takes no partitions because it is missing a kind: see "
+               "`troupe kinds`\n",
                d->name);
     else
-        printf("%s takes partitions again; they come by themselves: `troupe transfers`\n", d->name);
+        printf("%s takes partitions again; they move automatically: see `troupe transfers`\n",
+               d->name);
 }
 
 static int finish(const struct drain *d, const char *state, uint32_t partitions, int code)
@@ -138,15 +146,15 @@ static int finish(const struct drain *d, const char *state, uint32_t partitions,
     if (d->cancel)
         tell_cancelled(d);
     else if (strcmp(state, "drained") == 0)
-        printf("%s is drained: %s partition%s in %s. It still runs, and passes calls on.\n",
+        printf("%s is drained: %s partition%s in %s. It is still running and forwards calls.\n",
                d->name, output_number(d->first, left), output_s(d->first), duration_text(ms, took));
     else if (code == EXIT_OK)
-        printf("%s drains: %s partition%s left; `troupe transfers --watch` shows it\n", d->name,
+        printf("%s is draining: %s partition%s left; see `troupe transfers --watch`\n", d->name,
                output_number(partitions, left), output_s(partitions));
     else
         fprintf(stderr,
-                "troupe drain: after %s %s partitions are left; it goes on: `troupe transfers`, "
-                "`troupe status`\n",
+                "troupe drain: after %s, %s partitions are left; the drain continues: see `troupe "
+                "transfers` and `troupe status`\n",
                 duration_text(ms, took), output_number(partitions, left));
     return code;
 }
@@ -176,7 +184,7 @@ static void tell_trouble(struct drain *d, const Troupe__Rpc__NodeStatus *s)
     for (size_t i = 0; i < s->n_store_troubles && !told && !d->common.json; i++) {
         if (isatty(STDERR_FILENO) != 0)
             terminal_wipe_line();
-        fprintf(stderr, "%s: %s does not work: %s\n", d->name, s->store_troubles[i]->doing,
+        fprintf(stderr, "%s: %s is failing: %s\n", d->name, s->store_troubles[i]->doing,
                 s->store_troubles[i]->why);
     }
 }
@@ -208,11 +216,10 @@ static bool is_alone(struct drain *d, const Troupe__Rpc__Members *members)
 static int tell_alone(const struct drain *d, uint32_t left)
 {
     char text[VIEW_MESSAGE_BYTES], number[OUTPUT_NUMBER_BYTES];
-    snprintf(
-        text, sizeof text,
-        "no active node is left to take its partitions: %.80s keeps %s, and serves them. Start "
-        "a node, or `troupe drain --cancel` one; then the drain goes on",
-        d->name, output_number(left, number));
+    snprintf(text, sizeof text,
+             "no active node is left to take its partitions: %.80s keeps serving %s. Start a node, "
+             "or reactivate one with `troupe drain --cancel`; the drain then continues",
+             d->name, output_number(left, number));
     return refuse(d, TROUPE_FAILED_PRECONDITION, text);
 }
 
@@ -229,9 +236,9 @@ static int wait_drained(struct drain *d)
         if (view.code != TROUPE_OK || view.status == NULL) {
             rc = view_show_error(&view, d->common.json, stdout, stderr);
         } else if (!view.status->drain_asked) {
-            rc = refuse(d, TROUPE_ABORTED,
-                        "it does not drain any more: somebody has taken it back, or the node has "
-                        "been started anew");
+            rc = refuse(
+                d, TROUPE_ABORTED,
+                "the node is no longer draining: the drain was cancelled or the node restarted");
         } else {
             left = view.status->partitions_owned;
             bool alone = left > 0 && is_alone(d, view.members);
@@ -288,9 +295,9 @@ int command_drain(int argc, char **argv)
     char *arguments[1];
     int n;
     const struct option options[] = {
-        FLAG_OPTION("cancel", &d.cancel, "let it take partitions again"),
-        FLAG_OPTION("no-wait", &d.no_wait, "do not wait until nothing is left"),
-        DURATION_OPTION("wait", &d.wait_ms, "how long to wait for that"),
+        FLAG_OPTION("cancel", &d.cancel, "let the node take partitions again"),
+        FLAG_OPTION("no-wait", &d.no_wait, "return as soon as the drain has started"),
+        DURATION_OPTION("wait", &d.wait_ms, "how long to wait for the drain to finish"),
         {0},
     };
     const struct usage usage = USAGE("drain", "[--cancel] NODE", 1, 1, &d.common, options);

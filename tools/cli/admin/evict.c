@@ -18,19 +18,23 @@ enum {
 };
 
 static const char about[] =
-    "Says that a node is gone for good: its machine is lost, or it will not be started again. The\n"
-    "others take its partitions at once, whatever it might have served without the store, and "
-    "nobody\n"
-    "waits for it to come back. Any node can be asked. One that lives is refused: it is watched "
-    "for\n"
-    "as long as a lease lasts.\n"
+    "Declares a node permanently gone, for example because its machine is lost. The other\n"
+    "nodes take its partitions immediately instead of waiting up to outage-grace, and\n"
+    "`troupe status` stops reporting it as missing.\n"
     "\n"
+    "Fails if the node is still running: it must neither renew its lease nor respond to\n"
+    "other nodes for one lease period. To remove a running node, stop it with SIGTERM.\n"
+    "\n"
+    "Examples:\n"
     "  troupe evict node-2\n"
     "  troupe evict --yes node-2";
 
 static const char epilogue[] =
-    "Exit codes: 0 evicted; 1 refused: it lives, there is no such node, or you said no; 2 wrong\n"
-    "usage; 3 no answer.";
+    "Connect to any node that has a lease. A node that is waiting for an earlier run with\n"
+    "the same name can also evict that name. An evicted node can rejoin later.\n"
+    "\n"
+    "Exit codes: 0 evicted, or already gone; 1 the node is running or unknown, or you\n"
+    "declined; 2 usage error; 3 no reply.";
 
 struct evict {
     struct common common;
@@ -56,7 +60,7 @@ static void note_member(const struct evict *e, char note[NOTE_BYTES])
     view_ask(e->client, VIEW_MEMBERS, e->common.timeout_ms, &view);
     const Troupe__Rpc__Member *m = view_find(view.members, e->name);
     if (m != NULL)
-        snprintf(note, NOTE_BYTES, "It is %.20s, and has %s partition%s. ", m->state,
+        snprintf(note, NOTE_BYTES, "Its state is %.20s and it owns %s partition%s. ", m->state,
                  output_number(m->owned, number), output_s(m->owned));
     view_close(&view);
 }
@@ -82,11 +86,10 @@ static int ask_operator(const struct evict *e)
         return OPTIONS_GO_ON;
     if (isatty(STDIN_FILENO))
         note_member(e, note);
-    snprintf(
-        question, sizeof question,
-        "Evict %.64s? %sThe others take over what it had; what it acknowledged at level memory "
-        "and did not persist is lost. Be sure that it does not run.",
-        e->name, note);
+    snprintf(question, sizeof question,
+             "Evict %.64s? %sOther nodes will take over. Unsaved changes acknowledged at level "
+             "memory will be lost. Make sure that it is not running.",
+             e->name, note);
     return ask_back("evict", question);
 }
 
@@ -98,12 +101,12 @@ static int finish(const struct evict *e, const char *why)
         view_print_json(stdout, json_pack("{s:s, s:s}", "node", e->name, "state",
                                           e->had_left ? "left" : "evicted"));
     else if (e->had_left)
-        printf("%s has left already, or was evicted before: nobody waits for it, and nothing has "
-               "changed. If it still runs, it comes back by itself; stop it then\n",
+        printf("%s has already left or been evicted; nothing changed. If it is still running, stop "
+               "it, or it will rejoin\n",
                e->name);
     else
-        printf("%s is evicted: the other nodes take its partitions, and nobody waits for it%s%s\n",
-               e->name, why[0] == '\0' ? "" : ". But ", why);
+        printf("%s is evicted: the other nodes take its partitions without waiting for it%s%s\n",
+               e->name, why[0] == '\0' ? "" : ". However, ", why);
     return EXIT_OK;
 }
 
@@ -111,8 +114,8 @@ static int lives(const struct evict *e, const char *why)
 {
     char text[VIEW_MESSAGE_BYTES];
     snprintf(text, sizeof text,
-             "%.64s lives: %.60s. To have it gone, stop it (SIGTERM moves its partitions first), "
-             "or `troupe drain %.64s`",
+             "%.64s is still running: %.60s. Stop it (SIGTERM moves its partitions first), or use "
+             "`troupe drain %.64s`",
              e->name, why, e->name);
     return refuse(e, TROUPE_FAILED_PRECONDITION, text);
 }
@@ -156,7 +159,7 @@ static int run(struct connection *connection, void *data)
     int rc = e->had_left ? OPTIONS_GO_ON : ask_operator(e); /* nothing changes by it then */
     while (rc == OPTIONS_GO_ON && now_ms() < until_ms)
         rc = try_once(e, &first, &told);
-    return rc != OPTIONS_GO_ON ? rc : lives(e, "it answers the other nodes");
+    return rc != OPTIONS_GO_ON ? rc : lives(e, "it responds to the other nodes");
 }
 
 int command_evict(int argc, char **argv)
@@ -165,7 +168,7 @@ int command_evict(int argc, char **argv)
     char *arguments[1];
     int n;
     const struct option options[] = {
-        FLAG_OPTION("yes", &e.yes, "do not ask back"),
+        FLAG_OPTION("yes", &e.yes, "skip the confirmation; required without a terminal"),
         {0},
     };
     const struct usage usage = USAGE("evict", "[--yes] NODE", 1, 1, &e.common, options);

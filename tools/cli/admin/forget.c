@@ -10,13 +10,14 @@
 enum { DEFAULT_TIMEOUT_MS = 5000 };
 
 static const char about[] =
-    "Forgets the name of a node that will not come back: `members` and `status` show it no more.\n"
-    "Refused while the node lives, may live or owns partitions: `troupe evict` says that it is "
-    "gone.\n"
+    "Removes a retired node from the output of `troupe members` and `troupe status`. Fails\n"
+    "if the node may still be running or owns partitions; run `troupe evict` first. A node\n"
+    "that starts with the same name later joins as a new member.\n"
     "\n"
+    "Example:\n"
     "  troupe forget node-2";
 
-static const char epilogue[] = "Exit codes: 0 forgotten; 1 refused; 2 wrong usage; 3 no answer.";
+static const char epilogue[] = "Exit codes: 0 success; 1 rejected; 2 usage error; 3 no reply.";
 
 /* Returns the answer, or NULL: `view` tells why. */
 static ProtobufCMessage *ask(struct troupe_client *client, char *name, uint32_t timeout_ms,
@@ -73,9 +74,10 @@ static int run(struct connection *connection, void *name)
         view_print_json(stdout, json_pack("{s:s, s:s, s:I}", "node", (char *)name, "state",
                                           "forgotten", "still_shown_by", (json_int_t)left));
     else if (left == 0)
-        printf("%s is forgotten\n", (char *)name);
+        printf("%s was removed from the member list\n", (char *)name);
     else
-        printf("%s is forgotten. %zu node%s could not be told, and may show it for another hour\n",
+        printf("%s was removed from the member list. %zu node%s could not be notified and may show "
+               "it for another hour\n",
                (char *)name, left, output_s(left));
     return EXIT_OK;
 }

@@ -15,16 +15,20 @@
 enum { DEFAULT_TIMEOUT_MS = 5000, NAMES_BYTES = 512 };
 
 static const char about[] =
-    "Shows every kind that a node has, or that has opened: a kind opens when all nodes have it,\n"
-    "and is remembered from then on. A node that lacks one of those takes no partitions while\n"
-    "another has it. `troupe methods KIND` tells what the entities of a kind can be asked.\n"
+    "Lists the kinds in the cluster and the nodes that run them. A kind opens for calls\n"
+    "once all nodes have it, and the cluster remembers it from then on. A node that is\n"
+    "missing an open kind takes no partitions while another node has that kind.\n"
     "\n"
+    "`forget NAME` unregisters a kind that no node runs any more. Its entities stay in the\n"
+    "store. To list the methods of a kind, use `troupe methods KIND`.\n"
+    "\n"
+    "Examples:\n"
     "  troupe kinds\n"
-    "  troupe kinds forget venue     give it up: no node has it any more, and none shall need it";
+    "  troupe kinds forget venue";
 
-static const char epilogue[] = "Exit codes: 0 OK; 1 a kind is not open, a node lacks one or holds "
-                               "it back, or the answer was an\n"
-                               "error; 2 wrong usage; 3 no answer.";
+static const char epilogue[] =
+    "Exit codes: 0 success; 1 error reply, or a kind is not open, is missing on a node or\n"
+    "rejects calls; 2 usage error; 3 no reply.";
 
 /* "node-1, node-2 (2)": those that have it, with the version where it is not the written one. */
 static void list_nodes(const Troupe__Rpc__Kind *k, bool having, char text[NAMES_BYTES])
@@ -38,7 +42,7 @@ static void list_nodes(const Troupe__Rpc__Kind *k, bool having, char text[NAMES_
         snprintf(text + used, NAMES_BYTES - used, "%s%s", used == 0 ? "" : ", ", n->node);
         used = strlen(text);
         if (n->untold)
-            snprintf(text + used, NAMES_BYTES - used, " (does not tell)");
+            snprintf(text + used, NAMES_BYTES - used, " (unknown)");
         else if (having && n->version != k->version)
             snprintf(text + used, NAMES_BYTES - used, " (%" PRIu32 ")", n->version);
     }
@@ -118,7 +122,7 @@ static void show_row(struct table *table, const struct survey *s, const Troupe__
     list_nodes(k, true, having);
     list_nodes(k, false, lacking);
     table_cell(table, "%s", k->name);
-    table_cell(table, "%s", is_held(s, k->name) ? "refused" : k->open ? "open" : "waits");
+    table_cell(table, "%s", is_held(s, k->name) ? "refused" : k->open ? "open" : "waiting");
     table_number(table, k->version);
     if (s->first.kinds->counts) {
         table_number(table, k->methods);
@@ -135,8 +139,8 @@ static void show(const struct survey *s)
 {
     const Troupe__Rpc__Kinds *all = s->first.kinds;
     static const struct table_column columns[] = {
-        {"KIND", false},    {"STATE", false}, {"WRITES", true},    {"METHODS", true},
-        {"ENTITIES", true}, {"NODES", false}, {"LACKED BY", false}};
+        {"KIND", false},    {"STATE", false}, {"WRITES", true},     {"METHODS", true},
+        {"ENTITIES", true}, {"NODES", false}, {"MISSING ON", false}};
     struct table table;
     table_init(&table, columns, sizeof columns / sizeof columns[0]);
     for (size_t i = 0; i < all->n_kinds; i++)
@@ -147,15 +151,16 @@ static void show(const struct survey *s)
         const char *name = all->kinds[i]->name;
         for (size_t at = 0; at < s->view.nodes_n; at++)
             if (held_by(s, at, name) != NULL)
-                printf("%s refuses calls of kind %s: %s\n", s->nodes[at].name, name,
+                printf("%s rejects calls to kind %s: %s\n", s->nodes[at].name, name,
                        held_by(s, at, name));
     }
     for (size_t i = 0; i < s->view.nodes_n; i++)
         if (!has_counted(s, i))
-            printf("the entities of %s are not counted: it %s\n", s->nodes[i].name,
-                   survey_of(s, i)->code != TROUPE_OK ? "does not answer" : "is too old to tell");
+            printf("the entities on %s are not counted: it %s\n", s->nodes[i].name,
+                   survey_of(s, i)->code != TROUPE_OK ? "did not reply"
+                                                      : "is too old to report them");
     if (all->n_kinds == 0)
-        printf("no node has a kind: start them with --kinds FILE.so\n");
+        printf("no node has a kind: start the nodes with --worker COMMAND or --kinds FILE.so\n");
 }
 
 static json_t *refusals_json(const struct survey *s)
@@ -212,12 +217,12 @@ static bool has_agreed(const char *name)
 {
     char question[NAMES_BYTES];
     if (!isatty(STDIN_FILENO)) {
-        usage_error("kinds", "forget asks back on a terminal only: say --yes");
+        usage_error("kinds", "cannot ask for confirmation without a terminal: use --yes");
         return false;
     }
     snprintf(question, sizeof question,
-             "Nodes without kind %.80s will take partitions, and its entities, which stay in the "
-             "store, will not be found. Forget it?",
+             "Nodes without kind %.80s will take partitions. Its entities stay in the store but "
+             "will be unreachable. Forget it?",
              name);
     return ask_back("kinds", question) == OPTIONS_GO_ON;
 }
@@ -237,7 +242,7 @@ static int forget(struct connection *connection, char *name)
     protobuf_c_message_free_unpacked(message, NULL);
     list(connection);
     if (is_still_open)
-        fprintf(stderr, "troupe kinds: the list has just been changed by a node: try again\n");
+        fprintf(stderr, "troupe kinds: a node changed the list concurrently; try again\n");
     return is_still_open ? EXIT_ANSWERED : EXIT_OK;
 }
 
@@ -253,7 +258,7 @@ int command_kinds(int argc, char **argv)
     char *arguments[2];
     int n;
     const struct option options[] = {
-        FLAG_OPTION("yes", &yes, "do not ask back"),
+        FLAG_OPTION("yes", &yes, "skip the confirmation; required without a terminal"),
         {0},
     };
     const struct usage usage = USAGE("kinds", "[OPTION]... [forget NAME]", 0, 2, &common, options);
@@ -261,7 +266,7 @@ int command_kinds(int argc, char **argv)
     if (rc != OPTIONS_GO_ON)
         return rc;
     if (n != 0 && (n != 2 || strcmp(arguments[0], "forget") != 0))
-        return usage_error("kinds", "say nothing, or: forget NAME");
+        return usage_error("kinds", "expected no arguments, or forget NAME");
     if (n == 2 && !yes && !has_agreed(arguments[1]))
         return EXIT_USAGE;
     return command_connect(&usage, run, n == 2 ? arguments[1] : NULL);

@@ -8,16 +8,19 @@
 
 enum { DEFAULT_TIMEOUT_MS = 5000 };
 
-static const char about[] = "Shows from which level on each node logs, or changes that: until the "
-                            "time is over, `reset`, or\n"
-                            "the node starts again. Then its setting log-level counts again.\n"
-                            "\n"
-                            "  troupe log-level debug --for 10m\n"
-                            "  troupe log-level warn --one --node 10.0.0.1:7700\n"
-                            "  troupe log-level reset";
+static const char about[] =
+    "Shows or changes the log level of all live nodes. A node returns to its log-level\n"
+    "setting when --for expires, on `reset`, or when it restarts. With an ACL, showing the\n"
+    "level requires the observe role, and changing it requires operate.\n"
+    "\n"
+    "Examples:\n"
+    "  troupe log-level debug --for 10m\n"
+    "  troupe log-level warn --one --node 10.0.0.1:7700\n"
+    "  troupe log-level reset";
 
 static const char epilogue[] =
-    "Exit codes: 0 OK; 1 refused, or some node does not tell; 2 wrong usage; 3 no answer.";
+    "Exit codes: 0 success; 1 rejected, or failed on some nodes (the others have the new\n"
+    "level); 2 usage error; 3 no reply.";
 
 struct wish {
     char *level; /* NULL: only show; "": that of the setting */
@@ -42,7 +45,7 @@ static void take(void *data, const char *node, const ProtobufCMessage *message)
     } else if (strcmp(is->level, is->configured) == 0) {
         printf("%s: %s\n", node, is->level);
     } else if (is->left_ms == 0) {
-        printf("%s: %s until it starts again, then %s\n", node, is->level, is->configured);
+        printf("%s: %s until restart, then %s\n", node, is->level, is->configured);
     } else {
         printf("%s: %s for %s, then %s\n", node, is->level, duration_text(is->left_ms, left),
                is->configured);
@@ -90,8 +93,9 @@ int command_log_level(int argc, char **argv)
     char *arguments[1], configured[] = "";
     int n;
     const struct option options[] = {
-        DURATION_OPTION("for", &wish.for_ms, "go back to the setting after so long; 1h at most"),
-        FLAG_OPTION("one", &wish.one, "only the node that is asked"),
+        DURATION_OPTION("for", &wish.for_ms,
+                        "restore the configured level after this time (at most 1h)"),
+        FLAG_OPTION("one", &wish.one, "apply only to the connected node"),
         {0},
     };
     const struct usage usage =
@@ -102,11 +106,10 @@ int command_log_level(int argc, char **argv)
     if (n == 1 && is_level(arguments[0]))
         wish.level = arguments[0];
     else if (n == 1 && strcmp(arguments[0], "reset") != 0)
-        return usage_error("log-level", "say debug, info, warn, error or reset, not \"%s\"",
+        return usage_error("log-level", "expected debug, info, warn, error or reset, not \"%s\"",
                            arguments[0]);
     else if (wish.for_ms != 0)
-        return usage_error("log-level",
-                           "--for goes with a level: troupe log-level debug --for 10m");
+        return usage_error("log-level", "--for requires a level: troupe log-level debug --for 10m");
     else if (n == 1)
         wish.level = configured;
     return command_connect(&usage, run, &wish);

@@ -14,8 +14,8 @@
 enum { DEFAULT_TIMEOUT_MS = 5000 };
 
 static const char epilogue[] =
-    "Exit codes: 0 OK; 1 the answer was an error, or release: there was "
-    "nothing to release,\nor a node could not be told of a kind; 2 wrong usage; 3 no answer.";
+    "Exit codes: 0 success; 1 error reply (release: also if there was nothing to release,\n"
+    "or a kind could not be released on every node); 2 usage error; 3 no reply.";
 
 /* ---- quarantine ---- */
 
@@ -43,8 +43,12 @@ static int list(struct connection *connection, void *data)
 int command_quarantine(int argc, char **argv)
 {
     static const char about[] =
-        "Shows the entities whose calls are refused, or were lately, because their code has "
-        "ended\na node or crashes again and again. `troupe release KIND/ID` lifts it.";
+        "Lists entities that are quarantined, or were recently, because their code crashed a\n"
+        "node or fails repeatedly. Calls to a quarantined entity are rejected. Use\n"
+        "`troupe release KIND/ID` to lift a quarantine.\n"
+        "\n"
+        "Example:\n"
+        "  troupe quarantine";
     struct common common = {.timeout_ms = DEFAULT_TIMEOUT_MS};
     struct quarantine all;
     char *arguments[1];
@@ -73,9 +77,9 @@ static int tell_release(const struct common *common, const char *entity, bool re
         view_print_json(stdout, json_pack("{s:o, s:b}", "entity", view_text_json(entity),
                                           "released", released));
     else if (released)
-        printf("%s is released: its next call is executed\n", entity);
+        printf("%s is released and accepts calls again\n", entity);
     else
-        fprintf(stderr, "nothing is held against %s: see `troupe quarantine`\n", entity);
+        fprintf(stderr, "%s is not quarantined: see `troupe quarantine`\n", entity);
     return released ? EXIT_OK : EXIT_ANSWERED;
 }
 
@@ -118,7 +122,7 @@ static void take_kind(void *data, const char *node, const ProtobufCMessage *mess
         return;
     json_array_append_new(held->nodes, view_text_json(node));
     if (!held->common->json)
-        printf("%s answers calls of kind %s again\n", node, held->name);
+        printf("%s accepts calls to kind %s again\n", node, held->name);
 }
 
 static int release_kind(struct connection *connection, void *name)
@@ -139,9 +143,9 @@ static int release_kind(struct connection *connection, void *name)
                                           released, "nodes", held.nodes, "failed", failed));
     else if (rc == EXIT_OK && !released)
         fprintf(stderr,
-                "no node%s holds kind %s back: see `troupe kinds`. For one entity: troupe release "
-                "%s/ID\n",
-                all ? "" : " that tells", held.name, held.name);
+                "no node%s has an open circuit breaker for kind %s: see `troupe kinds`. For one "
+                "entity, use troupe release %s/ID\n",
+                all ? "" : " that replied", held.name, held.name);
     json_decref(held.nodes);
     json_decref(failed);
     return rc != EXIT_OK || (released && all) ? rc : EXIT_ANSWERED;
@@ -150,14 +154,13 @@ static int release_kind(struct connection *connection, void *name)
 int command_release(int argc, char **argv)
 {
     static const char about[] =
-        "Has an entity answer calls again that is held back because its code has ended a "
-        "node or\ncrashes again and again: see `troupe quarantine`. Should it do so once "
-        "more, the count\nbegins anew.\n"
+        "Releases an entity from quarantine and resets its crash count. See\n"
+        "`troupe quarantine`.\n"
         "\n"
-        "With a kind alone: has all nodes answer its calls again that hold it back because many "
-        "of\n"
-        "its entities have crashed: see `troupe kinds`.\n"
+        "With only a kind, resets its circuit breaker on all nodes, even if the store is down.\n"
+        "The breaker opens when many entities of the kind crash. See `troupe kinds`.\n"
         "\n"
+        "Examples:\n"
         "  troupe release venue/42\n"
         "  troupe release venue";
     struct common common = {.timeout_ms = DEFAULT_TIMEOUT_MS};

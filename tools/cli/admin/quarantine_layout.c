@@ -7,7 +7,7 @@
 
 void quarantine_init(struct quarantine *q)
 {
-    static const struct table_column columns[] = {{"ENTITY", false},  {"HELD BACK", false},
+    static const struct table_column columns[] = {{"ENTITY", false},  {"BLOCKED", false},
                                                   {"STRIKES", true},  {"LAST", true},
                                                   {"AT NODE", false}, {"WHY", false}};
     *q = (struct quarantine){.all = json_array()};
@@ -53,7 +53,7 @@ void quarantine_add(struct quarantine *q, const char *node, const Troupe__Rpc__Q
 void quarantine_show(const struct quarantine *q, FILE *out)
 {
     if (q->n == 0)
-        fprintf(out, "no entity is held back\n");
+        fprintf(out, "no entities are quarantined\n");
     else
         table_print(&q->table, out);
 }

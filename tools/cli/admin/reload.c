@@ -20,15 +20,16 @@ enum {
 };
 
 static const char about[] =
-    "Has the node that --node names read its certificates, secrets and ACL again, and start its\n"
-    "workers anew, as SIGHUP does. Waits until the new workers have taken over; no call fails. If "
-    "one\n"
-    "does not start, the old one goes on. Settings are read only at a start.\n"
+    "Reloads the certificates, secrets and ACL of one node and restarts its workers, like\n"
+    "SIGHUP. Waits until the new workers take over; no calls fail. If a new worker fails to\n"
+    "start, the old one keeps running. To change settings, restart the node.\n"
     "\n"
+    "Example:\n"
     "  troupe reload --node 10.0.0.1:7700";
 
 static const char epilogue[] =
-    "Exit codes: 0 done; 1 refused, or a new worker does not start; 2 wrong usage; 3 no answer.";
+    "Exit codes: 0 success; 1 rejected, or a new worker failed to start; 2 usage error;\n"
+    "3 no reply.";
 
 struct reload {
     struct connection *connection;
@@ -59,7 +60,7 @@ static void take_line(struct reload *r, const Troupe__Rpc__LogLine *line)
     else if (strcmp(line->message, "a worker is refused") == 0)
         why = field(line, "why");
     else if (strcmp(line->message, "a worker is ended: it has said no hello") == 0)
-        why = "it has said no hello";
+        why = "it did not send its hello message";
     else if (strcmp(line->message, "a worker has ended") == 0)
         why = field(line, "said_last");
     if (why[0] != '\0' && r->why[0] == '\0')
@@ -101,16 +102,18 @@ static int tell(struct reload *r, bool knows)
             json_object_set_new(told, "why", view_text_json(r->why));
         view_print_json(stdout, told);
     } else if (r->workers == 0) {
-        printf("%s has read its files again\n", r->node);
+        printf("%s reloaded its files\n", r->node);
     } else if (!knows) {
-        printf("%s has read its files again, and starts new workers; its log tells when they take "
+        printf("%s reloaded its files and is starting new workers; its log shows when they take "
                "over\n",
                r->node);
     } else if (all) {
-        printf("%s has read its files again, and runs the new code\n", r->node);
+        printf("%s reloaded its files and runs the new code\n", r->node);
     } else {
-        fprintf(stderr, "troupe reload: the old code goes on, as the new one does not start%s%s\n",
-                r->why[0] == '\0' ? "; the node's log has more" : ": ", r->why);
+        fprintf(
+            stderr,
+            "troupe reload: the old code keeps running because the new code failed to start%s%s\n",
+            r->why[0] == '\0' ? "; see the node's log" : ": ", r->why);
     }
     return !knows || all ? EXIT_OK : EXIT_ANSWERED;
 }

@@ -21,18 +21,20 @@
 enum { DEFAULT_TIMEOUT_MS = 5000, AGREE_MS = 1000, LOG_LINES = 500, STORE_AWAY_MS = 1000 };
 
 static const char about[] =
-    "Writes what all nodes tell into one file of JSON, for somebody who is to help: status, "
-    "members,\n"
-    "ring, kinds, quarantine, settings, metrics, the last hour, and the last lines of their logs. "
-    "It\n"
-    "has names of nodes and entities, addresses and paths, but no passwords, tokens, keys or "
-    "states\n"
-    "of entities. Without FILE it is troupe-report-TIME.json; - is standard output.\n"
+    "Collects diagnostics from all live nodes into one JSON file: status, members, ring,\n"
+    "kinds, quarantine, settings, metrics with an hour of history, and recent log lines.\n"
+    "FILE defaults to troupe-report-TIME.json; \"-\" is standard output. With an ACL, the\n"
+    "observe role is sufficient.\n"
     "\n"
-    "  troupe report";
+    "The report contains node names, entity ids, addresses and paths, so review it before\n"
+    "you share it. It omits passwords, tokens, keys and entity states.\n"
+    "\n"
+    "Example:\n"
+    "  troupe report shop.json";
 
-static const char epilogue[] = "Exit codes: 0 written, also if some nodes do not tell; 1 refused, "
-                               "or the file cannot be written;\n2 wrong usage; 3 no answer.";
+static const char epilogue[] =
+    "Exit codes: 0 written, even if incomplete; 1 rejected, or cannot write the file;\n"
+    "2 usage error; 3 no reply.";
 
 /* The questions to each node, in this order. No answer has the state of an entity. */
 static const struct part {
@@ -92,7 +94,7 @@ static bool ask_part(const struct report *r, const struct part *part, struct tro
         return view.answered;
     }
     if (json_object_set_new(node, part->method, report_part(answer)) != 0)
-        note_missing(node, part->method, "it has no JSON form: it holds text that is not UTF-8");
+        note_missing(node, part->method, "cannot convert to JSON: contains text that is not UTF-8");
     protobuf_c_message_free_unpacked(answer, NULL);
     return true;
 }
@@ -112,7 +114,7 @@ static void ask_node(void *data, size_t i, struct troupe_client *client)
         if (answers)
             answers = ask_part(r, &parts[at], client, i);
         else
-            note_missing(node, parts[at].method, "it was not asked, as it had stopped answering");
+            note_missing(node, parts[at].method, "skipped because the node stopped responding");
     }
 }
 
@@ -179,7 +181,7 @@ static json_t *tell_missing(const json_t *nodes, bool quiet)
         json_array_append(names, name);
         if (quiet)
             continue;
-        fprintf(stderr, "missing of %s:", json_string_value(name));
+        fprintf(stderr, "missing from %s:", json_string_value(name));
         for (void *at = first; at != NULL; at = json_object_iter_next(missing, at))
             fprintf(stderr, "%s %s", at == first ? "" : ",", json_object_iter_key(at));
         fprintf(stderr, " (%s)\n", json_string_value(json_object_iter_value(first)));
@@ -192,7 +194,7 @@ static int deliver(const struct report *r, json_t *all)
     bool to_stdout = strcmp(r->path, "-") == 0;
     int error = to_stdout ? 0 : write_file(r->path, all);
     if (error != 0) {
-        fprintf(stderr, "troupe report: %s: %s. Name another place: troupe report FILE\n", r->path,
+        fprintf(stderr, "troupe report: %s: %s. Choose another path: troupe report FILE\n", r->path,
                 strerror(error));
         return EXIT_ANSWERED;
     }
@@ -204,8 +206,8 @@ static int deliver(const struct report *r, json_t *all)
         view_print_json(stdout, json_pack("{s:o, s:I, s:O}", "file", view_text_json(r->path),
                                           "nodes", (json_int_t)n, "incomplete", incomplete));
     else
-        printf("%s has the report on %zu node%s. It names nodes and entities: read it before you "
-               "pass it on\n",
+        printf("%s contains the report for %zu node%s. It names nodes and entities; review it "
+               "before sharing\n",
                r->path, n, output_s(n));
     json_decref(incomplete);
     return EXIT_OK;
@@ -236,8 +238,8 @@ int command_report(int argc, char **argv)
     int n;
     const struct option options[] = {
         FLAG_OPTION("app-text", &r.app_text,
-                    "also what entities log, what workers print and why they\n"
-                    "crash: that may have secrets of the application"),
+                    "include entity logs, worker output and crash reasons,\n"
+                    "which may contain application secrets"),
         {0},
     };
     const struct usage usage = USAGE("report", "[OPTION]... [FILE]", 0, 1, &common, options);

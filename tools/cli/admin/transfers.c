@@ -139,16 +139,15 @@ static int look_transfers(struct watch *watch, struct troupe_client *client, FIL
 int command_transfers(int argc, char **argv)
 {
     static const char about[] =
-        "Shows the partitions that move from node to node: what is left (LEFT, with their entities "
-        "in\n"
-        "memory and their estimated size), for how long at the pace of the node that gives (ETA), "
-        "and\n"
-        "what is under way just now, in which phase.\n"
-        "Asks every live member; --timeout is for each.";
+        "Shows the progress of partition transfers between nodes: the partitions left, their\n"
+        "loaded entities and estimated size, the estimated time, and the current phase. Queries\n"
+        "every live node; --timeout applies to each.\n"
+        "\n"
+        "Example:\n"
+        "  troupe transfers --watch";
     static const char epilogue[] =
-        "Exit codes: 0 OK, and when Ctrl-C ends --watch; 1 the answer was an error, or the node is "
-        "too\n"
-        "old; 2 wrong usage; 3 no answer.";
+        "Exit codes: 0 success, or Ctrl-C with --watch; 1 error reply, or the node is too old;\n"
+        "2 usage error; 3 no reply.";
     struct pace pace = {0};
     struct watch watch = {
         .usage = {.command = "transfers", .about = about, .epilogue = epilogue},
@@ -184,13 +183,15 @@ static int look_plan(struct watch *watch, struct troupe_client *client, FILE *ou
 int command_rebalance(int argc, char **argv)
 {
     static const char about[] =
-        "Shows what is to move: by pairs of nodes, how many partitions, and how many entities in\n"
-        "memory move with them. It changes nothing: partitions move by themselves when nodes come, "
-        "go\n"
-        "or drain, or weights change.";
+        "Shows how many partitions and loaded entities will move between each pair of nodes.\n"
+        "The command changes nothing: partitions move automatically when nodes join, leave or\n"
+        "drain, or when weights change.\n"
+        "\n"
+        "Example:\n"
+        "  troupe rebalance --plan";
     static const char epilogue[] =
-        "Exit codes: 0 OK; 1 the answer was an error, or the node is too old; 2 wrong usage; 3 no\n"
-        "answer.";
+        "Exit codes: 0 success; 1 error reply, or the node is too old; 2 usage error; 3 no\n"
+        "reply.";
     bool plan = false;
     struct watch watch = {
         .usage = {.command = "rebalance",
@@ -201,14 +202,15 @@ int command_rebalance(int argc, char **argv)
         .look = look_plan,
     };
     const struct option options[] = {
-        FLAG_OPTION("plan", &plan, "show it"),
+        FLAG_OPTION("plan", &plan, "show the pending moves (required)"),
         {0},
     };
     int rc = watch_parse(&watch, options, argc, argv);
     if (rc != OPTIONS_GO_ON)
         return rc;
     if (!plan)
-        return usage_error("rebalance", "partitions move by themselves, nothing needs to be begun; "
-                                        "--plan shows what is to move");
+        return usage_error(
+            "rebalance",
+            "partitions are rebalanced automatically; use --plan to see the pending moves");
     return watch_look(&watch);
 }

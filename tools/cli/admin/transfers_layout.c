@@ -126,13 +126,13 @@ static void print_sum(FILE *out, const struct transfers_view *v, const struct tr
     char a[OUTPUT_NUMBER_BYTES], b[OUTPUT_NUMBER_BYTES], c[OUTPUT_NUMBER_BYTES];
     char took[DURATION_TEXT_BYTES];
     if (sum->pending == 0)
-        fprintf(out, "nothing moves, and nothing is to move\n");
+        fprintf(out, "no transfers are active or pending\n");
     else
-        fprintf(out, "%s partitions with %s entities in memory (%s) are to move",
+        fprintf(out, "%s partitions with %s entities in memory (%s) to move",
                 output_number(sum->pending, a), output_number(sum->entities, b),
                 output_bytes(sum->bytes, c));
     if (sum->pending != 0 && v->per_s > 0)
-        fprintf(out, ": at %.0f a second, for %s", v->per_s,
+        fprintf(out, ": %.0f per second, %s left", v->per_s,
                 duration_text((uint64_t)(1000 * (double)sum->pending / v->per_s), took));
     if (sum->pending != 0)
         putc('\n', out);
@@ -145,7 +145,7 @@ static void print_moved(FILE *out, const struct transfers_sum *sum)
             output_number(sum->moved, a), output_number(sum->moved_entities, b),
             output_bytes(sum->moved_bytes, c), (double)sum->freeze_max_us / 1000);
     if (sum->aborted != 0)
-        fprintf(out, "             %s batches could not move at once, and stayed for a while\n",
+        fprintf(out, "             %s batches could not move and were postponed\n",
                 output_number(sum->aborted, a));
 }
 
@@ -155,7 +155,7 @@ static void print_silent(FILE *out, const struct transfers_view *v)
     for (size_t i = 0; i < v->silent_n; i++) {
         snprintf(name, sizeof name, "%.120s", v->silent[i]);
         terminal_clean(name);
-        fprintf(out, "%-13s%s did not tell what it gives\n", i == 0 ? "note" : "", name);
+        fprintf(out, "%-13s%s did not report its transfers\n", i == 0 ? "note" : "", name);
     }
 }
 
@@ -163,7 +163,7 @@ void transfers_layout(FILE *out, const struct transfers_view *v)
 {
     static const struct table_column columns[] = {
         {"FROM", false}, {"TO", false},       {"LEFT", true},   {"ENTITIES", true}, {"BYTES", true},
-        {"ETA", true},   {"UNDER WAY", true}, {"PHASE", false}, {"AGE", true},
+        {"ETA", true},   {"IN FLIGHT", true}, {"PHASE", false}, {"AGE", true},
     };
     struct table table;
     size_t lines = 0;
@@ -281,11 +281,11 @@ void plan_layout(FILE *out, const struct transfers_view *v, const Troupe__Rpc__R
     struct plan_line *lines = make_plan(v, r, &n);
     members_headline(out, v->asked);
     if (lines != NULL && n == 0)
-        fprintf(out, "nothing is to move: all partitions are where the ring wants them\n");
+        fprintf(out, "nothing to move: all partitions are on their target nodes\n");
     table_init(&table, columns, sizeof columns / sizeof columns[0]);
     table.out_of_memory = lines == NULL;
     for (size_t i = 0; lines != NULL && i < n; i++) {
-        table_cell(&table, "%s", lines[i].from == NULL ? "(nobody)" : lines[i].from);
+        table_cell(&table, "%s", lines[i].from == NULL ? "(none)" : lines[i].from);
         table_cell(&table, "%s", lines[i].to);
         table_number(&table, lines[i].partitions);
         if (lines[i].known)
@@ -296,8 +296,10 @@ void plan_layout(FILE *out, const struct transfers_view *v, const Troupe__Rpc__R
     if (n > 0 || lines == NULL) {
         putc('\n', out);
         table_print(&table, out);
-        fprintf(out, "\nThis happens by itself: nothing needs to be done. `troupe transfers "
-                     "--watch` shows it.\n");
+        fprintf(
+            out,
+            "\n"
+            "These partitions move automatically. Follow them with `troupe transfers --watch`.\n");
     }
     table_close(&table);
     free(lines);

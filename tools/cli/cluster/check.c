@@ -12,19 +12,20 @@
 enum { DEFAULT_TIMEOUT_MS = 5000, AGAIN_MS = 1000, SHOWN_MAX = 20 };
 
 static const char about[] =
-    "Asks every live member what it knows of the members, the ring and the owners of the "
-    "partitions,\n"
-    "and one of them what the store says; names every difference: nodes that do not agree, and\n"
-    "partitions whose owner is gone, or is another one than a node believes; and what the store "
-    "does\n"
-    "not do for a node. What is seen is looked at again after 1 s, and told when it is still so.\n"
-    "--timeout is for each node.";
+    "Checks that all live nodes agree with each other and with the store on the members,\n"
+    "the ring and the partition owners. Also reports unreachable nodes, partitions without\n"
+    "a live owner, and failing store operations.\n"
+    "\n"
+    "Brief differences are normal while partitions move, so only those that are still\n"
+    "present after 1 s are reported. --timeout applies to each node.\n"
+    "\n"
+    "Example:\n"
+    "  troupe check";
 
 static const char epilogue[] =
-    "Exit codes: 0 no differences; 1 the answer was an error, or the node is too old, or nodes "
-    "agree\n"
-    "and cannot use their store; 2 wrong usage;\n"
-    "3 no answer, of all or of some; 4 differences.";
+    "Exit codes: 0 no differences; 1 error reply, the node is too old, or only store\n"
+    "operations fail; 2 usage error; 3 no reply from some or all nodes; 4 differences\n"
+    "found.";
 
 /* A look at all nodes. */
 struct look {
@@ -102,7 +103,8 @@ static void show(const struct look *l, FILE *out)
     for (size_t i = 0; i < l->survey.view.nodes_n; i++) {
         const struct cluster_node *n = &l->survey.nodes[i];
         if (n->status != NULL && n->status->lacks[0] != '\0')
-            fprintf(out, "%s takes no partitions: %s; `troupe kinds`\n", n->name, n->status->lacks);
+            fprintf(out, "%s takes no partitions: %s; see `troupe kinds`\n", n->name,
+                    n->status->lacks);
     }
     for (size_t i = 0; i < f->n; i++) {
         bool first = i == 0 || f->all[i - 1].type != f->all[i].type;
@@ -111,7 +113,7 @@ static void show(const struct look *l, FILE *out)
         if (of_type <= SHOWN_MAX)
             fprintf(out, "%s\n", f->all[i].text);
         else if (last)
-            fprintf(out, "and %s more like the last; --json shows all\n",
+            fprintf(out, "and %s more of this type; --json shows all\n",
                     output_number(of_type - SHOWN_MAX, number));
     }
 }

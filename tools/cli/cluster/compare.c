@@ -79,8 +79,8 @@ static void judge_health(struct review *c, const struct compare_node *n)
 {
     for (size_t i = 0; n->status != NULL && i < n->status->n_store_troubles; i++) {
         const Troupe__Rpc__StoreTrouble *t = n->status->store_troubles[i];
-        find(c, FINDING_STORE, PARTITION_NONE, n->name, "%.80s: %.80s does not work: %.160s",
-             n->name, t->doing, t->why);
+        find(c, FINDING_STORE, PARTITION_NONE, n->name, "%.80s: %.80s is failing: %.160s", n->name,
+             t->doing, t->why);
     }
 }
 
@@ -145,19 +145,17 @@ static void judge_store(struct review *c)
             find(c, FINDING_UNOWNED, (uint32_t)pid, "", "partition %zu: it has no owner", pid);
         else if (strcmp(row->state, "active") != 0)
             find(c, FINDING_DEAD, (uint32_t)pid, row->name,
-                 "partition %zu: its owner %.80s is %.20s, and nobody has taken it over", pid,
+                 "partition %zu: its owner %.80s is %.20s, and no node has taken over", pid,
                  row->name, row->state);
         else if (!stands(s, pid))
             find(c, FINDING_DEAD, (uint32_t)pid, row->name,
-                 "partition %zu: its owner is an earlier run of %.80s, which has not taken it up "
-                 "again",
+                 "partition %zu: its owner is an earlier run of %.80s, which has not reclaimed it",
                  pid, row->name);
     }
     for (size_t i = 0; i < s->n_nodes; i++)
         if (s->nodes[i]->expired && strcmp(s->nodes[i]->state, "active") == 0)
             find(c, FINDING_EXPIRED, PARTITION_NONE, s->nodes[i]->name,
-                 "%.80s has not renewed its lease in time, and nobody has evicted it",
-                 s->nodes[i]->name);
+                 "%.80s has an expired lease and has not been evicted", s->nodes[i]->name);
 }
 
 /* ---- the nodes against the store ---- */
@@ -167,12 +165,12 @@ static void compare_view(struct review *c, const struct compare_node *n, size_t 
     const Troupe__Rpc__Owners *s = c->store;
     const char *owner = row_of(s, pid)->name;
     uint32_t at = n->ring->owner[pid];
-    const char *believed = at == 0 ? "nobody" : n->ring->nodes[at - 1];
+    const char *believed = at == 0 ? "none" : n->ring->nodes[at - 1];
     if (at != 0 && strcmp(owner, believed) == 0 && s->epoch[pid] == n->ring->epoch[pid])
         return;
     find(c, FINDING_VIEW, (uint32_t)pid, n->name,
-         "partition %zu: the store says %.80s@%" PRIu64 ", %.80s believes %.80s@%" PRIu64, pid,
-         owner, s->epoch[pid], n->name, believed, n->ring->epoch[pid]);
+         "partition %zu: the store has %.80s@%" PRIu64 ", %.80s has %.80s@%" PRIu64, pid, owner,
+         s->epoch[pid], n->name, believed, n->ring->epoch[pid]);
 }
 
 static void compare_views(struct review *c)
@@ -182,8 +180,8 @@ static void compare_views(struct review *c)
         const struct compare_node *n = &c->nodes[i];
         if (has_view(n) && n->ring->n_owner != s->n_owner)
             find(c, FINDING_CONSTANTS, PARTITION_NONE, n->name,
-                 "%.80s counts %zu partitions, the store %zu: they are not of one cluster", n->name,
-                 n->ring->n_owner, s->n_owner);
+                 "%.80s has %zu partitions, the store %zu: they belong to different clusters",
+                 n->name, n->ring->n_owner, s->n_owner);
     }
     for (size_t pid = 0; pid < s->n_owner; pid++) {
         for (size_t i = 0; i < c->nodes_n && stands(s, pid); i++)

@@ -5,7 +5,7 @@
 
 enum { PEERS_SHOWN = 8 };
 
-static const char NO_TRAIL[] = "none; if its process is killed, what it has not saved is lost";
+static const char NO_TRAIL[] = "none; unsaved changes are lost if the process is killed";
 
 /* Prints "node-2 for 683 partitions, node-3 for 682". */
 static void print_backups(FILE *out, const Troupe__Rpc__NodeCopies *c)
@@ -32,7 +32,7 @@ static void print_held(FILE *out, const Troupe__Rpc__NodeCopies *c)
             output_bytes(c->held_bytes_max, max));
     for (size_t i = 0, n = 0; i < c->n_peers; i++)
         if (c->peers[i]->held > 0 && n++ < PEERS_SHOWN)
-            fprintf(out, "%s %s record%s of %s", n == 1 ? ":" : ",",
+            fprintf(out, "%s %s record%s from %s", n == 1 ? ":" : ",",
                     output_number(c->peers[i]->held, number), output_s(c->peers[i]->held),
                     c->peers[i]->node);
     putc('\n', out);

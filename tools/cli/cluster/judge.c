@@ -215,7 +215,7 @@ static void judge_views(struct review *c)
         list_groups(c->view, members_hash, groups);
         reason(c,
                "the nodes do not agree on who is a member: %s; compare `troupe members --node "
-               "ADDR` of them",
+               "ADDR` for each",
                groups);
     }
     if (!v->ring_agrees) {
@@ -226,8 +226,8 @@ static void judge_views(struct review *c)
         v->code = EXIT_DISAGREED;
     if (c->view->expected > c->view->nodes_n)
         reason(c,
-               "%" PRIu32 " nodes are expected, and %zu live: start the missing ones, or expect "
-               "fewer (--expect-nodes)",
+               "expected %" PRIu32
+               " nodes, found %zu live: start the missing nodes or lower --expect-nodes",
                c->view->expected, c->view->nodes_n);
 }
 
@@ -243,16 +243,14 @@ static void judge_owners(struct review *c)
         critical(c, "partitions without an owner: %s (calls to their entities wait)",
                  output_number(counts.unowned, number));
     if (counts.moving != 0)
-        reason(c, "partitions that are moving: %s (they are with another node than the ring wants)",
+        reason(c, "partitions that are moving: %s (not yet on their target nodes)",
                output_number(counts.moving, number));
     else if (counts.unowned == 0 && !agree(v, owners_hash))
-        reason(c, "the nodes do not agree on who owns the partitions: some have not heard the "
-                  "latest yet");
+        reason(c, "the nodes do not agree on who owns the partitions: some are not up to date yet");
     else if (counts.unowned == 0 && !adds_up(v, &owned))
         critical(c,
-                 "the nodes own %s of %s partitions in all: calls to the others' entities fail, or "
-                 "two nodes answer them; `troupe check` shows which, and a restart of the nodes "
-                 "that it names puts it right",
+                 "the nodes own %s of %s partitions in total: some calls fail or are served by two "
+                 "nodes; run `troupe check` and restart the nodes that it lists",
                  output_number(owned, number), output_number(v->asked->partitions, whole));
 }
 
@@ -265,9 +263,9 @@ static void judge_waits(struct review *c)
         const Troupe__Rpc__Waiting *w = s->waits[i];
         if (w->partitions > 0)
             critical(c,
-                     "%s partitions wait for %s, which is silent, and may serve them without the "
-                     "store, for at most %s: start it again, or, if it is gone for good, `troupe "
-                     "evict %s`",
+                     "%s partitions wait for %s, which is unresponsive but may still serve them "
+                     "without the store, for at most %s: restart it or, if it is permanently gone, "
+                     "run `troupe evict %s`",
                      output_number(w->partitions, number), w->node, duration_text(w->left_ms, left),
                      w->node);
     }
@@ -310,27 +308,27 @@ static void judge_earlier_version(struct review *c, const struct cluster_node *n
     if (is_drained(n))
         note(c,
              "%s: drained by an operator, %" PRIu32
-             " partitions left; `troupe drain --cancel %s` takes it back",
+             " partitions left; undo with `troupe drain --cancel %s`",
              n->name, s->partitions_owned, n->name);
     else if (strcmp(s->state, "serving") != 0)
-        critical(c, "%s: it does not serve; it is %s", n->name, s->state);
+        critical(c, "%s: not serving; it is %s", n->name, s->state);
     for (size_t i = 0; i < s->n_waits; i++)
         if (s->waits[i]->partitions == 0)
             reason(c,
-                   "%s: it waits for an earlier run of its name, at %s, which may live, for at "
-                   "most %s: stop that one, or, if it is gone for good, `troupe evict %s`",
+                   "%s: waiting for an earlier run with the same name at %s, which may be alive, "
+                   "for at most %s: stop it or, if it is permanently gone, run `troupe evict %s`",
                    n->name, s->waits[i]->address, duration_text(s->waits[i]->left_ms, time),
                    n->name);
     if (s->lacks[0] != '\0')
-        reason(c, "%s: it takes no partitions: %s; `troupe kinds` shows who has what", n->name,
-               s->lacks);
+        reason(c, "%s: it takes no partitions: %s; see `troupe kinds`", n->name, s->lacks);
     for (size_t i = 0; i < s->n_kinds_closed; i++)
-        reason(c, "%s: kind %s is not open, for other nodes lack it: `troupe kinds`", n->name,
-               s->kinds_closed[i]);
+        reason(c,
+               "%s: kind %s is not open because it is missing on other nodes: see `troupe kinds`",
+               n->name, s->kinds_closed[i]);
     for (size_t i = 0; i < s->n_kinds_held; i++)
-        critical(c, "%s: it refuses calls of kind %s", n->name, s->kinds_held[i]);
+        critical(c, "%s: it rejects calls to kind %s", n->name, s->kinds_held[i]);
     for (size_t i = 0; i < s->n_store_troubles; i++)
-        critical(c, "%s: %s does not work, for %s: %s", n->name, s->store_troubles[i]->doing,
+        critical(c, "%s: %s is failing (for %s): %s", n->name, s->store_troubles[i]->doing,
                  duration_text(s->store_troubles[i]->for_ms, time), s->store_troubles[i]->why);
     if (!s->store_ok && s->n_store_troubles == 0)
         critical(c, "%s: it cannot use its store: %s", n->name,
@@ -338,14 +336,14 @@ static void judge_earlier_version(struct review *c, const struct cluster_node *n
     for (size_t i = 0; i < s->n_strains; i++)
         reason(c, "%s: %s", n->name, s->strains[i]);
     if (s->crowded[0] != '\0')
-        note(c, "%s: %s is hot: up to %s calls have waited for it at a time", n->name, s->crowded,
+        note(c, "%s: %s is hot: up to %s calls were queued for it", n->name, s->crowded,
              output_number(s->mailbox_highest, number));
     if (s->security[0] != '\0')
         note(c, "%s: %s", n->name, s->security);
     if (s->entities_quarantined != 0)
         note(c,
-             "%s: %" PRIu64 " %s in quarantine, after crashes or for rows that make no state: see "
-             "`troupe quarantine`",
+             "%s: %" PRIu64
+             " %s in quarantine because of crashes or invalid rows: see `troupe quarantine`",
              n->name, s->entities_quarantined,
              s->entities_quarantined == 1 ? "entity is" : "entities are");
 }
@@ -354,10 +352,10 @@ static void judge_answer(struct review *c, const struct cluster_node *n)
 {
     const Troupe__Rpc__NodeStatus *s = n->status;
     if (strcmp(s->name, n->name) != 0)
-        reason(c, "%s: at its address %s there is %s", n->name, n->address, s->name);
+        reason(c, "%s: its address %s is used by %s", n->name, n->address, s->name);
     else if (strcmp(s->cluster_uid, c->view->asked->cluster_uid) != 0)
-        reason(c, "%s: it is of another cluster, %s (%s): its store is not the others' store",
-               n->name, s->cluster, s->cluster_uid);
+        reason(c, "%s: it belongs to another cluster, %s (%s), and uses a different store", n->name,
+               s->cluster, s->cluster_uid);
     for (size_t i = 0; i < s->n_troubles; i++)
         pass_on(c, n->name, s->troubles[i]);
     if (!s->diagnoses)
@@ -383,9 +381,9 @@ static void judge_state(struct review *c, const struct cluster_node *n)
     if (strcmp(n->state, "active") == 0 || is_drained(n) || lacks || strcmp(own, "suspended") == 0)
         return; /* it is well, or judge_answer has told */
     if (strcmp(n->state, "suspended") == 0 && strcmp(own, "serving") == 0)
-        reason(c, "%s: it was without a lease, and gets its partitions back", n->name);
+        reason(c, "%s: it is recovering its partitions after losing its lease", n->name);
     else if (strcmp(n->state, "suspended") == 0)
-        reason(c, "%s: it is without a lease", n->name);
+        reason(c, "%s: it has no lease", n->name);
     else
         reason(c, "%s: it is %s", n->name, n->state);
 }
@@ -436,9 +434,9 @@ static void judge_missing(struct review *c)
         if (m != NULL && strcmp(m->state, "dead") == 0)
             duration_text(m->state_age_ms, age);
         reason(c,
-               "%s: it is missing%s%s%s%s: start it again, or, if it is gone for good, `troupe "
+               "%s: it is missing%s%s%s%s: restart it or, if it is permanently gone, run `troupe "
                "evict %s`",
-               name, age[0] == '\0' ? "" : ", for ", age,
+               name, age[0] == '\0' ? "" : " for ", age,
                death[0] == '\0' ? "" : "; it died: ", death, name);
     }
 }
@@ -465,15 +463,15 @@ static void note_the_gone(struct review *c)
     for (size_t i = 0; m != NULL && i < m->n_members; i++) {
         const Troupe__Rpc__OwnerNode *row = row_of(c->view, m->members[i]->name);
         if (strcmp(m->members[i]->state, "left") == 0)
-            note(c, "%s: it was stopped %s ago, and is not back", m->members[i]->name,
+            note(c, "%s: it was stopped %s ago and has not restarted", m->members[i]->name,
                  duration_text(m->members[i]->state_age_ms, age));
         bool told = row != NULL && strcmp(row->state, "active") != 0;
         if (strcmp(m->members[i]->state, "dead") == 0 && !told)
             note(c, "%s: dead for %s%s", m->members[i]->name,
                  duration_text(m->members[i]->state_age_ms, age),
                  row == NULL ? ""
-                             : ", but not evicted yet. If that lasts, see its log: its guardian "
-                               "keeps the lease while it writes unsaved changes");
+                             : ", but not evicted yet. If this persists, check its log: its "
+                               "guardian keeps the lease while it writes unsaved changes");
     }
 }
 
@@ -482,8 +480,8 @@ static void note_the_old(struct review *c)
     for (size_t i = 0; i < c->view->nodes_n; i++)
         if (is_too_old(&c->view->nodes[i]))
             note(c,
-                 "%s: its version, %s, does not tell about its cluster, so that only the node "
-                 "itself was judged; upgrade it",
+                 "%s: version %s does not report cluster status, so only this node was checked; "
+                 "upgrade it",
                  c->view->nodes[i].name, c->view->nodes[i].status->version);
 }
 

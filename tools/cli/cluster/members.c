@@ -5,19 +5,19 @@
 enum { DEFAULT_TIMEOUT_MS = 2000, WATCH_MS = 1000 };
 
 static const char about[] =
-    "Shows the members of the cluster, as one of them sees it: whether "
-    "they are there (up, suspect,\n"
-    "down), what they do (joining, active, draining, suspended, left, dead) and for "
-    "how long, their shares of\n"
-    "the partitions now (OWNED) and as the ring proposes (RING), entities "
-    "in memory, zone, weight,\n"
-    "version, address. * is the node that answered.";
+    "Lists the cluster's nodes with their presence, state, current (OWNED) and target\n"
+    "(RING) share of the partitions, loaded entities, zone, weight, version and address.\n"
+    "The list comes from one node, marked with `*`. For a health check, use\n"
+    "`troupe status`.\n"
+    "\n"
+    "Example:\n"
+    "  troupe members --watch";
 
 static const char epilogue[] =
-    "With --watch it goes on when the node is away, and asks the other members then.\n\n"
-    "Exit codes: 0 OK, and when Ctrl-C ends --watch; 1 the answer was an error, or the node is "
-    "too\n"
-    "old; 2 wrong usage; 3 no answer. `troupe status` judges.";
+    "With --watch, the command switches to another member if the node becomes unreachable.\n"
+    "\n"
+    "Exit codes: 0 success, or Ctrl-C with --watch; 1 error reply, or the node is too old;\n"
+    "2 usage error; 3 no reply.";
 
 static int look(struct watch *watch, struct troupe_client *client, FILE *out, FILE *errors)
 {

@@ -24,7 +24,7 @@ static void ask_node(void *data, size_t i, struct troupe_client *client)
     const struct question *q = a->question;
     struct answer *answer = &a->answers[i];
     if (client == NULL)
-        snprintf(answer->view.message, sizeof answer->view.message, "its address is of no use");
+        snprintf(answer->view.message, sizeof answer->view.message, "its address is invalid");
     else
         answer->message = view_call(client, q->method, q->payload, q->answer, a->common->timeout_ms,
                                     &answer->view);
@@ -33,7 +33,7 @@ static void ask_node(void *data, size_t i, struct troupe_client *client)
 static void complain(const struct asking *a, const char *node, const char *why)
 {
     if (!a->common->json)
-        fprintf(stderr, "%s does not tell: %s\n", node, why);
+        fprintf(stderr, "request to %s failed: %s\n", node, why);
     if (a->failed != NULL)
         json_array_append_new(a->failed, json_pack("{s:o, s:o}", "node", view_text_json(node),
                                                    "why", view_text_json(why)));

@@ -5,14 +5,18 @@
 enum { DEFAULT_TIMEOUT_MS = 5000, WATCH_MS = 1000, STORE_MS = 1000 };
 
 static const char about[] =
-    "Shows how many partitions every node owns now (OWNED) and as the ring proposes (RING), how\n"
-    "many it has to give and to get for that, and for how many it is proposed as the backup "
-    "(BACKUPS)\n"
-    "and counts as such (PAIRED, once there are calls at level replica).";
+    "Shows how many partitions each node owns (OWNED), how many the hash ring assigns to it\n"
+    "(RING), and how many must move. Also counts the partitions for which the node is the\n"
+    "proposed backup (BACKUPS) and, after calls at ack level replica, the active one\n"
+    "(PAIRED). For a health check, use `troupe status`.\n"
+    "\n"
+    "Examples:\n"
+    "  troupe ring\n"
+    "  troupe ring --partitions";
 
-static const char epilogue[] = "Exit codes: 0 OK, and when Ctrl-C ends --watch; 1 the answer was "
-                               "an error, or the node is too\n"
-                               "old; 2 wrong usage; 3 no answer. `troupe status` judges.";
+static const char epilogue[] =
+    "Exit codes: 0 success, or Ctrl-C with --watch; 1 error reply, or the node is too old;\n"
+    "2 usage error; 3 no reply.";
 
 struct ring_options {
     bool partitions;

@@ -109,10 +109,9 @@ static void print_summary(FILE *out, const Troupe__Rpc__Members *members,
     struct ring_counts counts = ring_count(r, members);
     fprintf(out, "%s partitions", output_number(r->n_owner, partitions));
     if (counts.unowned == 0 && counts.moving == 0)
-        fprintf(out, ": all are where the ring wants them");
+        fprintf(out, ": all on their target nodes");
     if (counts.moving != 0)
-        fprintf(out, ", %s to move to where the ring wants them",
-                output_number(counts.moving, number));
+        fprintf(out, ", %s to move to their target nodes", output_number(counts.moving, number));
     if (counts.unowned != 0)
         fprintf(out, ", %s WITHOUT AN OWNER", output_number(counts.unowned, number));
     fputs("\n\n", out);

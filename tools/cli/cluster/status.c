@@ -10,19 +10,19 @@
 enum { DEFAULT_TIMEOUT_MS = 2000, WATCH_MS = 2000, AGREE_MS = 2000 };
 
 static const char about[] =
-    "Asks a node, and every live member that it lists, how they are doing, and judges: HEALTHY, "
-    "or\n"
-    "DEGRADED and why. Of a lone node, or with --one, it tells more: store, entities, calls,\n"
-    "persistence. --timeout is for each node.";
+    "Checks the health of the cluster and prints HEALTHY, or DEGRADED with the reasons.\n"
+    "Queries every live node at its advertised address; --timeout applies to each. For a\n"
+    "single node, or with --one, also shows details of the store, entities, calls and\n"
+    "persistence. docs/reference/cli-output.md explains the columns and the reasons.\n"
+    "\n"
+    "Examples:\n"
+    "  troupe status\n"
+    "  troupe status --nagios --expect-nodes 3";
 
 static const char epilogue[] =
-    "Exit codes: 0 healthy; 1 degraded: a node does not answer, does not serve or cannot use\n"
-    "its store, is slow, is suspect, comes or goes, or partitions are unowned or moving (or the "
-    "answer\n"
-    "was an error); 2 wrong usage; 3 no answer; 4 the nodes do not agree on the members or on the\n"
-    "ring. With --watch: of the last look. With --nagios: 0 OK; 1 degraded; 2 calls fail, or "
-    "nobody\n"
-    "answers; 3 unknown.";
+    "Exit codes: 0 healthy; 1 degraded, or error reply; 2 usage error; 3 no reply; 4 the\n"
+    "nodes disagree on the members or the ring. With --watch: the code of the last check.\n"
+    "With --nagios: 0 OK; 1 degraded; 2 calls fail or no node replies; 3 unknown.";
 
 struct status_options {
     bool one, nagios;
@@ -91,20 +91,20 @@ int command_status(int argc, char **argv)
         .last_code = true,
     };
     const struct option options[] = {
-        FLAG_OPTION("one", &own.one, "only the node that is asked, and more about it"),
+        FLAG_OPTION("one", &own.one, "show details of the connected node only"),
         NUMBER_OPTION("expect-nodes", &own.expected, 1, 100000, "N",
-                      "degraded if fewer nodes live"),
+                      "report DEGRADED if fewer than N nodes are live"),
         FLAG_OPTION("nagios", &own.nagios,
-                    "one line with performance data, and the exit codes of\n"
-                    "monitoring plug-ins: 0 OK, 1 warning, 2 critical, 3 unknown"),
+                    "print one line with performance data, and use Nagios\n"
+                    "exit codes: 0 OK, 1 warning, 2 critical, 3 unknown"),
         OPTION_WATCH(&watch, WATCH_MS, "2 s"),
         {0},
     };
     int rc = watch_parse(&watch, options, argc, argv);
     if (rc == OPTIONS_GO_ON && own.nagios && (watch.common.json || watch.every_ms != 0))
-        rc = usage_error("status", "--nagios goes with neither --json nor --watch");
+        rc = usage_error("status", "--nagios cannot be combined with --json or --watch");
     else if (rc == OPTIONS_GO_ON && own.one && own.expected != 0)
-        rc = usage_error("status", "--expect-nodes counts the whole cluster: leave out --one");
+        rc = usage_error("status", "--expect-nodes cannot be combined with --one");
     else if (rc == OPTIONS_GO_ON)
         rc = watch_look(&watch);
     bool asked = own.looked || rc == EXIT_OK; /* --help is no error */

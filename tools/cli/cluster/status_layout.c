@@ -78,7 +78,7 @@ void status_layout(FILE *out, const Troupe__Rpc__NodeStatus *s)
     line(out, "calls", "%s/s; %s so far, %s failed, %s waiting for a commit; %s crashes, %s slow",
          n(s->calls_per_s).text, n(s->calls).text, n(s->calls_failed).text,
          n(s->replies_gated).text, n(s->crashes).text, n(s->slow_callbacks).text);
-    line(out, "persistence", "lag %s; %s rows saved, %s loaded, %s saves under way",
+    line(out, "persistence", "lag %s; %s rows saved, %s loaded, %s saves in flight",
          duration_text(s->persist_lag_ms, lag), n(s->rows_saved).text, n(s->rows_loaded).text,
          n(s->saves_in_flight).text);
     copies_layout(out, s);
@@ -86,6 +86,6 @@ void status_layout(FILE *out, const Troupe__Rpc__NodeStatus *s)
         line(out, "plans", "%s reminders done, %s durable messages executed; %s entities overdue",
              n(s->reminders).text, n(s->messages).text, n(s->overdue).text);
     if (s->entities_warmed > 0 || s->partitions_to_warm > 0)
-        line(out, "warming", "%s entities loaded before they were called; %s partitions to look at",
+        line(out, "warming", "%s entities preloaded; %s partitions left to scan",
              n(s->entities_warmed).text, n(s->partitions_to_warm).text);
 }

@@ -113,7 +113,7 @@ static void list_members(struct survey *s, const Troupe__Rpc__Members *members)
             .suspect = m->suspect,
             .self = m->self,
             .status = m->self ? s->first.status : NULL,
-            .why = "it was not asked",
+            .why = "it was not queried",
         };
     }
 }

@@ -231,7 +231,7 @@ static int show(const struct answers *a, const struct top *top, FILE *out)
         if (m > 0)
             show_methods(all, m < LIMIT_METHODS ? m : LIMIT_METHODS, out);
         if (entities == 0)
-            fprintf(out, "No entity has been called just now.\n");
+            fprintf(out, "No entities were called recently.\n");
     }
     free(rows);
     free(all);
@@ -265,7 +265,7 @@ static int tell(const struct watch *watch, const struct answers *a, FILE *out, F
     else
         rc = show(a, watch->data, out);
     if (silent > 0)
-        fprintf(errors, "%zu node%s did not tell: %s\n", silent, output_s(silent), a->why);
+        fprintf(errors, "%zu node%s did not report: %s\n", silent, output_s(silent), a->why);
     return silent > 0 ? EXIT_ANSWERED : rc;
 }
 
@@ -312,12 +312,15 @@ static int look(struct watch *watch, struct troupe_client *client, FILE *out, FI
 int command_top(int argc, char **argv)
 {
     static const char about[] =
-        "Shows which entities, and which methods, cost most: calls per second, how much of a\n"
-        "processor their handlers take, the mean time of a call, and the bytes that come and go.\n"
-        "The figures are of the last seconds. Nodes count them only while somebody asks.";
+        "Shows the busiest entities and methods: calls per second, the share of a CPU that\n"
+        "their handlers use, mean time per call, and traffic. Values are averages over the last\n"
+        "few seconds. Nodes collect them only on demand, so the first output takes a second.\n"
+        "\n"
+        "Example:\n"
+        "  troupe top --by calls --watch";
     static const char epilogue[] =
-        "Exit codes: 0 OK; 1 the answer was an error, or a node does not "
-        "tell; 2 wrong usage; 3 no answer.";
+        "Exit codes: 0 success; 1 error reply, or no data from a node; 2 usage error; 3 no\n"
+        "reply.";
     struct top top = {.limit = LIMIT_DEFAULT};
     struct watch watch = {
         .usage = {.command = "top", .about = about, .epilogue = epilogue},
@@ -326,9 +329,9 @@ int command_top(int argc, char **argv)
         .data = &top,
     };
     const struct option options[] = {
-        CHOICE_OPTION("by", &top.by, by_names, "WHAT",
-                      "what comes first: time (default), calls or bytes"),
-        NUMBER_OPTION("limit", &top.limit, 1, LIMIT_MAX, "N", "so many entities (default 20)"),
+        CHOICE_OPTION("by", &top.by, by_names, "WHAT", "sort order (default: time)"),
+        NUMBER_OPTION("limit", &top.limit, 1, LIMIT_MAX, "N",
+                      "number of entities to show, 1 to 100 (default 20)"),
         OPTION_WATCH(&watch, WATCH_MS, "2 s"),
         {0},
     };

@@ -6,20 +6,23 @@
 enum { DEFAULT_TIMEOUT_MS = 2000, WATCH_MS = 1000 };
 
 static const char about[] =
-    "Shows for each node how many topics somebody wants there, how many of them live there, what\n"
-    "waits for news, how many events a second are published on topics that live there, and how old "
-    "the\n"
-    "news are that it has from other nodes. Up to 500 ms are usual.";
+    "Shows topic activity for each node: topics in use, topics that it hosts, topics being\n"
+    "watched, events published per second, and the delay of updates from other nodes. A\n"
+    "delay of up to 500 ms is normal.\n"
+    "\n"
+    "Example:\n"
+    "  troupe topics --watch";
 
-static const char epilogue[] = "Exit codes: 0 OK; 1 the answer was an error, or a node does not "
-                               "answer; 2 wrong usage; 3 no answer.";
+static const char epilogue[] =
+    "Exit codes: 0 success; 1 error reply, or no data from a node; 2 usage error; 3 no\n"
+    "reply.";
 
 static void show_node(struct table *table, const struct cluster_node *node)
 {
     const Troupe__Rpc__NodeTopics *t = node->status == NULL ? NULL : node->status->topics;
     table_cell(table, "%s", node->name);
     if (t == NULL) {
-        table_cell(table, "%s", node->status == NULL ? "no answer" : "too old to tell");
+        table_cell(table, "%s", node->status == NULL ? "no answer" : "node too old");
         return;
     }
     const uint64_t figures[] = {t->known, t->owned, t->watched, t->published_per_s};
@@ -30,9 +33,9 @@ static void show_node(struct table *table, const struct cluster_node *node)
 
 static void show(const struct survey *s, FILE *out)
 {
-    static const struct table_column columns[] = {{"NODE", false},     {"TOPICS", true},
-                                                  {"LIVE HERE", true}, {"WATCHED", true},
-                                                  {"EVENTS/S", true},  {"BEHIND", true}};
+    static const struct table_column columns[] = {{"NODE", false},    {"TOPICS", true},
+                                                  {"HOSTED", true},   {"WATCHED", true},
+                                                  {"EVENTS/S", true}, {"BEHIND", true}};
     struct table table;
     table_init(&table, columns, sizeof columns / sizeof columns[0]);
     for (size_t i = 0; i < s->view.nodes_n; i++) {

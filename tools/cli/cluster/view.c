@@ -120,7 +120,7 @@ static bool unpack(struct view *view, const struct part *part, struct troupe_byt
            (part->part != VIEW_OWNERS || owners_are_sound(view->owners));
 }
 
-static const char unreadable[] = "the answer cannot be read; is the node of another version?";
+static const char unreadable[] = "cannot decode the reply; check the node's version";
 
 /* Questions that only the store can answer go without a request id, and so once: if the node says
  * that the store is away, that is the answer, and not a reason to try until the time is over. */
@@ -207,18 +207,18 @@ static void describe_too_old(const Troupe__Rpc__NodeStatus *s, char text[VIEW_ME
     int order = s == NULL ? -1 : strverscmp(version, TROUPE_VERSION);
     if (order > 0)
         snprintf(text, VIEW_MESSAGE_BYTES,
-                 "%.80s is of version %.40s, which does not know this any more: use the troupe "
-                 "command of that version; this one is of " TROUPE_VERSION,
+                 "%.80s runs version %.40s, which no longer supports this request: use the troupe "
+                 "command of that version; this is version " TROUPE_VERSION,
                  name, version);
     else if (order == 0)
         snprintf(text, VIEW_MESSAGE_BYTES,
-                 "%.80s is too old for this: it is of an earlier build of version %.40s. Upgrade "
-                 "it, or ask another node with --node",
+                 "%.80s is too old for this command: it runs an earlier build of version %.40s. "
+                 "Upgrade it, or choose another node with --node",
                  name, version);
     else
         snprintf(text, VIEW_MESSAGE_BYTES,
-                 "%.80s is too old for this: it is of version %.40s, and " TROUPE_VERSION
-                 " is needed. Upgrade it, or ask another node with --node",
+                 "%.80s is too old for this command: it runs version %.40s, and " TROUPE_VERSION
+                 " is needed. Upgrade it, or choose another node with --node",
                  name, version);
     terminal_clean(text);
 }
@@ -288,7 +288,8 @@ ProtobufCMessage *view_call_node(struct troupe_client *client, const char *node,
 void view_print_json(FILE *out, json_t *json)
 {
     if (json == NULL || json_dumpf(json, out, JSON_COMPACT | JSON_REAL_PRECISION(15)) != 0)
-        fprintf(stderr, "troupe: the answer has no JSON form: it holds text that is not UTF-8\n");
+        fprintf(stderr,
+                "troupe: cannot convert the reply to JSON: it contains text that is not UTF-8\n");
     else
         putc('\n', out);
     json_decref(json);

@@ -25,7 +25,7 @@ struct watch {
 #define OPTION_WATCH(watch, every, every_text)                                                     \
     {                                                                                              \
         .name = "watch", .type = OPTION_PERIOD, .target = &(watch)->every_ms, .standard = (every), \
-        .value = "[=TIME]", .help = "show it again and again, every " every_text ", until Ctrl-C"  \
+        .value = "[=TIME]", .help = "refresh every " every_text " (or TIME) until Ctrl-C"          \
     }
 
 /* The whole command; the exit code. The options write into the watch and its data. */

@@ -8,15 +8,16 @@
 enum { DEFAULT_TIMEOUT_MS = 5000, PARTITION_NONE = UINT32_MAX };
 
 static const char about[] =
-    "Shows which partition an entity is in, who owns that, and how it came to its owners, as the\n"
-    "store remembers: the last few changes.\n"
+    "Shows an entity's partition, its owner and backup, and the last 8 ownership changes\n"
+    "with their causes. The entity does not have to exist. The store must be available.\n"
     "\n"
+    "Examples:\n"
     "  troupe why venue/42\n"
     "  troupe why --partition 7";
 
 static const char epilogue[] =
-    "Exit codes: 0 OK; 1 the answer was an error, or the node is too old; 2 wrong usage; 3 no\n"
-    "answer.";
+    "Exit codes: 0 success; 1 error reply, or the node is too old; 2 usage error; 3 no\n"
+    "reply.";
 
 struct asked {
     struct common common;
@@ -35,7 +36,7 @@ static int show(const struct asked *a, struct troupe_client *client, const struc
     if (a->entity != NULL && bits > 0)
         request.partition = name_partition(name_hash(a->kind, a->id), (unsigned)bits);
     if (request.partition >= n)
-        return usage_error("why", "there is no partition %u: they are 0 to %u", request.partition,
+        return usage_error("why", "there is no partition %u: expected 0 to %u", request.partition,
                            n == 0 ? 0 : n - 1);
     ProtobufCMessage *message =
         view_call(client, "history", &request.base, &troupe__rpc__history__descriptor,
@@ -82,7 +83,7 @@ int command_why(int argc, char **argv)
     int n;
     const struct option options[] = {
         NUMBER_OPTION("partition", &a.partition, 0, PARTITIONS_MAX - 1, "N",
-                      "the partition itself, in place of an entity"),
+                      "look up a partition instead of an entity"),
         {0},
     };
     const struct usage usage = USAGE("why", "KIND/ID | --partition N", 0, 1, &a.common, options);
@@ -90,7 +91,7 @@ int command_why(int argc, char **argv)
     if (rc != OPTIONS_GO_ON)
         return rc;
     if ((n == 1) == (a.partition != PARTITION_NONE))
-        return usage_error("why", "give an entity, KIND/ID, or --partition N: one of them");
+        return usage_error("why", "expected either KIND/ID or --partition N");
     if (n == 1) {
         a.entity = arguments[0];
         if (!parse_entity("why", a.entity, &a.kind, &a.id))

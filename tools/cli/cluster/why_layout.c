@@ -22,9 +22,9 @@ static void change_text(const Troupe__Rpc__OwnerChange *c, char text[TEXT_BYTES]
         {"first", "", " is its first owner", "", false, false},
         {"left", "taken over by ", ": ", " had left", false, true},
         {"dead", "taken over by ", ": ", " died", false, true},
-        {"restart", "taken up again by ", ", which was started anew", "", false, false},
-        {"join", "moved from ", " to ", ": that one joined, or came back", true, true},
-        {"drain", "moved from ", " to ", ": the former drained, or stopped", true, true},
+        {"restart", "reclaimed by ", " after a restart", "", false, false},
+        {"join", "moved from ", " to ", ": the new owner joined or rejoined", true, true},
+        {"drain", "moved from ", " to ", ": the old owner drained or stopped", true, true},
     };
     snprintf(text, TEXT_BYTES, "from %.80s to %.80s (%.40s)", c->previous, c->owner, c->cause);
     for (size_t i = 0; i < sizeof known / sizeof known[0]; i++) {
@@ -36,7 +36,7 @@ static void change_text(const Troupe__Rpc__OwnerChange *c, char text[TEXT_BYTES]
     }
     if (c->lost)
         snprintf(text + strlen(text), TEXT_BYTES - strlen(text),
-                 "; its backup %.80s had not written: changes at level replica may be LOST",
+                 "; its backup %.80s had not saved its copy: changes at level replica may be LOST",
                  c->backup);
     terminal_clean(text);
 }
@@ -100,7 +100,7 @@ static void print_owner(FILE *out, const struct why *w)
     const char *owner = owner_of(w);
     const Troupe__Rpc__History *h = w->history;
     if (owner == NULL)
-        snprintf(text, sizeof text, "nobody that %.80s knows of", w->asked);
+        snprintf(text, sizeof text, "none known to %.80s", w->asked);
     else
         snprintf(text, sizeof text, "%.80s, epoch %" PRIu64, owner, w->ring->epoch[w->partition]);
     terminal_clean(text);
@@ -110,8 +110,7 @@ static void print_owner(FILE *out, const struct why *w)
         if (w->now_ms > h->changes[0]->at_ms)
             fprintf(out, " (%s)", duration_text(w->now_ms - h->changes[0]->at_ms, age));
     } else if (!is_known(w) && last_word(w).owner != NULL) {
-        snprintf(text, sizeof text,
-                 "; the store's last word is %.80s, epoch %" PRIu64 ": `troupe check` compares",
+        snprintf(text, sizeof text, "; the store has %.80s, epoch %" PRIu64 ": run `troupe check`",
                  last_word(w).owner, last_word(w).epoch);
         terminal_clean(text);
         fputs(text, out);
@@ -145,15 +144,14 @@ static void print_gap(FILE *out, const struct why *w)
     const char *owner = owner_of(w);
     struct last_word last = last_word(w);
     if (w->history->n_changes == 0 && owner == NULL && last.owner == NULL) {
-        fprintf(out, "history      none: nobody has owned it yet\n");
+        fprintf(out, "history      none: the partition has never had an owner\n");
     } else if (w->history->n_changes == 0) {
-        fprintf(out, "history      none: the store remembers no change of its owner\n");
+        fprintf(out, "history      none: the store has no recorded ownership changes\n");
     } else if (!is_same(last, remembered(w))) {
         snprintf(text, sizeof text, "the store's owner is %.80s, epoch %" PRIu64,
-                 last.owner == NULL ? "nobody" : last.owner, last.epoch);
+                 last.owner == NULL ? "none" : last.owner, last.epoch);
         terminal_clean(text);
-        fprintf(out, "%-13s%s: of that the history does not tell, or it has just changed\n", "",
-                text);
+        fprintf(out, "%-13s%s: this change is very recent or was not recorded\n", "", text);
     }
 }
 

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Documented in --help and docs/cli.md; scripts rely on them. */
+/* Documented in --help and docs/reference/cli-output.md; scripts rely on them. */
 enum exit_code {
     EXIT_OK = 0,
     EXIT_ANSWERED = 1, /* a node answered, and not with OK; status: it is not healthy */

@@ -45,9 +45,9 @@ const struct troupe_call_result *connection_call(struct connection *c, const str
     if (rc == 0)
         rc = troupe_batch_send_wait(c->batch, c->common->timeout_ms);
     if (rc == TROUPE_ELIMIT)
-        usage_error(c->command, "the payload is too large; a call has at most 32 MiB");
+        usage_error(c->command, "the payload is too large; the limit is 32 MiB");
     else if (rc == TROUPE_EINVAL)
-        usage_error(c->command, "the method is longer than 64 bytes");
+        usage_error(c->command, "the method name is longer than 64 bytes");
     else if (rc != 0)
         usage_error(c->command, "%s", troupe_error_text(rc));
     return rc == 0 ? troupe_batch_result(c->batch, 0) : NULL;
@@ -76,7 +76,7 @@ int ask_back(const char *command, const char *question)
 {
     char line[16] = "";
     if (!isatty(STDIN_FILENO))
-        return usage_error(command, "asks back on a terminal only: say --yes");
+        return usage_error(command, "cannot ask for confirmation without a terminal: use --yes");
     fprintf(stderr, "%s [y/N] ", question);
     if (fgets(line, sizeof line, stdin) != NULL && (line[0] == 'y' || line[0] == 'Y'))
         return OPTIONS_GO_ON;

@@ -22,18 +22,20 @@ static const char *token_file, *user;
 
 static const struct option common_options[] = {
     TEXT_OPTION("node", &common.node, "ADDR",
-                "host:port or ipc:///path, several separated by commas\n"
-                "(default: $TROUPE_NODE, or 127.0.0.1:7700)"),
-    DURATION_OPTION("timeout", &common.timeout_ms, "how long to wait for an answer: 500ms, 5s, 2m"),
-    TEXT_OPTION("tls-ca", &tls.ca, "FILE", "speak TLS: the cluster's CA ($TROUPE_TLS_CA) …"),
-    TEXT_OPTION("tls-cert", &tls.certificate, "FILE", "… our certificate ($TROUPE_TLS_CERT) …"),
-    TEXT_OPTION("tls-key", &tls.key, "FILE", "… and its key ($TROUPE_TLS_KEY); or …"),
+                "node address: host:port, tcp://host:port or ipc:///path;\n"
+                "a comma-separated list is tried in order (default:\n"
+                "$TROUPE_NODE, $TROUPE_LISTEN or 127.0.0.1:7700)"),
+    DURATION_OPTION("timeout", &common.timeout_ms, "how long to wait for a reply: 500ms, 5s, 2m"),
+    TEXT_OPTION("tls-ca", &tls.ca, "FILE", "CA certificate of the cluster ($TROUPE_TLS_CA)"),
+    TEXT_OPTION("tls-cert", &tls.certificate, "FILE", "TLS client certificate ($TROUPE_TLS_CERT)"),
+    TEXT_OPTION("tls-key", &tls.key, "FILE", "TLS client key ($TROUPE_TLS_KEY)"),
     TEXT_OPTION("cluster-secret-file", &tls.secret, "FILE",
-                "… the cluster's secret ($TROUPE_CLUSTER_SECRET_FILE)"),
+                "cluster secret, instead of certificates\n"
+                "($TROUPE_CLUSTER_SECRET_FILE)"),
     TEXT_OPTION("token-file", &token_file, "FILE",
-                "our token, for nodes with an ACL ($TROUPE_TOKEN_FILE)"),
-    TEXT_OPTION("user", &user, "NAME", "call in this user's name; takes the role impersonate"),
-    FLAG_OPTION("json", &common.json, "print one line of JSON, for programs"),
+                "token or JWT, for nodes with an ACL ($TROUPE_TOKEN_FILE)"),
+    TEXT_OPTION("user", &user, "NAME", "impersonate this user; requires the impersonate role"),
+    FLAG_OPTION("json", &common.json, "print machine-readable JSON"),
     {0},
 };
 
@@ -92,7 +94,7 @@ int options_open(struct troupe_client **client, const struct troupe_client_optio
         return rc;
     troupe_client_close(*client);
     *client = NULL;
-    snprintf(errmsg, errmsg_bytes, "--user: a user's name has 1 to 79 bytes");
+    snprintf(errmsg, errmsg_bytes, "--user: a user name must have 1 to 79 bytes");
     return TROUPE_EINVAL;
 }
 
@@ -119,8 +121,7 @@ int usage_error(const char *command, const char *format, ...)
     va_start(args, format);
     vsnprintf(last_error, sizeof last_error, format, args);
     va_end(args);
-    fprintf(stderr, "troupe %s: %s\n`troupe %s --help` tells more.\n", command, last_error,
-            command);
+    fprintf(stderr, "troupe %s: %s\nSee `troupe %s --help`.\n", command, last_error, command);
     return EXIT_USAGE;
 }
 
@@ -171,7 +172,7 @@ static void print_help(const struct usage *u)
     const struct option *o;
     for (size_t i = 0; (o = option_at(u, i)) != NULL; i++)
         print_option(o->name, o->value, o->help, o);
-    print_option("help", NULL, "show this", NULL);
+    print_option("help", NULL, "show this help", NULL);
     if (u->epilogue != NULL)
         printf("\n%s\n", u->epilogue);
 }
@@ -202,14 +203,14 @@ static int set_choice(const struct usage *u, const struct option *o, const char 
         size_t used = strlen(known);
         snprintf(known + used, sizeof known - used, "%s%s", i == 0 ? "" : ", ", o->choices[i]);
     }
-    return usage_error(u->command, "--%s is one of %s, not \"%s\"", o->name, known, value);
+    return usage_error(u->command, "--%s must be one of %s, not \"%s\"", o->name, known, value);
 }
 
 static int add_text(const struct usage *u, const struct option *o, const char *value)
 {
     struct option_texts *texts = o->target;
     if (texts->n == OPTION_TEXTS_MAX)
-        return usage_error(u->command, "--%s can be given %d times at most", o->name,
+        return usage_error(u->command, "--%s can be given at most %d times", o->name,
                            OPTION_TEXTS_MAX);
     texts->all[texts->n++] = value;
     return OPTIONS_GO_ON;
@@ -255,8 +256,8 @@ static int unknown_option(const struct usage *u, const char *name)
     names[n++] = "help";
     const char *meant = near_find(name, names, n);
     if (meant != NULL)
-        return usage_error(u->command, "there is no option --%s; did you mean --%s?", name, meant);
-    return usage_error(u->command, "there is no option --%s", name);
+        return usage_error(u->command, "unknown option --%s; did you mean --%s?", name, meant);
+    return usage_error(u->command, "unknown option --%s", name);
 }
 
 /* Sets the option at argv[*i], which begins with two dashes; *i ends at the last word it has taken.
@@ -290,9 +291,9 @@ static int parse_option(const struct usage *u, int argc, char **argv, int *i)
 static int too_many(const struct usage *u, const char *word, const char *before)
 {
     if (before[0] == '{' || before[0] == '[')
-        return usage_error(u->command, "\"%s\" is one argument too many: put the JSON into '...'",
+        return usage_error(u->command, "unexpected argument \"%s\": put the JSON in single quotes",
                            word);
-    return usage_error(u->command, "\"%s\" is one argument too many; usage: troupe %s %s", word,
+    return usage_error(u->command, "unexpected argument \"%s\"; usage: troupe %s %s", word,
                        u->command, u->arguments);
 }
 
@@ -314,7 +315,7 @@ int options_parse(const struct usage *u, int argc, char **argv, char **arguments
             print_help(u);
             return EXIT_OK;
         } else if (word[1] != '-') {
-            return usage_error(u->command, "there is no option %s", word);
+            return usage_error(u->command, "unknown option %s", word);
         } else {
             int rc = parse_option(u, argc, argv, &i);
             if (rc != OPTIONS_GO_ON)

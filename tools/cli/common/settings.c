@@ -70,7 +70,7 @@ static void read_file(void)
     read = true;
     if (settings_file_read(path, take, NULL, errmsg) == 0)
         return;
-    fprintf(stderr, "troupe: TROUPE_CONFIG: %s; going on without it\n", errmsg);
+    fprintf(stderr, "troupe: TROUPE_CONFIG: %s; continuing without it\n", errmsg);
     for (size_t i = 0; i < SETTINGS_N; i++)
         settings[i].value[0] = '\0';
 }

@@ -97,8 +97,8 @@ static const char *read_cell(struct csv *csv, struct arena *arena, struct csv_ce
     if (csv->separator == '\t') /* most writers of tabs quote nothing: "Blue" Note */
         return read_plain(csv, arena, cell);
     return close == NULL ? "the cell begins with a quote that is never closed"
-                         : "the cell goes on behind its closing quote: write a quote within quotes "
-                           "twice, as in \"the \"\"Blue\"\" Note\"";
+                         : "unexpected text after the closing quote: double any quote inside a "
+                           "cell, as in \"the \"\"Blue\"\" Note\"";
 }
 
 bool csv_next(struct csv *csv, struct arena *arena, struct csv_record *r)
@@ -110,7 +110,7 @@ bool csv_next(struct csv *csv, struct arena *arena, struct csv_record *r)
     if (from == csv->end)
         return false;
     for (;; csv->at++) {
-        r->broken = r->n == CSV_CELLS_MAX ? "a line can have 2,048 cells at most"
+        r->broken = r->n == CSV_CELLS_MAX ? "a line can have at most 2,048 cells"
                                           : read_cell(csv, arena, &r->cells[r->n]);
         if (r->broken == NULL && csv->at - from > CSV_RECORD_BYTES_MAX)
             r->broken = "the line is longer than 16 MiB";

@@ -164,7 +164,7 @@ static size_t column_named(const struct csv_sheet *s, const char *name, const ch
     if (n == 0 && *end == '\0' && number >= 1 && number + s->has_errors <= s->columns_n)
         return number - 1 + s->has_errors;
     if (n > 1)
-        csv__complain(s, "%zu columns are named \"%s\": name one by its number (%s)", n, name,
+        csv__complain(s, "%zu columns are named \"%s\": select one by number (%s)", n, name,
                       advice);
     else
         csv__complain(s, "no column is named \"%s\" (%s); the header is line %llu: %.*s", name,
@@ -190,7 +190,8 @@ static bool take_set(struct csv_sheet *s, const char *set)
     struct csv_field field;
     const char *equals = strchr(set, '=');
     if (equals == NULL)
-        return csv__complain(s, "--set %s: say FIELD=COLUMN, as in --set place.name=title", set);
+        return csv__complain(s, "--set %s: expected FIELD=COLUMN, as in --set place.name=title",
+                             set);
     snprintf(name, sizeof name, "%.*s", (int)(equals - set), set);
     size_t column = column_named(s, equals + 1, "--set FIELD=COLUMN");
     if (csv_field_find(s->schema, name, &field) == 1) {
@@ -201,7 +202,7 @@ static bool take_set(struct csv_sheet *s, const char *set)
     if (column != NO_COLUMN)
         s->columns[column].used = true;
     if (csv_names_match(name, "id"))
-        return csv__complain(s, "--set %s: for the id, say --id %s", set, equals + 1);
+        return csv__complain(s, "--set %s: for the id, use --id %s", set, equals + 1);
     if (csv_field_nearest(s->schema, name, &field))
         return csv__complain(s, "--set %s: the state has no field %s; did you mean %s?", set, name,
                              csv_field_name(&field, near));
@@ -237,17 +238,16 @@ static bool take_column(struct csv_sheet *s, size_t i)
     if (n == 1 || i == s->id_column || c->skipped)
         return true;
     if (n > 1)
-        return csv__complain(s, "column %zu (%.80s) can mean %zu fields: say --set '%s=%.80s'",
+        return csv__complain(s, "column %zu (%.80s) matches %zu fields: use --set '%s=%.80s'",
                              i + 1, c->name, n, csv_field_name(&field, near), c->name);
     if (csv_field_nearest(s->schema, c->name, &field))
         return csv__complain(s,
-                             "column %zu (%.80s) is no field; did you mean %s? Say --set "
+                             "column %zu (%.80s) matches no field; did you mean %s? Use --set "
                              "'%s=%.80s', or --skip '%.80s'",
                              i + 1, c->name, csv_field_name(&field, near), near, c->name, c->name);
-    return csv__complain(s,
-                         "column %zu (%.80s) is no field: say --set 'FIELD=%.80s', or --skip "
-                         "'%.80s'",
-                         i + 1, c->name, c->name, c->name);
+    return csv__complain(
+        s, "column %zu (%.80s) matches no field: use --set 'FIELD=%.80s', or --skip '%.80s'", i + 1,
+        c->name, c->name, c->name);
 }
 
 /* Returns 0 also if one path is the beginning of the other. */
@@ -285,13 +285,13 @@ bool csv__read_header(struct csv_sheet *s, struct troupe_bytes text)
     const char *begin = (const char *)text.data;
     s->rows = find(s, (struct csv){.at = begin, .end = begin + text.len, .line = 1});
     if (s->rows.separator == 0)
-        return csv__complain(s, "there is no header: no line has any text");
+        return csv__complain(s, "there is no header: all lines are empty");
     if (!take_names(s))
         return false;
     bool ok = true;
     for (size_t i = 0; i < s->wishes->skips_n; i++)
         ok = take_skip(s, s->wishes->skips[i]) && ok;
-    s->id_column = column_named(s, id_name(s), "--id COLUMN says which one has the ids");
+    s->id_column = column_named(s, id_name(s), "select the id column with --id COLUMN");
     for (size_t i = 0; i < s->wishes->sets_n; i++)
         ok = take_set(s, s->wishes->sets[i]) && ok;
     for (size_t i = 0; i < s->columns_n; i++)

@@ -104,8 +104,8 @@ bool csv_number_is_mangled(const char *text)
 bool csv_number_refuse_mangled(const char *text, char why[CSV_WHY_BYTES])
 {
     return csv_refuse(why,
-                      "%.60s is what a spreadsheet leaves of a long number, and digits are lost: "
-                      "take the column from its source again, as text",
+                      "%.60s looks like a long number rounded by a spreadsheet: export the column "
+                      "from its source again, as text",
                       text);
 }
 
@@ -130,12 +130,12 @@ bool csv_number_read(const char *text, unsigned marks, bool whole, char out[CSV_
     bool by_comma = (marks & CSV_COMMA) != 0 && read_with(text, ',', by_point ? other : out);
     if (by_point && by_comma && strcmp(out, other) != 0)
         return csv_refuse(why,
-                          "%.60s can be %.60s or %.60s: say --decimal point or --decimal comma",
+                          "%.60s can be %.60s or %.60s: use --decimal point or --decimal comma",
                           text, out, other);
     if (!by_point && !by_comma && csv_number_marks(text) != 0)
-        return csv_refuse(why, "%.60s is no number with a decimal %s", text,
+        return csv_refuse(why, "%.60s is not a number with a decimal %s", text,
                           marks == CSV_POINT ? "point" : "comma");
     if (!by_point && !by_comma)
-        return csv_refuse(why, "\"%.60s\" is no number", text);
-    return !whole || make_whole(out) || csv_refuse(why, "%.60s is no whole number", text);
+        return csv_refuse(why, "\"%.60s\" is not a number", text);
+    return !whole || make_whole(out) || csv_refuse(why, "%.60s is not an integer", text);
 }

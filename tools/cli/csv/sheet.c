@@ -96,7 +96,7 @@ static bool survey(struct csv_sheet *s)
         const struct csv_column *c = &s->columns[i];
         size_t number = i + 1 - s->has_errors;
         if (c->has_text && !c->used && !c->skipped)
-            ok = csv__complain(s, "column %zu has no name: say --set FIELD=%zu, or --skip %zu",
+            ok = csv__complain(s, "column %zu has no name: use --set FIELD=%zu, or --skip %zu",
                                i + 1, number, number);
     }
     settle_spellings(s);
@@ -129,9 +129,9 @@ static bool check_width(const struct csv_sheet *s, char why[CSV_WHY_BYTES])
     for (size_t i = s->named_n; i < r->n && fits; i++)
         fits = *text_skip(r->cells[i].text) == '\0' ||
                (i < s->columns_n && (s->columns[i].used || s->columns[i].skipped));
-    return fits || csv_refuse(why, "%zu cell%s, and the header names %zu%s", r->n,
+    return fits || csv_refuse(why, "%zu cell%s, but the header has %zu%s", r->n,
                               r->n == 1 ? "" : "s", s->named_n,
-                              r->n > s->named_n ? ": put text with a separator into quotes" : "");
+                              r->n > s->named_n ? ": quote cells that contain the separator" : "");
 }
 
 /* Returns a cell's text without the blanks around it, and leaves the cell as it is. */
@@ -167,8 +167,8 @@ static bool text_for(struct csv_sheet *s, struct csv_cell cell, const struct csv
     } else if (null == NULL && strcmp(*text, "NULL") == 0) {
         *text = NULL;
         if (is_text && !s->has_nulls)
-            return csv_refuse(why, "NULL can be a text or no value: say --null NULL for no value, "
-                                   "or --null '' for the text");
+            return csv_refuse(why, "NULL is ambiguous: use --null NULL for a missing value, or "
+                                   "--null '' for the string");
     } else if (shape->type == CSV_TEXT && csv_number_is_mangled(*text)) {
         return csv_number_refuse_mangled(*text, why);
     }
@@ -263,8 +263,8 @@ static bool take_id(struct csv_sheet *s, const char **id, char why[CSV_WHY_BYTES
         return csv_number_refuse_mangled(*id, why);
     if (!cell.quoted && has_fraction_of_zeros(*id))
         return csv_refuse(why,
-                          "%.60s looks like a whole number with a fraction added: take that off, "
-                          "or put the id into quotes if it is meant so",
+                          "%.60s looks like an integer with an added fraction: remove the "
+                          "fraction, or quote the id to keep it",
                           *id);
     return name_check_id(troupe_bytes_of(*id), &wrong) == 0 || csv_refuse(why, "%s", wrong);
 }

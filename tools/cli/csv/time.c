@@ -178,18 +178,18 @@ bool csv_time_read(const char *text, unsigned orders, struct csv_time *t, char w
     bool by_month = (orders & CSV_MONTH_FIRST) != 0 &&
                     read_in(text, orders & ~(unsigned)CSV_DAY_FIRST, by_day ? &other : t);
     if (by_day && by_month && t->day != other.day)
-        return csv_refuse(why,
-                          "%.60s can be in month %d or in month %d: say --dates day-first or "
-                          "--dates month-first",
-                          text, t->month, other.month);
+        return csv_refuse(
+            why,
+            "%.60s can be in month %d or in month %d: use --dates day-first or --dates month-first",
+            text, t->month, other.month);
     if (by_day || by_month)
         return true;
     if (csv_time_orders(text) != 0)
-        return csv_refuse(why, "%.60s is no date with the %s first", text,
+        return csv_refuse(why, "%.60s is not a date with the %s first", text,
                           (orders & CSV_DAY_FIRST) != 0 ? "day" : "month");
     return csv_refuse(why,
-                      "\"%.60s\" is no date such as 2026-12-31 or 31.12.2026 20:00 +01:00; years "
-                      "need four digits, and zones their distance from UTC",
+                      "\"%.60s\" is not a date such as 2026-12-31 or 31.12.2026 20:00 +01:00; use "
+                      "four-digit years and numeric UTC offsets",
                       text);
 }
 
@@ -209,7 +209,8 @@ bool csv_time_seconds(const struct csv_time *t, struct csv_zone zone, int64_t *s
     if (t->zone.is != CSV_ZONE_UNKNOWN)
         zone = t->zone;
     if (zone.is == CSV_ZONE_UNKNOWN)
-        return csv_refuse(why, "the time names no zone: say --zone UTC, or --zone Europe/Paris");
+        return csv_refuse(
+            why, "the time zone is missing: use --zone, such as --zone UTC or --zone Europe/Paris");
     *seconds = clock - zone.east_s;
     if (zone.is == CSV_ZONE_FIXED)
         return true;
@@ -219,8 +220,8 @@ bool csv_time_seconds(const struct csv_time *t, struct csv_zone zone, int64_t *s
     bool as_after = after != before && east_at(clock - after) == after;
     *seconds = clock - (as_before ? before : after);
     return as_before != as_after ||
-           csv_refuse(why,
-                      "the clocks of --zone showed %02d:%02d %s on that day: add the distance "
-                      "from UTC, as in +01:00",
-                      t->hour, t->minute, as_before ? "twice" : "never");
+           csv_refuse(
+               why,
+               "in the zone of --zone, %02d:%02d %s on that day: add a UTC offset, such as +01:00",
+               t->hour, t->minute, as_before ? "occurs twice" : "does not exist");
 }

@@ -92,7 +92,7 @@ static bool refuse_enum(const struct writer *w, const char *text, const json_t *
     for (size_t i = 0, used = 0; i < json_array_size(choices) && used < sizeof all; i++)
         used += (size_t)snprintf(all + used, sizeof all - used, "%s%s", i > 0 ? ", " : "",
                                  choice_text(json_array_get(choices, i), room));
-    return csv_refuse(w->why, "\"%.60s\" is none of %s", text, all);
+    return csv_refuse(w->why, "\"%.60s\" is not one of %s", text, all);
 }
 
 static bool put_enum(const struct writer *w, const char *text, const struct csv_shape *shape)
@@ -112,7 +112,8 @@ static bool put_enum(const struct writer *w, const char *text, const struct csv_
         }
     }
     if (n > 1)
-        return csv_refuse(w->why, "\"%.60s\" can mean %zu values: mind the letter case", text, n);
+        return csv_refuse(w->why, "\"%.60s\" matches %zu values: use the exact letter case", text,
+                          n);
     if (n == 0)
         return refuse_enum(w, text, choices);
     return json_is_string(found) ? put_string(w, json_string_value(found))
@@ -152,7 +153,7 @@ static bool put_time(const struct writer *w, const char *text, const struct csv_
         return false;
     if (shape->type == CSV_DATE) {
         if (t.hour != 0 || t.minute != 0 || t.second != 0 || t.us != 0)
-            return csv_refuse(w->why, "%.60s has a time of day, and the field is a date", text);
+            return csv_refuse(w->why, "%.60s has a time of day, but the field is a date", text);
         snprintf(json, sizeof json, "%04d-%02d-%02d", t.year, t.month, t.day);
         return put_string(w, json);
     }
@@ -246,11 +247,11 @@ static bool put_nested(const struct writer *w, const char *text, const struct cs
     struct json_scan s = json_scan(troupe_bytes_of(text));
     if (shape->type == CSV_LIST && *text != '[')
         return csv_refuse(w->why,
-                          "\"%.60s\" is no list of JSON, [\"a\", \"b\"]; in SQL, json_agg() and "
-                          "to_json() make one",
+                          "\"%.60s\" is not a JSON array such as [\"a\", \"b\"]; in SQL, use "
+                          "json_agg() or to_json()",
                           text);
     if (json_scan_explain(troupe_bytes_of(text), where))
-        return csv_refuse(w->why, "the field takes JSON, and this is none: %s", where);
+        return csv_refuse(w->why, "the field requires valid JSON: %s", where);
     return put_json(w, &s, shape);
 }
 

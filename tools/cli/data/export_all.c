@@ -47,9 +47,9 @@ static int make_folder(const char *path)
     for (const struct dirent *e; is_empty && (e = readdir(folder)) != NULL;)
         is_empty = strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0;
     closedir(folder);
-    return is_empty
-               ? EXIT_OK
-               : usage_error("export", "%s is not empty: name a new folder, or remove it", path);
+    return is_empty ? EXIT_OK
+                    : usage_error("export", "%s is not empty: choose a new directory, or remove it",
+                                  path);
 }
 
 /* ---- states ---- */
@@ -139,10 +139,10 @@ static const char *say_messages(struct export *x, char *text, size_t size)
         x->all.client, "planned", NULL, &troupe__rpc__planned__descriptor,
         x->all.common->timeout_ms, &view);
     if (planned == NULL)
-        return "messages that are not executed yet: see `troupe outbox`";
+        return "pending messages: see `troupe outbox`";
     for (size_t i = 0; i < planned->n_entities; i++)
         n += planned->entities[i]->messages;
-    snprintf(text, size, "messages that are not executed yet: %s%s now (`troupe outbox`)",
+    snprintf(text, size, "pending messages: %s%s now (`troupe outbox`)",
              planned->more ? "more than " : "", output_number(n, number));
     troupe__rpc__planned__free_unpacked(planned, NULL);
     return text;
@@ -153,12 +153,12 @@ static void tell(struct export *x)
     const struct manifest *m = &x->manifest;
     char number[OUTPUT_NUMBER_BYTES], messages[160];
     const char *left_out[] = {
-        "entities that tables keep (`troupe map`): dump the tables, or `troupe take` them first",
-        "reminders: a kind plans them anew when it is told of an imported state",
+        "entities owned by SQL tables (`troupe map`): dump the tables, or `troupe take` them first",
+        "reminders: the kind must schedule them again on import",
         say_messages(x, messages, sizeof messages),
-        "request ids: a call that is repeated in the other cluster is executed again",
+        "request ids: a call that is retried in the new cluster runs again",
         "which entities were deleted or purged",
-        x->fresh ? NULL : "changes that were not saved yet: --fresh saves them first",
+        x->fresh ? NULL : "unsaved changes: --fresh saves them first",
     };
     size_t left_n = sizeof left_out / sizeof left_out[0] - x->fresh;
     uint64_t n = manifest_entities(m);
@@ -176,7 +176,7 @@ static void tell(struct export *x)
     printf("%s has %s state%s\n", m->folder, output_number(n, number), output_s(n));
     for (size_t i = 0; i < m->kinds_n; i++)
         printf("  %11s  %s\n", output_number(m->kinds[i].entities, number), m->kinds[i].kind);
-    printf("Not in it:\n");
+    printf("Not included:\n");
     for (size_t i = 0; i < left_n; i++)
         printf("  %s\n", left_out[i]);
 }
@@ -207,7 +207,7 @@ int export_all(struct connection *connection, const char *folder, bool fresh)
     if (rc == EXIT_OK)
         tell(&x);
     else if (x.manifest.kinds_n > 0)
-        fail(folder, "the export is not complete: remove the folder, and begin again");
+        fail(folder, "the export is incomplete: remove the directory and try again");
     manifest_close(&x.manifest);
     return rc;
 }

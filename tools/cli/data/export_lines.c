@@ -35,7 +35,7 @@ int export_fetch(struct inventory *all, Troupe__Rpc__ListedEntity *const *listed
         size_t answered = page->answered < request.n_ids ? page->answered : request.n_ids;
         troupe__rpc__export__free_unpacked(page, NULL);
         if (answered == 0)
-            return view_refuse(TROUPE_INTERNAL, "the node answers nothing", all->common->json);
+            return view_refuse(TROUPE_INTERNAL, "the node sent an empty reply", all->common->json);
         listed += answered;
         n -= answered;
     }

@@ -31,7 +31,7 @@ static bool may_wait(struct fresh *f, const char *who, const char *what)
     }
     *f->why = (struct view){.code = TROUPE_DEADLINE_EXCEEDED, .answered = true};
     snprintf(f->why->message, sizeof f->why->message,
-             "not all is saved after %s (--timeout): %.80s %s. See `troupe status`",
+             "changes are still unsaved after %s (--timeout): %.80s %s. See `troupe status`",
              duration_text(f->timeout_ms, time), who, what);
     return false;
 }

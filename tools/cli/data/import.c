@@ -25,26 +25,23 @@
 enum { DEFAULT_BATCH = 1024, DEFAULT_IN_FLIGHT = 16, OUTCOMES_N = 3, CHUNK_BYTES = 64 << 10 };
 
 static const char about[] =
-    "Gives entities the states that FILE has (\"-\": standard input), and waits until they are "
-    "saved.\n"
-    "No method of the kind is called. FILE has lines of `troupe export`, which need no KIND, or "
-    "CSV:\n"
-    "a column `id`, and columns that are named as the fields of the state. Lists are JSON.\n"
+    "Imports entity states from FILE (\"-\" for standard input) and waits until they are\n"
+    "saved. No methods are called. FILE is CSV with an `id` column and one column per state\n"
+    "field, or JSON Lines from `troupe export`, which need no KIND. DIR is a directory from\n"
+    "`troupe export --all`. docs/reference/import.md describes the formats.\n"
     "\n"
+    "An import is safe to repeat: entities with the same state are unchanged, and those\n"
+    "with a different state are rejected. Ambiguous values such as 1,234 or 03/04/2026 are\n"
+    "rejected unless other cells or an option determine the format.\n"
+    "\n"
+    "Examples:\n"
     "  troupe import venues.jsonl\n"
-    "  troupe import DIR                 all that `troupe export --all DIR` has written\n"
     "  troupe import venue venues.csv --id no --set place.name=title --skip notes --dry-run\n"
-    "  psql --csv -c 'SELECT id, name AS \"place.name\" FROM venue' | troupe import venue -\n"
-    "\n"
-    "An entity that has the same state already is left alone, and one that has another is refused, "
-    "so\n"
-    "an import can be repeated. What can be read in two ways, as 1,234 or 03/04/2026, is refused\n"
-    "unless other cells or an option tell how it is meant.";
+    "  psql --csv -c 'SELECT id, name AS \"place.name\" FROM venue' | troupe import venue -";
 
 static const char epilogue[] =
-    "Exit codes: 0 every entity has its state; 1 some were refused; 2 wrong usage, or a file of "
-    "which\n"
-    "nothing can be imported; 3 no answer: nobody there, or not in time.";
+    "Exit codes: 0 all states imported; 1 some were rejected; 2 usage error or unusable\n"
+    "file; 3 no reply.";
 
 /* In the order of the bits CSV_POINT and CSV_DAY_FIRST, from 1. */
 static const char *const decimals[] = {"auto", "point", "comma", NULL};
@@ -102,21 +99,22 @@ static void show_json(const struct import *im, const struct load_counts *c)
 
 static void show_text(const struct import *im, const struct load_counts *c)
 {
-    static const char *const words[OUTCOMES_N] = {"created", "the same", "replaced"};
+    static const char *const words[OUTCOMES_N] = {"created", "unchanged", "replaced"};
     char number[OUTPUT_NUMBER_BYTES];
     uint64_t refused = c->failed + c->malformed, all = c->ok + refused;
     if (im->is_of_folder)
         fprintf(stderr, "%s: ", im->kind);
-    fprintf(stderr, "%s%s state%s: ", im->dry_run ? "A dry run, nothing is changed. " : "",
+    fprintf(stderr, "%s%s state%s: ", im->dry_run ? "Dry run, nothing was changed. " : "",
             output_number(all, number), output_s(all));
     for (int i = 0; i < (im->replace ? OUTCOMES_N : OUTCOMES_N - 1); i++)
         fprintf(stderr, "%s %s, ", output_number(im->outcomes[i], number), words[i]);
-    fprintf(stderr, "%s refused, in %.2f s\n", output_number(refused, number), im->run.seconds);
+    fprintf(stderr, "%s rejected, in %.2f s\n", output_number(refused, number), im->run.seconds);
     load_report_show_statuses(c);
     if (c->by_status[TROUPE_UNIMPLEMENTED] > 0)
         fprintf(stderr, "Nodes of an older version cannot import: upgrade all of them first.\n");
     if (refused > 0 && im->run.errors_path != NULL)
-        fprintf(stderr, "%s has what was refused, and why: mend it, and import it.\n",
+        fprintf(stderr,
+                "%s lists the rejected records and the reasons: fix that file and import it.\n",
                 im->run.errors_path);
 }
 
@@ -133,7 +131,7 @@ static int send_state(struct import *im, const struct import_state *state)
     char why[CSV_WHY_BYTES];
     uint64_t first = import_seen_add(&im->seen, state->kind, state->id, im->run.line);
     if (first != 0 && first != im->run.line) {
-        csv_refuse(why, "%.*s/%.*s is in line %" PRIu64 " already, and only that one counts",
+        csv_refuse(why, "duplicate of %.*s/%.*s on line %" PRIu64 "; only the first is imported",
                    (int)state->kind.len, state->kind.data, (int)state->id.len, state->id.data,
                    first);
         return refuse(im, why);
@@ -222,7 +220,8 @@ static int run(struct import *im)
         return EXIT_OK;
     rc = load_run_exit_code(&im->run, rc);
     if (im->errors.lost || (im->stopped && (!im->read_all || counts.failed > 0)))
-        fprintf(stderr, "Not all is imported, nor reported: import the whole file again.\n");
+        fprintf(stderr,
+                "The import and its error list are incomplete: import the whole file again.\n");
     return rc;
 }
 
@@ -239,15 +238,15 @@ static int run_sheet(struct import *im)
     struct csv_sheet sheet;
     json_t *schema = NULL;
     if (im->kind == NULL)
-        return usage_error("import", "CSV does not tell its kind: say troupe import KIND FILE");
+        return usage_error("import", "CSV input requires a kind: use troupe import KIND FILE");
     int rc = import_shape_ask(im->run.client, &im->run.common, im->kind, &schema);
     if (rc != 0)
         return rc;
     if (!csv_sheet_open(&sheet, im->input.text, schema, &im->wishes, stderr)) {
-        rc = refuse_file(im, "nothing is imported");
+        rc = refuse_file(im, "nothing was imported");
     } else {
         if (sheet.has_title)
-            fprintf(stderr, "The header is line %" PRIu64 "; what stands above is passed over.\n",
+            fprintf(stderr, "The header is line %" PRIu64 "; earlier lines are skipped.\n",
                     sheet.header_line);
         im->sheet = &sheet;
         rc = run(im);
@@ -274,13 +273,15 @@ static int run_input(struct import *im)
     if (!import_line_next(&at, &first, &number))
         return run(im);
     if (first.data[0] == '[' && (first.len == 1 || strchr("{ ", first.data[1]) != NULL))
-        return refuse_file(im, "this is an array of JSON; `jq -c '.[]' FILE` makes lines of it");
+        return refuse_file(
+            im, "expected JSON Lines, found an array; convert it with `jq -c '.[]' FILE`");
     if (first.data[0] == '{' && first.len == 1)
-        return refuse_file(im, "each object has to be on one line, as `jq -c . FILE` writes them");
+        return refuse_file(im,
+                           "each object must be on one line; convert the file with `jq -c . FILE`");
     if (first.data[0] != '{' && im->input.text.data[0] != '{')
         return run_sheet(im);
     if (has_wishes(im))
-        return refuse_file(im, "these are lines of JSON, and options for CSV do nothing to them");
+        return refuse_file(im, "CSV options do not apply to JSON Lines");
     return run(im);
 }
 
@@ -290,7 +291,7 @@ static int run_file(struct import *im)
     bool is_stdin = strcmp(im->path, "-") == 0;
     int fd = is_stdin ? STDIN_FILENO : open(im->path, O_RDONLY | O_CLOEXEC);
     if (fd < 0 && errno == ENOENT && im->kind == NULL)
-        return refuse_file(im, "no such file; for standard input, say troupe import KIND -");
+        return refuse_file(im, "no such file; for standard input, use troupe import KIND -");
     if (fd < 0)
         return refuse_file(im, strerror(errno));
     im->path = is_stdin ? "standard input" : im->path;
@@ -329,7 +330,7 @@ static int run_kinds(const struct import *options, const struct manifest *manife
         int rc = run_file(&im);
         worst = rc > worst ? rc : worst;
         if ((im.stopped || rc > EXIT_ANSWERED) && i + 1 < manifest->kinds_n) {
-            fprintf(stderr, "The kinds after %s are not imported: import the folder again.\n",
+            fprintf(stderr, "The kinds after %s were not imported: import the directory again.\n",
                     im.kind);
             return worst == EXIT_OK ? EXIT_ANSWERED : worst;
         }
@@ -345,7 +346,7 @@ static int run_folder(struct import *im, const struct usage *usage)
                                    .errors_path = im->run.errors_path};
     im->wishes.skips_n = 0;
     if (has_wishes(im) || im->encoding != NULL)
-        return refuse_file(im, "this is a folder, and options for CSV do nothing to it");
+        return refuse_file(im, "CSV options do not apply to a directory");
     int rc = import_folder_check(&folder, usage);
     if (rc == EXIT_OK)
         rc = run_kinds(im, &folder.manifest);
@@ -389,8 +390,8 @@ static int take_arguments(struct import *im, char **arguments, int n)
         return usage_error("import", "%s", why);
     if (im->zone != NULL && !set_zone(im->zone, &im->wishes.zone))
         return usage_error("import",
-                           "--zone %s is not known here: say UTC, +01:00, or a name of the package "
-                           "tzdata, as Europe/Paris",
+                           "--zone %s is unknown: use UTC, an offset such as +01:00, or a tzdata "
+                           "name such as Europe/Paris",
                            im->zone);
     im->wishes.sets = im->sets.all;
     im->wishes.sets_n = im->sets.n;
@@ -411,28 +412,29 @@ int command_import(int argc, char **argv)
     char *arguments[2];
     int n;
     const struct option options[] = {
-        FLAG_OPTION("dry-run", &im.dry_run, "change nothing, and tell what would happen"),
-        FLAG_OPTION("replace", &im.replace, "entities that have another state get the file's"),
+        FLAG_OPTION("dry-run", &im.dry_run, "show what would happen without changing anything"),
+        FLAG_OPTION("replace", &im.replace, "overwrite entities that have a different state"),
         TEXT_OPTION("errors", &im.run.errors_path, "FILE",
-                    "write what is refused there, and why, to be mended and\n"
-                    "imported; without it the first 10 errors are shown"),
-        TEXT_OPTION("id", &im.wishes.id, "COLUMN", "the column that has the ids (default id)"),
-        TEXTS_OPTION("set", &im.sets, "FIELD=COLUMN",
-                     "fill the field from that column; may be repeated"),
+                    "write rejected records and reasons to FILE, to fix and\n"
+                    "import again (default: show the first 10 errors)"),
+        TEXT_OPTION("id", &im.wishes.id, "COLUMN", "name or number of the id column (default: id)"),
+        TEXTS_OPTION("set", &im.sets, "FIELD=COLUMN", "fill FIELD from COLUMN; may be repeated"),
         TEXTS_OPTION("skip", &im.skips, "COLUMN",
-                     "pass over the column, or a folder's kind; may be repeated"),
+                     "skip a column, or a kind in DIR; may be repeated"),
         FLAG_OPTION("skip-unknown", &im.wishes.skip_unknown,
-                    "pass over all columns that name no field"),
-        CHOICE_OPTION("decimal", &im.marks, decimals, "MARK", "what begins a number's fraction"),
-        CHOICE_OPTION("dates", &im.orders, date_orders, "ORDER", "how 03/04/2026 is meant"),
-        TEXT_OPTION("zone", &im.zone, "ZONE", "of times that name none: UTC, +01:00, Europe/Paris"),
-        TEXT_OPTION("null", &im.wishes.null, "TEXT", "a cell with this text has no value"),
+                    "skip all columns that match no field"),
+        CHOICE_OPTION("decimal", &im.marks, decimals, "MARK", "decimal separator"),
+        CHOICE_OPTION("dates", &im.orders, date_orders, "ORDER",
+                      "how to read dates such as 03/04/2026"),
+        TEXT_OPTION("zone", &im.zone, "ZONE", "default time zone: UTC, +01:00, Europe/Paris"),
+        TEXT_OPTION("null", &im.wishes.null, "TEXT",
+                    "treat cells with this text as missing values"),
         TEXT_OPTION("encoding", &im.encoding, "NAME",
-                    "of a file that is neither UTF-8 nor UTF-16: windows-1252"),
+                    "file encoding if not UTF-8 or UTF-16, such as windows-1252"),
         NUMBER_OPTION("batch", &im.run.batch_calls, 1, 4096, "N",
-                      "states in a message (default 1,024)"),
+                      "states per batch (default 1,024)"),
         NUMBER_OPTION("in-flight", &im.run.in_flight, 1, STREAMS_MAX, "N",
-                      "messages under way at once (default 16)"),
+                      "concurrent batches (default 16)"),
         {0},
     };
     const struct usage usage =

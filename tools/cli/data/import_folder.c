@@ -41,7 +41,8 @@ static bool check_options(const struct import_folder *f, char why[CSV_WHY_BYTES]
     bool empties = would_empty(f, path);
     for (size_t i = 0; i < m->kinds_n; i++)
         empties |= would_empty(f, manifest_path(m, m->kinds[i].kind, path));
-    return !empties || csv_refuse(why, "--errors would empty a file of the export: name another");
+    return !empties ||
+           csv_refuse(why, "--errors would overwrite a file of the export: choose another path");
 }
 
 static int check_files(struct import_folder *f)
@@ -59,8 +60,8 @@ static int check_files(struct import_folder *f)
     }
     m->kinds_n = wanted_n;
     if (rc != EXIT_OK)
-        fprintf(stderr, "Nothing is imported. Copy or export it again; a file that you have edited "
-                        "is imported by its own name.\n");
+        fprintf(stderr, "Nothing was imported. Copy or export the directory again. To import an "
+                        "edited file, pass its own path.\n");
     return rc;
 }
 
@@ -77,8 +78,8 @@ static int check_kinds(struct connection *connection, void *data)
         if (inventory_has_kind(view.kinds, k->kind))
             continue;
         snprintf(text, sizeof text,
-                 "nothing is imported: no node has the kind %s (%s state%s). Start the nodes with "
-                 "it, or say --skip %s",
+                 "nothing was imported: no node has the kind %s (%s state%s). Start the nodes with "
+                 "it, or use --skip %s",
                  k->kind, output_number(k->entities, number), output_s(k->entities), k->kind);
         rc = view_refuse(TROUPE_NOT_FOUND, text, json);
     }

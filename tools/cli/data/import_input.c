@@ -53,8 +53,8 @@ static const char *temporary_folder(void)
 
 static bool refuse_copy(char why[CSV_WHY_BYTES])
 {
-    return csv_refuse(why, "a copy cannot be kept in %.200s ($TMPDIR): %s", temporary_folder(),
-                      strerror(errno));
+    return csv_refuse(why, "cannot write a temporary copy in %.200s ($TMPDIR): %s",
+                      temporary_folder(), strerror(errno));
 }
 
 static FILE *open_copy(void)
@@ -119,7 +119,7 @@ static bool convert(struct import_input *in, const char *encoding, char why[CSV_
     size_t left = in->text.len;
     iconv_t converter = iconv_open("UTF-8", encoding);
     if ((intptr_t)converter == -1)
-        return csv_refuse(why, "this system knows no encoding %.60s: see `iconv --list`", encoding);
+        return csv_refuse(why, "unknown encoding %.60s: see `iconv --list`", encoding);
     FILE *copy = open_copy();
     bool ok = copy != NULL || refuse_copy(why);
     while (ok && left > 0) {
@@ -149,9 +149,9 @@ static bool refuse_line(struct troupe_bytes text, char why[CSV_WHY_BYTES])
             at++;
         struct troupe_bytes line = troupe_bytes(from, (size_t)(at - from));
         if (memchr(from, 0, line.len) != NULL)
-            return csv_refuse(why, "line %llu has a zero byte: this is no file of text", number);
+            return csv_refuse(why, "line %llu has a zero byte: this is not a text file", number);
         if (!utf8_is_valid(line))
-            return csv_refuse(why, "line %llu is %s, or say --encoding windows-1252", number,
+            return csv_refuse(why, "line %llu is %s, or use --encoding windows-1252", number,
                               TEXT_NOT_UTF8);
         at = csv_behind_line(at, end);
     }

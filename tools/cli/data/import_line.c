@@ -74,10 +74,10 @@ static bool refuse_key(struct troupe_bytes name, char why[CSV_WHY_BYTES])
     snprintf(key, sizeof key, "%.*s", (int)name.len, name.data);
     const char *meant = near_find(key, keys, KEYS_N);
     if (strcmp(key, "entity") == 0 || strcmp(key, "method") == 0)
-        return csv_refuse(why, "this is a call, not a state: `troupe load` makes calls");
+        return csv_refuse(why, "this is a call, not a state: use `troupe load` for calls");
     if (meant != NULL)
-        return csv_refuse(why, "there is no key \"%s\"; did you mean \"%s\"?", key, meant);
-    return csv_refuse(why, "there is no key \"%s\"; a line is {\"id\": …, \"state\": {…}}", key);
+        return csv_refuse(why, "unknown key \"%s\"; did you mean \"%s\"?", key, meant);
+    return csv_refuse(why, "unknown key \"%s\"; expected {\"id\": …, \"state\": {…}}", key);
 }
 
 static bool refuse_syntax(struct troupe_bytes line, char why[CSV_WHY_BYTES])
@@ -104,7 +104,7 @@ static bool split(struct troupe_bytes line, struct troupe_bytes values[KEYS_N],
         if (key == KEYS_N)
             return refuse_key(name, why);
         if (values[key].len > 0)
-            return csv_refuse(why, "the key \"%s\" is there twice", keys[key]);
+            return csv_refuse(why, "duplicate key \"%s\"", keys[key]);
         values[key] = value;
     }
     return json_scan_is_done(&s) || refuse_syntax(line, why);
@@ -116,7 +116,7 @@ static bool take_string(const struct troupe_bytes values[KEYS_N], enum key key, 
     struct json_scan s = json_scan(values[key]);
     if (values[key].len == 0)
         return csv_refuse(why, "\"%s\" is missing%s", keys[key],
-                          key == KIND ? ": say troupe import KIND FILE" : "");
+                          key == KIND ? ": use troupe import KIND FILE" : "");
     return json_scan_string(&s, arena, text) ||
            csv_refuse(why, "\"%s\" must be a string", keys[key]);
 }
@@ -144,7 +144,7 @@ static bool take_name(const struct troupe_bytes values[KEYS_N], const char *kind
     if (name_check_kind(state->kind, &wrong) != 0 || name_check_id(state->id, &wrong) != 0)
         return csv_refuse(why, "%s", wrong);
     return kind == NULL || troupe_bytes_equal(state->kind, troupe_bytes_of(kind)) ||
-           csv_refuse(why, "the line is of the kind %.*s, not of %s", (int)state->kind.len,
+           csv_refuse(why, "the line has kind %.*s, expected %s", (int)state->kind.len,
                       state->kind.data, kind);
 }
 
@@ -153,7 +153,7 @@ static bool take_state(const struct troupe_bytes values[KEYS_N], struct arena *a
 {
     struct troupe_bytes text = {0};
     if ((values[STATE].len > 0) == (values[BASE64].len > 0))
-        return csv_refuse(why, "a line has either \"state\" or \"state_base64\"");
+        return csv_refuse(why, "expected either \"state\" or \"state_base64\"");
     if (values[STATE].len > 0) {
         state->json = (const char *)arena_copy(arena, values[STATE]).data;
         return state->json != NULL || csv_refuse(why, "out of memory");

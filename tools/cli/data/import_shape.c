@@ -46,8 +46,8 @@ int import_shape_ask(struct troupe_client *client, const struct common *common, 
         return view_show_error(&view, common->json, stdout, stderr);
     *schema = json_loads(methods->state_schema, 0, NULL);
     snprintf(why, sizeof why,
-             "%s tells no fields of %s, so CSV cannot be read: the kind saves bytes of its own "
-             "form (import lines with \"state_base64\"), or the node is of an older version",
+             "%s reports no fields for %s, so CSV cannot be read: the kind has a custom state "
+             "format (import lines with \"state_base64\"), or the node is too old",
              methods->node, kind);
     troupe__rpc__methods__free_unpacked(methods, NULL);
     return *schema != NULL ? 0 : view_refuse(TROUPE_FAILED_PRECONDITION, why, common->json);

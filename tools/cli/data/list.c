@@ -16,28 +16,33 @@ enum {
 };
 
 static const char about_list[] =
-    "Lists the entities of a kind that the store has: version, size of the saved state, when it "
-    "was\n"
-    "saved, and id. They come in the order of their partitions, and there in that of their ids.\n"
-    "Changes that are not saved yet are not in the list, unless you say --fresh.\n"
+    "Lists the saved entities of a kind with version, state size, save time and id, ordered\n"
+    "by partition and then by id. Unsaved changes are included only with --fresh.\n"
     "\n"
+    "The store is read in pages, without holding locks or a transaction. Entities that are\n"
+    "saved or deleted during the listing may or may not appear.\n"
+    "\n"
+    "Examples:\n"
     "  troupe list venue\n"
-    "  troupe list venue --after 42 --limit 1000     go on behind that one";
+    "  troupe list venue --after 42 --limit 1000";
 
 static const char about_export[] =
-    "Prints the saved states of all entities of a kind, one line of JSON for each, in the order "
-    "of\n"
-    "`troupe list`. Each line is of one moment; the lines are not of the same. A state that the "
-    "node\n"
-    "cannot read as the message that the kind names is in `state_base64`, and `why` tells why.\n"
+    "Prints the saved states of a kind as JSON Lines, in the order of `troupe list`. Each\n"
+    "line is consistent, but the export is not a snapshot across entities.\n"
+    "docs/reference/import.md describes the format.\n"
     "\n"
+    "While the node is serving other calls, the export pauses half of the time. With an\n"
+    "ACL, it requires the operate role.\n"
+    "\n"
+    "Examples:\n"
     "  troupe export venue > venues.jsonl\n"
-    "  troupe export venue --after 42 >> venues.jsonl     go on behind that one\n"
-    "  troupe export --all --fresh DIR                    all kinds, for `troupe import DIR`";
+    "  troupe export venue --after 42 >> venues.jsonl   # resume\n"
+    "  troupe export --all --fresh DIR                  # all kinds, for troupe import DIR";
 
 static const char epilogue[] =
-    "Exit codes: 0 OK; 1 the answer was an error; 2 wrong usage; 3 no answer. If it ends before\n"
-    "everything is listed, it says with which --after to go on.";
+    "If the command stops early, it prints the --after value with which to resume.\n"
+    "\n"
+    "Exit codes: 0 success; 1 error reply; 2 usage error; 3 no reply.";
 
 struct listing {
     struct inventory all;
@@ -133,7 +138,7 @@ static const char *after_id(const struct listing *l)
     const char *id = without_kind(l->all.kind, l->after);
     if (id == l->after || !is_saved(l, l->after))
         return id;
-    fprintf(stderr, "troupe %s: going on behind %s/%s; for %s, say --after '%s'\n", l->command,
+    fprintf(stderr, "troupe %s: resuming after %s/%s; for %s, use --after '%s'\n", l->command,
             l->all.kind, l->after, l->after, id);
     return l->after;
 }
@@ -151,7 +156,8 @@ static int walk(struct listing *l)
         troupe__rpc__list__free_unpacked(page, NULL);
     }
     if (rc != EXIT_OK && l->n > 0)
-        fprintf(stderr, "troupe %s: it ends here; go on with --after '%s'\n", l->command, l->last);
+        fprintf(stderr, "troupe %s: stopped early; resume with --after '%s'\n", l->command,
+                l->last);
     return rc;
 }
 
@@ -172,13 +178,13 @@ static int explain_nothing(struct listing *l)
     troupe__rpc__kinds__free_unpacked(kinds, NULL);
     if (!known) {
         snprintf(text, sizeof text,
-                 "there is no kind %s, and nothing of it is saved: see `troupe kinds`",
+                 "there is no kind %s, and no saved entities of it: see `troupe kinds`",
                  l->all.kind);
         return view_refuse(TROUPE_NOT_FOUND, text, l->common.json);
     }
     if (!l->common.json)
-        fprintf(stderr, "nothing of the kind %s is saved%s\n", l->all.kind,
-                l->after == NULL ? "" : " behind that id");
+        fprintf(stderr, "no saved entities of kind %s%s\n", l->all.kind,
+                l->after == NULL ? "" : " after that id");
     return EXIT_OK;
 }
 
@@ -207,11 +213,12 @@ static int run(const char *command, const char *about, int argc, char **argv,
     int n;
     bool exports = print == export_page, all = false;
     const struct option options[] = {
-        FLAG_OPTION("all", &all, "write all kinds into the new folder DIR, with checksums"),
-        FLAG_OPTION("fresh", &l.fresh, "have the nodes save their changes first"),
+        FLAG_OPTION("all", &all, "export all kinds to the new directory DIR, with checksums"),
+        FLAG_OPTION("fresh", &l.fresh, "save pending changes first; requires the operate role"),
         TEXT_OPTION("after", &l.after, "ID",
-                    "only those behind this one, which need not exist; also as\nKIND/ID"),
-        NUMBER_OPTION("limit", &l.limit, 1, UINT32_MAX, "N", "only so many"),
+                    "start after this id, which need not exist; KIND/ID also\n"
+                    "works, unless that whole string is a saved id"),
+        NUMBER_OPTION("limit", &l.limit, 1, UINT32_MAX, "N", "stop after N entities"),
         {0},
     };
     const struct usage usage =
@@ -221,7 +228,7 @@ static int run(const char *command, const char *about, int argc, char **argv,
     if (rc != OPTIONS_GO_ON)
         return rc;
     if (all && (l.after != NULL || l.limit > 0))
-        return usage_error(command, "--after and --limit are for one kind, not for --all");
+        return usage_error(command, "--after and --limit cannot be combined with --all");
     l.folder = all ? arguments[0] : NULL;
     if (all)
         return command_connect(&usage, show, &l);

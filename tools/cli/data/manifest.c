@@ -109,12 +109,12 @@ bool manifest_verify(const struct manifest *m, const struct manifest_kind *k,
     if (!measure(m, k->kind, false, &is, why))
         return false;
     if (is.lines != k->entities)
-        return csv_refuse(why,
-                          "%s.jsonl has %" PRIu64 " whole lines, and " MANIFEST " says %" PRIu64,
-                          k->kind, is.lines, k->entities);
+        return csv_refuse(
+            why, "%s.jsonl has %" PRIu64 " complete lines, but " MANIFEST " lists %" PRIu64,
+            k->kind, is.lines, k->entities);
     return strcasecmp(is.sha256, k->sha256) == 0 ||
-           csv_refuse(why, "%s.jsonl has another checksum than " MANIFEST " says%s", k->kind,
-                      is.has_cr ? ": its lines end with CR LF now, as after a copy as text" : "");
+           csv_refuse(why, "%s.jsonl does not match the checksum in " MANIFEST "%s", k->kind,
+                      is.has_cr ? ": its line endings were converted to CR LF" : "");
 }
 
 /* ---- writing ---- */
@@ -142,7 +142,7 @@ bool manifest_write(struct manifest *m, char why[CSV_WHY_BYTES])
         if (!measure(m, m->kinds[i].kind, true, &is, why))
             return false;
         if (is.lines != m->kinds[i].entities)
-            return csv_refuse(why, "%s.jsonl was changed while it was written", m->kinds[i].kind);
+            return csv_refuse(why, "%s.jsonl was modified during the export", m->kinds[i].kind);
         memcpy(m->kinds[i].sha256, is.sha256, sizeof is.sha256);
     }
     snprintf(path, sizeof path, "%s/" MANIFEST, m->folder);
@@ -186,9 +186,9 @@ static bool take_all(struct manifest *m, json_t *all, char why[CSV_WHY_BYTES])
     json_t *kinds = json_object_get(all, "kinds"), *entities = json_object_get(all, "entities");
     json_int_t format = json_integer_value(json_object_get(all, "format"));
     if (format > FORMAT)
-        return csv_refuse(why, "a later version has written this export: import it with that one");
+        return csv_refuse(why, "this export is from a later version: import it with that version");
     if (format != FORMAT || !json_is_array(kinds) || !json_is_integer(entities))
-        return csv_refuse(why, MANIFEST " is not one of `troupe export --all`");
+        return csv_refuse(why, MANIFEST " was not written by `troupe export --all`");
     for (size_t i = 0; i < json_array_size(kinds); i++)
         if (!take_kind(m, json_array_get(kinds, i), why))
             return false;
@@ -214,9 +214,8 @@ bool manifest_read(struct manifest *m, char why[CSV_WHY_BYTES])
     snprintf(path, sizeof path, "%s/" MANIFEST, m->folder);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0 && errno == ENOENT)
-        return csv_refuse(why,
-                          "there is no " MANIFEST ": `troupe export --all` has not come to its "
-                          "end here, or has not written this folder");
+        return csv_refuse(why, "there is no " MANIFEST
+                               ": this directory is not a finished `troupe export --all`");
     if (fd < 0)
         return csv_refuse(why, MANIFEST ": %s", strerror(errno));
     bool ok = import_input_open(&input, fd, NULL, inner) ? parse(m, input.text, why)

@@ -11,31 +11,32 @@
 enum { DEFAULT_TIMEOUT_MS = 30000, DAY_MS = 86400000, DAYS_MAX = 36500, QUESTION_BYTES = 2048 };
 
 static const char about[] =
-    "Removes an entity with all that the cluster has of it: its memory, its saved state, the "
-    "request\n"
-    "ids that it remembers, its reminders, and its messages that are not executed yet. This cannot "
-    "be\n"
-    "undone. Whoever calls the entity afterwards finds a new one.\n"
+    "Permanently removes an entity, even a deleted one: its loaded and saved state, request\n"
+    "ids, reminders and pending messages. This cannot be undone. Calls that are waiting for\n"
+    "unsaved changes fail with ABORTED. A later client call finds a new entity; messages\n"
+    "from other entities are rejected for 30 days.\n"
     "\n"
-    "With --everywhere, entities whose rows refer to it are first called to forget it, as their "
-    "maps\n"
-    "say; type it again after any failure. Keep the file of --record apart from the backups.\n"
-    "With --tombstones it removes what is left of entities that were deleted long ago.\n"
+    "With --everywhere, entities whose rows refer to it are first called to remove the\n"
+    "references, as defined in their maps. Run the command again after any failure. Keep\n"
+    "the --record file separate from your backups.\n"
     "\n"
+    "Examples:\n"
     "  troupe purge user/ann --yes\n"
     "  troupe purge user/7 --everywhere --record purged.jsonl\n"
-    "  troupe purge --again purged.jsonl                        after a restored backup\n"
+    "  troupe purge --again purged.jsonl   # after restoring a backup\n"
     "  troupe purge --tombstones --older 90d --yes";
 
 static const char epilogue[] =
-    "Exit codes: 0 OK; 1 the answer was an error, there was nothing to "
-    "purge, or you said no; 2 wrong\n"
-    "usage; 3 no answer; 4 purged, but rows are left that no map takes care of.";
+    "With an ACL, a rule must name the method `$purge`, as the operate role does; `*` does\n"
+    "not include it. Purges are recorded in the audit file.\n"
+    "\n"
+    "Exit codes: 0 success; 1 error reply, nothing to purge, or you declined; 2 usage\n"
+    "error; 3 no reply; 4 purged, but rows remain that no map covers.";
 
 int purge_ask_user(const struct purge_order *p, const char *what)
 {
     char question[QUESTION_BYTES];
-    snprintf(question, sizeof question, "Remove %s for good? This cannot be undone.", what);
+    snprintf(question, sizeof question, "Permanently remove %s? This cannot be undone.", what);
     return p->yes ? OPTIONS_GO_ON : ask_back("purge", question);
 }
 
@@ -46,19 +47,19 @@ static void show(const char *entity, const Troupe__Rpc__Purge *gone)
     char state[OUTPUT_NUMBER_BYTES], ids[OUTPUT_NUMBER_BYTES], plans[OUTPUT_NUMBER_BYTES];
     printf("%s is purged\n", entity);
     if (gone->in_memory)
-        printf("  memory        it was in that of its node\n");
+        printf("  memory        removed from its node\n");
     if (gone->saved)
         printf("  saved state   %s, %s\n",
                gone->deleted ? "none: it had been deleted" : output_bytes(gone->state_bytes, state),
-               gone->deleted ? "and its tombstone is gone" : "with its row");
+               gone->deleted ? "tombstone removed" : "row removed");
     if (gone->ids_bytes > 0)
         printf("  request ids   %s\n", output_bytes(gone->ids_bytes, ids));
     if (gone->plans_bytes > 0)
-        printf("  plans         %s: %u reminder%s, %u message%s, %u of them parked\n",
+        printf("  scheduled     %s: %u reminder%s, %u message%s, %u of them parked\n",
                output_bytes(gone->plans_bytes, plans), gone->reminders, output_s(gone->reminders),
                gone->messages, output_s(gone->messages), gone->parked);
     if (gone->blamed)
-        printf("  strikes       those that were held against it\n");
+        printf("  strikes       crash records removed\n");
 }
 
 static bool is_nothing(const Troupe__Rpc__Purge *gone)
@@ -74,7 +75,7 @@ static int tell(const struct purge_order *p, const char *entity, const struct tr
     }
     Troupe__Rpc__Purge *gone = troupe__rpc__purge__unpack(NULL, r->payload.len, r->payload.data);
     if (gone == NULL)
-        return view_refuse(TROUPE_INTERNAL, "the answer cannot be read", p->common.json);
+        return view_refuse(TROUPE_INTERNAL, "cannot decode the reply", p->common.json);
     bool nothing = is_nothing(gone);
     if (p->common.json) {
         json_t *json =
@@ -82,7 +83,7 @@ static int tell(const struct purge_order *p, const char *entity, const struct tr
         json_object_set_new(json, "was", view_json(&gone->base));
         view_print_json(stdout, json);
     } else if (nothing) {
-        fprintf(stderr, "there is nothing of %s\n", entity);
+        fprintf(stderr, "nothing to purge for %s\n", entity);
     } else {
         show(entity, gone);
     }
@@ -226,14 +227,13 @@ static int check_order(struct purge_order *p, int entities_n)
 {
     if (entities_n + p->tombstones + (p->again != NULL) != 1 ||
         (p->older != NULL && !p->tombstones))
-        return usage_error("purge",
-                           "say which entity, or --tombstones with --older, or --again FILE");
+        return usage_error("purge", "expected KIND/ID, --tombstones with --older, or --again FILE");
     if (entities_n == 0 && (p->entry.everywhere || p->record != NULL))
-        return usage_error("purge", "--everywhere and --record go with one entity");
+        return usage_error("purge", "--everywhere and --record require KIND/ID");
     if ((p->store != NULL || p->cluster != NULL) && !p->entry.everywhere && p->again == NULL)
-        return usage_error("purge", "--store and --cluster go with --everywhere or --again");
+        return usage_error("purge", "--store and --cluster require --everywhere or --again");
     if (p->record != NULL && strcmp(p->record, "-") == 0)
-        return usage_error("purge", "--record needs a file, which can be synced");
+        return usage_error("purge", "--record requires a regular file");
     p->older_ms = p->older == NULL ? 0 : read_age_ms(p->older);
     if (p->tombstones && p->older_ms == 0)
         return usage_error("purge", "--tombstones needs --older, an age such as 90d, 12w or 48h");
@@ -246,19 +246,20 @@ int purge_parse(struct purge_order *p, int argc, char **argv)
     int n;
     *p = (struct purge_order){.common.timeout_ms = DEFAULT_TIMEOUT_MS};
     const struct option options[] = {
-        FLAG_OPTION("yes", &p->yes, "do not ask back"),
+        FLAG_OPTION("yes", &p->yes, "skip the confirmation; required without a terminal"),
         FLAG_OPTION("everywhere", &p->entry.everywhere,
-                    "have those who refer to it forget it first"),
+                    "first remove references to it from other entities"),
         TEXT_OPTION("record", &p->record, "FILE",
-                    "add its name to this file, before anything goes"),
-        TEXT_OPTION("again", &p->again, "FILE", "purge all that such a file names once more"),
+                    "append its name to FILE and sync it before purging"),
+        TEXT_OPTION("again", &p->again, "FILE", "repeat all purges in a --record file"),
         TEXT_OPTION("store", &p->store, "URL",
                     "the nodes' store, for --everywhere and --again\n"
                     "(default: $TROUPE_STORE, or sqlite:troupe.db)"),
         TEXT_OPTION("cluster", &p->cluster, "NAME",
                     "the cluster's name (default: $TROUPE_CLUSTER, or troupe)"),
-        FLAG_OPTION("tombstones", &p->tombstones, "what is left of entities that were deleted …"),
-        TEXT_OPTION("older", &p->older, "AGE", "… at least so long ago: 90d, 12w, 48h"),
+        FLAG_OPTION("tombstones", &p->tombstones, "remove the tombstones of deleted entities"),
+        TEXT_OPTION("older", &p->older, "AGE",
+                    "minimum tombstone age, at least 24h: 48h, 90d, 12w"),
         {0},
     };
     const struct usage usage =

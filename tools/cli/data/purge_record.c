@@ -90,8 +90,8 @@ static bool parse(struct troupe_bytes text, struct purge_record *r, char why[CSV
             ok = keep(r, &seen, &entry) || csv_refuse(why, "out of memory");
         else
             ok = csv_refuse(why,
-                            "line %" PRIu64 ": %.200s. A line of a record is "
-                            "{\"kind\":\"user\",\"id\":\"7\",\"everywhere\":true}",
+                            "line %" PRIu64 ": %.200s. Expected a line like "
+                                            "{\"kind\":\"user\",\"id\":\"7\",\"everywhere\":true}",
                             number, inner);
     }
     import_seen_close(&seen);
@@ -122,7 +122,7 @@ int purge_record_read(const char *path, struct purge_record *r)
     int fd = open(strcmp(path, "-") == 0 ? "/dev/stdin" : path, O_RDONLY | O_CLOEXEC);
     bool ok = fd >= 0 ? read_entries(fd, r, why) : csv_refuse(why, "%s", strerror(errno));
     if (ok && r->n == 0) /* a failed copy must not pass for success */
-        ok = csv_refuse(why, "the file names nobody: is it the one of --record?");
+        ok = csv_refuse(why, "the file lists no entities; expected a --record file");
     return finish(path, fd, ok, why);
 }
 
@@ -144,7 +144,7 @@ static bool append(int fd, off_t size, const struct purge_entry *entry, char why
     if (size >= 2 && pread(fd, end, 2, size - 2) != 2)
         return csv_refuse(why, "%s", strerror(errno));
     if (end[0] == '\0' || end[1] == '\0')
-        return csv_refuse(why, "lines cannot be added to UTF-16: save it as UTF-8");
+        return csv_refuse(why, "cannot append to a UTF-16 file: save it as UTF-8");
     json_t *object =
         json_pack("{s:s, s:s, s:b, s:s}", "kind", entry->kind, "id", entry->id, "everywhere",
                   entry->everywhere, "at", duration_date(wall_ms(), time));
@@ -159,7 +159,7 @@ static bool append(int fd, off_t size, const struct purge_entry *entry, char why
     if (write(fd, line, len) == (ssize_t)len)
         return true;
     const char *error = strerror(errno);
-    return csv_refuse(why, "%s%s", error, ftruncate(fd, size) == 0 ? "" : "; mend its last line");
+    return csv_refuse(why, "%s%s", error, ftruncate(fd, size) == 0 ? "" : "; fix its last line");
 }
 
 /* An entry that is there is synced, too: whoever wrote it may have been killed before he did. */
@@ -170,7 +170,7 @@ static bool add(int fd, const char *path, const struct purge_entry *entry, char 
     if (fd < 0 || flock(fd, LOCK_EX) != 0 || fstat(fd, &file) != 0)
         return csv_refuse(why, "%s", strerror(errno));
     if (!S_ISREG(file.st_mode))
-        return csv_refuse(why, "a record has to be an ordinary file, which can be synced");
+        return csv_refuse(why, "the record must be a regular file, so that it can be synced");
     bool ok = (file.st_size == 0 || read_entries(fd, &r, why)) &&
               (has(&r, entry) || append(fd, file.st_size, entry, why));
     free(r.entries);

@@ -33,22 +33,32 @@ enum {
 };
 
 static const char about[] =
-    "Runs the kinds of entities that a file of Python or TypeScript defines, while you write it:\n"
-    "starts a node with a database in a file, and prints a call to try. When a file beside it is\n"
-    "saved, the new code takes over. What the code prints is shown here, and where it fails.\n"
+    "Runs the kinds in a TypeScript, JavaScript or Python file on a local node with SQLite\n"
+    "and HTTP. Prints an example call, then your code's output and stack traces.\n"
     "\n"
+    "When you save a source file in or below FILE's directory, the new code takes over\n"
+    "without failed calls. If it cannot start, the old code keeps running. If its kinds or\n"
+    "methods changed, the node restarts.\n"
+    "\n"
+    "Example:\n"
     "  troupe new-kind shop --python\n"
-    "  troupe dev shop/app.py\n"
-    "\n"
-    "The pages in the folder `page` beside the file are shown below /app/. Beside TypeScript they\n"
-    "can be written in it, too, and load themselves again when they have changed.";
+    "  troupe dev shop/app.py";
 
 static const char epilogue[] =
-    "Ctrl-C ends the node. Entities are kept: delete the folder to begin anew. The node takes the "
-    "ports\n"
-    "7700 and 7780 of this machine, or the next ones that are free.\n"
+    "The command uses the first `node` or `python3` on PATH, and the troupe package from\n"
+    "node_modules, the Python environment or the Troupe installation. Before Node.js 22.18,\n"
+    "run `npm install` to get tsx. `TROUPE_*` node settings in the environment are ignored.\n"
     "\n"
-    "Exit codes: 0 ended by Ctrl-C; 1 the node cannot run; 2 wrong usage, or something is missing.";
+    "A `page` directory next to FILE, with an index.html, is served at /app/. In a\n"
+    "TypeScript project, pages reload when saved, and can use TypeScript and import\n"
+    "troupe/browser without a bundler. Other npm packages need a bundler and your own node.\n"
+    "\n"
+    "The node listens on localhost, on ports 7700 (clients) and 7780 (HTTP) or the next\n"
+    "free ones. Press Ctrl-C to stop it. Entities are kept; delete the data directory to\n"
+    "start over.\n"
+    "\n"
+    "Exit codes: 0 stopped by Ctrl-C; 1 the node failed; 2 usage error or missing\n"
+    "dependency.";
 
 enum state {
     STARTS,
@@ -204,12 +214,12 @@ static void hear(struct dev *d, enum dev_news news, const char *text)
         break;
     case DEV_KEPT:
         if (renews)
-            say("the old code goes on", "");
+            say("the old code keeps running", "");
         break;
     case DEV_OTHER:
         if (!renews)
             return;
-        say("the node starts anew: ", text);
+        say("restarting the node: ", text);
         stop_node(d, RESTARTS);
         break;
     case DEV_NO_START:
@@ -217,7 +227,7 @@ static void hear(struct dev *d, enum dev_news news, const char *text)
             say("save the file to try again", "");
             stop_node(d, WAITS);
         } else if (d->state == RUNS && !renews) {
-            say("the program has ended, and is started again: ", text);
+            say("the worker exited and is restarting: ", text);
         }
         return;
     }
@@ -272,7 +282,7 @@ static bool see_end(struct dev *d, int *rc)
     } else if (d->state != WAITS) {
         *rc = d->state == ENDS ? EXIT_OK : EXIT_ANSWERED;
         if (*rc != EXIT_OK)
-            fprintf(stderr, "troupe dev: the node has ended with exit code %d\n", code);
+            fprintf(stderr, "troupe dev: the node exited with code %d\n", code);
         return true;
     }
     return *rc != EXIT_OK;
@@ -327,7 +337,7 @@ static bool open_data(struct dev *d)
 {
     char path[4096];
     if (mkdir(d->data, 0777) != 0 && errno != EEXIST) {
-        usage_error("dev", "cannot make the folder %s: %s", d->data, strerror(errno));
+        usage_error("dev", "cannot create the directory %s: %s", d->data, strerror(errno));
         return false;
     }
     snprintf(path, sizeof path, "%s/.gitignore", d->data);
@@ -337,8 +347,7 @@ static bool open_data(struct dev *d)
         return false;
     }
     if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
-        usage_error("dev",
-                    "another `troupe dev` has its data in %s; choose another folder with --data",
+        usage_error("dev", "another `troupe dev` is using %s; choose another directory with --data",
                     d->data);
         return false;
     }
@@ -393,7 +402,7 @@ static bool check_file(struct dev *d)
         if (dev_has_ending(d->file, languages[i]->endings))
             d->language = languages[i];
     if (d->language == NULL)
-        usage_error("dev", "%s is no file of Python or TypeScript", d->file);
+        usage_error("dev", "%s is not a TypeScript, JavaScript or Python file", d->file);
     else if (access(d->file, R_OK) != 0)
         usage_error("dev", "%s: %s", d->file, strerror(errno));
     else if (d->language->find(d->file)) {
@@ -401,7 +410,7 @@ static bool check_file(struct dev *d)
                  slash == NULL ? 0 : (int)(slash - d->file) + 1, d->file);
         if (d->language->command(d->node.command, sizeof d->node.command, d->file))
             return true;
-        usage_error("dev", "the name of the file is too long");
+        usage_error("dev", "the file name is too long");
     }
     return false;
 }
@@ -413,8 +422,7 @@ int command_dev(int argc, char **argv)
     char *arguments[1];
     int n;
     const struct option options[] = {
-        TEXT_OPTION("data", &d.data, "DIR",
-                    "the folder for the entities (default: .troupe beside the file)"),
+        TEXT_OPTION("data", &d.data, "DIR", "data directory (default: .troupe next to FILE)"),
         {0},
     };
     const struct usage usage = USAGE("dev", "FILE [--data DIR]", 1, 1, NULL, options);
@@ -429,7 +437,7 @@ int command_dev(int argc, char **argv)
     if (!open_data(&d))
         return EXIT_USAGE;
     if (!dev_node_find_ports(&d.node)) {
-        fprintf(stderr, "troupe dev: no port is free from 7700 on\n");
+        fprintf(stderr, "troupe dev: no free port found, starting at 7700\n");
         return EXIT_ANSWERED;
     }
     d.is_usual = strcmp(options_node(), d.node.address) == 0;

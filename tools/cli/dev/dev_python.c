@@ -50,9 +50,9 @@ static bool find(const char *file)
                                    "apt-get install python3"
             : found == TOO_OLD   ? "python3 is too old: version 3.10 or later is needed"
             : found == PACKAGE_MISSING
-                ? "python3 does not find the package troupe. On Debian, install python3-troupe; "
-                  "or the wheel into your environment (docs/install.md)"
-                : "python3 does not work; see above");
+                ? "python3 cannot find the troupe package. On Debian, install python3-troupe; or "
+                  "install the wheel in your environment (docs/install.md)"
+                : "python3 failed; see above");
     return false;
 }
 

@@ -17,14 +17,14 @@ static const char look[] =
     "const [file, [major, minor]] = [process.argv[1], process.versions.node.split('.')];\n"
     "if (major < 18 || (major == 18 && minor < 19)) {\n"
     "  console.error(`troupe dev: this is Node.js ${process.versions.node}; version 18.19 is "
-    "needed, better 22.18 or later: get it from https://nodejs.org`);\n"
+    "needed (22.18 or later recommended): get it from https://nodejs.org`);\n"
     "  process.exit(4);\n"
     "}\n"
     "if (file.endsWith('ts') && !process.features.typescript)\n"
     "  try { require('module').createRequire(file).resolve('tsx'); } catch {\n"
-    "    console.error(`troupe dev: Node.js ${process.versions.node} does not run TypeScript by "
-    "itself. \\`npm install\\` in the file's folder gets the package tsx, which does; or take "
-    "Node.js 22.18 or later`);\n"
+    "    console.error(`troupe dev: Node.js ${process.versions.node} cannot run TypeScript "
+    "natively. Run \\`npm install\\` in the file's directory to get tsx, or use Node.js 22.18 or "
+    "later`);\n"
     "    process.exit(3);\n"
     "  }\n";
 
@@ -58,8 +58,8 @@ static bool find_package(const char *file)
     char path[SHARE_PATH_BYTES];
     if (find_program(path, file, "worker/main.js"))
         return true;
-    fprintf(stderr, "troupe dev: node does not find the package troupe. On Debian, install "
-                    "node-troupe; docs/install.md has other ways\n");
+    fprintf(stderr, "troupe dev: Node.js cannot find the troupe package. On Debian, install "
+                    "node-troupe; otherwise see docs/install.md\n");
     return false;
 }
 
@@ -72,10 +72,10 @@ static bool find(const char *file)
     if (found == 0)
         return find_package(file);
     if (found == DEV_MISSING)
-        fprintf(stderr, "troupe dev: there is no node on the PATH. Get Node.js 22.18 or later from "
+        fprintf(stderr, "troupe dev: `node` is not on the PATH. Get Node.js 22.18 or later from "
                         "https://nodejs.org\n");
     else if (found != TSX_MISSING && found != TOO_OLD)
-        fprintf(stderr, "troupe dev: node does not work; see above\n");
+        fprintf(stderr, "troupe dev: Node.js failed; see above\n");
     return false;
 }
 

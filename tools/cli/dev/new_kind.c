@@ -18,18 +18,19 @@
 #include "tools/cli/dev/dev.h"
 
 static const char about[] =
-    "Writes a folder with a new kind of entity in C: its messages, its code, a test, and what\n"
-    "builds them; or in Python: its code and a test; or in TypeScript: its code, a test and a "
-    "page.\n"
-    "README.md there tells how to go on. NAME is 1 to 63 characters out of a-z, 0-9 and _, a "
-    "letter\n"
-    "first.\n"
+    "Creates a project with a working kind, a test and a README.md with the next steps. A\n"
+    "TypeScript project also has a web page. The default language is C, which needs\n"
+    "Troupe's development files to build. Existing files are never overwritten.\n"
     "\n"
+    "NAME has 1 to 63 characters (a-z, 0-9 and _) and starts with a letter.\n"
+    "\n"
+    "Examples:\n"
+    "  troupe new-kind shop --typescript\n"
     "  troupe new-kind chat_room --python";
 
 static const char epilogue[] =
-    "Exit codes: 0 OK; 1 the files cannot be written; 2 wrong usage, or there are files in the\n"
-    "folder already.";
+    "Exit codes: 0 success; 1 cannot write the files; 2 usage error, or the directory is\n"
+    "not empty.";
 
 /* Placeholders of the templates: the name; in Python, the base class; in TypeScript, the line that
  * says which kind a class is, and the place of the package. */
@@ -230,12 +231,11 @@ static int write_folder(const char *dir, const struct spellings *s,
 {
     bool is_new = mkdir(dir, 0777) == 0;
     if (!is_new && errno != EEXIST)
-        return usage_error("new-kind", "cannot make the folder %s: %s", dir, strerror(errno));
+        return usage_error("new-kind", "cannot create the directory %s: %s", dir, strerror(errno));
     if (!is_new && !is_empty(dir))
-        return usage_error("new-kind",
-                           "%s is there already, and is no empty folder; choose another "
-                           "one with --dir",
-                           dir);
+        return usage_error(
+            "new-kind",
+            "%s already exists and is not an empty directory; choose another one with --dir", dir);
     int folder = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (folder < 0) {
         fprintf(stderr, "troupe new-kind: cannot open %s: %s\n", dir, strerror(errno));
@@ -259,8 +259,8 @@ static int bad_name(const char *name, const char *why)
         near[i] = (char)(strchr("- .", name[i]) ? '_' : tolower((unsigned char)name[i]));
     if (strlen(name) > NAME_KIND_BYTES_MAX || name[0] == '$' ||
         name_check_kind(troupe_bytes_of(near), &unused) != 0)
-        return usage_error("new-kind", "\"%s\" is no name: %s", name, why);
-    return usage_error("new-kind", "\"%s\" is no name: %s; how about %s?", name, why, near);
+        return usage_error("new-kind", "invalid name \"%s\": %s", name, why);
+    return usage_error("new-kind", "invalid name \"%s\": %s; how about %s?", name, why, near);
 }
 
 /* A language in which a kind can be written. */
@@ -291,7 +291,9 @@ static void print_python_path(void)
     char package[SHARE_PATH_BYTES];
     const char *others = getenv("PYTHONPATH");
     if (share_find(package, "python") && dev_python_lacks_package())
-        printf("\nThe test needs the package troupe, which python3 does not find yet. So first:\n\n"
+        printf("\n"
+               "The test needs the troupe package, which python3 cannot find. Run this first:\n"
+               "\n"
                "    export PYTHONPATH=\"%s%s\"\n",
                package, others == NULL || others[0] == '\0' ? "" : ":$PYTHONPATH");
 }
@@ -300,20 +302,19 @@ static void print_steps(const char *name, const char *dir, const struct spelling
                         const struct language *language)
 {
     const char *steps = language->steps, *at = strstr(steps, "%s");
-    printf("%s is a kind that works. To %stest and run it:\n\n    cd %s\n", name,
+    printf("Created the kind %s. To %stest and run it:\n\n    cd %s\n", name,
            language == &c ? "build, " : "", dir);
     if (language == &typescript && dev_node_lacks_typescript())
-        printf("    npm install            # for this Node.js, which does not run TypeScript by "
-               "itself\n");
+        printf("    npm install            # this Node.js version needs tsx to run TypeScript\n");
     if (at == NULL)
         printf("%s", steps);
     else
         printf("%.*s%s%s", (int)(at - steps), steps, name, at + 2);
     if (language == &typescript && access(s->package, X_OK) != 0)
-        printf(
-            "\nThe package for that is missing: there is no %s. On Debian, install node-troupe;\n"
-            "docs/install.md has other ways.\n",
-            s->package);
+        printf("\n"
+               "The troupe package is missing: there is no %s. On Debian, install node-troupe;\n"
+               "otherwise see docs/install.md.\n",
+               s->package);
     if (language == &python)
         print_python_path();
 }
@@ -325,9 +326,9 @@ int command_new_kind(int argc, char **argv)
     char *arguments[1];
     int n;
     const struct option options[] = {
-        FLAG_OPTION("python", &in_python, "write it in Python"),
-        FLAG_OPTION("typescript", &in_typescript, "write it in TypeScript"),
-        TEXT_OPTION("dir", &dir, "DIR", "the folder to write, new or empty (default: NAME)"),
+        FLAG_OPTION("python", &in_python, "create a Python project"),
+        FLAG_OPTION("typescript", &in_typescript, "create a TypeScript project"),
+        TEXT_OPTION("dir", &dir, "DIR", "new or empty project directory (default: NAME)"),
         {0},
     };
     const struct usage usage =
@@ -339,8 +340,7 @@ int command_new_kind(int argc, char **argv)
     if (name_check_kind(troupe_bytes_of(name), &why) != 0 || name[0] == '$')
         return bad_name(name, why);
     if (in_python && in_typescript)
-        return usage_error("new-kind",
-                           "a kind is written in one language: --python or --typescript");
+        return usage_error("new-kind", "--python cannot be combined with --typescript");
     const struct language *language = in_python ? &python : in_typescript ? &typescript : &c;
     static struct spellings spellings;
     spell(&spellings, name);

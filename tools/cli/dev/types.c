@@ -12,19 +12,20 @@
 enum { DEFAULT_TIMEOUT_MS = 5000 };
 
 static const char about[] =
-    "Writes what the entities of all kinds can be asked, as types of TypeScript: then the editor\n"
-    "completes calls, and the compiler checks them. Kinds that are written in TypeScript need "
-    "none\n"
-    "of this: import their types.\n"
+    "Generates TypeScript client types for all kinds in the cluster, so that your editor\n"
+    "completes calls and the compiler checks them. For kinds written in TypeScript, you can\n"
+    "import their types directly instead. With --json, prints the JSON Schemas.\n"
     "\n"
+    "Example:\n"
     "  troupe types --typescript --output kinds.ts\n"
     "\n"
+    "Then, in the client:\n"
     "  import type { Kinds } from \"./kinds.ts\";\n"
     "  const troupe = new Client<Kinds>();";
 
-static const char epilogue[] = "Exit codes: 0 OK; 1 the answer was an error, or the file cannot be "
-                               "written; 2 wrong usage; 3 no\n"
-                               "answer.";
+static const char epilogue[] =
+    "Exit codes: 0 success; 1 error reply, or cannot write the file; 2 usage error; 3 no\n"
+    "reply.";
 
 struct wanted {
     bool typescript;
@@ -155,8 +156,9 @@ int command_types(int argc, char **argv)
     char *arguments[1];
     int n;
     const struct option options[] = {
-        FLAG_OPTION("typescript", &wanted.typescript, "as an interface for `new Client<Kinds>()`"),
-        TEXT_OPTION("output", &wanted.output, "FILE", "write to FILE, not to standard output"),
+        FLAG_OPTION("typescript", &wanted.typescript,
+                    "generate an interface for `new Client<Kinds>()`"),
+        TEXT_OPTION("output", &wanted.output, "FILE", "write to FILE instead of standard output"),
         {0},
     };
     const struct usage usage = USAGE("types", "[OPTION]...", 0, 0, &common, options);
@@ -164,6 +166,6 @@ int command_types(int argc, char **argv)
     if (rc != OPTIONS_GO_ON)
         return rc;
     if (wanted.typescript == common.json)
-        return usage_error("types", "say in which form: --typescript, or --json for the schemas");
+        return usage_error("types", "choose a format: --typescript, or --json for the schemas");
     return command_connect(&usage, run, &wanted);
 }

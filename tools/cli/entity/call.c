@@ -12,20 +12,20 @@
 enum { PAYLOAD_BYTES_MAX = 32 << 20, DEFAULT_TIMEOUT_MS = 5000 };
 
 static const char about[] =
-    "Calls a method of an entity and prints the reply. PAYLOAD is the JSON form of the method's\n"
-    "request message; \"-\" reads it from standard input, \"@FILE\" from a file; left out, the "
-    "message\n"
-    "is empty.\n"
+    "Calls a method of an entity and prints the reply. PAYLOAD is the request as JSON, \"-\"\n"
+    "for standard input, or \"@FILE\" for a file. The default is an empty request. In\n"
+    "protobuf messages, 64-bit integers are strings, bytes are base64, and enums are names.\n"
     "\n"
-    "  troupe call venue/42 book '{\"slot\": \"2026-12-31T20:00Z\", \"user\": \"7\"}'";
+    "Examples:\n"
+    "  troupe call venue/42 book '{\"slot\": \"2026-12-31T20:00Z\", \"user\": \"7\"}'\n"
+    "  troupe call venue/42 book @booking.json --ack durable";
 
 static const char epilogue[] =
-    "A call is sent again when its answer is lost, and is executed at most once, thanks to its "
-    "request\n"
-    "id.\n"
+    "If the reply is lost, the call is retried with the same request id, so it takes effect\n"
+    "at most once. `troupe methods` marks the methods that do not deduplicate retries.\n"
     "\n"
-    "Exit codes: 0 OK; 1 the answer was an error (shown on standard error as STATUS: message);\n"
-    "2 wrong usage; 3 no answer: nobody there, or not in time.";
+    "Exit codes: 0 success; 1 error reply (printed to standard error as STATUS: message);\n"
+    "2 usage error; 3 no reply.";
 
 /* Reads all of a file; false after saying why not. */
 static bool read_file(FILE *file, const char *name, char **text, size_t *len)
@@ -39,7 +39,7 @@ static bool read_file(FILE *file, const char *name, char **text, size_t *len)
             char *larger =
                 capacity > 2 * (size_t)PAYLOAD_BYTES_MAX ? NULL : realloc(*text, capacity);
             if (larger == NULL) {
-                usage_error("call", "%s is larger than the 32 MiB of a payload", name);
+                usage_error("call", "%s exceeds the payload limit of 32 MiB", name);
                 return false;
             }
             *text = larger;
@@ -110,9 +110,9 @@ static int call(int argc, char **argv)
     char *arguments[3];
     const struct option options[] = {
         CHOICE_OPTION("ack", &ack, output_acks, "LEVEL",
-                      "how safe the effect must be before the reply comes:\n"
-                      "memory (default), replica or durable"),
-        FLAG_OPTION("no-id", &no_id, "send it once, without a request id"),
+                      "minimum durability before the reply (default: memory);\n"
+                      "the method may require more"),
+        FLAG_OPTION("no-id", &no_id, "send without a request id; no retry if the reply is lost"),
         {0},
     };
     const struct usage usage = USAGE("call", "KIND/ID METHOD [PAYLOAD]", 2, 3, &common, options);

@@ -8,22 +8,22 @@
 enum { DEFAULT_TIMEOUT_MS = 5000 };
 
 static const char about_get[] =
-    "Prints the state of an entity, which is loaded if it is not in memory. An entity that has "
-    "never\n"
-    "had a state is NOT_FOUND.\n"
+    "Prints the state of an entity as JSON, loading the entity if necessary. Fails with\n"
+    "NOT_FOUND if it has never had a state.\n"
     "\n"
+    "Example:\n"
     "  troupe get venue/42";
 
 static const char about_view[] =
-    "Prints what an entity shows of itself. None of its code runs for that, and with --max-age "
-    "any node\n"
-    "may answer. An entity that shows nothing is NOT_FOUND; `troupe get` prints its state.\n"
+    "Prints the view that an entity has published, without running its code. With\n"
+    "--max-age, any node can reply from its cache. Fails with NOT_FOUND if the entity has\n"
+    "no view; use `troupe get` for its state.\n"
     "\n"
+    "Example:\n"
     "  troupe view venue/42 --max-age 1s";
 
-static const char epilogue[] = "Exit codes: 0 OK; 1 the answer was an error, NOT_FOUND for one; 2 "
-                               "wrong usage; 3 no answer: nobody\n"
-                               "there, or not in time.";
+static const char epilogue[] =
+    "Exit codes: 0 success; 1 error reply, such as NOT_FOUND; 2 usage error; 3 no reply.";
 
 /* Reading needs no request id: asked again, it changes nothing. It has one all the same, so that a
  * lost answer is asked for again. */
@@ -56,7 +56,7 @@ int command_view(int argc, char **argv)
     uint32_t max_age_ms = 0;
     const struct option options[] = {
         DURATION_OPTION("max-age", &max_age_ms,
-                        "how old it may be: 500ms, 1s (default: as it is now)"),
+                        "accept a view up to this old: 500ms, 1s (default: current)"),
         {0},
     };
     const struct usage usage = USAGE("view", "KIND/ID", 1, 1, &common, options);

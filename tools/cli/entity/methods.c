@@ -10,15 +10,15 @@
 enum { DEFAULT_TIMEOUT_MS = 5000 };
 
 static const char about[] =
-    "Shows what the entities of a kind can be asked: for each method a command to paste, with an\n"
-    "example of the request, and below it one of the reply. Put the id of an entity in the place "
-    "of\n"
-    "ID; every field of the request may be left out.\n"
+    "Lists the methods of a kind, each with an example command and an example reply.\n"
+    "Replace ID with an entity id. The example values show the type of each field.\n"
     "\n"
+    "Example:\n"
     "  troupe methods venue";
 
-static const char epilogue[] = "Exit codes: 0 OK; 1 the answer was an error: no such kind, for "
-                               "one; 2 wrong usage; 3 no answer.";
+static const char epilogue[] =
+    "Exit codes: 0 success; 1 error reply, such as an unknown kind; 2 usage error; 3 no\n"
+    "reply.";
 
 /* ---- for people ---- */
 
@@ -35,9 +35,9 @@ static void show_text(char *text)
 
 static void show_method(const char *kind, const Troupe__Rpc__Method *m)
 {
-    const char *const notes[] = {m->read ? "changes nothing" : NULL,
+    const char *const notes[] = {m->read ? "read-only" : NULL,
                                  m->durable ? "waits for a commit" : NULL,
-                                 m->no_ids ? "a retry is executed again" : NULL};
+                                 m->no_ids ? "retries are not deduplicated" : NULL};
     const char *separator = ": ";
     printf("%s", m->name);
     for (size_t i = 0; i < sizeof notes / sizeof notes[0]; i++) {
@@ -49,7 +49,7 @@ static void show_method(const char *kind, const Troupe__Rpc__Method *m)
     show_text(m->text);
     printf("\n  troupe ");
     output_call(stdout, kind, "ID", m->name, m->request);
-    printf("\n  %s\n", m->response[0] != '\0' ? m->response : "(bytes that have no JSON form)");
+    printf("\n  %s\n", m->response[0] != '\0' ? m->response : "(binary data)");
 }
 
 static void show(const Troupe__Rpc__Methods *all)
@@ -125,7 +125,7 @@ int command_methods(int argc, char **argv)
     if (rc != OPTIONS_GO_ON)
         return rc;
     if (strchr(arguments[0], '/') != NULL)
-        return usage_error("methods", "all entities of a kind have the same ones: say the kind "
-                                      "alone, what is before the slash");
+        return usage_error("methods",
+                           "expected a kind without /ID: all its entities have the same methods");
     return command_connect(&usage, ask, arguments[0]);
 }

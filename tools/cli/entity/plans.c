@@ -12,8 +12,8 @@
 enum { DEFAULT_TIMEOUT_MS = 5000 };
 
 static const char epilogue[] =
-    "Exit codes: 0 OK; 1 the answer was an error, or --retry, --drop: there was nothing to do so "
-    "with;\n2 wrong usage; 3 no answer.";
+    "Exit codes: 0 success; 1 error reply, or nothing to retry or drop; 2 usage error; 3 no\n"
+    "reply.";
 
 struct order {
     struct common common;
@@ -50,7 +50,7 @@ static Troupe__Rpc__Plans *ask_entity(struct order *o, struct connection *connec
     if (r->status != TROUPE_OK)
         output_result(r, o->common.json);
     else if (plans == NULL)
-        *rc = view_refuse(TROUPE_INTERNAL, "the answer cannot be read", o->common.json);
+        *rc = view_refuse(TROUPE_INTERNAL, "cannot decode the reply", o->common.json);
     return plans;
 }
 
@@ -71,7 +71,7 @@ static int show_entity(struct order *o, struct connection *connection)
         plans_show_messages(plans, wall_ms(), stdout);
     bool idle = (o->retry || o->drop) && plans->changed == 0;
     if (idle && !o->common.json)
-        fprintf(stderr, "nothing of %s %s\n", o->entity, o->retry ? "has failed" : "is parked");
+        fprintf(stderr, "%s has no %s items\n", o->entity, o->retry ? "failed" : "parked");
     troupe__rpc__plans__free_unpacked(plans, NULL);
     return idle ? EXIT_ANSWERED : EXIT_OK;
 }
@@ -115,7 +115,7 @@ static int order_all(struct order *o, struct connection *connection,
         printf("%s message%s of %s entit%s %s%s\n", output_number(o->changed, messages),
                output_s(o->changed), output_number(o->entities, entities),
                o->entities == 1 ? "y" : "ies", o->retry ? "sent again" : "dropped",
-               planned->more ? "; there are more, so repeat this" : "");
+               planned->more ? "; more remain, so run the command again" : "");
     return worst == EXIT_OK && o->changed == 0 ? EXIT_ANSWERED : worst;
 }
 
@@ -149,8 +149,8 @@ static int run(struct order *o, const char *command, const char *arguments_text,
     char *arguments[1];
     int n;
     const struct option options[] = {
-        FLAG_OPTION("retry", &o->retry, "try what has failed again at once, parked or not"),
-        FLAG_OPTION("drop", &o->drop, "give up what is parked"),
+        FLAG_OPTION("retry", &o->retry, "retry failed items now, including parked ones"),
+        FLAG_OPTION("drop", &o->drop, "discard parked items"),
         {0},
     };
     const struct usage usage =
@@ -159,7 +159,7 @@ static int run(struct order *o, const char *command, const char *arguments_text,
     if (rc != OPTIONS_GO_ON)
         return rc;
     if (o->retry && o->drop)
-        return usage_error(command, "--retry or --drop, not both");
+        return usage_error(command, "use --retry or --drop, not both");
     o->entity = n == 1 ? arguments[0] : NULL;
     return command_connect(&usage, show, o);
 }
@@ -169,17 +169,30 @@ int command_reminders(int argc, char **argv)
     struct order o = {.common.timeout_ms = DEFAULT_TIMEOUT_MS, .reminders = true};
     return run(
         &o, "reminders", "[OPTION]... KIND/ID",
-        "Shows the reminders of an entity. One whose handler has crashed 16 times is parked: "
-        "it is\nnot tried again by itself.",
+        "Lists the reminders of an entity. After 16 failures, a reminder is parked: it is no\n"
+        "longer retried automatically. Fix the cause, then use --retry.\n"
+        "\n"
+        "Examples:\n"
+        "  troupe reminders table/7\n"
+        "  troupe reminders table/7 --retry",
         1, argc, argv);
 }
 
 int command_outbox(int argc, char **argv)
 {
     struct order o = {.common.timeout_ms = DEFAULT_TIMEOUT_MS};
-    return run(&o, "outbox", "[OPTION]... [KIND/ID]",
-               "Shows the messages of an entity to others (troupe_send) that are not executed yet; "
-               "without\nKIND/ID, which entities have any. A message whose receiver has failed 16 "
-               "times is parked: it\nis not sent again by itself.",
-               0, argc, argv);
+    return run(
+        &o, "outbox", "[OPTION]... [KIND/ID]",
+        "Lists the durable messages that an entity has sent and that are still pending. After\n"
+        "16 failures, a message is parked: it is no longer retried automatically. For a single\n"
+        "entity, --drop also discards messages to a kind or method that its node does not have.\n"
+        "\n"
+        "Without KIND/ID, lists up to 1,000 entities with pending messages or parked items.\n"
+        "This list can be 30 seconds old. --retry and --drop then apply to all entities with\n"
+        "parked items.\n"
+        "\n"
+        "Examples:\n"
+        "  troupe outbox\n"
+        "  troupe outbox table/7 --retry",
+        0, argc, argv);
 }

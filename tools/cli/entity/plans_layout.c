@@ -21,11 +21,11 @@ static void cell_state(struct table *t, bool parked, bool sent, uint64_t not_bef
     if (parked)
         table_cell(t, "parked");
     else if (sent)
-        table_cell(t, "under way");
+        table_cell(t, "in flight");
     else if (not_before_ms > now_ms)
-        table_cell(t, "waits for %s", duration_short(not_before_ms - now_ms, text));
+        table_cell(t, "retry in %s", duration_short(not_before_ms - now_ms, text));
     else
-        table_cell(t, "waits");
+        table_cell(t, "waiting");
 }
 
 void plans_show_reminders(const Troupe__Rpc__Plans *plans, uint64_t now_ms, FILE *out)
@@ -57,10 +57,10 @@ void plans_show_messages(const Troupe__Rpc__Plans *plans, uint64_t now_ms, FILE 
 {
     static const struct table_column columns[] = {{"TO", false},      {"METHOD", false},
                                                   {"BYTES", true},    {"STATE", false},
-                                                  {"ATTEMPTS", true}, {"LAST ANSWER", false}};
+                                                  {"ATTEMPTS", true}, {"LAST STATUS", false}};
     struct table t;
     if (plans->n_messages == 0) {
-        fprintf(out, "nothing is to be sent\n");
+        fprintf(out, "no pending messages\n");
         return;
     }
     table_init(&t, columns, sizeof columns / sizeof columns[0]);
@@ -86,7 +86,7 @@ void plans_show_entities(const Troupe__Rpc__Planned *planned, uint64_t now_ms, F
                                                   {"NEXT", false}};
     struct table t;
     if (planned->n_entities == 0) {
-        fprintf(out, "nothing is to be sent, and nothing is parked\n");
+        fprintf(out, "no pending messages or parked items\n");
         return;
     }
     table_init(&t, columns, sizeof columns / sizeof columns[0]);
@@ -104,5 +104,5 @@ void plans_show_entities(const Troupe__Rpc__Planned *planned, uint64_t now_ms, F
     table_print(&t, out);
     table_close(&t);
     if (planned->more)
-        fprintf(out, "… and more: name a kind or an entity\n");
+        fprintf(out, "… and more: specify an entity\n");
 }

@@ -13,18 +13,17 @@
 enum { DEFAULT_TIMEOUT_MS = 5000 };
 
 static const char about[] =
-    "Publishes an event on a topic. For the topic of an entity, KIND:ID, EVENT is the JSON form of "
-    "the\n"
-    "message that the kind names for its events; for any other topic it is a text.\n"
+    "Publishes an event to a topic. For an entity's topic (KIND:ID), EVENT is JSON in the\n"
+    "kind's event type. For any other topic, it is a string.\n"
     "\n"
-    "  troupe publish news 'the doors are open'\n"
-    "  troupe publish venue:42 '{\"cancelled\": {\"slot\": \"2026-12-31T20:00Z\"}}'\n"
+    "Prints the event's resume token, or an empty line if the topic has no watchers. The\n"
+    "request is not retried; if there is no reply, the event may have been published.\n"
     "\n"
-    "Prints the event's token, from which others can watch on; an empty one if nobody watches the\n"
-    "topic. An event is sent once: if no answer comes, it may have been published.";
+    "Examples:\n"
+    "  troupe publish announcements 'the doors are open'\n"
+    "  troupe publish venue:42 '{\"cancelled\": {\"slot\": \"2026-12-31T20:00Z\"}}'";
 
-static const char epilogue[] = "Exit codes: 0 OK; 1 the answer was an error; 2 wrong usage; 3 no "
-                               "answer: nobody there, or not in time.";
+static const char epilogue[] = "Exit codes: 0 success; 1 error reply; 2 usage error; 3 no reply.";
 
 static int show(const struct troupe_answer *answer, bool json)
 {
@@ -76,7 +75,7 @@ int command_publish(int argc, char **argv)
     int n;
     struct event event = {0};
     const struct option options[] = {
-        FLAG_OPTION("text", &event.is_text, "EVENT is a text, whatever the topic"),
+        FLAG_OPTION("text", &event.is_text, "send EVENT as a string, even to an entity's topic"),
         {0},
     };
     const struct usage usage = USAGE("publish", "TOPIC [EVENT]", 1, 2, &common, options);

@@ -12,22 +12,20 @@
 enum { DEFAULT_TIMEOUT_MS = 5000, TOPICS_MAX = 1000, TOKEN_BYTES = 64 };
 
 static const char about[] =
-    "Prints what is published on topics: a line of JSON for each event. KIND:ID is the topic of "
-    "an\n"
-    "entity. The first line of a topic has what its entity shows now, or null, under `now`. "
-    "Another "
-    "one\n"
-    "comes only if events are missing, and says so: `gap`, and `missed` if it is known how many.\n"
+    "Prints the events of one or more topics as JSON Lines, until Ctrl-C. An entity's topic\n"
+    "is KIND:ID. The first line for each topic has the current view, or null, in `now`. If\n"
+    "events were missed, a line with `gap` gives the current view again.\n"
     "\n"
-    "  troupe watch venue:42 news\n"
-    "  {\"topic\":\"venue:42\",\"token\":\"3.17\",\"event\":{…}}\n"
+    "If the node stops, the command switches to another one. The view, read and write roles\n"
+    "cannot list the members, so with these roles pass several addresses to --node. To\n"
+    "resume later, pass the last token that you processed to --from.\n"
     "\n"
-    "It goes on when nodes stop or die, until Ctrl-C. With the last token that you have dealt with "
-    "you\n"
-    "can go on later, and miss nothing.";
+    "Examples:\n"
+    "  troupe watch venue:42 announcements\n"
+    "  troupe watch venue:42 --from 3.17 --count 10";
 
-static const char epilogue[] = "Exit codes: 0 ended by Ctrl-C or --count; 1 the answer was an "
-                               "error; 2 wrong usage; 3 no node answers.";
+static const char epilogue[] =
+    "Exit codes: 0 stopped by Ctrl-C or --count; 1 error reply; 2 usage error; 3 no reply.";
 
 struct watch_options {
     struct common common;
@@ -160,10 +158,10 @@ int command_watch(int argc, char **argv)
     struct watch_options o = {.common.timeout_ms = DEFAULT_TIMEOUT_MS, .topics = topics};
     const struct option options[] = {
         TEXT_OPTION("from", &o.from, "TOKEN",
-                    "go on behind this token; for several topics one for each,\n"
-                    "separated by commas"),
-        NUMBER_OPTION("count", &o.count, 1, UINT32_MAX, "N", "end after so many events"),
-        FLAG_OPTION("latest", &o.latest, "of several events that come at once, only the last"),
+                    "resume after this token; for several topics, give one\n"
+                    "token each, separated by commas"),
+        NUMBER_OPTION("count", &o.count, 1, UINT32_MAX, "N", "exit after N events"),
+        FLAG_OPTION("latest", &o.latest, "print only the last of events that arrive together"),
         {0},
     };
     const struct usage usage = USAGE("watch", "TOPIC...", 1, TOPICS_MAX, &o.common, options);

@@ -29,9 +29,8 @@ static bool check_key(const char *key, char why[LOAD_WHY_BYTES])
             return true;
     const char *meant = near_find(key, keys, KEYS_N);
     if (meant == NULL)
-        return wrong(why, "there is no key \"%.60s\"; there are entity, method, payload and ack",
-                     key);
-    snprintf(why, LOAD_WHY_BYTES, "there is no key \"%.60s\"; did you mean \"%s\"?", key, meant);
+        return wrong(why, "unknown key \"%.60s\"; expected entity, method, payload or ack", key);
+    snprintf(why, LOAD_WHY_BYTES, "unknown key \"%.60s\"; did you mean \"%s\"?", key, meant);
     return false;
 }
 
@@ -110,8 +109,7 @@ bool load_line_parse(struct load_line *line, struct troupe_bytes text, enum trou
     line->json = json_loadb((const char *)text.data, text.len,
                             JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES | JSON_DECODE_ANY, &error);
     if (text.len > 0 && text.data[0] == '[')
-        wrong(why, "%s",
-              "a line must be a JSON object; of an array, `jq -c '.[]' FILE` makes such lines");
+        wrong(why, "%s", "a line must be a JSON object; convert an array with `jq -c '.[]' FILE`");
     else if (text.len > 1 && memchr(text.data, 0, text.len) != NULL)
         wrong(why, "%s",
               "zero bytes: the file is UTF-16, as PowerShell writes it: save it as UTF-8");

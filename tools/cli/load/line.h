@@ -23,8 +23,8 @@ bool load_line_parse(struct load_line *line, struct troupe_bytes text, enum trou
 void load_line_close(struct load_line *line);
 
 #define LOAD_LINE_OF_COPY                                                                          \
-    "its backslashes are doubled, as COPY writes them, and so are those of other lines: make the " \
-    "file with `psql -At -c 'SELECT …'`"
+    "backslashes are doubled, as in COPY output, which also affects other lines: create the file " \
+    "with `psql -At -c 'SELECT …'`"
 
 /* Returns whether the text is JSON only with each pair of backslashes taken for one. */
 bool load_line_is_of_copy(struct troupe_bytes text);

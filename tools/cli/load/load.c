@@ -13,25 +13,25 @@
 
 enum { DEFAULT_BATCH = 64, DEFAULT_IN_FLIGHT = 32 };
 
-static const char about[] = "Makes a call for every line of FILE (\"-\": standard input). A line "
-                            "is a JSON object; payload and\n"
-                            "ack may be left out:\n"
-                            "\n"
-                            "  {\"entity\": \"venue/42\", \"method\": \"create\", \"payload\": "
-                            "{\"name\": \"Hall\"}, \"ack\": "
-                            "\"durable\"}\n"
-                            "\n"
-                            "The calls of one entity are made in the order of the file. Calls that "
-                            "a node refuses for want of\n"
-                            "room are repeated.";
+static const char about[] =
+    "Sends one call for each line of FILE (\"-\" for standard input). Each line is a JSON\n"
+    "object; payload and ack are optional:\n"
+    "\n"
+    "  {\"entity\": \"venue/42\", \"method\": \"create\", \"payload\": {\"name\": \"Hall\"}, "
+    "\"ack\": \"durable\"}\n"
+    "\n"
+    "Calls to the same entity are sent in file order. Calls that a node rejects because it\n"
+    "is full are retried. See docs/reference/import.md for ordering and error handling.\n"
+    "\n"
+    "Examples:\n"
+    "  troupe load bookings.jsonl --errors errors.jsonl\n"
+    "  zcat places.jsonl.gz | troupe load - --batch 128";
 
-static const char epilogue[] = "A malformed line is reported with its number and skipped. The load "
-                               "stops when no node answers,\n"
-                               "or when all calls have been refused for as long as --timeout.\n"
-                               "\n"
-                               "Exit codes: 0 every line was a call that ended OK; 1 some were "
-                               "not; 2 wrong usage; 3 no answer:\n"
-                               "nobody there, or not in time.";
+static const char epilogue[] =
+    "Malformed lines are reported and skipped. The load stops if no node replies, or if all\n"
+    "calls are rejected for the duration of --timeout.\n"
+    "\n"
+    "Exit codes: 0 all lines succeeded; 1 some failed; 2 usage error; 3 no reply.";
 
 struct load {
     struct load_run run;
@@ -150,17 +150,18 @@ int command_load(int argc, char **argv)
     char *arguments[1];
     int n;
     const struct option options[] = {
-        NUMBER_OPTION("batch", &l.run.batch_calls, 1, 4096, "N", "calls in a message (default 64)"),
+        NUMBER_OPTION("batch", &l.run.batch_calls, 1, 4096, "N",
+                      "calls per batch, 1 to 4,096 (default 64)"),
         NUMBER_OPTION("in-flight", &l.run.in_flight, 1, STREAMS_MAX, "N",
-                      "messages under way at once (default 32)"),
+                      "concurrent batches, 1 to 1,024 (default 32)"),
         CHOICE_OPTION("ack", &l.ack, output_acks, "LEVEL",
-                      "of lines that do not say: memory (default), replica or\ndurable"),
+                      "ack level for lines without one (default: memory)"),
         TEXT_OPTION("errors", &l.run.errors_path, "FILE",
-                    "write every error there, as lines of JSON; without it the\n"
-                    "first 10 are shown"),
+                    "write all errors to FILE as JSON Lines\n"
+                    "(default: show the first 10)"),
         TEXT_OPTION("replies", &l.run.replies_path, "FILE",
-                    "write every answer there as it comes, as lines of JSON with\n"
-                    "the number of the line that it answers"),
+                    "write all replies to FILE as JSON Lines, in order of\n"
+                    "arrival, with their input line numbers"),
         FLAG_OPTION("strict", &l.strict, "stop at the first malformed line"),
         {0},
     };

@@ -36,12 +36,13 @@ static bool open_output(const struct load_run *r, FILE **file, const char *optio
 {
     const char *command = r->command;
     if (path != NULL && strcmp(path, "-") == 0) {
-        fprintf(stderr, "troupe %s: --%s -: for standard output, name /dev/stdout\n", command,
+        fprintf(stderr, "troupe %s: --%s -: for standard output, use /dev/stdout\n", command,
                 option);
         return false;
     }
     if (path != NULL && is_same_file(path, input)) {
-        fprintf(stderr, "troupe %s: --%s %s: that would empty the file of %s: name another one\n",
+        fprintf(stderr,
+                "troupe %s: --%s %s: would overwrite the input file of %s: choose another path\n",
                 command, option, path, r->contents);
         return false;
     }
@@ -155,7 +156,7 @@ int load_run_add(struct load_run *r, const struct load_line *call)
     if (rc != TROUPE_EINVAL && rc != TROUPE_ELIMIT)
         return say(r, rc);
     load_report_malformed(&r->report, r->line,
-                          rc == TROUPE_EINVAL ? "the method is longer than 64 bytes"
+                          rc == TROUPE_EINVAL ? "the method name is longer than 64 bytes"
                                               : "the call is over the limit of 32 MiB");
     return 0;
 }
@@ -186,8 +187,7 @@ int load_run_exit_code(struct load_run *r, int rc)
     }
     if (r->streams.stuck[0] != '\0')
         fprintf(stderr,
-                "Stopped after line %" PRIu64
-                ": all calls have been refused for %s (--timeout). %s\n",
+                "Stopped after line %" PRIu64 ": all calls were rejected for %s (--timeout). %s\n",
                 r->line, duration_text(r->common.timeout_ms, time), r->streams.stuck);
     else if (interrupted)
         fprintf(stderr, "Interrupted after line %" PRIu64 ".\n", r->line);

@@ -125,8 +125,9 @@ static size_t tell_final(struct stream *stream)
     const struct troupe_call_result overtaken = {
         .status = TROUPE_RESOURCE_EXHAUSTED,
         .answered = true,
-        .message = troupe_bytes_of("not executed for want of room, and not repeated, as a later "
-                                   "line of its entity has run meanwhile; --batch 1 prevents that"),
+        .message =
+            troupe_bytes_of("not executed because the node was full, and not retried because a "
+                            "later line for this entity already ran; --batch 1 prevents this"),
     };
     const struct parcel *p = &stream->sent;
     size_t left = 0;

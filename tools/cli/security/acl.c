@@ -7,28 +7,29 @@
 #include "tools/cli/security/acl_file.h"
 
 static const char about[] =
-    "Shows whether somebody may make a call, and which line of the ACL decides.\n"
+    "Checks whether the ACL allows a call, and shows the deciding rule. Without a caller,\n"
+    "validates the file and warns about suspicious lines. The command does not contact a\n"
+    "node, so it cannot know which methods are read-only.\n"
     "\n"
-    "  troupe acl check                        is there a mistake in the file?\n"
-    "  troupe acl check alice venue/42 book    may alice call that?\n"
+    "CALLER is a user (alice), a JWT user (jwt:ann), a local process (uid:1000), a node\n"
+    "(node:n1), `@secret` (a client with only the cluster secret) or `@anybody`.\n"
+    "\n"
+    "Examples:\n"
+    "  troupe acl check\n"
+    "  troupe acl check alice venue/42 book\n"
     "  troupe acl check jwt:ann venue/42 book --roles seller\n"
-    "                                          and ann, whose signed token has that role?\n"
-    "  troupe acl check shop venue/42 book --user ann\n"
-    "                                          and shop, in ann's name?\n"
-    "\n"
-    "Callers are users (alice), programs on the node's machine (uid:1000), nodes (node:n1),\n"
-    "@secret (who only knows the cluster's secret), @anybody, and users with a signed token\n"
-    "(jwt:ann).";
+    "  troupe acl check shop venue/42 book --user ann   # shop impersonates ann";
 
-static const char epilogue[] = "Exit codes: 0 allowed, or no mistake; 1 not allowed, or a bad "
-                               "file; 2 wrong usage.";
+static const char epilogue[] =
+    "Exit codes: 0 allowed, or the file is valid; 1 not allowed, or the file is invalid;\n"
+    "2 usage error.";
 
 static void print_reason(const struct acl_reason *why)
 {
     if (why->rule[0] == '\0')
         printf("no rule allows it\n");
     else if (why->line == 0)
-        printf("ready-made rule: %s\n", why->rule);
+        printf("built-in rule: %s\n", why->rule);
     else
         printf("line %u: %s\n", (unsigned)why->line, why->rule);
 }
@@ -52,11 +53,11 @@ static int explain(const struct acl *acl, const char *caller, struct acl_standin
     printf("%s\n", verdict == ACL_ALLOWED ? "allowed"
                    : verdict == ACL_DENIED
                        ? "not allowed"
-                       : "it depends on whether the method only reads (troupe methods)");
+                       : "it depends on whether the method is read-only (see troupe methods)");
     printf("  roles of %s: %s\n  ", caller, roles[0] == '\0' ? "none" : roles);
     acl_roles_text(acl, has.withheld, roles, sizeof roles);
     if (has.withheld != 0)
-        printf("withheld, as users can choose their names: %s\n  ", roles);
+        printf("not granted, because users can choose their names: %s\n  ", roles);
     print_reason(&why);
     return verdict == ACL_ALLOWED ? EXIT_OK : EXIT_ANSWERED;
 }
@@ -71,7 +72,9 @@ static int answer(const struct acl *acl, const struct asker *who, const struct a
     if (who->user == NULL)
         return explain(acl, who->name, has, call);
     if (!acl_may_impersonate(acl, has.roles)) {
-        printf("not allowed\n  %s lacks the ready-made role impersonate\n", who->name);
+        printf("not allowed\n"
+               "  %s does not have the built-in role impersonate\n",
+               who->name);
         return EXIT_ANSWERED;
     }
     has = acl_standing(acl, who->user, ACL_IMPERSONATED, troupe_bytes(NULL, 0));
@@ -88,8 +91,8 @@ static int read_asker(struct asker *who, const char *word)
         return usage_error("acl", "\"%.100s\": %s", word, ACL_USER_RULE);
     if (who->way == ACL_HIMSELF && !acl_caller_is_valid(troupe_bytes_of(word)))
         return usage_error("acl",
-                           "\"%.100s\" is no caller: alice, uid:1000, node:n1, @secret or "
-                           "@anybody; with a signed token jwt:NAME",
+                           "invalid caller \"%.100s\": expected a form like alice, jwt:NAME, "
+                           "uid:1000, node:n1, @secret or @anybody",
                            word);
     if (who->user != NULL && !acl_user_is_valid(troupe_bytes_of(who->user)))
         return usage_error("acl", "--user: %s", ACL_USER_RULE);
@@ -103,7 +106,7 @@ static void list_warnings(const struct acl *acl, const char *path)
     size_t next = 0, n = 0;
     for (; acl_lint(acl, NULL, 0, &next, text); n++)
         printf("%s: %s\n", path, text);
-    printf(n == 0 ? "%s: no mistakes\n" : "%s: can be used, but look at these lines\n", path);
+    printf(n == 0 ? "%s: no errors\n" : "%s: valid, but review these lines\n", path);
 }
 
 static int check(const char *path, struct asker *who, char **words, int n)
@@ -113,9 +116,11 @@ static int check(const char *path, struct asker *who, char **words, int n)
     struct acl_call call = {0};
     const char *why = "";
     if (strcmp(words[0], "check") != 0)
-        return usage_error("acl", "\"%s\" is not check", words[0]);
+        return usage_error("acl", "unknown action \"%s\": expected check", words[0]);
     if (n != 1 && n != 4)
-        return usage_error("acl", "who, and what? troupe acl check alice venue/42 book");
+        return usage_error(
+            "acl",
+            "expected a caller, an entity and a method: troupe acl check alice venue/42 book");
     if (n == 4 && read_asker(who, words[1]) != 0)
         return EXIT_USAGE;
     if (n == 4 && name_parse(troupe_bytes_of(words[2]), &call.kind, &call.id, &why) != 0)
@@ -143,7 +148,7 @@ int command_acl(int argc, char **argv)
     struct asker who = {0};
     const struct option options[] = {
         OPTION_ACL(&path),
-        TEXT_OPTION("roles", &who.roles, "ROLE,...", "the caller's signed token has these roles"),
+        TEXT_OPTION("roles", &who.roles, "ROLE,...", "roles in the caller's JWT"),
         TEXT_OPTION("user", &who.user, "NAME", "the caller impersonates this user"),
         {0}};
     const struct usage usage = USAGE("acl", "check [CALLER KIND/ID METHOD]", 1, 4, NULL, options);

@@ -11,7 +11,6 @@ const char *acl_file_default(void);
 int acl_file_read(const char *command, const char *path, bool may_lack, struct acl **acl,
                   bool *ends);
 
-#define OPTION_ACL(path)                                                                           \
-    TEXT_OPTION("acl", path, "FILE", "the nodes' ACL (default: $TROUPE_ACL, or acl)")
+#define OPTION_ACL(path) TEXT_OPTION("acl", path, "FILE", "ACL file (default: $TROUPE_ACL, or acl)")
 
 #endif

@@ -17,18 +17,20 @@ enum {
 };
 
 static const char about[] =
-    "Makes certificates, by which nodes and clients of a cluster know each other.\n"
+    "Creates and revokes TLS certificates for nodes and clients. For a node, NAME must\n"
+    "match its name setting. Existing certificates and keys are never overwritten.\n"
     "\n"
-    "  troupe cert ca --cluster shop           ca.pem and ca.key: once for a cluster\n"
-    "  troupe cert node n1 --host n1.example   n1.pem and n1.key: for each node, by its name\n"
-    "  troupe cert client alice                alice.pem and alice.key: for each client\n"
-    "  troupe cert revoke alice                puts alice.pem on the list crl.pem\n"
+    "Each node and client needs ca.pem and its own certificate and key. Do not give them\n"
+    "ca.key, which signs new certificates.\n"
     "\n"
-    "Nodes need ca.pem and their own two files; clients likewise. ca.key signs new ones: keep\n"
-    "it away from them.";
+    "Examples:\n"
+    "  troupe cert ca --cluster shop           # ca.pem and ca.key, once per cluster\n"
+    "  troupe cert node n1 --host n1.example   # n1.pem and n1.key\n"
+    "  troupe cert client alice                # alice.pem and alice.key\n"
+    "  troupe cert revoke alice                # adds alice.pem to crl.pem";
 
 static const char epilogue[] =
-    "Exit codes: 0 OK; 1 a file cannot be read or written; 2 wrong usage.";
+    "Exit codes: 0 success; 1 cannot read or write a file; 2 usage error.";
 
 struct cert {
     const char *dir, *cluster, *hosts;
@@ -65,8 +67,8 @@ static int make_ca(struct cert *c)
     struct tls_mint mint = mint_of(c, DAYS_OF_CA);
     if (tls_mint_ca(&mint, cluster, c->errmsg) != 0)
         return failed(c);
-    printf("%s and %s: the CA of the cluster %s. Who has the key can join it: keep it away from "
-           "the nodes\n",
+    printf("%s and %s: the CA of the cluster %s. Anyone with this key can join the cluster: do not "
+           "copy it to the nodes\n",
            c->certificate, c->key, cluster);
     return EXIT_OK;
 }
@@ -112,8 +114,9 @@ static int revoke(struct cert *c)
     struct tls_pair ca = {c->ca, c->ca_key};
     if (tls_mint_revoke(&ca, c->certificate, c->list, c->errmsg) != 0)
         return failed(c);
-    printf("%s is on the list %s: copy it to each node, beside ca.pem or as tls-crl\n",
-           c->certificate, c->list);
+    printf(
+        "%s is revoked in %s: copy the list to each node, next to ca.pem or to the tls-crl path\n",
+        c->certificate, c->list);
     return EXIT_OK;
 }
 
@@ -122,16 +125,18 @@ static int run(struct cert *c, const char *what, const char *name)
     bool is_ca = strcmp(what, "ca") == 0, is_node = strcmp(what, "node") == 0;
     bool is_client = strcmp(what, "client") == 0, revokes = strcmp(what, "revoke") == 0;
     if (!is_ca && !is_node && !is_client && !revokes)
-        return usage_error("cert", "\"%s\" is none of ca, node, client, revoke", what);
+        return usage_error("cert", "unknown action \"%s\": expected ca, node, client or revoke",
+                           what);
     if (is_ca != (name == NULL))
-        return usage_error("cert", is_ca ? "a CA has no name" : "whose? troupe cert %s NAME", what);
+        return usage_error(
+            "cert", is_ca ? "ca takes no NAME" : "a name is required: troupe cert %s NAME", what);
     name = is_ca ? "ca" : name;
     if (!tls_name_is_valid(name) || (c->cluster != NULL && !tls_name_is_valid(c->cluster)))
-        return usage_error("cert", "a name has 1 to 63 letters, digits, '.', '_' and '-', and "
-                                   "neither '.' nor '-' first");
+        return usage_error("cert", "a name must have 1 to 63 letters, digits, '.', '_' or '-', and "
+                                   "cannot start with '.' or '-'");
     if (!is_ca && strcmp(name, "ca") == 0)
-        return usage_error("cert", "the files of \"ca\" are the CA's: choose another name, or "
-                                   "another --dir");
+        return usage_error("cert", "the name \"ca\" is reserved for the CA's files: choose another "
+                                   "name, or another --dir");
     path(c, c->ca, "ca", ".pem");
     path(c, c->ca_key, "ca", ".key");
     path(c, c->certificate, name, ".pem");
@@ -148,15 +153,15 @@ int command_cert(int argc, char **argv)
     int n;
     struct cert c = {.dir = "."};
     const struct option options[] = {
-        TEXT_OPTION("dir", &c.dir, "DIR", "where the files are (default: here)"),
+        TEXT_OPTION("dir", &c.dir, "DIR", "certificate directory (default: the current directory)"),
         TEXT_OPTION("cluster", &c.cluster, "NAME",
-                    "the cluster's name, as in the nodes' settings (default: troupe;\n"
-                    "later the CA's)"),
+                    "the nodes' cluster setting (default: troupe for a new CA,\n"
+                    "otherwise the CA's cluster)"),
         TEXT_OPTION("host", &c.hosts, "HOST,...",
-                    "names and addresses of the node, for clients that are not\n"
-                    "libtroupe and look for them"),
+                    "host names and addresses of the node, for clients that\n"
+                    "verify them (libtroupe does not)"),
         NUMBER_OPTION("days", &c.days, 1, DAYS_MAX, "N",
-                      "how long it is valid (default: 365; a CA 3650)"),
+                      "validity period (default: 365, or 3650 for a CA)"),
         {0},
     };
     const struct usage usage = USAGE("cert", "ca|node|client|revoke [NAME]", 1, 2, NULL, options);

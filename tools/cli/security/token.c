@@ -19,28 +19,35 @@ enum { SECRET_BYTES = 32, PATH_BYTES = 128, LINES_BYTES = 512 };
 #define PREFIX "troupe_"
 
 static const char about[] =
-    "Makes tokens, by which nodes know a client, and checks signed ones.\n"
+    "Manages the static tokens and JWTs that authenticate clients.\n"
     "\n"
+    "`create` writes a static token to NAME.token, for use with --token-file. It adds the\n"
+    "token's SHA-256 hash and role to the ACL, creating the file if necessary. To revoke\n"
+    "the token, remove its line. ROLE is view, read, write, observe, operate, impersonate,\n"
+    "or a role that the ACL defines.\n"
+    "\n"
+    "JWTs expire automatically and need no ACL entry. `key` writes a private key to jwt.key\n"
+    "(a JWK, mode 0600) and adds the public key to jwks.json, for the nodes' jwt-keys\n"
+    "setting. `sign` prints a JWT. `withdraw` removes a key from jwks.json, or lists the\n"
+    "keys if you omit KEY-ID.\n"
+    "\n"
+    "`check` validates a JWT from any identity provider, read from FILE or standard input.\n"
+    "The `jwt-*` settings in the environment or in $TROUPE_CONFIG override its defaults.\n"
+    "\n"
+    "Examples:\n"
     "  troupe token create --role write --for alice\n"
-    "\n"
-    "alice.token is for alice: troupe --token-file alice.token. The nodes get the ACL, which has\n"
-    "only the token's SHA-256. To take the token back, remove that line.\n"
-    "\n"
-    "Roles are view, read, write, observe, operate and impersonate, and those that rules of the "
-    "ACL name.\n"
-    "\n"
-    "Signed tokens (JWT) end by themselves, and need no line in the ACL:\n"
-    "\n"
-    "  troupe token key                      # jwt.key, and jwks.json for the nodes\n"
-    "  troupe token sign --for ann >ann.jwt\n"
-    "  troupe token check ann.jwt            # whose it is, or why nodes refuse it\n"
-    "  troupe token withdraw KEY-ID          # takes a key out of jwks.json\n"
-    "\n"
-    "Run again, key adds a new key to the set. check also reads stdin, and takes tokens of any\n"
-    "login service; the node's settings jwt-* ($TROUPE_CONFIG) come before its defaults.";
+    "  troupe token key\n"
+    "  troupe token sign --for ann --role fan --claim seats:=4 >ann.jwt\n"
+    "  troupe token check ann.jwt";
 
 static const char epilogue[] =
-    "Exit codes: 0 OK; 1 a file cannot be read or written, or the token is refused; 2 wrong usage.";
+    "To rotate the signing key, run `troupe token key` again. The previous key is kept as\n"
+    "jwt-KEY-ID.key; sign with it until you have copied jwks.json to all nodes. When its\n"
+    "tokens have expired, run `troupe token withdraw KEY-ID` and copy jwks.json again.\n"
+    "Withdraw a stolen key immediately.\n"
+    "\n"
+    "Exit codes: 0 success; 1 cannot read or write a file, or the token is rejected;\n"
+    "2 usage error.";
 
 static void to_hex(char *text, const uint8_t *bytes, size_t n)
 {
@@ -51,7 +58,7 @@ static void to_hex(char *text, const uint8_t *bytes, size_t n)
 static int fail(const char *path)
 {
     return token_fail("%s: %s%s", path, strerror(errno),
-                      errno == EEXIST ? ": remove it first if it is not used any more" : "");
+                      errno == EEXIST ? ": remove it first if it is no longer used" : "");
 }
 
 /* Writes the file so that nobody else may read it, and overwrites none. */
@@ -82,7 +89,7 @@ static int make(const char *path, const char *role, const char *name, bool ends)
     char token[sizeof PREFIX + 2 * sizeof secret] = PREFIX, hex[2 * sizeof hash + 1];
     char lines[LINES_BYTES], file[PATH_BYTES];
     if (RAND_bytes(secret, sizeof secret) != 1)
-        return token_fail("the system has no random numbers");
+        return token_fail("cannot get random bytes from the system");
     to_hex(token + sizeof PREFIX - 1, secret, sizeof secret);
     SHA256((const uint8_t *)token, strlen(token), hash);
     to_hex(hex, hash, sizeof hash);
@@ -93,8 +100,9 @@ static int make(const char *path, const char *role, const char *name, bool ends)
     if (rc == 0 && (rc = append(path, lines)) != 0)
         unlink(file);
     if (rc == 0)
-        printf("%s: for %s, who has the role %s. %s has its SHA-256: copy it to the nodes\n", file,
-               name, role, path);
+        printf("%s: token for %s, with the role %s. Its SHA-256 hash is in %s: copy that file to "
+               "the nodes\n",
+               file, name, role, path);
     return rc;
 }
 
@@ -103,18 +111,18 @@ static int create(const char *path, const char *role, const char *name)
     bool ends;
     struct acl *acl;
     if (role == NULL || name == NULL)
-        return usage_error("token", "for whom, and what may he do? --role write --for alice");
+        return usage_error("token",
+                           "--role and --for are required, as in --role write --for alice");
     if (strpbrk(name, ":@") != NULL || !acl_caller_is_valid(troupe_bytes_of(name)))
-        return usage_error("token", "a name has 1 to 63 letters, digits, '.', '_' and '-', and "
-                                    "neither '.' nor '-' first");
+        return usage_error("token", "a name must have 1 to 63 letters, digits, '.', '_' or '-', "
+                                    "and cannot start with '.' or '-'");
     int rc = acl_file_read("token", path, true, &acl, &ends);
     if (rc != 0)
         return rc;
     bool known = acl_has_role(acl, role) || strcmp(role, "impersonate") == 0; /* needs no rule */
     acl_close(acl);
     if (!known)
-        return usage_error("token", "no rule in %.200s says what the role \"%.63s\" may do", path,
-                           role);
+        return usage_error("token", "no rule in %.200s defines the role \"%.63s\"", path, role);
     return make(path, role, name, ends);
 }
 
@@ -155,7 +163,7 @@ static int sort_options(enum action action, int argc, char **argv, struct token_
             continue;
         snprintf(name, sizeof name, " %.*s ", (int)len, word);
         if (strstr(ACTIONS[action].options, name) == NULL)
-            return usage_error("token", "%sis not for %s, which takes%s", name + 1,
+            return usage_error("token", "%sdoes not apply to %s, which takes%s", name + 1,
                                ACTIONS[action].name, ACTIONS[action].options);
         if (strcmp(name, " --json ") == 0)
             continue;
@@ -164,7 +172,8 @@ static int sort_options(enum action action, int argc, char **argv, struct token_
                                     : strcmp(name, " --claim ") == 0 ? &wish->claims
                                                                      : NULL;
         if (list != NULL && list->n == TOKEN_REPEATS_MAX)
-            return usage_error("token", "%smay be given %d times", name + 1, TOKEN_REPEATS_MAX);
+            return usage_error("token", "%scan be given at most %d times", name + 1,
+                               TOKEN_REPEATS_MAX);
         if (list != NULL)
             list->values[list->n++] = value;
     }
@@ -180,7 +189,7 @@ static int find_action(enum action *action, char **arguments, int n)
         return usage_error("token", "\"%.16s\" is not create, key, sign, check or withdraw",
                            arguments[0]);
     if (n > 1 && !ACTIONS[*action].has_argument)
-        return usage_error("token", "\"%.16s\" is one argument too many: %s takes%s", arguments[1],
+        return usage_error("token", "unexpected argument \"%.16s\": %s takes%s", arguments[1],
                            arguments[0], ACTIONS[*action].options);
     return 0;
 }
@@ -196,25 +205,31 @@ int command_token(int argc, char **argv)
     struct jwt_policy policy = {0};
     const struct option options[] = {
         TEXT_OPTION("role", &role, "view|read|write|observe|operate|impersonate",
-                    "create, sign: what the client may do; sign takes several"),
-        TEXT_OPTION("for", &wish.name, "NAME", "create, sign: who it is"),
+                    "the client's role (create, sign); sign accepts up to 64,\n"
+                    "for nodes with jwt-roles-claim = roles"),
+        TEXT_OPTION("for", &wish.name, "NAME", "client or user name (create, sign)"),
         OPTION_ACL(&path),
-        TEXT_OPTION("dir", &dir, "DIR", "key, withdraw: where the files are (default: here)"),
-        TEXT_OPTION("alg", &algorithm, "ALG", "key: ES256 (default), RS256, PS256, or 384 or 512"),
-        TEXT_OPTION("key", &wish.key, "FILE", "sign: the private key (default: jwt.key)"),
-        TEXT_OPTION("valid", &wish.valid, "TIME", "sign: for how long: 90s, 8h, 7d (default: 15m)"),
+        TEXT_OPTION("dir", &dir, "DIR",
+                    "key directory (key, withdraw; default: current directory)"),
+        TEXT_OPTION("alg", &algorithm, "ALG",
+                    "algorithm (key): ES256 (default), RS256, PS256, or their\n"
+                    "384 and 512 variants; RSA keys have 2,048 bits"),
+        TEXT_OPTION("key", &wish.key, "FILE",
+                    "private JWK, not world-readable (sign; default: jwt.key)"),
+        TEXT_OPTION("valid", &wish.valid, "TIME", "lifetime, from 1s to 365d (sign; default: 15m)"),
         TEXT_OPTION("claim", &claim, "CLAIM",
-                    "sign: NAME=TEXT or NAME:=JSON; several may be given"),
-        TEXT_OPTION("issuer", &policy.issuers, "NAME", "sign, check: the iss (default: troupe)"),
+                    "extra claim (sign): NAME=TEXT or NAME:=JSON; up to 64"),
+        TEXT_OPTION("issuer", &policy.issuers, "NAME", "iss claim (sign, check; default: troupe)"),
         TEXT_OPTION("audience", &policy.audiences, "NAME",
-                    "sign, check: the aud (default: troupe)"),
-        TEXT_OPTION("keys", &keys, "FILE", "check: the public keys (default: jwks.json)"),
+                    "aud claim (sign, check; default: troupe)"),
+        TEXT_OPTION("keys", &keys, "FILE", "public keys (check; default: jwks.json)"),
         TEXT_OPTION("name-claim", &policy.name_claim, "CLAIM",
-                    "check: the one with the name (default: sub)"),
+                    "claim with the user name (check; default: sub)"),
         TEXT_OPTION("roles-claim", &policy.roles_claim, "CLAIM",
-                    "check: the one with roles (default: roles)"),
-        TEXT_OPTION("claims", &policy.claims, "CLAIM,...", "check: those that handlers see"),
-        FLAG_OPTION("json", &json, "check: print one line of JSON, for programs"),
+                    "claim with the roles (check; default: roles, unless\n"
+                    "jwt-keys is set)"),
+        TEXT_OPTION("claims", &policy.claims, "CLAIM,...", "claims passed to handlers (check)"),
+        FLAG_OPTION("json", &json, "print machine-readable JSON (check)"),
         {0},
     };
     const struct usage usage =

@@ -24,8 +24,8 @@ static int read_input(const char *path, char text[INPUT_BYTES_MAX + 1])
     char why[TEXT_WHY_BYTES];
     bool is_stdin = path == NULL || strcmp(path, "-") == 0;
     if (!is_stdin && jwt_looks_like(troupe_bytes_of(path)) && access(path, F_OK) != 0)
-        return usage_error("token", "others on this machine can see a token that is an argument: "
-                                    "name a file that has it, or pipe it in");
+        return usage_error("token", "other users of this machine can see command arguments: pass "
+                                    "the token in a file, or pipe it in");
     if (is_stdin && isatty(STDIN_FILENO))
         fprintf(stderr, "Paste the token, then press Enter and Ctrl-D.\n");
     FILE *file = is_stdin ? stdin : fopen(path, "re");
@@ -39,7 +39,7 @@ static int read_input(const char *path, char text[INPUT_BYTES_MAX + 1])
     if (error != 0)
         return token_fail("%s: %s", name, strerror(error));
     if (len == INPUT_BYTES_MAX)
-        return token_fail("%s is far too long: a token has at most %d bytes", name,
+        return token_fail("%s is too long: a token has at most %d bytes", name,
                           JWT_TOKEN_BYTES_MAX);
     return text_clean(text, &len, why) ? 0 : token_fail("%s: %s", name, why);
 }
@@ -62,7 +62,7 @@ static int read_keys(struct jwt_keys **keys, const char *path)
 {
     char errmsg[TEXT_FILE_ERRMSG_BYTES], why[JWT_ERRMSG_BYTES], *text = NULL;
     if (access(path, F_OK) != 0 && errno == ENOENT)
-        return token_fail("%s is not there: --keys names the file of the nodes' jwt-keys", path);
+        return token_fail("%s not found: pass the nodes' jwt-keys file with --keys", path);
     if (text_file_read(path, JWT_KEYS_FILE_BYTES_MAX, &text, errmsg) != 0)
         return token_fail("%s", errmsg);
     int rc = jwt_keys_open(keys, troupe_bytes_of(text), why);
@@ -102,7 +102,7 @@ static void print_text(const struct jwt_identity *who, int64_t at_ms)
 
 static int refuse(const char *why, bool json)
 {
-    printf(json ? "{\"refused\":" : "refused: ");
+    printf(json ? "{\"refused\":" : "rejected: ");
     if (json)
         output_string(stdout, troupe_bytes_of(why));
     printf("%s\n", json ? "}" : why);
@@ -116,16 +116,16 @@ static int judge(const struct jwt_keys *keys, const struct jwt_policy *policy, c
     struct jwt_identity who;
     int64_t at_ms = (int64_t)wall_ms();
     if (token[0] == 0)
-        return refuse("there is no token: name a file that has one, or pipe it in", json);
+        return refuse("no token given: pass a file, or pipe it in", json);
     if (!jwt_looks_like(troupe_bytes_of(token)))
-        return refuse("this is no signed token, which begins with \"ey\", without quotes. Whose a "
-                      "token of troupe token create is, the ACL says",
+        return refuse("not a JWT: expected text that begins with \"ey\", without quotes. Look up "
+                      "tokens from troupe token create in the ACL",
                       json);
     if (jwt_check(keys, policy, troupe_bytes_of(token), at_ms, &who, refusal) != 0)
         return refuse(refusal, json);
     if (!acl_user_is_valid(troupe_bytes_of(who.name)))
-        return refuse("the token's name is not taken, as " ACL_USER_RULE
-                      ": set jwt-name-claim to another claim",
+        return refuse("invalid user name in the token (" ACL_USER_RULE
+                      "): set jwt-name-claim to another claim",
                       json);
     (json ? print_json : print_text)(&who, at_ms);
     return EXIT_OK;

@@ -84,7 +84,7 @@ static int folder_open(struct folder *f, const char *dir, bool may_make)
         rc = read_set(f);
     f->keys = json_object_get(f->json, "keys");
     if (rc == 0 && !json_is_array(f->keys))
-        return token_fail("%s: it is no plain JSON of the form {\"keys\": [...]}", f->set);
+        return token_fail("%s: expected plain JSON of the form {\"keys\": [...]}", f->set);
     return rc;
 }
 
@@ -152,7 +152,7 @@ static int keep_earlier(const struct folder *f, char id[JWT_KEY_ID_BYTES_MAX + 1
         path_in(path, f->dir, file);
         rc = replace(path, text_trim(text), 0600);
     } else {
-        rc = token_fail("%s is there, and no key of this command: move it away first", f->key);
+        rc = token_fail("%s exists and is not a key from this command: move it first", f->key);
     }
     free(text);
     return rc;
@@ -162,8 +162,8 @@ static int add_pair(struct folder *f, const struct jwt_pair *pair)
 {
     char earlier[JWT_KEY_ID_BYTES_MAX + 1] = "", earlier_path[PATH_MAX];
     if (json_array_size(f->keys) >= JWT_KEYS_MAX)
-        return token_fail("%s has %d keys, and may have no more: troupe token withdraw", f->set,
-                          JWT_KEYS_MAX);
+        return token_fail("%s has the maximum of %d keys: remove one with troupe token withdraw",
+                          f->set, JWT_KEYS_MAX);
     if (json_array_append_new(f->keys, json_loads(pair->public_key, 0, NULL)) != 0)
         return token_fail("out of memory");
     int rc = keep_earlier(f, earlier, earlier_path);
@@ -179,8 +179,9 @@ static int add_pair(struct folder *f, const struct jwt_pair *pair)
                " --jwt-audience " TOKEN_PARTY "\n",
                f->set, f->set);
     else
-        printf("%s: %zu keys now. Copy it to the nodes before the new key signs\n"
-               "%s: the earlier key. When its tokens have ended: troupe token withdraw %s%s%s\n",
+        printf("%s: %zu keys now. Copy it to the nodes before you sign with the new key\n"
+               "%s: the previous key. When its tokens have expired, run: troupe token withdraw "
+               "%s%s%s\n",
                f->set, json_array_size(f->keys), earlier_path, earlier,
                f->dir != NULL ? " --dir " : "", f->dir != NULL ? f->dir : "");
     return 0;
@@ -203,13 +204,13 @@ int token_key(const char *dir, const char *algorithm)
 static int say_keys(const struct folder *f, const char *id, const char *signer)
 {
     if (id == NULL)
-        token_fail("which key? troupe token withdraw KEY-ID. %s has:", f->set);
+        token_fail("a key id is required: troupe token withdraw KEY-ID. %s has:", f->set);
     else
-        token_fail("%s has no key \"%.255s\", but:", f->set, id);
+        token_fail("%s has no key \"%.255s\". It has:", f->set, id);
     for (size_t i = 0; i < json_array_size(f->keys); i++) {
         const char *other = id_of(json_array_get(f->keys, i));
         fprintf(stderr, "  %s%s\n", other[0] != 0 ? other : "\"\"",
-                other[0] != 0 && strcmp(other, signer) == 0 ? ", which signs" : "");
+                other[0] != 0 && strcmp(other, signer) == 0 ? " (current signing key)" : "");
     }
     if (json_array_size(f->keys) == 0)
         fprintf(stderr, "  none\n");
@@ -228,11 +229,11 @@ static int remove_key(struct folder *f, const char *id)
         return say_keys(f, id, signer);
     int rc = write_set(f);
     if (rc == 0)
-        printf(
-            "%s: without the key %s. Copy it to the nodes, which then refuse that key's tokens\n",
-            f->set, id);
+        printf("%s: removed the key %s. Copy the file to the nodes so that they reject this key's "
+               "tokens\n",
+               f->set, id);
     if (rc == 0 && signs)
-        printf("%s is that key: troupe token key makes a new one\n", f->key);
+        printf("%s holds the withdrawn key: create a new one with troupe token key\n", f->key);
     return rc;
 }
 

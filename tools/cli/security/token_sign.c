@@ -49,7 +49,7 @@ static int add_claim(json_t *claims, const char *word)
                             : json_string(text);
     if (json_object_set_new(claims, name, value) != 0)
         return usage_error("token", "the claim %s is not %s", name,
-                           is_json ? "JSON: for a text, write = without the colon" : "UTF-8");
+                           is_json ? "JSON: for a string, use = without the colon" : "UTF-8");
     return 0;
 }
 
@@ -72,7 +72,7 @@ static int make_claims(json_t **claims, const struct token_wish *wish)
 {
     uint64_t valid_ms;
     if (wish->name == NULL)
-        return usage_error("token", "for whom? --for ann");
+        return usage_error("token", "--for is required, as in --for ann");
     if (!acl_user_is_valid(troupe_bytes_of(wish->name)))
         return usage_error("token", "--for: %s", ACL_USER_RULE);
     if (!duration_parse_up_to(wish->valid, VALID_DAYS_MAX * UINT64_C(86400000), &valid_ms) ||
@@ -85,7 +85,7 @@ static int make_claims(json_t **claims, const struct token_wish *wish)
                         wish->name, "iat", now, "exp", now + (json_int_t)(valid_ms / 1000));
     if (*claims == NULL || wish->issuer[0] == 0 || wish->audience[0] == 0)
         return usage_error("token",
-                           "--issuer and --audience take a text of UTF-8, such as " TOKEN_PARTY);
+                           "--issuer and --audience must be UTF-8 strings, such as " TOKEN_PARTY);
     int rc = add_roles(*claims, &wish->roles);
     for (size_t i = 0; rc == 0 && i < wish->claims.n; i++)
         rc = add_claim(*claims, wish->claims.values[i]);
@@ -97,7 +97,8 @@ static int sign(const char *path, const char *claims)
     char errmsg[TEXT_FILE_ERRMSG_BYTES], why[JWT_ERRMSG_BYTES], token[JWT_TOKEN_BYTES_MAX + 1];
     char *key = NULL;
     if (access(path, F_OK) != 0 && errno == ENOENT)
-        return token_fail("%s is not there: troupe token key makes a key, --key names one", path);
+        return token_fail(
+            "%s not found: create a key with troupe token key, or select one with --key", path);
     if (text_file_read(path, JWT_KEYS_FILE_BYTES_MAX, &key, errmsg) != 0)
         return token_fail("%s", errmsg);
     int rc = jwt_sign(troupe_bytes_of(key), claims, token, why);

@@ -5,7 +5,8 @@ import subprocess
 from dataclasses import dataclass, field
 
 # "  --name VALUE   text", "  --name[=VALUE]   text"; what is too long for its column has a line of its own.
-OPTION = re.compile(r"^  --([a-z][a-z-]*)(?:(\[=[A-Z]+\]| [A-Z][A-Z:]*(?:,\.\.\.)?| [a-z]+(?:\|[a-z]+)+)(?=\s|$))?\s*(.*)$")
+OPTION = re.compile(r"^  --([a-z][a-z-]*)(?:(\[=[A-Z]+\]| [A-Z][A-Z:=]*(?:,\.\.\.)?| [a-z]+(?:\|[a-z]+)+)(?=\s|$))?\s*(.*)$")
+COMMAND = re.compile(r"^  ([a-z][a-z-]*) +(.*)$")
 FLAG = re.compile(r"--([a-z][a-z-]*)")
 
 
@@ -27,6 +28,7 @@ class Command:
     before: list = field(default_factory=list)  # the lines before the options …
     after: list = field(default_factory=list)  # … and after them
     options: list = field(default_factory=list)
+    group: str = ""  # its heading in `troupe --help`
 
     def words(self):
         """What its first argument may be, if that is one of a few words: `ca` and so on of `troupe cert`."""
@@ -35,6 +37,14 @@ class Command:
 
     def takes_files(self):
         return "FILE" in self.arguments
+
+
+def by_group(commands: list[Command]) -> dict[str, list[Command]]:
+    """Returns the commands under each heading, in the order of the help."""
+    groups: dict[str, list[Command]] = {}
+    for command in commands:
+        groups.setdefault(command.group, []).append(command)
+    return groups
 
 
 def ask(program, *words):
@@ -74,9 +84,15 @@ def read_troupe(program):
     """The program itself, with the options that may stand before a command; and its commands."""
     usage, *lines = ask(program, "--help")
     whole = Command("", usage.removeprefix("Usage: troupe").strip())
-    rows = [re.match(r"^  ([a-z][a-z-]*) +(.*)$", line) for line in lines]
-    commands = [read_command(program, *row.groups()) for row in rows if row]
-    whole.before = [line for line, row in zip(lines, rows) if not row and line != "Commands:"]
+    commands: list[Command] = []
+    for paragraph in "\n".join(lines).strip().split("\n\n"):
+        title, *rest = paragraph.split("\n")
+        rows = [row for line in rest if (row := COMMAND.match(line))]
+        if not rows:
+            whole.before += [title, *rest, ""]
+        for row in rows:
+            commands.append(read_command(program, *row.groups()))
+            commands[-1].group = title.removesuffix(":")
     asking = next(c for c in commands if c.name == "get")  # it has no options of its own
     whole.options = asking.options + [Option("version", "", "show the version")]
     return whole, commands

@@ -1,6 +1,8 @@
 """The man pages, in the macros of man(7), out of what --help says."""
 import re
 
+from helptext import by_group
+
 INDENTED = re.compile(r"^(?:  | {2,}\d)")
 
 
@@ -36,7 +38,7 @@ def prose(lines, begin=".PP"):
 
 
 def heading(name, section, title, summary):
-    return ['.\\" Made by tools/dev/manual out of what --help says.',
+    return ['.\\" Generated from --help by tools/dev/manual.',
             '.TH "%s" %d "" "Troupe %s" "Troupe"' % (name.upper(), section, title), ".SH NAME", "%s \\- %s" % (escape(name), summary)]
 
 
@@ -73,16 +75,18 @@ def command_section(program, command, common):
 
 def troupe_1(whole, commands, version):
     text, codes = split_codes(whole.before)
-    out = heading("troupe", 1, version, "call the entities of a Troupe cluster, and operate it")
-    out += [".SH SYNOPSIS", ".B troupe", escape(whole.arguments), ".SH DESCRIPTION", *prose(text), ".SH COMMANDS"]
-    for command in commands:
-        out += command_section("troupe", command, whole.options)
-    out += [".SH OPTIONS OF EVERY COMMAND", *definitions(whole.options), *exit_status(codes)]
+    out = heading("troupe", 1, version, "develop kinds, call entities and operate a Troupe cluster")
+    out += [".SH SYNOPSIS", ".B troupe", escape(whole.arguments), ".SH DESCRIPTION", *prose(text)]
+    for title, group in by_group(commands).items():
+        out.append(".SH COMMANDS: " + escape(title.upper()))
+        for command in group:
+            out += command_section("troupe", command, whole.options)
+    out += [".SH COMMON OPTIONS", *definitions(whole.options), *exit_status(codes)]
     return out + [".SH SEE ALSO", ".BR troupe\\-node (8)"]
 
 
 def troupe_map_1(commands, version):
-    out = heading("troupe-map", 1, version, "make entities of the rows of tables, and rows of entities")
+    out = heading("troupe-map", 1, version, "manage mappings between kinds and SQL tables")
     out += [".SH SYNOPSIS", ".B troupe map", escape(commands[0].arguments), ".SH COMMANDS"]
     for command in commands:
         out += command_section("troupe", command, [])
@@ -97,7 +101,7 @@ def troupe_node_8(node, commands, version):
     out += prose([line for line in node.before[1:] if line not in usage]) + prose(text)
     out += [".SH OPTIONS", *definitions(option for option in node.options if option.text)]
     with_help = [command for command in commands if command.before]
-    out += [".SH COMMANDS WITH OPTIONS OF THEIR OWN"] * bool(with_help)
+    out += [".SH COMMANDS"] * bool(with_help)
     for command in with_help:
         out += command_section("troupe-node", command, [])
     out += exit_status(codes)
@@ -106,11 +110,11 @@ def troupe_node_8(node, commands, version):
 
 def node_conf_5(node, version):
     out = heading("node.conf", 5, version, "settings of a Troupe node")
-    out += [".SH DESCRIPTION", "The file that", ".BR troupe\\-node (8)", "reads when it is told to by \\fB\\-\\-config\\fP or",
+    out += [".SH DESCRIPTION", "The configuration file of", ".BR troupe\\-node (8),", "selected with \\fB\\-\\-config\\fP or",
             "TROUPE_CONFIG; the service reads", ".IR /etc/troupe/node.conf .",
-            "It has a line for each setting, at most 198 bytes long, in no section or in [node]:"]
+            "Write one setting per line (at most 198 bytes), outside any section or in [node]:"]
     out += prose(["  name = node-1", "  store = postgres://troupe@db.example/troupe", "  # a comment"])
-    out += [".PP", "Times are written 500ms, 5s, 10m, 1h; sizes 512M, 4GiB. A default stands in brackets."]
+    out += [".PP", "Write durations as 500ms, 5s, 10m or 1h, and sizes as 512M or 4GiB. Defaults are in brackets."]
     settings = [option for option in node.options if option.text and option.name != "config"]
     return out + [".SH SETTINGS", *definitions(settings, ""), ".SH SEE ALSO", ".BR troupe\\-node (8)"]
 

@@ -1,7 +1,9 @@
 """What bash, zsh and fish complete, out of what --help says."""
 import re
 
-BASH = """# Completion of %(program)s for bash. Made by tools/dev/manual out of what --help says.
+from helptext import Command, by_group
+
+BASH = """# Completion of %(program)s for bash. Generated from --help by tools/dev/manual.
 _%(function)s()
 {
     local word=${COMP_WORDS[COMP_CWORD]} before=${COMP_WORDS[COMP_CWORD - 1]} command= words= options= files= i
@@ -99,15 +101,25 @@ def zsh_arguments(command):
     return " \\\n            ".join(["_arguments", *(zsh_option(option) for option in command.options), *more])
 
 
+def zsh_commands(commands: list[Command]) -> list[str]:
+    """Offers each group under its own tag, so that zsh's group-name style can show the headings."""
+    lines = []
+    for title, group in by_group(commands).items():
+        tag = "-".join([*title.lower().split(), "commands"])
+        lines.append("        commands=(")
+        lines += ["            '%s:%s'" % (c.name, c.summary.replace("'", "’").replace(":", "\\:")) for c in group]
+        lines += ["        )", "        _describe -t %s '%s' commands && result=0" % (tag, title or "command")]
+    return lines
+
+
 def zsh(program, whole, commands):
     function = "_" + program.replace("-", "_")
-    lines = ["#compdef " + program, "# Made by tools/dev/manual out of what --help says.", function + "() {",
-             "    local curcontext=$curcontext state line", "    local -a commands=("]
-    lines += ["        '%s:%s'" % (command.name, command.summary.replace("'", "’").replace(":", "\\:")) for command in commands]
+    lines = ["#compdef " + program, "# Generated from --help by tools/dev/manual.", function + "() {",
+             "    local curcontext=$curcontext state line result=1", "    local -a commands"]
     top = " \\\n        ".join(["_arguments -C", *(zsh_option(option) for option in whole.options),
                                  "'1: :->command' '*:: :->arguments'"])
-    lines += ["    )", "    " + top, "    case $state in", "    command) _describe command commands ;;", "    arguments)",
-              "        case $words[1] in"]
+    lines += ["    " + top, "    case $state in", "    command)", *zsh_commands(commands), "        return result ;;",
+              "    arguments)", "        case $words[1] in"]
     lines += ["        %s)\n            %s ;;" % (command.name, zsh_arguments(command)) for command in commands]
     return "\n".join(lines + ["        esac ;;", "    esac", "}", function + ' "$@"', ""])
 
@@ -120,7 +132,7 @@ def fish_option(program, condition, option):
 
 
 def fish(program, whole, commands):
-    lines = ["# Completion of %s for fish. Made by tools/dev/manual out of what --help says." % program, "complete -c %s -f" % program]
+    lines = ["# Completion of %s for fish. Generated from --help by tools/dev/manual." % program, "complete -c %s -f" % program]
     lines += [fish_option(program, "__fish_use_subcommand", option) for option in whole.options]
     for command in commands:
         seen = "__fish_seen_subcommand_from " + command.name

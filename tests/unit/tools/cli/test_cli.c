@@ -247,7 +247,7 @@ static void bad_load_lines_are_explained(void **state)
         {"{\"entity\": \"v/1\", \"method\": \"x\", \"ack\": \"safe\"}", "\"durable\""},
         {"{\"entity\": \"v/1\", \"method\": \"x\", \"ack\": 2}", "\"durable\""},
         {"{\"entity\": \"v/1\", \"method\": \"x\", \"paylaod\": {}}", "did you mean \"payload\""},
-        {"{\"entity\": \"v/1\", \"method\": \"x\", \"zebra\": {}}", "there are entity"},
+        {"{\"entity\": \"v/1\", \"method\": \"x\", \"zebra\": {}}", "expected entity"},
         {"{\"entity\": \"v/1\", \"entity\": \"v/2\", \"method\": \"x\"}", "duplicate"},
         {"{\"entity\": \"v/\xe9\"}", "save the file as UTF-8"},
         {"[", "jq -c"},
@@ -521,9 +521,9 @@ static void errors_have_their_exit_codes(void **state)
     }
     assert_int_equal(RUN(f, command_call, "call", "venue/1"), EXIT_USAGE);
     assert_int_equal(RUN(f, command_call, "call", "venue/1", "x", "y", "z"), EXIT_USAGE);
-    assert_non_null(strstr(f->err, "\"z\" is one argument too many; usage: troupe call KIND/ID"));
+    assert_non_null(strstr(f->err, "unexpected argument \"z\"; usage: troupe call KIND/ID"));
     assert_int_equal(RUN(f, command_call, "call", "venue/1", "x", "{a:", "1}"), EXIT_USAGE);
-    assert_non_null(strstr(f->err, "put the JSON into '...'"));
+    assert_non_null(strstr(f->err, "put the JSON in single quotes"));
     assert_int_equal(RUN(f, command_call, "call", "venue/1", "x", "--akc", "durable"), EXIT_USAGE);
     assert_non_null(strstr(f->err, "did you mean --ack?"));
     assert_int_equal(RUN(f, command_call, "call", "venue/1", "x", "--timeout"), EXIT_USAGE);
@@ -612,12 +612,13 @@ static void an_old_node_is_told_from_a_new_one(void **state)
     f->world.status.store_ok = true;
     assert_int_equal(RUN(f, command_members, "members"), EXIT_ANSWERED);
     assert_string_equal(f->out, "");
-    assert_non_null(strstr(f->err, "node-1 is too old for this: it is of version 0.0.9, and "));
+    assert_non_null(
+        strstr(f->err, "node-1 is too old for this command: it runs version 0.0.9, and "));
     assert_int_equal(RUN(f, command_ring, "ring", "--json"), EXIT_ANSWERED);
     assert_non_null(
         strstr(f->out, "{\"status\":\"UNIMPLEMENTED\",\"message\":\"node-1 is too old"));
     assert_int_equal(RUN(f, command_status, "status"), EXIT_OK);
-    assert_non_null(strstr(f->out, "note         node-1: its version, 0.0.9, does not tell"));
+    assert_non_null(strstr(f->out, "note         node-1: version 0.0.9 does not report"));
 }
 
 /* ---- load ---- */
@@ -677,8 +678,8 @@ static void load_repeats_nothing_that_has_run_or_was_overtaken(void **state)
                      "{\"entity\": \"venue/3\", \"method\": \"empty\"}\n");
     assert_int_equal(RUN(f, command_load, "load", path, "--in-flight", "1"), EXIT_ANSWERED);
     assert_non_null(strstr(f->err, "line 1: RESOURCE_EXHAUSTED: raise memory-max"));
-    assert_non_null(
-        strstr(f->err, "line 2: RESOURCE_EXHAUSTED: not executed for want of room, and not"));
+    assert_non_null(strstr(
+        f->err, "line 2: RESOURCE_EXHAUSTED: not executed because the node was full, and not"));
     assert_int_equal(f->world.requests, 1);
     unlink(path);
 }
@@ -718,7 +719,7 @@ static void load_gives_up_when_nothing_moves_and_names_every_line(void **state)
                      EXIT_ANSWERED);
     assert_non_null(strstr(f->err, "line 1: RESOURCE_EXHAUSTED: raise memory-max"));
     assert_non_null(strstr(f->err, "line 2: CANCELLED: not sent"));
-    assert_non_null(strstr(f->err, "Stopped after line 2: all calls have been refused for 5.0 s"));
+    assert_non_null(strstr(f->err, "Stopped after line 2: all calls were rejected for 5.0 s"));
     assert_in_range(f->world.requests, 2, 40);
     unlink(path);
 }
@@ -735,11 +736,11 @@ static void load_reports_what_failed(void **state)
                      "{\"entity\": \"venue/1\", \"methud\": \"echo\"}\n"
                      "{\"entity\": \"venue/2\", \"method\": \"echo\"}");
     assert_int_equal(RUN(f, command_load, "load", path, "--errors", path), EXIT_USAGE);
-    assert_non_null(strstr(f->err, "would empty the file of calls"));
+    assert_non_null(strstr(f->err, "would overwrite the input file of calls"));
     assert_int_equal(RUN(f, command_load, "load", path), EXIT_ANSWERED);
     assert_non_null(strstr(f->err, "line 2: malformed: not JSON"));
     assert_non_null(strstr(f->err, "line 4: ALREADY_EXISTS: it is there"));
-    assert_non_null(strstr(f->err, "line 5: malformed: there is no key \"methud\""));
+    assert_non_null(strstr(f->err, "line 5: malformed: unknown key \"methud\""));
     assert_non_null(strstr(f->err, "3 calls: 2 OK, 1 failed"));
     assert_non_null(strstr(f->err, "malformed lines      2"));
     assert_int_equal(RUN(f, command_load, "load", path, "--json", "--errors", errors),
@@ -897,11 +898,11 @@ static void what_is_held_back_is_shown_and_released(void **state)
     assert_int_equal(RUN(f, command_quarantine, "quarantine", "--json"), EXIT_OK);
     assert_non_null(strstr(f->out, "\"entity\":\"venue/4/\xC3\xA9\""));
     assert_int_equal(RUN(f, command_release, "release", "venue/5"), EXIT_ANSWERED);
-    assert_non_null(strstr(f->err, "nothing is held against venue/5"));
+    assert_non_null(strstr(f->err, "venue/5 is not quarantined"));
     assert_int_equal(RUN(f, command_release, "release", "venue/"), EXIT_USAGE);
     assert_int_equal(RUN(f, command_release, "release", "venue/4/\xC3\xA9"), EXIT_OK);
     assert_int_equal(RUN(f, command_quarantine, "quarantine"), EXIT_OK);
-    assert_string_equal(f->out, "no entity is held back\n");
+    assert_string_equal(f->out, "no entities are quarantined\n");
 }
 
 /* The last test: the settings are read once. */

@@ -115,7 +115,7 @@ static void a_node_that_does_not_serve_degrades(void **state)
 {
     (void)state;
     cluster.status[1].state = cli_text("suspended");
-    expect(DEGRADED, "node-2: it does not serve; it is suspended");
+    expect(DEGRADED, "node-2: not serving; it is suspended");
     cluster.status[1].state = cli_text("serving");
     cluster.status[1].store_ok = false;
     expect(DEGRADED, "node-2: it cannot use its store: no answer");
@@ -134,13 +134,13 @@ static void a_node_without_a_lease_does_not_drain(void **state)
     cluster.status[1].state = cli_text("suspended");
     for (int i = 0; i < 2; i++) {
         nodes[1].state = names[i];
-        expect(DEGRADED, "node-2: it does not serve; it is suspended");
+        expect(DEGRADED, "node-2: not serving; it is suspended");
     }
     cluster.status[1].state = cli_text("serving");
-    expect(DEGRADED, "node-2: it was without a lease, and gets its partitions back");
+    expect(DEGRADED, "node-2: it is recovering its partitions after losing its lease");
     cluster.status[1].state = cli_text("starting");
     judge(&view, &arena, &verdict);
-    assert_true(is_among(verdict.reasons, verdict.reasons_n, "node-2: it is without a lease"));
+    assert_true(is_among(verdict.reasons, verdict.reasons_n, "node-2: it has no lease"));
 }
 
 /* One reason for each kind of request that does not work, and for how long. */
@@ -156,7 +156,7 @@ static void a_store_that_does_not_do_everything_degrades(void **state)
     cluster.status[1].store_error = saves.why;
     cluster.status[1].store_troubles = troubles;
     cluster.status[1].n_store_troubles = 1;
-    expect(DEGRADED, "node-2: saving entities does not work, for 17.2 s: disk full");
+    expect(DEGRADED, "node-2: saving entities is failing (for 17.2 s): disk full");
     cluster.status[1].n_store_troubles = 2;
     judge(&view, &arena, &verdict);
     assert_int_equal(verdict.reasons_n, 2);
@@ -167,13 +167,13 @@ static void partitions_that_are_not_in_place_degrade(void **state)
     (void)state;
     cluster.owner[3] = 2;
     cluster.owner[4] = 3;
-    expect(DEGRADED, "partitions that are moving: 2 (they are with");
+    expect(DEGRADED, "partitions that are moving: 2 (not yet on");
     make(3);
     cluster.owner[3] = 0;
     expect(DEGRADED, "partitions without an owner: 1 (calls");
     make(3);
     cluster.status[2].owners_hash = 99;
-    expect(DEGRADED, "some have not heard the latest yet");
+    expect(DEGRADED, "some are not up to date yet");
 }
 
 /* Each node knows what it owns; the map can be wrong. */
@@ -183,7 +183,7 @@ static void partitions_that_nobody_serves_degrade(void **state)
     assert_true(judge_agreement(&view));
     cluster.status[1].partitions_owned = 10;
     assert_false(judge_agreement(&view)); /* they may be on their way: look again */
-    expect(DEGRADED, "the nodes own 42 of 48 partitions in all");
+    expect(DEGRADED, "the nodes own 42 of 48 partitions in total");
     assert_true(verdict.is_critical);
     nodes[1].status = NULL; /* then nobody knows */
     nodes[1].why = "not in time";
@@ -246,17 +246,17 @@ static void fewer_nodes_than_expected_degrade(void **state)
     view.expected = 3;
     expect(HEALTHY, NULL);
     view.expected = 4;
-    expect(DEGRADED, "4 nodes are expected, and 3 live");
+    expect(DEGRADED, "expected 4 nodes, found 3 live");
 }
 
 static void nodes_of_another_place_degrade(void **state)
 {
     (void)state;
     cluster.status[1].cluster_uid = cli_text("another");
-    expect(DEGRADED, "node-2: it is of another cluster, troupe (another)");
+    expect(DEGRADED, "node-2: it belongs to another cluster, troupe (another)");
     make(3);
     cluster.status[1].name = cli_text("node-9");
-    expect(DEGRADED, "node-2: at its address 10.0.0.2:7700 there is node-9");
+    expect(DEGRADED, "node-2: its address 10.0.0.2:7700 is used by node-9");
 }
 
 static void nodes_that_do_not_agree_are_worst(void **state)
@@ -286,12 +286,12 @@ static void only_settled_nodes_have_a_say(void **state)
     expect(DEGRADED, "node-3: it is joining");
     nodes[2].state = "active";
     cluster.status[2].state = cli_text("starting");
-    expect(DEGRADED, "node-3: it does not serve; it is starting");
+    expect(DEGRADED, "node-3: not serving; it is starting");
     cluster.status[2].state = cli_text("serving");
     cluster.status[2].members_live = 0;
     cluster.status[2].version = cli_text("0.1.0");
     expect(HEALTHY, NULL);
-    assert_true(is_among(verdict.notes, verdict.notes_n, "node-3: its version, 0.1.0, does not"));
+    assert_true(is_among(verdict.notes, verdict.notes_n, "node-3: version 0.1.0 does not"));
 }
 
 static void who_is_waited_for_is_named(void **state)
@@ -304,13 +304,14 @@ static void who_is_waited_for_is_named(void **state)
     waiting.left_ms = 125000;
     cluster.status[0].waits = &at;
     cluster.status[0].n_waits = 1;
-    expect(DEGRADED,
-           "1,365 partitions wait for node-9, which is silent, and may serve them without "
-           "the store, for at most 2 min 5 s: start it again, or, if it is gone for good, "
-           "`troupe evict node-9`");
+    expect(
+        DEGRADED,
+        "1,365 partitions wait for node-9, which is unresponsive but may still serve them without "
+        "the store, for at most 2 min 5 s: restart it or, if it is permanently gone, run `troupe "
+        "evict node-9`");
     waiting.partitions = 0;
     expect(DEGRADED,
-           "node-1: it waits for an earlier run of its name, at 10.0.0.9:7700, which may");
+           "node-1: waiting for an earlier run with the same name at 10.0.0.9:7700, which may");
 }
 
 /* By the store's word: whoever died is missed until it is back, or given up. */
@@ -321,7 +322,7 @@ static void the_missing_degrade(void **state)
         int code;
         const char *reason;
     } rows[] = {
-        {"dead", DEGRADED, "node-3: it is missing, for 3 min 12 s: start it again, or, if it is"},
+        {"dead", DEGRADED, "node-3: it is missing for 3 min 12 s: restart it or, if it is"},
         {"left", HEALTHY, NULL},
         {"active", HEALTHY, NULL},
     };
@@ -356,10 +357,9 @@ static void the_missing_degrade(void **state)
     expect(HEALTHY, NULL);
     assert_int_equal(verdict.notes_n, 0);
     row.name = cli_text("node-9"); /* nobody but the store has known it */
-    expect(DEGRADED,
-           "node-9: it is missing; it died: exit(3) in start of venue/42: start it again");
+    expect(DEGRADED, "node-9: it is missing; it died: exit(3) in start of venue/42: restart it");
     row.death = cli_text("");
-    expect(DEGRADED, "node-9: it is missing: start it again, or, if it is gone for good, `troupe "
+    expect(DEGRADED, "node-9: it is missing: restart it or, if it is permanently gone, run `troupe "
                      "evict node-9`");
 }
 
@@ -369,7 +369,7 @@ static void a_kind_that_is_held_back_is_no_health(void **state)
     char *held = cli_text("venue: 16 of its entities have crashed");
     cluster.status[1].kinds_held = &held;
     cluster.status[1].n_kinds_held = 1;
-    expect(DEGRADED, "node-2: it refuses calls of kind venue: 16 of its entities have crashed");
+    expect(DEGRADED, "node-2: it rejects calls to kind venue: 16 of its entities have crashed");
 }
 
 static void the_dead_are_noted_only(void **state)

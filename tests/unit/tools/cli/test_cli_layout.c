@@ -194,7 +194,7 @@ static void a_settled_ring_says_so(void **state)
     cli_cluster_make(&cluster, 3);
     char *text = ring_text(false);
     assert_fits(text);
-    assert_has(text, "48 partitions: all are where the ring wants them\n");
+    assert_has(text, "48 partitions: all on their target nodes\n");
     assert_has(text, "   NODE    PRESENCE  STATE   OWNED  RING  TO GIVE  TO GET  BACKUPS\n"
                      "*  node-1  up        active     16    16        0       0       16\n"
                      "   node-2  up        active     16    16        0       0       16\n");
@@ -217,8 +217,7 @@ static void a_ring_tells_what_moves(void **state)
     assert_int_equal(counts.moving, 16);
     char *text = ring_text(true);
     assert_fits(text);
-    assert_has(text,
-               "48 partitions, 16 to move to where the ring wants them, 2 WITHOUT AN OWNER\n");
+    assert_has(text, "48 partitions, 16 to move to their target nodes, 2 WITHOUT AN OWNER\n");
     assert_has(text, "*  node-1  up        active     23    16        8       1       16\n");
     assert_has(text, "   node-3  up        active      0    16        0      16       16\n");
     assert_has(text, "PARTITION  OWNER   EPOCH  RING    BACKUP\n");
@@ -314,8 +313,8 @@ static void trails_and_backups_have_their_lines(void **state)
     assert_copies_say(&status, "", ""); /* of an earlier version */
     status.copies = &copies;
     assert_copies_say(
-        &status, "trail        none; if its process is killed, what it has not saved is lost\n",
-        "trail        of n1: none; if its process is killed, what it has not saved is lost\n");
+        &status, "trail        none; unsaved changes are lost if the process is killed\n",
+        "trail        of n1: none; unsaved changes are lost if the process is killed\n");
     copies.trail_records = peer.held = copies.held = 1;
     copies.trail_bytes = copies.held_bytes = 100;
     copies.trail_bytes_max = copies.held_bytes_max = 1 << 20;
@@ -329,7 +328,7 @@ static void trails_and_backups_have_their_lines(void **state)
                       "trail        1 record, 100 B of 1.0 MiB\n"
                       "replica      7 replies at that level, 2 served as durable\n"
                       "backups      n2 for 2,048 partitions\n"
-                      "holds        100 B of 1.0 MiB: 1 record of n2\n",
+                      "holds        100 B of 1.0 MiB: 1 record from n2\n",
                       "backups      of n1: n2 for 2,048 partitions\n");
 }
 

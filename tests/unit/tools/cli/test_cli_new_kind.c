@@ -156,12 +156,12 @@ static void bad_names_are_refused_with_the_rule(void **state)
     } cases[] = {
         {"Chat-Room", "how about chat_room?"},
         {"chat room", "how about chat_room?"},
-        {"9lives", "a letter first"},
-        {"$node", "a letter first"},
-        {"", "a letter first"},
-        {"../x", "a letter first"},
-        {"a/b", "a letter first"},
-        {"caf\xc3\xa9", "a letter first"},
+        {"9lives", "starting with a letter"},
+        {"$node", "starting with a letter"},
+        {"", "starting with a letter"},
+        {"../x", "starting with a letter"},
+        {"a/b", "starting with a letter"},
+        {"caf\xc3\xa9", "starting with a letter"},
         {"a123456789012345678901234567890123456789012345678901234567890123", "1 to 63 characters"},
     };
     int before = files_in(".");

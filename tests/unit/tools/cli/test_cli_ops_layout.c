@@ -80,7 +80,7 @@ static void plans_are_told_from_now_on(void **state)
     plans.reminders = reminders;
     plans.n_reminders = 1;
     CLI_TEXT(text, plans_show_reminders(&plans, 88000, out));
-    assert_has(text, "lapse  in 12.0s   1m0s  each             0  waits");
+    assert_has(text, "lapse  in 12.0s   1m0s  each             0  waiting");
     free(text);
     m.to = cli_text("guest/\033");
     m.method = cli_text("notify");
@@ -115,11 +115,12 @@ static void a_history_is_told_in_words(void **state)
         const char *cause, *owner, *previous, *text;
     } rows[] = {
         {"drain", "node-1", "node-3",
-         "moved from node-3 to node-1: the former drained, or stopped"},
-        {"join", "node-3", "node-2", "moved from node-2 to node-3: that one joined, or came back"},
+         "moved from node-3 to node-1: the old owner drained or stopped"},
+        {"join", "node-3", "node-2",
+         "moved from node-2 to node-3: the new owner joined or rejoined"},
         {"dead", "node-2", "node-9", "taken over by node-2: node-9 died"},
         {"left", "node-9", "node-8", "taken over by node-9: node-8 had left"},
-        {"restart", "node-8", "node-8", "taken up again by node-8, which was started anew"},
+        {"restart", "node-8", "node-8", "reclaimed by node-8 after a restart"},
         {"magic", "node-8", "node-7", "from node-7 to node-8 (magic)"},
         {"first", "no\033de", "", "no?de is its first owner"},
     };
@@ -155,7 +156,7 @@ static void a_history_is_told_in_words(void **state)
     free(text);
     cluster.owner[0] = 2;
     CLI_TEXT(text, why_layout(out, &why));
-    assert_has(text, "owner        node-2, epoch 7; the store's last word is node-1, epoch 7");
+    assert_has(text, "owner        node-2, epoch 7; the store has node-1, epoch 7");
     free(text);
     json_t *json = why_json(&why);
     assert_true(json_is_false(json_object_get(json, "agrees_with_store")));
@@ -165,7 +166,7 @@ static void a_history_is_told_in_words(void **state)
     cluster.owner[0] = 0;
     CLI_TEXT(text, why_layout(out, &why));
     assert_has(text,
-               "owner        nobody that node-1 knows of\nhistory      none: nobody has owned");
+               "owner        none known to node-1\nhistory      none: the partition has never had");
     free(text);
 }
 
@@ -202,7 +203,7 @@ static void a_history_that_lacks_changes_is_told(void **state)
     CLI_TEXT(text, why_layout(out, &why));
     assert_has(text, "entity       venue/?[2J?42\n");
     assert_has(text, "owner        node-2, epoch 9\n"
-                     "history      none: the store remembers no change");
+                     "history      none: the store has no recorded ownership changes");
     free(text);
     json_t *json = why_json(&why);
     assert_true(json_is_true(json_object_get(json, "agrees_with_store")));
@@ -211,8 +212,8 @@ static void a_history_that_lacks_changes_is_told(void **state)
     history.n_changes = 1;
     CLI_TEXT(text, why_layout(out, &why));
     assert_has(text, "owner        node-2, epoch 9\nhistory  ");
-    assert_has(text,
-               "\n             the store's owner is node-2, epoch 9: of that the history does not");
+    assert_has(text, "\n             the store's owner is node-2, epoch 9: this change is very "
+                     "recent or was not");
     free(text);
     change.owner = cli_text("node-2");
     change.epoch = 9;
@@ -286,16 +287,15 @@ static void transfers_are_told_by_pairs(void **state)
     char *text = NULL;
     make_moving(&m);
     CLI_TEXT(text, transfers_layout(out, &m.view));
+    assert_has(text, "340 partitions with 15,020 entities in memory (4.0 MiB) to move: 170 per "
+                     "second, 2.0 s left\n");
     assert_has(text,
-               "340 partitions with 15,020 entities in memory (4.0 MiB) are to move: at 170 a "
-               "second, for 2.0 s\n");
-    assert_has(text,
-               "FROM    TO      LEFT  ENTITIES    BYTES   ETA  UNDER WAY  PHASE       AGE\n"
+               "FROM    TO      LEFT  ENTITIES    BYTES   ETA  IN FLIGHT  PHASE       AGE\n"
                "node-1  node-3   340    15,020  4.0 MiB  2.0s         10  streaming  15ms\n"
                "node-1  node-2     0         0      0 B   0ms         10  telling    15ms\n\n");
     assert_has(text, "moved so far 100 partitions, 0 entities, 0 B; calls waited 12.3 ms at most\n"
-                     "             2 batches could not move at once");
-    assert_has(text, "note         node-3 did not tell what it gives\n");
+                     "             2 batches could not move and were postponed");
+    assert_has(text, "note         node-3 did not report its transfers\n");
     free(text);
     json_t *json = transfers_json(&m.view);
     assert_int_equal(json_integer_value(json_object_get(json, "pending")), 340);
@@ -310,7 +310,7 @@ static void transfers_are_told_by_pairs(void **state)
     free(text);
     m.view.all_n = 0;
     CLI_TEXT(text, transfers_layout(out, &m.view));
-    assert_has(text, "nothing moves, and nothing is to move\n");
+    assert_has(text, "no transfers are active or pending\n");
     free(text);
 }
 
@@ -321,17 +321,17 @@ static void a_plan_is_told_by_pairs(void **state)
     char *text = NULL;
     make_moving(&m);
     CLI_TEXT(text, plan_layout(out, &m.view, &cluster.ring));
-    assert_has(text, "nothing is to move: all partitions are where the ring wants them\n");
+    assert_has(text, "nothing to move: all partitions are on their target nodes\n");
     free(text);
     cluster.owner[2] = cluster.owner[5] = 1; /* both are proposed for node-3 */
     cluster.owner[8] = 2;
     cluster.owner[0] = 0;
     CLI_TEXT(text, plan_layout(out, &m.view, &cluster.ring));
-    assert_has(text, "FROM      TO      PARTITIONS  ENTITIES\n"
-                     "(nobody)  node-1           1         -\n"
-                     "node-1    node-3           2    15,020\n"
-                     "node-2    node-3           1         -\n\n"
-                     "This happens by itself");
+    assert_has(text, "FROM    TO      PARTITIONS  ENTITIES\n"
+                     "(none)  node-1           1         -\n"
+                     "node-1  node-3           2    15,020\n"
+                     "node-2  node-3           1         -\n\n"
+                     "These partitions move automatically");
     free(text);
     json_t *json = plan_json(&m.view, &cluster.ring);
     assert_int_equal(json_integer_value(json_object_get(json, "partitions")), 4);
@@ -417,10 +417,8 @@ static void differences_are_named(void **state)
     assert_int_equal(c.found.n, 4);
     assert_found(&c, 0, FINDING_MEMBERS, "node-1 and node-3 do not agree on who is a member");
     assert_found(&c, 1, FINDING_UNOWNED, "partition 9: it has no owner");
-    assert_found(&c, 2, FINDING_EXPIRED,
-                 "node-3 has not renewed its lease in time, and nobody has evicted it");
-    assert_found(&c, 3, FINDING_VIEW,
-                 "partition 6: the store says node-1@7, node-2 believes node-3@7");
+    assert_found(&c, 2, FINDING_EXPIRED, "node-3 has an expired lease and has not been evicted");
+    assert_found(&c, 3, FINDING_VIEW, "partition 6: the store has node-1@7, node-2 has node-3@7");
     arena_close(&c.arena);
 }
 
@@ -441,7 +439,7 @@ static void a_store_that_does_not_do_everything_is_named(void **state)
     c.nodes[1].status = &status;
     look(&c);
     assert_int_equal(c.found.n, 1);
-    assert_found(&c, 0, FINDING_STORE, "node-2: saving entities does not work: disk full");
+    assert_found(&c, 0, FINDING_STORE, "node-2: saving entities is failing: disk full");
     arena_close(&c.arena);
 }
 
@@ -458,10 +456,9 @@ static void owners_that_are_gone_are_named(void **state)
     assert_int_equal(c.found.n, 1 + CLI_PARTITIONS / NODES + 1);
     assert_found(&c, 0, FINDING_SILENT, "node-2 does not answer at 10.0.0.2:7700: refused");
     assert_found(&c, 1, FINDING_DEAD,
-                 "partition 0: its owner is an earlier run of node-1, which has not taken it up "
-                 "again");
+                 "partition 0: its owner is an earlier run of node-1, which has not reclaimed it");
     assert_found(&c, 2, FINDING_DEAD,
-                 "partition 1: its owner node-2 is dead, and nobody has taken it over");
+                 "partition 1: its owner node-2 is dead, and no node has taken over");
     arena_close(&c.arena);
 }
 
@@ -482,8 +479,7 @@ static void only_what_persists_is_told(void **state)
     assert_int_equal(c.found.n, 2);
     compare_persist(&before, &c.found);
     assert_int_equal(c.found.n, 1);
-    assert_found(&c, 0, FINDING_VIEW,
-                 "partition 6: the store says node-1@7, node-2 believes nobody@7");
+    assert_found(&c, 0, FINDING_VIEW, "partition 6: the store has node-1@7, node-2 has none@7");
     arena_close(&c.arena);
 }
 
