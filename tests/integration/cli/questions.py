@@ -1,4 +1,4 @@
-"""docs/questions.md: `troupe find` and the kind `unique`, with a node and an application's tables.
+"""docs/guides/queries.md: `troupe find` and the kind `unique`, with a node and an application's tables.
 
     questions.py BUILD postgres|sqlite"""
 import json
@@ -63,11 +63,11 @@ def answers(t: Tables) -> None:
 
 def mistakes(t: Tables) -> None:
     for typed, said in (("contry=FR", 'did you mean "country"?'), ("capacity", "'capacity>=200'"), ("capacity=many", "capacity=many: "),
-                        ("capacity^=1", "only a text"), ("starts_at>2099-02-30", "starts_at>2099-02-30: ")):
+                        ("capacity^=1", "requires a text column"), ("starts_at>2099-02-30", "starts_at>2099-02-30: ")):
         has(t.troupe("find", "venue", typed, codes=(2,)), said)
     has(t.troupe("find", "venue", "--after", "abc", codes=(2,)), "--after abc: ")
     has(t.troupe("find", "band", codes=(1,)), "troupe map draft band --new")
-    has(t.troupe("find", "venue", "country='FR'", "city=NULL"), "a value needs none", "for NULL, leave the value out")
+    has(t.troupe("find", "venue", "country='FR'", "city=NULL"), "values need no quotes", "omit the value to match NULL")
 
 
 def the_map_means_what_it_did_for_use(t: Tables) -> None:
@@ -160,7 +160,7 @@ def from_an_entity(t: Tables) -> None:
 
 
 def bad_names(t: Tables) -> None:
-    for kinds, said in (("E-Mail=unique.so", "'E-Mail' is no name"), ("hall=gigbook.so", "leave out 'hall='")):
+    for kinds, said in (("E-Mail=unique.so", "'E-Mail' is not a valid name"), ("hall=gigbook.so", "remove 'hall='")):
         done = subprocess.run([os.path.join(t.build, "bin", "troupe-node"), "--store", "sqlite:other.db", "--listen", "127.0.0.1:0",
                                "--kinds", kinds], capture_output=True, text=True, timeout=60, check=False)
         has(done.stderr, said)
@@ -170,7 +170,7 @@ def main() -> None:
     with tables(sys.argv[1], sys.argv[2]) as t:
         t.sample(venues=12)
         subprocess.run([os.path.join(t.build, "bin", "troupe-node"), "migrate", "--store", t.url], capture_output=True, check=True)
-        of_the_page = read(os.path.join(ROOT, "docs", "questions.md")).split("```python\n")[1].split("```")[0]
+        of_the_page = read(os.path.join(ROOT, "docs", "guides", "queries.md")).split("```python\n")[1].split("```")[0]
         write("members.py", "from troupe import Entity, durable, soon\n\n" + of_the_page + BAND)
         t.node("n1", "--kinds", "gigbook.so,email=unique.so, handle = unique.so", "--worker",
                f"env PYTHONPATH={ROOT}/sdk/python/src {sys.executable} -B -m troupe members.py", kinds=None)

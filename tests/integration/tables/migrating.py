@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Plays docs/migrating.md on apps/examples/shop: five phases and their ways back, while the old application books by SQL.
+"""Plays docs/guides/migrating.md on apps/examples/shop: five phases and their ways back, while the old application books by SQL.
 
     migrating.py BUILD
 """

@@ -1,4 +1,4 @@
-"""A reader of docs/migrating.md: he types its commands into one shell, and uses the back office's pages as a browser does.
+"""A reader of docs/guides/migrating.md: types its commands into one shell, and uses the back office's pages as a browser does.
 
 The page's addresses stand for free ports, and PostgreSQL's programs find the test's own server."""
 import contextlib
@@ -35,8 +35,8 @@ def without_blanks(text):
 
 class Reader(contextlib.AbstractContextManager):
     def __init__(self, tables, python):
-        self.blocks = blocks(read(os.path.join(SOURCE, "docs", "migrating.md")))
-        self.untyped = {at for at, (_, language, _) in enumerate(self.blocks) if language == ""}
+        self.blocks = blocks(read(os.path.join(SOURCE, "docs", "guides", "migrating.md")))
+        self.untyped = {at for at, (_, language, _) in enumerate(self.blocks) if language == "sh"}
         self.address = dict(zip(ADDRESSES, ("127.0.0.1:%d" % port for port in free_ports(len(ADDRESSES)))))
         os.mkdir("bin")
         os.chmod(write("bin/python3", '#!/bin/sh\nexec %s "$@"\n' % shlex.quote(python)), 0o755)
@@ -69,7 +69,7 @@ class Reader(contextlib.AbstractContextManager):
 
     def type(self, words):
         """Run the first block that has these words. Its output has to have the lines that the page shows below it."""
-        at = next((at for at, (_, language, text) in enumerate(self.blocks) if language == "" and words in text + "\n"), None)
+        at = next((at for at, (_, language, text) in enumerate(self.blocks) if language == "sh" and words in text + "\n"), None)
         expect("the page has a block with " + words, at is not None)
         self.untyped.discard(at)
         said = self.run(self.blocks[at][2])
