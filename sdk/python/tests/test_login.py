@@ -39,13 +39,13 @@ class Accounts(unittest.TestCase):
             self.assertRaises(Unauthenticated, ann.check, "20")
             self.assertEqual("hash", ann.attempt())
 
-    def test_the_cookbook_quotes_the_example(self) -> None:
+    def test_the_guide_quotes_the_example(self) -> None:
         root = Path(__file__).parents[3]
-        text = (root / "docs/cookbook.md").read_text()
-        quotes = re.findall(r"```python (\S+)\n(.*?)```", text, re.DOTALL)
+        text = (root / "docs/guides/authentication.md").read_text()
+        quotes = re.findall(r"```(?:python|ts) (\S+)\n(.*?)```", text, re.DOTALL)
         self.assertTrue(quotes)
         for file, quote in quotes:
-            self.assertIn(quote, (root / file).read_text())
+            self.assertIn(" ".join(quote.split()), " ".join((root / file).read_text().split()))
 
 
 if __name__ == "__main__":

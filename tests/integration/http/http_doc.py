@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Runs the commands of docs/http.md (lines that begin with "$ ") in their order, against a node that is started as the page
-says. What the page shows below a command is what comes, but for "…", which stands for anything.
+"""Runs the commands of docs/reference/http.md (lines that begin with "$ ") in their order, against a node that is started
+as the page says. What the page shows below a command is what comes, but for "…", which stands for anything.
 
     http_doc.py SOURCE BUILD
 """
@@ -20,16 +20,16 @@ COMMANDS_MIN = 15  # so that it shows when the page is written in another way
 
 
 def examples(page):
-    """(command, what it shows) for each; an example ends with the next command or with text."""
+    """(command, what it shows) for each; an example ends with the next command or with its block."""
     found, shown = [], None
     for line in page.splitlines():
-        if line.startswith("    $ "):
+        if line.startswith("$ "):
             shown = []
-            found.append((line[6:], shown))
-        elif line.strip() and not line.startswith("    "):
+            found.append((line[2:], shown))
+        elif line.startswith("```"):
             shown = None
         elif shown is not None:
-            shown.append(line[4:])
+            shown.append(line)
     return [(command, "\n".join(lines).strip()) for command, lines in found]
 
 
@@ -43,13 +43,13 @@ def check(command, shown, env):
 
 
 def main():
-    with open(os.path.join(SOURCE, "docs", "http.md"), encoding="utf-8") as file:
+    with open(os.path.join(SOURCE, "docs", "reference", "http.md"), encoding="utf-8") as file:
         page = file.read()
     address, env = free_address(), dict(os.environ, no_proxy="*")
     found = examples(page)
     if len(found) < COMMANDS_MIN:
-        fail("found only %d examples in docs/http.md" % len(found))
-    start = next(line.strip() for line in page.splitlines() if line.startswith("    troupe-node "))
+        fail("found only %d examples in docs/reference/http.md" % len(found))
+    start = next(line.strip() for line in page.splitlines() if line.startswith("troupe-node "))
     with tempfile.TemporaryDirectory() as work, running_node(
             BUILD, start.replace(PAGE_ADDRESS, address).split()[1:], work):
         for command, shown in found:

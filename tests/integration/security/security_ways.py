@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The ways "A toy" and "A company with OpenID Connect" of docs/security.md, as they stand there.
+"""Runs the examples of docs/guides/authentication.md, docs/operations/security.md and docs/reference/acl.md.
 
     security_ways.py SOURCE BUILD
 """
@@ -11,7 +11,6 @@ import re
 import subprocess
 import sys
 import tempfile
-import textwrap
 import threading
 
 from ports import free_address
@@ -25,20 +24,22 @@ WAIT = "trap 'kill $!; wait' EXIT; until [ -e ready ]; do kill -0 $! || exit 9; 
 
 def run(script, work):
     address = free_address()
-    env = dict(os.environ, PATH=os.path.join(BUILD, "bin") + os.pathsep + os.environ["PATH"], no_proxy="127.0.0.1",
+    script = script.replace("0.0.0.0:7700", address)
+    env = dict(os.environ, PATH=os.path.join(BUILD, "bin") + os.pathsep + os.environ["PATH"], no_proxy="*",
                TROUPE_NODE=address, TROUPE_LISTEN=address, TROUPE_GOSSIP="off", TROUPE_READY_FILE="ready",
                TROUPE_LOG_LEVEL="error")
     return subprocess.run(["sh", "-c", script.replace(" &\n", " &\n" + WAIT)], cwd=work, env=env, text=True,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=DEADLINE_S).stdout
 
 
-def commands(heading):
-    with open(os.path.join(SOURCE, "docs", "security.md"), encoding="utf-8") as doc:
-        return textwrap.dedent(re.search(r"\n### %s\n.*?\n\n((?:    [^\n]*\n)+)" % heading, doc.read(), re.S)[1])
+def commands(heading, page="guides/authentication.md"):
+    """Return the first code block below a heading."""
+    with open(os.path.join(SOURCE, "docs", page), encoding="utf-8") as doc:
+        return re.search(r"^#+ %s\n.*?^```[^\n]+\n(.*?)^```" % heading, doc.read(), re.S | re.M)[1]
 
 
 def toy(work):
-    printed = run(commands("A toy"), work)
+    printed = run(commands("Sign your own tokens"), work)
     if not re.search(r'"value":\s*"1".*ann may not call incr of counter/bob', printed, re.S):
         fail("the toy prints: " + printed)
 
@@ -53,12 +54,39 @@ def company(work):
             json.dump({"issuer": issuer, "jwks_uri": issuer + "jwks.json"}, discovery)
         run("troupe token key --alg RS256 --dir service; umask 077; troupe token sign --key service/jwt.key --for 'idp|7' "
             "--issuer %s --claim 'groups:=[\"sales\"]' >access.jwt" % issuer, work)
-        printed = run(re.sub(r"ISSUER=\S+", "ISSUER=" + issuer, commands("A company with OpenID Connect")), work)
+        printed = run(re.sub(r"ISSUER=\S+", "ISSUER=" + issuer, commands("Use an OpenID Connect provider")), work)
         service.shutdown()
     if not re.search(r'"value":\s*"1"', printed):
         fail("the company prints: " + printed)
 
 
-for way in (toy, company):
+def expect(pattern, printed):
+    if not re.search(pattern, printed):
+        fail("expected %s in: %s" % (pattern, printed))
+
+
+def shared_secret(work):
+    expect(r'"value":\s*"1"', run(commands("Shared secret", "operations/security.md"), work))
+
+
+def api_token(work):
+    expect(r'"value":\s*"1"', run(commands("API tokens", "operations/security.md"), work))
+
+
+def https(work):
+    address = free_address()
+    script = commands("HTTPS", "operations/security.md").replace("0.0.0.0:7780", address)
+    expect('"caller":"alice","operate":true', run(script.replace("localhost:7780", "localhost:" + address.split(":")[1]), work))
+
+
+def acl(work):
+    with open(os.path.join(work, "acl"), "w") as file:
+        file.write(commands("ACL and token reference", "reference/acl.md"))
+    for call, code in (("", 0), ("ann user/ann rename", 0), ("ann user/bob rename", 1), ("ann venue/42 '$get'", 0),
+                       ("bob venue/42 book", 0), ("bob venue/vip-1 '$get'", 1)):
+        expect("exit code %d" % code, run("troupe acl check %s; echo exit code $?" % call, work))
+
+
+for way in (toy, company, shared_secret, api_token, https, acl):
     with tempfile.TemporaryDirectory() as folder:
         way(folder)

@@ -1,5 +1,5 @@
-/* The five commands of docs/security.md, "From nothing to a cluster with TLS", as they stand there,
- * but on ports that are free. Then there are three nodes, and alice may read and nothing else. */
+/* Runs the commands of "Set up TLS" in docs/operations/security.md on free ports. Then there are
+ * three nodes, and alice may read and nothing else. */
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -19,12 +19,12 @@
 enum {
     DOC_BYTES = 256 << 10,
     SCRIPT_BYTES = 4096,
-    COMMANDS = 5,
     NODES = 3,
     CALL_MS = 30000,
 };
 
-static const char HEADING[] = "\n## From nothing to a cluster with TLS\n";
+static const char HEADING[] = "\n## Set up TLS\n";
+static const char FENCE[] = "\n```sh\n";
 static const char CLI[] = TEST_BIN "/troupe";
 static const char PORT[] = ":77${i}0";
 
@@ -50,29 +50,24 @@ static int free_prefix(void)
     return prefix;
 }
 
-/* The first indented lines below the heading. */
+/* The first shell block below the heading. */
 static void read_commands(char script[SCRIPT_BYTES], int prefix)
 {
     static char doc[DOC_BYTES];
     assert_true(proc_read_file(TEST_DOC, doc, sizeof doc));
     const char *at = strstr(doc, HEADING);
     assert_non_null(at);
-    at = strstr(at, "\n    ");
-    size_t len = 0;
-    int n = 0;
-    for (; at != NULL && strncmp(at, "\n    ", 5) == 0; at = strchr(at + 1, '\n'), n++) {
-        const char *line = at + 5, *end = strchr(line, '\n'), *port = strstr(line, PORT);
-        if (port == NULL || port > end)
-            len += (size_t)snprintf(script + len, SCRIPT_BYTES - len, "%.*s\n", (int)(end - line),
-                                    line);
-        else
-            len += (size_t)snprintf(
-                script + len, SCRIPT_BYTES - len, "%.*s:%d${i}0%.*s\n", (int)(port - line), line,
-                prefix, (int)(end - port - (long)sizeof PORT + 1), port + sizeof PORT - 1);
-        assert_true(len < SCRIPT_BYTES - 8);
-    }
-    assert_int_equal(n, COMMANDS);
-    snprintf(script + len, SCRIPT_BYTES - len, "wait\n");
+    at = strstr(at, FENCE);
+    assert_non_null(at);
+    at += sizeof FENCE - 1;
+    const char *end = strstr(at, "\n```"), *port = strstr(at, PORT);
+    assert_non_null(end);
+    assert_non_null(port);
+    assert_true(port < end);
+    const char *rest = port + sizeof PORT - 1;
+    int len = snprintf(script, SCRIPT_BYTES, "%.*s:%d${i}0%.*s\nwait\n", (int)(port - at), at,
+                       prefix, (int)(end - rest), rest);
+    assert_true(len < SCRIPT_BYTES);
 }
 
 static int set_up(void **state)
@@ -122,7 +117,7 @@ static bool sees_all(int prefix, int i)
     return false;
 }
 
-static void five_commands(void **state)
+static void set_up_tls(void **state)
 {
     (void)state;
     char script[SCRIPT_BYTES];
@@ -142,7 +137,7 @@ static void five_commands(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(five_commands, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(set_up_tls, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
