@@ -194,7 +194,7 @@ TROUPE_CLIENT_API int troupe_batch_send(struct troupe_batch *batch, uint32_t tim
 /* Sends the batch and waits for the answer. Errors as above. Must not be called from a callback. */
 TROUPE_CLIENT_API int troupe_batch_send_wait(struct troupe_batch *batch, uint32_t timeout_ms);
 
-/* ---- topics (docs/client.md, "Watching") ---- */
+/* ---- topics (docs/reference/c-client.md) ---- */
 
 /* Watches a topic: its events come to a callback, in order, one after the other, for as long as the
  * watch is open. The client goes on by itself when connections are lost or nodes stop. It sends one

@@ -230,7 +230,7 @@ struct troupe_kind {
     /* About how many bytes of heap the state uses. NULL: the size of the saved state counts. */
     size_t (*memory)(const void *state);
 
-    /* ---- from here on since interface 2; docs/kinds.md, "A state that changes" ---- */
+    /* ---- from here on since interface 2; docs/reference/c-kinds.md ---- */
 
     /* The version of what `save` writes. Raise it when an older program would misread the state, or
      * would drop fields that it does not know. The version is kept with each state; a node neither
