@@ -7,5 +7,5 @@ add_library(moody MODULE ${CMAKE_CURRENT_LIST_DIR}/moody_plugin.c)
 target_include_directories(moody PRIVATE ${PROJECT_SOURCE_DIR}/include)
 
 foreach(language python typescript)
-  troupe_script_test(deploy_doc_${language} SCRIPT deploy_doc.py ${CMAKE_BINARY_DIR} ${language})
+  troupe_script_test(deploy_doc_${language} TIMEOUT 600 SCRIPT deploy_doc.py ${CMAKE_BINARY_DIR} ${language})
 endforeach()

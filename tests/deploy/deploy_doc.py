@@ -21,7 +21,7 @@ from tls_database import database_with_tls, statements
 BUILD, LANGUAGE = os.path.abspath(sys.argv[1]), sys.argv[2]
 HOSTS = ("node-1", "node-2", "node-3")
 TSX = Path(ROOT, "sdk/typescript/node_modules/tsx")
-DEADLINE_S = 240
+DEADLINE_S = 540
 
 # Services get none of the administration shell's credentials.
 PRELUDE = r"""

@@ -14,7 +14,7 @@ data:
 
     # Applications with the client certificate can call entities, but cannot drain nodes, export or purge.
     bind write client
-    # Operators use "kubectl exec", where the troupe command has the node's certificate.
+    # Operators use "kubectl exec", where the CLI has the node's certificate.
     bind operate node:*
 kind: ConfigMap
 metadata:
