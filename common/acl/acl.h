@@ -1,5 +1,5 @@
-/* Who may do what: the rules of an ACL file, and the decision about a call. docs/security.md has
- * the file's language.
+/* Who may do what: the rules of an ACL file, and the decision about a call. docs/reference/acl.md
+ * has the file's language.
  *
  * Rules speak of roles, and callers have roles. For each method that is known beforehand, a table
  * has the set of roles that may call it, as bits, so that a decision is one look-up. Ids that rules

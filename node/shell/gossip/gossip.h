@@ -4,8 +4,8 @@
  * A connection is a one-way stream: the side that dials writes, as nng's PUSH protocol, and the
  * other side reads, as PULL. So each node has a listener, and one outgoing connection for each peer
  * that it writes to, kept as long as it is used. The protocol is spoken over nng's streams, as the
- * clients' RPC is (node/shell/rpc/rpc.h says why not over its sockets); docs/protocol.md has the
- * bytes.
+ * clients' RPC is (node/shell/rpc/rpc.h says why not over its sockets);
+ * docs/internals/cluster-protocols.md has the bytes.
  *
  * Gossip is datagrams: a frame may be lost, a late one is worthless, and nobody may be waited for.
  * Happy path: gossip_send copies the frame into its peer's queue and dials if there is no

@@ -104,7 +104,7 @@ static int decode(struct troupe_bytes bytes, struct gossip_frame *frame)
 
 /* ---- what is promised ---- */
 
-/* The bytes of docs/protocol.md. */
+/* The bytes of docs/internals/cluster-protocols.md. */
 static void a_ping_is_these_bytes(void **state)
 {
     (void)state;

@@ -175,7 +175,7 @@ static void no_token_survives_a_cut_or_a_change(void **state)
     assert_refused(JSON("%s.a.b", tokens[0].text), TROUPE_EINVAL, "encrypted");
     assert_taken(SIGNED("{" OF_ANN "," ENDS ",'x':'%05900d'}", 0));
     assert_refused(SIGNED("{" OF_ANN "," ENDS ",'x':'%012000d'}", 0), TROUPE_ELIMIT,
-                   "may have 8192");
+                   "the limit is 8192");
     assert_false(jwt_looks_like(troupe_bytes_of("troupe_0123")));
     assert_true(jwt_looks_like(troupe_bytes_of(TOKEN(ec, "ES256", "{\r\n'alg':'ES256'}", GOOD))));
 }
@@ -317,7 +317,7 @@ static void assert_doubted(const char *jwk, const char *words)
 static void keys_of_no_use_are_left_out(void **state)
 {
     assert_doubted(JWK(ec, "'kid':'ec','use':'enc',"), "'use' is not 'sig'");
-    assert_doubted(JWK(ec, "'kid':'ec','key_ops':['deriveKey'],"), "'key_ops' are others");
+    assert_doubted(JWK(ec, "'kid':'ec','key_ops':['deriveKey'],"), "'key_ops' do not allow");
     assert_doubted(JWK(ec, "'kid':'ec','alg':'ECDH-ES',"), "'alg' is not RS256");
     assert_doubted(JWK(ec, "'kid':'ec','alg':'ES384',"), "does not match");
     assert_doubted(JWK(weak, "'kid':'ec',"), "fewer than 2048 bits");
@@ -343,8 +343,8 @@ static void files_are_read_as_people_save_them(void **state)
         {"<!doctype html>", "web page"},
         {"Not found", "not JSON"},
         {"{'keys':[\n{'kty':", "line 2, column 7: the JSON ends too early"},
-        {"{'keys':[],'keys':[]}", "twice"},
-        {"{'error':'forbidden'}", "no list 'keys'"},
+        {"{'keys':[],'keys':[]}", "duplicate key"},
+        {"{'error':'forbidden'}", "no 'keys' array"},
         {"{'jwks_uri':'https://login.example/k'}",
          "download the keys from 'https://login.example/k'"},
         {"{'keys':[{'kty':'EC','kid':'a','use':'enc','d':'AA'}]}", "key 1 ('a'): it is private"},

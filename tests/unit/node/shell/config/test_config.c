@@ -137,7 +137,7 @@ static void strangers_are_kept_out(void **state)
         {"--listen 0.0.0.0:7700 --cluster-secret-file s --tls accept", "accept", NULL},
         {"--tls-cert c --tls-key k --tls-ca a", "require", NULL},
         {"--tls require", "", "tls = require needs tls-cert, tls-key and tls-ca"},
-        {"--tls maybe", "", "none of off|accept|require"},
+        {"--tls maybe", "", "not one of off|accept|require"},
     };
     (void)state;
     for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
@@ -312,7 +312,7 @@ static void lines_that_cannot_be_meant(void **state)
         {"acl = #none\n", "line 1: acl: a comment after a value must start"},
         {"store = sqlite:x.db# ours\n",
          "line 1: store: this would create a file 'x.db# ours', with a comment"},
-        {"store = sqlite: x.db\n", "a file ' x.db', with a blank"},
+        {"store = sqlite: x.db\n", "a file ' x.db', with a leading or trailing space"},
         {"store = sqlite:\"x.db\"\n", "with quotation marks"},
         {"store = sqlite:/tmp/x.db?mode=rwc\n", "a file 'x.db?mode=rwc', with options"},
         {"audit-file = audit.log;\n", "line 1: audit-file: this would create a file 'audit.log;'"},

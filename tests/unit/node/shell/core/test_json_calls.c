@@ -81,7 +81,7 @@ static void a_malformed_reply_is_the_kinds_fault(void **state)
     (void)state;
     request.reply.results[0].payload = troupe_bytes_of("\xff");
     json_calls_out(fixture.rt, &request);
-    expect(TROUPE_INTERNAL, "no valid troupe.rpc.PublishReply");
+    expect(TROUPE_INTERNAL, "not a valid troupe.rpc.PublishReply");
 }
 
 int main(void)
