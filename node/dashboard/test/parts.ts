@@ -129,7 +129,7 @@ test("one cause is one box, the worst first", () => {
 });
 
 test("the page adds only what no node can tell", () => {
-  assert.match(boxes({}, { partitions_owned: 5 }).join(), /The nodes own 13 of 16 partitions in all/);
+  assert.match(boxes({}, { partitions_owned: 5 }).join(), /The nodes own 13 of 16 partitions in total/);
   assert.deepEqual(boxes({}), ["A node is not responding: n2 does not report its status"]);
   assert.deepEqual(boxes({ strains: ["slow"] }, {}), []);
 });

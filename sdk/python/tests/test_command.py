@@ -22,19 +22,19 @@ MISTAKES = {
     "class A(Entity):\n    n: int = ''\n": "app.py:5: A.n defaults to '', which is not of type int",
     "class A(Entity):\n    key: str = ''\n": "app.py:5: A.key is reserved by Entity",
     "class A(Entity):\n    n: 'Later'\n": "app.py:4: A has a field that is not JSON serializable: Later, which",
-    "class A(Entity):\n    pass\nclass B(Entity, kind='a'):\n    pass\n": "app.py:6: B is the kind a, and so is A in app.py:4",
+    "class A(Entity):\n    pass\nclass B(Entity, kind='a'):\n    pass\n": "app.py:6: B has the same kind name, a, as A in app.py:4",
     "class É(Entity):\n    pass\n": 'app.py:4: É has the invalid kind name "é"',
     "class A(Entity):\n    @durable\n    def bookSeat(self): ...\n": "A.bookSeat is not a valid method name: use `book_seat`",
     "class A(Entity):\n    @durable\n    def send(self): ...\n": "app.py:5: A.send is reserved by Entity",
     "class A(Entity):\n    @durable\n    def f(self, *a): ...\n": "app.py:5: A.f has *a, but callers pass every argument by name",
     "class A(Entity):\n    @durable\n    def f(self, a: set[complex]): ...\n": "app.py:5: A.f has `a`, which is not JSON serializable: complex",
-    "class A(Entity):\n    def __init__(self): ...\n": "app.py:5: A.__init__ would not run",
+    "class A(Entity):\n    def __init__(self): ...\n": "app.py:5: A.__init__ would never run",
     "class A(Entity):\n    @durable\n    @staticmethod\n    def f(): ...\n": "app.py:5: A.f must be an instance method: write `def f(self, …)`",
     "class A(Entity):\n    @durable\n    def f(self): ...\nclass B(A):\n    def f(self): ...\n": "app.py:8: B.f needs a decorator",
     "class A(Entity):\n    other: 'A'\n": "app.py:5: A.other is not JSON serializable: A, which is an entity; keep its id, a str",
     "class A(Entity):\n    async def on_start(self): ...\n": "app.py:5: A.on_start cannot be async",
-    "class A(Entity):\n    def on_event(self, what): ...\n": "app.py:5: A.on_event has to be `def on_event(self, topic, event)`",
-    "class A(Entity):\n    def upgrade(self, state, version): ...\n": "has to be `@classmethod def upgrade(cls, state, version)`",
+    "class A(Entity):\n    def on_event(self, what): ...\n": "app.py:5: A.on_event must be `def on_event(self, topic, event)`",
+    "class A(Entity):\n    def upgrade(self, state, version): ...\n": "must be `@classmethod def upgrade(cls, state, version)`",
 }
 
 

@@ -82,7 +82,7 @@ class Frames(unittest.TestCase):
         for _ in range(2):
             self.assertEqual([1, 2], self.node.call("odd/a", "pair"))
         (line,) = self.node.logs
-        self.assertIn("what Odd.pair returns: (1, 2) would come back as a list", line[2])
+        self.assertIn("return value of Odd.pair: (1, 2) would come back as a list", line[2])
 
     def test_such_a_reply_fails_if_it_is_too_deep_for_a_node(self):
         (result,) = self.node.run("odd/a", self.node.request("tower"))

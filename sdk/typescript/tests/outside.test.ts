@@ -61,8 +61,8 @@ describe("a state from outside", needs("troupe-world"), () => {
     const hall = world.get(Hall, "a");
     await world.importState(hall, ANN);
     await assert.rejects(world.importState(hall, { nam: "x" }), /no field "nam"; known fields: name/);
-    await assert.rejects(world.importState(hall, { place: { rows: "3" } }), /place\.rows: a string/);
-    await assert.rejects(world.importState(hall, { built: "5.1.1875" }), /built: a string/);
+    await assert.rejects(world.importState(hall, { place: { rows: "3" } }), /place\.rows: .*got a string/);
+    await assert.rejects(world.importState(hall, { built: "5.1.1875" }), /built: .*got a string/);
     await assert.rejects(world.importState(hall, { name: "closed" }), { status: "FAILED_PRECONDITION" });
     await assert.rejects(world.importState(hall, { name: "loud" }), /neither send nor publish/);
     assert.deepEqual((await world.state(hall)).guests, ["ann"]);

@@ -51,11 +51,11 @@ describe("calls, and what they leave to the calls after them", () => {
     function: /Box\.items\.\d+ is a function/,
     symbol: /Box\.items\.\d+ is a symbol/,
     circle: /Box\.items\.\d+\.all contains itself/,
-    undefined: /Box\.count is undefined, .*: use null/,
+    undefined: /Box\.count is undefined and .*: use null/,
     bytes: /Box\.items\.\d+ is an instance of Buffer: use new Uint8Array/,
     half: /Box\.note contains an unpaired surrogate/,
     await: /Box\.items\.\d+ is a Promise: an `await` is missing/,
-    reply: /what Box\.spoil returns\.reply is Infinity/,
+    reply: /Box\.spoil's result\.reply is Infinity/,
   };
   for (const [how, end] of Object.entries(ends)) {
     test(`what does not end well changes nothing: ${how}`, async () => {
@@ -159,7 +159,7 @@ describe("calls, and what they leave to the calls after them", () => {
       "UNIMPLEMENTED",
       "Box.due is not in `calls`: only the entity itself can call it",
     ]);
-    assert.match((await node.call("box/a", "nothing"))[2], /^Box has no method nothing; there are: put, /);
+    assert.match((await node.call("box/a", "nothing"))[2], /^Box has no method nothing; available methods: put, /);
   });
 });
 
@@ -577,7 +577,7 @@ describe("how workers begin and end", () => {
     const node = new Node();
     const cases: Record<string, RegExp> = {
       "import './trouble'": /did you mean \S*trouble\.ts\? An import must include the file extension/,
-      "import './trouble.js'": /there is \S*trouble\.ts: /,
+      "import './trouble.js'": /did you mean \S*trouble\.ts\? /,
       "import '@nobody/has-this/part'": /if the name is right: npm install @nobody\/has-this\n/,
       "import { Calls } from 'troupe'": /if Calls is a type, write `import { type Calls }`/,
       "let x;\nlet y = ;": /app\.mjs:2\nlet y = ;\n +\^\n+SyntaxError: Unexpected token/,

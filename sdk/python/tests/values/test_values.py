@@ -341,7 +341,7 @@ class Messages(Case):
         cls = kind({}, take=durable(take))
         self.start(cls)
         for text, function in (
-            ("what Box.run returns: the key 1", lambda box: {1: 2}),
+            ("return value of Box.run: the key 1", lambda box: {1: 2}),
             ("an event of Box.run: the key 1", lambda box: box.publish({1: 2})),
             ("an event of Box.run: the key 1", lambda box: box.publish({1: 2}, "topic")),
             ("an answer of Box.run: the key 1", lambda box: box.answer(5, {1: 2})),

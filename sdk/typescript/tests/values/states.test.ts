@@ -82,7 +82,7 @@ describe("states", needs("troupe-world"), () => {
     const user = world.get(User, "a");
     await world.importState(user, { photo: "AQI=" });
     assert.deepEqual((await world.state(user)).photo, Uint8Array.of(1, 2));
-    await assert.rejects(world.importState(user, { photo: "!" }), /photo: a string is given/);
+    await assert.rejects(world.importState(user, { photo: "!" }), /photo: .*got a string/);
   });
 
   test("what would be lost is refused by its place", async () => {

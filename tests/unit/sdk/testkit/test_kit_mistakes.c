@@ -196,7 +196,7 @@ static void what_cannot_be_ends_the_program(void **state)
     assert_aborts(call_with_another_message, "method set takes a counter.State");
     assert_aborts(call_with_bad_json, "valu");
     assert_aborts(call_without_id, "invalid entity name \"probe\"");
-    assert_aborts(open_without_kinds, "plug-in \"none\" has no kinds");
+    assert_aborts(open_without_kinds, "plugin \"none\" has no kinds");
     assert_aborts(open_one_twice, "kind 'probe': the name is taken");
     assert_aborts(lie_without_listener, "set_silently returned TROUPE_UNCHANGED");
 }
