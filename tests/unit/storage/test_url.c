@@ -126,7 +126,7 @@ static void sqlite_has_no_slashes(void **state)
     char errmsg[STORE_ERRMSG_BYTES], url[64] = "sqlite:/", *path = url + strlen(url);
     (void)state;
     assert_int_equal(store_find("sqlite://none-such.db", errmsg), TROUPE_EINVAL);
-    if (strstr(errmsg, "write sqlite:none-such.db, or sqlite:/none-such.db if it is") == NULL)
+    if (strstr(errmsg, "write sqlite:none-such.db, or sqlite:/none-such.db for an") == NULL)
         fail_msg("%s", errmsg);
     strcpy(path, "/tmp/troupe-url-XXXXXX");
     close(mkstemp(path));

@@ -240,7 +240,7 @@ static void what_acts_is_not_passed_on(void **state)
     c = node_all_call(&node_all, "$node", "n2", "status", troupe_bytes(NULL, 0));
     c->request.from_peer = true;
     node_kind.call(&ops, &c->request.calls[0]);
-    assert_refused(c, TROUPE_UNAVAILABLE, "this is node n1, and not n2");
+    assert_refused(c, TROUPE_UNAVAILABLE, "this is node n1, not n2");
 }
 
 static struct node_all_call *ask_history(uint32_t partition)

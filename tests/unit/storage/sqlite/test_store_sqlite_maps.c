@@ -224,7 +224,7 @@ static void what_a_map_cannot_do_is_refused_by_name(void **state)
     } cases[] = {
         {HEAD "-- out\nDELETE FROM entity", "line 3: entity is a table of the store"},
         {HEAD "-- out\nDELETE FROM troupe_keeper", "troupe_keeper is a table of the store"},
-        {HEAD "-- out\nDELETE FROM t WHERE n = :n", "no parameters"},
+        {HEAD "-- out\nDELETE FROM t WHERE n = :n", "cannot have parameters"},
         {HEAD "-- out\nDELETE FROM t;\nCOMMIT", "COMMIT"},
         {HEAD "-- rows: t r: r.id\n-- in\nSELECT id FROM entity", "entity is a table of the"},
         {HEAD "-- rows: v r: r.id\n-- in\nSELECT id FROM v", "line 2: v is a view"},
