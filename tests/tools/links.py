@@ -1,42 +1,68 @@
 #!/usr/bin/env python3
-"""Each link from one of our pages to another leads to a file, and to a heading in it: links.py SOURCE_DIR"""
+"""Checks that links lead to an existing file and heading: links.py SOURCE_DIR
+
+Covers the links in Markdown, and the pages that code, messages and alerts mention.
+"""
+
+import functools
 import os
 import re
 import sys
+from pathlib import Path
 
-SOURCE = os.path.abspath(sys.argv[1])
-
-
-def read(path):
-    with open(os.path.join(SOURCE, path), encoding="utf-8") as file:
-        return re.sub(r"^```.*?^```", "", file.read(), flags=re.M | re.S)
+SOURCE = Path(sys.argv[1]).resolve()
+LINK = re.compile(r"\]\((?!\w+:)([^)\s]+)\)")
+MENTION = re.compile(r"\b(?:docs/|share/doc/troupe/(?!docs/)(?=[a-z]))([\w/-]+\.md(?:#[\w-]+)?)")
 
 
+def without_code(text):
+    return re.sub(r"(?ms)^ *```.*?^ *```", "", text)
+
+
+@functools.cache
 def anchors(path):
-    """As GitHub makes them of headings."""
-    for heading in re.findall(r"^#+ (.*)", read(path), re.M):
-        text = re.sub(r"\[(.*?)\]\(.*?\)", r"\1", heading)
-        yield re.sub(r"[^\w -]", "", text.lower()).strip().replace(" ", "-")
+    """Returns a page's anchors, as GitHub makes them."""
+    text = without_code(path.read_text("utf-8"))
+    found = set(re.findall(r'<a id="(.*?)"', text))
+    for heading in re.findall(r"(?m)^#+ (.*)", text):
+        title = re.sub(r"\[(.*?)\]\(.*?\)", r"\1", heading)
+        found.add(re.sub(r"[^\w -]", "", title.lower()).strip().replace(" ", "-"))
+    return found
 
 
-def all_pages():
+def all_files():
     for folder, below, names in os.walk(SOURCE):
-        below[:] = [name for name in below if name not in ("build", "node_modules") and name[0] != "."]
-        yield from (os.path.relpath(os.path.join(folder, name), SOURCE) for name in names if name.endswith(".md"))
+        ignored = ("build", "dist", "node_modules", "__pycache__")
+        below[:] = [name for name in below if name not in ignored and name[0] != "."]
+        paths = (Path(folder, name) for name in names if not name.endswith(".log"))
+        yield from (p for p in paths if p.is_file() and p.stat().st_size < 1_000_000)
+
+
+def links_of(file):
+    """Yields each link with the directory that it is relative to."""
+    text = file.read_text("utf-8", errors="replace")
+    if "\0" in text:
+        return
+    if file.suffix == ".md":
+        yield from ((file.parent, link) for link in LINK.findall(without_code(text)))
+    if file.suffix in (".c", ".h"):
+        text = re.sub(r'"[\s\\]+"', "", text)  # joins adjacent string literals
+    text = re.sub(r"https?://\S+", "", text)
+    yield from ((SOURCE / "docs", link) for link in MENTION.findall(text))
 
 
 def main():
-    wrong, links, pages = [], 0, sorted(all_pages())
-    for page in pages:
-        for link in re.findall(r"\]\((?!\w+:)([^)\s]+)\)", read(page)):
-            links += 1
-            path, _, anchor = link.partition("#")
-            path = os.path.normpath(os.path.join(os.path.dirname(page), path)) if path else page
-            if not os.path.exists(os.path.join(SOURCE, path)) or (anchor and path.endswith(".md") and anchor not in anchors(path)):
-                wrong.append("%s: %s" % (page, link))
-    if wrong:
-        sys.exit("links that lead nowhere:\n" + "\n".join(wrong))
-    print("%d links in %d pages" % (links, len(pages)))
+    broken, count = [], 0
+    for file in sorted(all_files()):
+        for base, link in links_of(file):
+            count += 1
+            name, _, anchor = link.partition("#")
+            path = (base / name).resolve() if name else file
+            if not path.exists() or (anchor and path.suffix == ".md" and anchor not in anchors(path)):
+                broken.append(f"{file.relative_to(SOURCE)}: {link}")
+    if broken:
+        sys.exit("broken links:\n" + "\n".join(broken))
+    print(f"{count} links")
 
 
 main()

@@ -11,9 +11,9 @@ URL = "postgres://ann:secret@db/app"
 REFUSED = (
     (["--store", URL.replace("postgres", "postgre")], "sqlite:FILE or postgres://"),
     (["--store=host=db password=secret"], "sqlite:FILE or postgres://"),
-    (["--stroe=" + URL], "no option --stroe"),
-    ([URL], "options only"),
-    (["--store"], "takes a url"),
+    (["--stroe=" + URL], "unknown option --stroe"),
+    ([URL], "only options"),
+    (["--store"], "needs a URL"),
 )
 
 quickstart = pathlib.Path(sys.argv[1]) / "tools/quickstart"

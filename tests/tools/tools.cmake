@@ -6,7 +6,8 @@ endforeach()
 # Each warning and error of the sources is explained in docs/messages.md.
 add_test(NAME messages COMMAND ${CMAKE_SOURCE_DIR}/tools/dev/messages)
 add_test(NAME links COMMAND ${CMAKE_CURRENT_LIST_DIR}/links.py ${CMAKE_SOURCE_DIR})
-set_tests_properties(messages links PROPERTIES LABELS unit TIMEOUT 60)
+add_test(NAME doc_checks COMMAND ${TROUPE_PYTHON3} ${CMAKE_CURRENT_LIST_DIR}/doc_checks.py)
+set_tests_properties(messages links doc_checks PROPERTIES LABELS unit TIMEOUT 60)
 
 # Each page and shell knows what --help names. bash, zsh and fish are asked as far as they are here.
 add_test(NAME manual COMMAND ${TROUPE_PYTHON3} ${CMAKE_CURRENT_LIST_DIR}/manual.py ${CMAKE_BINARY_DIR})
@@ -15,6 +16,10 @@ set_tests_properties(manual PROPERTIES LABELS integration TIMEOUT 120 SKIP_RETUR
 add_test(NAME revision COMMAND ${CMAKE_CURRENT_LIST_DIR}/revision.py ${CMAKE_SOURCE_DIR})
 add_test(NAME quickstart COMMAND ${CMAKE_CURRENT_LIST_DIR}/quickstart.py ${CMAKE_SOURCE_DIR})
 set_tests_properties(revision quickstart PROPERTIES LABELS unit TIMEOUT 60)
+
+add_test(NAME limits_doc COMMAND ${CMAKE_CURRENT_LIST_DIR}/limits_doc.py ${CMAKE_SOURCE_DIR})
+set_tests_properties(limits_doc PROPERTIES LABELS unit TIMEOUT 60)
+add_custom_target(limits_doc)
 
 add_test(NAME results_warn COMMAND ${CMAKE_CURRENT_LIST_DIR}/results_warn ${CMAKE_SOURCE_DIR}/include)
 set_tests_properties(results_warn PROPERTIES LABELS unit TIMEOUT 120)

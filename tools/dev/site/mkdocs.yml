@@ -1,0 +1,97 @@
+# The documentation site. Build it with tools/dev/docs.
+site_name: Troupe
+docs_dir: ../../../docs
+site_dir: ../../../build/site
+hooks: [hooks.py]
+use_directory_urls: false
+
+theme:
+  name: material
+  font: false # no requests to other hosts
+  features: [content.code.copy, content.tabs.link, navigation.footer, navigation.tabs, search.highlight]
+  palette:
+    - { media: "(prefers-color-scheme: light)", scheme: default }
+    - { media: "(prefers-color-scheme: dark)", scheme: slate }
+
+markdown_extensions:
+  - pymdownx.highlight
+  - pymdownx.superfences
+  - pymdownx.tabbed: { alternate_style: true }
+  - toc:
+      permalink: true
+      # The same anchors as on GitHub.
+      slugify: !!python/object/apply:pymdownx.slugs.slugify { kwds: { case: lower } }
+
+validation: { omitted_files: warn, absolute_links: warn, unrecognized_links: warn, anchors: warn }
+
+nav:
+  - Start:
+      - README.md
+      - get-started.md
+      - install.md
+      - concepts.md
+      - guarantees.md
+      - comparison.md
+      - performance.md
+  - Guides:
+      - guides/README.md
+      - guides/state.md
+      - guides/methods.md
+      - guides/messages.md
+      - guides/reminders.md
+      - guides/events.md
+      - guides/clients.md
+      - guides/authentication.md
+      - guides/testing.md
+      - guides/recipes.md
+      - guides/c-plugins.md
+      - guides/sql-tables.md
+      - guides/migrating.md
+      - guides/queries.md
+      - guides/personal-data.md
+  - Operations:
+      - operations/README.md
+      - operations/deploy.md
+      - operations/kubernetes.md
+      - operations/postgresql.md
+      - operations/sqlite.md
+      - operations/security.md
+      - operations/monitoring.md
+      - operations/backups.md
+      - operations/upgrades.md
+      - operations/troubleshooting.md
+  - Reference:
+      - reference/README.md
+      - reference/limits.md
+      - reference/compatibility.md
+      - reference/cli.md
+      - reference/cli-output.md
+      - reference/import.md
+      - reference/settings.md
+      - reference/configuration.md
+      - reference/acl.md
+      - reference/maps.md
+      - reference/metrics.md
+      - reference/alerts.md
+      - reference/log-messages.md
+      - reference/typescript-api.md
+      - reference/typescript-browser-api.md
+      - reference/typescript-test-api.md
+      - reference/python-api.md
+      - reference/values.md
+      - reference/runtimes.md
+      - reference/c-api.md
+      - reference/c-kinds.md
+      - reference/c-client.md
+      - reference/c-testing.md
+      - reference/http.md
+      - reference/wire-protocol.md
+      - reference/worker-protocol.md
+  - Internals:
+      - internals/README.md
+      - internals/ownership.md
+      - internals/cluster-protocols.md
+      - internals/storage.md
+      - internals/security.md
+      - internals/simulators.md
+      - internals/chaos.md
