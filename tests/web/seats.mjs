@@ -13,7 +13,7 @@ const root = fileURLToPath(new URL("../..", import.meta.url));
 const sdk = path.resolve(process.env.TROUPE_BUILD ?? "build/release", "share/troupe/typescript");
 let nodes;
 
-// A folder as an author has it, with the seats and what docs/typescript.md shows.
+// A folder as an author has it, with the seats and what docs/get-started.md shows.
 function makeApplications() {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-seats-"));
   cleanup(() => fs.rmSync(folder, { recursive: true }));
@@ -22,7 +22,7 @@ function makeApplications() {
   fs.symlinkSync(path.join(root, "sdk/typescript/node_modules/tsx"), path.join(folder, "node_modules/tsx"));
   fs.writeFileSync(path.join(folder, "package.json"), '{"type":"module"}');
   fs.cpSync(path.join(root, "sdk/typescript/examples/seats"), path.join(folder, "seats"), { recursive: true, dereference: true });
-  const manual = fs.readFileSync(path.join(root, "docs/typescript.md"), "utf8");
+  const manual = fs.readFileSync(path.join(root, "docs/get-started.md"), "utf8");
   for (const [, file, text] of manual.matchAll(/^```\w+ (app\.ts|page\/\S+)\n(.*?)^```$/gms)) {
     fs.mkdirSync(path.dirname(path.join(folder, "manual", file)), { recursive: true });
     fs.writeFileSync(path.join(folder, "manual", file), text);
@@ -189,7 +189,7 @@ test("two_guests_at_the_same_moment", async () => {
   assertQuiet(ann, ben);
 });
 
-// ---- the page of docs/typescript.md ----
+// ---- the page of docs/get-started.md ----
 
 test("what_the_manual_shows_is_live", async () => {
   await call(nodes[0], "venue/opera", "book", { seat: 1, guest: "eve" });
@@ -198,7 +198,7 @@ test("what_the_manual_shows_is_live", async () => {
   await seven.waitFor();
   await ann.getByRole("button", { name: "Seat 7", exact: true }).click();
   await seven.waitFor({ state: "detached" });
-  assert.equal(await ben.getByRole("button").count(), 98);
+  assert.equal(await ben.getByRole("button").count(), 18);
   assertQuiet(ann, ben);
 });
 

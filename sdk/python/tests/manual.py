@@ -1,4 +1,4 @@
-"""A kind with each feature of docs/python.md. test_manual.py calls it on a real node."""
+"""A kind with each feature of docs/guides. test_manual.py calls it on a real node."""
 
 import asyncio
 import os

@@ -1,4 +1,4 @@
-"""The statements of docs/python.md, on a real node."""
+"""The statements of docs/guides, on a real node."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ class Manual(unittest.TestCase):
             self.assertEqual(f"{key} False\n{key} True\n", paid.read_text())
 
     def test_a_method_that_takes_too_long(self) -> None:
-        with self.assertRaisesRegex(DeadlineExceeded, "Page.linger takes longer than 0.5 s"):
+        with self.assertRaisesRegex(DeadlineExceeded, "Page.linger timed out after 0.5 s"):
             self.page().linger()
         self.assertEqual([], self.page().all())
 

@@ -36,7 +36,7 @@ def fresh_saves_on_all_nodes(t: Tables) -> None:
 def export(t: Tables) -> None:
     t.troupe("call", "user/7", "set_profile", '{"name": "Late"}')
     out = t.troupe("export", "--all", "--fresh", "all")
-    expect("what is left out is said: " + out, all(word in out for word in ("600 states", "tables keep", "reminders", "request ids")))
+    expect("what is left out is said: " + out, all(word in out for word in ("600 states", "owned by SQL tables", "reminders", "request ids")))
     expect("the last change is in it", "Late" in read("all/user.jsonl"))
     expect("the files", sorted(os.listdir("all")) == ["manifest.json", "user.jsonl", "venue.jsonl"])
     expect("private", not any(os.stat("all/" + name).st_mode & 0o077 for name in [".", *os.listdir("all")]))
@@ -64,12 +64,12 @@ def damage_is_refused(t: Tables) -> None:
     for name, text, words in [("manifest.json", None, "no manifest.json"), ("manifest.json", manifest[:-20], "damaged"),
                               ("manifest.json", json.dumps(short), "do not add up"),
                               ("manifest.json", manifest.replace('"venue"', '"../venue"'), "a kind is"),
-                              ("venue.jsonl", None, "No such file"), ("venue.jsonl", venues[:-5], "299 whole lines"),
+                              ("venue.jsonl", None, "No such file"), ("venue.jsonl", venues[:-5], "299 complete lines"),
                               ("venue.jsonl", venues.replace("Näme", "Name", 1), "checksum"),
                               ("venue.jsonl", venues.replace("\n", "\r\n"), "CR LF")]:
         out = t.troupe("import", copy_with(name, text), codes=(2,))
         expect(f"{words}: {out}", words in out)
-    expect("--errors spares the export", "would empty" in t.troupe("import", "all", "--errors", "all/venue.jsonl", codes=(2,)))
+    expect("--errors spares the export", "would overwrite" in t.troupe("import", "all", "--errors", "all/venue.jsonl", codes=(2,)))
     copy_with("manifest.json", "\ufeff" + manifest.replace('"venue"', '"waitlist"').replace("\n", "\r\n"))
     os.rename("copy/venue.jsonl", "copy/waitlist.jsonl")
     expect("a kind that is lacking is named", "--skip waitlist" in t.troupe("import", "copy", codes=(1,)))
@@ -106,7 +106,7 @@ def late_interrupt_cuts_nothing(t: Tables) -> None:
         run.send_signal(signal.SIGINT)
         wait("the signal has come", lambda: not catches_sigint(run.pid))
     out = run.communicate(timeout=60)[1]
-    expect("all is imported: " + out, run.returncode == 0 and "1 created" in out and "Not all" not in out)
+    expect("all is imported: " + out, run.returncode == 0 and "1 created" in out and "are incomplete" not in out)
 
 
 def main() -> None:

@@ -74,8 +74,8 @@ def forms(t):
 def headers(t):
     """Faults of the whole file are named before anything is written."""
     write("h.csv", "no,title,Latitude,place.contry,notes,\nh1,Hall,1,FR,x,\n")
-    says(t.troupe("import", "venue", "h.csv", codes=(2,)), "--id COLUMN", "column 2 (title) is no field", "did you mean place.latitude?",
-         "did you mean place.country?", "nothing is imported")
+    says(t.troupe("import", "venue", "h.csv", codes=(2,)), "--id COLUMN", "column 2 (title) matches no field", "did you mean place.latitude?",
+         "did you mean place.country?", "nothing was imported")
     for text, part in (("id,place.name,Place Name\nh1,a,b\n", "both fill place.name"), ("id,place,place.name\nh1,{},b\n", "both fill"),
                        (",id\n0,h1\n", "--skip 1"), ('id,place.name\nh1,a\nh2,"b\nh3,c\n', "line 3, column 2"),
                        (b"PK\3\4", "workbook"), ('[{"id": 1}]', "jq -c")):
@@ -103,12 +103,12 @@ def column(t, field, cases, *options):
 
 
 def cells(t):
-    column(t, "size", [("1,234", REFUSED, "--decimal"), ("1.234", REFUSED, "1.234 or 1234"), ("7", 7), ("", 0), ("NULL", 0), ("5 €", REFUSED, "no number")])
+    column(t, "size", [("1,234", REFUSED, "--decimal"), ("1.234", REFUSED, "1.234 or 1234"), ("7", 7), ("", 0), ("NULL", 0), ("5 €", REFUSED, "not a number")])
     column(t, "size", [("1,234", 1.234), ("1.234,5", 1234.5), ("1\u202f234,5", 1234.5), ("−0,5", -0.5), (",5", 0.5), ("1,5E-3", 0.0015)])
     column(t, "size", [("1,234", REFUSED, "--decimal"), ("1,5", 1.5), ("1.5", 1.5)])
     column(t, "size", [("1,234", 1234), ("1'234.5", 1234.5), ("1,5", REFUSED, "decimal point"), ("1,23,456", 123456)], "--decimal", "point")
-    column(t, "count", [("1.23E+15", REFUSED, "spreadsheet"), ("9007199254740993", 2**53 + 1), ("007", 7), ("7.5", REFUSED, "whole"),
-                        ("1,234,567", 1234567), ("12,34,5", REFUSED, "no number")])
+    column(t, "count", [("1.23E+15", REFUSED, "spreadsheet"), ("9007199254740993", 2**53 + 1), ("007", 7), ("7.5", REFUSED, "not an integer"),
+                        ("1,234,567", 1234567), ("12,34,5", REFUSED, "not a number")])
     column(t, "good", [("t", True), ("Yes", True), ("1", True), (" FALSE ", False), ("n", False), ("2", REFUSED, "neither")])
     column(t, "mood", [("In a hurry", "in_a_hurry"), ("CALM", "calm"), ("wild", REFUSED, "calm, in_a_hurry")])
     column(t, "text", [("", "unset"), ('""', ""), (" a ", " a "), ("NULL", REFUSED, "--null"), ('"NULL"', "NULL"), ("Null", "Null"),
@@ -117,7 +117,7 @@ def cells(t):
     column(t, "rank", [("", None), ("\\N", None), ("3", 3)])
     column(t, "tags", [('"[""a"", 7]"', ["a", "7"]), ("", []), ("{a,b}", REFUSED, "json_agg"), ("[a", REFUSED, "JSON")])
     column(t, "day", [("31.12.2026", "2026-12-31"), ("03/04/2026", REFUSED, "--dates"), ("04/04/2026", "2026-04-04"), ("Dec 3, 2026", "2026-12-03"),
-                      ("29.02.2026", REFUSED, "no date"), ("1.2.26", REFUSED, "four digits"), ("2026-12-31 20:00", REFUSED, "time of day")])
+                      ("29.02.2026", REFUSED, "not a date"), ("1.2.26", REFUSED, "four-digit years"), ("2026-12-31 20:00", REFUSED, "time of day")])
     column(t, "day", [("03/04/2026", "2026-03-04"), ("12/31/2026", "2026-12-31")])
     column(t, "day", [("03/04/2026", "2026-04-03"), ("12/31/2026", REFUSED, "day first")], "--dates", "day-first")
     column(t, "day", [("03.04.2026", "2026-03-04"), ("31.12.2026", REFUSED, "month first")], "--dates", "month-first")
@@ -125,7 +125,7 @@ def cells(t):
                              ("Thu, 31 Dec 2026 15:00:00 -0500", EVE_MS), ("2026-12-31 20:00", REFUSED, "--zone"), ("1,79875E+12", REFUSED, "spreadsheet")])
     if os.path.exists("/usr/share/zoneinfo/Europe/Paris"):
         column(t, "seen_at_ms", [("31.12.2026 21:00", EVE_MS), ("12/31/2026 9:00 PM", EVE_MS), ("2026-07-01", 1782856800000),
-                                 ("25.10.2026 02:30", REFUSED, "twice"), ("29.03.2026 02:30", REFUSED, "never")], "--zone", "Europe/Paris")
+                                 ("25.10.2026 02:30", REFUSED, "twice"), ("29.03.2026 02:30", REFUSED, "does not exist")], "--zone", "Europe/Paris")
     column(t, "when", [("31.12.2026 21:00", "2026-12-31T20:00:00+00:00")], "--zone", "+01:00")
 
 
@@ -134,14 +134,14 @@ def mending(t):
     same(counts(t, "venue", "m.csv", "--errors", "m.errors", codes=(1,)), (1, 0, 0, 6))
     rows = list(csv.reader(io.StringIO(read("m.errors"))))
     same([row[1] for row in rows], ["id", "m2", "m1", "m3", "m4", "1.23E+15", "f2"])
-    for row, part in zip(rows, ("#error", "line 3", "in line 2 already", "population", "4 cells", "spreadsheet", "ALREADY_EXISTS")):
+    for row, part in zip(rows, ("#error", "line 3", "on line 2; only the first", "population", "4 cells", "spreadsheet", "ALREADY_EXISTS")):
         says(row[0], part)
     mended = read("m.errors").replace('"B\nb",many', "B,2").replace("D,-4", "D,4").replace("E,e,5", "E,5").replace(",m1,", ",m5,")
     same(counts(t, "venue", write("m2.csv", mended), "--errors", "m2.errors", "--replace", codes=(1,)), (4, 0, 1, 1))
     same([row[1:] for row in csv.reader(io.StringIO(read("m2.errors")))], [rows[0][1:], rows[5][1:]])
     same([t.get("venue/" + name)["place"]["name"] for name in ("m1", "m2", "f2")], ["A", "B", "G"])
-    says(t.troupe("import", "venue", "-", stdin='id,place.name\n42.0,A\n"4.0",B\n', codes=(1,)), "line 2", "fraction added", "1 created")
-    says(t.troupe("import", "venue", "m.csv", "--errors", "m.csv", codes=(2,)), "would empty")
+    says(t.troupe("import", "venue", "-", stdin='id,place.name\n42.0,A\n"4.0",B\n', codes=(1,)), "line 2", "added fraction", "1 created")
+    says(t.troupe("import", "venue", "m.csv", "--errors", "m.csv", codes=(2,)), "would overwrite")
 
 
 def lines(t):
@@ -150,11 +150,11 @@ def lines(t):
           '{"id": "l5", "state": {"place": {"name": "a \\\\"b\\\\""}}}\n{"id": "l6", "state_version": 99, "state": {}}\n')
     same(counts(t, "venue", "l.jsonl", "--errors", "l.errors", codes=(1,)), (2, 0, 0, 5))
     same([t.get("venue/" + name)["place"]["name"] for name in ("1001", "l2")], ["One", "Two"])
-    says(read("l.errors"), 'did you mean \\"state\\"', "of the kind user", "\nnonsense\n", "as COPY writes", "line 8: FAILED_PRECONDITION")
+    says(read("l.errors"), 'did you mean \\"state\\"', "has kind user", "\nnonsense\n", "as in COPY output", "line 8: FAILED_PRECONDITION")
     mended = read("l.errors").replace('"stat": {}', '"state": {"place": {"name": "Three"}}').replace("nonsense\n", "")
     same(counts(t, "venue", write("l2.jsonl", mended), "--errors", "l2.errors", codes=(1,)), (1, 0, 0, 3))
     same(read("l2.errors").count("#error"), 3)
-    says(t.troupe("load", "-", stdin='{"entity": "venue/x", "method": "create", "payload": {"name": "\\\\"b\\\\""}}\n', codes=(1,)), "as COPY writes")
+    says(t.troupe("load", "-", stdin='{"entity": "venue/x", "method": "create", "payload": {"name": "\\\\"b\\\\""}}\n', codes=(1,)), "as in COPY output")
 
 
 def against_python(t):
@@ -184,7 +184,7 @@ def query(t):
                 'slot', '2099-01-01T19:00Z', 'user', b.user_id, 'booked_at_ms', b.paid_at))) AS slots
         FROM app.venues v JOIN app.bookings b ON b.venue_id = v.id AND b.status = 'paid' GROUP BY v.id"""],
         capture_output=True, text=True, check=True).stdout
-    says(t.troupe("import", "venue", "-", stdin=rows), "3 states: 3 created, 0 the same, 0 refused")
+    says(t.troupe("import", "venue", "-", stdin=rows), "3 states: 3 created, 0 unchanged, 0 rejected")
     state = t.get("venue/2")
     slot = state["slots"][0]
     same((state["place"]["name"], state["place"]["opened_slots_only"], slot["mode"], slot["booking"]["user"], slot["booking"]["booked_at_ms"]),

@@ -37,12 +37,12 @@ def without_maps(t: Tables) -> None:
     found = data(t, "user/ann")
     expect(f"state and reminder: {found}", found["state"]["profile"]["name"] == "Ann" and len(found["reminders"]) == 1)
     expect("the limits are said", any("kind venue: it has no map" in line for line in found["not_looked_at"]))
-    expect("nobody", "there is nothing of user/bob" in t.troupe("data", "user/bob", codes=(1,)))
+    expect("nobody", "no data found for user/bob" in t.troupe("data", "user/bob", codes=(1,)))
     export = write("export.jsonl", t.troupe("export", "user", "--fresh"))
     for record in (export, "missing/" + RECORD, "/dev/null"):
         expect("no record, no purge", "nothing was removed" in t.troupe("purge", "user/ann", "--record", record, "--yes", codes=(2,)))
     expect("an export is no record", "line 1" in t.troupe("purge", "--again", export, "--yes", codes=(2,)))
-    expect("nor is an empty file", "nobody" in t.troupe("purge", "--again", write("empty.jsonl", ""), "--yes", codes=(2,)))
+    expect("nor is an empty file", "lists no entities" in t.troupe("purge", "--again", write("empty.jsonl", ""), "--yes", codes=(2,)))
     t.troupe("purge", "usr/ann", "--record", RECORD, "--yes", codes=(1,))
     t.get("user/ann")
     t.troupe("purge", "user/ann", "--record", RECORD, "--yes")
@@ -69,7 +69,7 @@ def data_follows_keys(t: Tables) -> None:
     reviews = [one for one in data(t, "user/9")["others"] if one["kind"] is None]
     expect("a table without a map", [one["rows"] for one in reviews] == [[{"author": 9, "words": "it's \"good\""}]])
     for name in ("user/007", "user/x' OR ''='"):
-        expect("no row has that id", "there is nothing of" in t.troupe("data", name, codes=(1,)))
+        expect("no row has that id", "no data found for" in t.troupe("data", name, codes=(1,)))
 
 
 def odd_cells_leave_it_json(t: Tables) -> None:

@@ -95,7 +95,7 @@ def a_report_has_no_secrets():
     def report(*options):
         said = troupe("report", "report.json", *options, who="oscar")
         text = read("report.json")
-        return text if "blab: 2 of its entities have crashed" in text and "missing of" not in said else None
+        return text if "blab: 2 of its entities have crashed" in text and "missing from" not in said else None
 
     for _ in range(4):  # into quarantine
         troupe("call", "blab/sick", "crash", "--no-id", codes=(1,))
@@ -113,11 +113,11 @@ def a_report_has_no_secrets():
 
 
 def a_kind_is_released_on_all_nodes():
-    once_held(lambda: "n2 refuses calls of kind blab" in troupe("kinds", codes=(0, 1)))
+    once_held(lambda: "n2 rejects calls to kind blab" in troupe("kinds", codes=(0, 1)))
     expect("who observes may not", "PERMISSION_DENIED" in troupe("release", "blab", who="oscar", codes=(1,)))
-    once_held(lambda: troupe("release", "blab", codes=(0, 1)) == "n2 answers calls of kind blab again\n")
+    once_held(lambda: troupe("release", "blab", codes=(0, 1)) == "n2 accepts calls to kind blab again\n")
     troupe("kinds")
-    expect("nothing is left", "no node holds kind blab back" in troupe("release", "blab", codes=(1,)))
+    expect("nothing is left", "no node has an open circuit breaker for kind blab" in troupe("release", "blab", codes=(1,)))
     wait("it is audited", lambda: re.search('"caller":"olga".*"method":"release_kind"', read("n2.audit")))
 
 
@@ -125,7 +125,7 @@ def node_and_guardian_follow_the_log():
     pid = int(re.search(r'"msg":"starting".*"pid":"(\d+)"', read("n2.log")).group(1))
     os.rename("n2.log", "n2.log.1")
     troupe("log-level", "reset")
-    expect("the node writes a new file", "the log level is set" in read("n2.log"))
+    expect("the node writes a new file", "changed the log level" in read("n2.log"))
     os.rename("n2.log", "n2.log.2")
     os.kill(pid, signal.SIGKILL)
     wait("the guardian writes a new file", lambda: "the node died" in read("n2.log"))
@@ -141,7 +141,7 @@ def a_node_without_its_store_reports():
             wait("the node runs", lambda: "planted-print" in read("n3.log") and "cannot connect to the database" in read("n3.log"))
             said = troupe("report", "alone.json", "--node", address, who="oscar")
             text = read("alone.json")
-            expect(said, "missing of n3: quarantine" in said)
+            expect(said, "missing from n3: quarantine" in said)
             expect(re.findall(r"planted[-\w]*", text), "planted" not in text)
             expect("the store is named", "troupe:***@" in text and "worker = ***" in text)
             troupe("log-level", "error", "--node", address)

@@ -23,8 +23,8 @@ SDK = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..",
 sys.path.insert(0, SDK)
 from troupe import Client  # noqa: E402
 
-WRITTEN, LOST, KEPT = "the trail is written", "changes in the trail are lost", "a trail is not written to the store: its file is kept"
-NOT_WHOLE = "the trail is not whole: changes may be lost, in any partition"
+WRITTEN, LOST, KEPT = "wrote the trail to the store", "changes in the trail are lost", "a trail was not written to the store; its file is kept"
+NOT_WHOLE = "the trail is incomplete: changes may be lost in any partition"
 ITEM = """
 from troupe import Entity, soon
 
@@ -147,7 +147,7 @@ def a_wild_pointer_costs_only_its_own_entity(s: Stage) -> None:
     s.t.troupe("call", "faulty/a", "wild", "--no-id", codes=range(1, 5))
     s.count(20)
     expect("rows", s.t.sql(f"SELECT count(*) FROM {s.t.own}entity WHERE kind = 'faulty'") == "1")
-    expect("the log", "faulty/a" in s.lines("the unsaved changes of the blamed entity are left out")[0]["callback"])
+    expect("the log", "faulty/a" in s.lines("discarded the unsaved changes of the entity that crashed the node")[0]["callback"])
 
 
 def the_next_guardian_writes_the_trail(s: Stage) -> None:
@@ -211,7 +211,7 @@ def who_waits_for_a_locked_row_names_the_session(s: Stage) -> None:
         s.t.troupe("drain", "n2", "--cancel")
         wait("drain tells", lambda: pid in s.t.troupe("drain", "n1", "--wait", "1s", codes=(1,)))
         s.kill_node()
-        wait("the log tells", lambda: any(pid in line["why"] for line in s.lines("the trail waits for the store")))
+        wait("the log tells", lambda: any(pid in line["why"] for line in s.lines("trail recovery is waiting for the store")))
         told = wait("its status tells", lambda: pid in (text := status("n1")) and text)
         expect(told, "cannot be reached" not in told)
         wait("the other's status tells", lambda: "keeps the lease while it writes" in status("n2"))
@@ -225,7 +225,7 @@ def a_late_trail_is_reported_in_short_lines(s: Stage) -> None:
     s.start(name="n2")
     wait("n2 has all", lambda: s.t.sql("SELECT count(*) FROM partition WHERE owner = 'n2'") == "256")
     s.start(folder=True)
-    (lost,), rest = s.lines(LOST), s.lines("also lost of the trail")
+    (lost,), rest = s.lines(LOST), s.lines("more partitions with lost trail changes")
     first, _, more = lost["by_partition"].partition(" and ")
     lists = [text.split() for text in (first, *(line["by_partition"] for line in rest))]
     expect(lost, len(lists[0]) == 8 and more == f"{int(lost['partitions']) - 8} more" and max(map(len, lists)) == 64)
@@ -238,7 +238,7 @@ def a_stop_without_the_store_leaves_the_trail(s: Stage) -> None:
     s.count(20)
     with s.store_away():
         expect("a fault", s.t.stop("n1") == 70)
-    expect("the file", s.trails() == [s.folder + "/trail.dead"] and "start the node again" in read("n1.log"))
+    expect("the file", s.trails() == [s.folder + "/trail.dead"] and "restart the node" in read("n1.log"))
     s.start(folder=True)
     s.count(20)
 
@@ -261,7 +261,7 @@ def a_trail_of_an_earlier_boot_is_written_but_not_whole(s: Stage) -> None:
     s.change_trail(read("/proc/sys/kernel/random/boot_id")[:8].encode(), b"xxxxxxxx")
     s.start(folder=True)
     s.count(20)
-    expect("the log", "started anew" in s.lines(NOT_WHOLE)[0]["why"])
+    expect("the log", "has rebooted" in s.lines(NOT_WHOLE)[0]["why"])
 
 
 def strange_trails_are_kept(s: Stage) -> None:

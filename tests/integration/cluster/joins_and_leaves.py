@@ -158,11 +158,11 @@ def who_expires_gives_its_partitions_away(stack, work):
     two = Node(stack, work, "n2", *tls("n2"))
     wait_together(one, two)
     seconds = 3
-    while "were read again" not in two.said():  # on a busy machine it may be over before it is read
-        refusals = two.said().count("cannot be read")
+    while "reloaded certificates" not in two.said():  # on a busy machine it may be over before it is read
+        refusals = two.said().count("cannot reload")
         renew(work, "n2", seconds)
         two.process.send_signal(signal.SIGHUP)
-        wait("n2 reads", lambda: "were read again" in two.said() or two.said().count("cannot be read") > refusals)
+        wait("n2 reads", lambda: "reloaded certificates" in two.said() or two.said().count("cannot reload") > refusals)
         seconds *= 2
     wait("n1 has all partitions", lambda: one.owned() == 4096)
     wait("n2 tells of it", lambda: 0 < two.metric("troupe_certificate_end_timestamp_seconds") <= time.time())

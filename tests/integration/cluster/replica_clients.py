@@ -223,7 +223,7 @@ class Replica(unittest.TestCase):
         wait("that n3 has all", lambda: self.last.metric("troupe_partitions_owned") == len(partitions))
         self.assertEqual(self.last.metric("troupe_copies_lost_total"), len(lost))
         self.assertEqual(self.last.metric('troupe_trouble{cause="copies_lost"}'), 1)
-        said = "their owner n1 died, and their backup n2 died, too"
+        said = "their owner n1 died, and their backup n2 also died"
         self.assertIn(said, self.status())
         self.assertTrue(self.why("--partition", str(lost[0]))["history"][0]["lost"])
         self.assertFalse(self.why("--partition", str(kept))["history"][0]["lost"])
@@ -235,7 +235,7 @@ class Replica(unittest.TestCase):
     def check_alone(self) -> None:
         def tells_why() -> bool:
             self.assertEqual(self.by_python("counter/alone"), "durable")
-            return "there is no other node that could be the backup" in self.status()
+            return "there is no other node to act as the backup" in self.status()
 
         wait("that status tells why replica is served as durable", tells_why)
 

@@ -85,7 +85,7 @@ static void on_answer(struct troupe_batch *batch, void *data)
     const struct troupe_call_result *r = troupe_batch_result(batch, 0);
     snprintf(f->text, sizeof f->text, "%.*s", (int)r->message.len, (const char *)r->message.data);
     const char *left = strstr(f->text, "for another ");
-    atomic_store(&f->alone, strstr(f->text, "has ended nodes") != NULL ||
+    atomic_store(&f->alone, strstr(f->text, "has crashed nodes") != NULL ||
                                 (left != NULL && atoi(left + strlen("for another ")) > MINUTE_S));
     atomic_store(&f->waits, false);
 }
@@ -206,7 +206,7 @@ static void faulty_entities_cost_no_cluster(void **state)
     for (size_t i = 0; i < faulty_n; i++) {
         const struct troupe_call_result *r = call_good(faulty[i].batch, faulty[i].id);
         if (r->status != TROUPE_FAILED_PRECONDITION ||
-            memmem(r->message.data, r->message.len, "has ended", 9) == NULL)
+            memmem(r->message.data, r->message.len, "has crashed", 11) == NULL)
             fail_msg("%s answers %s: %.*s. Before, it was: %s", faulty[i].id,
                      troupe_status_name(r->status), (int)r->message.len,
                      (const char *)r->message.data, faulty[i].text);

@@ -1,5 +1,5 @@
 /* Nine attacks by who reaches the ports of the nodes, and has no key, for there is none
- * (docs/security.md). Three nodes of one cluster answer calls all the time. Whatever they are told
+ * (docs/internals/security.md). Three nodes of one cluster answer calls all the time. Whatever they are told
  * in each other's names: no call fails, no counter is wrong, the nodes keep their view of members,
  * ring and owners, and their logs tell what was not believed. */
 #include <setjmp.h>
@@ -129,7 +129,7 @@ static void a_node_is_said_to_have_left(void **state)
     struct gossip_record left = about_n2(GOSSIP_LEFT);
     left.incarnation += AHEAD;
     forger_tell(&f, 0, "n3", &left, 1);
-    assert_told("gossip says that a node has left, and the store that it has not", 1);
+    assert_told("ignored gossip that a node has left: the store disagrees", 1);
     tell_all(&left, 1);
     assert_unimpressed();
 }
@@ -141,7 +141,7 @@ static void a_name_is_said_to_have_its_last_run(void **state)
     last.generation = UINT64_MAX;
     last.meta = forger_meta("127.0.0.1:1", 1);
     tell_all(&last, 1);
-    assert_told("gossip tells of a node that is not in the store", NODES);
+    assert_told("ignored gossip about a node that is not in the store", NODES);
     assert_unimpressed();
 }
 
@@ -152,10 +152,10 @@ static void a_node_is_said_to_be_elsewhere(void **state)
     moved.meta = forger_meta("127.0.0.1:1", 1);
     moved.incarnation += AHEAD;
     forger_tell(&f, 0, "n3", &moved, 1);
-    assert_told("gossip gives a node another address than the store", 1);
+    assert_told("a node address that differs from the store", 1);
     moved.incarnation = UINT64_MAX;
     tell_all(&moved, 1);
-    assert_told("an incarnation that it cannot have reached", NODES);
+    assert_told("an impossible incarnation number", NODES);
     assert_unimpressed();
 }
 
@@ -178,7 +178,7 @@ static void a_node_is_said_to_drain(void **state)
     struct gossip_record drains = about_n2(GOSSIP_DRAINING);
     drains.incarnation += AHEAD;
     forger_tell(&f, 0, "n3", &drains, 1);
-    assert_told("gossip said that a node drains, and the node took it back", 1);
+    assert_told("gossip that a node is draining: the node denied it", 1);
     assert_unimpressed();
 }
 
@@ -226,7 +226,7 @@ static void all_is_said_to_have_another_owner(void **state)
 {
     (void)state;
     poison("heir", 1000);
-    assert_told("gossip tells of an owner of partitions that the store cannot have named", NODES);
+    assert_told("ignored gossip with an impossible partition owner", NODES);
     poison("n2", UINT64_C(1) << 39);
     assert_unimpressed();
     poison("n2", 1000);
@@ -283,7 +283,7 @@ static void partitions_come_that_nobody_gives(void **state)
             forge_batch(to, id, ring);
     }
     cluster_free_message(ring);
-    assert_told("partitions came in the name of a node that does not give them", NODES);
+    assert_told("rejected a handoff that the owner did not confirm", NODES);
     assert_unimpressed();
 }
 

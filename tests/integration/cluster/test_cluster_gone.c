@@ -188,7 +188,7 @@ static bool tells(struct cluster *cluster, void *data)
 /* n1 was all there was, and n3 is new. */
 static void a_lost_machine(bool postgres)
 {
-    char why[512] = "", waits[] = "partitions wait for a node that is silent",
+    char why[512] = "", waits[] = "partitions are waiting for an unresponsive node",
          ready[] = "msg=ready";
     cli = (struct proc){.out = -1};
     if (!open_cluster(postgres, 1))
@@ -198,10 +198,10 @@ static void a_lost_machine(bool postgres)
     cluster_start(&c, 2);
     assert_true(cluster_wait(&c, tells, waits, TOLD_MS));
     assert_int_equal(count(2, "read", 1, 2000, why), 0);
-    if (strstr(why, "with node n1") == NULL || strstr(why, "`troupe evict n1`") == NULL)
+    if (strstr(why, "owned by node n1") == NULL || strstr(why, "`troupe evict n1`") == NULL)
         fail_msg("the call says: %s", why);
     assert_int_equal(RUN(2, "status"), 1);
-    if (!proc_has_line(&cli, "4,096 partitions wait for n1, which is silent"))
+    if (!proc_has_line(&cli, "4,096 partitions wait for n1, which is unresponsive"))
         fail_msg("status says:\n%s", cli.log);
     assert_false(proc_has_line(&c.nodes[2].proc, ready));
     assert_int_equal(RUN(2, "evict", "--yes", "n1"), 0);

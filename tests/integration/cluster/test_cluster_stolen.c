@@ -1,4 +1,4 @@
-/* A cluster with certificates, and a thief who has the key of its third node (docs/security.md). He
+/* A cluster with certificates, and a thief who has the key of its third node (docs/internals/security.md). He
  * reaches the ports of the nodes, and speaks to them in the names of the others. They do not
  * listen: no call fails, no counter is wrong, and all nodes keep their view. */
 #include <setjmp.h>
@@ -89,7 +89,7 @@ static bool is_told(struct cluster *cluster, void *data)
 /* The first two nodes hear from each other that they drain. */
 static void gossip_as_others(void)
 {
-    static char text[] = "a node spoke in the name of another one";
+    static char text[] = "certificate does not match the name it claims";
     for (size_t i = 0; i < 2; i++) {
         const char *other = c.nodes[1 - i].name;
         const Troupe__Rpc__Member *m = forger_member(&f, other);

@@ -178,7 +178,7 @@ static void a_stranger_at_the_address_executes_nothing(void **state)
     for (unsigned k = 0; k < COUNTERS; k++)
         assert_int_equal(values[k], 2);
     assert_true(proc_has_line(&theirs.nodes[0].proc,
-                              "a node of another cluster takes this one for one of its own"));
+                              "rejected requests from a node of another cluster"));
     count(&theirs, 0, "read", values);
     for (unsigned k = 0; k < COUNTERS; k++)
         assert_int_equal(values[k], 0);
@@ -425,9 +425,9 @@ static const struct {
     const char *text;
     long every_ms;
 } TOLD[] = {
-    {"connections that spoke something else", MINUTE_MS},
-    {"gossip of another cluster comes in", MINUTE_MS},
-    {"gossip that cannot be read comes in", MINUTE_MS},
+    {"invalid or excess connections", MINUTE_MS},
+    {"received gossip from another cluster", MINUTE_MS},
+    {"received invalid gossip", MINUTE_MS},
 };
 
 enum { TOLD_N = sizeof TOLD / sizeof TOLD[0] };

@@ -176,9 +176,9 @@ static void certificates(void **state)
     open_strangers(strangers);
     struct troupe_client_tls mallory = client_of(1, "other-ca", "mallory");
     struct troupe_client_tls bob = client_of(2, "ca", "bob");
-    expect_refused(NULL, "takes TLS only");
-    expect_refused(&mallory, "its certificate is not good");
-    expect_refused(&bob, "does not take our certificate");
+    expect_refused(NULL, "requires TLS");
+    expect_refused(&mallory, "the peer's certificate is invalid");
+    expect_refused(&bob, "rejected our certificate");
     load_wait_acks(&load, &c, ACKS, CALL_MS);
     assert_int_equal(cluster_stop(&c, 1), 0);
     cluster_start(&c, 1);
@@ -199,8 +199,8 @@ static void bad_certificates(void **state)
         int64_t from_s, to_s;
     } cases[] = {
         {"late", "troupe://troupe/node/n1", "has expired", -2 * HOUR_S, -HOUR_S},
-        {"other", "troupe://troupe/node/n2", "not that of this node", -60, HOUR_S},
-        {"foreign", "troupe://elsewhere/node/n1", "not that of this node", -60, HOUR_S},
+        {"other", "troupe://troupe/node/n2", "does not identify this node", -60, HOUR_S},
+        {"foreign", "troupe://elsewhere/node/n1", "does not identify this node", -60, HOUR_S},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         tls_make("ca", cases[i].name, cases[i].uri, cases[i].from_s, cases[i].to_s);
@@ -233,7 +233,7 @@ static void reload_all(void)
 {
     for (size_t i = 0; i < NODES; i++) {
         proc_signal(&c.nodes[i].proc, SIGHUP);
-        assert_non_null(proc_wait_line(&c.nodes[i].proc, "were read again", PROC_TIMEOUT_MS));
+        assert_non_null(proc_wait_line(&c.nodes[i].proc, "reloaded certificates", PROC_TIMEOUT_MS));
     }
 }
 
@@ -267,7 +267,7 @@ static void upgrade(void **state)
         use_secret(i, "require");
     restart_all();
     end_load();
-    expect_refused(NULL, "takes TLS only");
+    expect_refused(NULL, "requires TLS");
 }
 
 /* The new one is accepted everywhere before anybody shows it. */

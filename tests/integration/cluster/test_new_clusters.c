@@ -73,7 +73,7 @@ static void a_name_is_mistyped(void **state)
     wrong->args[3] = "never";
     cluster_start(&c, 1);
     assert_int_equal(proc_wait_exit(&wrong->proc, TOLD_MS), EXIT_STORE);
-    assert_says(&wrong->proc, "there is no cluster 'truope' in this database (there is 'troupe')");
+    assert_says(&wrong->proc, "there is no cluster 'truope' in this database (found: 'troupe')");
     wrong->runs = false;
     proc_close(&wrong->proc);
 
@@ -89,7 +89,7 @@ static void a_name_is_mistyped(void **state)
     assert_int_equal(drop("another"), EXIT_USAGE);
     assert_int_equal(drop("truope"), 0);
     assert_int_equal(drop("--yes"), EXIT_STORE); /* it is gone … */
-    assert_says(&shell, "there is 'troupe'");
+    assert_says(&shell, "found: 'troupe'");
     right->args[0] = "--create";
     right->args[1] = "never";
     cluster_start(&c, 0); /* … and the other one is not */

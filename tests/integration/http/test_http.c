@@ -274,7 +274,7 @@ static void the_acl_holds_for_streams_too(void **state)
     write_rules("bind write alice\nallow read $topic poll\nallow write $topic *");
     snprintf(path, sizeof path, "%s/acl", dir);
     start("--acl", path);
-    answers("GET /v1/call/counter/a/read HTTP/1.1\r\n" HOST "\r\n", 401, "who are you?");
+    answers("GET /v1/call/counter/a/read HTTP/1.1\r\n" HOST "\r\n", 401, "authentication required");
     answers("GET /v1/call/counter/a/read HTTP/1.1\r\n" HOST "Authorization: Bearer x\r\n\r\n", 401,
             "does not know the token");
     answers("POST /v1/call/counter/a/incr HTTP/1.1\r\n" HOST ALICE "\r\n", 200, "\"1\"");
@@ -285,7 +285,7 @@ static void the_acl_holds_for_streams_too(void **state)
     answers("GET /metrics HTTP/1.1\r\n" HOST "\r\n", 401, "");
     assert_int_equal(http_ask(probes, "GET /metrics HTTP/1.1\r\n" HOST "\r\n").status, 200);
 
-    answers("GET /v1/watch?topic=news HTTP/1.1\r\n" HOST "\r\n", 401, "who are you?");
+    answers("GET /v1/watch?topic=news HTTP/1.1\r\n" HOST "\r\n", 401, "authentication required");
     int fd = open_socket(); /* the probes' port asks nobody who he is, but this one does */
     say_frame(fd, 1, "{\"call\":{\"kind\":\"counter\",\"id\":\"a\",\"method\":\"read\"},\"n\":1}");
     assert_non_null(http_hear_until(fd, "UNAUTHENTICATED"));
@@ -295,7 +295,7 @@ static void the_acl_holds_for_streams_too(void **state)
     assert_non_null(http_hear_until(fd, "\nid: "));
     write_rules("");
     proc_signal(&node, SIGHUP);
-    assert_non_null(proc_wait_line(&node, "the ACL was read again", PROC_TIMEOUT_MS));
+    assert_non_null(proc_wait_line(&node, "reloaded the ACL", PROC_TIMEOUT_MS));
     assert_non_null(http_hear_until(fd, "event: error"));
     assert_non_null(http_hear_until(fd, "PERMISSION_DENIED"));
     assert_true(http_is_closed(fd, HTTP_CLIENT_MS));

@@ -102,7 +102,7 @@ static void assert_stops(void)
     proc_signal(&node, SIGTERM);
     assert_non_null(proc_wait_line(&node, "\"msg\":\"stopped\"", PROC_TIMEOUT_MS));
     assert_int_equal(proc_wait_exit(&node, PROC_TIMEOUT_MS), 0);
-    assert_false(proc_has_line(&node, "stop-timeout is over"));
+    assert_false(proc_has_line(&node, "stop-timeout exceeded"));
 }
 
 static void an_entity_that_goes_on_for_ever_does_not_keep_the_node(void **state)
@@ -118,7 +118,7 @@ static void messages_between_entities_have_a_limit(void **state)
     (void)state;
     start_faulty("fork");
     const char *line =
-        proc_wait_line(&node, "entities send more messages than are executed; no", PROC_TIMEOUT_MS);
+        proc_wait_line(&node, "entities send messages faster than they are executed", PROC_TIMEOUT_MS);
     assert_non_null(line);
     assert_non_null(strstr(line, "\"entity\":\"faulty/a\",\"to\":\"faulty\""));
     assert_stops();
@@ -145,7 +145,7 @@ static void start_on(const char *setting, const char *listen_on)
                (const char *const[]){"--kinds", NODE_COUNTER, "--name", "alone", "--peer-listen",
                                      "127.0.0.1:0", "--gossip-listen", "127.0.0.1:0", setting,
                                      listen_on, NULL});
-    assert_non_null(proc_wait_line(&node, "the address is in use: trying again", PROC_TIMEOUT_MS));
+    assert_non_null(proc_wait_line(&node, "the address is in use; retrying", PROC_TIMEOUT_MS));
 }
 
 /* As a run that was killed has it until the kernel has taken it apart. */
@@ -223,7 +223,7 @@ static void a_file_size_limit_is_like_a_full_disk(void **state)
     assert_int_equal(stat(wal, &st), 0);
     limit_files(child, (rlim_t)st.st_size);
     count_one("incr_durable", TROUPE_UNAVAILABLE);
-    if (strstr(text, "may not grow") == NULL)
+    if (strstr(text, "file size limit") == NULL)
         fail_msg("%s", text);
     limit_files(child, RLIM_INFINITY);
     int status;
@@ -294,7 +294,7 @@ static void questions_take_neither_memory_nor_time_from_others(void **state)
     assert_in_range(peak_kib(child_of_guardian()), 1, KIB_MAX);
     for (size_t i = 0; i < 4; i++)
         close(fds[i]);
-    assert_false(proc_has_line(&node, "lease ran out"));
+    assert_false(proc_has_line(&node, "lease expired"));
     free(frame);
     node_stop(&node);
 }

@@ -232,7 +232,7 @@ static void an_end_that_nobody_saw_is_told(void **state)
     assert_int_equal(proc_wait_exit(&node, PROC_TIMEOUT_MS), 128 + SIGKILL);
     proc_close(&node);
     start();
-    assert_true(proc_has_line(&node, "nobody saw how the run before has ended"));
+    assert_true(proc_has_line(&node, "the previous run ended for an unknown reason"));
     assert_int_equal(kill(child_of_guardian(), SIGKILL), 0);
     assert_non_null(proc_wait_line(&node, "\"msg\":\"ready\"", PROC_TIMEOUT_MS));
     node_stop(&node);
@@ -252,7 +252,7 @@ static void who_ends_with_a_fault_is_buried(void **state)
     assert_int_equal(sqlite3_exec(db, "BEGIN IMMEDIATE", NULL, NULL, NULL), SQLITE_OK);
     assert_int_equal(node_call_once(address, "counter/a", "incr", "{\"by\": 5}", text), TROUPE_OK);
     proc_signal(&node, SIGTERM);
-    assert_non_null(proc_wait_line(&node, "stop-timeout is over", PROC_TIMEOUT_MS));
+    assert_non_null(proc_wait_line(&node, "stop-timeout exceeded", PROC_TIMEOUT_MS));
     assert_int_equal(sqlite3_close(db), SQLITE_OK);
     assert_int_equal(proc_wait_exit(&node, PROC_TIMEOUT_MS), NODE_EXIT_FAULT);
     assert_int_equal(number_of("SELECT state FROM node_lease"), STORE_NODE_DEAD);
@@ -273,7 +273,7 @@ static void who_has_nothing_to_lose_ends_with_0(void **state)
     int code = proc_wait_exit(&node, PROC_TIMEOUT_MS);
     assert_int_equal(sqlite3_close(db), SQLITE_OK);
     assert_int_equal(code, NODE_EXIT_OK);
-    assert_true(proc_has_line(&node, "the lease could not be given back"));
+    assert_true(proc_has_line(&node, "the lease could not be released"));
     assert_false(proc_has_line(&node, "not everything could be persisted"));
 }
 

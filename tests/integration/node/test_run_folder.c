@@ -141,7 +141,7 @@ static void who_ate_the_memory_is_blamed_once(void **state)
     proc_close(&node);
     start();
     assert_true(proc_has_line(&node, "the node died in the callback of an entity"));
-    assert_false(proc_has_line(&node, "nobody saw"));
+    assert_false(proc_has_line(&node, "for an unknown reason"));
     node_stop(&node);
     pretend_that_memory_ran_out();
     start();

@@ -8,7 +8,7 @@ endforeach()
 
 troupe_test(test_security_doc LABELS integration TIMEOUT 180 SOURCES test_security_doc.c LIBS test_proc)
 target_compile_definitions(test_security_doc PRIVATE TEST_BIN="$<TARGET_FILE_DIR:troupe_cli>"
-  TEST_DOC="${PROJECT_SOURCE_DIR}/docs/security.md")
+  TEST_DOC="${PROJECT_SOURCE_DIR}/docs/operations/security.md")
 add_dependencies(test_security_doc troupe_cli troupe-node counter)
 
 troupe_test(test_ports_fuzz LABELS integration SOURCES test_ports_fuzz.c

@@ -180,7 +180,7 @@ def claims_name_the_caller_and_his_roles():
     expect("the operator's name", "withheld" in ask(403, "/v1/cluster/members", sign("olga")))
     troupe(0, seller, "call", "counter/stock", "incr")
     troupe(0, "", "acl", "check", "jwt:sam", "counter/stock", "incr", "--roles", "x,seller")
-    expect("acl check", "withheld, as users can choose their names: operate" in troupe(1, "", "acl", "check", "jwt:olga", "counter/1", "incr"))
+    expect("acl check", "not granted, because users can choose their names: operate" in troupe(1, "", "acl", "check", "jwt:olga", "counter/1", "incr"))
     troupe(0, "", "acl", "check", "shop", "counter/ann", "incr", "--user", "ann")
     troupe(1, "", "acl", "check", "olga", "counter/ann", "incr", "--user", "ann")
 
@@ -189,7 +189,7 @@ def bad_tokens_are_refused():
     good = sign("ann")
     none = b64(b'{"alg":"none"}') + "." + good.split(".")[1] + "."
     for token, words in ((none, "none"), (good[:-9], ""), (good[:40], ""), (sign("ann", aud="other"), "aud"),
-                         (sign("uid:0"), "cannot be a user's"), (sign("ann", pad="x" * 9000), "8192")):
+                         (sign("uid:0"), "user name is invalid"), (sign("ann", pad="x" * 9000), "8192")):
         for said in (incr(401, "ann", token), troupe(1, token, "call", "counter/ann", "incr")):
             expect(said, words in said and token[20:] not in said)
     expect("16 KB", "smaller token" in incr(431, "ann", "eyJ" + "x" * 16384))
@@ -202,7 +202,7 @@ def a_pasted_token_is_not_told_again():
     expect("quotes are named", "quotation marks" in ask(401, "/v1/whoami", f'"{token}"'))
     done = subprocess.run([TROUPE, "call", "counter/ann", "incr", "--node", free_address(), "--token-file", token],
                           capture_output=True, text=True, check=False)
-    expect(done.stderr, "in place of its file" in done.stderr and token[-20:] not in done.stderr)
+    expect(done.stderr, "expected a file name, got a token" in done.stderr and token[-20:] not in done.stderr)
 
 
 def a_stream_ends_with_its_token():
@@ -261,7 +261,7 @@ def keys_are_rotated(process):
     write("jwks.json", '{"keys":[{')
     process.send_signal(signal.SIGHUP)
     wait("the status tells", lambda: "jwks.json" in ask(200, "/v1/cluster/status", OLGA))
-    expect("the log tells", "the old ones stay in force" in read("a.log"))
+    expect("the log tells", "the JWT keys are invalid; keeping the previous ones" in read("a.log"))
     incr(200, "ann", old)
     publish("new")
     process.send_signal(signal.SIGHUP)

@@ -54,9 +54,9 @@ class TokenCommand(unittest.TestCase):
     def test_check_says_why_not(self):
         token = self.token("sign", "--for", "ann", "--audience", "shop", "--role", "fan")
         self.token("check", stdin=token, code=1, says='another audience, "shop"')
-        self.token("check", "--json", stdin=token[:-9], code=1, says='{"refused":"the token\'s signature is cut')
+        self.token("check", "--json", stdin=token[:-9], code=1, says='{"refused":"the token\'s signature is truncated')
         self.token("check", token.strip(), code=2, says="pipe it in")
-        self.token("check", stdin="troupe_0123", code=1, says="no signed token")
+        self.token("check", stdin="troupe_0123", code=1, says="not a JWT")
         self.token("check", "--keys", "jwt.key", stdin=token, code=1, says="it is private")
         (self.folder / "node.conf").write_text("jwt-keys = jwks.json\njwt-issuer = troupe\njwt-audience = till, shop\n")
         self.token("check", stdin=token, env={"TROUPE_CONFIG": "node.conf"}, says="name     ann\nroles    -\n")
@@ -68,12 +68,12 @@ class TokenCommand(unittest.TestCase):
         late = self.token("sign", "--for", "ann")
         self.token("check", stdin=early, says=first)
         self.token("check", stdin=self.token("sign", "--for", "ann", "--key", f"jwt-{first}.key"), says=first)
-        self.token("withdraw", code=2, says=second + ", which signs")
+        self.token("withdraw", code=2, says=second + " (current signing key)")
         self.token("withdraw", "other", code=1, says='has no key "other"')
         self.token("withdraw", first)
         self.token("check", stdin=early, code=1, says="is not in jwt-keys")
         self.token("check", stdin=late, says=second)
-        self.token("withdraw", second, says="makes a new one")
+        self.token("withdraw", second, says="create a new one")
         self.token("check", stdin=late, code=1, says="is not in jwt-keys")
 
     def test_commands_at_once_lose_no_key(self):
@@ -84,7 +84,7 @@ class TokenCommand(unittest.TestCase):
 
     def test_files_of_others_stay(self):
         self.token("key", "--dir", "new")
-        for name, says in ("jwt.key", "move it away"), ("jwks.json", "is PEM"):
+        for name, says in ("jwt.key", "move it first"), ("jwks.json", "is PEM"):
             (self.folder / "new" / name).write_text("-----BEGIN")
             self.token("key", "--dir", "new", code=1, says=says)
             self.assertEqual((self.folder / "new" / name).read_text(), "-----BEGIN")
@@ -95,19 +95,19 @@ class TokenCommand(unittest.TestCase):
 
     def test_mistakes_are_named(self):
         for words, says in [
-            ("sign", "for whom?"),
-            ("sign --for node:n1", "does not begin with"),
+            ("sign", "--for is required"),
+            ("sign --for node:n1", "not start with"),
             ("sign --for ann --valid soon", "like 15m"),
             ("sign --for ann --claim sub=bob", "set by --for"),
             ("sign --for ann --claim plan", "NAME=TEXT"),
             ("sign --for ann --claim a=1 --claim a=2", "twice"),
             ("sign --for ann --claim a:=gold", "not JSON"),
             ("sign --for ann --role a,b", "--role a --role b"),
-            ("create --for ann --role read --valid 5m", "--valid is not for create"),
+            ("create --for ann --role read --valid 5m", "--valid does not apply to create"),
             ("key --alg HS256", "is not RS256"),
         ]:
             self.assertEqual(self.token(*words.split(), code=2, says=says), "")
-        self.token("sign", "--for", "ann", "--key", "jwks.json", code=1, says="no private key")
+        self.token("sign", "--for", "ann", "--key", "jwks.json", code=1, says="not a private key")
         self.token("sign", "--for", "ann", "--key", "none", code=1, says="troupe token key")
         (self.folder / "jwt.key").chmod(0o644)
         self.token("sign", "--for", "ann", code=1, says="chmod")

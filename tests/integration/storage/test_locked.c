@@ -181,7 +181,7 @@ static void a_locked_row_stops_nobody_else(void **state)
            proc_now_ms() - from_ms, text);
     assert_int_equal(status, TROUPE_UNAVAILABLE);
     assert_non_null(strstr(text, "application forgotten"));
-    const char *line = proc_wait_line(&node, "somebody has locked its row", PROC_TIMEOUT_MS);
+    const char *line = proc_wait_line(&node, "session has locked its row", PROC_TIMEOUT_MS);
     assert_non_null(line);
     assert_non_null(strstr(line, "counter/locked"));
     assert_non_null(strstr(line, "application forgotten"));
@@ -221,7 +221,7 @@ static void a_connection_that_hangs_stops_nobody(void **state)
     assert_true(pid > 0);
     assert_int_equal(kill(pid, SIGSTOP), 0);
     start_callers();
-    assert_non_null(proc_wait_line(&node, "does not answer while others do", PROC_TIMEOUT_MS));
+    assert_non_null(proc_wait_line(&node, "is unresponsive while others work", PROC_TIMEOUT_MS));
     keep_s(1);
     stop_callers("a connection hangs");
     kill(pid, SIGCONT);

@@ -122,13 +122,13 @@ static void who_is_in_the_way_is_named(void **state)
     PGconn *other = stand_in_the_way();
     snprintf(pid, sizeof pid, "pid %d, ", PQbackendPID(other));
     migrate("3s");
-    const char *line = proc_wait_line(&node, "waiting for a lock of", PROC_TIMEOUT_MS);
+    const char *line = proc_wait_line(&node, "waiting for a lock held by", PROC_TIMEOUT_MS);
     assert_non_null(line);
     assert_non_null(strstr(line, pid));
     assert_non_null(strstr(line, "application report"));
     assert_non_null(strstr(line, "SELECT count(*)"));
     assert_int_equal(proc_wait_exit(&node, PROC_TIMEOUT_MS), 3);
-    assert_true(proc_has_line(&node, "others held locks"));
+    assert_true(proc_has_line(&node, "ms for locks (--lock-wait)"));
     PQfinish(other);
 }
 
@@ -139,7 +139,7 @@ static void it_goes_on_when_the_lock_goes(void **state)
         skip();
     PGconn *other = stand_in_the_way();
     migrate("60s");
-    assert_non_null(proc_wait_line(&node, "waiting for a lock of", PROC_TIMEOUT_MS));
+    assert_non_null(proc_wait_line(&node, "waiting for a lock held by", PROC_TIMEOUT_MS));
     PQfinish(other);
     assert_int_equal(proc_wait_exit(&node, PROC_TIMEOUT_MS), 0);
     assert_true(proc_has_line(&node, "applied"));
@@ -154,7 +154,7 @@ static void a_locked_version_is_no_trap(void **state)
     migrate_and_wait();
     PGconn *other = hold("LOCK TABLE troupe.schema_version; SELECT 1");
     migrate("3s");
-    assert_non_null(proc_wait_line(&node, "waiting for a lock of", PROC_TIMEOUT_MS));
+    assert_non_null(proc_wait_line(&node, "waiting for a lock held by", PROC_TIMEOUT_MS));
     assert_int_equal(proc_wait_exit(&node, PROC_TIMEOUT_MS), 3);
     assert_true(proc_has_line(&node, "application report"));
     proc_close(&node);
@@ -163,7 +163,7 @@ static void a_locked_version_is_no_trap(void **state)
                                      "--store", url, NULL});
     assert_int_equal(proc_wait_exit(&node, PROC_TIMEOUT_MS), 3);
     migrate("60s");
-    assert_non_null(proc_wait_line(&node, "waiting for a lock of", PROC_TIMEOUT_MS));
+    assert_non_null(proc_wait_line(&node, "waiting for a lock held by", PROC_TIMEOUT_MS));
     PQfinish(other);
     assert_int_equal(proc_wait_exit(&node, PROC_TIMEOUT_MS), 0);
     assert_true(proc_has_line(&node, "up to date"));
@@ -179,7 +179,7 @@ static void nobody_queues_up_for_long(void **state)
     pg_fixture_sql(&pg, "postgres", "DELETE FROM troupe.schema_version WHERE version > 2");
     PGconn *other = hold("SELECT count(*) FROM troupe.entity");
     migrate("60s");
-    assert_non_null(proc_wait_line(&node, "waiting for a lock of", PROC_TIMEOUT_MS));
+    assert_non_null(proc_wait_line(&node, "waiting for a lock held by", PROC_TIMEOUT_MS));
     for (int i = 0; i < 5; i++) {
         long from_ms = proc_now_ms();
         pg_fixture_sql(&pg, "postgres", "SELECT count(*) FROM troupe.entity");

@@ -212,7 +212,7 @@ static void a_file_elsewhere(const char *backup)
     run_here("sqlite3 troupe.db \"UPDATE node_lease SET proof = ''\"", false);
     cluster_start(&c, 2);
     assert_true(cluster_wait(&c, names_recover, NULL, TOLD_MS));
-    assert_true(proc_has_line(&c.nodes[2].proc, "a copy by cp lacks the last commits, which are"));
+    assert_true(proc_has_line(&c.nodes[2].proc, "a cp copy lacks the last commits, which are"));
     kill_all();
     run_here("troupe-node recover --store sqlite:troupe.db", true);
     assert_true(proc_has_line(&shell, "n1,"));

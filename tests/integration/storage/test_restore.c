@@ -201,7 +201,7 @@ static void a_server_that_counts_anew(void **state)
     cluster_wait_agreed(&c, CLUSTER_AGREE_MS);
     assert_counts("upgraded");
     for (size_t i = 0; i < NODES; i++)
-        assert_false(proc_has_line(&c.nodes[i].proc, "knows a later timeline"));
+        assert_false(proc_has_line(&c.nodes[i].proc, "reports a newer store timeline"));
 }
 
 /* As a standby that takes over: its timeline is one later. */
@@ -242,7 +242,7 @@ static void a_newer_server(void **state)
     assert_true(highest_epoch() > highest);
     assert_counts("upgraded");
     for (size_t i = 0; i < NODES; i++)
-        assert_false(proc_has_line(&c.nodes[i].proc, "knows a later timeline"));
+        assert_false(proc_has_line(&c.nodes[i].proc, "reports a newer store timeline"));
 }
 
 int main(void)

@@ -62,7 +62,7 @@ static void a_sound_server_gets_no_warning(void **state)
     if (!has_pg)
         skip();
     start("postgres");
-    assert_false(proc_has_line(&node, "off at the server"));
+    assert_false(proc_has_line(&node, "is off: a crash"));
     assert_false(proc_has_line(&node, "too few connections"));
     assert_false(proc_has_line(&node, "unlogged"));
 }
@@ -77,7 +77,7 @@ static void the_server_says_why_it_ends_a_connection(void **state)
                    "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
                    " WHERE application_name = 'troupe' AND query NOT LIKE '%node_lease%'");
     assert_non_null(proc_wait_line(
-        &node, "a connection has ended: terminating connection due to administrator command",
+        &node, "connection closed: terminating connection due to administrator command",
         PROC_TIMEOUT_MS));
 }
 
@@ -102,7 +102,7 @@ static void so_it_does_during_a_request(void **state)
     nng_close(socket);
     pg_fixture_sql(&pg, "postgres", "DROP FUNCTION end_once CASCADE");
     assert_non_null(proc_wait_line(
-        &node, "a connection has ended: terminating connection due to administrator command",
+        &node, "connection closed: terminating connection due to administrator command",
         PROC_TIMEOUT_MS));
 }
 
@@ -116,7 +116,7 @@ static void a_limit_of_connections_is_told(void **state)
                    "GRANT ALL ON SCHEMA troupe TO small;"
                    "GRANT ALL ON ALL TABLES IN SCHEMA troupe TO small");
     start("small");
-    assert_true(proc_has_line(&node, "the role allows 4 in all, and this node alone wants 5"));
+    assert_true(proc_has_line(&node, "the role allows 4 in total, but this node alone needs 5"));
 }
 
 static void settings_that_can_lose_commits_are_told(void **state)
@@ -128,7 +128,7 @@ static void settings_that_can_lose_commits_are_told(void **state)
     for (int i = 0; i < 2; i++) {
         char sql[96], line[64];
         snprintf(sql, sizeof sql, "ALTER SYSTEM SET %s = off", names[i]);
-        snprintf(line, sizeof line, "%s is off at the server", names[i]);
+        snprintf(line, sizeof line, "%s is off: a crash", names[i]);
         pg_fixture_sql(&pg, "postgres", sql);
         pg_fixture_stop(&pg, SIGINT);
         pg_fixture_start(&pg);
@@ -146,7 +146,7 @@ static void unlogged_tables_are_told(void **state)
         skip();
     pg_fixture_sql(&pg, "postgres", "ALTER TABLE troupe.entity SET UNLOGGED");
     start("postgres");
-    assert_true(proc_has_line(&node, "tables of the schema troupe are unlogged: entity: "));
+    assert_true(proc_has_line(&node, "tables in schema troupe are unlogged: entity: "));
     pg_fixture_sql(&pg, "postgres", "ALTER TABLE troupe.entity SET LOGGED");
 }
 

@@ -269,7 +269,7 @@ static void assert_refuses(struct contract_store *s, struct contract_request *q,
 {
     contract_submit(s, q);
     assert_int_equal(contract_wait(s, q), TROUPE_EUNAVAILABLE);
-    if (strstr(q->r.errmsg, "makes no sense") == NULL || strstr(q->r.errmsg, row) == NULL)
+    if (strstr(q->r.errmsg, "is invalid") == NULL || strstr(q->r.errmsg, row) == NULL)
         fail_msg("%s", q->r.errmsg);
     assert_int_equal(q->r.refused, q->r.op == STORE_LOAD);
     contract_free(q);
@@ -633,7 +633,7 @@ static void a_read_only_database_is_known_as_one(void **state)
     struct contract_store s;
     struct contract_request q;
     char url[CONTRACT_URL_BYTES], sql[128];
-    struct lines lines = {.text = "the server takes no writes"};
+    struct lines lines = {.text = "the server is read-only"};
     (void)state;
     struct pg_store *pg = open_connected(&s, url);
     pg->log = count_lines;
@@ -646,7 +646,7 @@ static void a_read_only_database_is_known_as_one(void **state)
     for (int refused = 0; refused < 4;) {
         begin_renew(&s, &q, generation, 60000);
         assert_int_equal(contract_wait(&s, &q), TROUPE_EUNAVAILABLE);
-        refused += strstr(q.r.errmsg, "this server takes no writes") != NULL;
+        refused += strstr(q.r.errmsg, "this server is read-only") != NULL;
         contract_free(&q);
     }
     assert_int_equal(lines.n, 1);
@@ -654,7 +654,7 @@ static void a_read_only_database_is_known_as_one(void **state)
         pg->said[i].since_ms = 0;
     while (lines.n == 1)
         contract_turn(&s);
-    if (strstr(lines.last, " times more within 10 s)") == NULL)
+    if (strstr(lines.last, " more times within 10 s)") == NULL)
         fail_msg("%s", lines.last);
     snprintf(sql, sizeof sql, "ALTER DATABASE t%u RESET ALL", databases);
     pg_fixture_sql(&server, "postgres", sql);
@@ -753,7 +753,7 @@ static void a_lookup_that_hangs_is_given_up(void **state)
     free(pg->url);
     pg->url = strdup("postgres://a@database.invalid:1/b"); /* nobody listens on tcpmux */
     hang_in_lookup(lease, "");
-    wait_for_error(&s, "takes too long");
+    wait_for_error(&s, "timed out");
     assert_int_equal(lease->state, PG_DOWN);
     hang_in_lookup(lease, "127.0.0.1");
     wait_for_error(&s, "Connection refused");
@@ -777,8 +777,7 @@ static void a_resolver_that_fails_is_called_that(void **state)
         contract_turn(&s);
     hang_in_lookup(lease, "");
     lease->resolve.cb(&lease->resolve, UV_EBADF, NULL);
-    assert_string_equal(pg->last_error, "the database's host cannot be found: the system's resolver"
-                                        " fails");
+    assert_string_equal(pg->last_error, "the database's host cannot be found: the system resolver failed");
     contract_close(&s);
     pg_destroy(&FIXTURE, url);
 }
@@ -793,7 +792,7 @@ static void a_closed_connection_is_called_that(void **state)
     struct pg_conn *lease = &pg->conns[0];
     lease->poll->poll_cb(lease->poll, UV_EBADF, 0);
     assert_int_equal(lease->state, PG_DOWN);
-    assert_non_null(strstr(pg->last_error, "has closed the connection"));
+    assert_non_null(strstr(pg->last_error, "a pooler closed the connection"));
     contract_close(&s);
     pg_destroy(&FIXTURE, url);
 }

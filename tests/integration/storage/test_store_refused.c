@@ -159,7 +159,7 @@ static void rows_that_cannot_be_written_stop_nobody_else(void **state)
             fail_msg("%s: status %d: %s", bad[i].entity, bad[i].status, bad[i].text);
     }
     /* The log tells of the trouble when it begins, and not each time. */
-    int lines = count_lines("does not do what it is asked");
+    int lines = count_lines("store requests are failing");
     printf("figure: told %d times\n", lines);
     assert_in_range(lines, 1, 3 * BAD);
     pg_fixture_sql(&pg, "postgres", "DROP TRIGGER damaged ON troupe.entity");
@@ -187,7 +187,7 @@ static void rows_that_cannot_be_read_stop_nobody_else(void **state)
     must_work(good, CALLERS);
     for (int i = 0; i < BAD; i++) {
         pthread_join(bad[i].thread, NULL);
-        if (bad[i].status != TROUPE_UNAVAILABLE || strstr(bad[i].text, "makes no sense") == NULL)
+        if (bad[i].status != TROUPE_UNAVAILABLE || strstr(bad[i].text, "is invalid") == NULL)
             fail_msg("%s: status %d: %s", bad[i].entity, bad[i].status, bad[i].text);
     }
     pg_fixture_sql(&pg, "postgres",

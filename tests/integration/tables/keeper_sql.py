@@ -194,7 +194,7 @@ def late_writes_leave_what_is_given_back():
     same(t.sql(giving(1)), MOVED)
     t.sql(late % (1, "f") + "SELECT troupe.map_rebuild(1, 'venue');" + late % (2, "t"))
     same(t.sql(rows), before)
-    has(t.troupe("map", "use", write("out.sql", "-- kind: venue\n-- out\nSELECT 1"), codes=(1,)), "the tables keep venue/1")
+    has(t.troupe("map", "use", write("out.sql", "-- kind: venue\n-- out\nSELECT 1"), codes=(1,)), "the tables own venue/1")
     t.sql("DELETE FROM troupe.entity; INSERT INTO troupe.behind (cluster_id, pid, kind, id) VALUES (1, 0, 'venue', '1');"
           + late % (0, "t"))  # a purge
     same(t.sql(rows), before)
@@ -240,8 +240,8 @@ def an_upgrade_keeps_rights_and_triggers():
 def a_map_is_not_dropped_unawares():
     has(use("-- instead: app.users: x\n" + MAP), "Line 1 has no effect")
     t.sql(taking(1))
-    has(t.troupe("map", "drop", "venue", codes=(1,)), "First: troupe give-back venue")
-    has(t.troupe("map", "drop", "venue", "--force"), "Troupe keeps 1 of its entities")
+    has(t.troupe("map", "drop", "venue", codes=(1,)), "First run: troupe give-back venue")
+    has(t.troupe("map", "drop", "venue", "--force"), "Troupe owns 1 of its entities")
     same(t.sql(taking(2)), CHANGED)
     same(t.sql("SELECT FROM troupe.gate UNION ALL SELECT FROM troupe.writer; SELECT count(*) FROM pg_class WHERE relname ~ '^map_row'"), "0")
 

@@ -124,7 +124,7 @@ def run_out(t, text, state=None, gone=None):
 
 def the_sample_loses_84_seconds(t):
     venue, app = read(t.map("venue")), t.app
-    has(check(t, venue), "venue: 420 entities", "venue/1 {", "refused by the kind      0", "come back different      0",
+    has(check(t, venue), "venue: 420 entities", "venue/1 {", "rejected by the kind     0", "come back different      0",
         app + "venues: capacity stays", "slots.booking.reference", "troupe map use try.sql")
     t.sql(f"UPDATE {app}bookings SET starts_at = '2020-01-01 19:30:15' WHERE venue_id % 5 = 0 AND status = 'paid'")
     rows = f"SELECT * FROM {app}bookings ORDER BY id; SELECT * FROM {app}venues ORDER BY id"
@@ -132,7 +132,7 @@ def the_sample_loses_84_seconds(t):
     said = check(t, venue, "--errors", "errors", code=NOT_READY)
     has(said, f"84 rows of {app}bookings, first in venue/5: starts_at 2020-01-01 19:30:15", "a second row with 2020-01-01 19:30:00",
         "errors has every row")
-    expect("sequences are named", not t.postgres or "app.bookings_id_seq has gone on" in said)
+    expect("sequences are named", not t.postgres or "app.bookings_id_seq advanced by" in said)
     lines = [json.loads(line) for line in read("errors").splitlines()]
     expect("each row is named", sorted(int(line["id"]) for line in lines) == list(range(5, 421, 5)))
     expect("nothing is written", t.sql(rows) == before)
@@ -146,10 +146,10 @@ def faults_of_a_map_are_named(t):
     has(check(t, changed(venue, f"; {app}bookings r: r.venue_id", ""), code=NOT_READY), f"`in` reads {app}bookings, whose changes")
     has(check(t, changed(venue, "'name', v.name", "'name', upper(v.name)"), code=NOT_READY), f"20 rows of {app}venues",
         "name Hall 1 would become HALL 1 (id 1)")
-    has(check(t, changed(venue, "'slot', ", "'slot', 'x' || "), code=NOT_READY), "refused by the kind      20, first venue/1", "malformed")
+    has(check(t, changed(venue, "'slot', ", "'slot', 'x' || "), code=NOT_READY), "rejected by the kind     20, first venue/1", "malformed")
     has(check(t, changed(venue, "SELECT v.id,", "SELECT v.id / 20 AS id,"), code=NOT_READY), "several rows with this id")
     foreign = changed(venue, "'user', ", "'user', CASE WHEN v.id = 13 THEN '999' ELSE '' END || ", 1)
-    has(check(t, foreign, code=NOT_READY).lower(), "refused by a table       1, which is venue/13", "foreign key")
+    has(check(t, foreign, code=NOT_READY).lower(), "rejected by a table      1, which is venue/13", "foreign key")
     found = json.loads(check(t, foreign, "--json", code=NOT_READY))
     expect(found, not found["ready"] and found["counts"]["refused_by_table"] == 1 and found["findings"][0]["id"] == "13")
     t.sql(f"UPDATE {app}venues SET city = 'a\x1b[2J\nb'")
@@ -176,7 +176,7 @@ def a_locked_row_holds_up_nothing(t):
     with subprocess.Popen(t.psql(), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as other:
         print("BEGIN; SELECT 1 FROM app.bookings WHERE venue_id = 7 LIMIT 1 FOR UPDATE;", file=other.stdin, flush=True)
         other.stdout.readline()
-        has(check(t, venue), "not tried                1, which is venue/7")
+        has(check(t, venue), "not tested               1, which is venue/7")
 
 
 def gigbook_is_drafted(t):
@@ -196,7 +196,7 @@ def gigbook_is_drafted(t):
               INSERT INTO {t.app}follows VALUES (1, 2), (1, 10)""")
     expect("a list of ids", re.search(r'"followers": ?\["10", ?"2"\]', check(t, draft(t, "user", "--table", t.app + "people"))))
     has(t.troupe("map", "draft", "venue", "--table", "nothing", codes=(1,)), "there is no table nothing")
-    has(t.troupe("map", "draft", "venue", codes=(2,)), "--table TABLE, or --new SCHEMA")
+    has(t.troupe("map", "draft", "venue", codes=(2,)), "--table TABLE or --new SCHEMA")
 
 
 def odd_tables_are_drafted(t):
@@ -273,7 +273,7 @@ def new_tables_are_drafted(t):
     text = draft(t, "venue", "--new", "reports")
     has(text, "place_price_minor " + ("numeric(20)" if t.postgres else "NUMERIC"), "booking_booked_at ")
     said = check(t, text)
-    has(said, "venue: 1 entity", "refused by a table       0")
+    has(said, "venue: 1 entity", "rejected by a table      0")
     expect(said, "without a" not in said)
     t.refusal(f"SELECT * FROM {new}venue")
     has(check(t, changed(text, "  PRIMARY KEY (id)", "CHECK (place_name <> 'A'), PRIMARY KEY (id)"), code=NOT_READY), "which is venue/a")
@@ -301,10 +301,10 @@ def maps_in_use_are_minded(t):
     t.troupe("map", "use", write("seat.sql", text))
     t.refusal(f"UPDATE {t.app}places SET holder = 'Cy'")
     has(check(t, changed(text, "AS holder\n  FROM " + t.app, "|| '!' AS holder\n  FROM " + t.app), code=NOT_READY), "! (id 1)",
-        "refused by a table       0")
+        "rejected by a table      0")
     other = f"-- kind: user\n-- out\nUPDATE {t.app}places AS p SET name = s.id%s FROM state s WHERE CAST(p.id AS text) = s.id"
     check(t, other % "")
-    has(check(t, other % ", holder = 'x'", code=NOT_READY), f"{t.app}places: the map of seat writes holder, too")
+    has(check(t, other % ", holder = 'x'", code=NOT_READY), f"{t.app}places: the map of seat also writes holder")
 
 
 def missing_grants_are_printed(t):

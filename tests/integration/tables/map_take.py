@@ -66,22 +66,22 @@ def mistakes_move_nothing(t):
             (["take"], "troupe take: an argument is missing"),
             (["give-back", "venue", "--wehre", "x"], "did you mean --where?"),
             (["map", "take", "venue"], "did you mean `troupe take`?"),
-            (["take", "venue,user", "7"], "Write KIND/ID"),
-            (["take", "venue,user", "venue/7"], "none of user"),
+            (["take", "venue,user", "7"], "expected KIND/ID"),
+            (["take", "venue,user", "venue/7"], "none for user"),
             (["take", "venue", ""], "troupe take: \"venue/\""),
-            (["take", "venue", "--where", " "], "it is empty"),
+            (["take", "venue", "--where", " "], "the condition is empty"),
             (["take", "venue", "--where", "true) OR (true"], "parentheses"),
             (["take", "venue", "--where", "true; DELETE FROM %sbookings" % t.app], "semicolon"),
             (["take", "venue", "--where", "country = 'FR"], "not closed"),
             (["take", "venue", "--where", "\"contry\" <> 'FR'"], "contry"),
-            (["diff", "venue", "--where", "user: id = 1"], "none of the kinds named"),
+            (["diff", "venue", "--where", "user: id = 1"], "not a selected kind"),
             (["take", "venue,user", "--where", "country = 'FR'"], "on %susers r for the kind user" % t.app)]:
         says(t.troupe(*words, codes=(2,)), why)
     says(t.troupe("take", "venue,guest", codes=(1,)), "troupe take: guest has no map")
     t.troupe("take", "venue", "--node", "ipc://%s/none" % t.work, "--timeout", "100ms", codes=(3,))
     url, t.url = t.url, "sqlite:other.db"
     other, t.url = t.node("other"), url
-    says(t.troupe("take", "venue", "--node", other, codes=(2,)), "not of this store's cluster")
+    says(t.troupe("take", "venue", "--node", other, codes=(2,)), "does not belong to this store's cluster")
     t.stop("other", signal.SIGKILL)
     if t.postgres:
         says(t.troupe("take", "venue", "--where", "nextval('app.venues_id_seq') > 0", codes=(1,)), "read-only")
@@ -91,24 +91,24 @@ def mistakes_move_nothing(t):
     says(t.troupe("take", "venues", codes=(1,)), 'did you mean "venue"?')
     for command in ("take", "give-back", "diff"):
         for word, hint in (("user", "write venue,user"), ("7\r", "did you mean venue/7?"), ("country=FR", "--where")):
-            says(t.troupe(command, "venue", word, codes=(1,)), "the tables have no rows of it; ", hint)
-    says(t.troupe("give-back", "venue/7"), "1 of 1 given back, 1 of them before")
-    says(t.troupe("purge", "user/7 ", "--everywhere", "--yes"), "had nothing of it", "did you mean user/7?")
+            says(t.troupe(command, "venue", word, codes=(1,)), "the tables have no rows for it; ", hint)
+    says(t.troupe("give-back", "venue/7"), "1 of 1 given back, 1 of them previously")
+    says(t.troupe("purge", "user/7 ", "--everywhere", "--yes"), "had no data for it", "did you mean user/7?")
     expect("all is with the tables", kept(t, "venue") == kept(t, "user") == (VENUES, 0))
 
 
 def takes_some_then_all(t):
     t.sql(f"UPDATE {t.app}venues SET name = '' WHERE id = 3")
-    says(t.troupe("diff", "venue", codes=(4,)), "venue/3: refused by the kind: ", "20 kept by tables, 0 by Troupe: 1 differs")
+    says(t.troupe("diff", "venue", codes=(4,)), "venue/3: rejected by the kind: ", "20 owned by tables, 0 by Troupe: 1 differs")
     expect("`map` shows who writes", re.search(r"\nvenue +%svenues +%s .* ago" % (t.app, "psql +postgres" if t.postgres else "- +-"),
                                                t.troupe("map")))
     said = t.troupe("take", "venue", "--where", "country = 'FR'", codes=(1,))
-    says(said, "venue/3: refused: ", "\n9 of 10 taken, 1 refused\n", "These have written by SQL", t.app + "venues")
+    says(said, "venue/3: refused: ", "\n9 of 10 taken, 1 refused\n", "These SQL writers", t.app + "venues")
     says(t.refusal(f"UPDATE {t.app}venues SET capacity = 1 WHERE id = 1"), "Troupe")
     expect("a refused writer shows", not t.postgres or ", refused" in t.troupe("map"))
     t.sql(f"UPDATE {t.app}venues SET name = 'Hall 3' WHERE id IN (2, 3)")
     says(t.troupe("take", "venue,user", "--where", "venue: country = 'FR'", "--where", "user:id < 3"),
-         "venue, by --where on %svenues: 10 of 10 taken, 9 of them before\n" % t.app, "\n12 of 12 taken, 9 of them before\n")
+         "venue, by --where on %svenues: 10 of 10 taken, 9 of them previously\n" % t.app, "\n12 of 12 taken, 9 of them previously\n")
     says(t.troupe("take", "venue/2", "user/3", "venue/2", "venue/007", codes=(1,)), "venue/007: refused: the tables have no rows",
          "\n2 of 3 taken, 1 refused\n")
     expect("`map` counts", kept(t, "venue") == (9, 11) and kept(t, "user") == (17, 3))
@@ -118,11 +118,11 @@ def takes_some_then_all(t):
 
 def busy_ones_come_again(t):
     with open_transaction(t, "UPDATE app.users SET bio = 'late' WHERE id = 10"):
-        says(t.troupe("take", "user", "10", "11", "--timeout", "1s", codes=(1,)), "user/10: busy: ", "1 of 2 taken, 1 busy: again")
+        says(t.troupe("take", "user", "10", "11", "--timeout", "1s", codes=(1,)), "user/10: busy: ", "1 of 2 taken, 1 busy: run again")
         with start(t, "take", "user", "10", "12") as interrupted:
             wait("the free one is taken", lambda: kept(t, "user")[1] == 5)
             interrupted.send_signal(signal.SIGINT)
-            says(interrupted.communicate(timeout=DEADLINE_S)[0], "interrupted", ": again")
+            says(interrupted.communicate(timeout=DEADLINE_S)[0], "interrupted", ": run again")
             expect("an interrupted take is no success", interrupted.returncode == 1)
         patient = start(t, "take", "user", "10", "13")
         wait("the free one is taken", lambda: kept(t, "user")[1] == 6)
@@ -139,15 +139,15 @@ def loses_the_database(t):
 
 def finds_differences(t):
     book(t, 1, 2)
-    says(t.troupe("diff", "venue,user"), "venue: 0 kept by tables, 20 by Troupe: no differences")
+    says(t.troupe("diff", "venue,user"), "venue: 0 owned by tables, 20 by Troupe: no differences")
     around_triggers(t, f"""UPDATE {t.app}venues SET name = 'Forged' WHERE id = 4;
         DELETE FROM {t.app}bookings WHERE venue_id = 5 AND status = 'paid';
         INSERT INTO {t.app}bookings (venue_id, user_id, starts_at) VALUES (6, 1, '2099-05-05 19:00:00')""")
     everything = f"SELECT * FROM {t.app}venues ORDER BY id; SELECT * FROM {t.app}bookings ORDER BY id"
     before = t.sql(everything)
-    says(t.troupe("diff", "venue", codes=(4,)), f"venue/4: {t.app}venues: name is Forged, by the state Hall 4 (id 4)\n",
+    says(t.troupe("diff", "venue", codes=(4,)), f"venue/4: {t.app}venues: name is Forged, but the state has Hall 4 (id 4)\n",
          f"venue/5: {t.app}bookings: a row is missing: venue_id 5, user_id 5",
-         f"venue/6: {t.app}bookings: status is booked, by the state cancelled", "20 by Troupe: 3 differ\n")
+         f"venue/6: {t.app}bookings: status is booked, but the state has cancelled", "20 by Troupe: 3 differ\n")
     found = as_json(t, "diff", "venue/4", "venue/7", codes=(4,))["differences"]
     expect(found, [one["columns"] for one in found] == [{"name": {"row": "Forged", "state": "Hall 4"}}])
     says(t.troupe("diff", "venue", "--where", "id > 6"), "14 by Troupe: no differences")
@@ -179,7 +179,7 @@ def gives_back(t):
     expect("the booking is in the tables", t.sql(f"SELECT count(*) FROM {t.app}bookings WHERE venue_id = 3 AND user_id = 19") == "1")
     says(t.troupe("give-back", "venue"), "0 of 0 given back")
     said = t.troupe("map", "use", t.map("venue"))
-    expect("those given back are not called Troupe's: " + said, "Troupe keeps" not in said)
+    expect("those given back are not called Troupe's: " + said, "Troupe owns" not in said)
 
 
 def takes_new_ids(t):
@@ -207,9 +207,9 @@ def finds_ids_in_pages(t):
 
 def without_out(t):
     t.troupe("map", "use", write("user.sql", read(t.map("user")).split("-- out")[0].replace("-- changes: take", "")))
-    says(t.troupe("take", "user/1", codes=(1,)), "no way back", "--one-way")
+    says(t.troupe("take", "user/1", codes=(1,)), "never be written back", "--one-way")
     t.troupe("take", "user/1", "--one-way")
-    says(t.troupe("diff", "user"), "not compared, as the map has no `out`")
+    says(t.troupe("diff", "user"), "not compared: the map has no `out`")
     says(t.troupe("give-back", "user", codes=(1,)), "--discard")
     says(t.troupe("give-back", "user", "--discard"), "1 of 1 given back")
 
@@ -225,8 +225,8 @@ def without_in(t):
     expect("all tables are compared: " + said, "not compared" not in said)
     table = reports + ('"user"' if t.postgres else "user")
     t.sql(f"UPDATE {table} SET id = 'eve' WHERE id = 'bob'; UPDATE {table} SET profile_name = 'Anne' WHERE id = 'ann'")
-    says(t.troupe("diff", "user", codes=(4,)), "profile_name is Anne, by the state ann", "user/bob: ", "a row is missing",
-         "user/eve, which is gone: ", "a row is left over: id eve")
+    says(t.troupe("diff", "user", codes=(4,)), "profile_name is Anne, but the state has ann", "user/bob: ", "a row is missing",
+         "user/eve, which is gone: ", "extra row: id eve")
 
 
 def main(build, sort):

@@ -69,7 +69,7 @@ def missing_rights_are_printed():
     expect("no more than is needed: " + said, "venues_id_seq" not in said and "app.users" not in said)
     has(ann(), "No map is in use")
     grant_what_is_printed(said)
-    has(ann("use", t.map("venue")), "revision 1 is in use.", "follow 2 tables", "1 node has confirmed", "the store has: 1 entity")
+    has(ann("use", t.map("venue")), "revision 1 is in use.", "track 2 tables", "1 node has confirmed", "in the store: 1 entity")
     grant_what_is_printed(ann("use", t.map("user"), codes=(1,)))
     ann("use", t.map("user"))
     wait("what the store had is written", lambda: t.sql("SELECT name FROM app.venues WHERE id = 100") == "Ours")
@@ -136,9 +136,9 @@ def mistakes_have_their_line():
     for text, *parts in (
         (head + "SELECT id, 'é' AS e,\n nmae FROM app.venues", "map.sql, line 5: ", "nmae"),
         (head + "SELECT name FROM app.venues", "line 4: `in` has no column id"),
-        (head + "SELECT (id, name) AS id FROM app.venues", "line 4: id is one value"),
+        (head + "SELECT (id, name) AS id FROM app.venues", "line 4: id must be a single value"),
         (head + "SELECT id FROM app.venues\n-- out\nINSERT INTO app.users (id) SELECT 1 ON CONFLICT (bio) DO NOTHING", "line 6: ", "no unique"),
-        (head.replace("r.id", "id") + "SELECT id FROM app.venues", "line 2: ", "write r. before it"),
+        (head.replace("r.id", "id") + "SELECT id FROM app.venues", "line 2: ", 'add the prefix "r."'),
         (head.replace("app.venues", "pg_tables") + "SELECT id FROM app.venues", "line 2: ", "for a view"),
     ):
         has(use(text, codes=(1,)), *parts)
@@ -154,7 +154,7 @@ def odd_tables():
         INSERT INTO app.seats VALUES ('2026-03-04', 'a''1', 'Ann'); GRANT SELECT ON ALL TABLES IN SCHEMA app TO node""", "old")
     same(list(states("venue", "7", "007", "+8", " 9", "abc", "9" * 30, "1'; --")), ["7"])
     has(use('''-- kind: odd\n-- rows: app."O'dd; $$ %s" r: r."Id"\n-- in
-        SELECT "Id" AS id, c, n::text, at, nothing, $x$;\\'$x$ AS q FROM app."O'dd; $$ %s"'''), "no kind odd so far")
+        SELECT "Id" AS id, c, n::text, at, nothing, $x$;\\'$x$ AS q FROM app."O'dd; $$ %s"'''), "no kind odd yet")
     same(states("odd", uuid, uuid.upper(), "7"),
          {uuid: {"c": "F ", "n": "12345678901234567890.5", "at": "2026-01-02T03:04:00", "nothing": None, "q": ";\\'"}})
     has(use("-- kind: odd\n-- rows: app.seats s: s.day::text || '/' || s.seat\n-- in\nSELECT day || '/' || seat AS id, who,"
@@ -199,7 +199,7 @@ def drop_waits_aside_and_leaves_nothing():
         has(ann("drop", "venue", "--timeout", "1ms", codes=(1,)), "nothing was changed", "of old (psql)")
         with subprocess.Popen([os.path.join(t.build, "bin", "troupe"), "map", "drop", "venue"], env=t.environment(),
                               stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as dropping:
-            has(dropping.stderr.readline(), "others hold locks")
+            has(dropping.stderr.readline(), "other sessions hold locks")
             t.sql("SET lock_timeout = '20s'; UPDATE app.bookings SET status = status WHERE id = 5", "old")
             t.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'old'")
             same(dropping.wait(), 0)
@@ -214,9 +214,9 @@ def drop_waits_aside_and_leaves_nothing():
 def old_nodes_are_named():
     t.stop("n1")
     t.sql("UPDATE troupe.node_lease SET state = 0, kinds = '', renew_seq = 9, renewed_at = now(), ttl_ms = 600000")
-    has(ann("use", t.map("user"), codes=(1,)), "node n1 is of a version that would ignore maps")
+    has(ann("use", t.map("user"), codes=(1,)), "node n1 runs a version that would ignore maps")
     t.sql("UPDATE troupe.node_lease SET kinds = generation || ';+,user:1'")
-    has(ann("use", t.map("user"), codes=(1,)), "no node that runs knows maps")
+    has(ann("use", t.map("user"), codes=(1,)), "no running node supports maps")
     t.sql("UPDATE troupe.node_lease SET kinds = generation || ';+maps,user:1'")
     has(ann("use", t.map("user"), "--timeout", "100ms", codes=(3,)), "node n1 has not confirmed")
     try:  # as a node of 0.1 registers

@@ -52,7 +52,7 @@ def story(t):
     expect("no rows", "no rows" in t.troupe("get", "venue/abc", codes=failing))
     expect("a change says what to type", "troupe take venue" in t.troupe("call", "venue/1", "book", "{}", codes=failing))
     report = t.troupe("map", "check", t.map("venue"), codes=(0, 4))
-    expect("a map in use can be checked: " + report, "refused by the kind      0" in report)
+    expect("a map in use can be checked: " + report, "rejected by the kind     0" in report)
     for venue in range(2, 9):
         name_of(t, venue)
     t.node("n2")

@@ -88,7 +88,7 @@ def a_refusal_stops_nobody_and_is_named(t):
     call(t, "item/b", "put", n=12)
     expect("the state of before is new again", t.sql("SELECT count(*) FROM troupe.behind") == "0")
     call(t, "item/b", "put", n=13)
-    wait("the log tells", lambda: "a table refuses their rows" in read("n1.log"))
+    wait("the log tells", lambda: "a table rejects their rows" in read("n1.log"))
     expect("no trouble yet", "item/b" not in t.troupe("status", codes=range(9)))
     wait("status names it", lambda: t.sql("UPDATE troupe.behind SET refused_at = now() - interval '1 min'") == "" and re.search(
         r"(?s)DEGRADED.*item/b\s+in\s+app\.items:.*items_n_check", t.troupe("status", codes=range(9))))

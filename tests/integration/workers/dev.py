@@ -40,24 +40,24 @@ def check_code(dev, app, env):
     dev.wait_for("the new code has taken over")
     if not re.fullmatch(r"INTERNAL: ZeroDivisionError: division by zero \(\S*app.py:\d+\)", said := call(write, env)):
         fail(f"the caller is told {said}")
-    dev.wait_for("^shop/1: Shop.write has failed")
+    dev.wait_for("^shop/1: Shop.write failed")
     dev.wait_for(r'^  File ".*app.py", line \d+, in write')
     dev.wait_for("^ZeroDivisionError: division by zero$")
 
     change(app, "len(text) / 0", "100")
     change(app, "        return self.text", "        self.text += '!'\n        return self.text")
     dev.wait_for("the new code has taken over")
-    if "Shop.show is @read and has changed `text` (" not in (said := call(write.partition(" write ")[0] + " show", env)):
+    if "Shop.show is @read but changed `text` (" not in (said := call(write.partition(" write ")[0] + " show", env)):
         fail(f"a method that is to read only, and writes, says {said}")
     change(app, "self.text = text", "self.text = = text")
     dev.wait_for(r"app.py:\d+: invalid syntax")
-    dev.wait_for("the old code goes on")
+    dev.wait_for("the old code keeps running")
     if (said := call(write, env)) != "111":
         fail(f"the old code says {said}")
 
     change(app, "self.text = = text", "self.text = text")
     change(app, "def write", "def put")
-    dev.wait_for("the node starts anew: .*shop")
+    dev.wait_for("restarting the node: .*shop")
     put = dev.wait_for(r"troupe .*call shop/1 put .*").group()
     if (said := call(put, env)) != "211":
         fail(f"the restarted node says {said}")
@@ -101,7 +101,7 @@ def check_refusals(app, env):
         Path(bare, "python3").chmod(0o755)
         if "python3-troupe" not in refused(dict(env, PATH=bare), None, str(app)):
             fail("a missing package is not explained")
-    for words, why in ((["no.py"], "No such file"), (["app.c"], "no file of Python"), ([], "an argument is missing")):
+    for words, why in ((["no.py"], "No such file"), (["app.c"], "not a TypeScript, JavaScript or Python file"), ([], "an argument is missing")):
         if why not in refused(env, app.parent, *words):
             fail(f"{words} is not explained")
 

@@ -96,19 +96,19 @@ def check_code(dev, shop, env):
     dev.wait_for("the new code has taken over")
     change(app, "return this.text;", 'return (this.text += "!");')
     dev.wait_for("the new code has taken over")
-    if 'Shop.show is "read" in `calls`, and has changed text, ' not in (said := call(write.partition(" write ")[0] + " show", env)):
+    if 'Shop.show is "read" in `calls` but changed text; ' not in (said := call(write.partition(" write ")[0] + " show", env)):
         fail(f"a method that is to read only, and writes, says {said}")
     change(app, 'return (this.text += "!");', "return this.text;")
     dev.wait_for("the new code has taken over")
     change(app, "this.text = text;", "this.text = = text;")
     dev.wait_for(r"app\.ts")
-    dev.wait_for("the old code goes on")
+    dev.wait_for("the old code keeps running")
     if (said := call(write, env)) != "100":
         fail(f"the old code says {said}")
 
     change(app, "this.text = = text;", "this.text = text;")
     change(app, "write", "put")
-    dev.wait_for("the node starts anew: .*shop")
+    dev.wait_for("restarting the node: .*shop")
     put = dev.wait_for(r"troupe .*call shop/1 put .*").group()
     if (said := call(put, env)) != "100":
         fail(f"the restarted node says {said}")
@@ -132,7 +132,7 @@ def check_page(dev, shop, address):
     if read(script) != text:
         fail("a page with a mistake replaces the one before")
     change(page, "const form = =", 'import "lit";\nconst another =')
-    dev.wait_for('page/page.ts: browsers do not find "lit"')
+    dev.wait_for('page/page.ts: browsers cannot resolve "lit"')
     end = time.monotonic() + DEADLINE_S
     while "const another" not in read(script):
         if time.monotonic() > end:

@@ -121,7 +121,7 @@ def main():
         run("troupe", "new-kind", "chat_room", cwd=work, env=env)
         if "how about tea_room?" not in refused(env, work, "Tea-Room"):
             fail("a bad name is not explained")
-        if "no empty folder" not in refused(env, work, "chat_room"):
+        if "not an empty directory" not in refused(env, work, "chat_room"):
             fail("a folder that is there is not explained")
         room, others = os.path.join(work, "chat_room"), os.path.join(work, "others")
         build_and_test(room, env)

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Whatever a worker does wrong: no change is lost or made twice, who is to blame is told so, and others go on. These are the
-rows of the table "What goes wrong" in docs/workers.md, each with a real worker of a real node.
+rows of the table "Failures" in docs/workers.md, each with a real worker of a real node.
 
     worker_faults.py SOURCE BUILD [NAME…]
 """
@@ -73,9 +73,9 @@ def blame(how):
     with Node(*SOON) as node, Load(node) as load:
         load.wait_more(5)
         answers = at_once(node, "a", [("put", {"n": 1}), ("spoil", {"how": how, "n": 9}), ("put", {"n": 2})])
-        expect_refusal(answers[1], "INTERNAL", "not executed: .* ends its worker, or never returns; the node's log")
+        expect_refusal(answers[1], "INTERNAL", "not executed: .* crashes its worker or never returns; see the worker's last output")
         shown = run(os.path.join(BUILD, "bin", "troupe"), "--node", node.address, "quarantine")
-        if "tally/a" not in shown or "ended its worker" not in shown:
+        if "tally/a" not in shown or "crashed its worker" not in shown:
             fail("no quarantine: " + shown)
         node.put("a", 3)
         if 9 in node.ask("a", "list"):
@@ -102,9 +102,9 @@ def is_halted():
         load.wait_more(5)
         os.kill(workers(node.folder)[0], signal.SIGSTOP)
         load.wait_more()
-        node.wait_log("it does not answer")
+        node.wait_log("it is not responding")
         load.wait_more()
-        expect("helpers", node.log().count("one more worker is started"), 1)
+        expect("helpers", node.log().count("starting an extra worker"), 1)
         return longest(load)
 
 
@@ -124,7 +124,7 @@ def hang_beside_others(node, entity, method, request):
         load.wait_more(5)
         worker, load.longest_s = workers(node.folder)[0], 0
         threading.Thread(target=node.call, args=(entity, method, request), daemon=True).start()
-        node.wait_log("one more worker is started")
+        node.wait_log("starting an extra worker")
         load.wait_more()
         running = workers(node.folder)
         expect("workers", (worker in running, len(running)), (True, 2))
@@ -169,7 +169,7 @@ def waits_too_long():
     """The caller is told so; others, and the entity itself, go on; the answer counts for nothing."""
     with Node() as node, Load(node, retries=False) as load:
         refused = node.refusal("a", "spoil", {"how": "wait", "n": 1, "late_s": 8})
-        expect_refusal(refused, "DEADLINE_EXCEEDED", "not executed: .* takes too long")
+        expect_refusal(refused, "DEADLINE_EXCEEDED", "not executed: .* timed out")
         expect("position", node.ask("a", "put", {"n": 2}), 1)
         wait("the late answer is counted", lambda: node.figure("troupe_errands_dropped_total") == 1)
         expect("numbers", node.ask("a", "list"), [2])
@@ -204,7 +204,7 @@ def state_too_large():
 def breaks_the_protocol():
     """The connection is closed, and the errands are asked again; if it happens each time, the call is to blame."""
     with Node() as node, Load(node) as load:
-        for how, why in (("no JSON", "no message of the protocol: it is no JSON from byte 2 on: 'done': []}"), ("too large", "a frame has more than 16 MiB")):
+        for how, why in (("no JSON", "invalid protocol message: invalid JSON at byte 2: 'done': []}"), ("too large", "a frame has more than 16 MiB")):
             entity = how.replace(" ", "-")
             expect("position", node.ask(entity, "spoil", {"how": how, "once": True, "n": 1}), 1)
             node.wait_log(why)
@@ -222,7 +222,7 @@ def other_methods():
     with Node() as node:
         node.write_code(json.dumps({"code": "2", "more": "new"}))
         os.kill(workers(node.folder)[0], signal.SIGKILL)
-        node.wait_log("The node has to start anew")
+        node.wait_log("Restart the node")
         wait("the node is not ready", lambda: not node.is_ready())
         node.wait_log("a kind has had no worker for 10 s")
         node.write_code(None)
@@ -334,10 +334,10 @@ def authors_faults():
         expect("stock", node.ask("shop/a", "deliver", {"what": "pen", "n": 2}), 2)
         for method, fault, status, text in (
                 ("sell", "raises", "INTERNAL", "KeyError: 'ink' .*" + line_of("raises")),
-                ("wait", "takes too long", "DEADLINE_EXCEEDED", "Shop.wait takes longer than 0.5 s"),
+                ("wait", "takes too long", "DEADLINE_EXCEEDED", "Shop.wait timed out after 0.5 s"),
                 ("grow", "takes all memory", "INTERNAL", "MemoryError .*" + line_of("takes all memory")),
-                ("count", "never returns", "INTERNAL", "never returns; the node's log"),
-                ("crash", "crashes", "INTERNAL", "ends its worker")):
+                ("count", "never returns", "INTERNAL", "never returns; see the worker's last output"),
+                ("crash", "crashes", "INTERNAL", "crashes its worker")):
             expect_refusal(node.refusal("shop/a", method, {"what": "ink"} if method == "sell" else {}), status, text)
             wait("the log has the line that " + fault, lambda fault=fault: re.search(line_of(fault), node.log()))
             wait("the shop goes on", lambda: node.call("shop/a", "sell", {"what": "pen"}))
@@ -354,7 +354,7 @@ def authors_mistakes():
     for text, why in MISTAKES:
         with authors_node(text, "--worker-wait", "2s", starts=False) as node:
             expect("exit code", node.end(), NO_WORKERS)
-            last = [line for line in node.log().splitlines() if "the node ends" in line][-1]
+            last = [line for line in node.log().splitlines() if "the node is exiting" in line][-1]
             if not re.search(why, last):
                 fail("the author is told: %s\nand not: %s" % (last, why))
 

@@ -108,7 +108,7 @@ def other_methods():
         old = node.ask("a", "who")
         node.write_code(json.dumps({"code": "2", "more": "new"}))
         node.process.send_signal(signal.SIGHUP)
-        node.wait_log("The node has to start anew")
+        node.wait_log("Restart the node")
         node.wait_log("the old one goes on")
         load.wait_more()
         if node.ask("a", "who") != old:
@@ -120,10 +120,10 @@ def broken_code():
     with Node("--worker-wait", "5s") as node, Load(node, retries=False) as load:
         old = node.ask("a", "who")
         stack = json.dumps({"last_words": "Error: no such tax\n    at taxes.js:7\n    at app.js:1"})
-        for code, why in (("{", "JSONDecodeError"), (stack, "Error: no such tax"), ('{"mute": true}', "it has said no hello")):
+        for code, why in (("{", "JSONDecodeError"), (stack, "Error: no such tax"), ('{"mute": true}', "it did not send its hello message")):
             node.write_code(code)
             told = reload(node)
-            if told[0] != 1 or "the old code goes on, as the new one does not start: " not in told[1] or why not in told[1]:
+            if told[0] != 1 or "the old code keeps running because the new code failed to start: " not in told[1] or why not in told[1]:
                 fail("troupe reload ends with %d: %s" % told)
             load.wait_more(5)
             if node.ask("a", "who") != old:
@@ -147,7 +147,7 @@ def killed():
 
 def no_hello():
     with Node("--worker-wait", "1s", mode="mute", starts=False) as node:
-        if node.end() != NO_WORKERS or "no worker has said hello" not in node.log():
+        if node.end() != NO_WORKERS or "no worker sent a hello message" not in node.log():
             fail("a node whose worker is mute ends with %d:\n%s" % (node.end(), node.log()))
 
 
@@ -159,7 +159,7 @@ def dies_at_start():
 
 def wrong_hello():
     with Node(mode="wrong", starts=False) as node:
-        if node.end() != WRONG_KINDS or "its hello is wrong" not in node.log():
+        if node.end() != WRONG_KINDS or "invalid hello message" not in node.log():
             fail("a node whose worker says nonsense ends with %d:\n%s" % (node.end(), node.log()))
 
 
@@ -181,7 +181,7 @@ def spawner_killed():
         load.wait_more(5)
         worker = workers(node.folder)[0]
         os.kill(processes(node.folder)[worker][1], signal.SIGKILL)
-        node.wait_log("the process that starts workers has died")
+        node.wait_log("the worker spawner died")
         load.wait_more(5)
 
 

@@ -12,4 +12,7 @@ extern const struct embedded_file embedded_python[];     /* the same in Python *
 extern const struct embedded_file embedded_typescript[]; /* the same in TypeScript */
 extern const struct embedded_file embedded_messages[];   /* docs/messages.md alone */
 
+/* tools/cli/admin/former_messages.tsv alone */
+extern const struct embedded_file embedded_former_messages[];
+
 #endif

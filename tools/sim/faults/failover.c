@@ -1,5 +1,5 @@
-/* What a failover of the store may lose, and what not (docs/ownership.md, "When the store fails
- * over"). The standby is an older copy: commits, claims, moves, evictions and registrations since
+/* What a failover of the store may lose, and what not (docs/ownership.md, "Database
+ * failover"). The standby is an older copy: commits, claims, moves, evictions and registrations since
  * then are gone, and the judge's books go back with them.
  *
  * Of each entity that clients use, the judge knows which run has the last commit in memory. A row
