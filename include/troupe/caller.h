@@ -1,5 +1,4 @@
-/* The maker of a call, as the node has found. See troupe_caller in entity.h, and docs/security.md.
- */
+/* The caller's identity. See troupe_caller in entity.h, and docs/guides/authentication.md. */
 #ifndef TROUPE_CALLER_H
 #define TROUPE_CALLER_H
 
@@ -7,18 +6,17 @@
 
 #include "troupe/bytes.h"
 
-/* How a caller has proved his name. The numbers are on the wire; the words are those of Python,
- * TypeScript and HTTP. */
+/* Authentication methods. The wire protocol uses the numbers. Python, TypeScript and HTTP use the
+ * strings. */
 #define TROUPE_PROOF_MAP(X)                                                                        \
-    X(NONE, 0, "none")                 /* nobody is known */                                       \
-    X(CERTIFICATE, 1, "certificate")   /* a user's, or a node's */                                 \
+    X(NONE, 0, "none")                 /* anonymous */                                             \
+    X(CERTIFICATE, 1, "certificate")   /* a user or node certificate */                            \
     X(TOKEN, 2, "token")               /* a token whose hash is in the ACL */                      \
-    X(JWT, 3, "jwt")                   /* a signed token */                                        \
-    X(UID, 4, "uid")                   /* the user that a program on the same machine runs as */   \
-    X(SECRET, 5, "secret")             /* the cluster's, which proves no name of his own */        \
-    X(IMPERSONATED, 6, "impersonated") /* somebody with the role impersonate says so */            \
-    X(UNKNOWN, 7,                                                                                  \
-      "unknown") /* a node of an earlier version has checked him, and has not said how */
+    X(JWT, 3, "jwt")                   /* a JSON Web Token */                                      \
+    X(UID, 4, "uid")                   /* the OS user of a local process */                        \
+    X(SECRET, 5, "secret")             /* the cluster secret; identifies no user */                \
+    X(IMPERSONATED, 6, "impersonated") /* asserted with the impersonate role */                    \
+    X(UNKNOWN, 7, "unknown")           /* an older node did not report the method */
 
 enum troupe_proof {
 #define TROUPE_X(name, number, word) TROUPE_PROOF_##name = number,
@@ -26,16 +24,16 @@ enum troupe_proof {
 #undef TROUPE_X
 };
 
-/* No text is NULL. Later versions may add members at the end. */
+/* Strings are never NULL. Later versions may append members. */
 struct troupe_caller {
-    const char *name; /* as the ACL knows him, up to 79 bytes; "": nobody */
+    const char *name; /* the name in the ACL, up to 79 bytes; "" if anonymous */
     enum troupe_proof proof;
-    /* The claims of his token that the operator lets through (jwt-claims), as they were when he
-     * called: a JSON object of up to 1,024 bytes, "{}" if there are none. */
+    /* The token claims allowed by jwt-claims, as of the time of the call: a JSON object of up to
+     * 1,024 bytes, or "{}". */
     const char *claims;
-    const char *through; /* the server that impersonates him; else "" */
-    /* False: he has made this very call, and the ACL has allowed it. True: an entity has, because
-     * of a call of his, and the ACL was not asked. */
+    const char *through; /* the impersonating server, or "" */
+    /* False for a direct call that the ACL allowed. True if an entity called on the caller's
+     * behalf, without an ACL check. */
     bool on_behalf;
 };
 

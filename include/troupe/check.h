@@ -1,10 +1,9 @@
-/* Check what a cluster has made of your kinds. `troupe-sim --kinds my.so --calls FILE` runs the
- * kinds of a plug-in on a simulated cluster whose nodes, network and store fail, and calls
- * `troupe_check` of that plug-in at the end, if the plug-in has one. docs/testing-kinds.md tells
- * how, with an example.
+/* Invariant checks for simulation runs. `troupe-sim --kinds my.so --calls FILE` runs a plugin on a
+ * simulated cluster with node, network and store failures. It then calls the plugin's
+ * `troupe_check`, if there is one. See docs/reference/c-testing.md.
  *
- * At that time the faults are over, no call is under way, and all nodes have been stopped in order
- * and started again: what the check sees is what the cluster has kept. */
+ * By then, fault injection has stopped, no calls are in flight, and all nodes have been restarted
+ * cleanly. The check therefore sees only persisted state. */
 #ifndef TROUPE_CHECK_H
 #define TROUPE_CHECK_H
 
@@ -19,14 +18,13 @@ extern "C" {
 
 enum { TROUPE_CHECK_WHY_BYTES = 512 };
 
-/* An entity as it was kept. */
+/* A persisted entity. */
 struct troupe_check_entity {
     const char *kind;
-    struct troupe_bytes id;    /* with a NUL behind it, which len does not count */
+    struct troupe_bytes id;    /* NUL-terminated; len excludes the NUL */
     struct troupe_bytes saved; /* as `save` writes it */
-    const void *state;         /* the same as a message of the kind's type `state`, or NULL if the
-                                  kind names none */
-    bool deleted;              /* it does not exist (any more); there is no state */
+    const void *state;         /* the unpacked state; NULL if the kind has no `state` type */
+    bool deleted;              /* the entity does not exist and has no state */
     uint64_t version;          /* grows with each change, by more than 1 after a crash */
 };
 
@@ -34,39 +32,37 @@ struct troupe_check_entity {
 struct troupe_check_call {
     const struct troupe_check_entity *entity;
     const char *method;
-    const void
-        *request;      /* a message of the method's type `request`; NULL if the method names none */
-    const void *reply; /* the same of `response`; NULL, too, if the call has no OK */
+    const void *request; /* unpacked; NULL if the method has no `request` type */
+    const void *reply;   /* unpacked; NULL without a `response` type or an OK status */
     struct troupe_bytes request_bytes, reply_bytes;
-    bool answered; /* false: the client has given up, and does not know whether it was executed */
+    bool answered; /* false if the client timed out and the outcome is unknown */
     enum troupe_status status;
-    bool durable; /* the answer said so */
-    /* Several copies of it were on their way. An answer by which nothing has changed (a refusal, or
-     * an OK from a handler that returned TROUPE_UNCHANGED) is not remembered: another copy may have
-     * been executed afterwards, and changed something. Of a method with TROUPE_METHOD_NO_IDS, each
-     * copy may have been executed. */
+    bool durable; /* the reply reported the durable ack level */
+    /* The call was sent more than once. Replies that change nothing (rejections, or OK with
+     * TROUPE_UNCHANGED) are not remembered, so a later duplicate may have changed the state. With
+     * TROUPE_METHOD_NO_IDS, every duplicate may have run. */
     bool repeated;
-    uint64_t begin_ms, end_ms; /* since the story began; end_ms is 0 if it was not answered */
+    uint64_t begin_ms, end_ms; /* since the start of the run; end_ms is 0 without a reply */
 };
 
 struct troupe_check {
-    const struct troupe_check_entity *entities; /* by kind, then by id */
+    const struct troupe_check_entity *entities; /* sorted by kind, then ID */
     size_t entities_n;
-    const struct troupe_check_call *calls; /* by begin_ms */
+    const struct troupe_check_call *calls; /* sorted by begin_ms */
     size_t calls_n;
 
-    /* What troupe_check_fail writes. */
+    /* Set by troupe_check_fail. */
     const struct troupe_check_entity *about;
     char why[TROUPE_CHECK_WHY_BYTES];
 };
 
-/* The symbol that a plug-in may export. 0: all is as it should be. Otherwise the story has failed
- * for the reason that troupe_check_fail was given. Everything belongs to the simulator, and is
- * valid until the function returns. */
+/* The optional check that a plugin exports. Return 0 to pass. Any other value fails the run with
+ * the reason given to troupe_check_fail. The simulator owns all data, which is valid until the
+ * function returns. */
 TROUPE_API int troupe_check(struct troupe_check *check);
 
-/* Notes what is wrong, and with which entity: the story shows that one's calls (NULL: those of
- * all). Returns 1, so that a check can write `return troupe_check_fail(…)`. */
+/* Records a failure. The report lists the calls to `about`, or all calls if it is NULL. Returns 1,
+ * so a check can write `return troupe_check_fail(…)`. */
 __attribute__((format(printf, 3, 4))) static inline int
 troupe_check_fail(struct troupe_check *check, const struct troupe_check_entity *about,
                   const char *format, ...)
@@ -79,7 +75,7 @@ troupe_check_fail(struct troupe_check *check, const struct troupe_check_entity *
     return 1;
 }
 
-/* The entity of that name; NULL: nobody has ever changed it. */
+/* Returns the named entity, or NULL if it was never changed. */
 static inline const struct troupe_check_entity *troupe_check_find(const struct troupe_check *check,
                                                                   const char *kind, const char *id)
 {
@@ -91,14 +87,15 @@ static inline const struct troupe_check_entity *troupe_check_find(const struct t
     return NULL;
 }
 
-/* Its change must be there: the client was told that it is durable. (If its handler changes
- * something: that it has run is all that the simulator knows.) */
+/* Returns true if the call was acknowledged as durable, so any change it made must be present. The
+ * simulator knows only that the handler ran. */
 static inline bool troupe_check_must_be_kept(const struct troupe_check_call *call)
 {
     return call->answered && call->status == TROUPE_OK && call->durable;
 }
 
-/* Its change may be there. False: it was refused, and no other copy of it was on its way. */
+/* Returns true if the call may have taken effect, or false if it was rejected and had no
+ * duplicates. */
 static inline bool troupe_check_may_have_run(const struct troupe_check_call *call)
 {
     return !call->answered || call->status == TROUPE_OK || call->repeated;

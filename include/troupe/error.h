@@ -1,7 +1,6 @@
-/* Error codes. Troupe's functions return an int: 0 for success, or one of these negative codes. One
- * X-macro defines the enum, the names and the texts, like libuv's UV_ERRNO_MAP. A code says what
- * kind of failure happened; objects that do I/O also keep an errmsg that says what exactly failed.
- */
+/* Error codes. Functions return 0 for success or one of these negative codes. One X-macro defines
+ * the enum, names and descriptions, like libuv's UV_ERRNO_MAP. A code identifies the class of
+ * failure; objects that do I/O also keep details in an errmsg. */
 #ifndef TROUPE_ERROR_H
 #define TROUPE_ERROR_H
 
@@ -31,9 +30,10 @@ enum troupe_error {
 #undef X
 };
 
-/* "EBUSY" for TROUPE_EBUSY, "OK" for 0, "E?" for any other number. Static storage. */
+/* Returns the code's name as a static string: "EBUSY" for TROUPE_EBUSY, "OK" for 0, or "E?" if
+ * unknown. */
 __attribute__((visibility("default"))) const char *troupe_error_name(int code);
-/* The text beside the name above. Static storage. */
+/* Returns the code's description as a static string. */
 __attribute__((visibility("default"))) const char *troupe_error_text(int code);
 
 #ifdef __cplusplus

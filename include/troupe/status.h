@@ -35,15 +35,15 @@ enum troupe_status {
 
 enum { TROUPE_STATUS_COUNT = 17 };
 
-/* "NOT_FOUND" for TROUPE_NOT_FOUND, "STATUS?" for any other number. Static storage. */
+/* Returns the status name as a static string, such as "NOT_FOUND", or "STATUS?" if unknown. */
 __attribute__((visibility("default"))) const char *troupe_status_name(int status);
 
-/* How safe the effect of a call is when the reply leaves. A caller asks for a least level, and the
- * reply tells the level that was reached: DURABLE, if REPLICA is asked for and no backup can
- * confirm. */
+/* Ack levels: the durability of a change when the reply is sent. The caller requests a minimum, and
+ * the reply reports the level reached. REPLICA falls back to DURABLE if no backup node can confirm.
+ * See docs/guarantees.md. */
 enum troupe_ack {
-    TROUPE_ACK_MEMORY = 0,  /* in the owner's memory and trail: outlives its process */
-    TROUPE_ACK_REPLICA = 1, /* in the memory of its backup, too: outlives the owner's machine */
+    TROUPE_ACK_MEMORY = 0,  /* in the owner's memory and trail (journal) */
+    TROUPE_ACK_REPLICA = 1, /* also in a backup node's memory */
     TROUPE_ACK_DURABLE = 2, /* committed in the store */
 };
 

@@ -1,8 +1,8 @@
-/* Test kinds: a world of entities in virtual time.
+/* Test kinds in virtual time.
  *
- * The kinds run on a real node, with a store in memory. So loading, commits, request ids, timers,
- * restarts and moves are those of production; only time passes as the test says, and the same seed
- * gives the same story. Link with -ltroupe-test. docs/testing-kinds.md has examples.
+ * Kinds run on a real node with an in-memory store, so loading, commits, request IDs, timers,
+ * restarts and moves work as in production. The test controls time, and the same seed reproduces
+ * the same run. Link with -ltroupe-test. See docs/reference/c-testing.md.
  *
  *     struct world *w = world_open(troupe_plugin());
  *     assert(world_call(w, "counter/7", "incr", NULL) == TROUPE_OK);
@@ -10,20 +10,22 @@
  *     assert(reply->value == 1 && w->outcome == TROUPE_DIRTY);
  *     world_close(w);
  *
- * Without being asked, the world looks for mistakes of the kinds (world.on_mistake):
- * - a handler says TROUPE_UNCHANGED, or is a TROUPE_METHOD_READ, and has changed the saved state;
- * - a state that is saved, started from and saved again gives other bytes;
- * - an entity sends to a kind or a method that is not there;
- * - a timer runs out, or a call is answered, and the kind has no `info`;
- * - a function of troupe/entity.h refuses a callback, which goes on as if it had succeeded.
- * Payloads and requests are blocks of their own that are gone when the callback returns, so that
- * the address sanitizer finds who keeps a pointer to one.
+ * The world automatically reports these bugs to world.on_mistake:
  *
- * The world knows no test framework: what is to be expected is for the test to say. A test that
- * asks for what cannot be (an unknown method, say) ends the program with a message. One thread.
+ * - a handler changes the saved state despite TROUPE_UNCHANGED or TROUPE_METHOD_READ;
+ * - saving, loading and saving a state again produces different bytes;
+ * - an entity sends to an unknown kind or method;
+ * - a timer or reply arrives for a kind without `info`;
+ * - a callback ignores an error from a function in troupe/entity.h.
  *
- * Entities are named "kind/id". Pointers that functions return are valid until the next function
- * that lets entities run, unless it says otherwise. */
+ * Payloads and requests are allocated separately and freed when the callback returns, so
+ * AddressSanitizer detects retained pointers.
+ *
+ * The world is single-threaded and works with any test framework. Invalid use, such as calling an
+ * unknown method, terminates the program with a message.
+ *
+ * Entities are named "kind/id". Unless stated otherwise, returned pointers are valid until the next
+ * function that runs entities. */
 #ifndef TROUPE_TEST_H
 #define TROUPE_TEST_H
 
@@ -36,43 +38,42 @@ extern "C" {
 struct world_private;
 
 struct world {
-    /* ---- what came of the last call; to be read ---- */
+    /* ---- result of the last call; read-only ---- */
 
     enum troupe_status status;
-    const char *text;            /* what the caller is told if the status is not OK; else "" */
-    struct troupe_bytes payload; /* of the reply */
-    enum troupe_ack ack;         /* how safe the change was when the reply left */
-    /* What the handler returned: enum troupe_outcome. WORLD_NOT_RUN: none ran; the node has
-     * answered. */
+    const char *text;            /* the error message, or "" if the status is OK */
+    struct troupe_bytes payload; /* the reply payload */
+    enum troupe_ack ack;         /* the ack level reached */
+    /* The handler's enum troupe_outcome, or WORLD_NOT_RUN if the node replied without running
+     * it. */
     int outcome;
 
-    /* ---- the world; may be set at any time ---- */
+    /* ---- settings; may be changed at any time ---- */
 
-    uint32_t timeout_ms; /* of calls, in the world's time: [5,000] */
-    /* Every function that lets entities run first does so in a child process. If that process dies,
-     * or takes longer than child_ms [2,000] of real time, nothing happens here: the call's status
-     * is INTERNAL, and its text tells what has happened in which entity. Else the same happens
-     * here. Costs about a millisecond each time. */
+    uint32_t timeout_ms; /* call timeout in virtual time; default: 5,000 */
+    /* Tries each operation that runs entities in a child process first. If the child dies or
+     * exceeds child_ms of real time (default: 2,000), the operation is skipped, the status is
+     * INTERNAL, and `text` names the failure and the entity. Adds about 1 ms per operation. */
     bool in_child;
     uint32_t child_ms;
-    /* Told of a mistake of a kind. NULL: prints it, and ends the program with abort(). It may leave
-     * by longjmp, as cmocka's fail_msg does; the world can be used and closed then as always. */
+    /* Called when a bug is detected in a kind. If NULL, the world prints it and aborts. The
+     * callback may longjmp, as cmocka's fail_msg does; the world remains usable. */
     void (*on_mistake)(struct world *w, const char *text);
-    void *data; /* the test's own */
+    void *data; /* user data */
 
     struct world_private *p;
 };
 
 enum { WORLD_NOT_RUN = -2 };
 
-/* A world without entities, and one node that has the kinds of this plug-in. */
+/* Creates an empty world with one node that runs the plugin's kinds. */
 TROUPE_API struct world *world_open(const struct troupe_plugin *plugin);
-/* The same with a seed for everything that is random; else it is 1. */
+/* Like world_open, with a random seed instead of the default of 1. */
 TROUPE_API struct world *world_open_seeded(const struct troupe_plugin *plugin, uint64_t seed);
+/* Closes the world and frees its memory. */
 TROUPE_API void world_close(struct world *w);
 
-/* A plug-in of these kinds, where there is none: world_open(WORLD_KINDS(&stock_kind, &bank_kind)).
- * In C only. */
+/* Builds a plugin from kinds: world_open(WORLD_KINDS(&stock_kind, &bank_kind)). C only. */
 #define WORLD_KINDS(...)                                                                           \
     (&(const struct troupe_plugin){                                                                \
         TROUPE_ENTITY_ABI, "test", "1", (const struct troupe_kind *const[]){__VA_ARGS__},          \
@@ -80,80 +81,87 @@ TROUPE_API void world_close(struct world *w);
 
 /* ---- calls ---- */
 
-/* Calls a method, waits for the answer while the world's time goes on, and returns its status.
- * `request` is a message of the method's type, &incr or &incr.base; NULL: an empty payload. Each
- * call has a new request id, as those of a client have. */
+/* Calls a method, advances time until the reply arrives, and returns its status. `request` is a
+ * message of the method's type (&incr or &incr.base), or NULL for an empty payload. Each call has a
+ * new request ID. */
 TROUPE_API enum troupe_status world_call(struct world *w, const char *entity, const char *method,
                                          const void *request);
+/* Like world_call, with a raw payload. */
 TROUPE_API enum troupe_status world_call_bytes(struct world *w, const char *entity,
                                                const char *method, struct troupe_bytes payload);
-/* The request as JSON: world_call_json(w, "counter/7", "incr", "{\"by\": 41}") */
+/* Like world_call, with JSON: world_call_json(w, "counter/7", "incr", "{\"by\": 41}") */
 TROUPE_API enum troupe_status world_call_json(struct world *w, const char *entity,
                                               const char *method, const char *json);
-/* Says who makes the calls from now on, as troupe_caller tells it: a user with a signed token.
- * NULL: nobody, as at first. No ACL is asked. A call that is made again keeps its caller. */
+/* Sets the caller of later calls to a user authenticated by JWT. NULL restores the anonymous
+ * default. No ACL is checked. Retries keep their original caller. */
 TROUPE_API void world_as(struct world *w, const char *name);
-/* The same with all that a handler can see, which is copied. NULL stands for an empty text, and
- * proof 0 for TROUPE_PROOF_JWT, or TROUPE_PROOF_IMPERSONATED if there is a `through`:
- *     world_as_caller(w, &(struct troupe_caller){.name = "ann", .claims = "{\"shop\": \"7\"}"}); */
+/* Like world_as, with a full identity, which is copied:
+ *
+ *     world_as_caller(w, &(struct troupe_caller){.name = "ann", .claims = "{\"shop\": \"7\"}"});
+ *
+ * NULL strings are treated as empty. A proof of 0 means TROUPE_PROOF_JWT, or
+ * TROUPE_PROOF_IMPERSONATED if `through` is set. */
 TROUPE_API void world_as_caller(struct world *w, const struct troupe_caller *caller);
-/* The last call once more with the same request id, as a client does that has lost the answer. */
+/* Retries the last call with the same request ID, as a client does after a lost reply. */
 TROUPE_API enum troupe_status world_retry(struct world *w);
 
-/* The reply of the last call, as a message of the method's type; NULL: the status is not OK, or it
- * is none. */
+/* Returns the last reply as a message of the method's type, or NULL if the status is not OK or the
+ * reply is not such a message. */
 TROUPE_API const void *world_reply(struct world *w);
-/* The same as JSON on one line; fields with their default value are left out. */
+/* Returns the last reply as one line of JSON, omitting fields with default values. */
 TROUPE_API const char *world_reply_json(struct world *w);
 
-/* A call that the test does not wait for. Returns its number, for world_wait. If the node ends
- * meanwhile, the call is made again with its request id, as by a client. */
+/* Starts a call without waiting, and returns its number for world_wait. If the node exits first,
+ * the call is retried with the same request ID. */
 TROUPE_API uint64_t world_begin(struct world *w, const char *entity, const char *method,
                                 const void *request);
+/* Returns whether a call started by world_begin has a reply. */
 TROUPE_API bool world_is_answered(struct world *w, uint64_t call);
-/* Waits for the answer, which is that of the last call then. Once for each call. */
+/* Waits for a call's reply and makes it the last result. Use it only once per call. */
 TROUPE_API enum troupe_status world_wait(struct world *w, uint64_t call);
 
 /* ---- time ---- */
 
-/* Lets so much time pass: timers fire, messages arrive (after a few ms at most), states are saved,
- * idle entities stop. */
+/* Advances time. Timers fire, messages arrive (within a few ms), states are saved, and idle
+ * entities stop. */
 TROUPE_API void world_advance(struct world *w, uint64_t ms);
-/* In ms since 1970, as troupe_now_ms has it. */
+/* Returns the virtual time in Unix ms, like troupe_now_ms. */
 TROUPE_API uint64_t world_now_ms(const struct world *w);
 
-/* ---- looking at entities ---- */
+/* ---- inspecting entities ---- */
 
-/* The state as it would be saved now, as a message of the kind's type. NULL: the entity does not
- * exist. An entity that is not in memory is loaded. */
+/* Returns the state as it would be saved now, as a message of the kind's type, or NULL if the
+ * entity does not exist. Loads the entity if necessary. */
 TROUPE_API const void *world_state(struct world *w, const char *entity);
+/* Like world_state, but returns JSON. */
 TROUPE_API const char *world_state_json(struct world *w, const char *entity);
+/* Like world_state, but returns the serialized bytes. */
 TROUPE_API struct troupe_bytes world_state_bytes(struct world *w, const char *entity);
-/* The entity is in memory. */
+/* Returns whether the entity is in memory. */
 TROUPE_API bool world_is_running(struct world *w, const char *entity);
-/* About how many bytes of heap its state takes, by the kind's `memory`; 0: it is not in memory. */
+/* Returns the state's heap bytes as estimated by the kind's `memory`, or 0 if not loaded. */
 TROUPE_API size_t world_memory(struct world *w, const char *entity);
 
 struct world_timer {
     uint64_t tag;
-    const char *name; /* "": it has a tag */
+    const char *name; /* "" for a tagged timer */
     uint64_t due_ms;  /* from now */
 };
 
-/* Timer i of the entity, the next one to fire first; NULL: it has no more. */
+/* Returns the entity's timer i, earliest first, or NULL if i is out of range. */
 TROUPE_API const struct world_timer *world_timer(struct world *w, const char *entity, size_t i);
 
 struct world_reminder {
     const char *name;
-    uint64_t due_ms, period_ms; /* since 1970, as troupe_remind was told */
+    uint64_t due_ms, period_ms; /* as passed to troupe_remind; due_ms is Unix time */
     struct troupe_bytes payload;
     uint32_t attempts;        /* attempts that have crashed */
-    bool is_parked;           /* there were too many of them */
-    const char *on_behalf_of; /* the name of a caller; "": nobody */
+    bool is_parked;           /* parked after too many attempts */
+    const char *on_behalf_of; /* the caller's name; "" if anonymous */
 };
 
-/* Reminder i of the entity, the next one to be due first; NULL: it has no more. An entity that is
- * not in memory is loaded. */
+/* Returns the entity's reminder i, earliest first, or NULL if i is out of range. Loads the entity
+ * if necessary. */
 TROUPE_API const struct world_reminder *world_reminder(struct world *w, const char *entity,
                                                        size_t i);
 
@@ -162,138 +170,139 @@ struct world_run {
     const char *entity;
     const char
         *what;   /* the method, or "(timer)", "(reply)", "(reminder)", "(not sent)", "(start)" */
-    int outcome; /* enum troupe_outcome; of start: what it returned */
+    int outcome; /* enum troupe_outcome, or the return value of start */
     uint64_t ns; /* how long it took, in real time */
-    /* How often it allocated memory. Counted in programs that are built with the address sanitizer;
-     * in others it is 0. */
+    /* The number of allocations. Always 0 unless built with AddressSanitizer. */
     uint64_t allocations;
 };
 
-/* The last callback of the entity; NULL: none has run. */
+/* Returns the entity's last callback, or NULL if none has run. */
 TROUPE_API const struct world_run *world_last(struct world *w, const char *entity);
-/* The one that took longest since world_forget. */
+/* Returns the slowest callback since world_forget. */
 TROUPE_API const struct world_run *world_slowest(struct world *w);
 
-/* ---- looking at messages between entities ---- */
+/* ---- inspecting messages between entities ---- */
 
 struct world_message {
     const char *from, *to; /* entities */
-    const char *method;    /* of a cast or call; "" for a reply */
+    const char *method;    /* "" for a reply */
     bool is_call, is_reply;
-    bool is_durable;             /* of troupe_send, or the reply to such a message */
-    enum troupe_status status;   /* of a reply */
-    struct troupe_bytes payload; /* a reply's, or its text if the status is not OK */
+    bool is_durable;             /* sent by troupe_send, or a reply to such a message */
+    enum troupe_status status;   /* for replies */
+    struct troupe_bytes payload; /* the payload, or the error message of a failed reply */
     const void *message;         /* the payload as the method's request or response; or NULL */
-    const char *on_behalf_of;    /* the name of a caller; "": nobody, and of a reply */
+    const char *on_behalf_of;    /* the caller's name; "" if anonymous or for a reply */
 };
 
-/* Message i of all that have left their entities since world_forget; NULL: there are no more. A
- * message leaves when its sender's durable changes are committed. */
+/* Returns message i of those sent since world_forget, or NULL if i is out of range. A message is
+ * sent once its sender's durable changes are committed. */
 TROUPE_API const struct world_message *world_sent(struct world *w, size_t i);
 
-/* A message of troupe_send that is not executed yet, as far as its sender knows. */
+/* A troupe_send message that the sender still considers pending. */
 struct world_unsent {
     const char *to, *method;
     struct troupe_bytes payload;
     const void *message;       /* the payload as the method's request; or NULL */
-    uint32_t attempts;         /* that were answered and did not succeed … */
-    enum troupe_status status; /* … the last of them so */
-    bool is_parked;            /* it will not be sent again by itself */
-    const char *on_behalf_of;  /* the name of a caller; "": nobody */
+    uint32_t attempts;         /* attempts that returned an error */
+    enum troupe_status status; /* the status of the last failed attempt */
+    bool is_parked;            /* no longer retried automatically */
+    const char *on_behalf_of;  /* the caller's name; "" if anonymous */
 };
 
-/* Such a message i of the entity, in their order; NULL: there are no more. An entity that is not in
- * memory is loaded. */
+/* Returns the entity's pending message i, in order, or NULL if i is out of range. Loads the entity
+ * if necessary. */
 TROUPE_API const struct world_unsent *world_unsent(struct world *w, const char *entity, size_t i);
 
-/* ---- looking at topics ---- */
+/* ---- inspecting topics ---- */
 
 struct world_event {
     const char *from;  /* the entity that has published it */
     const char *topic; /* "counter:7" is the entity's own */
     struct troupe_bytes payload;
-    /* On a topic of an entity: the payload as the message that its kind names for its events; or
-     * NULL. */
+    /* On an entity's topic, the payload unpacked as the kind's `events` type. Otherwise NULL. */
     const void *message;
 };
 
-/* Event i of all that entities have published since world_forget, whoever watches; NULL: there are
- * no more. An event leaves when its entity's durable changes are committed. */
+/* Returns event i of those published since world_forget, with or without subscribers, or NULL if i
+ * is out of range. An event is published once its entity's durable changes are committed. */
 TROUPE_API const struct world_event *world_published(struct world *w, size_t i);
-/* Publishes an event, as a caller does. Entities that have subscribed get it a few ms later. */
+/* Publishes an event as a client would. Subscribed entities receive it a few ms later. */
 TROUPE_API void world_publish(struct world *w, const char *topic, struct troupe_bytes payload);
 
-/* What the entity shows of itself, as a message of the kind's type. NULL: nothing. */
+/* Returns the entity's view as a message of the kind's view type, or NULL if it has none. */
 TROUPE_API const void *world_view(struct world *w, const char *entity);
+/* Like world_view, but returns the serialized bytes. */
 TROUPE_API struct troupe_bytes world_view_bytes(struct world *w, const char *entity);
 
-/* ---- looking at the log ---- */
+/* ---- inspecting the log ---- */
 
-/* The node has logged a line as warning or error, or an entity one of any level, that contains this
- * text. */
+/* Returns whether `part` occurs in a node warning or error, or in any entity log line. */
 TROUPE_API bool world_logged(struct world *w, const char *part);
-/* Forgets messages, events, log and slowest callback. */
+/* Clears the recorded messages, events, log and slowest callback. */
 TROUPE_API void world_forget(struct world *w);
 
-/* ---- faults ----
- * `to` is whom messages are for: "venue/42", all of a kind: "venue", or everybody: NULL. A reply is
- * for the entity that has called. Of several rules for a message, the one made first counts. */
+/* ---- fault injection ----
+ * `to` selects recipients: an entity ("venue/42"), a kind ("venue"), or all (NULL). A reply's
+ * recipient is the calling entity. If several rules match, the oldest applies. */
 
-/* The next n messages are lost. */
+/* Drops the next n messages. */
 TROUPE_API void world_lose(struct world *w, const char *to, size_t n);
-/* The next n messages take so much longer. */
+/* Delays the next n messages by `ms`. */
 TROUPE_API void world_delay(struct world *w, const char *to, size_t n, uint64_t ms);
-/* The next n calls between entities are answered so, and do not reach `to`. */
+/* Fails the next n calls between entities with this status and text, without delivering them. */
 TROUPE_API void world_refuse(struct world *w, const char *to, size_t n, enum troupe_status status,
                              const char *text);
-/* troupe_cast, troupe_call and troupe_send return this error the next n times. */
+/* Makes the next n uses of troupe_cast, troupe_call or troupe_send return this error. */
 TROUPE_API void world_fail_sends(struct world *w, const char *to, size_t n, int error);
 
-/* The next n commits fail; the node tries them again after a while, as always. */
+/* Fails the next n commits. The node retries them as usual. */
 TROUPE_API void world_fail_commits(struct world *w, size_t n);
-/* From now on each commit takes so long. */
+/* Makes every later commit take `ms`. */
 TROUPE_API void world_delay_commits(struct world *w, uint64_t ms);
 
-/* The entity crashes, as by TROUPE_CRASH. NULL: the node's process is killed, and started again.
- * What was not saved is lost. */
+/* Crashes the entity, like TROUPE_CRASH. NULL kills and restarts the node. Unsaved changes are
+ * lost. */
 TROUPE_API void world_crash(struct world *w, const char *entity);
-/* The entity's partition is lost to somebody else, without notice; and won back. What was not saved
- * is lost. */
+/* Makes the node lose the entity's partition without notice, then reacquire it. Unsaved changes are
+ * lost. */
 TROUPE_API void world_fence(struct world *w, const char *entity);
 
 /* ---- stopping, moving, other versions ---- */
 
-/* The entity is saved and stopped; its next use starts it. NULL: the whole node is stopped and
- * started again. */
+/* Saves and stops the entity, which restarts on its next use. NULL restarts the whole node. */
 TROUPE_API void world_reload(struct world *w, const char *entity);
-/* All entities move to a new node, live: with their memory, timers, and calls under way. */
+/* Moves all entities live to a new node, with their memory, timers and pending calls. */
 TROUPE_API void world_handoff(struct world *w);
 
-/* A second node joins, with these kinds; about half of the entities move there, live. While both
- * are there, states are written in the older state_version of the two. A kind that cannot do that
- * (save_as) gets its entities when the first node leaves. */
+/* Adds a second node with this plugin, and moves about half of the entities to it live. While both
+ * nodes run, states are written in the older state_version. If a kind cannot write it (save_as),
+ * its entities move when the first node leaves. */
 TROUPE_API void world_join(struct world *w, const struct troupe_plugin *plugin);
-/* The older one of two nodes leaves; its entities move to the other one, live. */
+/* Removes the older of two nodes, and moves its entities live to the other. */
 TROUPE_API void world_leave(struct world *w);
 
-/* Puts a state in the store, as a kind of that state_version has saved it. The entity is not in
- * memory, or has not changed since it was saved. */
+/* Stores a state as if that state_version had saved it. The entity must be unloaded or have no
+ * unsaved changes. */
 TROUPE_API void world_put_state(struct world *w, const char *entity, uint32_t state_version,
                                 struct troupe_bytes state);
 
-/* ---- states from outside ---- */
+/* ---- imported states ---- */
 
-/* Gives the entity a state as `troupe import --replace` does: the kind starts from it, and hears
- * TROUPE_INFO_TAKEN. `state` is a message of the kind's type. If the kind refuses it, the status
- * and w->text say why. world_reply_json tells the outcome, unless that is CREATED. */
+/* Imports a state like `troupe import --replace`: the entity starts from it and receives
+ * TROUPE_INFO_TAKEN. `state` is a message of the kind's type. The status and w->text explain a
+ * rejection. world_reply_json returns the outcome, unless it is CREATED. */
 TROUPE_API enum troupe_status world_import(struct world *w, const char *entity, const void *state);
+/* Like world_import, with the state as JSON. */
 TROUPE_API enum troupe_status world_import_json(struct world *w, const char *entity,
                                                 const char *json);
+/* Like world_import, with the serialized state. */
 TROUPE_API enum troupe_status world_import_bytes(struct world *w, const char *entity,
                                                  struct troupe_bytes saved);
-/* Gives it a state as changed rows of tables do, with TROUPE_INFO_REREAD. NULL: the rows are gone.
- * The world has no tables: it saves the state, and refuses no call afterwards. */
+/* Simulates a change to the entity's table rows and delivers TROUPE_INFO_REREAD. Pass NULL for
+ * deleted rows. The world has no tables, so it saves the state and continues to accept all
+ * calls. */
 TROUPE_API enum troupe_status world_reread(struct world *w, const char *entity, const void *state);
+/* Like world_reread, with the state as JSON. */
 TROUPE_API enum troupe_status world_reread_json(struct world *w, const char *entity,
                                                 const char *json);
 

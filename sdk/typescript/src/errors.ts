@@ -1,4 +1,4 @@
-/** The names of the ways in which a call is not done. Newer nodes may have others. */
+/** The status codes of failed calls. Newer nodes may return others. */
 export type Status =
   | "ABORTED"
   | "ALREADY_EXISTS"
@@ -19,52 +19,57 @@ export type Status =
   | (string & {});
 
 /**
- * A call was not done: thrown by handlers, and at their callers.
+ * An error that a handler throws to reject a call, and that the caller receives.
  *
- *     if (this.booked[seat]) throw alreadyExists(`seat ${seat} is taken`);
+ * ```ts
+ * if (this.booked[seat]) throw alreadyExists(`seat ${seat} is taken`);
+ * ```
  *
- * With `UNAVAILABLE`, `DEADLINE_EXCEEDED` and `UNKNOWN`, the message also says whether the call may have been executed.
+ * For `UNAVAILABLE`, `DEADLINE_EXCEEDED` and `UNKNOWN`, the message states whether the call may have been executed.
  */
 export class Refused extends Error {
   override readonly name = "Refused";
-  /** Which kind of reason it is, such as `"NOT_FOUND"`. */
+  /** The status code, such as `"NOT_FOUND"`. */
   readonly status: Status;
 
-  /** `text` says why, in words for the caller. */
+  /** Creates an error. `text` is the message for the caller. */
   constructor(status: Status, text = "") {
     super(text);
     this.status = status;
   }
 }
 
-/** No answer came in time. */
+/** No reply arrived before the deadline. */
 export class Unanswered extends Error {
   override readonly name = "Unanswered";
-  /** The call may have taken effect: look at the state before you call again. False: nothing has happened. */
+  /**
+   * If `true`, the call may have taken effect: read the state before calling again. If `false`, the call did not change
+   * the entity.
+   */
   readonly maybeExecuted: boolean;
 
-  /** `text` says why there is no answer. */
+  /** Creates an error. `text` explains why no reply arrived. */
   constructor(text = "", maybeExecuted = true) {
     super(text);
     this.maybeExecuted = maybeExecuted;
   }
 }
 
-/** The request is wrong, whatever the state. */
+/** The request is invalid, regardless of the state. */
 export const invalidArgument = (text?: string) => new Refused("INVALID_ARGUMENT", text);
-/** There is no such thing. */
+/** The requested item does not exist. */
 export const notFound = (text?: string) => new Refused("NOT_FOUND", text);
-/** Refuses to make something that is there already. */
+/** The item to be created already exists. */
 export const alreadyExists = (text?: string) => new Refused("ALREADY_EXISTS", text);
-/** The caller may not do that. */
+/** The caller does not have permission. */
 export const permissionDenied = (text?: string) => new Refused("PERMISSION_DENIED", text);
-/** Not in this state. */
+/** The current state does not allow the operation. */
 export const failedPrecondition = (text?: string) => new Refused("FAILED_PRECONDITION", text);
-/** A value lies outside its range. */
+/** A value is outside the valid range. */
 export const outOfRange = (text?: string) => new Refused("OUT_OF_RANGE", text);
-/** A limit is reached. */
+/** A limit was reached. */
 export const resourceExhausted = (text?: string) => new Refused("RESOURCE_EXHAUSTED", text);
-/** Something else happened meanwhile: try again. */
+/** The call conflicted with a concurrent operation. Retry it. */
 export const aborted = (text?: string) => new Refused("ABORTED", text);
-/** Not now: try again later. */
+/** The service is temporarily unavailable. Retry later. */
 export const unavailable = (text?: string) => new Refused("UNAVAILABLE", text);

@@ -1,43 +1,45 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /** News of topics, for programs and for pages. */
 
-/** An event on a topic, or the state that its events have led to. */
+/** An update from a topic: either an event or the current view. */
 export interface News {
   readonly topic: string;
-  /** With `watch(topic, { after: token })` you go on behind this, also days later. */
+  /** A resume token. Pass it to `watch` as `after` to resume here, even days later. */
   readonly token: string;
-  /** The value that was published. Undefined if `now` is there instead. */
+  /** The published value. Undefined if the update carries `now`. */
   readonly event?: any;
-  /** The view that the entity shows: at the beginning, and when events are missing. It replaces all that was known. */
+  /** The entity's view, sent at the start and after a gap. Replaces all earlier updates. */
   readonly now?: any;
-  /** So many events are missing before this; -1: some may be, and nobody knows how many. */
+  /** The number of events missed before this update, or -1 if unknown. */
   readonly missed: number;
 }
 
-/** How to watch. */
+/** Watch options. */
 export interface WatchOptions {
-  /** The token of earlier news, behind which to go on. */
+  /** The token of the update after which to resume. */
   after?: string;
-  /** Of several events that come at once, only the last one counts. */
+  /** When several events arrive together, delivers only the last one. */
   latest?: boolean;
-  /** Ends the watch. */
+  /** Closes the watch when aborted. */
   signal?: AbortSignal;
 }
 
 /**
- * News of a topic, one after the other. It ends when it or its client is closed, and when a loop over it is left:
+ * An iterator over a topic's updates. Ends when the watch or its client is closed, or when the loop exits.
  *
- *     for await (const { event } of troupe.watch("chat:lobby")) console.log(event);
+ * ```ts
+ * for await (const { event } of troupe.watch("chat:lobby")) console.log(event);
+ * ```
  */
 export interface Watch extends AsyncIterableIterator<News, undefined> {
-  /** Resolves when nothing will be missed from now on. Rejects with `Refused` if the topic may not be watched. */
+  /** Resolves when the subscription is established. Rejects with `Refused` if access to the topic is denied. */
   begun(): Promise<this>;
-  /** Waits for news. */
+  /** Waits for the next update. */
   next(): Promise<IteratorResult<News, undefined>>;
-  /** Ends the watch, also for who waits for news. */
+  /** Closes the watch and ends any pending `next` call. */
   close(): void;
-  /** Ends the watch when a loop over it is left. */
+  /** Closes the watch when a loop over it exits. */
   return(): Promise<IteratorResult<News, undefined>>;
-  /** Ends the watch: `await using news = troupe.watch("chat:lobby")`. */
+  /** Closes the watch: `await using watch = troupe.watch("chat:lobby")`. */
   [Symbol.asyncDispose](): Promise<void>;
 }

@@ -4,27 +4,30 @@ import type { StandardSchema } from "./schemas.ts";
 import type { Entity } from "./worker/entity.ts";
 
 /**
- * How safe a change is when its caller is answered.
+ * The durability of a method's changes when the caller receives the reply.
  *
- * - `"durable"`: it is committed.
- * - `"soon"`: it is saved within half a minute, with others. It outlives the node's process, but not its machine.
- * - `"volatile"`: it may be lost, in a crash or when nobody has used the entity for a while.
- * - `"read"`: there is none.
+ * - `"durable"`: the change is committed.
+ * - `"soon"`: the change is saved in a batch, by default within 30 seconds. Until then it normally survives a process
+ *   crash, but not a machine failure.
+ * - `"volatile"`: the change can be lost in a crash or when the idle entity is unloaded.
+ * - `"read"`: the method changes nothing.
  */
 export type Keep = "durable" | "soon" | "volatile" | "read";
 
-/** Says of a method that others can call what one word does not. */
+/** Additional options for a callable method. */
 export interface Terms<Request = any> {
   keep: Keep;
-  /** Checks requests before the method runs: a schema of zod, valibot or another library. */
+  /** A schema that validates requests before the method runs, from zod, valibot or a similar library. */
   request?: StandardSchema<any, Request>;
   /** The schema of what the method returns, for `troupe methods` and `/v1/openapi.json`. */
   reply?: StandardSchema<any, any>;
-  /** How long a call may take, in ms. [10,000] */
+  /** The time limit for a call, in ms. Default: 10000. */
   timeout?: number;
-  /** `false`: a retry is executed again, and the entity needs less memory. [true] */
+  /**
+   * Whether to remember request IDs. If `false`, retries run again and the entity uses less memory. Default: `true`.
+   */
   ids?: boolean;
-  /** Says in a line what the method does, for `troupe methods`. */
+  /** A one-line description, shown by `troupe methods`. */
   text?: string;
 }
 
@@ -38,17 +41,19 @@ type OwnName<E, M extends keyof E> =
   M extends Exclude<keyof Entity, AddedName> ? never : E[M] extends (...request: any) => any ? M : never;
 
 /**
- * The methods of a class that others can call, and how safe each change is:
+ * Declares a class's callable methods and their durability:
  *
- *     static override calls = { book: "durable", free: "read" } satisfies Calls<Venue>;
- *     static override calls = { say: ["durable", z.object({ text: z.string() })] } satisfies Calls<Chat>;
+ * ```ts
+ * static override calls = { book: "durable", free: "read" } satisfies Calls<Venue>;
+ * static override calls = { say: ["durable", z.object({ text: z.string() })] } satisfies Calls<Chat>;
+ * ```
  */
 export type Calls<E> = {
   readonly [M in keyof E as OwnName<E, M>]?:
     Keep | readonly [Keep, StandardSchema<any, RequestOf<E[M]>>] | Terms<RequestOf<E[M]>>;
 };
 
-/** A class of entities: `typeof Venue`. */
+/** An entity class, such as `typeof Venue`. */
 export interface KindClass {
   readonly name: string;
   readonly kind?: string;
@@ -56,22 +61,25 @@ export interface KindClass {
   readonly prototype: object;
 }
 
-/** Where a change is when its caller is answered: with its node, with a second one, too, or in the database. */
+/** The ack level: a change is in the owner's memory, on a backup node, or in the database. */
 export type Ack = "memory" | "replica" | "durable";
 
 /** Options of a call. */
 export interface CallOptions {
-  /** Where the change has to be before the answer, if the method asks for less. ["memory"] */
+  /** The minimum ack level. A `durable` method always waits for the commit. Default: `"memory"`. */
   ack?: Ack;
-  /** Told the level that a successful call has reached, before it returns. */
+  /** Called with the ack level reached, before a successful call returns. */
   onAck?: (ack: Ack) => void;
   /** The same as `ack: "durable"`. */
   durable?: boolean;
-  /** For how long to try, in ms. */
+  /** The timeout in ms, including retries. */
   timeout?: number;
-  /** Names the call: with the same key it never takes effect twice. Else one is chosen at random. */
+  /**
+   * The idempotency key. Calls with the same key take effect at most once while the entity remembers the key: by
+   * default up to 10 minutes, less on busy entities. Default: a generated ID.
+   */
   key?: string;
-  /** Ends the attempts. */
+  /** Stops further attempts when aborted. */
   signal?: AbortSignal;
 }
 
@@ -91,8 +99,8 @@ type Remote<M, Terms = unknown> = M extends (...request: any) => infer Reply
   : never;
 
 /**
- * A kind as its callers have it. `K` is a class's type, `typeof Venue`, of which only `calls` can be called, or an
- * interface of methods, as `troupe types --typescript` writes it for kinds in other languages.
+ * The caller-side type of a kind. `K` is either a class type, such as `typeof Venue`, which exposes only the methods in
+ * `calls`, or an interface generated by `troupe types --typescript` for a kind in another language.
  */
 export type Proxy<K> = 0 extends 1 & K // which is so for `any` alone: a kind of which nothing is known
   ? any
@@ -100,7 +108,7 @@ export type Proxy<K> = 0 extends 1 & K // which is so for `any` alone: a kind of
     ? { readonly [M in keyof K["calls"] & keyof K["prototype"]]: Remote<K["prototype"][M], K["calls"][M]> }
     : { readonly [M in keyof K]: Remote<K[M]> };
 
-/** An entity to which something is sent: its methods return nothing, as nobody waits for an answer. */
+/** A proxy for one-way messages. Its methods return nothing. */
 export type Receiver<K> = 0 extends 1 & K
   ? any
   : K extends KindClass
@@ -110,11 +118,13 @@ export type Receiver<K> = 0 extends 1 & K
 type Message<M, Terms = unknown> = M extends (...request: any) => any ? (...request: Given<M, Terms>) => void : never;
 
 /**
- * All kinds of an application by name, for callers that import its types only:
+ * Maps an application's kind names to types, for callers that import only the types:
  *
- *     export type Kinds = { venue: typeof Venue; guest: typeof Guest };   // in app.ts
- *     import type { Kinds } from "../app.ts";                             // in a page
- *     const troupe = new Client<Kinds>();
- *     await troupe.get("venue", "opera").book({ seat: 7 });
+ * ```ts
+ * export type Kinds = { venue: typeof Venue; guest: typeof Guest };   // in app.ts
+ * import type { Kinds } from "../app.ts";                             // in a page
+ * const troupe = new Client<Kinds>();
+ * await troupe.get("venue", "opera").book({ seat: 7 });
+ * ```
  */
 export type AnyKinds = Record<string, any>;

@@ -1,4 +1,4 @@
-"""Write kinds of entities, and call them."""
+"""Define entity kinds and call entities."""
 
 from typing import TYPE_CHECKING, Any
 

@@ -14,18 +14,18 @@ Proof: TypeAlias = Literal[
 
 @dataclass(frozen=True)
 class Caller:
-    """The maker of a call, as the node has found. It is false if nobody is known."""
+    """The caller's identity, as authenticated by the node. Falsy for an anonymous caller."""
 
     name: str = ""
-    """As the ACL knows him. ``""``: nobody."""
+    """The caller's name in the ACL, or ``""`` for an anonymous caller."""
     proof: Proof = "none"
-    """How he has proved that."""
+    """The method by which the caller was authenticated."""
     claims: Mapping[str, Any] = field(default_factory=dict[str, Any], hash=False)
-    """The claims of his token that the operator lets through, as they were when he called."""
+    """The token claims allowed by ``jwt-claims``, as of the time of the call."""
     through: str = ""
-    """The server that has called in his name, by the role ``impersonate``."""
+    """The server that is impersonating the caller with the ``impersonate`` role, or ``""``."""
     on_behalf: bool = False
-    """False: he has made this very call. True: an entity or a reminder has, because of him."""
+    """True if an entity or reminder called on the caller's behalf; false for a direct call."""
 
     def __bool__(self) -> bool:
         """Tell whether he has a name."""

@@ -108,10 +108,13 @@ def _decorator(keep: Keep) -> Decorator:
 
 
 durable = _decorator("durable")
-"""The caller is answered when the change is committed."""
+"""Marks a method whose reply waits until the change is committed."""
 soon = _decorator("soon")
-"""The change is saved within half a minute. It outlives the node's process, not its machine."""
+"""Marks a method whose change is saved after the reply, by default within 30 seconds.
+
+Until then the change normally survives a process crash, but not a machine failure.
+"""
 volatile = _decorator("volatile")
-"""The change may be lost: in a crash, or when nobody has used the entity for a while."""
+"""Marks a method whose change can be lost in a crash or when the idle entity is unloaded."""
 read = _decorator("read")
-"""Nothing changes."""
+"""Marks a method that does not change the state."""

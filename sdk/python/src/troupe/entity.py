@@ -56,10 +56,11 @@ class _WhoCalls:
 
 @dataclass_transform(kw_only_default=True, field_specifiers=(field,))
 class Entity:
-    """Something with a name, a state and methods, such as ``venue/opera``.
+    """The base class for entities, which have a name (``venue/opera``), a state and methods.
 
-    The state is the fields. A new entity begins with their defaults; what can be 0 or empty needs none.
-    Methods with ``@durable``, ``@soon``, ``@volatile`` or ``@read`` can be called from outside::
+    The fields are the state. A new entity starts with their defaults; types with a zero or empty
+    value need no default. Clients can call methods marked ``@durable``, ``@soon``, ``@volatile`` or
+    ``@read``::
 
         class Counter(Entity):
             value: int = 0
@@ -69,11 +70,12 @@ class Entity:
                 self.value += by
                 return self.value
 
-    The class name ``LineItem`` is the kind ``line_item``, unless ``kind`` says otherwise. Options
-    follow the base class: ``class Counter(Entity, idle=timedelta(minutes=5))``.
+    The class ``LineItem`` defines the kind ``line_item``, unless you set ``kind``. Options are
+    class keywords: ``class Counter(Entity, idle=timedelta(minutes=5))``.
 
-    A handler has no lock to take, as an entity runs one call at a time. It may run more than once,
-    but takes effect once. If it raises an exception, nothing has happened.
+    An entity runs one call at a time, so it needs no locks. A handler can run more than once, but
+    only one run changes the entity. If it raises, its state changes, messages and events are
+    discarded. Completed ``ask`` calls and external side effects remain.
     """
 
     __slots__ = ("__dict__", "_turn")  # all else that an instance has is its state
@@ -123,7 +125,7 @@ class Entity:
         )
 
     def __init__(self, **fields: Any) -> None:
-        """Make an entity by hand, to try a method of it. What it sends goes nowhere."""
+        """Create a standalone instance for testing a method. Its messages are discarded."""
         made, _ = kind_of(type(self)).fields.load(None)
         self.__troupe_be__("", {**made.__dict__, **fields})
 
@@ -144,56 +146,60 @@ class Entity:
 
     @property
     def id(self) -> str:
-        """The entity's id: ``opera`` of ``venue/opera``."""
+        """The entity's ID, such as ``opera`` in ``venue/opera``."""
         return self._turn.id
 
     @property
     def now(self) -> float:
-        """The time of the call, in seconds since 1970. Handlers use no other clock."""
+        """The time of the call, in Unix seconds. Use this instead of the system clock."""
         now_ms: int = self._turn.call[3]
         return now_ms / 1000
 
     @property
     def again(self) -> bool:
-        """Whether this node may have run this call before, without effect."""
+        """Whether this node may already have run this call and discarded the result.
+
+        Only a hint: it can be false on a second run, after a client retry or a change of owner.
+        """
         return self._turn.again
 
     @property
     def key(self) -> str:
-        """A name for this call, the same if it runs again.
+        """An identifier for this call that stays the same if the call runs again.
 
-        What a handler does outside, such as a payment, can happen twice. Services that take an
-        idempotency key do it once.
+        External side effects, such as payments, can happen twice. Pass this value to external
+        services as their idempotency key.
         """
         turn = self._turn
         name = f"{turn.kind.name}/{turn.id} {turn.call[4]}"
         return blake2b(name.encode("utf-8", "surrogatepass"), digest_size=16).hexdigest()
 
     caller = _WhoCalls()
-    """The caller: ``self.caller.name``, which is ``""`` if nobody is known.
+    """The caller's identity. ``self.caller.name`` is ``""`` for an anonymous caller.
 
-    Messages, questions and reminders of a handler are on behalf of its caller: their methods see him,
-    with ``on_behalf``. Timers, events and :meth:`on_start` have nobody.
+    Messages, ``ask`` calls and reminders inherit the handler's caller, with ``on_behalf`` set.
+    Timers, events and ``on_start`` have no caller.
     """
 
     @property
     def call(self) -> Call:
-        """More of the call: what a reminder has missed, when the caller gives up, the trace."""
+        """Details of the current call, such as missed periods, the deadline and the trace."""
         return self._turn.details()
 
     @property
     def log(self) -> logging.Logger:
-        """Writes lines to the node's log, which names the entity: ``self.log.info("full")``."""
+        """A logger for the node's log that adds the entity's name: ``self.log.info("full")``."""
         return logging.getLogger(self._turn.kind.name)
 
     # ---- other entities ----
 
     def send(self, kind: type[E], id: str, *, after: Duration = 0) -> type[E]:
-        """Send a message that is executed exactly once, whatever happens.
+        """Send a durable message that takes effect exactly once.
 
             self.send(Guest, "ann").notify("your seat is free")
 
-        It leaves when what this handler changes is committed, or ``after`` so many seconds.
+        The message is sent once this handler's changes are committed. ``after`` delays it, in
+        seconds. See docs/guarantees.md for exceptions to exactly-once delivery.
         """
         effects, other, delay_ms = self._turn.effects, kind_of(kind), milliseconds(after)
         to = address(other, id)
@@ -205,7 +211,7 @@ class Entity:
         return cast("type[E]", Calls(other, id, leave))
 
     def cast(self, kind: type[E], id: str) -> type[E]:
-        """Send a message that arrives at most once, and costs less than one of :meth:`send`."""
+        """Send a message that arrives at most once. Cheaper than :meth:`send`."""
         effects, other = self._turn.effects, kind_of(kind)
         to = address(other, id)
 
@@ -215,12 +221,12 @@ class Entity:
         return cast("type[E]", Calls(other, id, leave))
 
     def ask(self, kind: type[E], id: str, *, timeout: Duration = 5) -> type[E]:
-        """Call another entity, and await what it returns. Only ``async`` methods can.
+        """Call another entity and await its reply. Requires an ``async`` method.
 
             name = await self.ask(User, "ann").name()
 
-        If it refuses, that exception is raised here. Until the answer is there, this entity takes
-        no other calls.
+        A rejection is raised here. This entity handles no other calls while it waits. A completed
+        call is not rolled back if this handler fails later.
         """
         turn, other = self._turn, kind_of(kind)
         to = address(other, id)
@@ -249,14 +255,14 @@ class Entity:
         *args: P.args,
         **kwargs: P.kwargs,
     ) -> None:
-        """Have a method of this entity called at a time, wherever the entity is by then.
+        """Schedule a durable call to a method of this entity, on whichever node owns it by then.
 
             self.remind(self.lapse, after=15 * 60)
             self.remind(self.report, at=midnight, every=timedelta(days=1), to="ann")
 
-        The same method again moves the reminder; with a ``label`` there can be several. What the
-        method changes is committed together with the reminder, so it takes effect exactly once.
-        ``catch_up`` says what follows if periods were missed: one call for all, each, or none.
+        Scheduling the same method again replaces the reminder, unless the ``label`` differs. The
+        method's changes are committed together with the reminder, so it takes effect exactly once.
+        ``catch_up`` controls missed periods: one call for all, one call for each, or no call.
         """
         if at is not None and after is not None:  # remind(self.lapse, 7, after=60): 7 is `at`
             raise TypeError("specify at=… or after=…, and pass the method's arguments by keyword")
@@ -286,9 +292,9 @@ class Entity:
         *args: P.args,
         **kwargs: P.kwargs,
     ) -> None:
-        """Have a method of this entity called in a while, if the entity is still in memory then.
+        """Schedule a method call that runs only if the entity is still in memory.
 
-        Costs less than :meth:`remind`. The same method again moves the timer.
+        Cheaper than :meth:`remind`. Scheduling the same method again replaces the timer.
         """
         name, request = self._plan(method, label, args, kwargs)
         self._turn.effects.append(f'["timer",{name},{milliseconds(after)},{request}]')
@@ -322,7 +328,7 @@ class Entity:
     # ---- topics and views ----
 
     def publish(self, event: object, topic: str | None = None) -> None:
-        """Tell an event to all who watch this entity, ``venue:opera``, or another topic."""
+        """Publish an event to this entity's topic, such as ``venue:opera``, or to ``topic``."""
         turn = self._turn
         hint = turn.kind.events
         if topic is not None or turn.kind.options.events is None:
@@ -334,31 +340,32 @@ class Entity:
         self._turn.effects.append(f'["publish",{_topic(topic)},{text}]')
 
     def subscribe(self, topic: str) -> None:
-        """Have :meth:`on_event` called for events of a topic, while the entity is in memory.
+        """Deliver a topic's events to :meth:`on_event` while the entity is in memory.
 
-        So :meth:`on_start` is the place to subscribe.
+        Subscriptions are not saved, so subscribe in :meth:`on_start`.
         """
         self._turn.effects.append(f'["subscribe",{_topic(topic)}]')
 
     def unsubscribe(self, topic: str) -> None:
-        """Hear no more of a topic."""
+        """Unsubscribe from a topic."""
         self._turn.effects.append(f'["unsubscribe",{write(topic)}]')
 
     # ---- answers that come later ----
 
     def later(self) -> T:  # type: ignore[type-var]
-        """Answer this call later, from another method.
+        """Defer the reply to this call, so that another method can send it.
 
             self.waiting.append(self.call.number)
             return self.later()
 
-        Then ``self.answer(number, reply)`` answers it, or ``self.refuse(number, NotFound("…"))``.
+        Complete the call with ``self.answer(number, reply)`` or
+        ``self.refuse(number, NotFound("…"))``.
         """
         self._turn.effects.append(LATER)
         return cast(T, None)
 
     def answer(self, number: int, reply: object = None) -> None:
-        """Answer a call that was put off. If nobody waits any more, nothing happens."""
+        """Send the reply to a deferred call. Ignored if the caller is no longer waiting."""
         turn = self._turn
         hints = (method.reply for method in turn.kind.methods.values())  # of whichever was called
         hint = next((hint for hint in hints if hint.keeps(reply)), ANYTHING)
@@ -366,52 +373,52 @@ class Entity:
         turn.effects.append(f'["answer",{write(number)},{text}]')
 
     def refuse(self, number: int, why: Refused) -> None:
-        """Refuse a call that was put off."""
+        """Reject a deferred call."""
         text = write_line(why.text)
         self._turn.effects.append(f'["refuse",{write(number)},"{why.status}",{text}]')
 
     # ---- the entity's life ----
 
     def stop(self) -> None:
-        """Save the entity, and take it out of memory, after this call."""
+        """Unload the entity after this call, saving it first."""
         self._turn.effects.append('["stop"]')
 
     def delete(self) -> None:
-        """End the entity, if this call is not refused. The next one begins anew."""
+        """Delete the entity if this call succeeds. The next call starts with a new state."""
         self._turn.ends = True
 
     # ---- methods that a class may have ----
 
     def on_start(self) -> None:
-        """Run when the entity has come into memory: the place for timers and :meth:`subscribe`."""
+        """Run when the entity is loaded. Start timers and call :meth:`subscribe` here."""
 
     def on_taken(self) -> None:
-        """Run when ``troupe import`` has given the entity its state: the place for :meth:`remind`.
+        """Run after ``troupe import`` sets the entity's state. Call :meth:`remind` here.
 
-        It can change fields, and refuse the state by raising; it can neither send nor publish.
+        The hook can change fields, or reject the state by raising. It cannot send or publish.
         """
 
     def on_reread(self, before: Any) -> None:
-        """Run when the entity's rows in tables have changed: the place to publish what is new.
+        """Run after the entity's table rows change. Publish the changes here.
 
-        ``before`` is an object of this class, with the fields as they were.
+        ``before`` is an instance of this class with the previous field values.
         """
 
     def on_event(self, topic: str, event: Any) -> None:
         """Run for each event of a topic that the entity subscribes to."""
 
     def on_given_up(self, kind: str, id: str, method: str, status: str, text: str) -> None:
-        """Run when an entity has refused a message of :meth:`send` for good, and why."""
+        """Run when a recipient permanently rejects a :meth:`send` message."""
 
     def view(self) -> Any:
-        """Return what others can read without running the entity, and what watchers get first.
+        """Return the view, which clients can read without running a method.
 
-        The node has it anew after each call that changes something.
+        Subscribers receive the view first. It is recomputed after each call that changes the state.
         """
 
     @classmethod
     def upgrade(cls, state: dict[str, Any], version: int) -> dict[str, Any]:
-        """Return a state, saved by a class of an older ``version``, as this class has it."""
+        """Convert a state saved by an older ``version`` to the current format."""
         del version
         return state
 

@@ -6,9 +6,9 @@ from typing import ClassVar
 
 
 class Refused(Exception):
-    """A call was not done. ``status`` says of which kind the reason is, ``text`` what to do.
+    """A failed call. ``status`` is the status code and ``text`` is the error message.
 
-    With ``Unavailable``, ``DeadlineExceeded`` and ``Unknown``, a client's ``text`` also says whether
+    For ``Unavailable``, ``DeadlineExceeded`` and ``Unknown``, a client's ``text`` states whether
     the call may have been executed.
     """
 
@@ -16,79 +16,79 @@ class Refused(Exception):
     text: str = ""
 
     def __init__(self, text: str = "") -> None:
-        """Say why, in words for the caller."""
+        """Create an error. ``text`` is the message for the caller."""
         super().__init__(text)
         self.text = str(text)  # also of `raise InvalidArgument(error)`
 
 
 class InvalidArgument(Refused):
-    """The request is wrong, whatever the state."""
+    """The request is invalid, regardless of the state."""
 
     status = "INVALID_ARGUMENT"
 
 
 class NotFound(Refused):
-    """There is no such thing."""
+    """The requested item does not exist."""
 
     status = "NOT_FOUND"
 
 
 class AlreadyExists(Refused):
-    """Refuses to make something that is there already."""
+    """The item to be created already exists."""
 
     status = "ALREADY_EXISTS"
 
 
 class PermissionDenied(Refused):
-    """The caller may not do that."""
+    """The caller does not have permission."""
 
     status = "PERMISSION_DENIED"
 
 
 class Unauthenticated(Refused):
-    """The caller has not said who they are, or the node does not believe it."""
+    """The caller's credentials are missing or invalid."""
 
     status = "UNAUTHENTICATED"
 
 
 class FailedPrecondition(Refused):
-    """Not in this state."""
+    """The current state does not allow the operation."""
 
     status = "FAILED_PRECONDITION"
 
 
 class OutOfRange(Refused):
-    """A value lies outside its range."""
+    """A value is outside the valid range."""
 
     status = "OUT_OF_RANGE"
 
 
 class ResourceExhausted(Refused):
-    """A limit is reached."""
+    """A limit was reached."""
 
     status = "RESOURCE_EXHAUSTED"
 
 
 class Aborted(Refused):
-    """Something else happened meanwhile: try again."""
+    """The call conflicted with a concurrent operation. Retry it."""
 
     status = "ABORTED"
 
 
 class Cancelled(Refused):
-    """The caller has given up."""
+    """The caller cancelled the call."""
 
     status = "CANCELLED"
 
 
 class Unavailable(Refused):
-    """Not now: try again later."""
+    """The service is temporarily unavailable. Retry later."""
 
     status = "UNAVAILABLE"
 
 
 class DeadlineExceeded(Refused):
-    """Tells that the call was not done in time."""
+    """The call did not complete before its deadline."""
 
     status = "DEADLINE_EXCEEDED"
 
@@ -100,19 +100,19 @@ class Unimplemented(Refused):
 
 
 class Internal(Refused):
-    """The handler has a fault."""
+    """The handler failed unexpectedly."""
 
     status = "INTERNAL"
 
 
 class DataLoss(Refused):
-    """Data are lost or damaged."""
+    """Data is lost or corrupt."""
 
     status = "DATA_LOSS"
 
 
 class Unknown(Refused):
-    """Nobody can say whether it was done: look before you try again."""
+    """The outcome is unknown. Read the state before calling again."""
 
     status = "UNKNOWN"
 

@@ -23,45 +23,47 @@ const FROM_MEMORY = { ack: "memory", durable: false } as const;
 
 /** The options of a client. */
 export interface ClientOptions {
-  /** For how long to try calls without a time of their own, in ms. [10000] */
+  /** The timeout in ms, including retries, for calls that do not set one. Default: 10000. */
   timeout?: number;
   /**
-   * Tells the nodes who is calling. Without it, that is the `token` that was set last, or the cookie `troupe-token`.
+   * The token that identifies the caller. Default: the last value of the `token` property, or the `troupe-token`
+   * cookie.
    *
-   * A function is asked before the first call, before its token ends, and when a node refuses that; watches go on
-   * meanwhile. One that renews the cookie returns nothing.
+   * A function is called before the first call, before the token expires, and when a node rejects the token. Watches
+   * continue during renewal. A function that renews the cookie returns nothing.
    */
   token?: string | TokenFunction;
 }
 
-/** The caller, as the nodes know him. */
+/** The caller's identity, as authenticated by the node. */
 export interface Caller {
-  /** Empty: the cluster has no access list. */
+  /** The caller's name. Empty if the cluster has no ACL. */
   caller: string;
-  /** Whether he may operate the nodes. */
+  /** Whether the caller may operate the nodes. */
   operate: boolean;
-  /** How he has proved his name: "jwt", "token", "certificate" and so on. */
+  /** The authentication method, such as `"jwt"`, `"token"` or `"certificate"`. */
   proof?: string;
-  /** The claims of his token that the nodes let through. */
+  /** The token claims allowed by `jwt-claims`, as of the time of the call. */
   claims?: Record<string, unknown>;
-  /** The server that calls in his name. */
+  /** The server that is impersonating the caller. */
   through?: string;
-  /** For how long his token lasts, if it ends. */
+  /** The time until the token expires, if it has an expiry. */
   expires_in_ms?: number;
 }
 
 /**
- * Calls a cluster from a page. A page that comes from a node needs no configuration:
+ * The browser client. A page served by a node needs no configuration:
  *
- *     import { Client } from "troupe/browser";
- *     import type { Kinds } from "../app.ts"; // types only: none of the kinds' code gets into the page
+ * ```ts
+ * import { Client } from "troupe/browser";
+ * import type { Kinds } from "../app.ts"; // types only: none of the kinds' code gets into the page
+ * const troupe = new Client<Kinds>();
+ * await troupe.get("venue", "opera").book({ seat: 7 });
+ * for await (const { event } of troupe.watch("venue:opera")) show(event);
+ * ```
  *
- *     const troupe = new Client<Kinds>();
- *     await troupe.get("venue", "opera").book({ seat: 7 });
- *     for await (const { event } of troupe.watch("venue:opera")) show(event);
- *
- * A call takes effect once, also if it has to be repeated: over lost connections, and when nodes die. It rejects with
- * `Refused`, the answer of a node; or with `Unanswered`.
+ * Calls are retried after lost connections and node failures, and these retries take effect at most once. A failed call
+ * rejects with `Refused` if a node returned an error, or with `Unanswered` if no reply arrived.
  */
 export class Client<Kinds = AnyKinds> extends Opaque {
   static {
@@ -75,8 +77,9 @@ export class Client<Kinds = AnyKinds> extends Opaque {
   readonly #watching: Watching;
 
   /**
-   * `addresses` are nodes of one cluster, as `https://n1.example:7780,https://n2.example:7780`. They have to allow the
-   * page's origin (`http-origins`). Without them, the client asks where the page comes from.
+   * Creates a client. `addresses` lists nodes of one cluster, such as
+   * `https://n1.example:7780,https://n2.example:7780`. The nodes must allow the page's origin in `http-origins`.
+   * Default: the page's origin.
    */
   constructor(addresses = "", { timeout = 10_000, token }: ClientOptions = {}) {
     const nodes = addresses ? parseAddresses(addresses) : [""];
@@ -90,8 +93,8 @@ export class Client<Kinds = AnyKinds> extends Opaque {
   }
 
   /**
-   * The token of who has signed in; empty: nobody has. It is kept until the tab is closed, also for other pages of the
-   * same address. Setting it puts an end to asking the function `token`, or throws a `TypeError` if it is no token.
+   * The signed-in user's token, or an empty string. The token is kept until the tab closes, including for other pages
+   * at the same address. Setting it disables the `token` function. Setting a malformed token throws a `TypeError`.
    */
   get token(): string {
     return this.#token.text;
@@ -101,7 +104,7 @@ export class Client<Kinds = AnyKinds> extends Opaque {
     this.#token.text = text;
   }
 
-  /** Returns an entity, whose methods are calls: `await troupe.get("venue", "opera").book({ seat: 7 })`. */
+  /** Returns a proxy for calling an entity: `await troupe.get("venue", "opera").book({ seat: 7 })`. */
   get<Name extends keyof Kinds & string>(kind: Name, id: string, options?: PageCallOptions): Entity<Kinds[Name]> {
     const entity = `${snake(kind)}/${id}`;
     return newHandle(entity, isMethodName, (method, request?: unknown, more?: PageCallOptions) =>
@@ -126,38 +129,40 @@ export class Client<Kinds = AnyKinds> extends Opaque {
     return (await this.#insist(attempt, options)) as Reply;
   }
 
-  /** Returns an entity's state, once that is as safe as `ack` says. Rejects with `NOT_FOUND` if there is none. */
+  /** Returns an entity's state once it has reached the `ack` level. Rejects with `NOT_FOUND` if there is no state. */
   async state<State = any>(entity: string, options?: PageCallOptions): Promise<State> {
     const ack = ackOf(options ?? {});
     const path = ack === "memory" ? `/v1/state/${pathOf(entity)}` : `/v1/call/${pathOf(entity)}/$get?ack=${ack}`;
     return await this.#read(path, options);
   }
 
-  /** Returns what an entity shows of itself, for which it does not run. Its level is always `memory`. */
+  /** Returns an entity's view without running a method. The ack level is always `memory`. */
   view<View = any>(entity: string, options?: PageCallOptions): Promise<View> {
     return this.#read(`/v1/view/${pathOf(entity)}`, { ...options, ...FROM_MEMORY });
   }
 
-  /** Returns who is calling. Rejects with `UNAUTHENTICATED` if the nodes do not know him. */
+  /** Returns the caller's identity. Rejects with `UNAUTHENTICATED` if the caller is unknown. */
   whoami(options?: PageCallOptions): Promise<Caller> {
     return this.#read("/v1/whoami", { ...options, ...FROM_MEMORY });
   }
 
   /**
-   * Watches a topic, for a loop or for functions:
+   * Watches a topic, using a loop or callbacks:
    *
-   *     for await (const { event } of troupe.watch("chat:lobby")) console.log(event);
-   *     const watch = troupe.watch("chat:lobby", { hear: ({ event }) => console.log(event) });
+   * ```ts
+   * for await (const { event } of troupe.watch("chat:lobby")) console.log(event);
+   * const watch = troupe.watch("chat:lobby", { hear: ({ event }) => console.log(event) });
+   * ```
    *
-   * First comes what the entity shows, if it shows something, and then each event, once and in order, whatever happens to
-   * the connection. All watches of a client share one.
+   * Delivers the entity's view first, if it has one, and then events in order, resuming after a lost connection. Gaps
+   * are reported in `missed`. All watches of a client share one connection.
    */
   watch(topic: string, options: PageWatchOptions = {}): Watch {
     if (!isWellFormed(topic)) throw new TypeError("the topic contains an unpaired surrogate");
     return new PageWatch(this.#watching, topic, options);
   }
 
-  /** Ends the watches. Calls that are under way go on. */
+  /** Closes all watches. Calls in flight continue. */
   close(): void {
     this.#watching.close();
     this.#ways.close();

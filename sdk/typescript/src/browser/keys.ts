@@ -18,7 +18,7 @@ export function learnTime(headers: Headers): void {
   if (Math.abs(date - Date.now() - behindMs) > 2000) behindMs = date - Date.now();
 }
 
-/** Makes a key for one thing that is to be done once. */
+/** Generates an idempotency key for one operation. */
 export function newKey(): string {
   const time = Math.max(0, Date.now() + behindMs)
     .toString(16)

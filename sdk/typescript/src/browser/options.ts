@@ -1,10 +1,10 @@
 /** Options of calls that only pages have. */
 import type { CallOptions } from "../types.ts";
 
-/** Options of a call from a page. */
+/** Call options for the browser client. */
 export interface PageCallOptions extends CallOptions {
-  /** Asks only once, in a page that asks again anyway, and wants to tell at once that nobody answers. */
+  /** Disables retries. Useful for pages that poll and need to show a failure immediately. */
   once?: boolean;
-  /** Told before each attempt but the first, with what went wrong. */
+  /** Called before each retry with the reason for the failure. */
   retrying?: (why: string) => void;
 }

@@ -13,7 +13,7 @@ import type { Told } from "./told.ts";
 /** The topics of a stream, and where it begins. */
 export interface Wanted {
   topics: readonly string[];
-  /** Of several events that come at once, only the last one counts. */
+  /** When several events arrive together, delivers only the last one. */
   latest: boolean;
   /** Where the last stream stood in all its topics; empty: from now on. */
   id: string;

@@ -6,16 +6,16 @@ import { Reading } from "../reading.ts";
 import type { Watcher } from "./topic.ts";
 import type { Watching } from "./watching.ts";
 
-/** How a page watches, and who hears it, if it is not a loop. */
+/** Watch options for the browser client, including callbacks to use instead of a loop. */
 export interface PageWatchOptions extends WatchOptions {
-  /** Told the news, one after the other. */
+  /** Called for each update, in order. */
   hear?: (news: News) => void;
   /**
-   * Told `true` when nothing will be missed from now on, and `false` when the connection is lost. Then attempts go on,
-   * and what is missed comes later.
+   * Called with `true` when the subscription is established and `false` when the connection is lost. The client then
+   * reconnects, and delivers the missed events or reports a gap.
    */
   connected?: (is: boolean) => void;
-  /** Told if the topic may not be watched, or no longer. */
+  /** Called if access to the topic is denied or revoked. */
   refused?: (why: Refused) => void;
 }
 

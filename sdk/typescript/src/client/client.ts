@@ -21,17 +21,19 @@ import { Watching } from "./watching.ts";
 const shared = new WeakMap<ClientOptions, { of: Client<any>; user: string }>();
 
 /**
- * Calls a cluster. Open one client for the whole program; it need not be closed.
+ * A cluster client. Create one for the whole program. Closing it is optional.
  *
- *     const troupe = new Client("n1:7700,n2:7700");
- *     await troupe.get(Venue, "opera").book({ seat: 7, guest: "ann" });
- *     for await (const { event } of troupe.watch("chat:lobby")) console.log(event);
+ * ```ts
+ * const troupe = new Client("n1:7700,n2:7700");
+ * await troupe.get(Venue, "opera").book({ seat: 7, guest: "ann" });
+ * for await (const { event } of troupe.watch("chat:lobby")) console.log(event);
+ * ```
  *
- * A call takes effect once, also if it has to be repeated, at another node if need be. It rejects with `Refused`, the
- * answer of a node; or with `Unanswered`.
+ * Calls are retried, on another node if necessary, and these retries take effect at most once. A failed call rejects
+ * with `Refused` if a node returned an error, or with `Unanswered` if no reply arrived.
  *
- * `Kinds` are the kinds by name, for programs that do not import their classes: an application's own type, or what
- * `troupe types --typescript` writes.
+ * `Kinds` maps kind names to types, for programs that do not import the classes. Define it yourself or generate it with
+ * `troupe types --typescript`.
  */
 export class Client<Kinds = AnyKinds> extends Opaque {
   static {
@@ -44,10 +46,10 @@ export class Client<Kinds = AnyKinds> extends Opaque {
   #user: string;
 
   /**
-   * Prepares a client, which connects when there is something to say. `addresses` are nodes of one cluster; one is
-   * enough for all calls, and more help when that one is away. [`$TROUPE_NODE`, else 127.0.0.1:7700]
+   * Creates a client, which connects on first use. `addresses` lists nodes of one cluster. One address is enough; more
+   * provide failover. Default: `$TROUPE_NODE`, or `127.0.0.1:7700`.
    *
-   * Throws if an address or a file is bad.
+   * Throws if an address or a file is invalid.
    */
   constructor(addresses?: string, options: ClientOptions = {}) {
     const { of, user = "" } = shared.get(options) ?? {};
@@ -60,10 +62,10 @@ export class Client<Kinds = AnyKinds> extends Opaque {
   }
 
   /**
-   * Returns a client whose calls and watches are made in a user's name, with his rights:
-   * `await troupe.asUser("ann").get(Venue, "opera").book({ seat: 7 })`. This one needs the role `impersonate`.
+   * Returns a client that impersonates a user, with that user's permissions.
    *
-   * The new client costs next to nothing: it uses the connections of this one, and ends with it.
+   * Applies to calls and watches, and requires the `impersonate` role. The new client is cheap to create: it shares
+   * this client's connections and closes with it. Closing the new client has no effect.
    */
   asUser(name: string): Client<Kinds> {
     checkUser(name);
@@ -72,9 +74,9 @@ export class Client<Kinds = AnyKinds> extends Opaque {
     return new Client<Kinds>(undefined, options);
   }
 
-  /** Returns an entity, whose methods are calls: `await troupe.get(Venue, "opera").book({ seat: 7 })`. */
+  /** Returns a proxy for calling an entity: `await troupe.get(Venue, "opera").book({ seat: 7 })`. */
   get<Kind extends KindClass>(kind: Kind, id: string, options?: ClientCallOptions): Entity<Kind>;
-  /** Returns an entity by the name of its kind: `await troupe.get("venue", "opera").book({ seat: 7 })`. */
+  /** Returns an entity proxy by kind name: `await troupe.get("venue", "opera").book({ seat: 7 })`. */
   get<Name extends keyof Kinds & string>(kind: Name, id: string, options?: ClientCallOptions): Entity<Kinds[Name]>;
   get(kind: KindClass | string, id: string, options: ClientCallOptions = {}): unknown {
     const entity = `${typeof kind === "string" ? snake(kind) : kindName(kind)}/${id}`;
@@ -108,19 +110,19 @@ export class Client<Kinds = AnyKinds> extends Opaque {
     }
   }
 
-  /** Returns an entity's state as it is saved. Rejects with `NOT_FOUND` if there is none. */
+  /** Returns an entity's state in its stored form. Rejects with `NOT_FOUND` if there is no state. */
   state<State = any>(entity: string, options?: ClientCallOptions): Promise<State> {
     return this.call<State>(entity, "$get", undefined, options);
   }
 
-  /** Returns what an entity shows of itself, for which it does not run. Rejects with `NOT_FOUND` if that is nothing. */
+  /** Returns an entity's view without running a method. Rejects with `NOT_FOUND` if there is no view. */
   view<View = any>(entity: string, options?: ClientCallOptions): Promise<View> {
     return this.call<View>(entity, "$view", undefined, options);
   }
 
   /**
-   * Watches a topic: `for await (const news of troupe.watch("chat:lobby")) …`. First comes what the entity shows, if it
-   * shows something, and then each event.
+   * Watches a topic: `for await (const update of troupe.watch("chat:lobby")) …`. Delivers the entity's view first, if
+   * it has one, and then events in order. Gaps are reported in `missed`.
    */
   watch(topic: string, options: WatchOptions = {}): Watch {
     this.#checkOpen();
@@ -128,7 +130,7 @@ export class Client<Kinds = AnyKinds> extends Opaque {
     return new TopicWatch(this.#watching, topic, this.#user, options);
   }
 
-  /** Ends the calls and watches that are under way. Does nothing to a client of `asUser`, which has no connections. */
+  /** Cancels pending calls and closes all watches. Has no effect on a client returned by `asUser`. */
   close(): Promise<void> {
     if (this.#user) return Promise.resolve();
     this.#watching.close();

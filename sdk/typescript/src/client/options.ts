@@ -2,25 +2,25 @@
 import type { TokenFunction } from "../renewal.ts";
 import type { CallOptions } from "../types.ts";
 
-/** The options of a client. Paths that are not given are taken from the environment; `""`: none. */
+/** Client options. Omitted paths are read from the environment. Pass `""` to use no file. */
 export interface ClientOptions {
-  /** For how long to try calls without a time of their own, in ms. [5000] */
+  /** The timeout in ms, including retries, for calls that do not set one. Default: 5000. */
   timeout?: number;
-  /** The CA of the cluster: calls go over TLS, to nodes that it has signed. [`$TROUPE_TLS_CA`] */
+  /** The cluster's CA file. Enables TLS and verifies node certificates. Default: `$TROUPE_TLS_CA`. */
   tlsCa?: string;
-  /** The client's certificate. [`$TROUPE_TLS_CERT`] */
+  /** The client certificate file. Default: `$TROUPE_TLS_CERT`. */
   tlsCert?: string;
-  /** The key of the certificate. [`$TROUPE_TLS_KEY`] */
+  /** The certificate's private key file. Default: `$TROUPE_TLS_KEY`. */
   tlsKey?: string;
-  /** The secret that all nodes of the cluster have, in place of certificates. [`$TROUPE_CLUSTER_SECRET_FILE`] */
+  /** The cluster secret file, used instead of certificates. Default: `$TROUPE_CLUSTER_SECRET_FILE`. */
   clusterSecretFile?: string;
-  /** A token, by which nodes with an ACL know the client. Another program may renew it. [`$TROUPE_TOKEN_FILE`] */
+  /** A file with the token for nodes that have an ACL. Another program may renew it. Default: `$TROUPE_TOKEN_FILE`. */
   tokenFile?: string;
-  /** The token itself; or a function, which is asked for a new one before it ends, and when a node refuses it. */
+  /** A token, or a function that is called for a new token before expiry and when a node rejects the current one. */
   token?: string | TokenFunction;
   /**
-   * False: all calls go by the given addresses, for clients behind a load balancer. Else the client learns which node
-   * owns which entities, and asks it. [true]
+   * Whether to discover each entity's owner and call it directly. Set to `false` behind a load balancer, so that all
+   * calls use the given addresses. Default: `true`.
    */
   direct?: boolean;
 }

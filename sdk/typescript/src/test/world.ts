@@ -13,25 +13,25 @@ import { Faults } from "./faults.ts";
 import { Hand } from "./hand.ts";
 import { Program } from "./program.ts";
 
-/** How a world begins. */
+/** Options for a test world. */
 export interface WorldOptions {
-  /** For all that is random: the same seed gives the same story. [1] */
+  /** The random seed. The same seed reproduces the same run. Default: 1. */
   seed?: number;
-  /** The time at first, in ms since 1970 or a `Date`. [some day] */
+  /** The initial time, in ms since the Unix epoch or as a `Date`. Default: an arbitrary date. */
   now?: number | Date;
 }
 
-/** How a test calls an entity. */
+/** Options for calls in a test. */
 export interface CallTerms {
-  /** In ms of the world's time. [5000] */
+  /** The timeout in ms of virtual time. Default: 5000. */
   timeout?: number;
-  /** The caller: `"ann"`, or `{ name: "ann", claims: { shop: 7 } }`. Without a `proof` he has a signed token. No ACL is asked. */
+  /** The caller: `"ann"`, or `{ name: "ann", claims: { shop: 7 } }`. `proof` defaults to `"jwt"`. No ACL is checked. */
   caller?: string | Partial<Caller>;
 }
 
 /** An event that an entity has published. */
 export interface Published {
-  /** `"chat/lobby"` */
+  /** The source entity, such as `"chat/lobby"`. */
   from: string;
   topic: string;
   event: any;
@@ -43,20 +43,20 @@ export interface Sent {
   to: string;
   method: string;
   request: any;
-  /** The name of the caller because of whom it was sent, if there is one. */
+  /** The caller on whose behalf the message was sent, if any. */
   onBehalfOf?: string;
 }
 
-/** A call that an entity has planned. */
+/** A reminder that an entity has scheduled. */
 export interface Reminder {
-  /** With the label, if there is one: `"report ann"`. */
+  /** The method name, followed by the label if there is one: `"report ann"`. */
   method: string;
-  /** In ms since 1970. */
+  /** The due time. Numbers are ms since the Unix epoch. */
   at: number;
-  /** In ms; 0: once. */
+  /** The period in ms, or 0 for a one-time reminder. */
   every: number;
   request: any;
-  /** The name of the caller because of whom it was set, if there is one. */
+  /** The caller on whose behalf the reminder was set, if any. */
   onBehalfOf?: string;
 }
 
@@ -78,25 +78,27 @@ interface AnyInWorld<K = unknown> {
   readonly [of]?: K;
 }
 
-/** An entity of a world. Its methods are calls: `await opera.free()`. */
+/** A proxy for calling an entity in a test world: `await opera.free()`. */
 export type InWorld<K extends KindClass> = Proxy<K> & AnyInWorld<K>;
 
 /**
- * Entities of some classes, for a test, in which time passes as the test says.
+ * A test environment that runs entities in virtual time.
  *
- *     const world = new World(Venue, Guest);
- *     const opera = world.get(Venue, "opera");
- *     await opera.book({ seat: 7, guest: "ann" });
- *     await assert.rejects(opera.book({ seat: 7, guest: "bob" }), /taken/);
- *     await world.advance(15 * 60_000);
- *     assert.ok((await opera.free()).includes(7));
+ * ```ts
+ * const world = new World(Venue, Guest);
+ * const opera = world.get(Venue, "opera");
+ * await opera.book({ seat: 7, guest: "ann" });
+ * await assert.rejects(opera.book({ seat: 7, guest: "bob" }), /taken/);
+ * await world.advance(15 * 60_000);
+ * assert.ok((await opera.free()).includes(7));
+ * ```
  *
- * A real node keeps the entities, with a store in memory: commits, request ids, reminders, restarts and moves are those of
- * production. Handlers run in the test's own process, so breakpoints and mocks work in them, and what they throw is the
- * `cause` of what the test gets. Whatever a call has set off is over when its answer is there.
+ * Entities run on a real node with an in-memory store, so commits, request IDs, reminders, restarts and moves work as
+ * in production. Handlers run in the test's process, so breakpoints and mocks work. A handler's exception becomes the
+ * `cause` of the error that the test receives. All work triggered by a call completes before the call returns.
  *
- * If a handler fails that nobody has called, such as a reminder's, what the test is at throws that. A world needs no end,
- * but `await world.close()` tells of faults that came last, and frees its memory.
+ * If a background handler fails, such as a reminder, the test's current operation throws the error. Closing is
+ * optional, but `await world.close()` reports any remaining errors and frees memory.
  */
 export class World extends Opaque {
   static {
@@ -171,13 +173,15 @@ export class World extends Opaque {
   // ---- entities ----
 
   /**
-   * Returns an entity, whose methods are calls. A refusal rejects with that very status and text.
+   * Returns a proxy for calling an entity. A rejected call keeps the handler's status and message.
    *
-   * A call begins at once, and its answer is there when it is awaited. So one that is answered later can wait for others:
+   * A call starts immediately and delivers its reply when awaited, so a deferred reply can wait for other calls:
    *
-   *     const news = room.waitForNews();
-   *     await room.say({ text: "hello" });
-   *     assert.equal(await news, "hello");
+   * ```ts
+   * const reply = room.waitForNews();
+   * await room.say({ text: "hello" });
+   * assert.equal(await reply, "hello");
+   * ```
    */
   get<K extends KindClass>(kind: K, id: string, terms: CallTerms = {}): InWorld<K> {
     const own = this.#kinds.get(kindOf(kind).name);
@@ -220,22 +224,19 @@ export class World extends Opaque {
 
   // ---- time ----
 
-  /** Returns the time, in ms since 1970, as handlers see it. */
+  /** Returns the virtual time that handlers see, in ms since the Unix epoch. */
   now(): Promise<number> {
     return this.#tell("now");
   }
 
-  /** Lets so many ms pass, with all that is due meanwhile: reminders, timers, idle entities. */
+  /** Advances time by `ms`, running any reminders, timers and idle timeouts that fall due. */
   async advance(ms: number): Promise<void> {
     await this.#do("advance", String(Math.round(ms)));
   }
 
   // ---- looking ----
 
-  /**
-   * Returns an entity's fields, in an object of its class that is the test's own. An entity that does not exist looks like a
-   * new one.
-   */
+  /** Returns a copy of an entity's fields as an instance of its class. A nonexistent entity has the default values. */
   async state<K extends KindClass>(entity: AnyInWorld<K>): Promise<K["prototype"]> {
     const { name, kind } = this.#named(entity);
     const state: unknown = await this.#tell("state", write(name, "a name"));
@@ -249,12 +250,12 @@ export class World extends Opaque {
     return (await this.#tell("state", this.#nameOf(entity))) !== null;
   }
 
-  /** Returns what an entity shows to others, by its method `view`. `null`: nothing yet. */
+  /** Returns the entity's view, or `null` if it has none yet. */
   view(entity: AnyInWorld): Promise<any> {
     return this.#tell("view", this.#nameOf(entity));
   }
 
-  /** Returns what an entity will be reminded of, the next one first. */
+  /** Returns an entity's reminders, earliest first. */
   async reminders(entity: AnyInWorld): Promise<Reminder[]> {
     const all: any[] = await this.#tell("reminders", this.#nameOf(entity));
     return all.map(({ name, due_ms: at, period_ms: every, request, on_behalf_of: caller }) => ({
@@ -281,50 +282,53 @@ export class World extends Opaque {
     }));
   }
 
-  /** Forgets what was published and sent. */
+  /** Clears the recorded events and messages. */
   async forget(): Promise<void> {
     await this.#tell("forget");
   }
 
-  /** Publishes an event, as a program outside does. */
+  /** Publishes an event as an external client would. */
   async publish(topic: string, event: unknown): Promise<void> {
     await this.#do("publish", write(topic, "a topic"), write(event, "event"));
   }
 
   // ---- what can go wrong ----
 
-  /** Has an entity start anew, or the node, if none is given. What was not saved is lost. */
+  /** Crashes an entity, or the node if none is given. Unsaved changes are lost. */
   async crash(entity?: AnyInWorld): Promise<void> {
     await this.#do("crash", this.#nameOf(entity));
   }
 
-  /** Saves an entity, or all, takes it out of memory, and starts it when it is next used. */
+  /** Unloads an entity, or all entities, after saving. Each reloads on its next use. */
   async reload(entity?: AnyInWorld): Promise<void> {
     await this.#do("reload", this.#nameOf(entity));
   }
 
-  /** Moves all entities to another node, with all that they have in memory. */
+  /** Moves all entities to another node, including their in-memory state. */
   async move(): Promise<void> {
     await this.#do("move");
   }
 
   /**
-   * Has the next `n` calls run twice, as when a worker dies: the first run has no effect. So a handler that does something
-   * outside can be seen to do it once, by `this.key`, and one that keeps something outside of its fields gives itself away.
+   * Runs each of the next `n` calls twice, as after a worker crash.
+   *
+   * The first run's result is discarded. Use this to check that external side effects are deduplicated with `this.key`,
+   * and that handlers keep no state outside their fields.
    */
   async repeat(n = 1): Promise<void> {
     await this.#tell("repeat", String(n));
   }
 
   /**
-   * Loses the next `n` messages to an entity, to a class of them, or to anybody. Those of `this.send` arrive all the same, for
-   * they are sent again.
+   * Drops the next `n` messages to an entity, to a kind, or to any recipient.
+   *
+   * Messages from `this.send` still arrive, because they are retried.
    */
   async lose(to?: AnyInWorld | EntityClass, n = 1): Promise<void> {
     await this.#tell("lose", this.#receiver(to), String(n));
   }
 
-  /** Has the next `n` messages arrive so many ms later. */
+  /** Delays the next `n` messages by `ms`. */
   async delay(ms: number, to?: AnyInWorld | EntityClass, n = 1): Promise<void> {
     await this.#tell("delay", this.#receiver(to), String(ms), String(n));
   }
@@ -333,19 +337,19 @@ export class World extends Opaque {
     return typeof to === "function" ? `"${kindOf(to).name}"` : this.#nameOf(to);
   }
 
-  /** Puts a state in the store, as a class of that `version` has saved it: for tests of `upgrade`. */
+  /** Stores a state as if the given `version` had saved it, to test `upgrade`. */
   async put(entity: AnyInWorld, state: object, { version = 0 }: { version?: number } = {}): Promise<void> {
     await this.#do("put_state", this.#nameOf(entity), write(state, "a state"), String(version));
   }
 
   // ---- states from outside ----
 
-  /** Gives an entity a state as `troupe import --replace` does, with `onTaken`. Rejects if the state is refused. */
+  /** Imports a state like `troupe import --replace` and runs `onTaken`. Rejects if the state is not accepted. */
   importState(entity: AnyInWorld, state: object): Promise<void> {
     return this.#give("import", entity, state);
   }
 
-  /** Gives an entity a state as changed rows of tables do, with `onReread`. `null`: the rows are gone. */
+  /** Simulates a change to the entity's table rows and runs `onReread`. Pass `null` for deleted rows. */
   reread(entity: AnyInWorld, state: object | null): Promise<void> {
     return this.#give("reread", entity, state);
   }
@@ -358,7 +362,7 @@ export class World extends Opaque {
 
   // ---- the end ----
 
-  /** Ends the world, and throws what has gone wrong and was not told yet. This can be done more than once. */
+  /** Closes the world and throws any unreported error. Safe to call more than once. */
   async close(): Promise<void> {
     if (this.#closed) return;
     await this.#last;

@@ -1,19 +1,19 @@
 /** The caller of an entity. */
 import type { CallFrame } from "./frames.ts";
 
-/** How a caller has proved his name. */
+/** The method by which the caller was authenticated. */
 export type Proof = "none" | "certificate" | "token" | "jwt" | "uid" | "secret" | "impersonated" | "unknown";
 
-/** The maker of a call, as the node has found. */
+/** The caller's identity, as authenticated by the node. */
 export interface Caller {
-  /** As the ACL knows him. `""`: nobody. */
+  /** The caller's name in the ACL, or `""` for an anonymous caller. */
   readonly name: string;
   readonly proof: Proof;
-  /** The claims of his token that the operator lets through, as they were when he called. */
+  /** The token claims allowed by `jwt-claims`, as of the time of the call. */
   readonly claims: Readonly<Record<string, unknown>>;
-  /** The server that has called in his name, by the role `impersonate`; else `""`. */
+  /** The server that is impersonating the caller with the `impersonate` role, or `""`. */
   readonly through: string;
-  /** `false`: he has made this very call. `true`: an entity or a reminder has, because of him. */
+  /** True if an entity or reminder called on the caller's behalf; false for a direct call. */
   readonly onBehalf: boolean;
 }
 

@@ -13,21 +13,21 @@ import { type Call, Turn } from "./turn.ts";
 /** A class of entities as this package has it. */
 export type EntityClass = typeof Entity;
 
-/** When a reminder is due: `at` a time, or `after` a while from now. */
+/** A reminder's schedule: `at` a time, or `after` a delay. */
 export interface When {
-  /** In ms since 1970, or a `Date`. */
+  /** The due time. Numbers are ms since the Unix epoch. */
   at?: number | Date;
-  /** In ms from now. */
+  /** The delay from now, in ms. */
   after?: number;
-  /** Again each period, in ms. */
+  /** The repeat period, in ms. */
   every?: number;
-  /** Says what follows if periods were missed: one call for all of them, a call for each, or none. [`"once"`] */
+  /** How to handle missed periods: one call for all, one call for each, or no call. Default: `"once"`. */
   catchUp?: "once" | "each" | "skip";
-  /** Tells this reminder from others of the same method. */
+  /** Distinguishes reminders that use the same method. */
   label?: string;
 }
 
-/** A message of `send` that was refused for good. */
+/** A `send` message that was permanently rejected. */
 export interface GivenUp {
   kind: string;
   id: string;
@@ -49,45 +49,48 @@ export function begin(cls: EntityClass, turn: Turn): Entity {
 }
 
 /**
- * Something with a name, a state and methods, such as `venue/opera`.
+ * The base class for entities. An entity has a name, such as `venue/opera`, a state and methods.
  *
- *     export class Counter extends Entity {
- *       static override calls = { add: "durable" } satisfies Calls<Counter>;
- *       value = 0;
- *       add({ by }: { by: number }) {
- *         this.value += by;
- *         return this.value;
- *       }
- *     }
+ * ```ts
+ * export class Counter extends Entity {
+ *   static override calls = { add: "durable" } satisfies Calls<Counter>;
+ *   value = 0;
+ *   add({ by }: { by: number }) {
+ *     this.value += by;
+ *     return this.value;
+ *   }
+ * }
+ * ```
  *
- * The fields are the state, and begin as the class says. What is in `calls` can be called from outside. The class
- * `LineItem` is the kind `line_item`, and `bookSeat` is `book_seat` to callers.
+ * The fields are the state, and their initializers define a new entity. Clients can call the methods listed in `calls`.
+ * Callers see the class `LineItem` as the kind `line_item`, and the method `bookSeat` as `book_seat`.
  *
- * There are no locks, as an entity runs one call at a time. A handler may run more than once, but takes effect once. If
- * it throws, nothing has happened.
+ * An entity runs one call at a time, so it needs no locks. A handler can run more than once, but only one run changes
+ * the entity. If it throws, its state changes, messages and events are discarded. Completed `ask` calls and external
+ * side effects remain.
  */
 export class Entity {
-  /** The methods that others can call, and how safe each change is: see {@link Calls}. */
+  /** The callable methods and their durability. See {@link Calls}. */
   static readonly calls: {
     readonly [method: string]: Keep | readonly [Keep, StandardSchema<any, any>] | Terms | undefined;
   } = {};
-  /** The kind's name, if it is not that of the class. */
+  /** The kind's name. Default: the class name in snake case. */
   static readonly kind?: string;
-  /** Raise it when older programs would misread the state: see {@link Entity.upgrade}. [0] */
+  /** The state version. Increase it when older code would misread the state. See {@link Entity.upgrade}. Default: 0. */
   static readonly version: number = 0;
   /** The schema of what {@link Entity.publish} publishes on the entity's own topic. */
   static readonly events?: StandardSchema<any, any>;
-  /** The schema by which states from outside are judged. [each field has the type of its first value] */
+  /** The schema that validates external states. Default: each field must have the type of its initial value. */
   static readonly stateSchema?: StandardSchema<any, any>;
-  /** How long an unused entity stays in memory, in ms. [30 minutes] */
+  /** How long an idle entity stays in memory, in ms. Default: 30 minutes. */
   static readonly idle?: number;
-  /** How long a `"soon"` change may wait until it is saved, in ms. [30 s] */
+  /** The maximum delay before a `"soon"` change is saved, in ms. Default: 30 seconds. */
   static readonly persistInterval?: number;
-  /** How many calls may wait for one entity. [1000] */
+  /** The maximum number of queued calls per entity. Default: 1000. */
   static readonly mailboxMax?: number;
-  /** How long replies are remembered for retries, in ms. [10 minutes] */
+  /** How long replies are remembered for retries, in ms. Busy entities forget sooner. Default: 10 minutes. */
   static readonly requestWindow?: number;
-  /** How many replies are remembered. */
+  /** The maximum number of replies remembered for retries. */
   static readonly requestIdsMax?: number;
 
   readonly #turn: Turn = next?.take(this) ?? Turn.byHand(this);
@@ -98,25 +101,30 @@ export class Entity {
 
   // ---- the call under way ----
 
-  /** The entity's id: `opera` of `venue/opera`. */
+  /** The entity's ID, such as `opera` in `venue/opera`. */
   get id(): string {
     return this.#turn.id;
   }
 
-  /** The time of the call, in ms since 1970. Handlers use no other clock. */
+  /** The time of the call, in ms since the Unix epoch. Use this instead of the system clock. */
   get now(): number {
     return this.#live.call[3];
   }
 
-  /** Whether this node may have run this call before, without effect. */
+  /**
+   * Whether this node may already have run this call and discarded the result.
+   *
+   * Only a hint: it can be false on a second run, after a client retry or a change of owner.
+   */
   get again(): boolean {
     return this.#live.again;
   }
 
   /**
-   * A name for this call, the same if it runs again.
+   * An identifier for this call that stays the same if the call runs again.
    *
-   * Effects outside, such as a payment, can happen twice. Services that take an idempotency key have them once.
+   * External side effects, such as payments, can happen twice. Pass this value to external services as their
+   * idempotency key.
    */
   get key(): string {
     const name = `${kindOf(this.constructor as EntityClass).name}/${this.id} ${this.#live.call[4]}`;
@@ -124,16 +132,16 @@ export class Entity {
   }
 
   /**
-   * The caller: `this.caller.name`, which is `""` if nobody is known.
+   * The caller's identity. `this.caller.name` is `""` for an anonymous caller.
    *
-   * Messages, questions and reminders of a handler are on behalf of its caller: their methods see him, with `onBehalf`.
-   * Timers, events and `onStart` have nobody.
+   * Messages, `ask` calls and reminders inherit the handler's caller, with `onBehalf` set. Timers, events and `onStart`
+   * have no caller.
    */
   get caller(): Caller {
     return this.#live.caller();
   }
 
-  /** More of the call: what a reminder has missed, when the caller gives up, the trace. */
+  /** Details of the current call, such as missed periods, the deadline and the trace. */
   get call(): Call {
     return this.#live.details();
   }
@@ -141,12 +149,14 @@ export class Entity {
   // ---- other entities ----
 
   /**
-   * Sends a message that is executed exactly once, whatever happens.
+   * Sends a durable message that takes effect exactly once. See docs/guarantees.md for exceptions.
    *
-   *     this.send(Guest, "ann").notify({ text: "your seat is free" });
+   * ```ts
+   * this.send(Guest, "ann").notify({ text: "your seat is free" });
+   * ```
    *
-   * The message leaves when what this handler changes is committed, or `after` so many ms. Kinds that are written in
-   * another language have names: `this.send("counter", "visits").add({ by: 1 })`.
+   * The message is sent once this handler's changes are committed. `after` delays it, in ms. Address kinds in other
+   * languages by name: `this.send("counter", "visits").add({ by: 1 })`.
    */
   send<K extends KindClass>(kind: K, id: string, options?: { after?: number }): Receiver<K>;
   send<K = any>(kind: string, id: string, options?: { after?: number }): Receiver<K>;
@@ -157,7 +167,7 @@ export class Entity {
     });
   }
 
-  /** Sends a message that arrives at most once, and costs less than one of {@link Entity.send}. */
+  /** Sends a message that arrives at most once. Cheaper than {@link Entity.send}. */
   cast<K extends KindClass>(kind: K, id: string): Receiver<K>;
   cast<K = any>(kind: string, id: string): Receiver<K>;
   cast(kind: KindClass | string, id: string): unknown {
@@ -167,11 +177,14 @@ export class Entity {
   }
 
   /**
-   * Calls another entity, for handlers that need the answer to go on.
+   * Calls another entity and returns its reply.
    *
-   *     const name = await this.ask(User, "ann").name();
+   * ```ts
+   * const name = await this.ask(User, "ann").name();
+   * ```
    *
-   * If it refuses, that error is thrown here. Until the answer is there, this entity takes no other calls.
+   * A rejection is thrown here. This entity handles no other calls while it waits. A completed call is not rolled back
+   * if this handler fails later.
    */
   ask<K extends KindClass>(kind: K, id: string, options?: { timeout?: number }): Proxy<K>;
   ask<K = any>(kind: string, id: string, options?: { timeout?: number }): Proxy<K>;
@@ -185,13 +198,15 @@ export class Entity {
   // ---- later ----
 
   /**
-   * Has a method of this entity called at a time, wherever the entity is by then.
+   * Schedules a durable call to a method of this entity, on whichever node owns it by then.
    *
-   *     this.remind(this.lapse, { after: 15 * 60_000 });
-   *     this.remind(this.report, { at: midnight, every: 24 * 3_600_000 }, { to: "ann" });
+   * ```ts
+   * this.remind(this.lapse, { after: 15 * 60_000 });
+   * this.remind(this.report, { at: midnight, every: 24 * 3_600_000 }, { to: "ann" });
+   * ```
    *
-   * The same method again moves the reminder; with a `label` there can be several. What the method changes is committed
-   * together with the reminder, so it takes effect exactly once.
+   * Scheduling the same method again replaces the reminder, unless the `label` differs. The method's changes are
+   * committed together with the reminder, so it takes effect exactly once.
    */
   remind(method: () => unknown, when: When): void;
   remind<R>(method: (request: R) => unknown, when: When, request: R): void;
@@ -213,11 +228,14 @@ export class Entity {
   }
 
   /**
-   * Has a method of this entity called in a while, if the entity is still in memory then.
+   * Schedules a method call that runs only if the entity is still in memory.
    *
-   *     this.startTimer(this.tick, { after: 250 });
+   * ```ts
+   * this.startTimer(this.tick, { after: 250 });
+   * ```
    *
-   * Costs less than {@link Entity.remind}. The same method again moves the timer; with a `label` there can be several.
+   * Cheaper than {@link Entity.remind}. Scheduling the same method again replaces the timer, unless the `label`
+   * differs.
    */
   startTimer(method: () => unknown, when: { after: number; label?: string }): void;
   startTimer<R>(method: (request: R) => unknown, when: { after: number; label?: string }, request: R): void;
@@ -233,7 +251,7 @@ export class Entity {
 
   // ---- topics ----
 
-  /** Tells an event to all who watch this entity, `venue:opera`, or another topic. */
+  /** Publishes an event to this entity's topic, such as `venue:opera`, or to `topic`. */
   publish(event: unknown, topic?: string): void {
     if (topic === undefined) kindOf(this.constructor as EntityClass).checkEvent(event);
     this.#live.add(`["publish",${write(topic, "a topic")},${write(event, "event")}]`);
@@ -247,7 +265,7 @@ export class Entity {
     this.#live.add(`["subscribe",${write(topic, "a topic")}]`);
   }
 
-  /** Hears no more of a topic. */
+  /** Unsubscribes from a topic. */
   unsubscribe(topic: string): void {
     this.#live.add(`["unsubscribe",${write(topic, "a topic")}]`);
   }
@@ -255,24 +273,26 @@ export class Entity {
   // ---- answers that come later ----
 
   /**
-   * Answers this call later, from another method.
+   * Defers the reply to this call, so that another method can send it.
    *
-   *     this.waiting.push(this.call.number);
-   *     return this.later<string>();
+   * ```ts
+   * this.waiting.push(this.call.number);
+   * return this.later<string>();
+   * ```
    *
-   * Then `this.answer(number, reply)` answers it, or `this.refuse(number, notFound("…"))`.
+   * Complete the call with `this.answer(number, reply)` or `this.refuse(number, notFound("…"))`.
    */
   later<T = void>(): T {
     this.#live.add('["later"]');
     return undefined as T;
   }
 
-  /** Answers a call that was put off. If nobody waits any more, nothing happens. */
+  /** Sends the reply to a deferred call. Ignored if the caller is no longer waiting. */
   answer(number: number, reply?: unknown): void {
     this.#live.add(`["answer",${write(number, "the number of a call")},${write(reply, "an answer")}]`);
   }
 
-  /** Refuses a call that was put off. */
+  /** Rejects a deferred call. */
   refuse(number: number, why: Refused): void {
     const [status, text] = [why.status, why.message].map(writeLine);
     this.#live.add(`["refuse",${write(number, "the number of a call")},${status},${text}]`);
@@ -280,32 +300,34 @@ export class Entity {
 
   // ---- the entity's life ----
 
-  /** Saves the entity, and takes it out of memory, after this call. */
+  /** Unloads the entity after this call, saving it first. */
   stop(): void {
     this.#live.add('["stop"]');
   }
 
-  /** Ends the entity, if this call is not refused. The next one begins anew. */
+  /** Deletes the entity if this call succeeds. The next call starts with a new state. */
   delete(): void {
     this.#live.delete();
   }
 
   // ---- methods that a class may have ----
 
-  /** Runs when the entity has come into memory: the place for timers and {@link Entity.subscribe}. */
+  /** Runs when the entity is loaded. Start timers and call {@link Entity.subscribe} here. */
   onStart(): void {}
 
   /**
-   * Runs when `troupe import` has given the entity its state: the place for {@link Entity.remind}. It can change fields, and
-   * refuse the state by throwing; it can neither send nor publish.
+   * Runs after `troupe import` sets the entity's state. Call {@link Entity.remind} here.
+   *
+   * The hook can change fields, or reject the state by throwing. It cannot send or publish.
    */
   onTaken(..._none: any[]): unknown {
     return undefined;
   }
 
   /**
-   * Runs when the entity's rows in tables have changed: the place to publish what is new. `before` is an object of this class,
-   * with the fields as they were.
+   * Runs after the entity's table rows change. Publish the changes here.
+   *
+   * `before` is an instance of this class with the previous field values.
    */
   onReread(_before: any, ..._none: any[]): unknown {
     return undefined;
@@ -322,14 +344,15 @@ export class Entity {
   }
 
   /**
-   * Returns what others can read without running the entity, and what watchers get first. The node has it anew after each
-   * call that changes something.
+   * Returns the view, which clients can read without running a method.
+   *
+   * Subscribers receive the view first. It is recomputed after each call that changes the state.
    */
   view(): unknown {
     return undefined;
   }
 
-  /** Returns a state, saved by a class of an older `version`, as this class has it. */
+  /** Converts a state saved by an older `version` to the current format. */
   static upgrade(state: any, _version: number): any {
     return state;
   }

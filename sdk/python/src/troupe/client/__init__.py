@@ -1,11 +1,11 @@
-"""Call a cluster: ``Client``, and ``AsyncClient`` for programs with an event loop.
+"""Cluster clients: the blocking ``Client``, and ``AsyncClient`` for asyncio.
 
     troupe = Client("n1:7700,n2:7700")
     troupe(Venue, "opera").book(seat=7, guest="ann")
-    for news in troupe.watch("chat:lobby"):
-        print(news.event)
+    for update in troupe.watch("chat:lobby"):
+        print(update.event)
 
-Both are the same client (``core``); ``Client`` runs it in a thread of its own.
+Both share one implementation (``core``), which ``Client`` runs in a background thread.
 """
 
 from .aio import AsyncClient, AsyncWatch

@@ -27,9 +27,10 @@ _inherited: list[Core] = []
 
 
 class AsyncClient(Options):
-    """A client of a cluster for ``async`` programs: the same as ``Client``, with ``await``.
+    """The asyncio version of ``Client``.
 
-    It belongs to the event loop in which it is used first, and ends with it: it need not be closed.
+    The client is bound to the first event loop that uses it and closes with that loop. Closing it
+    explicitly is optional.
     """
 
     _core: Core | None = None
@@ -45,7 +46,7 @@ class AsyncClient(Options):
         on_ack: OnAck | None = None,
         durable: bool = False,
     ) -> type[E]:
-        """Return an entity: ``await troupe(Venue, "opera").book(seat=7)``. See ``Client``."""
+        """Return an entity proxy, like ``Client``: ``await troupe(Venue, "opera").book(seat=7)``."""
         about, time = kind_of(kind), self._time(timeout)
         level = level_of(ack, durable=durable)
 
@@ -78,7 +79,7 @@ class AsyncClient(Options):
     async def get(
         self, kind: type[E] | str, id: str | None = None, /, *, timeout: Duration | None = None
     ) -> Any:
-        """Return an entity's state: ``(await troupe.get(Venue, "opera")).booked``. See ``Client``."""
+        """Return an entity's state, like ``Client.get``: ``await troupe.get(Venue, "opera")``."""
         body, read = look_at(kind, id)
         return read(await self._call(body, self._time(timeout)))
 
@@ -100,9 +101,10 @@ class AsyncClient(Options):
         return answer_of(call, on_ack)
 
     def watch(self, topic: str, *, after: str = "", latest: bool = False) -> AsyncWatch:
-        """Watch a topic: ``async for news in troupe.watch("chat:lobby"): …``. See ``Client``.
+        """Watch a topic: ``async for update in troupe.watch("chat:lobby"): …``. See ``Client``.
 
-        ``async with troupe.watch("chat:lobby") as watch`` waits until nothing is missed any more.
+        ``async with troupe.watch("chat:lobby") as watch`` waits until the subscription is
+        established.
         """
         check_name(topic, "a topic")
         core = self._open()
@@ -112,7 +114,7 @@ class AsyncClient(Options):
         return AsyncWatch(self, core, owner._watching, topic, after, latest, self._user)
 
     async def close(self) -> None:
-        """End the calls and watches that are under way."""
+        """Cancel pending calls and close all watches."""
         self._closed = True
         self._leave_inherited()
         if self._watching is not None:
@@ -159,7 +161,7 @@ class AsyncClient(Options):
 
 
 class AsyncWatch(AsyncIterator[News], Uncopied):
-    """News of a topic, one after the other. It ends when it or its client is closed."""
+    """An iterator over a topic's updates. Ends when the watch or its client is closed."""
 
     def __init__(
         self,
@@ -171,7 +173,7 @@ class AsyncWatch(AsyncIterator[News], Uncopied):
         latest: bool,
         user: bytes,
     ) -> None:
-        """Begin to watch. ``AsyncClient.watch`` does this."""
+        """Start the watch. Called by ``AsyncClient.watch``."""
         self._client = client  # which lives as long as this
         self._core = core
         self._heard: asyncio.Queue[Heard] = asyncio.Queue()
@@ -183,7 +185,7 @@ class AsyncWatch(AsyncIterator[News], Uncopied):
         watching.add(self._watcher)
 
     async def __anext__(self) -> News:
-        """Wait for news."""
+        """Wait for the next update."""
         self._core.check_watch()
         heard, self._first = self._first, None
         while heard is None or heard is Sign.BEGUN:
@@ -196,7 +198,7 @@ class AsyncWatch(AsyncIterator[News], Uncopied):
         raise heard if isinstance(heard, Refused) else StopAsyncIteration
 
     def close(self) -> None:
-        """End the watch, also for a task that waits for news."""
+        """Close the watch and wake any task that is waiting on it."""
         if not self._core.is_inherited:
             self._watching.remove(self._watcher)
 

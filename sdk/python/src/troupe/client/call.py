@@ -16,21 +16,21 @@ if TYPE_CHECKING:
     from .ids import Span
 
 Ack: TypeAlias = Literal["memory", "replica", "durable"]
-"""Where a change is when its caller is answered: with its node, a second one, or the database."""
+"""The ack level: a change is in the owner's memory, on a backup node, or in the database."""
 OnAck: TypeAlias = Callable[[Ack], object]
 
 _ACKS: tuple[Ack, ...] = ("memory", "replica", "durable")  # by their numbers on the wire
 
 
 class Unanswered(Exception):
-    """No node has answered in time.
+    """No reply arrived before the deadline.
 
-    ``maybe_executed`` says whether the call may have been executed all the same. Then look at the
-    state before you call again; otherwise nothing has happened.
+    If ``maybe_executed`` is true, the call may have taken effect: read the state before calling
+    again. Otherwise the call did not change the entity.
     """
 
     def __init__(self, text: str = "", *, maybe_executed: bool = False) -> None:
-        """Say why there is no answer."""
+        """Create an error. ``text`` explains why no reply arrived."""
         super().__init__(text)
         self.text = text
         self.maybe_executed = maybe_executed

@@ -59,19 +59,19 @@ class Options(Uncopied):
         token_file: Path | None = None,
         token: str | TokenFunction | None = None,
     ) -> None:
-        """Prepare a client, which connects when there is something to say.
+        """Create a client, which connects on first use.
 
-        ``addresses`` are nodes of one cluster, as "n1:7700,n2:7700". One is enough for all calls;
-        more help when that one is away. ``timeout`` is for calls without their own.
+        ``addresses`` lists nodes of one cluster, such as "n1:7700,n2:7700". One address is enough;
+        more provide failover. ``timeout`` applies to calls that do not set one.
 
-        What is not given is taken from the environment, as the command ``troupe`` does: from
-        ``TROUPE_NODE`` (else 127.0.0.1:7700), ``TROUPE_TLS_CA``, ``TROUPE_TLS_CERT``,
+        Omitted options come from the same environment variables as for the ``troupe`` command:
+        ``TROUPE_NODE`` (default 127.0.0.1:7700), ``TROUPE_TLS_CA``, ``TROUPE_TLS_CERT``,
         ``TROUPE_TLS_KEY``, ``TROUPE_CLUSTER_SECRET_FILE`` and ``TROUPE_TOKEN_FILE``.
 
-        ``token`` is a token in place of a file; or a function, plain or ``async``, which is asked for
-        a new one before it ends, and when a node refuses it.
+        ``token`` replaces the token file. Pass a string, or a plain or ``async`` function that is
+        called for a new token before expiry and when a node rejects the current one.
 
-        Raises ``ValueError`` if an address or a file is bad.
+        Raises ``ValueError`` if an address or a file is invalid.
         """
         if addresses is None:
             addresses = os.environ.get("TROUPE_NODE") or "127.0.0.1:7700"
@@ -90,11 +90,11 @@ class Options(Uncopied):
         self._closed = False
 
     def as_user(self, name: str) -> Self:
-        """Return a client whose calls and watches are made in a user's name, with his rights.
+        """Return a client that impersonates a user, with that user's permissions.
 
-        ``troupe.as_user("ann")(Venue, "opera").book(seat=7)``. This one needs the role
-        ``impersonate``. The new client costs next to nothing: it uses the connection of this one,
-        and ends with it. Closing it does nothing.
+        Applies to calls and watches, and requires the ``impersonate`` role. The new client is cheap
+        to create: it shares this client's connections and closes with it. Closing the new client
+        has no effect.
         """
         client = object.__new__(type(self))
         client._user, client._owner = check_user(name), self._owner or self

@@ -38,9 +38,9 @@ def _lock() -> threading.Lock:
 
 
 class Client(Options):
-    """A client of a cluster. Each call waits for its answer.
+    """A blocking cluster client.
 
-    Open one for the whole program; threads may share it. It need not be closed.
+    Create one for the whole program. It is thread-safe, and closing it is optional.
     """
 
     _thread: CoreThread | None = None
@@ -55,14 +55,14 @@ class Client(Options):
         on_ack: OnAck | None = None,
         durable: bool = False,
     ) -> E:
-        """Return an entity, whose methods are calls: ``troupe(Venue, "opera").book(seat=7)``.
+        """Return a proxy for calling an entity: ``troupe(Venue, "opera").book(seat=7)``.
 
-        A call takes effect once, also if it has to be repeated. Raises the node's ``Refused``, or
-        ``Unanswered``.
+        Automatic retries take effect at most once. A failed call raises ``Refused`` if a node
+        returned an error, or ``Unanswered`` if no reply arrived.
 
-        :param ack: where a change has to be before the answer, if the method asks for less:
-            ``"replica"``, with a second node; ``"durable"``, in the database
-        :param on_ack: is told the level that each successful call has reached
+        :param ack: the minimum ack level: ``"replica"`` waits for a backup node, ``"durable"`` for
+            the database commit
+        :param on_ack: called with the ack level that each successful call reached
         :param durable: the same as ``ack="durable"``
         """
         about, time = kind_of(kind), self._time(timeout)
@@ -99,8 +99,8 @@ class Client(Options):
     ) -> Any:
         """Return an entity's state: ``troupe.get(Venue, "opera").booked``.
 
-        By name, ``troupe.get("venue/opera")``, it is as JSON has it. None of the entity's methods runs.
-        One that has never had a state is ``NotFound``.
+        Given a name, as in ``troupe.get("venue/opera")``, returns plain JSON values. No entity
+        method runs. Raises ``NotFound`` if the entity has never had a state.
         """
         body, read = look_at(kind, id)
         return read(self._call(body, self._time(timeout)))
@@ -109,17 +109,18 @@ class Client(Options):
         return answer_of(self._open().call(body, timeout, self._user), on_ack)
 
     def watch(self, topic: str, *, after: str = "", latest: bool = False) -> Watch:
-        """Watch a topic: ``for news in troupe.watch("chat:lobby"): …``, until it is closed.
+        """Watch a topic until closed: ``for update in troupe.watch("chat:lobby"): …``.
 
-        Nothing that happens after this returns is missed. It first tells what the entity shows, if
-        it shows something, and then each event. With ``after``, the token of earlier news, it goes
-        on behind these. ``latest``: of several events that come at once, only the last one counts.
+        Returns once the subscription is established. The watch yields the entity's view first, if
+        it has one, and then events in order. Gaps are reported in ``missed``. Pass an update's
+        token as ``after`` to resume from it. With ``latest``, only the last of several events that
+        arrive together is delivered.
         """
         check_name(topic, "a topic")
         return Watch(self, self._open(), topic, after, latest, self._timeout, self._user)
 
     def close(self) -> None:
-        """End the calls and watches that are under way."""
+        """Cancel pending calls and close all watches."""
         if self._owner is not None:
             return
         with _lock():
@@ -152,7 +153,7 @@ class Client(Options):
 
 
 class Watch(Iterator[News], Uncopied):
-    """News of a topic, one after the other. It ends when it or its client is closed."""
+    """An iterator over a topic's updates. Ends when the watch or its client is closed."""
 
     def __init__(
         self,
@@ -164,7 +165,7 @@ class Watch(Iterator[News], Uncopied):
         timeout: float,
         user: bytes,
     ) -> None:
-        """Begin to watch. ``Client.watch`` does this."""
+        """Start the watch. Called by ``Client.watch``."""
         self._client = client  # which lives as long as this
         self._thread = thread
         # SimpleQueue is faster, but eventlet does not patch it.
@@ -185,7 +186,7 @@ class Watch(Iterator[News], Uncopied):
                 raise
 
     def __next__(self) -> News:
-        """Wait for news."""
+        """Wait for the next update."""
         self._thread.core.check_watch()
         heard, self._first = self._first, None
         while heard is None or heard is Sign.BEGUN:
@@ -198,7 +199,7 @@ class Watch(Iterator[News], Uncopied):
         raise heard if isinstance(heard, Refused) else StopIteration
 
     def close(self) -> None:
-        """End the watch, also for a thread that waits for news."""
+        """Close the watch and wake any thread that is waiting on it."""
         self._thread.core.tell(self._thread.watching.remove, self._watcher)
 
     def __enter__(self) -> Self:

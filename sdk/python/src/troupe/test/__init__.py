@@ -1,4 +1,4 @@
-"""Tests of entities: a world of them, in which time passes as the test says.
+"""Test entities in virtual time.
 
     with World(Venue, Guest) as world:
         opera = world(Venue, "opera")
@@ -8,9 +8,9 @@
         world.advance(minutes=15)
         assert 7 in opera.free()
 
-A real node keeps the entities, with a store in memory: commits, request ids, reminders, restarts and
-moves are those of production. Methods run in the test's own thread, so breakpoints and mocks work in
-them, and what they raise is the cause of what the test gets.
+Entities run on a real node with an in-memory store, so commits, request IDs, reminders, restarts
+and moves work as in production. Methods run in the test's thread, so breakpoints and mocks work. A
+method's exception becomes the cause of the error that the test receives.
 """
 
 from .world import Begun, Published, Reminder, Sent, World

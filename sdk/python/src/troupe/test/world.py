@@ -42,7 +42,7 @@ class Published:
 
     entity: str  # "chat/lobby"
     topic: str
-    event: Any  # of the class's `events`, on the entity's own topic
+    event: Any  # has the class's `events` type on the entity's own topic
 
 
 @dataclass(frozen=True)
@@ -58,20 +58,20 @@ class Sent:
 
 @dataclass(frozen=True)
 class Reminder:
-    """A call that an entity has planned."""
+    """A reminder that an entity has scheduled."""
 
-    method: str  # with the label, if there is one: "report ann"
+    method: str  # the method name and optional label: "report ann"
     at: float
-    every: float  # seconds; 0: once
+    every: float  # the period in seconds, or 0 for a one-time reminder
     request: dict[str, Any]
     on_behalf_of: str = field(default="", compare=False)  # the name of a caller
 
 
 class Begun(Coroutine[Any, Any, T]):
-    """A call that is under way. ``world.wait`` waits for its answer, and so does ``await``."""
+    """A pending call. Get its reply with ``world.wait`` or ``await``."""
 
     def __init__(self, wait: Callable[[], T]) -> None:
-        """Wait by ``wait``."""
+        """Wrap ``wait``, a function that blocks until the reply arrives."""
         self.wait = wait
 
     def __await__(self) -> Generator[None, None, T]:
@@ -80,15 +80,15 @@ class Begun(Coroutine[Any, Any, T]):
         yield
 
     def send(self, value: object) -> NoReturn:
-        """Wait for the answer, as a task does."""
+        """Wait for the reply. Part of the coroutine protocol."""
         raise StopIteration(self.wait())
 
     def throw(self, *error: Any) -> NoReturn:
-        """Wait no longer."""
+        """Stop waiting for the reply."""
         raise error[0]
 
     def close(self) -> None:
-        """Wait no longer."""
+        """Stop waiting for the reply."""
 
 
 class _Entity(Calls):
@@ -137,19 +137,19 @@ def _terms(timeout: Duration, caller: Caller | str | None) -> list[str]:
 
 
 class World:
-    """Entities of some classes, for a test.
+    """A test environment that runs entities in virtual time.
 
-    Open it with ``with``, or call :meth:`close` at the end. One world takes some milliseconds, so
-    each test can have its own. The same ``seed`` gives the same story. Whatever a call has set off is
-    over when it returns: messages have arrived, and what they have changed is committed.
+    Use ``with``, or call :meth:`close` when done. A world starts in milliseconds, so each test can
+    have its own. The same ``seed`` reproduces the same run. When a call returns, the messages it
+    triggered have arrived and their changes are committed.
 
-    If a method fails that nobody has called, such as a reminder's, what the test is at raises that.
+    If a background method fails, such as a reminder, the test's current operation raises the error.
     """
 
     def __init__(
         self, *kinds: type[Entity], seed: int = 1, now: datetime | float | None = None
     ) -> None:
-        """Begin a world with no entities yet, at a time that is ``now`` or some day."""
+        """Create an empty world. Time starts at ``now``, or at an arbitrary date."""
         self._mistakes: list[Mistake] = []
         self._kinds = {kind.name: kind for kind in map(kind_of, kinds)}
         for kind in self._kinds.values():
@@ -279,12 +279,12 @@ class World:
     def __call__(
         self, kind: type[E], id: str, *, timeout: Duration = 5, caller: Caller | str | None = None
     ) -> E:
-        """Return an entity, whose methods are calls: ``world(Venue, "opera").free()``.
+        """Return a proxy for calling an entity: ``world(Venue, "opera").free()``.
 
-        A refusal raises the exception that the method has raised, such as ``NotFound``.
+        A rejected call raises the method's exception, such as ``NotFound``.
 
-        ``caller`` says who calls: ``"ann"``, or ``Caller("ann", claims={"shop": 7})``. Without a
-        ``proof`` he has a signed token. No ACL is asked.
+        ``caller`` sets the caller: ``"ann"``, or ``Caller("ann", claims={"shop": 7})``. ``proof``
+        defaults to ``"jwt"``. No ACL is checked.
         """
 
         def leave(name: str, method: Method, request: str) -> Any:
@@ -296,11 +296,13 @@ class World:
     def begin(
         self, kind: type[E], id: str, *, timeout: Duration = 5, caller: Caller | str | None = None
     ) -> type[E]:
-        """Return an entity whose methods do not wait for the answer.
+        """Return an entity proxy whose calls do not wait for the reply.
 
-        waiting = world.begin(Room, "lobby").wait_for_news()
-        world(Room, "lobby").say("hello")
-        assert world.wait(waiting) == "hello"
+            waiting = world.begin(Room, "lobby").wait_for_message()
+            world(Room, "lobby").say("hello")
+            assert world.wait(waiting) == "hello"
+
+        Use :meth:`wait` to get the reply.
         """
 
         def leave(name: str, method: Method, request: str) -> Begun[Any]:
@@ -318,7 +320,10 @@ class World:
         return cast("type[E]", self._stand_in(kind, id, leave))
 
     def wait(self, begun: Coroutine[Any, Any, T]) -> T:
-        """Return the answer to a call of :meth:`begin`, while time goes on. Once for each."""
+        """Advance time until a :meth:`begin` call completes, and return its reply.
+
+        Use it only once per call.
+        """
         if not isinstance(begun, Begun):
             raise TypeError(f"expected a call returned by world.begin, not {begun!r}")
         reply: T = begun.wait()
@@ -328,36 +333,36 @@ class World:
 
     @property
     def now(self) -> float:
-        """The time, in seconds since 1970, as methods see it."""
+        """The virtual time that methods see, in seconds since the Unix epoch."""
         now_ms: int = self._tell("now")
         return now_ms / 1000
 
     def advance(
         self, *, seconds: float = 0, minutes: float = 0, hours: float = 0, days: float = 0
     ) -> None:
-        """Let time pass, with all that is due meanwhile: reminders, timers, idle entities."""
+        """Advance time, running any reminders, timers and idle timeouts that fall due."""
         time = timedelta(days=days, hours=hours, minutes=minutes, seconds=seconds)
         self._do("advance", str(milliseconds(time)))
 
     # ---- looking ----
 
     def state(self, entity: E) -> E:
-        """Return an entity's fields, in an object of its class that is the test's own.
+        """Return a copy of an entity's fields as an instance of its class.
 
             assert world.state(opera).booked == {7: "ann"}
 
-        An entity that does not exist looks like a new one.
+        A nonexistent entity has the default values.
         """
         _, _, id = str(entity).partition("/")
         state = self._tell("state", _name(entity))
         return cast(E, copy_of(self._kind_of(entity).cls, id, state))
 
     def exists(self, entity: Entity) -> bool:
-        """Tell whether an entity has a state."""
+        """Return whether an entity has a state."""
         return self._tell("state", _name(entity)) is not None
 
     def view(self, entity: Entity) -> Any:
-        """Return what an entity shows to others, by its method ``view``. None: nothing yet."""
+        """Return the entity's view, or ``None`` if it has none yet."""
         shown, view = self._tell("view", _name(entity)), self._kind_of(entity).own("view")
         return shown if shown is None or view is None else view.reply.read(shown)
 
@@ -365,7 +370,7 @@ class World:
         return self._kinds[str(entity).partition("/")[0]]
 
     def reminders(self, entity: Entity) -> list[Reminder]:
-        """Return what an entity will be reminded of, the next one first."""
+        """Return an entity's reminders, earliest first."""
         return [
             Reminder(
                 r["name"],
@@ -395,76 +400,73 @@ class World:
         ]
 
     def forget(self) -> None:
-        """Forget what was published and sent."""
+        """Clear the recorded events and messages."""
         self._tell("forget")
 
     def publish(self, topic: str, event: object) -> None:
-        """Publish an event, as a program outside does."""
+        """Publish an event as an external client would."""
         self._do("publish", write(topic), write(event))
 
     # ---- what can go wrong ----
 
     def crash(self, entity: Entity | None = None) -> None:
-        """Have an entity start anew, or the node, if none is given. What was not saved is lost."""
+        """Crash an entity, or the node if none is given. Unsaved changes are lost."""
         self._do("crash", _name(entity))
 
     def reload(self, entity: Entity | None = None) -> None:
-        """Save an entity, or all, take it out of memory, and start it when it is next used."""
+        """Unload an entity, or all entities, after saving. Each reloads on its next use."""
         self._do("reload", _name(entity))
 
     def move(self) -> None:
-        """Move all entities to another node, with all that they have in memory."""
+        """Move all entities to another node, including their in-memory state."""
         self._do("move")
 
     def repeat(self, n: int = 1) -> None:
-        """Have the next ``n`` calls run twice, as when a worker dies: the first run has no effect.
+        """Run each of the next ``n`` calls twice, as after a worker crash.
 
-        So a method that does something outside can be seen to do it once, by ``self.key``, and one
-        that keeps something outside of its fields gives itself away.
+        The first run's result is discarded. Use this to check that external side effects are
+        deduplicated with ``self.key``, and that handlers keep no state outside their fields.
         """
         self._tell("repeat", str(n))
 
     def lose(self, to: Entity | type[Entity] | None = None, n: int = 1) -> None:
-        """Lose the next ``n`` messages to an entity, a kind, or anybody.
+        """Drop the next ``n`` messages to an entity, to a kind, or to any recipient.
 
-        Those of ``self.send`` arrive all the same, for they are sent again.
+        Messages from ``self.send`` still arrive, because they are retried.
         """
         self._tell("lose", self._receiver(to), str(n))
 
     def delay(self, to: Entity | type[Entity] | None = None, n: int = 1, *, by: Duration) -> None:
-        """Have the next ``n`` messages arrive later."""
+        """Delay the next ``n`` messages."""
         self._tell("delay", self._receiver(to), str(milliseconds(by)), str(n))
 
     def _receiver(self, to: Entity | type[Entity] | None) -> str:
         return write(kind_of(to).name) if isinstance(to, type) else _name(to)
 
     def put(self, entity: Entity, state: dict[str, Any], *, version: int = 0) -> None:
-        """Put a state in the store, as a class of that ``version`` has saved it.
-
-        So it can be seen that ``upgrade`` reads what is there since last year.
-        """
+        """Store a state as if the given ``version`` had saved it, to test ``upgrade``."""
         self._do("put_state", _name(entity), write(state), str(version))
 
     # ---- states from outside ----
 
     def import_state(self, entity: Entity, state: dict[str, Any]) -> None:
-        """Give an entity a state as ``troupe import --replace`` does, with ``on_taken``.
+        """Import a state like ``troupe import --replace`` and run ``on_taken``.
 
-        Raises ``InvalidArgument``, or what the class raises, if the state is refused.
+        If the state is rejected, raises ``InvalidArgument`` or the class's own exception.
         """
         self._answer(*self._tell("import", _name(entity), write(state)))
 
     def reread(self, entity: Entity, state: dict[str, Any] | None) -> None:
-        """Give an entity a state as changed rows of tables do, with ``on_reread``.
+        """Simulate a change to the entity's table rows and run ``on_reread``.
 
-        None: the rows are gone. Raises as :meth:`import_state` does.
+        Pass ``None`` for deleted rows. Raises the same errors as :meth:`import_state`.
         """
         self._answer(*self._tell("reread", _name(entity), write(state)))
 
     # ---- the end ----
 
     def close(self) -> None:
-        """End the world. This can be done more than once."""
+        """Close the world. Safe to call more than once."""
         if self._closed:
             return
         self._closed = True
