@@ -78,7 +78,7 @@ export class Entity {
   static readonly kind?: string;
   /** The state version. Increase it when older code would misread the state. See {@link Entity.upgrade}. Default: 0. */
   static readonly version: number = 0;
-  /** The schema of what {@link Entity.publish} publishes on the entity's own topic. */
+  /** The schema of the events that {@link Entity.publish} publishes on the entity's own topic. */
   static readonly events?: StandardSchema<any, any>;
   /** The schema that validates external states. Default: each field must have the type of its initial value. */
   static readonly stateSchema?: StandardSchema<any, any>;
@@ -258,8 +258,8 @@ export class Entity {
   }
 
   /**
-   * Has {@link Entity.onEvent} called for events of a topic, while the entity is in memory. So `onStart` is the place to
-   * subscribe.
+   * Delivers a topic's events to {@link Entity.onEvent} while the entity is in memory. Subscriptions are not saved, so
+   * subscribe in `onStart`.
    */
   subscribe(topic: string): void {
     this.#live.add(`["subscribe",${write(topic, "a topic")}]`);
@@ -338,7 +338,7 @@ export class Entity {
     return undefined;
   }
 
-  /** Runs when an entity has refused a message of {@link Entity.send} for good. */
+  /** Runs when a recipient permanently rejects a message from {@link Entity.send}. */
   onGivenUp(_message: GivenUp): unknown {
     return undefined;
   }

@@ -46,7 +46,10 @@ class AsyncClient(Options):
         on_ack: OnAck | None = None,
         durable: bool = False,
     ) -> type[E]:
-        """Return an entity proxy, like ``Client``: ``await troupe(Venue, "opera").book(seat=7)``."""
+        """Return an entity proxy: ``await troupe(Venue, "opera").book(seat=7)``.
+
+        See ``Client``.
+        """
         about, time = kind_of(kind), self._time(timeout)
         level = level_of(ack, durable=durable)
 
