@@ -7,7 +7,7 @@
  */
 import { Refused } from "./errors.ts";
 
-/** Returns a fresh token, or nothing if there is no token or it is in a cookie. Throw `Refused` to stop retries. */
+/** Returns a fresh token, or nothing if none exists or it is in a cookie. Throw `Refused` to stop retries. */
 // eslint-disable-next-line @typescript-eslint/no-invalid-void-type -- one that renews a cookie has no return
 export type TokenFunction = () => string | undefined | void | Promise<string | undefined | void>;
 
