@@ -16,7 +16,11 @@ foreach(area ${TROUPE_TEST_AREAS})
 endforeach()
 
 # The programs that tests in other languages than C run. tools/test builds this for a test that is no target.
+# Packages are installed here so that the download does not count against a test's time limit. If it fails,
+# the tests that need them report a skip.
 add_custom_target(test_helpers)
-add_dependencies(test_helpers product mistake memo blab faulty faulty_kind troupe-membership-sim)
+add_custom_target(python_packages VERBATIM COMMAND
+  ${CMAKE_COMMAND} -E env PYTHON=${TROUPE_PYTHON3} sh -c "\"$0\" || true" ${CMAKE_SOURCE_DIR}/tools/dev/python-packages)
+add_dependencies(test_helpers python_packages product mistake memo blab faulty faulty_kind troupe-membership-sim)
 
 include(TroupeTestTiers)
