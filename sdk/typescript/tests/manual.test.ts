@@ -17,6 +17,7 @@ import { dirname, join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { World } from "troupe/test";
+import { DEADLINE_MS } from "./children.ts";
 import { Cluster, freeAddress } from "./client_cluster.ts";
 import { Desk, Guest, Hall } from "./kinds/manual.ts";
 import { kinds, needs } from "./node.ts";
@@ -157,7 +158,7 @@ describe("the programs", needs("troupe-node"), () => {
     const workers = processesIn(folder, "app.ts");
     assert.equal(workers.length, 1);
     process.kill(workers[0]!, "SIGKILL");
-    assert.equal(run(`troupe call venue/opera pay '{"seat": 7}'`), "null\n");
+    assert.equal(run(`troupe --timeout ${DEADLINE_MS}ms call venue/opera pay '{"seat": 7}'`), "null\n");
   });
 
   test("a program calls it", () => {

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { read } from "../src/values.ts";
-import { need, release, until } from "./children.ts";
+import { DEADLINE_MS, need, release, until } from "./children.ts";
 import { kinds, needs } from "./node.ts";
 import { freePort } from "./ports.mjs";
 
@@ -48,9 +48,10 @@ async function stop(signal: NodeJS.Signals): Promise<void> {
 }
 
 /** Calls an entity by HTTP. The request is a text of JSON. */
-async function call(entity: string, method: string, body = "null"): Promise<any> {
+async function call(entity: string, method: string, body = "null", timeoutMs = DEADLINE_MS): Promise<any> {
   const headers = { "Content-Type": "application/json" };
-  const answer = await fetch(`http://127.0.0.1:${port}/v1/call/${entity}/${method}`, { method: "POST", headers, body });
+  const url = `http://127.0.0.1:${port}/v1/call/${entity}/${method}?timeout_ms=${timeoutMs}`;
+  const answer = await fetch(url, { method: "POST", headers, body });
   const text = await answer.text();
   if (!answer.ok) throw new Error(`${answer.status} ${text}`);
   return text === "" ? undefined : read(text);
@@ -99,7 +100,7 @@ describe("on a real node", needs("troupe-node"), () => {
   });
 
   test("a handler that never returns is refused, and the log says where it is", async () => {
-    await assert.rejects(call("account/h", "hang"), /DEADLINE_EXCEEDED|UNAVAILABLE/); // the latter if the next worker takes long to start
+    await assert.rejects(call("account/h", "hang", "null", 5000), /DEADLINE_EXCEEDED|UNAVAILABLE/); // the latter if the next worker takes long to start
     await until(() => /Account\.hang does not return\\n +at hang \(.*ledger\.ts:\d+\)/.test(log()), log);
     await call("account/h", "add", '{"by": 1, "from": "ann"}');
   });

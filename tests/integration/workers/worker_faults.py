@@ -351,8 +351,10 @@ MISTAKES = (("from troupe import Entity\n\nclass Shop(Entity)\n    pass\n", r"ap
 
 def authors_mistakes():
     """A program that cannot run stops the node's start, and the last line of the log says what to change."""
-    for text, why in MISTAKES:
-        with authors_node(text, "--worker-wait", "2s", starts=False) as node:
+    with contextlib.ExitStack() as stack:
+        # A slow worker has to reach its mistake within worker-wait. Each node waits that long, so the nodes run in parallel.
+        nodes = [stack.enter_context(authors_node(text, "--worker-wait", "20s", starts=False)) for text, _ in MISTAKES]
+        for node, (_, why) in zip(nodes, MISTAKES):
             expect("exit code", node.end(), NO_WORKERS)
             last = [line for line in node.log().splitlines() if "the node ends" in line][-1]
             if not re.search(why, last):

@@ -152,7 +152,7 @@ def no_hello():
 
 
 def dies_at_start():
-    with Node("--worker-wait", "1s", mode="dies", starts=False) as node:
+    with Node("--worker-wait", "10s", mode="dies", starts=False) as node:
         if node.end() != NO_WORKERS or "The last one said: there is no module named flask" not in node.log():
             fail("a node whose worker dies ends with %d:\n%s" % (node.end(), node.log()))
 

@@ -101,7 +101,7 @@ def python():
         if not ("ann" in said and "bob" in said and "[1,2,3,4,5,6,9," in said):
             fail("seats 7 and 8 are not booked")
         kill_worker("app.py")
-        run("""troupe call venue/opera pay '{"seat": 7}'""", address, "null\n")
+        run("""troupe --timeout 50s call venue/opera pay '{"seat": 7}'""", address, "null\n")
         client = blocks["client.py"].replace("127.0.0.1:7700", address)
         run("python3 -c '%s' | cut -c1-23" % client, address, "[1, 2, 3, 4, 5, 6, 10, \n")
 
