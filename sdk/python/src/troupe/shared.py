@@ -6,14 +6,16 @@ constants, and reported if they change. ``ClassVar`` says that the sharing is me
 
 from __future__ import annotations
 
-from collections import deque
+from collections import ChainMap, UserDict, UserList, deque
 from collections.abc import Mapping
+from types import MappingProxyType, SimpleNamespace
 from typing import Any, Final
 
 from .faults import Mistake
 from .fields import Blame, origin_of
 
 _CONTAINERS = (list, dict, set, bytearray, deque)
+_WATCHED = (tuple, MappingProxyType, SimpleNamespace, ChainMap, UserDict, UserList)
 
 
 def _is_mutable(value: Any) -> bool:
@@ -24,6 +26,12 @@ def _is_mutable(value: Any) -> bool:
     if hasattr(value.__class__, "__pydantic_fields_set__"):
         return not value.model_config.get("frozen")
     return isinstance(value, _CONTAINERS)
+
+
+def _may_change(value: Any) -> bool:
+    """Tell whether a likely constant can still change, such as a frozen dataclass with a list."""
+    marks = ("__dataclass_params__", "__pydantic_fields_set__")
+    return any(hasattr(value.__class__, mark) for mark in marks) or isinstance(value, _WATCHED)
 
 
 class SharedData:
@@ -39,12 +47,11 @@ class SharedData:
             is_final = origin_of(annotations.get(name)) is Final
             if name.endswith("__") or (name in annotations and not is_final):
                 continue
-            if not _is_mutable(value):
-                continue
-            if value and (is_final or name.isupper()):
-                self._constants[name] = repr(value)
-            else:
+            is_mutable = _is_mutable(value)
+            if is_mutable and not (value and (is_final or name.isupper())):
                 self.mistakes.append(self._blame("is", name))
+            elif is_mutable or _may_change(value):
+                self._constants[name] = repr(value)
 
     def _blame(self, how: str, name: str) -> Mistake:
         return self._mistake(

@@ -1,11 +1,14 @@
 """Tests the values that entities store, send and share."""
 
+import time
 import unittest
 import warnings
+from collections import UserList
 from dataclasses import InitVar, dataclass, field, make_dataclass
 from datetime import datetime, timedelta, tzinfo
 from decimal import Decimal
 from functools import cached_property
+from types import MappingProxyType, SimpleNamespace
 from typing import Annotated, Any, ClassVar, Final, Literal, NamedTuple
 from unittest import mock
 from uuid import UUID, uuid4
@@ -449,6 +452,20 @@ class Constraints(unittest.TestCase):
                 with self.assertRaises(Misfit):
                     about.read(bad)
 
+    def test_multiples_with_huge_exponents_are_checked_quickly(self):
+        begin = time.process_time()
+        for step, value, holds in 10 * (
+            ("0.01", "1e999999", True),
+            ("1024", "-1e999999", True),
+            ("0.03", "1e999999", False),
+            ("0.01", "1e-999999", False),
+            ("0.01", "0e-999999", True),
+            ("1e-40", "3e-40", True),
+        ):
+            hint = hint_of(Annotated[Decimal, MultipleOf(Decimal(step))], open=False)
+            self.assertEqual(holds, hint.keeps(Decimal(value)), (step, value))
+        self.assertLess(time.process_time() - begin, 1)
+
     def test_schemas_and_examples(self):
         def set(self, n: Annotated[int, Gt(5)], id: UUID = pydantic.Field(default_factory=uuid4)):  # noqa: B008
             return id
@@ -569,6 +586,21 @@ class Sharing(Case):
         self.assertEqual(1, self.run_in(lambda box: box.cache.append(1) or box.PRICES["a"]))
         self.assert_refused("Box.PRICES has changed", self.run_in, lambda box: box.PRICES.clear())
         self.assertIsNone(self.run_in(lambda box: None))  # only the call that changed it fails
+
+    def test_a_list_inside_a_constant_must_not_change(self):
+        items = []
+        for constant in (
+            (items,),
+            make_dataclass("Frozen", ["items"], frozen=True)(items),
+            pydantic.create_model("Frozen", __config__={"frozen": True}, a=Any)(a=items),
+            MappingProxyType({"items": items}),
+            SimpleNamespace(items=items),
+            UserList([items]),
+        ):
+            with self.subTest(constant):
+                self.start(kind({}, plan=constant))
+                self.assertIsNone(self.run_in(lambda box: None))
+                self.assert_refused("Box.plan has changed", self.run_in, lambda _: items.append(1))
 
 
 class AddedNames(Case):

@@ -6,6 +6,7 @@ import { inspect } from "node:util";
 import type { EntityClass } from "./entity.ts";
 import { Mistake } from "./faults.ts";
 
+const BYTES_MAX = 4096; // a larger typed array, such as the content of a file, takes too long to compare
 const WHOLE = { depth: null, maxArrayLength: null, maxStringLength: null, customInspect: false };
 
 /** The static members of a class that could be changed in place. */
@@ -52,6 +53,8 @@ export class Statics {
 function sizeOf(value: unknown): number | undefined {
   if (Array.isArray(value)) return value.length;
   if (value instanceof Map || value instanceof Set) return value.size;
+  // These cannot grow, so they never count as empty.
+  if (value instanceof Date || (ArrayBuffer.isView(value) && value.byteLength <= BYTES_MAX)) return 1;
   if (typeof value !== "object" || value === null || "~standard" in value) return undefined;
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype === null || Object.getPrototypeOf(prototype) === null ? Object.keys(value).length : undefined;

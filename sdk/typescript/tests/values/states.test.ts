@@ -12,6 +12,8 @@ let running: (user: User) => unknown = () => {};
 class User extends Entity {
   static override calls = { run: "durable" } satisfies Calls<User>;
   static readonly prices = { seat: 5, by: { row: { a: [1] } } };
+  static readonly opening = new Date(0);
+  static readonly flags = new Uint8Array(2);
   static readonly none = Object.freeze([]);
   profile = { ...DEFAULTS };
   index = { tags: Object.create(null) as Record<string, object> };
@@ -112,6 +114,12 @@ describe("states", needs("troupe-world"), () => {
       run("a", () => User.prices.by.row.a.push(2)),
       /User\.prices has changed/,
     );
+  });
+
+  test("a static Date or typed array must not change", async () => {
+    const { run } = start();
+    for (const change of [() => User.opening.setTime(1), () => User.flags.set([1])])
+      await assert.rejects(run("a", change), /User\.(opening|flags) has changed/);
   });
 
   test("freezing a Map does not make it a constant", () => {

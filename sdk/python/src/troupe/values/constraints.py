@@ -28,9 +28,14 @@ class _Rule(NamedTuple):
 
 
 def _is_multiple(value: Any, of: Any) -> bool:
-    if isinstance(value, (int, float, Decimal)):  # 0.3 is a multiple of 0.1
-        value, of = Fraction(str(value)), Fraction(str(of))
-    return not value % of
+    if not isinstance(value, (int, float, Decimal)):
+        return not value % of
+    step = Fraction(str(of))  # as texts, so that 0.3 is a multiple of 0.1
+    _, digits, exponent = Decimal(str(value)).as_tuple()
+    # Beyond this exponent the answer stays the same, and 1e999999 would take 0.2 s to expand.
+    limit = len(digits) + step.numerator.bit_length() + step.denominator.bit_length()
+    near = Decimal((0, digits, max(-limit, min(int(exponent), limit))))
+    return not Fraction(str(near)) % step
 
 
 def _is_in_zone(value: Any, zone: Any) -> bool:
