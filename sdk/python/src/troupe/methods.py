@@ -11,6 +11,7 @@ from typing import Any, TypeAlias
 
 from .decorators import Terms, terms_of
 from .durations import milliseconds
+from .errors import InvalidArgument
 from .faults import Mistake, short
 from .fields import warnings_of
 from .values.classes import Makers, hints_of, maker_of_default, with_defaults
@@ -179,7 +180,7 @@ class Method:
             if hint.fits(value):
                 return
         except Violation as why:
-            raise Misfit(str(why), name) from None
+            raise InvalidArgument(f"{name}: {why}") from None
         except RecursionError:
             raise TypeError(f"{self.title}: {name}: {TOO_DEEP}") from None
         except TypeError as why:

@@ -397,8 +397,9 @@ class Constraints(unittest.TestCase):
         self.wallet = self.world(Wallet, "w")
 
     def test_requests_states_imports_and_events(self):
-        with self.assertRaisesRegex(InvalidArgument, "n: -500 must be greater than 0"):
+        with self.assertRaisesRegex(InvalidArgument, "n: -500 must be greater than 0") as caught:
             self.wallet.spend(-500)
+        self.assertIs(InvalidArgument, type(caught.exception))
         with self.assertRaisesRegex(InvalidArgument, "n: -500 must be greater than 0"):
             kind_of(Wallet).methods["spend"].call(Wallet(), {"n": -500})
         with self.assertRaisesRegex(Internal, "Wallet.cents: -1 must be at least 0"):
