@@ -18,6 +18,7 @@ import { createInterface } from "node:readline";
 import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { World } from "troupe/test";
+import { DEADLINE_MS } from "./children.ts";
 import { Cluster, freeAddress } from "./client_cluster.ts";
 import { Cart, Desk, Guest, Hall, Limiter, payments, Room, Wallet } from "./kinds/manual.ts";
 import { kinds, needs } from "./node.ts";
@@ -206,7 +207,7 @@ describe("the programs", needs("troupe-node"), () => {
     const workers = processesIn(folder, "app.ts");
     assert.equal(workers.length, 1);
     process.kill(workers[0]!, "SIGKILL");
-    assert.equal(run(`troupe call venue/opera pay '{"seat": 8}'`), "null\n");
+    assert.equal(run(`troupe --timeout ${DEADLINE_MS}ms call venue/opera pay '{"seat": 8}'`), "null\n");
   });
 
   test("a program calls it", () => {
