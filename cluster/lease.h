@@ -1,6 +1,6 @@
 /* The lease: a node's right to own anything, as the holder itself sees it (Gray & Cheriton,
- * "Leases", SOSP 1989; docs/ownership.md). Pure: the caller tells when a renewal was sent and what
- * came back, and learns until when the node may answer calls.
+ * "Leases", SOSP 1989; docs/internals/ownership.md). Pure: the caller tells when a renewal was sent
+ * and what came back, and learns until when the node may answer calls.
  *
  * The lease errs on the safe side. The holder's deadline counts from before the renewal was sent,
  * that of the others from when the store saw it, and the holder stops a margin earlier.

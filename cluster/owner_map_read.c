@@ -1,6 +1,6 @@
 /* Reads a payload of the owner map and merges it, record by record. A few bytes may stand for all
  * partitions, so what one payload may make us do is limited by its records, not by its size: each
- * partition once. See owner_map.h; the format is in docs/protocol.md. */
+ * partition once. See owner_map.h; the format is in docs/reference/wire-protocol.md. */
 #include "cluster/owner_map_impl.h"
 #include "troupe/error.h"
 

@@ -1,6 +1,6 @@
 /* What this node owns, and what it knows about the owners of the other partitions. Pure
  * bookkeeping: which partitions to ask the store for, what the store answered, and which epoch
- * stands. docs/ownership.md explains the rules.
+ * stands. docs/internals/ownership.md explains the rules.
  *
  *   FOREIGN ⇄ WANTED ──ask──▶ CLAIMING ──won──▶ OWNED ⇄ FROZEN ──given away──▶ FOREIGN
  *      ▲                          │                │         │

@@ -1,7 +1,8 @@
 /* One cluster moves to another store, with its nodes stopped (`troupe-node copy`).
  *
- * Each store brings a *side*: it reads and writes the rows of the tables that docs/stores.md lists,
- * in a form that both sorts of stores have in common. copy.c does the rest.
+ * Each store brings a *side*: it reads and writes the rows of the tables that
+ * docs/internals/storage.md lists, in a form that both sorts of stores have in common. copy.c does
+ * the rest.
  *
  * What is not finished cannot be served: until the end, the cluster's row in the new store says
  * COPY_PARTITIONS, a number of partitions for which no node can be configured. Whoever copies again

@@ -52,8 +52,9 @@ struct store_node {
 
 /* The report of a run's death, from the run's guardian or from the next run on the guardian's
  * behalf. If the run died in an entity's callback, that entity is blamed: LOAD returns the blame
- * and its strike count (docs/operations.md). The report is written in the transaction that frees
- * the dead run's partitions, so every later owner sees it. Repeating a report changes nothing. */
+ * and its strike count (docs/operations/troubleshooting.md). The report is written in the
+ * transaction that frees the dead run's partitions, so every later owner sees it. Repeating a
+ * report changes nothing. */
 struct store_death {
     uint64_t generation;     /* of the dead run */
     const char *why;         /* readable cause, at most STORE_WHY_BYTES_MAX */

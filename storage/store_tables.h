@@ -1,5 +1,5 @@
 /* The store and an application's own tables. Part of the specification in store.h, which includes
- * this file. docs/tables.md is for users.
+ * this file. docs/guides/sql-tables.md is for users.
  *
  * A *map* defines, for one kind, how table rows become a state (`in`), how a state becomes table
  * rows (`out`), or both. `troupe map use` installs the map in the database, with triggers on the

@@ -1,4 +1,4 @@
-/* Who may do what: the rules of an ACL file, and the decision about a call. docs/reference/acl.md
+/* Access control: the rules of an ACL file, and the decision about a call. docs/reference/acl.md
  * has the file's language.
  *
  * Rules speak of roles, and callers have roles. For each method that is known beforehand, a table

@@ -1,8 +1,8 @@
 /* The black box: what a node is doing, where it survives the node. A kind is C in the node's
  * process; when that dies in a callback, somebody has to know in which entity's
- * (docs/operations.md). So the node writes it down before each callback, in memory that it shares
- * with its guardian, and says afterwards that it is over. It costs a few nanoseconds and no system
- * call.
+ * (docs/operations/troubleshooting.md). So the node writes it down before each callback, in memory
+ * that it shares with its guardian, and says afterwards that it is over. It costs a few nanoseconds
+ * and no system call.
  *
  * One thread at a time steps a node, so there is one writer. Whoever reads while it lives reads as
  * with a sequence lock (Linux, seqlock.h): `turn` is odd while a callback runs, and grows with each

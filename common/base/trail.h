@@ -1,6 +1,6 @@
-/* The trail: the unsaved rows of a run, in memory that outlives its process (docs/ownership.md). It
- * holds one record (common/base/record.h) for each entity with unsaved changes. After a death
- * somebody else reads it, and writes them to the store.
+/* The trail: the unsaved rows of a run, in memory that outlives its process
+ * (docs/internals/ownership.md). It holds one record (common/base/record.h) for each entity with
+ * unsaved changes. After a death somebody else reads it, and writes them to the store.
  *
  *   head        the cluster and the run, twice; how many slots have been used
  *   directory   a slot of 8 bytes for each entity: where its record lies, with a check

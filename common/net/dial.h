@@ -1,7 +1,8 @@
 /* A connection that this side dials, for the client, the requests between nodes, and gossip: the
  * name is resolved, the stream made, TLS comes about if it is wanted, and both sides send eight
- * bytes that name their protocol (docs/protocol.md). What travels afterwards is the owner's: link.h
- * has frames with ids both ways, node/shell/gossip/gossip.h frames without, one way.
+ * bytes that name their protocol (docs/reference/wire-protocol.md). What travels afterwards is the
+ * owner's: link.h has frames with ids both ways, node/shell/gossip/gossip.h frames without, one
+ * way.
  *
  * Failure modes: done gets nng's error. NNG_EPROTO is somebody who speaks another protocol,
  * NNG_EPEERAUTH somebody who is not believed; `why` has a text for these, and is "" for the others.

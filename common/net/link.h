@@ -1,4 +1,4 @@
-/* A connection to one node: SP framing (see docs/protocol.md) over an nng stream.
+/* A connection to one node: SP framing (see docs/reference/wire-protocol.md) over an nng stream.
  *
  * Why not an nng REQ socket: its contexts cannot tell a request that never left the machine from
  * one that was lost on the way, resend on their own unless told not to, cost two thread hand-offs

@@ -1,6 +1,6 @@
-/* Greetings and lengths, the same on every connection between nodes and clients (docs/protocol.md):
- * SP, as nng's sockets speak it. Each side names its protocol with eight bytes, and a frame comes
- * behind its length. Numbers have their high byte first. */
+/* Greetings and lengths, the same on every connection between nodes and clients
+ * (docs/reference/wire-protocol.md): SP, as nng's sockets speak it. Each side names its protocol
+ * with eight bytes, and a frame comes behind its length. Numbers have their high byte first. */
 #ifndef TROUPE_COMMON_NET_WIRE_H
 #define TROUPE_COMMON_NET_WIRE_H
 

@@ -1,6 +1,6 @@
 /* The file with a node's settings: lines of the form "name = value", in [sections]. The node and
  * the command `troupe` both read it by this, so that they understand it alike.
- * docs/configuration.md describes it. */
+ * docs/reference/configuration.md describes it. */
 #ifndef TROUPE_COMMON_OS_SETTINGS_FILE_H
 #define TROUPE_COMMON_OS_SETTINGS_FILE_H
 

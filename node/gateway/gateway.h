@@ -1,5 +1,5 @@
 /* The gateway: what an HTTP request means to a cluster, and what the cluster's answer looks like in
- * HTTP. docs/http.md tells the same to callers.
+ * HTTP. docs/reference/http.md tells the same to callers.
  *
  *     gateway_route     a request  -> what to do about it: here is the answer; or make this call;
  *                                     or begin this stream, send this file, tell the metrics

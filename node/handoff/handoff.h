@@ -1,6 +1,6 @@
 /* Live handoff: partitions move from one running node to another, with the entities that are
- * resident, so that nothing is loaded again and nothing is lost (docs/ownership.md). A batch of
- * partitions at a time:
+ * resident, so that nothing is loaded again and nothing is lost (docs/internals/ownership.md). A
+ * batch of partitions at a time:
  *
  *   freeze    nothing runs in the batch's partitions any more; calls for them wait. What their
  *             entities have on its way to the store comes back, what waits for it is answered.

@@ -1,5 +1,5 @@
 /* Kinds of entities: those that this node's plug-ins bring (kinds.c), and which of them the cluster
- * has opened (opening.c; docs/kinds.md).
+ * has opened (opening.c; docs/guides/c-plugins.md).
  *
  * Programs of different versions, with different kinds, run in one cluster while it is upgraded. A
  * call to an entity that may exist must not be answered NOT_FOUND by a node that lacks its kind,

@@ -134,7 +134,7 @@ bool kinds_refuses(const struct kinds *kinds, struct troupe_bytes name, char why
         explain_version(k, version, why, KINDS_WHY_BYTES);
         size_t used = strlen(why);
         snprintf(why + used, KINDS_WHY_BYTES - used,
-                 ": start every node with the same version (--kinds)");
+                 ": start every node with the same version of its code");
     } else if (holder != NULL) {
         snprintf(why, KINDS_WHY_BYTES,
                  "node %s has it, but takes no partitions: start every node with all kinds "
@@ -144,7 +144,7 @@ bool kinds_refuses(const struct kinds *kinds, struct troupe_bytes name, char why
         snprintf(why, KINDS_WHY_BYTES, "its workers have died on all nodes: see the node logs");
     } else {
         snprintf(why, KINDS_WHY_BYTES,
-                 "no node has it: start a node with it (--kinds) or, if it is retired, run `troupe "
+                 "no node has it: start a node with it or, if it is retired, run `troupe "
                  "kinds forget %.*s`",
                  (int)name.len, (const char *)name.data);
     }

@@ -1,7 +1,7 @@
 /* What is believed of gossip. Whoever reaches the gossip port can say anything; a frame may be
  * damaged, and a node configured for the wrong cluster. So the store decides who is a member
- * (docs/ownership.md): a record counts only if it is about a run that the store's rows have, at
- * the addresses of its row.
+ * (docs/internals/ownership.md): a record counts only if it is about a run that the store's rows
+ * have, at the addresses of its row.
  *
  * Gossip may also be ahead of the rows as this node has read them, for a run that has just
  * registered or left. Then the rows are read again at once, with a renewal of the lease, and what

@@ -1,7 +1,7 @@
 /* Partitions whose owner has ended, and which the store does not give away until their backup has
- * written what it holds (docs/ownership.md). The claimant tells that backup, asks the store again
- * soon, and in the end takes the partition all the same. What is taken with a backup still named
- * may lack acknowledged changes, and people are told so.
+ * written what it holds (docs/internals/ownership.md). The claimant tells that backup, asks the
+ * store again soon, and in the end takes the partition all the same. What is taken with a backup
+ * still named may lack acknowledged changes, and people are told so.
  *
  * Only the time counts in which the store kept saying that it waits: while the store is away, a
  * backup cannot write either. */

@@ -1,5 +1,5 @@
-/* Claims: asking the store for partitions, and its answers (docs/ownership.md). Which ones to ask
- * for is review.c's, and what the store knows of the others map.c's. */
+/* Claims: asking the store for partitions, and its answers (docs/internals/ownership.md). Which
+ * ones to ask for is review.c's, and what the store knows of the others map.c's. */
 #include "node/ownership/ownership_impl.h"
 
 enum {

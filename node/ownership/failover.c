@@ -1,8 +1,8 @@
 /* Nodes that have lost their lease are evicted, so that their partitions are free
- * (docs/ownership.md). Membership does not decide that: it is quick but can err. A node is evicted
- * when the store's clock says that its lease is over, and its row was seen unchanged for a whole
- * TTL on our own clock, while the store was within reach. The observation is under way before it is
- * needed, for every renewal of ours brings the rows of the others.
+ * (docs/internals/ownership.md). Membership does not decide that: it is quick but can err. A node
+ * is evicted when the store's clock says that its lease is over, and its row was seen unchanged for
+ * a whole TTL on our own clock, while the store was within reach. The observation is under way
+ * before it is needed, for every renewal of ours brings the rows of the others.
  *
  * A node that cannot reach the store may go on serving while every node that it knew of by its last
  * renewal has promised not to evict it. We are one of those if it registered after us, or has
@@ -15,7 +15,7 @@
  * time, it needs our promise; we give none while we reach the store, an earlier run of our name is
  * known not to live any more (else we would not have kept its number), and what that one promised
  * is over after a TTL. So when a whole cluster has died and any of its names is back, the others
- * are evicted after a TTL of silence (docs/ownership.md).
+ * are evicted after a TTL of silence (docs/internals/ownership.md).
  *
  * None of that is needed for a run that is known to have ended (struct store_node.fate). A proof
  * can be wrong where machines are copies of each other: it counts only of a run that is silent for
@@ -33,8 +33,9 @@ enum { RENEWS = 2 };
 enum { QUIET_MS = 1500 };
 
 /* A run that has certainly ended is evicted at the second look: its guardian or its next run is
- * first to write down how it has died, and in whose callback (docs/operations.md), which takes
- * a tenth of a second. Who evicted it before that would start the entity that ended it. */
+ * first to write down how it has died, and in whose callback (docs/operations/troubleshooting.md),
+ * which takes a tenth of a second. Who evicted it before that would start the entity that ended it.
+ */
 enum { BURIED_MS = 500 };
 
 /* How long a run may serve without the store if its program does not tell: the default of

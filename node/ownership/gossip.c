@@ -26,9 +26,9 @@ static uint64_t epoch_limit(const struct ownership_part *st)
     return st->epoch_top + later + EPOCHS_AHEAD;
 }
 
-/* The name, and the epoch, could be from the store (docs/ownership.md). A timeline that this node
- * does not know yet may be that of a server to which the store has failed over: then the map is
- * read again once that is certain. */
+/* The name, and the epoch, could be from the store (docs/internals/ownership.md). A timeline that
+ * this node does not know yet may be that of a server to which the store has failed over: then the
+ * map is read again once that is certain. */
 static bool believes(void *data, struct troupe_bytes owner, uint64_t epoch)
 {
     struct ownership_part *st = data;

@@ -1,6 +1,6 @@
-/* What this node may serve, by the store's word (docs/ownership.md): its registration and its
- * lease, the partitions that it claims, what it knows of the owners of the others, and the nodes
- * that it evicts or waits for.
+/* The node's right to serve, as the store grants it (docs/internals/ownership.md): its registration
+ * and its lease, the partitions that it claims, what it knows of the owners of the others, and the
+ * nodes that it evicts or waits for.
  *
  * This part keeps the ownerships of partitions (cluster/ownership.h) and of the lease
  * (cluster/lease.h). The other parts read them, and three write a little: node/handoff notes which

@@ -1,8 +1,8 @@
-/* Serving through an outage of the store (docs/ownership.md). A node whose lease cannot be renewed
- * may go on past its deadline while nobody could evict it: while every node that its last renewal
- * returned has promised not to, for a TTL at a time. A promise is given only by a node that cannot
- * reach the store either; one that can would have to let others take over. So when the store is
- * gone for all, all go on; when it is gone for one, that one stops.
+/* Serving through an outage of the store (docs/internals/ownership.md). A node whose lease cannot
+ * be renewed may go on past its deadline while nobody could evict it: while every node that its
+ * last renewal returned has promised not to, for a TTL at a time. A promise is given only by a node
+ * that cannot reach the store either; one that can would have to let others take over. So when the
+ * store is gone for all, all go on; when it is gone for one, that one stops.
  *
  * A node that registered after that renewal has promised nothing; it waits by itself, see
  * failover.c. */

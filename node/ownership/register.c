@@ -1,6 +1,6 @@
 /* Registering: the node takes its name's row in the store, and with it a generation and a lease. If
  * another run has the name, that one is watched until it is known, or certain by any clock, not to
- * serve any more (docs/ownership.md). */
+ * serve any more (docs/internals/ownership.md). */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -82,7 +82,7 @@ static bool is_silent(const struct ownership_part *st, const struct store_node *
 }
 
 /* The name is taken. By a run that is provably gone: take over. By one that renews: give up.
- * Otherwise watch it until it cannot be serving by any clock (docs/ownership.md). */
+ * Otherwise watch it until it cannot be serving by any clock (docs/internals/ownership.md). */
 static void watch_holder(struct ownership_part *st, const struct store_register *reg)
 {
     const struct store_node *holder = &reg->holder;
@@ -106,7 +106,7 @@ static void watch_holder(struct ownership_part *st, const struct store_register 
     }
     /* While this run could not reach the store, the holder may not have reached it either, and may
      * serve on promises (promise.c). So only silence that was watched without a gap counts
-     * (docs/ownership.md). */
+     * (docs/internals/ownership.md). */
     if (now - st->holder.heard_ns > HOLDER_GAP_MS * NS_PER_MS)
         st->holder.seen_ns = now;
     st->holder.heard_ns = now;

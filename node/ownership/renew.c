@@ -1,5 +1,5 @@
 /* The lease, once it is granted: renewed each second, and given back at the end
- * (docs/ownership.md). A renewal brings the rows of the other nodes, too. */
+ * (docs/internals/ownership.md). A renewal brings the rows of the other nodes, too. */
 #include "node/ownership/ownership_impl.h"
 
 enum { LEAVE_ATTEMPTS_MAX = 3 };

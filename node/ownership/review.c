@@ -1,7 +1,7 @@
-/* Which partitions to ask the store for (docs/ownership.md). With company the ring proposes, and
- * we ask for those of our part that may be free: that have no owner, or one that is gone. A node
- * that is a cluster by itself asks for all. The store decides: to ask for too many costs a
- * statement, never safety. */
+/* Which partitions to ask the store for (docs/internals/ownership.md). With company the ring
+ * proposes, and we ask for those of our part that may be free: that have no owner, or one that is
+ * gone. A node that is a cluster by itself asks for all. The store decides: to ask for too many
+ * costs a statement, never safety. */
 #include "node/ownership/ownership_impl.h"
 
 /* A partition that another node is handing to us is not claimed: the claim could return the epoch

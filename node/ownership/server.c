@@ -1,8 +1,8 @@
-/* The store is one server at a time (docs/ownership.md). When its database fails over to another
- * copy of the data, the server before may live on, and connections may lead to it for long: what it
- * commits is on a branch of history that is lost, what it tells of owners and rows is not true any
- * more. So every answer is held against the latest server that is known, here, where answers come
- * in:
+/* The store is one server at a time (docs/internals/ownership.md). When its database fails over to
+ * another copy of the data, the server before may live on, and connections may lead to it for long:
+ * what it commits is on a branch of history that is lost, what it tells of owners and rows is not
+ * true any more. So every answer is held against the latest server that is known, here, where
+ * answers come in:
  *
  * - That of an earlier one is worth nothing: a write has an unknown outcome, a read has failed.
  * Both are tried again, and nothing is acknowledged, dropped or confirmed by it.

@@ -1,4 +1,5 @@
-/* The backup's side of a pair (docs/ownership.md): records that this node holds for other owners.
+/* The backup's side of a pair (docs/internals/ownership.md): records that this node holds for other
+ * owners.
  *
  * The backup keeps the newest record of each entity until the owner says that the store has it. It
  * reads no state, so it need not have the kind. When an owner is suspected, the backup writes the

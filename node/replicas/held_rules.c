@@ -1,5 +1,5 @@
-/* The rules by which a backup confirms and frees (docs/ownership.md). Each decision is a function
- * of its own, so that the simulator can show what goes wrong without it. */
+/* The rules by which a backup confirms and frees (docs/internals/ownership.md). Each decision is a
+ * function of its own, so that the simulator can show what goes wrong without it. */
 #include "node/replicas/held_impl.h"
 
 /* A row names a run. Claims do not wait for a later run of that name, so what it confirmed in the

@@ -1,4 +1,5 @@
-/* The owner's side of ack level `replica` (docs/ownership.md); held.h is the backup's side.
+/* The owner's side of ack level `replica` (docs/internals/ownership.md); held.h is the backup's
+ * side.
  *
  * A partition of this node and another node's run are a *pair* while the partition's row in the
  * store names that run as its backup. Only then does the backup's word count, because only then a

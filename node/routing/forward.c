@@ -1,7 +1,7 @@
 /* Messages for entities of other nodes: they go to the node that owns the partition, a batch per
- * node and request, and their answers come back with the owner's name (docs/ownership.md); those
- * are read in forward_answer.c. A guess that was wrong costs one more hop; nothing is executed
- * where it is not owned.
+ * node and request, and their answers come back with the owner's name
+ * (docs/internals/ownership.md); those are read in forward_answer.c. A guess that was wrong costs
+ * one more hop; nothing is executed where it is not owned.
  *
  * What cannot go on now waits, up to its deadline: while nobody owns the partition, while the node
  * that owns it cannot be reached, and while the partition moves. A call that may have been executed

@@ -1,5 +1,5 @@
 /* The life of a node: it registers and claims, serves, is suspended when its lease runs out, takes
- * up again when the store confirms it, stops and leaves (docs/ownership.md). */
+ * up again when the store confirms it, stops and leaves (docs/internals/ownership.md). */
 /* clang-format off */
 /*
  *                 everything claimed once         the lease ran out, the clock jumped, a failover

@@ -8,9 +8,9 @@
  *     runtime_collect(rt, clock(), &fx);    then perform the effects, in any order
  *
  * The time given to collect must be read *after* the steps: there the lease's deadline is checked
- * once more, after the handlers and before any reply leaves (docs/ownership.md). Between two
- * collects, handlers' changes gather into one commit (group commit), so step whatever has arrived
- * before collecting.
+ * once more, after the handlers and before any reply leaves (docs/internals/ownership.md). Between
+ * two collects, handlers' changes gather into one commit (group commit), so step whatever has
+ * arrived before collecting.
  *
  * Ownership of memory: a runtime_request belongs to the runtime from RUNTIME_REQUEST until it comes
  * out in effects.replies. A store_request belongs to the driver from effects.store until it is

@@ -332,7 +332,7 @@ bool health_takes_writes(const struct store_view *view)
 static const char *lateness(enum store_op op)
 {
     return op == STORE_SAVE || op == STORE_LOAD
-               ? "the store has not responded: check its load and locks"
+               ? "the store has not responded: check that it runs, and its load and locks"
                : "no answer within the lease period";
 }
 

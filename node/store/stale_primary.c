@@ -1,5 +1,5 @@
 /* Whether our connections to the store lead to the right server, when others say otherwise
- * (docs/ownership.md). After a failover whose old primary lives on, a node none of whose
+ * (docs/internals/ownership.md). After a failover whose old primary lives on, a node none of whose
  * connections breaks is told nothing by the store: it renews its lease and commits in vain, while
  * the nodes that have moved on see it fall silent, and evict it. But these know of a later
  * timeline, and say so: in what each member tells of itself, and by the epochs of what they own and

@@ -1,4 +1,4 @@
-/* Topics: who wants to hear what, and how they hear it (docs/protocol.md, "Topics").
+/* Topics: who wants to hear what, and how they hear it (docs/reference/wire-protocol.md, "Topics").
  *
  * A topic lives on the node that owns its partition. That node counts the events, keeps the latest
  * ones in a ring, and knows which other nodes are interested. Those nodes follow it: they have the

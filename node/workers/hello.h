@@ -1,5 +1,5 @@
 /* Parses `hello`, a worker's first message, which declares the kinds that the worker serves
- * (docs/workers.md). */
+ * (docs/reference/worker-protocol.md). */
 #ifndef TROUPE_NODE_HELLO_H
 #define TROUPE_NODE_HELLO_H
 

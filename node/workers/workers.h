@@ -1,7 +1,7 @@
-/* Workers are external processes that run the callbacks of kinds (docs/workers.md). An *errand* is
- * one request to a worker: an entity's state and its next calls. This module tracks the workers,
- * assigns errands to them and parses their answers. The errand's owner, node/entities, writes the
- * request and applies the results.
+/* Workers are external processes that run the callbacks of kinds
+ * (docs/reference/worker-protocol.md). An *errand* is one request to a worker: an entity's state
+ * and its next calls. This module tracks the workers, assigns errands to them and parses their
+ * answers. The errand's owner, node/entities, writes the request and applies the results.
  *
  * The module does no I/O. The driver (node/shell/workers) starts processes, carries frames and
  * reports closed connections.

@@ -1,6 +1,6 @@
-/* The line between troupe-world and the test that has started it: frames of docs/workers.md, over
- * two descriptors, which may be the same socket. Both sides speak in turn, so nothing here has to
- * wait for two things at once. */
+/* The line between troupe-world and the test that has started it: frames of
+ * docs/reference/worker-protocol.md, over two descriptors, which may be the same socket. Both sides
+ * speak in turn, so nothing here has to wait for two things at once. */
 #ifndef TROUPE_SDK_TESTKIT_FRAMES_H
 #define TROUPE_SDK_TESTKIT_FRAMES_H
 

@@ -1,6 +1,6 @@
-/* troupe-world: a world for tests of kinds in any language (docs/testing-kinds.md). The test starts
- * it, and speaks with it over standard input and output: it is the worker of the world's nodes, and
- * tells what shall happen. `troupe world` starts this program. */
+/* troupe-world: a world for tests of kinds in any language (docs/reference/c-testing.md). The test
+ * starts it, and speaks with it over standard input and output: it is the worker of the world's
+ * nodes, and tells what shall happen. `troupe world` starts this program. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
-/* A world whose kinds run in a worker (docs/workers.md): in the process of the test, at the other
- * end of a line. Each node of the world takes it for a worker of its own.
+/* A world whose kinds run in a worker (docs/reference/worker-protocol.md): in the process of the
+ * test, at the other end of a line. Each node of the world takes it for a worker of its own.
  *
  * The world's time stands still while the worker works. It goes on when all errands are answered,
  * or the worker has said that those which are left wait for something. */

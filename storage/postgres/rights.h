@@ -1,5 +1,5 @@
-/* The GRANT that mends a refusal for lack of rights (SQLSTATE 42501): docs/operations.md has all
- * that nodes need. Pure. */
+/* The GRANT that mends a refusal for lack of rights (SQLSTATE 42501): docs/operations/postgresql.md
+ * has all that nodes need. Pure. */
 #ifndef TROUPE_POSTGRES_RIGHTS_H
 #define TROUPE_POSTGRES_RIGHTS_H
 

@@ -63,7 +63,7 @@ trap 'echo "failed: $BASH_COMMAND"' ERR
 def section(name, heading, language="sh"):
     found = [text for at, label, text in blocks(page(name)) if (at, label) == (heading, language)]
     if not found:
-        sys.exit("%s has no block '%s' under '%s'" % (name, language, heading))
+        sys.exit(f"{name} has no block '{language}' under '{heading}'")
     return found
 
 
@@ -71,15 +71,15 @@ def start(host):
     """Returns the commands that configure and start one machine."""
     (files,), (settings,) = (section("deploy.md", "Start the nodes", label) for label in ("sh files", "ini"))
     settings = re.sub(r"node-1|0\.0\.0\.0", host, settings).replace("127.0.0.1:7780", free_address())
-    settings += "\npeer-listen = %s\ngossip-listen = %s\nslow-call = 0\nslow-commit = 0" % (free_address(), free_address())
-    steps = ["HOST=%s; mkdir $HOST" % host, files.replace("-o troupe ", ""), "cat >/etc/troupe/node.conf <<END\n%s\nEND" % settings]
+    settings += f"\npeer-listen = {free_address()}\ngossip-listen = {free_address()}\nslow-call = 0\nslow-commit = 0"
+    steps = [f"HOST={host}; mkdir $HOST", files.replace("-o troupe ", ""), f"cat >/etc/troupe/node.conf <<END\n{settings}\nEND"]
     return re.sub("/(etc|run)/troupe/", "$PWD/$HOST/", "\n".join(steps + section("deploy.md", "Start the nodes")))
 
 
 def release():
     """Returns the commands that rename a method, one machine at a time."""
     steps = re.findall(r"`(sudo systemctl .*?)`", page("deploy.md").split("## Deploy new code")[1])
-    return ["sed -i s/show/display/ shop/app.??", "for HOST in %s; do %s; done" % (" ".join(HOSTS), "; ".join(steps)),
+    return ["sed -i s/show/display/ shop/app.??", "for HOST in {}; do {}; done".format(" ".join(HOSTS), "; ".join(steps)),
             "expect hello display"]
 
 
@@ -100,7 +100,7 @@ def certificates():
     """Returns the commands that add certificates to the running cluster and call it from Python."""
     (create, use), (settings,) = (section("deploy.md", "Connect clients", label) for label in ("sh", "ini"))
     settings = settings.replace("/etc/troupe/", "").replace("node-1", "$HOST")
-    return [create, "for HOST in %s; do" % " ".join(HOSTS), 'echo "%s" >>$HOST/node.conf' % settings,
+    return [create, "for HOST in {}; do".format(" ".join(HOSTS)), f'echo "{settings}" >>$HOST/node.conf',
             "systemctl restart troupe-node", "until troupe status --expect-nodes 3; do sleep 1; done", "done", use,
             """python3 -Bc 'import troupe; assert troupe.Client().call("shop/1", "display") == "hello"'"""]
 

@@ -7,11 +7,11 @@ import sys
 from manifests import ROOT, page, run
 
 sys.path.insert(0, os.path.join(ROOT, "tests/integration/fixtures"))
-from doc_cluster import Database  # noqa: E402
+from doc_cluster import Database
 
 
 def statements(role):
-    return re.search(r"^```sql %s\n(.*?)^```$" % role, page("postgresql.md"), re.M | re.S).group(1)
+    return re.search(rf"^```sql {role}\n(.*?)^```$", page("postgresql.md"), re.MULTILINE | re.DOTALL).group(1)
 
 
 @contextlib.contextmanager
@@ -21,11 +21,11 @@ def database_with_tls(work):
     data = database.folder + "/data"
     for name in ("other-ca", "db-ca"):
         run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=localhost",
-            "-keyout", data + "/server.key", "-out", "%s/%s.pem" % (work, name))
+            "-keyout", data + "/server.key", "-out", f"{work}/{name}.pem")
     os.chown(data + "/server.key", os.stat(data).st_uid, -1)
     os.chmod(work + "/db-ca.pem", 0o644)
     with open(data + "/postgresql.conf", "a", encoding="utf-8") as file:
-        file.write("ssl = on\nssl_cert_file = '%s/db-ca.pem'\nfsync = off\n" % work)
+        file.write(f"ssl = on\nssl_cert_file = '{work}/db-ca.pem'\nfsync = off\n")
     with open(data + "/pg_hba.conf", "w", encoding="utf-8") as file:
         file.write("hostssl all all 127.0.0.1/32 scram-sha-256\n")
     try:

@@ -1,15 +1,35 @@
 #!/usr/bin/env python3
 """Compares the values in docs/reference/limits.md with the constants and default settings in the source.
 
-    limits_doc.py SOURCE
+limits_doc.py SOURCE
 """
+
 import re
 import sys
 from pathlib import Path
 
 SOURCE = Path(sys.argv[1])
-DIRECTORIES = "cluster common include node proto storage sdk/c sdk/python/src sdk/typescript/src".split()
-UNITS = {"": 1, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30, "s": 1000, "m": 60_000, "min": 60_000, "h": 3_600_000}
+DIRECTORIES = [
+    "cluster",
+    "common",
+    "include",
+    "node",
+    "proto",
+    "storage",
+    "sdk/c",
+    "sdk/python/src",
+    "sdk/typescript/src",
+]
+UNITS = {
+    "": 1,
+    "KiB": 1 << 10,
+    "MiB": 1 << 20,
+    "GiB": 1 << 30,
+    "s": 1000,
+    "m": 60_000,
+    "min": 60_000,
+    "h": 3_600_000,
+}
 QUANTITY = re.compile(r"(\d[\d,_]*)(?: << (\d+))? ?(?:([KMG]iB|min|[smh])\b)?")
 DEFINITIONS = [
     re.compile(r"\b(\w+) = (?:or_default\(c->\w+, )?(\d[\d_]*(?: << \d+)?)"),
@@ -116,8 +136,10 @@ ROWS = {
 
 def quantities(text):
     """Returns the numbers in the text, with sizes in bytes and times in milliseconds."""
-    return [(int(digits.replace(",", "")) << int(shift or 0)) * UNITS[unit]
-            for digits, shift, unit in QUANTITY.findall(text)]
+    return [
+        (int(digits.replace(",", "")) << int(shift or 0)) * UNITS[unit]
+        for digits, shift, unit in QUANTITY.findall(text)
+    ]
 
 
 def definitions():
@@ -127,7 +149,9 @@ def definitions():
             if path.suffix not in (".c", ".h", ".py", ".ts"):
                 continue
             text = path.read_text(encoding="utf-8")
-            for name, value in (match for pattern in DEFINITIONS for match in pattern.findall(text)):
+            for name, value in (
+                match for pattern in DEFINITIONS for match in pattern.findall(text)
+            ):
                 scale = UNITS["s"] if name.endswith("_S") else 1
                 yield str(path.relative_to(SOURCE)), name, quantities(value)[0] * scale
 
@@ -139,13 +163,15 @@ def values_of(reference, defined):
 
 def main():
     page = (SOURCE / "docs/reference/limits.md").read_text(encoding="utf-8")
-    cells = dict(re.findall(r"^\| (.+?) \| (.+?) \|", page, re.M))
+    cells = dict(re.findall(r"^\| (.+?) \| (.+?) \|", page, re.MULTILINE))
     defined = list(definitions())
     errors = []
     for row, references in ROWS.items():
         actual = [values_of(reference, defined) for reference in references.split()]
         if actual != [{value} for value in quantities(cells.get(row, ""))]:
-            errors.append(f"{row}: the page has {cells.get(row)!r}, but the source has {references} = {actual}")
+            errors.append(
+                f"{row}: the page has {cells.get(row)!r}, but the source has {references} = {actual}"
+            )
     if errors:
         sys.exit("\n".join(errors))
     print(f"limits_doc: {len(ROWS)} rows match the source")

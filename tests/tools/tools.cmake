@@ -3,7 +3,7 @@ foreach(tool test-report check-purity check-arrows check-comments messages)
   add_test(NAME tools_${tool} COMMAND ${CMAKE_SOURCE_DIR}/tools/dev/${tool} --self-test)
   set_tests_properties(tools_${tool} PROPERTIES LABELS unit TIMEOUT 60)
 endforeach()
-# Each warning and error of the sources is explained in docs/messages.md.
+# Each warning and error of the sources is explained in docs/reference/log-messages.md.
 add_test(NAME messages COMMAND ${CMAKE_SOURCE_DIR}/tools/dev/messages)
 add_test(NAME links COMMAND ${CMAKE_CURRENT_LIST_DIR}/links.py ${CMAKE_SOURCE_DIR})
 add_test(NAME doc_checks COMMAND ${TROUPE_PYTHON3} ${CMAKE_CURRENT_LIST_DIR}/doc_checks.py)

@@ -9,7 +9,7 @@ import { open, picture } from "./browser.mjs";
 import { call, startCluster } from "./cluster.mjs";
 import { cleanup, run, test, until } from "./harness.mjs";
 
-const docs = process.env.TROUPE_DOCS_PICTURES; // a folder: the pictures of docs/dashboard.md are made anew
+const docs = process.env.TROUPE_DOCS_PICTURES; // a folder: the pictures of docs/operations/monitoring.md are made anew
 
 const nodes = await startCluster({ nodes: 3, plugins: ["gigbook", "mistake"] });
 const [first, second, third] = nodes;

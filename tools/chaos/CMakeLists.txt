@@ -1,4 +1,4 @@
-# docs/chaos.md. The simulator judges with the same code.
+# docs/internals/chaos.md. The simulator judges with the same code.
 troupe_library(troupe_chaos_history SOURCES clients/history.c clients/ledger.c PUBLIC troupe_base PkgConfig::PROTOBUF_C)
 troupe_library(troupe_chaos_calls SOURCES clients/call_file.c clients/call_text.c PUBLIC troupe_os troupe_proto)
 

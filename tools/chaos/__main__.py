@@ -1,4 +1,4 @@
-"""troupe-chaos: clusters that suffer, and clients that check what they were promised. docs/chaos.md tells about it."""
+"""troupe-chaos: clusters that suffer, and clients that check what they were promised. docs/internals/chaos.md tells about it."""
 import argparse
 import os
 import random

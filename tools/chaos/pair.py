@@ -19,7 +19,7 @@ DATABASE = "troupe"
 START_S, WHOLE_S = 60, 60
 PORT, POOLER_PORT, API_PORT, ETCD_PORT = 5432, 6432, 8008, 2379
 
-# What docs/store-postgres.md recommends, but for the times: a lost machine is noticed after ttl, and tests are in a hurry.
+# The settings of docs/operations/postgresql.md, with shorter times: a lost machine is noticed after ttl, and tests are in a hurry.
 PATRONI = {
     "ttl": 8,
     "loop_wait": 1,

@@ -1,4 +1,4 @@
-"""A store that fails over: two PostgreSQL servers under Patroni (pair.py), and what can befall them. docs/chaos.md tells what
+"""A store that fails over: two PostgreSQL servers under Patroni (pair.py), and their faults. docs/internals/chaos.md tells what
 is promised.
 
 Every third node reaches them through pgbouncer, so all nodes need `--prepared-statements off`.

@@ -1,4 +1,4 @@
-"""What happened in a run, one JSON object a line; docs/chaos.md describes them. report.py draws a page from it."""
+"""The events of a run, one JSON object a line; docs/internals/chaos.md describes them. report.py draws a page from it."""
 import json
 import threading
 import time

@@ -1,4 +1,4 @@
-"""The record of a run (docs/chaos.md), scene by scene: what report.py draws."""
+"""The record of a run (docs/internals/chaos.md), scene by scene: what report.py draws."""
 import collections
 import json
 

@@ -1,4 +1,4 @@
-/* The judge of the trail and of backups (docs/ownership.md). What must always hold:
+/* The judge of the trail and of backups (docs/internals/ownership.md). What must always hold:
  *
  *   1. When a reply at level replica leaves, its change is in the store, or at the backup that the
  *      partition's row names.

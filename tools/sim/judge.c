@@ -48,8 +48,8 @@ static void judge_theft(struct world *w, const struct run *thief, struct run *vi
     if (victim == NULL || victim == thief || victim->dead || victim->ended)
         return;
     if (doubt || w->now_ns - victim->renewed_ns >= QUIET_MS * WORLD_MS) {
-        victim->robbed =
-            w->wrong_proofs; /* it may answer until its lease ends (docs/ownership.md) */
+        victim->robbed = w->wrong_proofs; /* the node may answer until its lease ends
+                                             (docs/internals/ownership.md) */
         return;
     }
     world_fail(w,

@@ -1,6 +1,7 @@
 /* An order takes goods from stock/ITEM and money from bank/ACCOUNT, or neither. Every message is
  * executed exactly once, however long its receiver is away (troupe_send). So nobody asks again, and
- * nobody remembers what it has done for whom. docs/cookbook.md tells what holds under which fault.
+ * nobody remembers what it has done for whom. docs/guides/recipes.md tells what holds under which
+ * fault.
  */
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Django's commands for the shop's back office (docs/migrating.md). Needs Django 3.2 or later, and psycopg2."""
+"""Django's commands for the shop's back office (docs/guides/migrating.md). Needs Django 3.2 or later, and psycopg2."""
 
 import os
 

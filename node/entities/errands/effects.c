@@ -1,5 +1,5 @@
-/* Effects of docs/workers.md, which a worker wants beside the change of the state: each done by the
- * function of include/troupe/entity.h that kinds in C call. */
+/* Effects of docs/reference/worker-protocol.md, which a worker wants beside the change of the
+ * state: each done by the function of include/troupe/entity.h that kinds in C call. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -78,8 +78,8 @@ int errands__convert(const struct entities *es, struct arena *arena, struct trou
     char what[JSON_WHY_BYTES];
     if (k == NULL) {
         snprintf(why, WORKER_WHY_BYTES,
-                 "there is no kind %.*s on this node: check that a worker defines and exports that "
-                 "class",
+                 "there is no kind %.*s on this node: export its class from a worker, or pass it "
+                 "to World",
                  kind.len < 64 ? (int)kind.len : 64, (const char *)kind.data);
         return TROUPE_EINVAL;
     }

@@ -1,6 +1,6 @@
-/* Entities whose callbacks run in a worker process (docs/workers.md). The node stores their JSON
- * state like any other state. An *errand* is one request to the worker, with the state and the next
- * calls. The worker returns one result per call.
+/* Entities whose callbacks run in a worker process (docs/reference/worker-protocol.md). The node
+ * stores their JSON state like any other state. An *errand* is one request to the worker, with the
+ * state and the next calls. The worker returns one result per call.
  *
  * Input for such an entity is queued, not run on arrival. At the end of the turn, the node
  * processes the input in the same order as for other kinds, until an item needs the worker. The
@@ -50,9 +50,9 @@ struct worker_entity {
 
     /* The running callback. */
     const struct errand_result *result; /* the worker's result; NULL: not known yet */
-    uint64_t random;                    /* the call's `random` number (docs/workers.md) */
-    int stops;                          /* TROUPE_STOP if the entity asked to stop, else 0 */
-    bool undone;                        /* see errands__apply */
+    uint64_t random; /* the call's `random` number (docs/reference/worker-protocol.md) */
+    int stops;       /* TROUPE_STOP if the entity asked to stop, else 0 */
+    bool undone;     /* see errands__apply */
 };
 
 /* Value of message.errand for a call that cannot go to a worker: its payload is not JSON. */

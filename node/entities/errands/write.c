@@ -1,4 +1,5 @@
-/* Writes one errand of the message `do` (docs/workers.md): what the worker is asked. */
+/* Writes one errand of the message `do` (docs/reference/worker-protocol.md): what the worker is
+ * asked. */
 #include "common/base/utf8.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/tables/tables_in.h"

@@ -1,7 +1,7 @@
-/* Containment (docs/operations.md): what happens to an entity whose callback has ended a node's
- * process. The store remembers that, and tells it with each load of the entity, so that no node can
- * start it unawares: the caller who tries again would have it end one node after the other. Instead
- * its calls are refused, for longer each time.
+/* Containment (docs/operations/troubleshooting.md): what happens to an entity whose callback has
+ * ended a node's process. The store remembers that, and tells it with each load of the entity, so
+ * that no node can start it unawares: the caller who tries again would have it end one node after
+ * the other. Instead its calls are refused, for longer each time.
  *
  * The store's word is asked for anew every second that there are calls, so that a release takes
  * effect whichever node it was asked of. */

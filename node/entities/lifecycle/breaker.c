@@ -1,7 +1,7 @@
-/* Escalation (docs/operations.md): when many entities of a kind crash at once, it is not they who
- * are at fault but their code, or what they all need. Then this node leaves the whole kind alone:
- * its entities are persisted and stopped, and its calls refused. After a while one call is let
- * through; if it works, all are. (Nygard, Release It!, "Circuit Breaker".)
+/* Escalation (docs/operations/troubleshooting.md): when many entities of a kind crash at once, it
+ * is not they who are at fault but their code, or what they all need. Then this node leaves the
+ * whole kind alone: its entities are persisted and stopped, and its calls refused. After a while
+ * one call is let through; if it works, all are. (Nygard, Release It!, "Circuit Breaker".)
  *
  * No such call may come: callers have given up, or the kind lives on reminders, for which a kind
  * that is held back does not wake. So a kind also opens when none of its entities has crashed for

@@ -1,7 +1,7 @@
 /* The store's answer to a save. A batch is one commit; what the store could not take, or of which
  * nobody knows whether it did, is sent again, same rows, same versions, until it is applied or
- * fenced (docs/ownership.md). A fenced partition is dropped. Rows that somebody has locked are left
- * out by the store, and wait by themselves (locked.c).
+ * fenced (docs/internals/ownership.md). A fenced partition is dropped. Rows that somebody has
+ * locked are left out by the store, and wait by themselves (locked.c).
  *
  * Where one row may be to blame, the batch is sent by halves (batch_size.c) until that row stands
  * alone; to write a row twice does no harm. What comes of it then:

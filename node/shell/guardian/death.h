@@ -1,7 +1,7 @@
 /* How a node's process has ended, and through whose fault: out of what the kernel tells, what the
- * guardian did to it, and the black box (docs/operations.md). An entity is blamed for an end
- * that its callback brought about: a fault, an abort, an exit, a callback without an end, memory
- * without a limit. It is not for what came from outside, a `kill -9`, say. */
+ * guardian did to it, and the black box (docs/operations/troubleshooting.md). An entity is blamed
+ * for an end that its callback brought about: a fault, an abort, an exit, a callback without an
+ * end, memory without a limit. It is not for what came from outside, a `kill -9`, say. */
 #ifndef TROUPE_NODE_SHELL_GUARDIAN_DEATH_H
 #define TROUPE_NODE_SHELL_GUARDIAN_DEATH_H
 

@@ -1,12 +1,12 @@
 /* The guardian: the process that is started, which runs the node proper as its child
- * (docs/ownership.md). It does little but wait, so it is there when the child dies, knows that it
- * is dead, and starts it again at once: the new run takes its name over by proof, and its
+ * (docs/internals/ownership.md). It does little but wait, so it is there when the child dies, knows
+ * that it is dead, and starts it again at once: the new run takes its name over by proof, and its
  * partitions with it, long before anybody else could tell a dead node from a slow one.
  *
  * It shares the black box with the child, and so knows in which entity's callback it died; the next
- * run writes that into the store as it registers (docs/operations.md). A callback without an
- * end is ended with the process. With `run-folder`, a guardian that is killed together with its
- * child leaves that to the next guardian (guardian_notes.h).
+ * run writes that into the store as it registers (docs/operations/troubleshooting.md). A callback
+ * without an end is ended with the process. With `run-folder`, a guardian that is killed together
+ * with its child leaves that to the next guardian (guardian_notes.h).
  *
  * The child's unsaved changes are in its trail, which the guardian has written to the store before
  * the next run registers, or the lease is marked as dead (crash_recovery.h).

@@ -1,7 +1,7 @@
-/* The watchdog's measure: for how long a callback has run (docs/operations.md). The black box
- * has no clock that runs on while one does, but its turn stands still: who looks again and again
- * adds up the time between the looks. So a callback is found to be late by one look at the most,
- * and never too early.
+/* The watchdog's measure: for how long a callback has run (docs/operations/troubleshooting.md). The
+ * black box has no clock that runs on while one does, but its turn stands still: who looks again
+ * and again adds up the time between the looks. So a callback is found to be late by one look at
+ * the most, and never too early.
  *
  * Time in which nobody looked does not count: a machine that was suspended, or so busy that this
  * process did not get to run either, is no fault of the callback. */

@@ -1,5 +1,5 @@
 /* The listener for clients: nng's REP protocol, spoken over nng streams. On the wire it is the same
- * as a REP socket, so any REQ socket can call; docs/protocol.md has the bytes.
+ * as a REP socket, so any REQ socket can call; docs/reference/wire-protocol.md has the bytes.
  *
  * Why not nng's REP socket: in 1.5.2 a client that goes away with requests under way can block
  * nng's cleaning thread for ever, and from then on every closed connection keeps its descriptor

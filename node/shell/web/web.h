@@ -1,4 +1,4 @@
-/* The web port: HTTP in, calls, streams of news and pages out (docs/http.md).
+/* The web port: HTTP in, calls, streams of news and pages out (docs/reference/http.md).
  *
  * It has a thread and a loop of its own. So a thousand browsers, a TLS handshake or a large JSON
  * text never keep the node's loop from renewing the lease. Requests go into the core as those of

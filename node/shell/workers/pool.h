@@ -1,5 +1,5 @@
-/* The driver's side of workers (docs/workers.md): their processes, and the frames between them and
- * the core. Which worker gets what is decided in node/workers.
+/* The driver's side of workers (docs/reference/worker-protocol.md): their processes, and the frames
+ * between them and the core. Which worker gets what is decided in node/workers.
  *
  * The pool has a thread and a loop of its own, as the web port has. Frames from workers go into the
  * core on this thread; frames for them come from whichever thread steps, and wait for it.

@@ -1,6 +1,6 @@
 """A node as a worker sees it, for tests: keeps states, and does what results say.
 
-It speaks docs/workers.md to a real worker process. Time passes only when a test says so.
+It speaks docs/reference/worker-protocol.md to a real worker process. Time passes only when a test says so.
 """
 
 from __future__ import annotations

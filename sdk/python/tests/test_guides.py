@@ -135,7 +135,8 @@ class Programs(unittest.TestCase):
         output = self.shell(NAMED["calls"].replace("127.0.0.1:7780", self.web))
         self.assertRegex(output, r'(?s)^(null\s*){3}\[1,2,3,4,5,6,9,.*"ann".*"bob"')
         os.kill(int((self.folder / "worker.pid").read_text()), signal.SIGKILL)
-        self.assertEqual("null\n", self.shell("""troupe call venue/opera pay '{"seat": 8}'"""))
+        pay = """troupe --timeout 50s call venue/opera pay '{"seat": 8}'"""
+        self.assertEqual("null\n", self.shell(pay))
         client = f"{sys.executable} client.py"
         self.assertEqual("17 seats are free\n", self.shell(client))
         self.assertEqual("ALREADY_EXISTS seat 9 is taken\n", self.shell(client))

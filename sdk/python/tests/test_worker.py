@@ -1,4 +1,4 @@
-"""A worker process, by the protocol of docs/workers.md."""
+"""A worker process, by the protocol of docs/reference/worker-protocol.md."""
 
 import json
 import signal

@@ -29,6 +29,7 @@ export abstract class Opaque {
     return this.toString();
   }
 
+  /** @hidden */
   protected [INSPECT](): string {
     return this.toString();
   }

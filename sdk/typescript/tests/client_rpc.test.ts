@@ -1,4 +1,4 @@
-/** The messages as docs/protocol.md shows them byte by byte, and bytes that are no messages. */
+/** The messages as docs/reference/wire-protocol.md shows them byte by byte, and bytes that are no messages. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Owners } from "../src/client/owners.ts";

@@ -1,4 +1,4 @@
-/** A node as a worker sees it, for tests: it speaks docs/workers.md to a real worker process, and keeps the states. */
+/** A node as a worker sees it, for tests: it speaks docs/reference/worker-protocol.md to a real worker process, and keeps the states. */
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";

@@ -1,4 +1,4 @@
-/** A worker process, by the protocol of docs/workers.md. */
+/** A worker process, by the protocol of docs/reference/worker-protocol.md. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,4 @@
--- The tables of docs/stores.md in the schema troupe. The steps change tables only; functions.sql has all
+-- The tables of docs/internals/storage.md in the schema troupe. The steps change tables only; functions.sql has all
 -- functions, as they are now.
 
 CREATE TABLE troupe.cluster_meta (

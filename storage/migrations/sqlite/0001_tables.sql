@@ -1,4 +1,4 @@
--- The tables of docs/stores.md. Numbers are 64-bit signed; times are milliseconds since 1970 by the
+-- The tables of docs/internals/storage.md. Numbers are 64-bit signed; times are milliseconds since 1970 by the
 -- clock of the machine. Every key begins with the cluster, so that clusters can share a file.
 
 CREATE TABLE cluster_meta (

@@ -1,7 +1,7 @@
 /* Nine attacks by who reaches the ports of the nodes, and has no key, for there is none
- * (docs/internals/security.md). Three nodes of one cluster answer calls all the time. Whatever they are told
- * in each other's names: no call fails, no counter is wrong, the nodes keep their view of members,
- * ring and owners, and their logs tell what was not believed. */
+ * (docs/internals/security.md). Three nodes of one cluster answer calls all the time. Whatever they
+ * are told in each other's names: no call fails, no counter is wrong, the nodes keep their view of
+ * members, ring and owners, and their logs tell what was not believed. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /* Clusters whose nodes reach their database through a pooler in transaction mode, as
- * docs/store-postgres.md says; and what a pooler makes of a commit whose answer it has lost: it
- * says FATAL, and means "I do not know". */
+ * docs/operations/postgresql.md says; and what a pooler makes of a commit whose answer it has lost:
+ * it says FATAL, and means "I do not know". */
 #include <libpq-fe.h>
 #include <setjmp.h>
 #include <signal.h>

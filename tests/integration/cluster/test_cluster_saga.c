@@ -1,6 +1,6 @@
 /* The example apps/examples/saga on real nodes that are killed while clients place orders: in the
  * end every order is confirmed or cancelled, goods and money fit, and no client had to see to that
- * (docs/cookbook.md). */
+ * (docs/guides/recipes.md). */
 #include <inttypes.h>
 #include <pthread.h>
 #include <setjmp.h>

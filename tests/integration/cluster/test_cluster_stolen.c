@@ -1,6 +1,7 @@
-/* A cluster with certificates, and a thief who has the key of its third node (docs/internals/security.md). He
- * reaches the ports of the nodes, and speaks to them in the names of the others. They do not
- * listen: no call fails, no counter is wrong, and all nodes keep their view. */
+/* A cluster with certificates, and a thief who has the key of its third node
+ * (docs/internals/security.md). He reaches the ports of the nodes, and speaks to them in the names
+ * of the others. They do not listen: no call fails, no counter is wrong, and all nodes keep their
+ * view. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -177,8 +177,8 @@ static void a_stranger_at_the_address_executes_nothing(void **state)
     count(&ours, 0, "incr_durable", values);
     for (unsigned k = 0; k < COUNTERS; k++)
         assert_int_equal(values[k], 2);
-    assert_true(proc_has_line(&theirs.nodes[0].proc,
-                              "rejected requests from a node of another cluster"));
+    assert_true(
+        proc_has_line(&theirs.nodes[0].proc, "rejected requests from a node of another cluster"));
     count(&theirs, 0, "read", values);
     for (unsigned k = 0; k < COUNTERS; k++)
         assert_int_equal(values[k], 0);

@@ -30,7 +30,7 @@ static bool has_old(void)
     return has;
 }
 
-/* Before the first node of a version, as docs/store-postgres.md has it. */
+/* Before the first node of a version, as docs/operations/postgresql.md has it. */
 static void migrate(const char *program)
 {
     struct proc p;

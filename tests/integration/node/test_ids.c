@@ -131,7 +131,8 @@ static void a_clock_a_day_ahead_closes_nothing_to_others(void **state)
     assert_int_equal(
         call("counter/hot", "incr", (struct id){500, drawn(now_ms() + 86400000, 1), 1}),
         TROUPE_OUT_OF_RANGE);
-    assert_non_null(strstr(text, "not executed: the request id shows that the client's clock is 86"));
+    assert_non_null(
+        strstr(text, "not executed: the request id shows that the client's clock is 86"));
     run_cli(TEST_CLI_TOMORROW);
     restart_node();
     for (uint64_t client = 1001; client <= 1010; client++)

@@ -117,8 +117,8 @@ static void messages_between_entities_have_a_limit(void **state)
 {
     (void)state;
     start_faulty("fork");
-    const char *line =
-        proc_wait_line(&node, "entities send messages faster than they are executed", PROC_TIMEOUT_MS);
+    const char *line = proc_wait_line(&node, "entities send messages faster than they are executed",
+                                      PROC_TIMEOUT_MS);
     assert_non_null(line);
     assert_non_null(strstr(line, "\"entity\":\"faulty/a\",\"to\":\"faulty\""));
     assert_stops();

@@ -14,7 +14,7 @@ endforeach()
 # What old databases become.
 troupe_script_test(old_schemas SCRIPT old_schemas.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
 
-# Backups and restores, by the commands of docs/operations.md.
+# Backups and restores, by the commands of docs/operations/backups.md.
 foreach(name test_recover test_replaced test_restore)
   troupe_test(${name} LABELS integration TIMEOUT 240 SOURCES ${name}.c LIBS test_documented)
 endforeach()

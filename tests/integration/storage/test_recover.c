@@ -1,6 +1,7 @@
-/* A backup that was made while nodes ran is restored on another machine (docs/operations.md): by
- * its leases the nodes live. `troupe-node recover` says that they do not, refuses where they do,
- * and sees to it that no epoch is handed out again that somebody has had since the backup. */
+/* A backup that was made while nodes ran is restored on another machine
+ * (docs/operations/backups.md): by its leases the nodes live. `troupe-node recover` says that they
+ * do not, refuses where they do, and sees to it that no epoch is handed out again that somebody has
+ * had since the backup. */
 #include <inttypes.h>
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,8 @@
-/* Backups of PostgreSQL that are restored while nodes run (docs/operations.md). A node that joined
- * after the backup is unknown to the restored database, and partitions have other owners there. The
- * nodes notice by themselves, go on with what they have in memory, and agree again; none of them is
- * restarted. And nodes that find their tables on another server, as after an upgrade of it. */
+/* Backups of PostgreSQL that are restored while nodes run (docs/operations/backups.md). A node that
+ * joined after the backup is unknown to the restored database, and partitions have other owners
+ * there. The nodes notice by themselves, go on with what they have in memory, and agree again; none
+ * of them is restarted. And nodes that find their tables on another server, as after an upgrade of
+ * it. */
 #include <inttypes.h>
 #include <setjmp.h>
 #include <signal.h>

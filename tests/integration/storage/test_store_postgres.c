@@ -777,7 +777,8 @@ static void a_resolver_that_fails_is_called_that(void **state)
         contract_turn(&s);
     hang_in_lookup(lease, "");
     lease->resolve.cb(&lease->resolve, UV_EBADF, NULL);
-    assert_string_equal(pg->last_error, "the database's host cannot be found: the system resolver failed");
+    assert_string_equal(pg->last_error,
+                        "the database's host cannot be found: the system resolver failed");
     contract_close(&s);
     pg_destroy(&FIXTURE, url);
 }

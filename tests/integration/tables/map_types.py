@@ -99,12 +99,12 @@ STATE = {"amount": LONG, "ref": REF, "data": "AP8=", "span": "-P1DT5.000001S", "
 
 
 def same(found, expected):
-    expect("%r, not %r" % (expected, found), found == expected)
+    expect(f"{expected!r}, not {found!r}", found == expected)
 
 
 def has(said, *parts):
     for part in parts:
-        expect("%r in:\n%s" % (part, said), part in said)
+        expect(f"{part!r} in:\n{said}", part in said)
 
 
 def draft(t, kind, *words):
@@ -224,7 +224,7 @@ def an_existing_map_never_sees_a_zone_name(t):
         ON CONFLICT (id) DO UPDATE SET at = excluded.at, note = excluded.note""")
     t.troupe("map", "use", name)
     put(t, "handmade/1", STATE)
-    same(t.sql(f"SELECT at, note FROM {t.app}handmade"), "2030-10-26 07:00:00%s|%s" % ("+00" if t.postgres else "", ZONED))
+    same(t.sql(f"SELECT at, note FROM {t.app}handmade"), "2030-10-26 07:00:00{}|{}".format("+00" if t.postgres else "", ZONED))
     t.troupe("map", "check", name)
     t.troupe("diff", "handmade")
 
@@ -298,9 +298,9 @@ def workers(t):
     os.mkdir("node_modules")
     os.symlink(package, "node_modules/troupe")
     os.symlink(ZOD, "node_modules/zod")
-    return ["--worker", "%s %s" % (sys.executable, write("worker.py", WORKER)),
-            "--worker", "%s -m troupe %s" % (sys.executable, write("loan.py", PYTHON)),
-            "--worker", "node %s/dist/worker/main.js %s" % (package, write("visit.mjs", JAVASCRIPT))]
+    return ["--worker", "{} {}".format(sys.executable, write("worker.py", WORKER)),
+            "--worker", "{} -m troupe {}".format(sys.executable, write("loan.py", PYTHON)),
+            "--worker", "node {}/dist/worker/main.js {}".format(package, write("visit.mjs", JAVASCRIPT))]
 
 
 def main():

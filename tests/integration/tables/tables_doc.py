@@ -30,12 +30,12 @@ def run(t, script):
     env = dict(t.environment(), PATH=os.pathsep.join((os.path.join(t.build, "bin"), t.bin, os.environ["PATH"])))
     done = subprocess.run(["bash", "-eo", "pipefail", "-c", script], env=env, stdin=subprocess.DEVNULL, capture_output=True,
                           text=True, timeout=2 * DEADLINE_S, check=False)
-    expect("%s\n%s%s" % (script, done.stdout, done.stderr), done.returncode == 0)
+    expect(f"{script}\n{done.stdout}{done.stderr}", done.returncode == 0)
     return done.stdout
 
 
 def rename(t, name):
-    t.troupe("call", "band/42", "rename", '{"name": "%s"}' % name)
+    t.troupe("call", "band/42", "rename", f'{{"name": "{name}"}}')
     wait("the row follows the call", lambda: t.sql("SELECT name FROM app.bands WHERE id = 42") == name)
 
 

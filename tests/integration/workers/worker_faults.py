@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Whatever a worker does wrong: no change is lost or made twice, who is to blame is told so, and others go on. These are the
-rows of the table "Failures" in docs/workers.md, each with a real worker of a real node.
+rows of the table "Failures" in docs/reference/worker-protocol.md, each with a real worker of a real node.
 
     worker_faults.py SOURCE BUILD [NAME…]
 """

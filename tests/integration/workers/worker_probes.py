@@ -48,7 +48,7 @@ class Pod:
 
 def expect(what, found, wanted):
     if found != wanted:
-        fail("%s: %s instead of %s" % (what, found, wanted))
+        fail(f"{what}: {found} instead of {wanted}")
 
 
 def hung_worker():

@@ -1,6 +1,6 @@
 /* Stories of changes that were acknowledged at level replica, in which their owner, their backup or
- * the store fails (docs/ownership.md). Nodes of a test cluster have no trail: a crash is that of a
- * machine. test_held.c has the backup's side of single messages. */
+ * the store fails (docs/internals/ownership.md). Nodes of a test cluster have no trail: a crash is
+ * that of a machine. test_held.c has the backup's side of single messages. */
 #include <stdlib.h>
 
 #include "common/base/name.h"

@@ -1,5 +1,5 @@
-/* Stories of ack level replica in which the owner lives (docs/ownership.md): pairs begin and end,
- * backups are slow, full or dead, the store is away, entities crash, move and are purged.
+/* Stories of ack level replica in which the owner lives (docs/internals/ownership.md): pairs begin
+ * and end, backups are slow, full or dead, the store is away, entities crash, move and are purged.
  * test_backup.c has those in which it dies. The nodes have no trail. Node 0
  * is the owner. */
 #include "node/runtime/runtime_impl.h"

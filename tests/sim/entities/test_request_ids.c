@@ -46,7 +46,7 @@ static struct ask *swap(const char *method, uint64_t sequence, uint64_t tokens_e
 }
 
 /* A refusal that changes nothing is not remembered, so its id may be executed yet; the handler that
- * wants it remembered makes it a change. See docs/protocol.md. */
+ * wants it remembered makes it a change. See docs/reference/wire-protocol.md. */
 static void a_refusal_is_remembered_if_it_is_a_change(void **state)
 {
     (void)state;

@@ -92,7 +92,8 @@ static void not_now_is_tried_until_it_works(void **state)
     assert_int_equal(read_diary("1").n, 0);
 }
 
-/* The receiver has ended a node, and is held back for a while (docs/operations.md). */
+/* The receiver has ended a node, and is held back for a while (docs/operations/troubleshooting.md).
+ */
 static void a_receiver_that_is_held_back_hears_of_it_later(void **state)
 {
     (void)state;

@@ -1,6 +1,6 @@
-/* Stories of a store that has failed over while the server before lives on (docs/ownership.md):
- * some of a node's requests reach the deposed one, which does what it is asked, truthfully and in
- * vain. */
+/* Stories of a store that has failed over while the server before lives on
+ * (docs/internals/ownership.md): some of a node's requests reach the deposed one, which does what
+ * it is asked, truthfully and in vain. */
 #include "tests/sim/fixtures/stories.h"
 
 enum { BAGS = 20, LEASE_OPS = 1u << STORE_REGISTER | 1u << STORE_RENEW | 1u << STORE_LEAVE };

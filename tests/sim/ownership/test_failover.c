@@ -1,7 +1,7 @@
 /* Stories of a store that fails over to a standby which lacks what was committed last, or does not
- * know who owns what, and of the order in which its nodes hear of that (docs/ownership.md,
- * "Database failover"). What is lost is in the memory of whoever committed it, and is written
- * again. */
+ * know who owns what, and of the order in which its nodes hear of that
+ * (docs/internals/ownership.md, "Database failover"). What is lost is in the memory of whoever
+ * committed it, and is written again. */
 #include "tests/sim/fixtures/stories.h"
 
 /* The store fails over to a standby that lacks the last commits. Those who made them have them in

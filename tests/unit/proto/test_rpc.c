@@ -69,7 +69,7 @@ static void assert_agree(const char *differs)
 
 /* ---- what is promised ---- */
 
-/* The bytes of docs/protocol.md. */
+/* The bytes of docs/reference/wire-protocol.md. */
 static void a_request_is_these_bytes(void **state)
 {
     (void)state;

@@ -1,7 +1,7 @@
 /**
  * A worker that does nothing but answer: the limit for kinds in TypeScript.
  *
- * It speaks the protocol of docs/workers.md with the `JSON` of Node.js and no package, and answers each call with the state
+ * It speaks the protocol of docs/reference/worker-protocol.md with the `JSON` of Node.js and no package, and answers each call with the state
  * as it was. New entities get the states that those of kinds.mjs begin with, so that both carry the same bytes.
  */
 import { connect } from "node:net";

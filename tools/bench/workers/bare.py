@@ -1,6 +1,6 @@
 """A worker that does nothing but answer: the limit for kinds in Python.
 
-It speaks the protocol of docs/workers.md with the `json` of Python and no package, and answers each call with the state as it
+It speaks the protocol of docs/reference/worker-protocol.md with the `json` of Python and no package, and answers each call with the state as it
 was. New entities get the states that those of kinds.py begin with, so that both carry the same bytes.
 """
 import json

@@ -1,5 +1,5 @@
 /* The file of calls that clients make of an author's kinds: troupe-sim and troupe-chaos --calls
- * FILE. docs/testing-kinds.md describes it. A line is a template of calls:
+ * FILE. docs/reference/c-testing.md describes it. A line is a template of calls:
  *
  *     # how often   entity            method          request             how safe the answer is
  *     10            counter/{1..50}   incr            {"by": {1..9}}      durable */

@@ -1,6 +1,7 @@
 /* troupe-chaos-clients: clients that call a cluster while it suffers, and hold what they were
- * answered against what it may have done. The runner (docs/chaos.md) starts it inside of the
- * network under test and reads JSON lines from its standard output; on its standard input it says
+ * answered against what it may have done. The runner (docs/internals/chaos.md) starts it inside of
+ * the network under test and reads JSON lines from its standard output; on its standard input it
+ * says
  *
  *     mark ID    something has just begun or ended: tell when every pulse has been served again
  *     rest       the faults are over: finish, look at everything once more, and end

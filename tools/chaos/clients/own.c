@@ -1,6 +1,6 @@
 /* An author's own kinds: clients make the calls of a file (call_file.h), and in the end the
  * plug-in's own `troupe_check` looks at all calls, and at what the cluster has kept of their
- * entities. Both are the same as for the simulator; docs/testing-kinds.md describes them.
+ * entities. Both are the same as for the simulator; docs/reference/c-testing.md describes them.
  *
  * Without a troupe_check it is only checked that all entities can be read in the end. */
 #include "tools/chaos/clients/own.h"

@@ -13,7 +13,7 @@
 
 enum { VALUE_BYTES = 1024 };
 
-/* The names are the node's (docs/configuration.md). */
+/* The names are the node's (docs/reference/settings.md). */
 static struct setting {
     const char *variable, *key;
     char value[VALUE_BYTES];

@@ -91,7 +91,7 @@ static bool parse(struct troupe_bytes text, struct purge_record *r, char why[CSV
         else
             ok = csv_refuse(why,
                             "line %" PRIu64 ": %.200s. Expected a line like "
-                                            "{\"kind\":\"user\",\"id\":\"7\",\"everywhere\":true}",
+                            "{\"kind\":\"user\",\"id\":\"7\",\"everywhere\":true}",
                             number, inner);
     }
     import_seen_close(&seen);

@@ -1,5 +1,5 @@
 /* Shows the log of a node to the author of its kinds: what the code prints and logs, tracebacks,
- * and whatever is wrong. All else is left out. docs/messages.md has the messages. */
+ * and whatever is wrong. All else is left out. docs/reference/log-messages.md has the messages. */
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>

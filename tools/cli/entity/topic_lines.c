@@ -51,7 +51,10 @@ int topic_check(const char *command, const char *topic)
     if (name_check_topic(name, &why) != 0)
         return usage_error(command, "\"%.300s\": %s", topic, why);
     if (!name_split_topic(name, &kind, &id) && name_parse(name, &kind, &id, &why) == 0)
-        fprintf(stderr, "troupe %s: the topic of the entity %s is %.*s:%.*s\n", command, topic,
-                (int)kind.len, (const char *)kind.data, (int)id.len, (const char *)id.data);
+        fprintf(stderr,
+                "troupe %s: warning: using the topic as given; the topic of the entity %s is "
+                "%.*s:%.*s\n",
+                command, topic, (int)kind.len, (const char *)kind.data, (int)id.len,
+                (const char *)id.data);
     return OPTIONS_GO_ON;
 }

@@ -28,7 +28,7 @@ class Command:
     before: list = field(default_factory=list)  # the lines before the options …
     after: list = field(default_factory=list)  # … and after them
     options: list = field(default_factory=list)
-    group: str = ""  # its heading in `troupe --help`
+    group: str = ""  # the heading in `troupe --help`
 
     def words(self):
         """What its first argument may be, if that is one of a few words: `ca` and so on of `troupe cert`."""

@@ -1,6 +1,6 @@
-/* What a failover of the store may lose, and what not (docs/ownership.md, "Database
- * failover"). The standby is an older copy: commits, claims, moves, evictions and registrations since
- * then are gone, and the judge's books go back with them.
+/* Checks the losses of a database failover (docs/internals/ownership.md, "Database
+ * failover"). The standby is an older copy: commits, claims, moves, evictions and registrations
+ * since then are gone, and the judge's books go back with them.
  *
  * Of each entity that clients use, the judge knows which run has the last commit in memory. A row
  * that goes back has a guard if that run lives, owned the partition until then, and owns it still,

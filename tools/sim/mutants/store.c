@@ -1,4 +1,5 @@
-/* Stores that lack a safety check. See mutants.h; what each check is for, docs/ownership.md. */
+/* Stores that lack a safety check. See mutants.h; what each check is for,
+ * docs/internals/ownership.md. */
 #include <stdlib.h>
 #include <string.h>
 

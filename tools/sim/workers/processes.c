@@ -500,7 +500,8 @@ static bool mentions(struct troupe_bytes text, const char *words)
     return text.len > 0 && memmem(text.data, text.len, words, strlen(words)) != NULL;
 }
 
-/* Returns whether docs/workers.md promises this error for one of the injected faults. */
+/* Returns whether docs/reference/worker-protocol.md promises this error for one of the injected
+ * faults. */
 static bool is_workers_fault(const struct rpc_result *r)
 {
     static const char *const causes[] = {SCRIPT_FAILURE, "no_such_kind", "an invalid result",

@@ -1,4 +1,5 @@
-/* The scripted worker's side of docs/workers.md: it runs the calls of an errand, as an SDK does.
+/* The scripted worker's side of docs/reference/worker-protocol.md: it runs the calls of an errand,
+ * as an SDK does.
  *
  * The workloads use C structs as payloads and states, and workers take JSON. So a payload travels
  * as a JSON string of hexadecimal digits, and a state as {"bytes": such a string}.

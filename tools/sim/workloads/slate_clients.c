@@ -150,7 +150,7 @@ static void done(struct slate_client *s, const struct rpc_result *result)
     apply(s);
     w->stats.scribbled++;
     w->stats.wiped += s->method == SLATE_WIPE;
-    /* Where a name may be robbed, two answer for a while (docs/ownership.md). */
+    /* Where a name may be robbed, two answer for a while (docs/internals/ownership.md). */
     bool may_be_old = s->method == SLATE_READ && w->wrong_proofs;
     if (result->status == TROUPE_OK && !may_be_old && !is_unknown(s))
         compare(s, result->payload);

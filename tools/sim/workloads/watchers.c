@@ -347,7 +347,7 @@ void watchers_open(struct world *w)
 {
     w->watchers = calloc(1, sizeof *w->watchers);
     INVARIANT(w->watchers != NULL);
-    /* Where a name may be robbed, two answer for a while (docs/ownership.md). */
+    /* Where a name may be robbed, two answer for a while (docs/internals/ownership.md). */
     for (uint32_t i = 0; i < POSTS_N && group_is_on(w, GROUP_TOPICS) && !w->wrong_proofs; i++) {
         struct post *p = &w->watchers->posts[i];
         p->w = w;

@@ -33,7 +33,7 @@ class Caller:
 
 
 def caller_in(call: list[Any], calls: list[list[Any]]) -> Caller:
-    """Return the caller of one of an errand's calls, which are as docs/workers.md has them."""
+    """Return the caller of one of an errand's calls, which are as docs/reference/worker-protocol.md has them."""
     told: Any = call[6] if len(call) > 6 else None
     if told is None:
         return Caller()

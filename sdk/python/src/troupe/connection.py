@@ -1,4 +1,4 @@
-"""The connection to the node: frames of JSON, as docs/workers.md describes them."""
+"""The connection to the node: frames of JSON, as docs/reference/worker-protocol.md describes them."""
 
 from __future__ import annotations
 

@@ -215,7 +215,7 @@ class Kind:
         return self._own[name]
 
     def find(self, call: list[Any]) -> tuple[Method | None, Any]:
-        """Return the method and the request for a call, which is as docs/workers.md has it."""
+        """Return the method and the request for a call, which is as docs/reference/worker-protocol.md has it."""
         reason, name, request = call[0], call[1], call[2]
         if reason == "call":
             return self.methods.get(name), request

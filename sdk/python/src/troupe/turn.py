@@ -98,7 +98,7 @@ class Turn:
     )
 
     def __init__(self, kind: Kind, errand: list[Any], ask: Ask) -> None:
-        """Begin an errand, which is a list as docs/workers.md describes it."""
+        """Begin an errand, which is a list as docs/reference/worker-protocol.md describes it."""
         self.kind = kind
         self.errand: int = errand[0]
         self.ask = ask

@@ -5,7 +5,7 @@
  * own, so that none waits for the answer to another; beyond that they share requests, which is much cheaper for nodes.
  *
  * Until its deadline a call is repeated when its answer is lost, or when it is UNAVAILABLE, ABORTED or UNKNOWN. Its
- * request id sees to it that it is executed once (docs/client.md, "Retries").
+ * request id ensures that it is executed once (docs/reference/c-client.md, "Retries").
  *
  * A call that is refused for its token is repeated once, if there is another one. Calls wait while a token is fetched.
  *

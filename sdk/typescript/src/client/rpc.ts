@@ -1,6 +1,6 @@
 /**
  * The messages between a client and a node: those of `proto/rpc.proto`, and of `proto/status.proto` what a client has
- * to know of a node. docs/protocol.md tells how they travel.
+ * to know of a node. docs/reference/wire-protocol.md tells how they travel.
  */
 import { Malformed, NOTHING, Reader, Writer } from "./wire.ts";
 

@@ -1,4 +1,4 @@
-/** The frames of docs/workers.md, as far as their size and place in a list matter. */
+/** The frames of docs/reference/worker-protocol.md, as far as their size and place in a list matter. */
 import { toWellFormed } from "../unicode.ts";
 
 export const FRAME_MAX = 16 << 20;
@@ -32,7 +32,7 @@ export function isTooLarge(text: string): boolean {
   return text.length > SURELY_FITS && Buffer.byteLength(text) > FRAME_MAX - 1000;
 }
 
-/** A caller as docs/workers.md has him. */
+/** A caller in the format of docs/reference/worker-protocol.md. */
 export interface CallerFrame {
   name: string;
   proof: string;
@@ -41,7 +41,7 @@ export interface CallerFrame {
   on_behalf?: boolean;
 }
 
-/** A call as docs/workers.md has it: type, name, request, time, random number, and more. */
+/** A call as docs/reference/worker-protocol.md has it: type, name, request, time, random number, and more. */
 export type CallFrame = [
   type: string,
   name: string,
@@ -52,7 +52,7 @@ export type CallFrame = [
   caller?: CallerFrame | number, // a number: that of the errand's call at this place
 ];
 
-/** An errand as docs/workers.md has it. */
+/** An errand as docs/reference/worker-protocol.md has it. */
 export type ErrandFrame = [
   number: number,
   kind: string,

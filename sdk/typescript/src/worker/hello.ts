@@ -1,4 +1,4 @@
-/** Describes kinds for a node, as docs/workers.md has `hello`. */
+/** Describes kinds for a node, as docs/reference/worker-protocol.md has `hello`. */
 import type { StandardSchema } from "../schemas.ts";
 import type { Hook, Kind, Method } from "./kind.ts";
 import { jsonSchemaLike, jsonSchemaOf, withExample } from "./jsonschema.ts";

@@ -11,7 +11,7 @@ add_test(NAME headers_c11 COMMAND ${CMAKE_C_COMPILER} -std=c11 ${headers_check})
 add_test(NAME headers_cpp17 COMMAND ${TROUPE_CXX} -x c++ -std=c++17 ${headers_check})
 set_tests_properties(headers_c11 headers_cpp17 PROPERTIES LABELS unit TIMEOUT 60)
 
-# docs/kinds.md and docs/testing-kinds.md are true: their commands work.
+# docs/guides/c-plugins.md and docs/reference/c-testing.md are true: their commands work.
 troupe_script_test(kinds_doc TIMEOUT 180 SCRIPT kinds_doc.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR} ${sanitizer_option})
 
 # What `troupe new-kind` writes passes its test, here too.

@@ -1,4 +1,4 @@
-/* The example of docs/kinds.md, tested as docs/testing-kinds.md says. */
+/* The example of docs/guides/c-plugins.md, tested as docs/reference/c-testing.md says. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -96,7 +96,7 @@ struct troupe_kind_options {
     uint32_t max_restarts;
     uint32_t restart_window_ms;
     /* 0 = 600,000 (10 min): how long request ids are remembered. It is shorter for entities with
-     * very many clients; docs/kinds.md tells when. */
+     * very many clients; docs/guides/c-plugins.md tells when. */
     uint32_t request_window_ms;
 };
 
@@ -132,7 +132,7 @@ struct troupe_kind {
     /* About how many bytes of heap the state uses. NULL: the size of the saved state counts. */
     size_t (*memory)(const void *state);
 
-    /* ---- from here on since interface 2; docs/kinds.md, "A state that changes" ---- */
+    /* ---- from here on since interface 2; docs/guides/c-plugins.md, "A state that changes" ---- */
 
     /* The version of what `save` writes. Raise it when an older program would misread the state, or
      * would drop fields that it does not know. The version is kept with each state; a node neither
@@ -150,7 +150,8 @@ struct troupe_kind {
                    struct troupe_buffer *out);
     uint32_t save_as_oldest;
 
-    /* ---- from here on since interface 3; docs/operations.md, "Kinds that crash in numbers" ----
+    /* ---- from here on since interface 3; docs/operations/troubleshooting.md, "Kinds that crash in
+     * numbers" ----
      */
 
     /* What the node does when breaker_entities (0 = 16) different entities of the kind, and 1 % of

@@ -206,7 +206,7 @@ static void a_reply_of_another_type_is_told(void **state)
                    "executed, but the reply of 3 bytes is not a valid sample.Leaf");
     troupe_client_call(f->client, "venue", "42", "book", NULL, &sample2__old__descriptor, &a);
     expect_failure(&a, TROUPE_INTERNAL,
-                   "is not a valid sample2.Old"); /* it lacks what is required */
+                   "is not a valid sample2.Old"); /* a required field is missing */
 }
 
 static void what_cannot_be_sent_is_explained(void **state)

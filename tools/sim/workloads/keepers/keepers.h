@@ -1,7 +1,7 @@
-/* The keeper as one more fact with two writers (docs/tables.md). Shelves (shelf.h) have a map. An
- * old application writes their rows, in transactions that stay open for a while; clients call them;
- * an operator takes them and gives them back at random, and uses the map anew, with and without
- * `changes: take`; the tables refuse a shelf's rows now and then.
+/* The keeper as one more fact with two writers (docs/guides/sql-tables.md). Shelves (shelf.h) have
+ * a map. An old application writes their rows, in transactions that stay open for a while; clients
+ * call them; an operator takes them and gives them back at random, and uses the map anew, with and
+ * without `changes: take`; the tables refuse a shelf's rows now and then.
  *
  * A shelf's *truth* is its saved state while Troupe keeps it, and else its rows. Checked with every
  * commit and answer:

@@ -68,7 +68,7 @@ static void wait_for(struct asker *a, uint64_t ms)
 /* ---- answers ---- */
 
 /* Returns whether answers are of the present: where a name may be robbed, two answer for a while
- * (docs/ownership.md). */
+ * (docs/internals/ownership.md). */
 static bool is_reliable(const struct asker *a)
 {
     return !a->now.record->shaken && !a->w->wrong_proofs;

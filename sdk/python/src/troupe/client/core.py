@@ -5,7 +5,7 @@ call has one of its own, so that none waits for the answer to another; beyond th
 requests, which is much cheaper for nodes.
 
 Until its deadline a call is repeated when its answer is lost, or when it is UNAVAILABLE, ABORTED or
-UNKNOWN. Its request id sees to it that it is executed once (``docs/client.md``, "Retries"). One that
+UNKNOWN. Its request id ensures that it is executed once (``docs/reference/c-client.md``, "Retries"). One that
 is refused for its token is repeated once, if there is another. Calls wait while a token is fetched.
 """
 

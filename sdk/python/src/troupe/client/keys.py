@@ -1,7 +1,7 @@
 """Reads the keys: files for TLS, by which client and nodes know each other, and a token.
 
 Either the cluster's CA with the client's certificate and key, or the cluster's secret, which is a
-pre-shared key of TLS 1.3 (``docs/security.md``). Files that have changed are read again before the
+pre-shared key of TLS 1.3 (``docs/operations/security.md``). Files that have changed are read again before the
 next connection is made; while new ones are bad, the last good ones count. A file with a token is
 also looked at each second in which calls are made.
 """

@@ -1,6 +1,6 @@
 """One connection to a node: the greeting, and then frames with ids both ways.
 
-The framing is SP's, as nng's REQ sockets speak it (``docs/protocol.md``, "Transport"). Requests go
+The framing is SP's, as nng's REQ sockets speak it (``docs/reference/wire-protocol.md``, "Transport"). Requests go
 out in one piece when ``flush`` is called, so that many share a system call.
 """
 

@@ -1,6 +1,6 @@
 """The messages between a client and a node, written and read by hand.
 
-They are those of ``proto/rpc.proto`` and ``proto/topic.proto``; ``docs/protocol.md`` tells how they
+They are those of ``proto/rpc.proto`` and ``proto/topic.proto``; ``docs/reference/wire-protocol.md`` tells how they
 travel. A client needs so few fields of them that a protobuf library would be more than the rest of
 it. Unknown fields are skipped, as nodes of a later version may have more.
 """

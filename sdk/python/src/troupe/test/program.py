@@ -1,6 +1,6 @@
 """The program ``troupe-world``: where it is, and the line to it.
 
-A test and its world speak in turn, in frames as docs/testing-kinds.md describes them. To the worker
+A test and its world speak in turn, in frames as docs/reference/c-testing.md describes them. To the worker
 of this package the line is a connection to a node; what the world has to say to the test is kept
 back for it.
 """
