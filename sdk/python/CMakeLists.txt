@@ -6,7 +6,7 @@ install(DIRECTORY src/troupe DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe/python 
   PATTERN __pycache__ EXCLUDE)
 
 # The tests, a program for each file. tools/dev/check-python has the type checkers.
-file(GLOB tests CONFIGURE_DEPENDS tests/test_*.py tests/values/test_*.py)
+file(GLOB tests CONFIGURE_DEPENDS tests/test_*.py tests/*/test_*.py)
 foreach(test ${tests})
   cmake_path(GET test STEM module)
   cmake_path(GET test PARENT_PATH folder)

@@ -19,7 +19,7 @@ from client_mock import Asked, MockNode, Told
 
 from troupe.client import AsyncClient, Client, Unanswered
 
-SOURCE = Path(__file__).parent.parent / "src"
+SOURCE = Path(__file__).parents[2] / "src"
 NO_WORD_OF_FORKS = ("-W", "ignore:This process:DeprecationWarning")
 
 
