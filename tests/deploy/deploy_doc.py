@@ -113,7 +113,7 @@ def script(database):
         *certificates()])
     for host in HOSTS:
         text = text.replace(host + ":7700", free_address())
-    return text.replace("db.example", "localhost:%d" % database.port)
+    return text.replace("db.example", f"localhost:{database.port}")
 
 
 def main():
