@@ -19,7 +19,11 @@ class Checks(unittest.TestCase):
             self.write(f"tools/dev/{name}", (ROOT / "tools/dev" / name).read_text())
         self.write("old.c", 'char *a = "mend it";\n')
         self.write(f"{DOCS}/guides/a.md", "# A page\n```sh\n# A comment\n```\n")
+        self.write("split.c", 'char *a = "start "\n  "again";\n')
         self.git("init")
+        self.commit()
+
+    def commit(self):
         self.git("add", ".")
         self.git("-c", "user.name=t", "-c", "user.email=t@localhost", "commit", "-m", "t")
 
@@ -49,6 +53,7 @@ class Checks(unittest.TestCase):
             ("old.c", 'char *a = "mend it";\nint anew; /* "mend it" */\n', ""),
             ("b.c", 'char q = \'"\';\nchar *b = "gone for "\n  "good";\n', 'b.c:2: "for good"'),
             ("b.c", 'char *b = "a b\\nanew";\n', 'b.c:1: "anew"'),
+            ("split.c", 'char *a = "start "\n  "anew";\n', 'split.c:2: "anew"'),
             ("b.py", "raise Error('JSON is wanted')\n", 'b.py:1: "is wanted"'),
             ("b.tsx", "<p>Start anew</p>\n", 'b.tsx:1: "anew"'),
             ("README.md", "word " * 900, ""),
@@ -56,9 +61,16 @@ class Checks(unittest.TestCase):
             (f"{DOCS}/operations/b.md", "word " * 42_000, "the budget is 42000"),
         ])
 
+    def test_prose_of_unchanged_pages(self):
+        self.write("old.md", "Start anew")
+        self.commit()
+        self.check([self.root / "tools/dev/check-prose", "HEAD"], [("b.md", "Text", 'old.md:1: "anew"')])
+
     def test_links(self):
         self.check([ROOT / "tests/tools/links.py", self.root], [
             (f"{DOCS}/b.md", "[a](guides/a.md#a-page)", ""),
+            (f"{DOCS}/b.md", "# The `a_b` & c\n[a](#the-a_b--c)", ""),
+            (f"{DOCS}/b.md", "[a](#gone)", "b.md: #gone"),
             (f"{DOCS}/b.md", "[a](a.md)", "b.md: a.md"),
             (f"{DOCS}/b.md", "[a](guides/a.md#a-comment)", "#a-comment"),
             ("b.c", f'puts("see {DOCS}/guides/a.md#a-page.");', ""),

@@ -32,7 +32,7 @@ UNITS = {
 }
 QUANTITY = re.compile(r"(\d[\d,_]*)(?: << (\d+))? ?(?:([KMG]iB|min|[smh])\b)?")
 DEFINITIONS = [
-    re.compile(r"\b(\w+) = (?:or_default\(c->\w+, )?(\d[\d_]*(?: << \d+)?)"),
+    re.compile(r"\b(\w+) =\s+(?:or_default\(c->\w+, )?(\d[\d_]*(?: << \d+)?)"),
     re.compile(r'\{"([a-z-]+)", CONFIG_\w+, AT\([\w.]+\),\s+"(\d\w*)"'),
 ]
 
@@ -51,6 +51,9 @@ ROWS = {
     "Methods per kind": "METHODS_MAX",
     "Queued calls per entity": "mailbox_max",
     "Deferred replies per entity": "DEFERRED_MAX",
+    "Idle time before unloading": "node/kinds:idle_timeout_ms",
+    "Time before a `soon` change is saved": "node/kinds:persist_interval_ms",
+    "Restarts before quarantine": "node/kinds:max_restarts node/kinds:restart_window_ms",
     "Default deadline": "RPC_TIMEOUT_MS_DEFAULT",
     "Longest deadline": "RPC_TIMEOUT_MS_MAX",
     "RPC request or reply": "RPC_FRAME_BYTES_MAX",
@@ -71,6 +74,7 @@ ROWS = {
     "Queued messages per kind and node": "LETTERS_BYTES_MAX",
     "Reminders per entity": "REMINDERS_MAX",
     "Reminder payload": "PLAN_PAYLOAD_BYTES_MAX",
+    "Shortest reminder period": "PLAN_PERIOD_MS_MIN",
     "Missed periods replayed with catch-up `each`": "PLAN_TURNS_MAX",
     "Handler failures per `send` or reminder": "PLAN_ATTEMPTS_MAX",
     "Backoff between attempts": "PLAN_PAUSE_MS_MAX",
@@ -80,6 +84,7 @@ ROWS = {
     "View": "TROUPE_VIEW_BYTES_MAX",
     "Buffer per topic": "TOPIC_EVENTS_MAX TOPIC_RING_BYTES",
     "Buffered events per node": "TOPICS_RING_BYTES_MAX",
+    "Cached views per node": "TOPICS_VIEW_BYTES_MAX",
     "Subscriptions per entity": "TROUPE_SUBSCRIPTIONS_MAX",
     "Watched topics per node": "node/topics:TOPICS_MAX",
     "Topics per RPC poll": "POLL_TOPICS_MAX",

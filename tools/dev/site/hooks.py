@@ -67,12 +67,27 @@ def with_tabs(text: str) -> str:
     return "".join(parts)
 
 
+def with_plain_pipes(text: str) -> str:
+    """Unescape pipes in the code of table cells. MkDocs would show the backslash."""
+
+    def unescape(row: re.Match[str]) -> str:
+        return re.sub(r"`[^`]+`", lambda code: code[0].replace(r"\|", "|"), row[0])
+
+    parts = FENCE.split(text)
+    parts[::2] = [re.sub(r"(?m)^\|.*", unescape, part) for part in parts[::2]]
+    return "".join(parts)
+
+
+def converted(text: str, page: Path, linked: list[Path]) -> str:
+    """Return a page as MkDocs needs it, and append its link targets to `linked`."""
+    return with_tabs(with_plain_pipes(with_site_links(text, page, linked)))
+
+
 def outside_file(path: Path, config: MkDocsConfig, linked: list[Path]) -> File:
     """Return the site's copy of a file outside docs/."""
     content: str | bytes = path.read_bytes()
     if path.suffix == ".md":
-        text = with_site_links(path.read_text("utf-8"), path, linked)
-        content = NOT_SEARCHED + with_tabs(text)
+        content = NOT_SEARCHED + converted(path.read_text("utf-8"), path, linked)
     elif path.suffix not in PICTURES:
         code = f"````{path.suffix[1:]}\n{path.read_text('utf-8')}\n````"
         content = f"{NOT_SEARCHED}# `{path.relative_to(ROOT)}`\n\n{code}\n"
@@ -84,8 +99,8 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
     """Convert all pages, and add the files that they link to."""
     linked: list[Path] = []
     for page in files.documentation_pages():
-        text = with_site_links(page.content_string, DOCS / page.src_uri, linked)
-        page.content_string = with_tabs(text)
+        path = DOCS / page.src_uri
+        page.content_string = converted(page.content_string, path, linked)
     while linked:
         path = linked.pop()
         if uri_of(path) not in files.src_uris:
