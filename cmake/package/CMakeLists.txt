@@ -8,7 +8,7 @@ set(TROUPE_INCLUDE_DIR ${CMAKE_INSTALL_INCLUDEDIR})
 configure_package_config_file(TroupeConfig.cmake.in ${CMAKE_CURRENT_BINARY_DIR}/TroupeConfig.cmake
   INSTALL_DESTINATION ${package_dir} PATH_VARS TROUPE_INCLUDE_DIR)
 write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/TroupeConfigVersion.cmake
-  COMPATIBILITY SameMinorVersion)
+  COMPATIBILITY AnyNewerVersion)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/TroupeConfig.cmake TroupeAddKind.cmake
   ${CMAKE_CURRENT_BINARY_DIR}/TroupeConfigVersion.cmake
   DESTINATION ${package_dir} COMPONENT dev)
