@@ -126,7 +126,7 @@ class Manual(unittest.TestCase):
         self.assertEqual({"lines": ["first"], "waiting": []}, self.client.get(f"page/{self.id()}"))
         with self.assertRaises(NotFound):
             self.client.get(Page, "nobody")
-        with self.assertRaisesRegex(TypeError, r'which Page\? Write get\(Page, "…"\)'):
+        with self.assertRaisesRegex(TypeError, r'missing id for Page: use get\(Page, "…"\)'):
             self.client.get(Page)  # type: ignore[call-overload]  # pyright: ignore
 
         async def look() -> None:

@@ -8,7 +8,7 @@ use_directory_urls: false
 theme:
   name: material
   font: false # no requests to other hosts
-  features: [content.code.copy, content.tabs.link, navigation.footer, navigation.tabs, search.highlight]
+  features: [content.code.copy, content.tabs.link, navigation.footer, navigation.indexes, navigation.tabs, search.highlight]
   palette:
     - { media: "(prefers-color-scheme: light)", scheme: default }
     - { media: "(prefers-color-scheme: dark)", scheme: slate }

@@ -25,7 +25,7 @@ TYPESCRIPT = [
 # These sections of TypeDoc only repeat the signature above them.
 REPEATED = re.compile(
     r"^#+ (?:(?:Type )?Parameters\n\n(?!.*Description)(?:\|.*\n)+"
-    r"|(?:Returns|Overrides|Inherited from|Implementation of)\n\n.+\n)(?:\n(?=[#*])|\Z)",
+    r"|(?:Returns|Overrides|Inherited from|Implementation of)\n\n(?:.+\n)+)(?:\n(?=[#*])|\Z)",
     re.MULTILINE,
 )
 C_HEADERS = ("entity", "caller", "client", "test", "check")
