@@ -202,7 +202,7 @@ test(
   "an_entity_is_found_and_stopped_by_keyboard",
   look("#/entity", async (page) => {
     await page.getByLabel("Kind").selectOption("venue");
-    await page.getByLabel("Id").fill("café 7/8");
+    await page.getByRole("textbox", { name: "Id", exact: true }).fill("café 7/8");
     await page.keyboard.press("Enter");
     await page.getByText('"Café 7/8"').waitFor();
     await picture(page, "dashboard-entity");
