@@ -280,8 +280,8 @@ def csv_cells_are_converted(t):
     for i, (field, cell, expected) in enumerate(cells):
         t.troupe("import", "sheet", write("sheet.csv", f"id,{field}\n{i},{cell}\n"))
         same(t.get(f"sheet/{i}")[field], expected)
-    for field, cell, why in (("span", "1 mon 2 days", "has months"), ("span", "90", "is not a duration"), ("amount", "NaN", "is no number"),
-                             ("span", "0:00:00.1234567", "is not a duration"), ("amount", "1.23E+15", "digits are lost")):
+    for field, cell, why in (("span", "1 mon 2 days", "has months"), ("span", "90", "is not a duration"), ("amount", "NaN", "is not a number"),
+                             ("span", "0:00:00.1234567", "is not a duration"), ("amount", "1.23E+15", "rounded by a spreadsheet")):
         has(t.troupe("import", "sheet", write("sheet.csv", f"id,{field}\nx,{cell}\n"), codes=(1, 2)), why)
 
 

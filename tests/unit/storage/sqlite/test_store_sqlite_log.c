@@ -128,7 +128,7 @@ static void what_was_acknowledged_gets_into_the_file(void **state)
             fail_msg("%s", q.r.errmsg);
         contract_free(&q);
         assert_int_equal(version_in_file(bed->url), version);
-        save_in_the_end(&s, epoch, version + 1, "log");
+        save_in_the_end(&s, epoch, version + 1, "WAL");
         assert_int_equal(access(log_path, F_OK), 0);
         assert_int_equal(access(memory_path, F_OK), 0);
     }
@@ -167,7 +167,7 @@ static void a_commit_into_a_deleted_log_is_acknowledged_from_the_file(void **sta
     contract_free(&q);
     assert_int_equal(access(log_path, F_OK), -1);
     assert_int_equal(version_in_file(bed->url), 2);
-    save_in_the_end(&s, epoch, 3, "log");
+    save_in_the_end(&s, epoch, 3, "WAL");
     contract_close(&s);
 }
 
@@ -231,7 +231,7 @@ static void nobody_begins_a_new_log_while_another_has_the_old_one(void **state)
     close(in);
     assert_int_equal(waitpid(pid, &status, 0), pid);
     assert_true(WIFEXITED(status) && WEXITSTATUS(status) == 0);
-    save_in_the_end(&s, epoch, 2, "log");
+    save_in_the_end(&s, epoch, 2, "WAL");
     contract_close(&s);
     assert_int_equal(version_in_file(bed->url), 2);
 }
