@@ -42,6 +42,8 @@ set_tests_properties(test_cluster test_cluster_contain test_cluster_crash test_c
 set_tests_properties(chaos_cuts chaos_matrix chaos_planted chaos_workers fuzz image kubernetes_pods
   kubernetes_versions old_releases packages test_cluster_sim_soak
   PROPERTIES PROCESSORS ${half_of_the_slots} COST 1000)
+# `troupe dev` prefers port 7700, so one test could reach the node of another.
+set_property(TEST dev dev_typescript test_web_dev APPEND PROPERTY RESOURCE_LOCK default_port)
 set_tests_properties(static_analysis PROPERTIES COST 2000) # at the lowest priority, so it takes only idle time
 set_tests_properties(all_places migrating patroni test_cluster_sim test_store_postgres test_web_bundles
   test_web_client test_web_dashboard test_web_dashboard_signed test_web_dev test_web_extremes test_web_gigbook
