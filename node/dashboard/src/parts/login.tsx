@@ -62,8 +62,7 @@ export function NotAllowed({ why }: { why: string }) {
       <p>The node reports: {why.replace(/^not executed: /, "")}.</p>
       <p>
         The dashboard needs the role <code>observe</code> or <code>operate</code>. An operator can grant it with{" "}
-        <code>bind observe YOU</code> in the node’s access list; for a JWT, with{" "}
-        <code>bind observe jwt:YOU</code>.
+        <code>bind observe YOU</code> in the node’s access list; for a JWT, with <code>bind observe jwt:YOU</code>.
       </p>
       <div class="row">
         <button type="button" class="primary" onClick={() => signIn.needed("")}>

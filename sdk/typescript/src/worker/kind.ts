@@ -195,7 +195,7 @@ export class Kind {
     if (checked !== undefined && "issues" in checked && checked.issues !== undefined) {
       throw new TypeError(
         `${this.cls.name} published an event that does not match its \`events\` schema: ` +
-          `${issuesText(checked.issues)}`,
+          issuesText(checked.issues),
       );
     }
   }
