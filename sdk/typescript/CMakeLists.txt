@@ -19,3 +19,8 @@ foreach(test ${tests})
     ENVIRONMENT_MODIFICATION PATH=path_list_prepend:${CMAKE_BINARY_DIR}/bin)
 endforeach()
 set_tests_properties(typescript_worker PROPERTIES COST 100) # see cmake/TroupeTestTiers.cmake
+
+# Not every user may create namespaces, so this test is not in the default tier.
+add_test(NAME typescript_pid1 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tests/run
+  ${CMAKE_CURRENT_SOURCE_DIR}/tests/watchdog/pid1.test.ts)
+set_tests_properties(typescript_pid1 PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)

@@ -1,21 +1,14 @@
 /** The worker ends its own process when a handler is stuck past its timeout, and only then. */
 import assert from "node:assert/strict";
-import { execFileSync, spawn, spawnSync } from "node:child_process";
-import { join } from "node:path";
+import { spawn } from "node:child_process";
+import { createRequire } from "node:module";
 import { describe, test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { until } from "./children.ts";
-import { kinds, Node } from "./node.ts";
-
-const MAIN = fileURLToPath(new URL("../dist/worker/main.js", import.meta.url));
-const AS_PID_1 = ["unshare", "--user", "--map-root-user", "--pid", "--fork", "--kill-child"];
-const namespaces = {
-  skip: spawnSync(AS_PID_1[0]!, [...AS_PID_1.slice(1), "true"]).status !== 0 && "no PID namespaces",
-};
+import { start, withWorker } from "./watchdog/worker.ts";
 
 /** A debugger that stays at the first breakpoint for longer than the watchdog allows, and then resumes. */
 const DEBUGGER = `
-  const socket = new WebSocket(process.argv[1]);
+  const socket = new (require(process.argv[2]))(process.argv[1]);
   const send = (id, method) => socket.send(JSON.stringify({ id, method }));
   socket.onopen = () => send(1, "Debugger.enable");
   socket.onmessage = ({ data }) => {
@@ -24,29 +17,6 @@ const DEBUGGER = `
     if (method === "Debugger.paused") setTimeout(() => (console.log("resuming"), send(2, "Debugger.resume")), 4000);
     if (method === "Debugger.resumed") process.exit();
   };`;
-
-/** Runs a test against a worker that `command` starts. */
-async function withWorker(command: string[], run: (node: Node) => Promise<void>): Promise<void> {
-  const node = new Node();
-  await node.listen();
-  const env = { ...process.env, TROUPE_WORKER_SOCKET: node.address, FIFO: join(node.folder, "fifo") };
-  execFileSync("mkfifo", [env.FIFO]);
-  const words = [...command, MAIN, kinds("blocking.ts")];
-  node.process = spawn("sh", ["-c", 'ulimit -c 0; exec "$@"', "sh", ...words], { env });
-  node.process.stderr!.on("data", (data) => (node.printed += String(data)));
-  try {
-    await node.accept();
-    await run(node);
-  } finally {
-    node.process.stdin!.destroy();
-    node.process.kill("SIGKILL");
-    await node.close();
-  }
-}
-
-function start(node: Node, method: string): void {
-  node.send({ do: [node.errand(1, "blocker/a", node.request(method))] });
-}
 
 describe("the watchdog", { concurrency: true }, () => {
   for (const method of ["read_fifo", "run_child", "wait"]) {
@@ -57,16 +27,6 @@ describe("the watchdog", { concurrency: true }, () => {
         const said = () => node.printed + node.logs.join();
         await until(() => /blocked in native code for more than 0.1 s|Blocker.wait does not return/.test(said()), said);
       }));
-  }
-
-  for (const method of ["read_fifo", "loop"]) {
-    test(`ends a worker that is PID 1 and stuck in ${method}`, namespaces, () =>
-      withWorker([...AS_PID_1, process.execPath], async (node) => {
-        start(node, method);
-        assert.notEqual(await node.exit(), 0);
-        await until(() => node.printed.includes("a handler does not return"), "the reason");
-      }),
-    );
   }
 
   for (const method of ["sleep", "sleep_later"]) {
@@ -84,8 +44,8 @@ describe("the watchdog", { concurrency: true }, () => {
     withWorker([process.execPath, "--inspect=127.0.0.1:0"], async (node) => {
       const address = () => /ws:\S+/.exec(node.printed)?.[0];
       await until(address, "the inspector's address");
-      const flags = "WebSocket" in globalThis ? [] : ["--experimental-websocket"];
-      const client = spawn(process.execPath, [...flags, "-e", DEBUGGER, address()!]);
+      const ws = createRequire(import.meta.url).resolve("ws"); // Node.js 18 has no WebSocket
+      const client = spawn(process.execPath, ["-e", DEBUGGER, address()!, ws]);
       let said = "";
       client.stdout.on("data", (data) => (said += String(data)));
       try {

@@ -194,8 +194,7 @@ export class Kind {
     const checked = this.events?.["~standard"].validate(event);
     if (checked !== undefined && "issues" in checked && checked.issues !== undefined) {
       throw new TypeError(
-        `${this.cls.name} published an event that does not match its \`events\` schema: ` +
-          issuesText(checked.issues),
+        `${this.cls.name} published an event that does not match its \`events\` schema: ` + issuesText(checked.issues),
       );
     }
   }
