@@ -92,13 +92,23 @@ static int greet(int fd)
     return fd;
 }
 
+/* Counts the replies that have arrived, without reading them. */
+static unsigned replies_waiting(int fd)
+{
+    static uint8_t bytes[64 << 10];
+    ssize_t len = recv(fd, bytes, sizeof bytes, MSG_PEEK | MSG_DONTWAIT);
+    unsigned n = 0;
+    for (ssize_t at = 0; at + 8 <= len; n++)
+        at += 8 + (bytes[at + 6] << 8 | bytes[at + 7]); /* the low bytes of the frame's length */
+    return n;
+}
+
 /* Both come from one address, as from behind a NAT. The good one has all his answers while the bad
  * one still waits for the next. */
 static void one_bad_client_harms_no_other(void **state)
 {
     (void)state;
     static const struct kinds none = {.n = 0};
-    static uint8_t replies[64 << 10];
     struct auth *auth;
     char path[] = "/tmp/troupe-patience-XXXXXX", errmsg[AUTH_ERRMSG_BYTES], text[256] = "";
     static const char rules[] = "allow some blob echo\nbind some @anybody\n";
@@ -117,8 +127,7 @@ static void one_bad_client_harms_no_other(void **state)
         shell_send(bad, ++n, "make", "x", 1);
     for (uint32_t i = 1; i <= THROTTLE_BURST; i++)
         assert_int_equal(ask(good, i, "echo", text), TROUPE_OK);
-    assert_true(recv(bad, replies, sizeof replies, MSG_PEEK | MSG_DONTWAIT) <
-                (ssize_t)(THROTTLE_BURST * strlen("rejected too often")));
+    assert_in_range(replies_waiting(bad), 0, THROTTLE_BURST / 2);
     close(bad);
     close(good);
     shell_stop(&node);
