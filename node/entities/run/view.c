@@ -103,6 +103,14 @@ void view__aborted(const struct entity *e, const struct message *m)
 void view__answer(struct entities *es, const struct entity *e, struct message *m)
 {
     const struct letter *view = e->extra == NULL ? NULL : e->extra->view;
+    /* A worker's first view passes the gate, and waits there if the entity arrived with a commit
+     * pending. NOT_FOUND would tell watchers that there is no view. */
+    if (view == NULL && e->extra != NULL && e->extra->gated_view != NULL &&
+        es->kinds->all[e->kind].worker != NULL) {
+        message_refuse(es->calls, m, TROUPE_UNAVAILABLE,
+                       "not executed: the entity's view is waiting for a commit; try again");
+        return;
+    }
     if (view == NULL) {
         message_refuse(
             es->calls, m, TROUPE_NOT_FOUND,
