@@ -53,7 +53,7 @@ export class Statics {
 function sizeOf(value: unknown): number | undefined {
   if (Array.isArray(value)) return value.length;
   if (value instanceof Map || value instanceof Set) return value.size;
-  // These cannot grow, so they never count as empty.
+  // Dates and typed arrays cannot grow, so they never count as empty.
   if (value instanceof Date || (ArrayBuffer.isView(value) && value.byteLength <= BYTES_MAX)) return 1;
   if (typeof value !== "object" || value === null || "~standard" in value) return undefined;
   const prototype: unknown = Object.getPrototypeOf(value);
