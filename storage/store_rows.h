@@ -43,8 +43,9 @@ struct store_row {
     /* SAVE only: a hint that the store already has a row for the entity, which allows a cheaper
      * write. A wrong hint costs only time. */
     bool stored;
+    bool gap; /* output of SAVE: the row was not written; see store_entries.h */
     struct troupe_bytes state;
-    struct troupe_bytes dedup; /* the state's version, and the remembered request ids and replies */
+    struct troupe_bytes dedup; /* state version, collections, request ids: common/base/section.h */
     /* Reminders, sends and receipts; opaque to the store, except for conflicts.h. A save by a
      * program that predates plans leaves the row's plans and its wake row unchanged. */
     struct troupe_bytes plans;
@@ -164,6 +165,7 @@ struct store_save {
     /* out */
     size_t applied;  /* rows written */
     size_t locked_n; /* rows with locked_by */
+    size_t gaps_n;   /* rows with `gap`; they count as neither applied nor skipped */
     /* Rows not written because the store has a newer (epoch, version). To identify them, the caller
      * saves subsets again, which is idempotent. */
     size_t skipped;
@@ -204,6 +206,7 @@ struct store_purge {
     bool deleted;           /* the removed row was a tombstone */
     struct store_wake wake; /* the removed wake row; due_ms 0: none */
     bool blamed;            /* the entity had a blame */
+    uint32_t collections_n; /* collections dropped */
 };
 
 /* SWEEP: removes those of the given rows that LIST with `deleted` and the same older_ms would still

@@ -26,6 +26,9 @@ const struct built_in built_ins[BUILT_IN_END - BUILT_IN_FIRST] = {
                         .flags = BUILT_IN_NODES_ONLY | BUILT_IN_OVERTAKES | BUILT_IN_IDEMPOTENT |
                                  BUILT_IN_BEFORE_START},
     ROW(METHOD_OUTPUT) = {.name = "$output", .flags = BUILT_IN_READS | BUILT_IN_OVERTAKES},
+    ROW(METHOD_ENTRIES) = {.name = "$entries",
+                           .flags = BUILT_IN_OPERATES | BUILT_IN_IDEMPOTENT | BUILT_IN_VISITS,
+                           .operators_do = "list the entries of"},
 };
 
 int built_in_named(struct troupe_bytes name)

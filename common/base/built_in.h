@@ -21,10 +21,11 @@ enum built_in_method {
     METHOD_LATER, /* a node asks for a deferred reply */
     METHOD_GET,
     METHOD_KEEPER,
-    METHOD_TASK,   /* a node reports on an attempt of a task */
-    METHOD_OUTPUT, /* reads the output of running tasks */
+    METHOD_TASK,    /* a node reports on an attempt of a task */
+    METHOD_OUTPUT,  /* reads the output of running tasks */
+    METHOD_ENTRIES, /* lists collections and reads their entries */
 };
-enum { BUILT_IN_FIRST = METHOD_IMPORT, BUILT_IN_END = METHOD_OUTPUT + 1 };
+enum { BUILT_IN_FIRST = METHOD_IMPORT, BUILT_IN_END = METHOD_ENTRIES + 1 };
 
 enum built_in_flag {
     /* Only reads: the ACL's @read and HTTP GET allow it, and it is not audited. */

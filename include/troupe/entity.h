@@ -54,7 +54,7 @@ extern "C" {
 
 /* The interface version of this header. Nodes also load plugins built for versions back to
  * TROUPE_ENTITY_ABI_OLDEST, and do not read fields added since. */
-enum { TROUPE_ENTITY_ABI = 7, TROUPE_ENTITY_ABI_OLDEST = 1 };
+enum { TROUPE_ENTITY_ABI = 8, TROUPE_ENTITY_ABI_OLDEST = 1 };
 
 struct troupe_ctx; /* the current call; valid until the callback returns */
 
@@ -121,6 +121,16 @@ enum troupe_info_type {
     /* The users who watch the entity have changed: watchers, watchers_n, partial. Only for kinds
        that set `wants_watchers`. Since interface 7. */
     TROUPE_INFO_WATCHERS,
+    /* The result of troupe_entries_read or troupe_entry_get: tag, name, status, entries, entries_n,
+     * truncated. Unless the status is OK, payload is the error message. Since interface 8. */
+    TROUPE_INFO_ENTRIES,
+};
+
+/* An entry of a table or log. Since interface 8. */
+struct troupe_entry {
+    struct troupe_bytes key, value;
+    uint64_t seq;     /* the sequence number in a log; 0 in a table */
+    uint32_t version; /* troupe_state_version when the value was written */
 };
 
 struct troupe_info {
@@ -153,6 +163,12 @@ struct troupe_info {
     const char *const *watchers;
     size_t watchers_n;
     bool partial;
+
+    /* ---- since interface 8 ---- */
+
+    const struct troupe_entry *entries; /* for TROUPE_INFO_ENTRIES, in the order requested */
+    size_t entries_n;
+    bool truncated; /* the read ended early, because the next value would exceed 4 MiB in total */
 };
 
 #define TROUPE_MISSED_SOME UINT64_MAX
@@ -203,6 +219,13 @@ struct troupe_kind_options {
 enum troupe_escalate {
     TROUPE_ESCALATE_KIND = 0, /* reject the kind's calls until one succeeds */
     TROUPE_ESCALATE_NODE = 1, /* save everything and exit with code 70 */
+};
+
+/* A table or log that each entity of a kind has. Since interface 8. */
+struct troupe_collection {
+    const char *name; /* 1 to 63 bytes of UTF-8 */
+    bool is_log;
+    const ProtobufCMessageDescriptor *value; /* the type of the values; NULL: opaque bytes */
 };
 
 struct troupe_kind {
@@ -277,6 +300,11 @@ struct troupe_kind {
     /* ---- since interface 7 ---- */
 
     bool wants_watchers; /* `info` receives TROUPE_INFO_WATCHERS */
+
+    /* ---- since interface 8 ---- */
+
+    const struct troupe_collection *collections; /* at most 16 */
+    size_t collections_n;
 };
 
 struct troupe_plugin {
@@ -599,6 +627,66 @@ TROUPE_API void troupe_task_cancel(struct troupe_ctx *ctx, const char *task, con
  * the task did not succeed or its result does not fit the type. */
 TROUPE_API void *troupe_task_result(struct troupe_ctx *ctx, const struct troupe_info *info,
                                     const ProtobufCMessageDescriptor *descriptor);
+
+/* ---- tables and logs (since interface 8; docs/guides/collections.md) ---- */
+
+/* A collection's entries are saved atomically with the state, but need not fit in memory. A table's
+ * keys are up to 512 bytes of UTF-8, ordered bytewise. A log's keys are sequence numbers from 1.
+ *
+ * A callback that writes is treated as returning at least TROUPE_DIRTY. The exception is one that
+ * uses troupe_fail and returns TROUPE_UNCHANGED: its writes are discarded. Only `info` and methods
+ * without TROUPE_METHOD_READ may write.
+ *
+ * Errors of writes, which change nothing: TROUPE_EINVAL (undeclared name, invalid key, a value of
+ * another type, not allowed in this callback), TROUPE_ELIMIT (key over 512 bytes, value over 1 MiB,
+ * or 8 MiB of unsaved changes), TROUPE_EVERSION (a node of the cluster lacks collections),
+ * TROUPE_ENOMEM. */
+
+/* Sets the entry with this key to a copy of the value. */
+TROUPE_RESULT TROUPE_API int troupe_entry_put(struct troupe_ctx *ctx, const char *name,
+                                              struct troupe_bytes key, struct troupe_bytes value);
+/* Like troupe_entry_put, with a protobuf message. */
+TROUPE_RESULT TROUPE_API int troupe_entry_put_message(struct troupe_ctx *ctx, const char *name,
+                                                      struct troupe_bytes key,
+                                                      const ProtobufCMessage *message);
+/* Appends a copy of the value to a log. Sets *seq to its sequence number, unless seq is NULL. */
+TROUPE_RESULT TROUPE_API int troupe_entry_append(struct troupe_ctx *ctx, const char *name,
+                                                 struct troupe_bytes value, uint64_t *seq);
+/* Like troupe_entry_append, with a protobuf message. */
+TROUPE_RESULT TROUPE_API int troupe_entry_append_message(struct troupe_ctx *ctx, const char *name,
+                                                         const ProtobufCMessage *message,
+                                                         uint64_t *seq);
+/* Deletes the entry with this key, if it exists. */
+TROUPE_RESULT TROUPE_API int troupe_entry_delete(struct troupe_ctx *ctx, const char *name,
+                                                 struct troupe_bytes key);
+/* Deletes a log's entries with sequence numbers below `before`. */
+TROUPE_RESULT TROUPE_API int troupe_entries_trim(struct troupe_ctx *ctx, const char *name,
+                                                 uint64_t before);
+/* Deletes all entries. A log keeps counting. Also removes a collection that is no longer declared.
+ */
+TROUPE_RESULT TROUPE_API int troupe_entries_clear(struct troupe_ctx *ctx, const char *name);
+/* Returns the sequence number that the log's next entry will get. */
+TROUPE_API uint64_t troupe_entries_next(const struct troupe_ctx *ctx, const char *name);
+/* Returns the key of a log's entry, valid until the callback returns. */
+TROUPE_API struct troupe_bytes troupe_seq_key(struct troupe_ctx *ctx, uint64_t seq);
+
+struct troupe_range {
+    struct troupe_bytes after, before; /* exclusive bounds; NULL data: no bound */
+    uint32_t limit;                    /* 1 to 1,000 entries */
+    bool reverse;                      /* begin with the last key */
+};
+
+/* Reads a range, and delivers it to `info` as TROUPE_INFO_ENTRIES with this tag. Other callbacks
+ * may run first; the result includes their writes. The status is UNAVAILABLE if the store is needed
+ * and does not answer. The result is dropped if this entity stops or crashes first.
+ *
+ * Errors: TROUPE_EINVAL (undeclared name, invalid bound, not allowed in this callback),
+ * TROUPE_ELIMIT (limit over 1,000, or 65,536 reads in progress on the node), TROUPE_ENOMEM. */
+TROUPE_RESULT TROUPE_API int troupe_entries_read(struct troupe_ctx *ctx, const char *name,
+                                                 const struct troupe_range *range, uint64_t tag);
+/* Like troupe_entries_read, for one key. The result has one entry or none. */
+TROUPE_RESULT TROUPE_API int troupe_entry_get(struct troupe_ctx *ctx, const char *name,
+                                              struct troupe_bytes key, uint64_t tag);
 
 /* ---- environment ---- */
 

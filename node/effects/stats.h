@@ -11,6 +11,15 @@
 #include "node/effects/outside.h"
 #include "node/effects/self.h"
 
+/* Figures on collections. */
+struct entry_figures {
+    uint64_t bytes;              /* of recent changes in memory */
+    uint64_t changes;            /* saved */
+    uint64_t reads, store_reads; /* reads started; ranges requested from the store */
+    uint64_t gaps;               /* saves that found changes missing in the store */
+    uint64_t reaped;             /* dropped or trimmed entries that this node has deleted */
+};
+
 struct runtime_stats {
     enum runtime_phase phase;
     uint64_t generation;
@@ -36,6 +45,8 @@ struct runtime_stats {
     bool waits_for_name; /* an earlier run has it, and may live */
     bool drain_asked;
     uint64_t store_redials; /* effects.redial, so far */
+
+    struct entry_figures entries;
 
     uint64_t requests;         /* batches of calls */
     uint64_t keys_evicted;     /* idempotency keys dropped before their window had passed */

@@ -336,6 +336,8 @@ struct entities {
     struct tasks *tasks; /* see tasks/tasks.h */
     bool uses_tasks;     /* until this is set, the runtime skips tasks in each collect */
 
+    struct entries *entries; /* see persist/entries.h; NULL until collections are used */
+
     struct load_batch *loads; /* array of loads_in_flight_max batches */
     uint32_t loads_came_n;    /* batches with `came` set */
     uint64_t load_retry_ns;   /* after a failure, no load is sent before this time */

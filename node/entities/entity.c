@@ -29,6 +29,7 @@
 #include "node/entities/copies/trail.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/entities_impl.h"
+#include "node/entities/persist/entries.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/tables_in.h"
 
@@ -106,6 +107,7 @@ void entity__forget_state(struct entities *es, struct entity *e, enum troupe_sto
     timers__forget(es, e);
     deferred__forget(es, e);
     planning__forget(es, e);
+    entries__forget(es, e);
     wheel_cancel(&es->fx->wheel, &e->wake);
     entity__dequeue(e);
 }

@@ -80,6 +80,7 @@ struct outcall {
     uint64_t call_id, tag, made_ns;
     uint16_t method;
     uint8_t kind, id_len; /* the callee */
+    bool reads;           /* a read of entries; `id` is the collection's name, with its NUL */
     uint16_t behalf_len;  /* length of the on-behalf-of identity, which follows the id */
     uint8_t id[];
 };
@@ -112,8 +113,9 @@ struct entity_extra {
     uint64_t quarantined_until_ns;
     /* The entity's highest version before a purge: see persist/versions.c. */
     uint64_t purged_version;
-    struct blame *blame;       /* set if quarantined for killing a node's process */
-    struct planning *planning; /* reminders and durable sends: see plans/planning.h */
+    struct blame *blame;            /* set if quarantined for killing a node's process */
+    struct planning *planning;      /* reminders and durable sends: see plans/planning.h */
+    struct entity_entries *entries; /* collections: see persist/entries.h */
     /* Why the entity's rows in the application's tables yield no state. Heap-allocated, or NULL. */
     char *rows_error;
     char *rows_warning;          /* see tables/rows_warning.h; heap-allocated, or NULL */

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "node/entities/deferred/deferred.h"
+#include "node/entities/persist/entries.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/rows_warning.h"
 #include "node/entities/tables/tables_in.h"
@@ -58,8 +59,10 @@ Troupe__Peer__Entity *image_capture(struct entities *es, struct arena *a, struct
     dedup_follow_clock(e->dedup, &time);
     out->wall_ms = e->dedup == NULL ? 0 : time.now_ms;
     struct troupe_bytes sealed =
-        state_version__seal(a, errands__state_version(es, e), dedup_write(e->dedup, a));
-    if (sealed.data == NULL && sealed.len > 0)
+        entries__seal(e, a, errands__state_version(es, e), dedup_write(e->dedup, a), true);
+    bool fits_frame =
+        state.len + sealed.len <= (size_t)STORE_STATE_BYTES_MAX + DEDUP_BLOCK_BYTES_MAX;
+    if ((sealed.data == NULL && sealed.len > 0) || !fits_frame)
         return NULL;
     out->dedup = pack_binary(sealed);
     struct troupe_bytes plans =

@@ -4,6 +4,7 @@
 #include "node/entities/copies/trail.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/errands/errand.h"
+#include "node/entities/persist/entries.h"
 
 /* Entities that were set aside while the partition was in doubt go on. */
 void partition_resume(struct entities *es, uint32_t pid)
@@ -134,8 +135,11 @@ uint64_t partition_bytes(const struct entities *es, uint32_t pid)
 {
     const struct table *t = &es->partitions[pid];
     uint64_t bytes = 0;
-    for (uint32_t i = 0; i < table_slots(t); i++)
-        bytes += t->slots[i] == NULL ? 0 : t->slots[i]->bytes;
+    for (uint32_t i = 0; i < table_slots(t); i++) {
+        const struct entity *e = t->slots[i];
+        if (e != NULL)
+            bytes += e->bytes + (entity__entries(e) == NULL ? 0 : entity__entries(e)->counted);
+    }
     return bytes;
 }
 

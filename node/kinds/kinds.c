@@ -1,6 +1,7 @@
 /* The kinds of this node, with their options filled in, by name and by number. */
 #include <stdio.h>
 
+#include "common/base/section.h"
 #include "node/kinds/kinds_impl.h"
 #include "proto/borrowed.h"
 
@@ -75,6 +76,23 @@ static const char *check_method(const struct troupe_kind *def, size_t i)
     return NULL;
 }
 
+static const char *check_collections(const struct troupe_kind *def)
+{
+    if (def->collections_n > COLLECTIONS_MAX)
+        return "a kind can have 16 collections at most";
+    if (def->collections_n > 0 && def->collections == NULL)
+        return "collections_n is set, but collections is NULL";
+    for (size_t i = 0; i < def->collections_n; i++) {
+        if (!collection_name_is_valid(troupe_bytes_of(def->collections[i].name)))
+            return "the name of a collection must have 1 to 63 bytes of UTF-8";
+        for (size_t k = 0; k < i; k++) {
+            if (strcmp(def->collections[k].name, def->collections[i].name) == 0)
+                return "two collections have the same name";
+        }
+    }
+    return NULL;
+}
+
 int kinds__check(const struct troupe_kind *def, char *errmsg, size_t bytes)
 {
     const char *name = def->name == NULL ? "" : def->name, *why = NULL;
@@ -86,6 +104,8 @@ int kinds__check(const struct troupe_kind *def, char *errmsg, size_t bytes)
         why = check_callbacks(def);
     if (why == NULL)
         why = check_versions(def);
+    if (why == NULL)
+        why = check_collections(def);
     if (why != NULL) {
         snprintf(errmsg, bytes, "kind '%.63s': %s", name, why);
         return TROUPE_EINVAL;

@@ -196,9 +196,18 @@ const char *kinds_why(const struct kinds *kinds);
  * partitions runs it. why: what to do about it. */
 bool kinds_refuses(const struct kinds *kinds, struct troupe_bytes name, char why[KINDS_WHY_BYTES]);
 
-/* Returns whether rows may contain tasks and calendar schedules, which nodes before 0.4 cannot
- * load. If so, adds "$tasks" to the open kinds, after which such nodes take no partitions. */
-bool kinds_use_tasks(struct kinds *kinds);
+/* Parts of a row that older nodes cannot load. A node that knows one also knows those before it. */
+enum row_feature {
+    FEATURE_TASKS,   /* "$tasks": tasks and calendar schedules */
+    FEATURE_ENTRIES, /* "$entries": collections */
+    ROW_FEATURES_N,
+};
+
+/* Returns whether rows may contain the feature, because all nodes know it. If so, adds its name to
+ * the open kinds, after which older nodes take no partitions. */
+bool kinds_use_feature(struct kinds *kinds, enum row_feature feature);
+/* Returns whether the cluster has begun to use the feature. */
+bool kinds_have_feature(const struct kinds *kinds, enum row_feature feature);
 
 /* ---- who has a kind ---- */
 
@@ -231,10 +240,10 @@ struct kinds_row {
     const char *kinds; /* a list; NULL: the row does not tell */
     struct interface interface;
     uint64_t generation, renew_seq;
-    bool silent;      /* renews, and still does not tell: an older program */
-    bool takes_some;  /* takes partitions without having all kinds, as 0.2.0 does not */
-    bool knows_maps;  /* else it takes no partitions while one is in use */
-    bool knows_tasks; /* else it takes no partitions once "$tasks" is open */
+    bool silent;       /* renews, and still does not tell: an older program */
+    bool takes_some;   /* takes partitions without having all kinds, as 0.2.0 does not */
+    bool knows_maps;   /* else it takes no partitions while one is in use */
+    unsigned features; /* bits of enum row_feature that the node knows */
     bool draining;
 };
 
@@ -251,11 +260,12 @@ struct kinds_open {
     uint32_t arena;         /* which of them is the last one's */
     char was[STORE_KINDS_BYTES_MAX + 1], is[STORE_KINDS_BYTES_MAX + 1]; /* the change under way */
     char maps[STORE_KINDS_BYTES_MAX + 1];                               /* the maps in `open` */
-    bool known;                  /* a renewal has told what is open */
-    bool told, telling;          /* `mine` is in our row; it is on its way there */
-    uint64_t read_ns;            /* when the rows were read last */
-    bool wanted;                 /* calls wait for the rows to be read again */
-    bool has_tasks, wants_tasks; /* "$tasks" is open; this node is to open it */
+    bool known;               /* a renewal has told what is open */
+    bool told, telling;       /* `mine` is in our row; it is on its way there */
+    uint64_t read_ns;         /* when the rows were read last */
+    bool wanted;              /* calls wait for the rows to be read again */
+    unsigned features;        /* bits of enum row_feature that are open */
+    unsigned wanted_features; /* those that this node is to open */
     bool lacks;
     bool untold;                             /* another active node has not told yet */
     char refused[STORE_KINDS_BYTES_MAX + 1]; /* kinds of which the log has told so */

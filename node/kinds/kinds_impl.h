@@ -35,10 +35,18 @@ void mixed__review(struct kinds *kinds);
 #define KINDS_TAKES_SOME "+"
 /* The same entry of a program that also knows maps. */
 #define KINDS_KNOWS_MAPS KINDS_TAKES_SOME "maps"
-/* The same entry of a program that also knows tasks. */
-#define KINDS_KNOWS_TASKS KINDS_KNOWS_MAPS "+tasks"
-/* The entry of the open kinds which says that tasks are in use. */
-#define KINDS_TASKS "$tasks"
+/* The same entry of this program: each row feature follows, in order, with '+' for its '$'. */
+#define KINDS_KNOWS_ALL KINDS_KNOWS_MAPS "+tasks+entries"
+
+/* Returns the entry of the open kinds which says that the feature is in use. */
+static inline struct troupe_bytes kinds__feature_name(unsigned feature)
+{
+    static const char *const names[ROW_FEATURES_N] = {"$tasks", "$entries"};
+    return troupe_bytes_of(names[feature]);
+}
+
+/* Returns the bits of enum row_feature that a node with this list knows. The list may be NULL. */
+unsigned kinds__known_features(const char *list);
 
 /* Reads as kinds_next does, maps included. */
 bool kinds__next_entry(const char **list, struct troupe_bytes *name, uint32_t *version);

@@ -51,7 +51,7 @@ static bool outdoes(const struct kinds *kinds, const struct kinds_row *r)
     struct troupe_bytes name;
     uint32_t version, is;
     int has_more = 0, writes_more = 0;
-    if ((kinds->maps_n > 0 && !r->knows_maps) || (kinds->opened.has_tasks && !r->knows_tasks))
+    if ((kinds->maps_n > 0 && !r->knows_maps) || (kinds->opened.features & ~r->features) != 0)
         return false;
     while (kinds_next(&list, &name, &version)) {
         const struct kind *k = kinds__served(kinds, name);

@@ -82,6 +82,7 @@ bool kinds_method_types(const struct kinds *kinds, struct troupe_bytes kind,
     case METHOD_OUTPUT:
         *request = *response = &json_type_any.type;
         break;
+    case METHOD_ENTRIES:
     case METHOD_LATER:
     case METHOD_TASK:
         break;

@@ -12,7 +12,7 @@ enum { FRESH_MS = 100 }; /* so long the rows are not read again because of a cal
 static void write_mine(struct kinds *kinds)
 {
     struct kinds_open *o = &kinds->opened;
-    snprintf(o->mine, sizeof o->mine, "%" PRIu64 ";" KINDS_KNOWS_TASKS, kinds->self->generation);
+    snprintf(o->mine, sizeof o->mine, "%" PRIu64 ";" KINDS_KNOWS_ALL, kinds->self->generation);
     for (size_t i = 0; i < kinds->n; i++) {
         if (kinds->all[i].served)
             kinds__add(o->mine, kinds->all[i].name, kinds->all[i].def->state_version);
@@ -79,8 +79,10 @@ static void propose(struct kinds *kinds, char is[STORE_KINDS_BYTES_MAX + 1])
         k->opening =
             covered == KINDS_UNTOLD || (covered == KINDS_ALL && kinds__add(is, k->name, all));
     }
-    if (o->wants_tasks)
-        kinds__add(is, troupe_bytes_of(KINDS_TASKS), 0);
+    for (unsigned f = 0; f < ROW_FEATURES_N; f++) {
+        if ((o->wanted_features >> f & 1) != 0)
+            kinds__add(is, kinds__feature_name(f), 0);
+    }
 }
 
 static void set(struct kinds *kinds)
@@ -100,19 +102,24 @@ static void set(struct kinds *kinds)
     slot_submit(kinds->fx, &kinds->set, STORE_KINDS);
 }
 
-bool kinds_use_tasks(struct kinds *kinds)
+bool kinds_have_feature(const struct kinds *kinds, enum row_feature feature)
+{
+    return ((kinds->opened.features | kinds->opened.wanted_features) >> feature & 1) != 0;
+}
+
+bool kinds_use_feature(struct kinds *kinds, enum row_feature feature)
 {
     struct kinds_open *o = &kinds->opened;
-    if (o->has_tasks || o->wants_tasks)
+    if (kinds_have_feature(kinds, feature))
         return true;
     for (size_t i = 0; i < o->rows_n; i++) {
         const struct kinds_row *r = &o->rows[i];
-        if (r->silent || (r->kinds != NULL && !r->knows_tasks))
+        if (r->silent || (r->kinds != NULL && (r->features >> feature & 1) == 0))
             return false;
     }
     /* The caller need not wait for the store: an old node that joins meanwhile can neither load nor
      * overwrite such a row. */
-    o->wants_tasks = true;
+    o->wanted_features |= 1U << feature;
     set(kinds);
     return true;
 }
@@ -168,8 +175,10 @@ static void tell_closed(struct kinds *kinds)
 
 static void review(struct kinds *kinds)
 {
-    kinds->opened.has_tasks = kinds_have_opened(kinds, troupe_bytes_of(KINDS_TASKS));
-    kinds->opened.wants_tasks &= !kinds->opened.has_tasks;
+    kinds->opened.features = 0;
+    for (unsigned f = 0; f < ROW_FEATURES_N; f++)
+        kinds->opened.features |= kinds_have_opened(kinds, kinds__feature_name(f)) ? 1U << f : 0;
+    kinds->opened.wanted_features &= ~kinds->opened.features;
     if (kinds__learn_maps(kinds))
         tell_anew(kinds);
     mixed__review(kinds);

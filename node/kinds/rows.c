@@ -51,8 +51,7 @@ bool kinds__take_rows(struct kinds_open *o, const struct store_node *others, siz
             .takes_some = kinds != NULL && kinds[0] == KINDS_TAKES_SOME[0],
             .knows_maps =
                 kinds != NULL && strncmp(kinds, KINDS_KNOWS_MAPS, strlen(KINDS_KNOWS_MAPS)) == 0,
-            .knows_tasks =
-                kinds != NULL && strncmp(kinds, KINDS_KNOWS_TASKS, strlen(KINDS_KNOWS_TASKS)) == 0,
+            .features = kinds__known_features(kinds),
             .draining = row->draining,
         };
         if (rows[i].name == NULL || (kinds != NULL && rows[i].kinds == NULL))

@@ -12,6 +12,7 @@
 #define TROUPE_NODE_RESCUE_H
 
 #include "common/base/record.h"
+#include "common/base/section.h"
 #include "storage/store.h"
 
 /* Returns the row that a record stands for, which points into the record's bytes. */
@@ -26,7 +27,8 @@ static inline struct store_row rescue_row(const struct record *r)
         .dedup = r->dedup,
         .plans = r->plans,
         .wake = {.changed = r->wake.changed,
-                 .due_ms = r->wake.due_ms,
+                 /* The next owner has to apply the changes of collections at once. */
+                 .due_ms = envelope_has_section(r->dedup) ? 1 : r->wake.due_ms,
                  .reminders_n = r->wake.reminders_n,
                  .sends_n = r->wake.sends_n,
                  .parked_n = r->wake.parked_n},

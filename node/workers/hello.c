@@ -205,6 +205,29 @@ static struct troupe_kind_options read_options(struct reader *r, const json_t *f
     };
 }
 
+static int read_collections(struct reader *r, const json_t *from, struct troupe_kind *kind)
+{
+    const json_t *all = json_object_get(from, "collections");
+    size_t n = json_array_size(all);
+    if (all != NULL && !json_is_array(all))
+        return fail(r, "collections", "expected a list of objects");
+    struct troupe_collection *collections = arena_calloc(r->arena, n, sizeof *collections);
+    if (collections == NULL)
+        return fail_memory(r);
+    for (size_t i = 0; i < n && r->rc == 0; i++) {
+        const json_t *one = json_array_get(all, i);
+        const char *form = text(r, one, "type", "");
+        collections[i] = (struct troupe_collection){.name = text(r, one, "name", ""),
+                                                    .is_log = strcmp(form, "log") == 0,
+                                                    .value = type(r, one, "value")};
+        if (!collections[i].is_log && strcmp(form, "table") != 0)
+            return fail(r, "collections", "expected the type \"table\" or \"log\"");
+    }
+    kind->collections = collections;
+    kind->collections_n = n;
+    return r->rc;
+}
+
 static int read_kind(struct reader *r, const json_t *from, const struct troupe_kind *callbacks,
                      struct worker_kind *k)
 {
@@ -228,7 +251,7 @@ static int read_kind(struct reader *r, const json_t *from, const struct troupe_k
     };
     k->handles = read_handles(r, from);
     k->kind.wants_watchers = (k->handles & (1U << WORKER_WATCHERS)) != 0;
-    return read_methods(r, from, k);
+    return read_collections(r, from, &k->kind) != 0 ? r->rc : read_methods(r, from, k);
 }
 
 uint64_t worker_hash(uint64_t hash, struct troupe_bytes more)
@@ -243,6 +266,10 @@ static uint64_t shape_of(const struct worker_kind *k)
     uint64_t kind = worker_hash((uint64_t)k->kind.state_version << 32 | k->handles,
                                 troupe_bytes_of(k->kind.name));
     uint64_t sum = kind;
+    for (size_t i = 0; i < k->kind.collections_n; i++) {
+        const struct troupe_collection *c = &k->kind.collections[i];
+        sum += worker_hash(~kind + c->is_log, troupe_bytes_of(c->name));
+    }
     for (size_t i = 0; i < k->kind.methods_n; i++) {
         const struct troupe_method *m = &k->kind.methods[i];
         uint64_t method = worker_hash(kind + m->flags, troupe_bytes_of(m->name));

@@ -233,7 +233,8 @@ static bool read_log(struct workers *ws, struct worker *w, struct troupe_bytes t
 }
 
 /* Questions: [[number, errand, …], …]. */
-static bool read_calls(struct workers *ws, struct worker *w, struct troupe_bytes text)
+static bool read_calls(struct workers *ws, struct worker *w, struct troupe_bytes text,
+                       bool are_reads)
 {
     struct json_scan s = json_scan(text);
     struct troupe_bytes rest;
@@ -247,7 +248,8 @@ static bool read_calls(struct workers *ws, struct worker *w, struct troupe_bytes
         struct errand *r = errands__find(w, errand);
         if (r != NULL)
             errands__note_question(r); /* first: the answer may come at once */
-        if (r != NULL && !ws->owner.asks(ws->owner.owner, r, number, &s))
+        if (r != NULL &&
+            !(are_reads ? ws->owner.reads : ws->owner.asks)(ws->owner.owner, r, number, &s))
             return false;
         while (json_scan_next(&s, ']')) /* of a newer worker, or of an errand that is over */
             json_scan_value(&s, &rest);
@@ -316,7 +318,9 @@ static bool heed(struct workers *ws, struct worker *w, const struct worker_frame
     if (w->tasks != NULL)
         return heed_task_worker(ws, w, name, text);
     if (troupe_bytes_equal(name, troupe_bytes_of("call")))
-        return w->program != NULL && read_calls(ws, w, text);
+        return w->program != NULL && read_calls(ws, w, text, false);
+    if (troupe_bytes_equal(name, troupe_bytes_of("read")))
+        return w->program != NULL && read_calls(ws, w, text, true);
     if (troupe_bytes_equal(name, troupe_bytes_of("log")))
         return w->program != NULL && read_log(ws, w, text);
     if (troupe_bytes_equal(name, troupe_bytes_of("busy")))

@@ -116,6 +116,8 @@ struct errand_owner {
      * remaining fields. The owner replies with workers_answer and `number`. Returns false if the
      * call is malformed. */
     bool (*asks)(void *owner, struct errand *r, uint64_t number, struct json_scan *s);
+    /* Like `asks`, for a read of the entity's entries. */
+    bool (*reads)(void *owner, struct errand *r, uint64_t number, struct json_scan *s);
     /* Receives a log line about the errand. */
     void (*says)(void *owner, struct errand *r, enum runtime_log_level level,
                  struct troupe_bytes line);

@@ -172,9 +172,7 @@ int troupe_call(struct troupe_ctx *ctx, const char *kind, struct troupe_bytes id
     if (timeout_ms == 0 || timeout_ms > RPC_TIMEOUT_MS_MAX)
         return api__refuse(ctx, TROUPE_EINVAL, "troupe_call",
                            "the timeout must be 1 to 3,600,000 ms");
-    struct entity_extra *x = entity__extra(ctx->e);
-    struct troupe_bytes behalf = context__behalf(ctx);
-    struct outcall *call = x == NULL ? NULL : calloc(1, sizeof *call + id.len + behalf.len);
+    struct outcall *call = timers__new_outcall(ctx, id, tag);
     if (call == NULL)
         return TROUPE_ENOMEM;
     int rc = send(ctx, MESSAGE_CALL, kind, id, method, payload, &l);
@@ -182,21 +180,10 @@ int troupe_call(struct troupe_ctx *ctx, const char *kind, struct troupe_bytes id
         free(call);
         return rc;
     }
-    call->call_id = l->call_id = ++es->next_call_id;
-    call->tag = tag;
-    call->made_ns = es->fx->now.mono_ns;
-    call->caller = ctx->e;
     call->kind = l->m.kind;
     call->method = l->m.method;
-    call->id_len = (uint8_t)id.len;
-    memcpy(call->id, id.data, id.len);
-    call->behalf_len = (uint16_t)behalf.len;
-    if (behalf.len > 0)
-        memcpy(call->id + id.len, behalf.data, behalf.len);
-    call->timer.type = TIMER_OUTCALL;
-    list_init(&call->link);
-    list_push(&x->outcalls, &call->link);
+    l->call_id = call->call_id;
     l->until_ns = es->fx->now.mono_ns + timeout_ms * NS_PER_MS;
-    wheel_set(&es->fx->wheel, &call->timer, l->until_ns);
+    timers__await_outcall(es, call, l->until_ns);
     return 0;
 }

@@ -85,7 +85,7 @@ int api__remind_cron(struct troupe_ctx *ctx, const char *name, const char *cron,
     /* Setting the same schedule again must not skip a turn that is waiting to run. */
     const struct plan_reminder *overdue = find_overdue(ctx, name, s);
     uint64_t tag = overdue == NULL ? 0 : overdue->tag;
-    if (may_plan(ctx, BAR_REMIND) && !kinds_use_tasks(es->kinds)) {
+    if (may_plan(ctx, BAR_REMIND) && !kinds_use_feature(es->kinds, FEATURE_TASKS)) {
         snprintf(why, CRON_WHY_BYTES,
                  "schedules need version 0.4 on all nodes: finish the upgrade");
         rc = TROUPE_EVERSION;

@@ -62,6 +62,7 @@ int copies__row(struct entities *es, struct entity *e, struct arena *arena, stru
     row->key.kind = es->kinds->all[e->kind].name;
     row->key.id = troupe_bytes(e->id, e->id_len);
     row->epoch = es->ownership->entries[r.pid].epoch;
+    row->wake.due_ms = r.wake.due_ms; /* this save applies the entries itself */
     row->wake.changed = true;
     return 0;
 }

@@ -3,6 +3,7 @@
 #include "common/base/record.h"
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/copies/trail.h"
+#include "node/entities/persist/entries.h"
 
 /* Returns the log that the next record may continue, or NULL if it needs the whole window. */
 static const struct record_log *log_at_backup(const struct copy_queue *queue, const struct copy *c)
@@ -26,7 +27,8 @@ static enum fallback make_record(struct entities *es, const struct copy_queue *q
         return why;
     /* An unfit copy sends no further record, so a failure leaves no gap in the log. */
     c->unfit = trail__copy(es, e, log_at_backup(queue, c), &record, &bytes) != 0 ||
-               record.state.len > COPY_STATE_BYTES_MAX || !copies__keep(es, c, &record, bytes);
+               record.state.len + entries__pending_bytes(e) > COPY_STATE_BYTES_MAX ||
+               !copies__keep(es, c, &record, bytes);
     if (c->unfit)
         return FALLBACK_LARGE;
     copies__partition(es, e)->offered_n += c->offered == 0;

@@ -1,6 +1,7 @@
 /* An entity as a record: see trail.h. */
 #include "node/entities/copies/trail.h"
 #include "node/entities/dedup/log.h"
+#include "node/entities/persist/entries.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/keeper.h"
 
@@ -54,8 +55,8 @@ static inline int add_window(struct entities *es, struct entity *e, enum dedup_l
     if (!dedup_record(e->dedup, log, have, arena, record))
         return TROUPE_ENOMEM;
     uint32_t state_version = record->deleted ? 0 : errands__state_version(es, e);
-    if (state_version != 0)
-        record->dedup = state_version__seal(arena, state_version, record->dedup);
+    if (state_version != 0 || entity__entries(e) != NULL)
+        record->dedup = entries__seal(e, arena, state_version, record->dedup, false);
     if (record->dedup.data == NULL && record->dedup.len > 0)
         return TROUPE_ENOMEM;
     return record_bytes(record) <= RECORD_BYTES_MAX ? 0 : TROUPE_ELIMIT;

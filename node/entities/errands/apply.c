@@ -100,6 +100,8 @@ static enum troupe_status take(struct troupe_ctx *ctx, struct worker_entity *a,
     if (ctx->m != NULL) /* before the effects: one may be another answer, or a later one */
         troupe_reply(ctx, r->reply);
     int rc = run_effects(ctx, a, r->effects, why);
+    if (ctx->wrote) /* older code must not load an entity with newer entries */
+        a->version = a->declared->kind.state_version;
     if (rc != 0 || !changes) {
         free(state);
         return status_of_effects(rc);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/entities/errands/entries.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/plans/schedule.h"
@@ -251,6 +252,28 @@ static int run_cancel_task(struct reader *r)
     return 0;
 }
 
+/* ---- collections ---- */
+
+static int run_put(struct reader *r)
+{
+    return errands__write_entry(r->ctx, r->a, ENTRY_PUT, &r->s, r->why);
+}
+
+static int run_remove(struct reader *r)
+{
+    return errands__write_entry(r->ctx, r->a, ENTRY_REMOVE, &r->s, r->why);
+}
+
+static int run_trim(struct reader *r)
+{
+    return errands__write_entry(r->ctx, r->a, ENTRY_TRIM, &r->s, r->why);
+}
+
+static int run_clear(struct reader *r)
+{
+    return errands__write_entry(r->ctx, r->a, ENTRY_CLEAR, &r->s, r->why);
+}
+
 /* ---- topics ---- */
 
 static int run_publish(struct reader *r)
@@ -344,6 +367,10 @@ static int run_one(struct reader *r, const char *name)
         {"timer", run_timer, 0, true},
         {"publish", run_publish, BAR_PUBLISH, true},
         {"view", run_view, 0, true},
+        {"put", run_put, 0, true},
+        {"remove", run_remove, 0, true},
+        {"trim", run_trim, 0, true},
+        {"clear", run_clear, 0, true},
         {"subscribe", run_subscribe, 0, false},
         {"later", run_later, 0, false},
         {"answer", run_answer, 0, false},

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "common/base/utf8.h"
+#include "node/entities/errands/entries.h"
 
 /* A request and a state of so many bytes fit into a frame, beside other errands. */
 enum { CALL_BYTES_MAX = WORKER_FRAME_BYTES_MAX - (1 << 20) };
@@ -140,6 +141,8 @@ static enum troupe_outcome info(struct troupe_ctx *ctx, void *state, const struc
     struct worker_entity *a = state;
     (void)i;
     ctx->resumes = a->todo != 0 && a->resumes;
+    if (a->todo != 0 && errands__next_todo(a) != WORKER_UPGRADE)
+        ctx->barred = BAR_ENTRIES;
     return a->result == NULL ? TROUPE_UNCHANGED : run(ctx, a);
 }
 
@@ -157,6 +160,7 @@ int errands__init(struct entities *es)
         .failed = errands__failed,
         .says = errands__says,
         .asks = errands__asks,
+        .reads = errands__reads,
         .declares = errands__declares,
         .code_changed = errands__code_changed,
     };

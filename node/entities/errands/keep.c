@@ -84,6 +84,7 @@ static enum worker_type type_of(enum troupe_info_type type)
         return WORKER_WATCHERS;
     case TROUPE_INFO_TASK: /* a worker gets the outcome as a reminder */
     case TROUPE_INFO_REPLY:
+    case TROUPE_INFO_ENTRIES:
     case TROUPE_INFO_TAKEN: /* these two come with an offer */
     case TROUPE_INFO_REREAD:
         break;

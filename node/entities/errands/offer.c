@@ -177,7 +177,8 @@ static bool run_steps(struct troupe_ctx *ctx, struct worker_entity *a, const str
     char why[WORKER_WHY_BYTES];
     for (uint32_t i = 0; i < k->steps_n; i++) {
         enum worker_type type = k->steps[i].type;
-        ctx->barred = 0; /* plans of `start` are dropped later, if tables keep the entity */
+        /* Plans of `start` are dropped later, if tables keep the entity. */
+        ctx->barred = type == WORKER_UPGRADE ? 0 : BAR_ENTRIES;
         if (type == WORKER_TAKEN || type == WORKER_REREAD)
             ctx->barred = replace__bars(&k->offer);
         ctx->resumes = type == WORKER_START && !k->offer.gone;

@@ -1,6 +1,7 @@
 /* Writes one errand of the message `do` (docs/reference/worker-protocol.md): what the worker is
  * asked. */
 #include "common/base/utf8.h"
+#include "node/entities/errands/entries.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/tables_in.h"
@@ -426,6 +427,8 @@ bool errands__write(void *entities, struct errand *r, struct json_text *t, uint6
     else
         put_own(&w);
     json_text_put_literal(t, "]");
+    if (a->declared->kind.collections_n > 0)
+        errands__put_bounds(a, t);
     r->calls_n = (uint8_t)w.n;
     *time_ms = w.time_ms;
     if (w.n == 0) /* the callers have given up */

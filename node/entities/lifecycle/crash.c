@@ -79,6 +79,15 @@ void entity__quarantine(struct entities *es, struct entity *e, const char *why)
         entity__stop_soon(es, e);
 }
 
+void entity__damaged(struct entities *es, struct entity *e, const char *why)
+{
+    if (!note(es, e, why, true))
+        e->extra->damaged = true;
+    save__abort_gate(es, e, copies__offered(e), TROUPE_DATA_LOSS,
+                     "the entity's stored data is damaged; see the log. Nothing is overwritten");
+    entity__begin_anew(es, e);
+}
+
 void entity__outgrown(struct entities *es, struct entity *e)
 {
     INVARIANT(e->saving == 0);

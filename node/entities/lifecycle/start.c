@@ -1,6 +1,7 @@
 /* An entity starts: from its row in the store, as new, or from what another node had in memory. */
 #include <stdio.h>
 
+#include "node/entities/persist/entries.h"
 #include "node/entities/plans/planning.h"
 
 enum { NEWER_TOLD_S = 60 }; /* of each kind, that long at least between two lines in the log */
@@ -61,6 +62,41 @@ static void show_view(struct troupe_ctx *ctx)
     ctx->view = NULL;
 }
 
+static int read_entries(struct entities *es, struct entity *e, struct troupe_bytes dedup,
+                        bool from_store)
+{
+    if (!envelope_has_section(dedup))
+        return 0;
+    return entity__extra(e) == NULL ? TROUPE_ENOMEM : entries__load(es, e, dedup, from_store);
+}
+
+/* Reads the plans and collections of a row. An error has its reason in ctx->crash. */
+static int read_parts(struct troupe_ctx *ctx, const struct store_row *row)
+{
+    int rc = planning__read(ctx->es, ctx->e, row->plans);
+    const char *part = rc != 0 ? "reminders and sends" : "collections";
+    if (rc == 0)
+        rc = read_entries(ctx->es, ctx->e, row->dedup, true);
+    if (rc != 0)
+        snprintf(ctx->crash, sizeof ctx->crash, "its stored %s cannot be read: %s", part,
+                 troupe_error_text(rc));
+    return rc;
+}
+
+/* Resumes the plans. Saves a row that a rescue has left with pending changes or with a wake time.
+ */
+static void resume(struct entities *es, struct entity *e)
+{
+    struct entity_entries *own = entity__entries(e);
+    bool woken = e->woken;
+    planning__started(es, e);
+    if (own == NULL)
+        return;
+    own->stale_wake |= woken && !e->woken; /* no plan was due */
+    if (own->stale_wake)
+        save__check(es, e);
+}
+
 void entity__start(struct entities *es, struct entity *e, const struct store_row *row,
                    uint64_t purged)
 {
@@ -88,16 +124,12 @@ void entity__start(struct entities *es, struct entity *e, const struct store_row
         time.window_ms = DEDUP_TOMBSTONE_MS;
     if (rc == 0)
         rc = row == NULL ? 0 : dedup_parse(&e->dedup, window, &time);
-    int plans_rc = row == NULL || rc != 0 ? 0 : planning__read(es, e, row->plans);
-    if (rc != 0) {
+    if (rc != 0)
         snprintf(ctx.crash, sizeof ctx.crash, "its stored deduplication window is malformed");
-    } else if (plans_rc != 0) {
-        rc = plans_rc;
-        snprintf(ctx.crash, sizeof ctx.crash, "its stored reminders and sends cannot be read: %s",
-                 troupe_error_text(rc));
-    } else if (!is_new) {
+    else if (row != NULL)
+        rc = read_parts(&ctx, row);
+    if (rc == 0 && !is_new)
         rc = state_version__upgrade(&ctx, version, &saved);
-    }
     if (rc == 0) {
         rc = entity__run_start(&ctx, saved, is_new);
         if (rc != 0 && ctx.crash[0] == '\0')
@@ -107,7 +139,7 @@ void entity__start(struct entities *es, struct entity *e, const struct store_row
         set_active(es, e, saved.len);
         if (e->extra != NULL)
             e->extra->damaged = false;
-        planning__started(es, e);
+        resume(es, e);
         if (warm) { /* nobody has used it now */
             es->warmed_n++;
             e->used_ns = used_ns;
@@ -153,7 +185,11 @@ bool entity__build(struct entities *es, uint8_t kind, uint64_t hash,
     e->saved = e->durable = from->saved;
     e->used_ns = used_ns;
     e->dirty_ns = dirty_ns;
-    if (e->version > 0 && save__may_be_lost(es, dirty_ns, failed_over)) {
+    struct troupe_bytes sealed = troupe_bytes(from->dedup.data, from->dedup.len), window;
+    bool unchecked =
+        envelope_has_section(sealed) &&
+        (failed_over || (es->self->timeline_ns != 0 && dirty_ns <= es->self->timeline_ns));
+    if (e->version > 0 && (unchecked || save__may_be_lost(es, dirty_ns, failed_over))) {
         e->saved -= entity__is_clean(e); /* its giver does not know of the failover yet */
         e->durable = e->version;
     }
@@ -167,10 +203,10 @@ bool entity__build(struct entities *es, uint8_t kind, uint64_t hash,
         time.behind_ms = (int64_t)(time.now_ms - from->wall_ms);
         time.behind_until_ms = UINT64_MAX;
     }
-    struct troupe_bytes sealed = troupe_bytes(from->dedup.data, from->dedup.len), window;
     bool good = state_version__unseal(sealed, &version, &window) == 0 &&
                 dedup_parse(&e->dedup, window, &time) == 0 &&
                 planning__read(es, e, troupe_bytes(from->plans.data, from->plans.len)) == 0 &&
+                read_entries(es, e, sealed, false) == 0 &&
                 state_version__upgrade(&ctx, version, &saved) == 0 &&
                 entity__run_start(&ctx, saved, false) == 0;
     if (good)

@@ -19,6 +19,7 @@
 
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/copies/trail.h"
+#include "node/entities/persist/entries.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/rows_warning.h"
 #include "node/entities/tables/tables_out.h"
@@ -87,6 +88,21 @@ static void row_applied(struct entities *es, struct store_row *row)
     settle(es, e);
 }
 
+/* Discards the entity's memory, which cannot be saved. The next call loads the stored version. */
+static void row_lost(struct entities *es, struct store_row *row)
+{
+    struct entity *e = row->data;
+    copies__refused(es, e, row->version);
+    ownership_note_loss(es->ownership, row->key.pid);
+    e->unsure = true;
+    if (e->phase != ENTITY_ACTIVE && e->phase != ENTITY_STOPPING) {
+        settle(es, e);
+        return;
+    }
+    e->saving = 0;
+    entity__drop(es, e, true);
+}
+
 /* The store has a newer version than this one, though we own the entity: what we have in memory is
  * not what comes after that. Whether this change is part of it, nobody knows. */
 static void row_superseded(struct entities *es, struct store_row *row)
@@ -97,18 +113,37 @@ static void row_superseded(struct entities *es, struct store_row *row)
         row_applied(es, row);
         return;
     }
-    copies__refused(es, e, row->version);
     log_add(es->fx, RUNTIME_ERROR,
             "the store has a newer version of an entity than its owner; reloading", "entity",
             entity__name(es, e), NULL);
-    ownership_note_loss(es->ownership, row->key.pid);
-    e->unsure = true;
-    if (e->phase != ENTITY_ACTIVE && e->phase != ENTITY_STOPPING) {
+    row_lost(es, row);
+}
+
+/* The store lacks changes of a collection that the row builds on: see node/collections/README.md.
+ */
+static void row_has_gap(struct entities *es, const struct save_batch *b, struct store_row *row)
+{
+    struct entity *e = row->data;
+    e->unsure |= b->uncertain_n > b->done_n;
+    switch (entries__gap(es, e, row)) {
+    case GAP_RESEND:
+        e->durable = e->version;
+        trail__renew(es, e);
         settle(es, e);
-        return;
+        break;
+    case GAP_RELOAD:
+        log_add(es->fx, RUNTIME_ERROR,
+                "the store has lost entries of an entity; reverting to the stored version",
+                "entity", entity__name(es, e), NULL);
+        if (e->phase != ENTITY_DROPPED)
+            view__reset(es, e);
+        row_lost(es, row);
+        break;
+    case GAP_DAMAGED:
+        e->saving = 0;
+        entity__damaged(es, e, "its stored entries do not match its row");
+        break;
     }
-    e->saving = 0;
-    entity__drop(es, e, true);
 }
 
 static bool is_fenced(const struct store_save *save, uint32_t pid)
@@ -220,14 +255,19 @@ static void rows_applied(struct entities *es, struct save_batch *b)
     for (uint32_t i = 0; i < b->part_n; i++) {
         if (save->fenced_n > 0 && is_fenced(save, rows[i].key.pid))
             continue;
-        if (rows[i].tables != STORE_TABLES_NOTHING && rows[i].locked_by == NULL)
+        if (rows[i].tables != STORE_TABLES_NOTHING && rows[i].locked_by == NULL && !rows[i].gap)
             rows_warning__update(rows[i].data, rows[i].behind);
-        if (rows[i].locked_by != NULL)
+        if (rows[i].locked_by != NULL) {
             row_locked(es, b, &rows[i]);
-        else if (save->skipped > 0)
+        } else if (rows[i].gap) {
+            row_has_gap(es, b, &rows[i]);
+        } else if (save->skipped > 0) {
             row_superseded(es, &rows[i]);
-        else
+        } else {
+            if (entity__entries(rows[i].data) != NULL)
+                entries__applied(es, rows[i].data, &rows[i]);
             row_applied(es, &rows[i]);
+        }
     }
     if (save->fenced_n > 0)
         rows_fenced(es, b, rows, b->part_n);

@@ -2,6 +2,7 @@
  * waits for, those whose change is old enough, and, oldest first, the others. */
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/copies/trail.h"
+#include "node/entities/persist/entries.h"
 
 uint32_t dirty__low_ms(const struct entities *es)
 {
@@ -21,7 +22,7 @@ void save__enqueue(struct entities *es, struct entity *e)
     else if ((e->durable > e->saved && !e->late) || copies__is_due(e))
         entity__enqueue(e, QUEUE_DURABLE, &es->durable_queue, false);
     else if (e->late || e->phase != ENTITY_ACTIVE || e->stop_idle ||
-             es->self->phase == RUNTIME_STOPPING)
+             es->self->phase == RUNTIME_STOPPING || entries__pending_bytes(e) > ENTRIES_EARLY_BYTES)
         entity__enqueue(e, QUEUE_DUE, &es->due_queue, false);
     else
         entity__enqueue(e, QUEUE_DIRTY, &es->kinds->all[e->kind].dirty, false);

@@ -127,11 +127,9 @@ struct save_batch {
 /* Allocates the batches. Returns 0 or TROUPE_ENOMEM; call save__close in either case. */
 int save__init(struct entities *es);
 void save__close(struct entities *es);
-/* Builds the entity's row, copying all mutable data into the arena. Returns 0, or an error with its
- * reason in `why`. TROUPE_ELIMIT: the state is too large. */
-int save__make_row(struct entities *es, struct entity *e, struct arena *arena,
-                   struct store_row *row, char *why, size_t why_bytes);
-/* Calls save__make_row for a save. Also clears e->transient and updates the size estimates. */
+/* Builds the entity's row, copying all mutable data into the arena. Clears e->transient and updates
+ * the size estimates. Returns 0, or an error with its reason in `why`. TROUPE_ELIMIT: the state is
+ * too large. */
 int save__capture(struct entities *es, struct entity *e, struct arena *arena, struct store_row *row,
                   char *why, size_t why_bytes);
 /* Resends failed batches whose backoff has ended, and sends due entities in new batches. */
@@ -181,9 +179,9 @@ bool locked__is_due(const struct entities *es);
 bool save__may_be_lost(const struct entities *es, uint64_t committed_ns, bool failed_over);
 /* Clears e->resave, so that the node no longer waits for this entity before it serves. */
 void save__end_resave(struct entities *es, struct entity *e);
-/* Saves the entity again with its table rows, so that the store checks who keeps it
- * (storage/conflicts.h). Replies wait for that save. */
-void save__check_keeper(struct entities *es, struct entity *e);
+/* Saves the entity again, so that the store checks its keeper (storage/conflicts.h) and its
+ * collections (storage/store_entries.h). Replies wait for that save. */
+void save__check(struct entities *es, struct entity *e);
 /* Lets the node resume without the resave of an entity whose row cannot be written now. After a
  * failover or restore, the node normally answers no call until all resaves are done. The entity's
  * new outputs wait in its gate. Unsent replies from before the failover become UNKNOWN in all

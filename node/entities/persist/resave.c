@@ -5,6 +5,7 @@
  * asks for it, who is answered after its commit. */
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/copies/trail.h"
+#include "node/entities/persist/entries.h"
 #include "node/entities/plans/planning.h"
 
 enum { RESAVE_S = 60 }; /* a failover may lose the commits of this many seconds */
@@ -14,15 +15,30 @@ static bool is_recent(uint64_t committed_ns, uint64_t now_ns)
     return committed_ns != 0 && now_ns - committed_ns <= RESAVE_S * NS_PER_S;
 }
 
+/* Returns whether the entity has collections. The store must then check its row, however old the
+ * last commit is: a gap that showed only later would undo acknowledged changes. */
+static bool doubt_entries(struct entities *es, struct entity *e)
+{
+    /* A lost purge brings collections back. Only a row with a section drops them again. */
+    if (e->version > 0 && es->kinds->all[e->kind].def->collections_n > 0 &&
+        kinds_have_feature(es->kinds, FEATURE_ENTRIES) && entity__extra(e) != NULL)
+        entries__ensure(es, e);
+    struct entity_entries *own = entity__entries(e);
+    if (own != NULL)
+        own->unchecked = own->stale_wake = true;
+    return own != NULL;
+}
+
 /* Writes the entity again, as its row may have gone back in time. To write the same version twice
  * does no harm. */
 static void resave(struct entities *es, struct entity *e)
 {
     uint64_t now = es->fx->now.mono_ns;
     bool recent = !entity__is_clean(e) || is_recent(e->dirty_ns, now);
+    bool has_entries = doubt_entries(es, e);
     e->given = 0;
     if (entity__is_clean(e)) {
-        if (e->version == 0 || (!recent && !es->self->restored))
+        if (e->version == 0 || (!recent && !es->self->restored && !has_entries))
             return;
         e->saved = e->version - 1;
         e->dirty_ns = now;
@@ -41,7 +57,7 @@ static void resave(struct entities *es, struct entity *e)
     save__enqueue(es, e);
 }
 
-void save__check_keeper(struct entities *es, struct entity *e)
+void save__check(struct entities *es, struct entity *e)
 {
     if (e->phase != ENTITY_ACTIVE || e->io != IO_NONE || e->version == 0)
         return;

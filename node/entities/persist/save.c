@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "node/entities/copies/copies_impl.h"
+#include "node/entities/persist/entries.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/keeper.h"
 #include "node/entities/tables/tables_out.h"
@@ -38,8 +39,8 @@ void save__close(struct entities *es)
 
 /* ---- capturing ---- */
 
-int save__make_row(struct entities *es, struct entity *e, struct arena *arena,
-                   struct store_row *row, char *why, size_t why_bytes)
+static int make_row(struct entities *es, struct entity *e, struct arena *arena,
+                    struct store_row *row, char *why, size_t why_bytes)
 {
     const struct kind *k = &es->kinds->all[e->kind];
     uint32_t pid = entity__pid(es, e);
@@ -54,22 +55,23 @@ int save__make_row(struct entities *es, struct entity *e, struct arena *arena,
     int rc = row->deleted ? 0 : context__capture(es, e, arena, &row->state, why, why_bytes);
     if (rc != 0)
         return rc;
-    row->dedup = dedup_write(e->dedup, arena);
-    if (!row->deleted) /* of which nothing is read but the window */
-        row->dedup = state_version__seal(arena, errands__state_version(es, e), row->dedup);
+    uint32_t state_version = row->deleted ? 0 : errands__state_version(es, e);
+    row->dedup = entries__seal(e, arena, state_version, dedup_write(e->dedup, arena), false);
     if ((row->dedup.data == NULL && row->dedup.len > 0) ||
         (k->map == 0 ? planning__write(e, arena, row) : keeper__write_plans(es, e, arena, row)) !=
             0) {
         snprintf(why, why_bytes, "out of memory while saving the state");
         return TROUPE_ENOMEM;
     }
+    if (entity__entries(e) != NULL) /* removes the wake time that a rescue sets */
+        row->wake.changed |= entity__entries(e)->stale_wake || e->has_copy;
     return 0;
 }
 
 int save__capture(struct entities *es, struct entity *e, struct arena *arena, struct store_row *row,
                   char *why, size_t why_bytes)
 {
-    int rc = save__make_row(es, e, arena, row, why, why_bytes);
+    int rc = make_row(es, e, arena, row, why, why_bytes);
     if (rc != 0)
         return rc;
     if (!row->deleted) {

@@ -35,7 +35,8 @@ int planning__read(struct entities *es, struct entity *e, struct troupe_bytes by
     if (rc == 0 && (g->plans->again || g->plans->sends_n > 0))
         plans_note_again(g->plans, planning__stray(es, entity__pid(es, e))->at_ms);
     if (rc == 0 && plans_have_schedule(entity__plans(e)))
-        (void)kinds_use_tasks(es->kinds); /* the first user may have died before it could */
+        (void)kinds_use_feature(es->kinds,
+                                FEATURE_TASKS); /* the first user may have died before it could */
     return rc == 0 ? tasks__loaded(es, e) : rc;
 }
 

@@ -41,6 +41,7 @@ enum entity_input {
     INPUT_STOP,    /* an operator stops the entity */
     INPUT_PURGE,   /* an operator purges the entity */
     INPUT_TASK,    /* a task is granted an attempt, reports, or is read */
+    INPUT_ENTRIES, /* a read of the entity's entries has its result */
     INPUTS_N,
 };
 
@@ -73,6 +74,9 @@ static const uint8_t input_stopped_by[INPUTS_N] = {
     /* No handler runs. Run queue, worker: only the task's record changes, which handlers cannot
        read. */
     [INPUT_TASK] = WAIT_PHASE | WAIT_LEASE | WAIT_FROZEN | WAIT_CODE,
+    /* Frozen: the handoff waits for reads. Run queue: the result is only current now. Worker, code:
+     * the result goes to a handler that is already running. */
+    [INPUT_ENTRIES] = WAIT_PHASE | WAIT_LEASE,
 };
 
 /* Returns the reasons that hold for all entities of a partition: WAIT_LEASE and WAIT_FROZEN. */

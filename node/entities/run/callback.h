@@ -67,7 +67,7 @@ uint32_t errands__state_version(const struct entities *es, const struct entity *
 /* ---- callbacks ---- */
 
 /* Actions that a context forbids even though it is `callable`: see admin/replace.h. */
-enum context_bar { BAR_REMIND = 1, BAR_SEND = 2, BAR_CAST = 4, BAR_PUBLISH = 8 };
+enum context_bar { BAR_REMIND = 1, BAR_SEND = 2, BAR_CAST = 4, BAR_PUBLISH = 8, BAR_ENTRIES = 16 };
 
 struct troupe_ctx {
     struct entities *es;
@@ -89,6 +89,7 @@ struct troupe_ctx {
     struct deferred *deferred_replies;
     bool undone;    /* nothing of a worker's result was applied: see errands__apply */
     bool planned;   /* the callback has changed the entity's plans */
+    bool wrote;     /* the callback has changed the entity's collections */
     bool scratched; /* the callback has asked for scratch memory */
     char crash[160];
     struct troupe_bytes behalf;  /* the identity that `info` runs for: see context__behalf */
@@ -239,6 +240,13 @@ void dedup_call__lost(struct troupe_ctx *ctx);
 
 /* ---- timers.c; timers__named is in api/timers.c ---- */
 
+/* Allocates a call with copies of `id` and of the callback's caller. Returns NULL if out of memory.
+ */
+struct outcall *timers__new_outcall(struct troupe_ctx *ctx, struct troupe_bytes id, uint64_t tag);
+/* Makes the entity wait for the call until due_ns. */
+void timers__await_outcall(struct entities *es, struct outcall *call, uint64_t due_ns);
+/* Returns the unanswered call with this id, or NULL. */
+struct outcall *timers__find_outcall(const struct entity *e, uint64_t call_id);
 /* Unlinks and returns the unanswered call with this id, and cancels its timeout. The caller frees
  * the call. Returns NULL if there is no such call. */
 struct outcall *timers__take_outcall(struct entities *es, struct entity *e, uint64_t call_id);
@@ -344,6 +352,7 @@ struct undo {
     struct undo__timer *timers;
     const char **topics; /* subscribed topics */
     uint32_t timers_n, topics_n;
+    uint64_t call_id; /* calls and reads with a higher id belong to the callback */
 };
 
 /* Snapshots the state, timers and subscriptions before a callback. Returns non-zero on failure;

@@ -9,6 +9,7 @@
 #include "node/entities/admin/replace.h"
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/deferred/deferred.h"
+#include "node/entities/persist/entries.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/run/dangling.h"
 #include "node/entities/tables/tables_in.h"
@@ -114,6 +115,8 @@ static inline int outcome_record(struct troupe_ctx *ctx, int what)
     struct entity *e = ctx->e;
     if (e->tabled)
         what = tables_in__conclude(ctx, what);
+    if (ctx->wrote || what == TROUPE_DELETE)
+        what = entries__conclude(ctx, what);
     if (ctx->planned || what == TROUPE_DELETE)
         what = planning__conclude(ctx, what);
     if (what == TROUPE_TRANSIENT)
@@ -126,6 +129,9 @@ static inline int outcome_record(struct troupe_ctx *ctx, int what)
             receiving__note(ctx);
         e->tombstone = e->absent = what == TROUPE_DELETE;
         save__changed(es, e, durable);
+        if (ctx->wrote && e->queue == QUEUE_DIRTY &&
+            entries__pending_bytes(e) > ENTRIES_EARLY_BYTES)
+            save__want_soon(es, e); /* each record repeats the pending changes */
     }
     if (asked_for(ctx->m) != TROUPE_ACK_MEMORY && e->durable != e->version)
         copies__want(es, e, asked_for(ctx->m));
@@ -260,6 +266,7 @@ static void run_built_in(struct entities *es, struct entity *e, struct message *
     case METHOD_PURGE: /* the purge was queued while the entity was taken from its tables */
         purge__run(es, m);
         return;
+    case METHOD_ENTRIES:
     case METHOD_GET:
         run = run_get;
         break;
@@ -336,7 +343,7 @@ static inline bool has_rejected(const struct troupe_ctx *ctx, int outcome)
         return false;
     if (ctx->status != TROUPE_OK) /* a failure undoes sends and reminders */
         return true;
-    return !ctx->planned && ctx->letters_n == 0 && ctx->deferred_replies == NULL;
+    return !ctx->planned && !ctx->wrote && ctx->letters_n == 0 && ctx->deferred_replies == NULL;
 }
 
 void handler__run(struct entities *es, struct entity *e, struct message *m, enum entity_input input)

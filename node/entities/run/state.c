@@ -36,7 +36,9 @@ int entity__run_start(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is
         return rc;
     callback_begin(ctx->es, e, BLACK_BOX_START);
     ctx->resumes = !is_new;
+    ctx->barred |= BAR_ENTRIES;
     rc = def->start(ctx, saved, is_new, &e->state);
+    ctx->barred &= (uint8_t)~BAR_ENTRIES;
     ctx->resumes = false;
     if (def->state_is_message)
         e->state = message; /* it is not the kind's to replace */

@@ -3,53 +3,29 @@
  * handed over. A node upgrades an older state, and leaves a newer one alone: reading it would drop
  * what it does not know, and the next save would make that good for ever.
  *
- * Kept where? Not in a column of its own: a node of a program that has never heard of versions
- * would read the state, and write it back, whatever stands there. It stands before the window of
- * request ids instead, whose format such a program checks: it finds it malformed, and neither reads
- * nor overwrites the row. A state without version is kept as ever.
- *
- *   u8 mark = 200, u8 0, u16 0, u32 version (little-endian), the window */
-#include <endian.h>
+ * The version is in the envelope of the request ids (common/base/section.h). A program that
+ * predates versions would ignore a column of its own, and overwrite the state. */
 #include <stdio.h>
 
+#include "common/base/section.h"
 #include "node/entities/run/dangling.h"
 #include "proto/owned.h"
 #include "proto/unpack.h"
 
-enum { MARK = 200, HEAD_BYTES = 8 };
-
 struct troupe_bytes state_version__seal(struct arena *arena, uint32_t version,
                                         struct troupe_bytes window)
 {
-    if (version == 0 || (window.data == NULL && window.len > 0))
-        return window;
-    uint8_t *sealed = arena_alloc(arena, HEAD_BYTES + window.len);
-    if (sealed == NULL)
-        return troupe_bytes(NULL, HEAD_BYTES + window.len);
-    uint32_t little = htole32(version);
-    memset(sealed, 0, HEAD_BYTES);
-    sealed[0] = MARK;
-    memcpy(sealed + 4, &little, 4);
-    if (window.len > 0)
-        memcpy(sealed + HEAD_BYTES, window.data, window.len);
-    return troupe_bytes(sealed, HEAD_BYTES + window.len);
+    return envelope_write(&(struct envelope){.version = version, .window = window}, arena);
 }
 
 int state_version__unseal(struct troupe_bytes sealed, uint32_t *version,
                           struct troupe_bytes *window)
 {
-    static const uint8_t zeros[3] = {0};
-    uint32_t little;
-    *version = 0;
-    *window = sealed;
-    if (sealed.len == 0 || sealed.data[0] != MARK)
-        return 0;
-    if (sealed.len < HEAD_BYTES || memcmp(sealed.data + 1, zeros, sizeof zeros) != 0)
-        return TROUPE_EMALFORMED;
-    memcpy(&little, sealed.data + 4, 4);
-    *version = le32toh(little);
-    *window = troupe_bytes(sealed.data + HEAD_BYTES, sealed.len - HEAD_BYTES);
-    return *version == 0 ? TROUPE_EMALFORMED : 0;
+    struct envelope parts;
+    bool is_valid = envelope_read(sealed, &parts);
+    *version = parts.version;
+    *window = parts.window;
+    return is_valid ? 0 : TROUPE_EMALFORMED;
 }
 
 int state_version__upgrade(struct troupe_ctx *ctx, uint32_t version, struct troupe_bytes *saved)
@@ -63,7 +39,9 @@ int state_version__upgrade(struct troupe_ctx *ctx, uint32_t version, struct trou
     struct troupe_buffer buffer = {.arena = &ctx->es->scratch,
                                    .max = ctx->es->self->config.state_bytes_max};
     callback_begin(ctx->es, ctx->e, BLACK_BOX_UPGRADE);
+    ctx->barred |= BAR_ENTRIES;
     int rc = def->upgrade(ctx, *saved, version, &buffer);
+    ctx->barred &= (uint8_t)~BAR_ENTRIES;
     callback_end(ctx->es);
     if (rc != 0 && ctx->crash[0] == '\0')
         snprintf(ctx->crash, sizeof ctx->crash,

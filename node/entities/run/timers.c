@@ -12,25 +12,69 @@ static void free_outcall(struct entities *es, struct outcall *call)
     free(call);
 }
 
-struct outcall *timers__take_outcall(struct entities *es, struct entity *e, uint64_t call_id)
+struct outcall *timers__new_outcall(struct troupe_ctx *ctx, struct troupe_bytes id, uint64_t tag)
+{
+    struct troupe_bytes behalf = context__behalf(ctx);
+    struct outcall *call =
+        entity__extra(ctx->e) == NULL ? NULL : calloc(1, sizeof *call + id.len + behalf.len);
+    if (call == NULL)
+        return NULL;
+    call->call_id = ++ctx->es->next_call_id;
+    call->tag = tag;
+    call->made_ns = ctx->es->fx->now.mono_ns;
+    call->caller = ctx->e;
+    call->id_len = (uint8_t)id.len;
+    if (id.len > 0)
+        memcpy(call->id, id.data, id.len);
+    call->behalf_len = (uint16_t)behalf.len;
+    if (behalf.len > 0)
+        memcpy(call->id + id.len, behalf.data, behalf.len);
+    call->timer.type = TIMER_OUTCALL;
+    return call;
+}
+
+void timers__await_outcall(struct entities *es, struct outcall *call, uint64_t due_ns)
+{
+    list_push(&call->caller->extra->outcalls, &call->link);
+    wheel_set(&es->fx->wheel, &call->timer, due_ns);
+}
+
+struct outcall *timers__find_outcall(const struct entity *e, uint64_t call_id)
 {
     if (e->extra == NULL)
         return NULL;
     for (struct list *l = e->extra->outcalls.next; l != &e->extra->outcalls; l = l->next) {
         struct outcall *call = LIST_ENTRY(l, struct outcall, link);
-        if (call->call_id != call_id)
-            continue;
-        wheel_cancel(&es->fx->wheel, &call->timer);
-        list_remove(&call->link);
-        timers__rearm(es, e);
-        return call;
+        if (call->call_id == call_id)
+            return call;
     }
     return NULL;
+}
+
+struct outcall *timers__take_outcall(struct entities *es, struct entity *e, uint64_t call_id)
+{
+    struct outcall *call = timers__find_outcall(e, call_id);
+    if (call == NULL)
+        return NULL;
+    wheel_cancel(&es->fx->wheel, &call->timer);
+    list_remove(&call->link);
+    timers__rearm(es, e);
+    return call;
 }
 
 struct troupe_info timers__reply_info(const struct entities *es, const struct outcall *call,
                                       enum troupe_status status, struct troupe_bytes payload)
 {
+    if (call->reads)
+        return (struct troupe_info){
+            .type = TROUPE_INFO_ENTRIES,
+            .tag = call->tag,
+            .status = status == TROUPE_DEADLINE_EXCEEDED ? TROUPE_UNAVAILABLE : status,
+            .payload = payload,
+            .name = (const char *)call->id,
+            .kind = "",
+            .method = "",
+        };
     const struct troupe_kind *callee = es->kinds->all[call->kind].def;
     return (struct troupe_info){
         .type = TROUPE_INFO_REPLY,

@@ -1,9 +1,10 @@
 /* Takes back all that a callback has done to its entity. What it wanted of others has not left yet:
  * letters and the view wait for its end, and so do request ids, which are noted behind it. State,
- * plans, timers and subscriptions have changed at once, and are put back. */
+ * plans, entries, timers and subscriptions have changed at once, and are put back. */
 #include <stdlib.h>
 
 #include "node/entities/deferred/deferred.h"
+#include "node/entities/persist/entries.h"
 #include "node/entities/plans/planning.h"
 
 struct undo__timer {
@@ -44,7 +45,7 @@ static bool keep_topics(struct undo *u, const struct entity_extra *x, struct are
 int undo__begin_effects(struct undo *u, struct troupe_ctx *ctx, struct arena *arena)
 {
     const struct entity_extra *x = ctx->e->extra;
-    *u = (struct undo){.is_new = entity__is_blank(ctx->e)};
+    *u = (struct undo){.is_new = entity__is_blank(ctx->e), .call_id = ctx->es->next_call_id};
     bool kept = x == NULL || ((x->timers_n == 0 || keep_timers(u, x, arena)) &&
                               (x->subscriptions_n == 0 || keep_topics(u, x, arena)));
     return kept ? 0 : TROUPE_ENOMEM;
@@ -58,15 +59,14 @@ int undo__begin(struct undo *u, struct troupe_ctx *ctx, struct arena *arena)
     return context__capture(ctx->es, ctx->e, arena, &u->state, ctx->crash, sizeof ctx->crash);
 }
 
-/* Takes back what the callback has sent. */
-static void drop_letters(struct troupe_ctx *ctx)
+/* Takes back what the callback has sent, and the calls and reads that it waits for. */
+static void drop_letters(const struct undo *u, struct troupe_ctx *ctx)
 {
     struct list *node;
-    while ((node = list_pop(&ctx->letters)) != NULL) {
-        struct letter *l = letter_of(LIST_ENTRY(node, struct message, link));
-        free(timers__take_outcall(ctx->es, ctx->e, l->call_id));
-        letter_free(l);
-    }
+    for (uint64_t id = u->call_id; id != ctx->es->next_call_id;)
+        free(timers__take_outcall(ctx->es, ctx->e, ++id));
+    while ((node = list_pop(&ctx->letters)) != NULL)
+        letter_free(letter_of(LIST_ENTRY(node, struct message, link)));
     ctx->letters_n = 0;
     letter_free(ctx->view);
     ctx->view = NULL;
@@ -116,7 +116,8 @@ static int put_topics_back(const struct undo *u, struct troupe_ctx *ctx)
 
 int undo__effects(const struct undo *u, struct troupe_ctx *ctx)
 {
-    drop_letters(ctx);
+    drop_letters(u, ctx);
+    entries__undo(ctx);
     deferred__undo(ctx);
     if (ctx->planned && entity__plans(ctx->e) != NULL)
         plans_undo(entity__plans(ctx->e));

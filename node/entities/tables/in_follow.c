@@ -99,7 +99,7 @@ static bool is_heeded(struct entities *es, struct held_note *n, uint32_t pid)
     }
     if (!e->tabled) {
         /* the note is usually older than the take, but the take may be lost */
-        save__check_keeper(es, e);
+        save__check(es, e);
         return e->phase != ENTITY_LOADING;
     }
     if (e->phase != ENTITY_ACTIVE && e->phase != ENTITY_QUARANTINED)

@@ -83,7 +83,7 @@ int tasks__start(struct troupe_ctx *ctx, const char *name, const char *label,
     if (*why != NULL)
         return TROUPE_ELIMIT;
     *why = "tasks need version 0.4 on all nodes: finish the upgrade";
-    if (!kinds_use_tasks(ctx->es->kinds))
+    if (!kinds_use_feature(ctx->es->kinds, FEATURE_TASKS))
         return TROUPE_EVERSION;
     *why = "the node is out of memory, or has 1,024 task names in use";
     return add(ctx, task_new(troupe_bytes_of(name), troupe_bytes_of(label), input), done);

@@ -86,7 +86,8 @@ int tasks__loaded(struct entities *es, struct entity *e)
     for (struct plan_task *t = task_first(p); t != NULL; t = task_next(p, t)) {
         if (!tasks__track(es, e, t))
             return TROUPE_ENOMEM;
-        (void)kinds_use_tasks(es->kinds); /* the first user may have died before it could */
+        (void)kinds_use_feature(es->kinds,
+                                FEATURE_TASKS); /* the first user may have died before it could */
         task_follow_clock(t->reminder, es->fx->now.wall_ms);
         tasks__schedule(t);
     }

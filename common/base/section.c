@@ -1,0 +1,242 @@
+/* See section.h. */
+#include "common/base/section.h"
+
+#include <endian.h>
+
+#include "common/base/utf8.h"
+
+enum { ENVELOPE_HEAD_BYTES = 8, LENGTH_BYTES = 4 };
+#define REMOVED UINT32_MAX
+
+/* The caller has checked that *from has enough bytes. */
+static struct troupe_bytes take_bytes(struct troupe_bytes *from, size_t len)
+{
+    struct troupe_bytes taken = troupe_bytes(from->data, len);
+    *from = troupe_bytes(from->data + len, from->len - len);
+    return taken;
+}
+
+static uint64_t take_number(struct troupe_bytes *from, size_t len)
+{
+    uint64_t little = 0;
+    memcpy(&little, take_bytes(from, len).data, len);
+    return le64toh(little);
+}
+
+static uint8_t *put_bytes(uint8_t *to, struct troupe_bytes bytes)
+{
+    if (bytes.len > 0)
+        memcpy(to, bytes.data, bytes.len);
+    return to + bytes.len;
+}
+
+static uint8_t *put_number(uint8_t *to, uint64_t number, size_t len)
+{
+    uint64_t little = htole64(number);
+    return put_bytes(to, troupe_bytes(&little, len));
+}
+
+struct troupe_bytes entry_seq_key(uint64_t seq, uint8_t key[ENTRY_SEQ_BYTES])
+{
+    uint64_t big = htobe64(seq);
+    memcpy(key, &big, ENTRY_SEQ_BYTES);
+    return troupe_bytes(key, ENTRY_SEQ_BYTES);
+}
+
+uint64_t entry_key_seq(struct troupe_bytes key)
+{
+    uint64_t big = 0;
+    if (key.len == ENTRY_SEQ_BYTES)
+        memcpy(&big, key.data, ENTRY_SEQ_BYTES);
+    return be64toh(big);
+}
+
+bool collection_name_is_valid(struct troupe_bytes name)
+{
+    return name.len > 0 && name.len <= COLLECTION_NAME_BYTES_MAX &&
+           memchr(name.data, 0, name.len) == NULL && utf8_is_valid(name);
+}
+
+/* ---- the envelope ---- */
+
+bool envelope_read(struct troupe_bytes dedup, struct envelope *out)
+{
+    *out = (struct envelope){.window = dedup};
+    if (dedup.len == 0 || dedup.data[0] != ENVELOPE_MARK)
+        return true;
+    if (dedup.len < ENVELOPE_HEAD_BYTES)
+        return false;
+    uint64_t flags = take_number(&dedup, 4) >> 8;
+    if (flags > 1)
+        return false;
+    out->version = (uint32_t)take_number(&dedup, 4);
+    if (flags == 1) {
+        size_t len = dedup.len < LENGTH_BYTES ? 0 : take_number(&dedup, LENGTH_BYTES);
+        if (len == 0 || len > dedup.len)
+            return false;
+        out->section = take_bytes(&dedup, len);
+    }
+    out->window = dedup;
+    return flags == 1 || out->version != 0;
+}
+
+static bool is_missing(struct troupe_bytes bytes)
+{
+    return bytes.data == NULL && bytes.len > 0;
+}
+
+struct troupe_bytes envelope_write(const struct envelope *parts, struct arena *arena)
+{
+    bool has_section = parts->section.len > 0;
+    if (parts->version == 0 && !has_section)
+        return parts->window;
+    size_t len = ENVELOPE_HEAD_BYTES + parts->window.len +
+                 (has_section ? LENGTH_BYTES + parts->section.len : 0);
+    uint8_t *start = arena_alloc(arena, len);
+    if (start == NULL || is_missing(parts->window) || is_missing(parts->section))
+        return troupe_bytes(NULL, len);
+    uint8_t *to = put_number(start, ENVELOPE_MARK | (uint64_t)has_section << 8, 4);
+    to = put_number(to, parts->version, 4);
+    if (has_section)
+        to = put_bytes(put_number(to, parts->section.len, LENGTH_BYTES), parts->section);
+    put_bytes(to, parts->window);
+    return troupe_bytes(start, len);
+}
+
+/* ---- reading a section ---- */
+
+bool section_next_change(struct troupe_bytes *changes, struct section_change *out)
+{
+    struct troupe_bytes rest = *changes;
+    if (rest.len < SECTION_CHANGE_BYTES)
+        return false;
+    out->number = take_number(&rest, 8);
+    out->version = (uint32_t)take_number(&rest, 4);
+    size_t value_len = take_number(&rest, 4), key_len = take_number(&rest, 2);
+    out->removed = value_len == REMOVED;
+    if (out->removed)
+        value_len = 0;
+    if (key_len > ENTRY_KEY_BYTES_MAX || value_len > ENTRY_VALUE_BYTES_MAX ||
+        key_len + value_len > rest.len)
+        return false;
+    out->key = take_bytes(&rest, key_len);
+    out->value = take_bytes(&rest, value_len);
+    *changes = rest;
+    return true;
+}
+
+static bool has_valid_changes(const struct section_collection *c)
+{
+    struct troupe_bytes rest = c->changes;
+    struct section_change change;
+    for (uint64_t last = c->floor; section_next_change(&rest, &change); last = change.number) {
+        uint64_t seq = entry_key_seq(change.key);
+        if (change.number <= last || change.number > c->head ||
+            (c->next != 0 && (seq < c->low || seq >= c->next)))
+            return false;
+    }
+    return rest.len == 0;
+}
+
+static bool has_valid_counters(const struct section_collection *c)
+{
+    return c->number > 0 && c->number <= INT64_MAX && c->floor <= c->base && c->base <= c->head &&
+           c->head > 0 && c->head < INT64_MAX && c->low <= c->next &&
+           c->next <= ENTRY_SEQ_MAX + 1 && (c->low == 0) == (c->next == 0);
+}
+
+static bool take_collection(struct troupe_bytes *from, struct section_collection *c)
+{
+    if (from->len < SECTION_COLLECTION_BYTES || from->data[0] > 1)
+        return false;
+    c->hidden = take_number(from, 1) == 1;
+    size_t name_len = take_number(from, 1);
+    c->number = take_number(from, 8);
+    c->floor = take_number(from, 8);
+    c->base = take_number(from, 8);
+    c->head = take_number(from, 8);
+    c->low = take_number(from, 8);
+    c->next = take_number(from, 8);
+    uint64_t changes_len = take_number(from, LENGTH_BYTES);
+    if (name_len + changes_len > from->len)
+        return false;
+    c->name = take_bytes(from, name_len);
+    c->changes = take_bytes(from, changes_len);
+    return collection_name_is_valid(c->name) && has_valid_counters(c) && has_valid_changes(c);
+}
+
+static bool may_add(const struct section *s, const struct section_collection *c)
+{
+    size_t alike_n = 0;
+    for (size_t i = 0; i < s->n; i++) {
+        bool alike = s->all[i].hidden == c->hidden;
+        if (s->all[i].number == c->number || (alike && troupe_bytes_equal(s->all[i].name, c->name)))
+            return false;
+        alike_n += alike;
+    }
+    return alike_n < COLLECTIONS_MAX;
+}
+
+bool section_read(struct troupe_bytes bytes, struct section *out)
+{
+    out->n = 0;
+    if (bytes.len < SECTION_HEAD_BYTES || bytes.data[0] > 1)
+        return false;
+    out->applied = take_number(&bytes, SECTION_HEAD_BYTES) == 1;
+    while (bytes.len > 0) {
+        struct section_collection c;
+        if (!take_collection(&bytes, &c) || !may_add(out, &c))
+            return false;
+        out->all[out->n++] = c;
+    }
+    return true;
+}
+
+bool section_of_row(struct troupe_bytes dedup, struct section *out)
+{
+    struct envelope parts;
+    out->n = 0;
+    return envelope_read(dedup, &parts) && section_read(parts.section, out);
+}
+
+/* ---- writing a section ---- */
+
+uint8_t *section_put_head(uint8_t *to, bool applied)
+{
+    return put_number(to, applied, SECTION_HEAD_BYTES);
+}
+
+uint8_t *section_put_collection(uint8_t *to, const struct section_collection *c)
+{
+    const uint64_t counters[] = {c->number, c->floor, c->base, c->head, c->low, c->next};
+    to = put_number(put_number(to, c->hidden, 1), c->name.len, 1);
+    for (size_t i = 0; i < sizeof counters / sizeof counters[0]; i++)
+        to = put_number(to, counters[i], 8);
+    return put_bytes(put_number(to, c->changes.len, LENGTH_BYTES), c->name);
+}
+
+uint8_t *section_put_change(uint8_t *to, const struct section_change *change)
+{
+    to = put_number(put_number(to, change->number, 8), change->version, 4);
+    to = put_number(to, change->removed ? REMOVED : change->value.len, 4);
+    to = put_bytes(put_number(to, change->key.len, 2), change->key);
+    return change->removed ? to : put_bytes(to, change->value);
+}
+
+struct troupe_bytes section_strip(struct troupe_bytes dedup, struct arena *arena)
+{
+    enum { EACH_BYTES = SECTION_COLLECTION_BYTES + COLLECTION_NAME_BYTES_MAX };
+    uint8_t stripped[SECTION_HEAD_BYTES + 2 * COLLECTIONS_MAX * EACH_BYTES];
+    struct envelope parts;
+    struct section s;
+    if (!envelope_read(dedup, &parts) || !section_read(parts.section, &s))
+        return troupe_bytes(NULL, dedup.len);
+    uint8_t *to = section_put_head(stripped, true);
+    for (size_t i = 0; i < s.n; i++) {
+        s.all[i].floor = s.all[i].base = s.all[i].head;
+        s.all[i].changes.len = 0;
+        to = section_put_collection(to, &s.all[i]);
+    }
+    parts.section = troupe_bytes(stripped, (size_t)(to - stripped));
+    return envelope_write(&parts, arena);
+}

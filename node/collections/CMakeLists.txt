@@ -1,0 +1,4 @@
+# PURE: see tools/dev/check-purity.
+troupe_library(troupe_node_collections
+  SOURCES collections.c overlay.c page.c saving.c
+  PUBLIC troupe_node_effects)

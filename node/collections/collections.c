@@ -1,0 +1,259 @@
+/* Writes to collections, and their undo: see collections.h. */
+#include "node/collections/collections.h"
+
+#include <stdlib.h>
+
+#include "common/base/invariant.h"
+#include "common/base/name.h"
+
+/* ---- changes ---- */
+
+struct entry_change *collections__append(struct collection *c, const struct section_change *from,
+                                         uint64_t number)
+{
+    const uint64_t seed[] = {c->number, number};
+    size_t value_len = from->removed ? 0 : from->value.len;
+    INVARIANT(from->key.len <= ENTRY_KEY_BYTES_MAX && value_len <= ENTRY_VALUE_BYTES_MAX);
+    struct entry_change *change = malloc(sizeof *change + from->key.len + value_len);
+    if (change == NULL)
+        return NULL;
+    *change = (struct entry_change){
+        .number = number,
+        .priority = (uint32_t)name_text_hash(troupe_bytes(seed, sizeof seed)),
+        .version = from->version,
+        .value_len = (uint32_t)value_len,
+        .key_len = (uint16_t)from->key.len,
+        .removed = from->removed,
+    };
+    if (from->key.len > 0)
+        memcpy(change->data, from->key.data, from->key.len);
+    if (value_len > 0)
+        memcpy(change->data + from->key.len, from->value.data, value_len);
+    list_push(&c->changes, &change->link);
+    return change;
+}
+
+static size_t pending_cost(const struct collection *c, const struct entry_change *change)
+{
+    return change != NULL && change->number > c->base ? collections__cost(change) : 0;
+}
+
+void collections__enter(struct collection *c, struct entry_change *change)
+{
+    overlay_insert(&c->overlay, change);
+    c->bytes += collections__cost(change);
+    c->pending_bytes += pending_cost(c, change);
+}
+
+static void leave(struct collection *c, struct entry_change *change)
+{
+    c->bytes -= collections__cost(change);
+    c->pending_bytes -= pending_cost(c, change);
+    overlay_remove(&c->overlay, change);
+}
+
+void collections__discard(struct collection *c, struct entry_change *change)
+{
+    leave(c, change);
+    list_remove(&change->link);
+    free(change);
+}
+
+/* ---- collections ---- */
+
+void collections_init(struct collections *cs)
+{
+    list_init(&cs->all);
+    list_init(&cs->dropped);
+}
+
+static void free_collection(struct collection *c)
+{
+    for (struct list *l; (l = list_pop(&c->changes)) != NULL;)
+        free(collections__change_at(l));
+    free(c);
+}
+
+static void free_all(struct list *collections)
+{
+    for (struct list *l; (l = list_pop(collections)) != NULL;)
+        free_collection(collection_at(l));
+}
+
+void collections_close(struct collections *cs)
+{
+    free_all(&cs->all);
+    free_all(&cs->dropped);
+}
+
+struct collection *collections_find(const struct collections *cs, struct troupe_bytes name,
+                                    bool hidden)
+{
+    if (cs == NULL)
+        return NULL;
+    for (const struct list *l = cs->all.next; l != &cs->all; l = l->next) {
+        struct collection *c = collection_at(l);
+        if (c->hidden == hidden && troupe_bytes_equal(troupe_bytes_of(c->name), name))
+            return c;
+    }
+    return NULL;
+}
+
+size_t collections_pending_bytes(const struct collections *cs)
+{
+    size_t bytes = 0;
+    for (const struct list *l = cs->all.next; l != &cs->all; l = l->next)
+        bytes += collection_at(l)->pending_bytes;
+    return bytes;
+}
+
+size_t collections_memory(const struct collections *cs)
+{
+    size_t bytes = 0;
+    for (const struct list *l = cs->all.next; l != &cs->all; l = l->next)
+        bytes += sizeof(struct collection) + collection_at(l)->bytes;
+    return bytes;
+}
+
+/* ---- staging ---- */
+
+int collections_add(struct collections *cs, struct troupe_bytes name, bool hidden, bool is_log,
+                    uint64_t random, struct collection **added)
+{
+    size_t alike_n = 0;
+    INVARIANT(collection_name_is_valid(name) && collections_find(cs, name, hidden) == NULL);
+    for (const struct list *l = cs->all.next; l != &cs->all; l = l->next)
+        alike_n += collection_at(l)->hidden == hidden;
+    if (alike_n == COLLECTIONS_MAX)
+        return TROUPE_ELIMIT;
+    struct collection *c = *added = calloc(1, sizeof *c + name.len + 1);
+    if (c == NULL)
+        return TROUPE_ENOMEM;
+    c->number = (random & INT64_MAX) == 0 ? 1 : random & INT64_MAX;
+    c->head = 1; /* its creation is the first change */
+    c->low = c->next = is_log;
+    c->hidden = hidden;
+    memcpy(c->name, name.data, name.len);
+    list_init(&c->changes);
+    list_push(&cs->all, &c->link);
+    return 0;
+}
+
+int collections_write(struct collections *cs, struct collection *c,
+                      const struct section_change *change)
+{
+    uint64_t seq = entry_key_seq(change->key);
+    INVARIANT(!collection_is_log(c) || (seq >= c->low && seq <= ENTRY_SEQ_MAX));
+    struct entry_change *old = overlay_find(c->overlay, change->key);
+    size_t cost = CHANGE_OVERHEAD_BYTES + change->key.len + change->value.len;
+    if (collections_pending_bytes(cs) - pending_cost(c, old) + cost > OVERLAY_BYTES_MAX)
+        return TROUPE_ELIMIT;
+    struct entry_change *added = collections__append(c, change, c->head + 1);
+    if (added == NULL)
+        return TROUPE_ENOMEM;
+    if (old != NULL && old->number > c->kept.head) {
+        collections__discard(c, old);
+    } else if (old != NULL) {
+        leave(c, old);
+        old->child[0] = c->replaced;
+        c->replaced = old;
+    }
+    collections__enter(c, added);
+    c->head++;
+    if (collection_is_log(c) && seq >= c->next)
+        c->next = seq + 1;
+    return 0;
+}
+
+void collection_set_bounds(struct collection *c, uint64_t low, uint64_t next)
+{
+    INVARIANT(collection_is_log(c) && low >= c->low && next >= c->next);
+    INVARIANT(low <= next && next <= ENTRY_SEQ_MAX + 1);
+    c->low = low;
+    c->next = next;
+    c->head++;
+}
+
+void collections_drop(struct collections *cs, struct collection *c)
+{
+    list_remove(&c->link);
+    if (c->kept.head == 0)
+        free_collection(c);
+    else
+        list_push(&cs->dropped, &c->link);
+}
+
+void collections_reveal(struct collections *cs)
+{
+    for (struct list *l = cs->all.next, *next; l != &cs->all; l = next) {
+        struct collection *c = collection_at(l);
+        next = l->next;
+        if (c->hidden) {
+            c->hidden = false;
+            c->head++;
+        } else {
+            collections_drop(cs, c);
+        }
+    }
+}
+
+/* ---- keeping and undoing ---- */
+
+static struct entry_change *pop_replaced(struct collection *c)
+{
+    struct entry_change *change = c->replaced;
+    if (change != NULL)
+        c->replaced = change->child[0];
+    return change;
+}
+
+static void keep(struct collection *c)
+{
+    uint8_t low[ENTRY_SEQ_BYTES];
+    struct entry_change *change;
+    while ((change = pop_replaced(c)) != NULL) {
+        list_remove(&change->link);
+        free(change);
+    }
+    while (c->low > c->kept.low &&
+           (change = overlay_next(c->overlay, entry_seq_key(c->low, low), true, false)) != NULL)
+        collections__discard(c, change);
+    c->kept.head = c->head;
+    c->kept.low = c->low;
+    c->kept.next = c->next;
+    c->kept.hidden = c->hidden;
+}
+
+void collections_keep(struct collections *cs)
+{
+    free_all(&cs->dropped);
+    for (struct list *l = cs->all.next; l != &cs->all; l = l->next)
+        keep(collection_at(l));
+}
+
+static void undo(struct collection *c)
+{
+    for (struct list *l = c->changes.prev, *previous;
+         l != &c->changes && collections__change_at(l)->number > c->kept.head; l = previous) {
+        previous = l->prev;
+        collections__discard(c, collections__change_at(l));
+    }
+    for (struct entry_change *change; (change = pop_replaced(c)) != NULL;)
+        collections__enter(c, change);
+    c->head = c->kept.head;
+    c->low = c->kept.low;
+    c->next = c->kept.next;
+    c->hidden = c->kept.hidden;
+}
+
+void collections_undo(struct collections *cs)
+{
+    list_splice(&cs->all, &cs->dropped);
+    for (struct list *l = cs->all.next, *next; l != &cs->all; l = next) {
+        next = l->next;
+        if (collection_at(l)->kept.head == 0)
+            collections_drop(cs, collection_at(l));
+        else
+            undo(collection_at(l));
+    }
+}

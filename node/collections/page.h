@@ -1,0 +1,56 @@
+/* Reads a range of a collection by merging stored entries with the overlay.
+ *
+ * The caller tries page_merge. While that needs the store, the caller asks the store for
+ * page_wanted and passes the answer to page_add. The collection may change in between: the result
+ * is that of the moment of page_merge. */
+#ifndef TROUPE_NODE_COLLECTIONS_PAGE_H
+#define TROUPE_NODE_COLLECTIONS_PAGE_H
+
+#include "node/collections/collections.h"
+#include "storage/store.h"
+#include "troupe/entity.h"
+
+struct page {
+    /* The request: from <= key < to. The bytes belong to the caller. */
+    struct troupe_bytes from, to;
+    uint32_t limit;
+    bool reverse;
+
+    /* The start of the range as the store has returned it, without keys that were deleted since. */
+    struct arena arena;
+    struct store_entry *stored;
+    size_t stored_n;
+    uint32_t answers_n;
+    uint64_t number, applied; /* of the collection; the lowest `applied` of all answers */
+    struct troupe_bytes last; /* the last key returned; followed by a zero byte */
+    bool complete;            /* the store has no further keys in the range */
+
+    uint8_t low[ENTRY_SEQ_BYTES], next[ENTRY_SEQ_BYTES]; /* for page_wanted */
+};
+
+struct page_result {
+    struct troupe_entry *entries; /* they point into the page and the overlay */
+    size_t n;
+    bool truncated; /* by ENTRIES_READ_BYTES_MAX */
+};
+
+/* A `to` above all keys: no UTF-8 text and no sequence number begins with this byte. */
+#define PAGE_END troupe_bytes("\xff", 1)
+
+void page_init(struct page *p, struct troupe_bytes from, struct troupe_bytes to, uint32_t limit,
+               bool reverse);
+void page_close(struct page *p);
+/* Discards the store's answers. */
+void page_restart(struct page *p);
+
+/* Builds the result in the arena. c may be NULL, for an empty collection. Returns 0, TROUPE_ENOMEM,
+ * or TROUPE_EBUSY if the store is needed. */
+int page_merge(struct page *p, const struct collection *c, struct arena *arena,
+               struct page_result *out);
+/* Returns the range to read next, without its `pid`. It is valid until the page is used again. */
+struct store_range page_wanted(struct page *p, const struct collection *c);
+/* Copies the store's answer. Returns 0, TROUPE_ENOMEM, TROUPE_EMALFORMED, or TROUPE_EVERSION if the
+ * overlay does not reach back to the answer. */
+int page_add(struct page *p, const struct collection *c, const struct store_range *answer);
+
+#endif

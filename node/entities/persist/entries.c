@@ -1,0 +1,177 @@
+/* See entries.h. */
+#include "node/entities/persist/entries.h"
+
+#include <stdlib.h>
+
+enum { LOOK_S = 5, LOOKS_PER_TICK = 4096 };
+
+struct entries *entries__node(struct entities *es)
+{
+    if (es->entries == NULL && (es->entries = calloc(1, sizeof *es->entries)) != NULL) {
+        list_init(&es->entries->retaining);
+        es->entries->clock_s = ENTRIES_RETAIN_S;
+    }
+    return es->entries;
+}
+
+struct entity_entries *entries__ensure(struct entities *es, struct entity *e)
+{
+    struct entity_entries *own = e->extra->entries;
+    if (own != NULL || entries__node(es) == NULL || (own = calloc(1, sizeof *own)) == NULL)
+        return own;
+    collections_init(&own->set);
+    list_init(&own->link);
+    own->e = e;
+    own->serial = ++es->entries->last_serial;
+    return e->extra->entries = own;
+}
+
+static void count(struct entities *es, struct entity_entries *own, size_t bytes)
+{
+    es->entity_bytes = es->entity_bytes - own->counted + bytes;
+    es->entries->figures.bytes = es->entries->figures.bytes - own->counted + bytes;
+    own->counted = bytes;
+}
+
+void entries__forget(struct entities *es, struct entity *e)
+{
+    struct entity_entries *own = entity__entries(e);
+    if (own == NULL)
+        return;
+    count(es, own, 0);
+    list_remove(&own->link);
+    collections_close(&own->set);
+    free(own);
+    e->extra->entries = NULL;
+}
+
+/* ---- retention ---- */
+
+/* Forgets the changes applied before before_s, and updates the memory estimate. */
+static void tidy(struct entities *es, struct entity_entries *own, uint32_t before_s)
+{
+    if (collections_forget(&own->set, before_s) && list_is_empty(&own->link)) {
+        own->look_s = es->entries->clock_s + LOOK_S;
+        list_push(&es->entries->retaining, &own->link);
+    }
+    count(es, own, sizeof *own + collections_memory(&own->set));
+}
+
+/* The renewals of the lease show that the store is reachable. A longer silence does not count. */
+static void advance_clock(const struct entities *es, struct entries *node)
+{
+    uint64_t renewed_ns = kinds_opened(es->kinds)->read_ns;
+    uint64_t seconds = (renewed_ns - node->clock_ns) / NS_PER_S;
+    node->clock_ns += seconds * NS_PER_S;
+    if (es->self->phase == RUNTIME_SERVING)
+        node->clock_s += seconds <= LOOK_S ? (uint32_t)seconds : 1;
+}
+
+void entries__tick(struct entities *es)
+{
+    struct entries *node = es->entries;
+    advance_clock(es, node);
+    for (int i = 0; i < LOOKS_PER_TICK && !list_is_empty(&node->retaining); i++) {
+        struct entity_entries *own = LIST_ENTRY(node->retaining.next, struct entity_entries, link);
+        if (own->look_s > node->clock_s)
+            return;
+        list_remove(&own->link);
+        tidy(es, own, own->unchecked ? 0 : node->clock_s - ENTRIES_RETAIN_S);
+    }
+}
+
+/* ---- callbacks ---- */
+
+struct collections *entries__stage(struct troupe_ctx *ctx)
+{
+    bool is_new = entity__entries(ctx->e) == NULL;
+    struct entity_entries *own = entries__ensure(ctx->es, ctx->e);
+    if (own == NULL)
+        return NULL;
+    own->staged |= is_new;
+    ctx->wrote = true;
+    return &own->set;
+}
+
+void entries__undo(struct troupe_ctx *ctx)
+{
+    if (!ctx->wrote)
+        return;
+    struct entity_entries *own = ctx->e->extra->entries;
+    ctx->wrote = false;
+    collections_undo(&own->set);
+    if (own->staged)
+        entries__forget(ctx->es, ctx->e);
+}
+
+int entries__conclude(struct troupe_ctx *ctx, int outcome)
+{
+    struct entity_entries *own = entity__entries(ctx->e);
+    if (own == NULL)
+        return outcome;
+    if (outcome == TROUPE_UNCHANGED && ctx->status != TROUPE_OK) {
+        entries__undo(ctx);
+        return outcome;
+    }
+    while (outcome == TROUPE_DELETE && !list_is_empty(&own->set.all))
+        collections_drop(&own->set, collection_at(own->set.all.next));
+    collections_keep(&own->set);
+    own->staged = false;
+    tidy(ctx->es, own, 0);
+    return outcome == TROUPE_UNCHANGED || outcome == TROUPE_TRANSIENT ? TROUPE_DIRTY : outcome;
+}
+
+/* ---- the row ---- */
+
+struct troupe_bytes entries__seal(const struct entity *e, struct arena *arena, uint32_t version,
+                                  struct troupe_bytes window, bool whole)
+{
+    struct envelope parts = {.version = version, .window = window};
+    if (entity__entries(e) != NULL)
+        parts.section = collections_section(entity__collections(e), whole, arena);
+    return envelope_write(&parts, arena);
+}
+
+int entries__load(struct entities *es, struct entity *e, struct troupe_bytes dedup, bool from_store)
+{
+    struct section section;
+    INVARIANT(entity__entries(e) == NULL);
+    if (!section_of_row(dedup, &section))
+        return TROUPE_EMALFORMED;
+    struct entity_entries *own = entries__ensure(es, e);
+    if (own == NULL)
+        return TROUPE_ENOMEM;
+    (void)kinds_use_feature(es->kinds, FEATURE_ENTRIES); /* the first user may have died too soon */
+    own->fresh_ns = from_store ? es->fx->now.mono_ns : 0;
+    own->stale_wake = from_store && !section.applied;
+    int rc = collections_load(&own->set, &section, es->entries->clock_s);
+    tidy(es, own, 0);
+    return rc;
+}
+
+void entries__applied(struct entities *es, struct entity *e, const struct store_row *row)
+{
+    struct entity_entries *own = entity__entries(e);
+    struct section saved;
+    if (own == NULL || !section_of_row(row->dedup, &saved))
+        return;
+    for (size_t i = 0; i < saved.n; i++)
+        es->entries->figures.changes += saved.all[i].head - saved.all[i].base;
+    collections_applied(&own->set, &saved, es->entries->clock_s);
+    own->fresh_ns = 0;
+    own->unchecked = false;
+    own->stale_wake &= !row->wake.changed;
+    tidy(es, own, 0);
+}
+
+enum gap_remedy entries__gap(struct entities *es, struct entity *e, const struct store_row *row)
+{
+    struct entity_entries *own = entity__entries(e);
+    struct section refused;
+    es->entries->figures.gaps++;
+    if (own == NULL || !section_of_row(row->dedup, &refused))
+        return GAP_RELOAD;
+    if (own->fresh_ns > es->self->timeline_ns)
+        return GAP_DAMAGED;
+    return collections_rewind(&own->set, &refused) ? GAP_RESEND : GAP_RELOAD;
+}

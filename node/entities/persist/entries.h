@@ -1,0 +1,95 @@
+/* An entity's collections as a part of its row: loaded, saved and checked with it. See
+ * node/collections/README.md. */
+#ifndef TROUPE_NODE_ENTITIES_PERSIST_ENTRIES_H
+#define TROUPE_NODE_ENTITIES_PERSIST_ENTRIES_H
+
+#include "node/collections/collections.h"
+#include "node/entities/entities_impl.h"
+
+enum {
+    ENTRIES_RETAIN_S = 60,          /* of a reachable store: applied changes stay for failovers */
+    ENTRIES_EARLY_BYTES = 16 << 10, /* pending changes from which an entity is saved at once */
+};
+
+/* Exists for an entity whose row has a section. The section stays even without collections, so that
+ * a save after a failover drops them again. */
+struct entity_entries {
+    struct collections set;
+    struct list link; /* in entries.retaining */
+    struct entity *e;
+    uint32_t look_s;   /* when to look for expired changes, by entries.clock_s */
+    size_t counted;    /* bytes included in entities.entity_bytes */
+    uint64_t serial;   /* differs after the entity was loaded again */
+    uint64_t fresh_ns; /* the time of the load, until the first save; then 0 */
+    bool staged;       /* created by the running callback */
+    bool unchecked;    /* the store has failed over since the last save, so no change expires */
+    bool stale_wake;   /* the store may have a wake time from a rescue */
+};
+
+/* The state of the node (es->entries). */
+struct entries {
+    struct list retaining; /* entities with applied changes, by look_s */
+    uint32_t clock_s;      /* advances only while the store answers */
+    uint64_t clock_ns;     /* when clock_s last advanced */
+    uint64_t last_serial;
+    struct entry_reads *reads; /* see entries_read.h; NULL until the first read */
+    struct entry_figures figures;
+};
+
+static inline struct entity_entries *entity__entries(const struct entity *e)
+{
+    return e->extra == NULL ? NULL : e->extra->entries;
+}
+
+static inline struct collections *entity__collections(const struct entity *e)
+{
+    return entity__entries(e) == NULL ? NULL : &e->extra->entries->set;
+}
+
+static inline size_t entries__pending_bytes(const struct entity *e)
+{
+    return entity__entries(e) == NULL ? 0 : collections_pending_bytes(&e->extra->entries->set);
+}
+
+/* Returns es->entries, allocating it on first use. Returns NULL if out of memory. */
+struct entries *entries__node(struct entities *es);
+/* Forgets expired changes. Call at each collect, if es->entries exists. */
+void entries__tick(struct entities *es);
+
+/* ---- callbacks ---- */
+
+/* Returns the entity's collections for the callback's writes, and sets ctx->wrote. e->extra must
+ * exist. Returns NULL if out of memory. */
+struct collections *entries__stage(struct troupe_ctx *ctx);
+/* Keeps the callback's writes, or undoes them if the callback has refused. A deletion drops all
+ * collections. Returns the outcome to use (enum troupe_outcome without TROUPE_STOP). */
+int entries__conclude(struct troupe_ctx *ctx, int outcome);
+void entries__undo(struct troupe_ctx *ctx);
+
+/* ---- the row ---- */
+
+/* Returns the envelope (common/base/section.h) for a row, or with `whole` for a handoff's image. A
+ * length with NULL data means out of memory, also in `window`. */
+struct troupe_bytes entries__seal(const struct entity *e, struct arena *arena, uint32_t version,
+                                  struct troupe_bytes window, bool whole);
+/* Reads the section in a row's or image's envelope. e->extra must exist. Returns 0,
+ * TROUPE_EMALFORMED or TROUPE_ENOMEM. */
+int entries__load(struct entities *es, struct entity *e, struct troupe_bytes dedup,
+                  bool from_store);
+/* Gives the entity an empty section, unless it has one. e->extra must exist. Returns NULL if out of
+ * memory. */
+struct entity_entries *entries__ensure(struct entities *es, struct entity *e);
+/* Notes that the store has written the owner's row, and applied its changes. */
+void entries__applied(struct entities *es, struct entity *e, const struct store_row *row);
+
+enum gap_remedy {
+    GAP_RESEND,  /* more changes are pending now: save again */
+    GAP_RELOAD,  /* neither memory nor store has the missing changes */
+    GAP_DAMAGED, /* the stored row does not match its own entries */
+};
+enum gap_remedy entries__gap(struct entities *es, struct entity *e, const struct store_row *row);
+
+/* Frees the collections of an entity that loses its state. */
+void entries__forget(struct entities *es, struct entity *e);
+
+#endif
