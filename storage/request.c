@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/base/name.h"
+#include "common/base/section.h"
 #include "common/base/utf8.h"
 
 int store__fail(struct store_request *request, int error, const char *format, ...)
@@ -247,7 +248,8 @@ static int check_list(struct store_request *r)
 
 static int check_purge(struct store_request *r)
 {
-    const struct store_purge *purge = &r->u.purge;
+    struct store_purge *purge = &r->u.purge;
+    purge->collections_n = 0;
     int rc = check_run(r, purge->name, purge->generation);
     if (rc == 0 && (purge->epoch > INT64_MAX || purge->version > INT64_MAX))
         rc = store__fail(r, TROUPE_EINVAL, "epochs and versions must be below 2^63");
@@ -297,6 +299,8 @@ static int check_row(struct store_request *r, const struct store_row *row)
         return store__fail(r, TROUPE_EREJECTED,
                            "a state of %zu bytes is over the limit of %d; keep less in one entity",
                            longest, STORE_STATE_BYTES_MAX);
+    if (envelope_has_section(row->dedup) && store__check_section(r, row) != 0)
+        return r->error;
     return check_wake(r, &row->wake);
 }
 
@@ -306,6 +310,7 @@ static int check_rows(struct store_request *r, struct store_row *rows, size_t ro
         return store__fail(r, TROUPE_EINVAL, "a save is limited to %d rows", STORE_ROWS_MAX);
     for (size_t i = 0; i < rows_n; i++) {
         rows[i].locked_by = NULL;
+        rows[i].gap = false;
         int rc = check_row(r, &rows[i]);
         if (rc != 0)
             return rc;
@@ -328,7 +333,7 @@ static int check_save(struct store_request *r)
 {
     struct store_save *save = &r->u.save;
     int rc = check_run(r, save->name, save->generation);
-    save->locked_n = 0;
+    save->locked_n = save->gaps_n = 0;
     save->lock_holder = NULL;
     for (size_t i = 0; rc == 0 && save->rescue && i < save->rows_n; i++) {
         save->rows[i].wake.changed = true;
@@ -504,6 +509,10 @@ int store__check_request(struct store_request *r)
         return check_keeper(r);
     case STORE_BACKUP:
         return check_backup(r);
+    case STORE_ENTRIES:
+        return store__check_entries(r);
+    case STORE_REAP:
+        return store__check_reap(r);
     }
     return store__fail(r, TROUPE_EINVAL, "there is no operation number %d", (int)r->op);
 }

@@ -27,6 +27,18 @@ int store__fail_no_cluster(struct store_request *request, const char *cluster);
 int store__check_request(struct store_request *request);
 /* The part of it for the requests of store_tables.h. */
 int store__check_tables(struct store_request *request);
+/* The parts for store_entries.h. The last two also reset the request's outputs. */
+int store__check_section(struct store_request *r, const struct store_row *row);
+int store__check_entries(struct store_request *r);
+int store__check_reap(struct store_request *r);
+
+struct section;
+/* Returns whether the section has a collection with this number. */
+bool store__lists(const struct section *section, uint64_t number);
+/* Appends a copy of an entry to a range's result, and adds its value's size to *bytes, which starts
+ * at 0. Returns false if the result is complete, or if the request has failed. */
+bool store__add_entry(struct store_request *r, struct store_range *range,
+                      const struct store_entry *entry, size_t *bytes);
 
 /* Returns whether a list has a place for an entity that was read: `deleted` says whether it is a
  * tombstone. A list of tombstones leaves out those that are too young, and those that still plan

@@ -70,6 +70,7 @@ static void cluster_free(struct cluster *c)
         return;
     cluster_free(c->kept);
     rows_close(&c->rows);
+    tree_close(&c->entries);
     tables_close(&c->tables);
     free(c->partitions);
     free(c->nodes);
@@ -108,6 +109,7 @@ bool database_keep(struct database *db, struct cluster *c)
     kept->blames = copy_array(c->blames, c->blames_n, sizeof *c->blames, &good);
     kept->marks = copy_array(c->marks, c->marks_n, sizeof *c->marks, &good);
     good &= rows_clone(&c->rows, &kept->rows) == 0;
+    good &= tree_clone(&c->entries, &kept->entries);
     good &= tables_clone(&c->tables, &kept->tables);
     if (good) {
         cluster_free(c->kept);
@@ -141,6 +143,7 @@ void database_fail_over(struct database *db, struct cluster *c)
     free(c->blames);
     free(c->marks);
     rows_close(&c->rows);
+    tree_close(&c->entries);
     tables_close(&c->tables);
     take_over(c);
     pthread_mutex_unlock(&db->lock);
@@ -614,6 +617,21 @@ static bool undoes(const struct cluster *c, uint64_t now_ms, const struct store_
             store_rescue_is_late(row, stored == NULL ? 0 : stored->version));
 }
 
+/* Stages the row's changes to collections, and returns the row as it is to be stored. Returns NULL
+ * if it has a gap, or if out of memory. */
+static struct stored_row *prepare_row(struct cluster *c, uint64_t now_ms, struct store_request *r,
+                                      struct store_row *row)
+{
+    if (!envelope_has_section(row->dedup))
+        return rows_copy(row, now_ms);
+    if (!stored_entries_save(&c->entries, row, r->u.save.rescue) || row->gap)
+        return NULL;
+    struct store_row stored = *row;
+    if (!r->u.save.rescue)
+        stored.dedup = section_strip(row->dedup, r->arena);
+    return stored.dedup.data == NULL ? NULL : rows_copy(&stored, now_ms);
+}
+
 /* Finds what each row of a save has to do: a copy to put, or NULL. Changes nothing yet. */
 static int prepare_save(struct cluster *c, uint64_t now_ms, struct store_request *r,
                         struct stored_row **copies)
@@ -639,7 +657,11 @@ static int prepare_save(struct cluster *c, uint64_t now_ms, struct store_request
             save->skipped++;
             continue;
         }
-        copies[i] = rows_copy(row, now_ms);
+        copies[i] = prepare_row(c, now_ms, r, row);
+        if (row->gap) {
+            save->gaps_n++;
+            continue;
+        }
         if (copies[i] == NULL)
             return TROUPE_ENOMEM;
         if (!row->wake.changed)
@@ -657,6 +679,7 @@ static int run_save(struct cluster *c, uint64_t now_ms, struct store_request *r)
     if (copies == NULL || save->fenced == NULL)
         return store__fail_memory(r);
     int rc = prepare_save(c, now_ms, r, copies);
+    tree_finish(&c->entries, rc == 0);
     for (size_t i = 0; i < save->rows_n; i++) {
         const struct store_row *row = &save->rows[i];
         if (rc != 0 || copies[i] == NULL) {
@@ -741,6 +764,11 @@ static int run(struct database *db, struct cluster *c, uint32_t partitions, stru
         return tables_behind(c, now_ms(db), r);
     case STORE_KEEPER:
         return tables_move(c, now_ms(db), r);
+    case STORE_ENTRIES:
+        return stored_entries_read(&c->entries, r);
+    case STORE_REAP:
+        stored_entries_reap(&c->entries, &r->u.reap);
+        return 0;
     }
     return TROUPE_EINVAL;
 }

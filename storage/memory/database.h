@@ -4,6 +4,7 @@
 #define TROUPE_STORAGE_MEMORY_DATABASE_H
 
 #include "common/base/name.h"
+#include "storage/memory/entries.h"
 #include "storage/memory/memory.h"
 #include "storage/memory/tables.h"
 
@@ -63,6 +64,7 @@ struct cluster {
     struct cluster_node *nodes;
     uint32_t nodes_n, nodes_max;
     struct rows rows;
+    struct tree entries;
     struct tables tables;
     struct cluster_blame *blames;
     uint32_t blames_n, blames_max;

@@ -101,8 +101,12 @@ int inventory_purge(struct cluster *c, uint64_t now_ms, struct store_request *r)
     purge->found = row != NULL;
     if (row != NULL && !tell(r->arena, row, now_ms, &purge->was))
         return store__fail_memory(r);
-    if (marks_leave(c, now_ms, r) != 0)
-        return r->error;
+    int dropped_n = stored_entries_drop(&c->entries, &purge->key, NULL);
+    int rc = dropped_n < 0 ? store__fail_memory(r) : marks_leave(c, now_ms, r);
+    tree_finish(&c->entries, rc == 0);
+    if (rc != 0)
+        return rc;
+    purge->collections_n = (uint32_t)dropped_n;
     if (row != NULL) {
         purge->deleted = row->deleted;
         purge->wake = row->wake;
@@ -123,6 +127,10 @@ int inventory_sweep(struct cluster *c, uint64_t now_ms, struct store_request *r)
         const struct stored_row *row = rows_find(&c->rows, &sweep->keys[i]);
         if (row == NULL || !may_go(row, sweep->older_ms, now_ms))
             continue;
+        bool staged = stored_entries_drop(&c->entries, &sweep->keys[i], NULL) >= 0;
+        tree_finish(&c->entries, staged);
+        if (!staged)
+            return store__fail_memory(r);
         rows_remove(&c->rows, &sweep->keys[i]);
         sweep->removed_n++;
     }

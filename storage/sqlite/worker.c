@@ -107,6 +107,9 @@ static int execute(struct sqlite_connection *c, struct store_request *r)
         return sqlite__keeper(c, r);
     case STORE_BACKUP:
         return sqlite__backup(c, r);
+    case STORE_ENTRIES:
+    case STORE_REAP:
+        break;
     }
     return store__fail(r, TROUPE_EINVAL, "there is no operation number %d", (int)r->op);
 }
