@@ -45,7 +45,9 @@ static void unheard(void *data, const char *entity, enum troupe_info_type type)
                                        [TROUPE_INFO_REPLY] = "a reply arrived",
                                        [TROUPE_INFO_REMINDER] = "a reminder is due",
                                        [TROUPE_INFO_SENT] = "a durable send failed and is parked",
-                                       [TROUPE_INFO_EVENT] = "an event arrived"};
+                                       [TROUPE_INFO_EVENT] = "an event arrived",
+                                       [TROUPE_INFO_TASK] = "a task ended",
+                                       [TROUPE_INFO_ENTRIES] = "entries were read"};
     const struct witness *by = data;
     world__mistake(by->w, "%s: %s, but the kind has no `info` callback to handle it", entity,
                    news[type]);

@@ -8,13 +8,11 @@
 #include <time.h>
 
 #include "node/entities/run/dangling.h"
+#include "node/kinds/abi.h"
 #include "proto/unpack.h"
 #include "sdk/testkit/world_impl.h"
 
-enum {
-    ABI_OLDEST = 4,   /* the first interface that had this library */
-    ABI_WATCHERS = 7, /* the interface that added troupe_kind.wants_watchers */
-};
+enum { ABI_OLDEST = 4 }; /* the first interface that had this library */
 
 /* ---- allocations ---- */
 
@@ -222,7 +220,7 @@ static enum troupe_outcome info(struct troupe_ctx *ctx, void *state, const struc
         [TROUPE_INFO_REMINDER] = "(reminder)", [TROUPE_INFO_SENT] = "(not sent)",
         [TROUPE_INFO_EVENT] = "(event)",       [TROUPE_INFO_TAKEN] = "(taken)",
         [TROUPE_INFO_REREAD] = "(reread)",     [TROUPE_INFO_TASK] = "(task)",
-        [TROUPE_INFO_WATCHERS] = "(watchers)"};
+        [TROUPE_INFO_WATCHERS] = "(watchers)", [TROUPE_INFO_ENTRIES] = "(entries)"};
     struct pass p;
     struct troupe_info own = *from;
     begin(&p, ctx);
@@ -277,8 +275,7 @@ static const struct troupe_kind *wrap(const struct troupe_kind *real, uint32_t a
 {
     struct troupe_kind *kind = world__allocate(sizeof *kind);
     struct troupe_method *methods = world__allocate(real->methods_n * sizeof *methods);
-    memcpy(kind, real,
-           abi < ABI_WATCHERS ? offsetof(struct troupe_kind, wants_watchers) : sizeof *kind);
+    memcpy(kind, real, kind_abi_bytes(abi));
     for (size_t i = 0; i < real->methods_n; i++) {
         methods[i] = real->methods[i];
         methods[i].handle = real->methods[i].handle == NULL ? NULL : handle;

@@ -189,6 +189,8 @@ static void unchecked(struct world *w, struct troupe_bytes frame)
         good = hand_on(w, troupe_bytes_of("done"), text, 0);
     else if (worker_frame_is(frame, "call", &text))
         good = hand_on(w, troupe_bytes_of("call"), text, 1);
+    else if (worker_frame_is(frame, "read", &text))
+        good = hand_on(w, troupe_bytes_of("read"), text, 1);
     else if (worker_frame_is(frame, "log", &text))
         good = hand_on(w, troupe_bytes_of("log"), text, 0);
     else if (worker_frame_is(frame, "idle", &text))

@@ -1,11 +1,12 @@
 /* See kinds_old.h. The structs here are those of the headers of that time, and never change. Up to
  * interface 3 members were only added at the end; since interface 4 methods and options have more
- * members, too. Interface 7 has added to the end of a kind. */
+ * members, too. Interfaces 7 and 8 have added to the end of a kind. */
 #include "node/shell/core/kinds_old.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/kinds/abi.h"
 #include "troupe/error.h"
 
 struct method_3 {
@@ -73,7 +74,7 @@ int kinds_old_convert(const struct troupe_plugin *plugin, size_t i, struct troup
 {
     if (plugin->abi > 3) {
         *to = (struct troupe_kind){0};
-        memcpy(to, plugin->kinds[i], offsetof(struct troupe_kind, wants_watchers));
+        memcpy(to, plugin->kinds[i], kind_abi_bytes(plugin->abi));
         return 0;
     }
     struct kind_3 from = {0};

@@ -53,14 +53,16 @@ static void test_later_members_are_not_read(void **state)
 {
     (void)state;
     static const ProtobufCMessageDescriptor view = {.name = "View"};
-    const struct troupe_kind old = {.view = &view, .wants_watchers = true}, *kinds[] = {&old};
-    for (uint32_t abi = 4; abi <= 6; abi++) {
+    const struct troupe_kind old = {.view = &view, .wants_watchers = true, .collections_n = 1};
+    const struct troupe_kind *kinds[] = {&old};
+    for (uint32_t abi = 4; abi <= 7; abi++) {
         struct troupe_plugin plugin = {.abi = abi, .kinds = kinds, .kinds_n = 1};
         struct troupe_kind kind;
         assert_true(abi < KINDS_PRESENT_ABI);
         assert_int_equal(kinds_old_convert(&plugin, 0, &kind), 0);
         assert_ptr_equal(kind.view, &view);
-        assert_false(kind.wants_watchers);
+        assert_int_equal(kind.wants_watchers, abi == 7);
+        assert_int_equal(kind.collections_n, 0);
     }
 }
 

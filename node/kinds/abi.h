@@ -1,0 +1,15 @@
+/* How much of struct troupe_kind each version of the plugin interface has. */
+#ifndef TROUPE_NODE_KINDS_ABI_H
+#define TROUPE_NODE_KINDS_ABI_H
+
+#include "troupe/entity.h"
+
+/* Returns how many bytes of a kind may be read. The interface must be 4 or later. */
+static inline size_t kind_abi_bytes(uint32_t abi)
+{
+    if (abi < 7)
+        return offsetof(struct troupe_kind, wants_watchers);
+    return abi < 8 ? offsetof(struct troupe_kind, collections) : sizeof(struct troupe_kind);
+}
+
+#endif
