@@ -94,6 +94,26 @@ static bool put_schemas(const struct troupe_kind *kind, struct arena *arena,
     return !types.is_full && !schemas.is_full && put_state_schema(kind, arena, &out->state_schema);
 }
 
+static bool list_collections(const struct troupe_kind *kind, struct arena *arena,
+                             Troupe__Rpc__Methods *out)
+{
+    size_t n = kind->collections_n;
+    Troupe__Rpc__DeclaredCollection *all = arena_calloc(arena, n + 1, sizeof *all);
+    out->collections = arena_calloc(arena, n + 1, sizeof(Troupe__Rpc__DeclaredCollection *));
+    if (all == NULL || out->collections == NULL)
+        return false;
+    for (size_t i = 0; i < n; i++) {
+        const struct troupe_collection *c = &kind->collections[i];
+        troupe__rpc__declared_collection__init(&all[i]);
+        all[i].name = pack_text(c->name);
+        all[i].type = pack_text(c->is_log ? "log" : "table");
+        if (!describe(arena, c->value, &all[i].value_type, &all[i].value))
+            return false;
+        out->collections[out->n_collections++] = &all[i];
+    }
+    return true;
+}
+
 static struct troupe_bytes pack_methods(struct ops *ops, const struct kind *k, bool with_schemas,
                                         struct arena *arena)
 {
@@ -119,7 +139,7 @@ static struct troupe_bytes pack_methods(struct ops *ops, const struct kind *k, b
             return troupe_bytes(NULL, 0);
         out.methods[out.n_methods++] = &all[i];
     }
-    if (with_schemas && !put_schemas(kind, arena, &out))
+    if (!list_collections(kind, arena, &out) || (with_schemas && !put_schemas(kind, arena, &out)))
         return troupe_bytes(NULL, 0);
     out.node = pack_text(ops->self->config.name);
     out.kind = pack_text(kind->name);
