@@ -17,7 +17,7 @@ bool ops_are_asking(const struct ops *ops)
         if (ops->asks[i].slot.out)
             return true;
     }
-    return false;
+    return ops->reap.out;
 }
 
 static void forget(struct message *m)
@@ -232,7 +232,7 @@ static bool is_asking_why(const struct ops *ops)
     return false;
 }
 
-uint64_t ops_next_ns(const struct ops *ops)
+uint64_t ops__why_next_ns(const struct ops *ops)
 {
     if (health_is_calm(ops->view))
         return UINT64_MAX;
@@ -243,7 +243,7 @@ uint64_t ops_next_ns(const struct ops *ops)
 
 void ops__ask_why(struct ops *ops)
 {
-    if (ops_next_ns(ops) > ops->fx->now.mono_ns)
+    if (ops__why_next_ns(ops) > ops->fx->now.mono_ns)
         return;
     health_asks_why(ops->view); /* without a slot: later */
     struct node_ask *ask = free_ask(ops);

@@ -112,6 +112,7 @@ void ops_tick(struct ops *ops)
     struct history *h = &ops->past;
     uint64_t now_ns = ops->fx->now.mono_ns, second = now_ns / NS_PER_S;
     ops__ask_why(ops);
+    ops__reap(ops);
     bool has_point = h->spans[0].begun && second == h->spans[0].step;
     if (!h->on || has_point || now_ns - h->look.mono_ns < POINT_MS_MIN * NS_PER_MS)
         return;

@@ -90,6 +90,7 @@ void ops_init(struct ops *ops)
     for (size_t i = 0; i < METHODS_N; i++)
         arena_init(&ops->cached[i].arena, 16 << 10, 0);
     ops__init_asks(ops);
+    ops__init_reap(ops);
 }
 
 void ops_close(struct ops *ops)
@@ -97,6 +98,13 @@ void ops_close(struct ops *ops)
     for (size_t i = 0; i < METHODS_N; i++)
         arena_close(&ops->cached[i].arena);
     ops__close_asks(ops);
+    arena_close(&ops->reap.arena);
+}
+
+uint64_t ops_next_ns(const struct ops *ops)
+{
+    uint64_t why_ns = ops__why_next_ns(ops), reap_ns = ops__reap_next_ns(ops);
+    return why_ns < reap_ns ? why_ns : reap_ns;
 }
 
 const char *ops_method_name(size_t i)

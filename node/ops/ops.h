@@ -62,6 +62,8 @@ struct ops {
     bool reloads;       /* an operator wants it, and the driver has not been told yet */
     struct history past;
     struct strain strain;
+    struct store_slot reap; /* see reap.c */
+    uint64_t reaped_n;      /* entries */
 };
 
 void ops_init(struct ops *ops);
@@ -73,15 +75,15 @@ extern const struct system_kind node_kind;
 /* Makes room for the history, if there is to be one; the configuration has been read. Without
  * memory for it there is none. */
 void ops_keep_history(struct ops *ops);
-/* Notes how the node fares, and asks the store what commits wait for, if it is time. To be called
- * at each collect. */
+/* Notes how the node fares, reaps entries, and asks the store what commits wait for, if it is time.
+ * To be called at each collect. */
 void ops_tick(struct ops *ops);
 /* Returns when the node has to be awake, for ops_tick to be in time. */
 uint64_t ops_next_ns(const struct ops *ops);
 
 /* Returns whether an operator has asked the node to reload, since the last call. */
 bool ops_take_reload(struct ops *ops);
-/* Returns whether some question of an operator is at the store. */
+/* Returns whether a request of this part is at the store. */
 bool ops_are_asking(const struct ops *ops);
 /* Fills in the figures of all parts. */
 void ops_stats(const struct ops *ops, struct runtime_time now, struct runtime_stats *stats);

@@ -75,6 +75,13 @@ void ops__log_level(struct ops *ops, struct message *m);
 
 struct troupe_bytes ops__transfers(struct ops *ops, struct arena *arena);
 
+/* ---- reap.c ---- */
+
+void ops__init_reap(struct ops *ops);
+/* Asks the store to delete garbage, if ops__reap_next_ns has passed. */
+void ops__reap(struct ops *ops);
+uint64_t ops__reap_next_ns(const struct ops *ops);
+
 /* ---- reload.c ---- */
 
 void ops__reload(struct ops *ops, struct message *m);
@@ -96,6 +103,7 @@ void ops__close_asks(struct ops *ops);
 void ops__ask(struct ops *ops, struct message *m, const struct node_answer *answer);
 /* Asks the store what commits wait for, if it is time: see health_why_due_ns. */
 void ops__ask_why(struct ops *ops);
+uint64_t ops__why_next_ns(const struct ops *ops);
 
 /* ---- status.c ---- */
 
