@@ -9,7 +9,7 @@
 
 #include "common/base/invariant.h"
 #include "common/base/trail.h"
-#include "node/entities/entities_impl.h"
+#include "node/entities/persist/entries.h"
 #include "node/rescue/rescue.h"
 #include "node/rescue/window.h"
 #include "peer.pb-c.h"
@@ -95,7 +95,7 @@ void records_made(const struct entities *es, const struct entity *e, const struc
     uint32_t state_version = record->deleted ? 0 : errands__state_version(es, e);
     size_t bit =
         window_bit(record->id, e->version,
-                   state_version__seal(&arena, state_version, dedup_write(e->dedup, &arena)));
+                   entries__seal(e, &arena, state_version, dedup_write(e->dedup, &arena), false));
     judge->windows[bit / 8] |= (uint8_t)(1U << bit % 8);
     arena_close(&arena);
 }

@@ -210,6 +210,8 @@ void disk_copy_request(struct arena *a, struct store_request *to, const struct s
             copy_array(a, from->u.backup.partitions,
                        from->u.backup.partitions_n * sizeof(struct store_backed));
         break;
+    case STORE_REAP:
+        break;
     default: /* the rest reads, or is the caller's own: never copied */
         INVARIANT(false);
     }
@@ -220,7 +222,8 @@ static bool can_be_copied(const struct store_request *r)
     return r->op == STORE_KINDS || r->op == STORE_SAVE || r->op == STORE_REGISTER ||
            r->op == STORE_RENEW || r->op == STORE_LEAVE || r->op == STORE_CLAIM ||
            r->op == STORE_EVICT || r->op == STORE_TRANSFER || r->op == STORE_KEEPER ||
-           r->op == STORE_TABLES_WRITE || r->op == STORE_CHANGES_DROP || r->op == STORE_BACKUP;
+           r->op == STORE_TABLES_WRITE || r->op == STORE_CHANGES_DROP || r->op == STORE_BACKUP ||
+           r->op == STORE_REAP;
 }
 
 /* Returns the error of a request that has got no answer. A purge is never copied, as the product

@@ -42,15 +42,17 @@ bool doubts_about(struct world *w, enum store_op op)
 {
     if (op == STORE_BACKUP) /* too rare to wait for a time of doubts */
         return !w->quiet && group_is_on(w, GROUP_STORE_DOUBTS) && world_chance(w, BACKUP_PER_MILLE);
-    if (op == STORE_KEEPER) /* is in doubt together with saves */
+    if (op == STORE_KEEPER || op == STORE_REAP) /* are in doubt together with saves */
         op = STORE_SAVE;
+    if (op == STORE_ENTRIES)
+        op = STORE_LOAD;
     return (w->doubts >> op & 1) != 0 && world_chance(w, w->doubt_per_mille);
 }
 
 uint64_t doubts_delay_ns(struct world *w, enum store_op op)
 {
     bool reads = op == STORE_LOAD || op == STORE_OWNERS || op == STORE_RECENT ||
-                 op == STORE_WAKES || op == STORE_TABLES_READ;
+                 op == STORE_WAKES || op == STORE_TABLES_READ || op == STORE_ENTRIES;
     if (!reads || w->quiet || !group_is_on(w, GROUP_SLOW_LOADS) || !world_chance(w, LATE_PER_MILLE))
         return 0;
     return world_while(w, LATE_MS_MAX * WORLD_MS);
