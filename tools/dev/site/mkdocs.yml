@@ -39,6 +39,7 @@ nav:
       - guides/methods.md
       - guides/messages.md
       - guides/reminders.md
+      - guides/collections.md
       - guides/tasks.md
       - guides/events.md
       - guides/clients.md

@@ -1,0 +1,3 @@
+troupe_test(test_entries_calls LABELS sim SOURCES test_entries_calls.c LIBS sim_nodes)
+troupe_test(test_entries_failover LABELS sim SOURCES test_entries_failover.c LIBS sim_nodes)
+troupe_test(test_entries_workers LABELS sim SOURCES test_entries_workers.c LIBS sim_fake_worker)

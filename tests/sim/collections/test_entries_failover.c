@@ -1,0 +1,103 @@
+/* State and entries agree after the store has lost commits. */
+#include "tests/sim/collections/journal.h"
+
+/* Leaves "a" on the standby, and "b" only on the primary. */
+static void lag(void)
+{
+    say("a");
+    unload();
+    assert_true(store_memory_keep(t.store));
+    say("b");
+}
+
+static void fail_over(void)
+{
+    store_memory_fail_over(t.store);
+    testcluster_run(&t, 5000);
+}
+
+static void lost_entries_are_sent_again(void **state)
+{
+    (void)state;
+    lag();
+    testcluster_run(&t, 55000);
+    fail_over();
+    assert_int_equal(figures().gaps, 1);
+    unload();
+    assert_string_equal(list("lines"), "2:ab");
+}
+
+static void an_outage_does_not_age_retained_changes(void **state)
+{
+    (void)state;
+    lag();
+    t.store_down = true;
+    testcluster_run(&t, 120000);
+    t.store_down = false;
+    testcluster_run(&t, 10000);
+    fail_over();
+    unload();
+    assert_string_equal(list("lines"), "2:ab");
+}
+
+static void an_idle_entity_reverts_whole_before_its_next_call(void **state)
+{
+    (void)state;
+    lag();
+    testcluster_run(&t, 70000);
+    fail_over();
+    assert_int_equal(figures().gaps, 1);
+    say("c");
+    assert_string_equal(list("lines"), "2:ac");
+}
+
+static void a_read_notices_a_hidden_failover(void **state)
+{
+    (void)state;
+    t.nodes[0].unaware = true;
+    lag();
+    testcluster_run(&t, 70000);
+    fail_over();
+    assert_string_equal(list("lines"), "UNKNOWN"); /* the deferred reply goes with the entity */
+    assert_string_equal(list("lines"), "1:a");
+}
+
+static void a_fresh_row_that_does_not_match_its_entries_is_damage(void **state)
+{
+    (void)state;
+    t.nodes[0].unaware = true;
+    lag();
+    unload();
+    assert_string_equal(list("lines"), "2:ab");
+    fail_over();
+    assert_int_equal(call("say", "c").status, TROUPE_DATA_LOSS);
+    assert_string_equal(list("lines"), "DATA_LOSS");
+    testcluster_run(&t, 2000);
+    assert_string_equal(list("lines"), "1:a");
+}
+
+static void retained_changes_move_with_the_entity(void **state)
+{
+    (void)state;
+    say("a");
+    testcluster_start(&t, 1);
+    testcluster_run(&t, 15000);
+    testcluster_stop(&t, 0);
+    testcluster_run(&t, 15000);
+    assert_int_equal(live_node(), 1);
+    assert_string_equal(list("lines"), "1:a");
+    assert_int_equal(figures().store_reads, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(lost_entries_are_sent_again),
+        TEST(an_outage_does_not_age_retained_changes),
+        TEST(an_idle_entity_reverts_whole_before_its_next_call),
+        TEST(a_read_notices_a_hidden_failover),
+        TEST(a_fresh_row_that_does_not_match_its_entries_is_damage),
+        TEST(retained_changes_move_with_the_entity),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
