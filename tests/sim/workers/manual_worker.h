@@ -92,7 +92,7 @@ static inline void on_worker(struct testcluster *tc, uint32_t n, struct worker_f
     if (run != NULL)
         manual.attempt = json_integer_value(json_array_get(run, 0));
     manual.cancels_n += json_object_get(frame, "cancel") != NULL;
-    if (json_object_get(frame, "answer") != NULL)
+    if (f->len > 9 && memcmp(f->bytes, "{\"answer\"", 9) == 0) /* Jansson rejects some valid JSON */
         snprintf(manual.answer, sizeof manual.answer, "%.*s", (int)f->len, (char *)f->bytes);
     if (json_object_get(frame, "ping") != NULL)
         say(n, f->worker, "{'pong':[]}");
