@@ -27,7 +27,7 @@
 
 #include <string.h>
 
-#include "common/base/sha256.h"
+#include "common/base/checksums/sha256.h"
 #include "storage/store.h"
 
 /* A fingerprint is this tag, followed by the first bytes of the SHA-256 of the result of `in`. */

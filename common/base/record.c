@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "common/base/crc32c.h"
+#include "common/base/checksums/crc32c.h"
 #include "common/base/invariant.h"
 
 enum { FORMAT = 1, FLAG_DELETED = 1, FLAG_WAKE = 2, FLAG_LOGGED = 4, CRC_BYTES = 4 };

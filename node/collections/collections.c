@@ -130,7 +130,7 @@ int collections_add(struct collections *cs, struct troupe_bytes name, bool hidde
     if (c == NULL)
         return TROUPE_ENOMEM;
     c->number = (random & INT64_MAX) == 0 ? 1 : random & INT64_MAX;
-    c->head = 1; /* its creation is the first change */
+    c->head = 1; /* creating the collection is the first change */
     c->low = c->next = is_log;
     c->hidden = hidden;
     memcpy(c->name, name.data, name.len);

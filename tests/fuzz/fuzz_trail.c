@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/base/crc32c.h"
+#include "common/base/checksums/crc32c.h"
 #include "common/base/invariant.h"
 #include "common/base/trail.h"
 

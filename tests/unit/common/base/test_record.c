@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "common/base/crc32c.h"
+#include "common/base/checksums/crc32c.h"
 #include "common/base/record.h"
 
 static void the_checksum_is_that_of_rfc_3720(void **state)

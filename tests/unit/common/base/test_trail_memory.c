@@ -14,7 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "common/base/crc32c.h"
+#include "common/base/checksums/crc32c.h"
 #include "common/base/trail.h"
 #include "tools/sim/random.h"
 

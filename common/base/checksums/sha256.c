@@ -1,5 +1,5 @@
 /* See sha256.h. The algorithm and its names are those of FIPS 180-4. */
-#include "common/base/sha256.h"
+#include "common/base/checksums/sha256.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* CRC32C (Castagnoli, RFC 3720 B.4): by the processor's instruction, or by a table without one. */
-#ifndef TROUPE_COMMON_BASE_CRC32C_H
-#define TROUPE_COMMON_BASE_CRC32C_H
+#ifndef TROUPE_COMMON_BASE_CHECKSUMS_CRC32C_H
+#define TROUPE_COMMON_BASE_CHECKSUMS_CRC32C_H
 
 #include <stddef.h>
 #include <stdint.h>

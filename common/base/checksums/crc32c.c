@@ -1,4 +1,4 @@
-#include "common/base/crc32c.h"
+#include "common/base/checksums/crc32c.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* SHA-256 for pure code, which cannot link OpenSSL. Use it where PostgreSQL must compute the same
  * hash. */
-#ifndef TROUPE_COMMON_BASE_SHA256_H
-#define TROUPE_COMMON_BASE_SHA256_H
+#ifndef TROUPE_COMMON_BASE_CHECKSUMS_SHA256_H
+#define TROUPE_COMMON_BASE_CHECKSUMS_SHA256_H
 
 #include <stdint.h>
 
