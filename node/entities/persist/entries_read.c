@@ -52,6 +52,13 @@ static void free_read(struct entry_reads *all, struct read *r)
     free(r);
 }
 
+static void drop_read(struct entities *es, struct entry_reads *all, struct read *r)
+{
+    if (r->query.reader->dropped != NULL)
+        r->query.reader->dropped(es, &r->query);
+    free_read(all, r);
+}
+
 static void pause_read(const struct entities *es, struct read *r)
 {
     struct entry_reads *all = es->entries->reads;
@@ -215,7 +222,7 @@ static void try_read(struct entities *es, struct read *r)
     struct entity *e = find_entity(es, r);
     struct page_result result = {0};
     if (e == NULL) {
-        free_read(all, r);
+        drop_read(es, all, r);
     } else if (entity__stops(es, e, INPUT_ENTRIES) != 0) {
         pause_read(es, r);
     } else if (r->status == TROUPE_OK && !merge(es, e, r, &result)) {
@@ -309,7 +316,7 @@ void entries__close_reads(struct entities *es)
     list_splice(&all->ready, &all->queued);
     list_splice(&all->ready, &all->paused);
     for (struct read *r; (r = read_at(list_pop(&all->ready))) != NULL;)
-        free_read(all, r);
+        drop_read(NULL, all, r);
     arena_close(&all->results);
     free(all);
 }

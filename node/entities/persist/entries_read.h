@@ -28,6 +28,8 @@ struct entry_reader {
     /* Receives the answer, which is current, while the entity admits INPUT_ENTRIES. */
     void (*done)(struct entities *es, struct entity *e, const struct entry_query *q,
                  const struct entry_answer *answer);
+    /* Optional. Replaces `done` if the read is abandoned. es is NULL if the node is closing. */
+    void (*dropped)(struct entities *es, const struct entry_query *q);
 };
 
 struct entry_query {
