@@ -80,9 +80,9 @@ bool kinds_method_types(const struct kinds *kinds, struct troupe_bytes kind,
         *response = &troupe__rpc__keeper__descriptor;
         break;
     case METHOD_OUTPUT:
+    case METHOD_ENTRIES:
         *request = *response = &json_type_any.type;
         break;
-    case METHOD_ENTRIES:
     case METHOD_LATER:
     case METHOD_TASK:
         break;

@@ -8,12 +8,13 @@
  * An entity that was loaded for an import has the flag `stop_idle` (run/inbox.c). An import does
  * not count as a use and leaves the flag set, so the entity stops after its commit. */
 #include "inventory.pb-c.h"
+#include "node/entities/admin/call.h"
 #include "node/entities/admin/form.h"
 #include "node/entities/admin/replace.h"
 #include "node/entities/tables/tables_in.h"
 
 struct import {
-    struct troupe_ctx ctx;
+    struct troupe_ctx *ctx;
     const Troupe__Rpc__ImportRequest *request;
     struct offer offer;
     Troupe__Rpc__Import reply;
@@ -70,7 +71,7 @@ static bool read_json(struct troupe_ctx *ctx, struct troupe_bytes json, struct o
 
 static bool read_state(struct import *im)
 {
-    struct troupe_ctx *ctx = &im->ctx;
+    struct troupe_ctx *ctx = im->ctx;
     const Troupe__Rpc__ImportRequest *r = im->request;
     struct troupe_bytes json = troupe_bytes_of(r->state_json);
     im->offer = (struct offer){.given = troupe_bytes(r->saved.data, r->saved.len),
@@ -93,7 +94,7 @@ static bool read_state(struct import *im)
 /* Finds out whether the entity has the offered state already, which the kind has taken. */
 static enum offer_end compare(struct import *im, bool *same)
 {
-    struct troupe_ctx *ctx = &im->ctx;
+    struct troupe_ctx *ctx = im->ctx;
     const struct offer *o = &im->offer;
     uint32_t version = errands__state_version(ctx->es, ctx->e);
     /* A worker's entity may not have upgraded its state yet: the same text means another thing. */
@@ -117,7 +118,7 @@ static enum offer_end compare(struct import *im, bool *same)
 
 static enum offer_end only_judge(struct import *im)
 {
-    struct troupe_ctx *ctx = &im->ctx;
+    struct troupe_ctx *ctx = im->ctx;
     struct troupe_bytes json;
     char why[JSON_WHY_BYTES];
     enum offer_end end = replace__offer(ctx, &im->offer);
@@ -134,12 +135,12 @@ static enum offer_end only_judge(struct import *im)
 static enum offer_end create(struct import *im)
 {
     im->offer.keeps = !im->request->dry_run;
-    return replace__offer(&im->ctx, &im->offer);
+    return replace__offer(im->ctx, &im->offer);
 }
 
 static enum offer_end meet(struct import *im)
 {
-    struct troupe_ctx *ctx = &im->ctx;
+    struct troupe_ctx *ctx = im->ctx;
     bool same = false;
     if (!replace__look_before(ctx, &im->offer))
         return OFFER_CRASHED;
@@ -167,14 +168,14 @@ static bool may_import(struct import *im)
 {
     const Troupe__Rpc__ImportRequest *r = im->request;
     if (r->judge_only && !r->dry_run)
-        troupe_fail(&im->ctx, TROUPE_INVALID_ARGUMENT, "judge_only needs dry_run");
-    return im->ctx.status == TROUPE_OK;
+        troupe_fail(im->ctx, TROUPE_INVALID_ARGUMENT, "judge_only needs dry_run");
+    return im->ctx->status == TROUPE_OK;
 }
 
 /* Returns the outcome, as a handler does. */
 static int run(struct import *im)
 {
-    struct troupe_ctx *ctx = &im->ctx;
+    struct troupe_ctx *ctx = im->ctx;
     const Troupe__Rpc__ImportRequest *r = im->request =
         troupe_parse(ctx, &troupe__rpc__import_request__descriptor, message_payload(ctx->m));
     if (r == NULL || !may_import(im))
@@ -200,16 +201,13 @@ static int run(struct import *im)
     return TROUPE_UNCHANGED;
 }
 
-void import__run(struct entities *es, struct entity *e, struct message *m, enum entity_input input)
+void import__run(struct troupe_ctx *ctx)
 {
-    INVARIANT(entity__admits(es, e, input));
-    INVARIANT(m->type == MESSAGE_REQUEST); /* node/routing has refused letters */
-    struct import im;
-    troupe__rpc__import__init(&im.reply);
-    context__open(&im.ctx, es, e, m);
+    struct entity *e = ctx->e;
+    struct import im = {.ctx = ctx, .reply = TROUPE__RPC__IMPORT__INIT};
     int outcome = run(&im);
     if (outcome == TROUPE_UNCHANGED && (e->stop_idle || tables_in__is_judge(e)) &&
         entity__is_clean(e) && list_is_empty(&e->mailbox))
         outcome |= TROUPE_STOP;
-    handler__conclude(&im.ctx, outcome);
+    handler__conclude(ctx, outcome);
 }

@@ -1,5 +1,6 @@
 #include "node/entities/admin/inspect.h"
 
+#include "node/entities/admin/entry_form.h"
 #include "node/entities/admin/form.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/entities_impl.h"
@@ -84,6 +85,7 @@ bool entities_look(const struct entities *es, struct troupe_bytes kind, struct t
         .mailbox = e->mailbox_n,
         .gated = count(&e->gate),
         .bytes = e->bytes,
+        .state_bytes = e->state_bytes,
     };
     return look_at_extra(e, arena, out);
 }
@@ -108,13 +110,30 @@ bool entities_stop_one(struct entities *es, struct troupe_bytes kind, struct tro
 
 /* ---- saved states ---- */
 
+/* Returns NULL if out of memory. k may be NULL. */
+static const char *list_collections(const struct kind *k, const struct store_row *row,
+                                    struct arena *arena)
+{
+    struct section section;
+    struct json_text t = {.arena = arena};
+    if (!section_of_row(row->dedup, &section))
+        return k != NULL && kind_declared(k)->collections_n > 0 ? "[]" : "";
+    json_text_put_literal(&t, "[");
+    for (size_t i = 0; i < section.n; i++) {
+        if (!section.all[i].hidden)
+            entry_form_put_collection(&t, &section.all[i]);
+    }
+    json_text_put(&t, "]", sizeof "]");
+    return t.is_full ? NULL : t.data;
+}
+
 bool entities_read_saved(const struct entities *es, struct troupe_bytes kind,
                          const struct store_row *row, struct arena *arena, struct entity_saved *out)
 {
     const struct kind *k = kinds_named(es->kinds, kind);
     struct troupe_bytes window;
     char why[JSON_WHY_BYTES];
-    *out = (struct entity_saved){0};
+    *out = (struct entity_saved){.collections = list_collections(k, row, arena)};
     if (state_version__unseal(row->dedup, &out->version, &window) != 0) {
         out->why = "cannot determine the state version: the row is damaged";
     } else if (k == NULL) {
@@ -124,5 +143,5 @@ bool entities_read_saved(const struct entities *es, struct troupe_bytes kind,
         if (form_to_json(k, out->version, row->state, arena, &out->json, why) != 0)
             out->why = arena_printf(arena, "%s", why);
     }
-    return out->json.data != NULL || out->why != NULL;
+    return out->collections != NULL && (out->json.data != NULL || out->why != NULL);
 }

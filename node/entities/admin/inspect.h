@@ -15,6 +15,7 @@ struct entity_look {
     uint64_t dirty_ns, used_ns; /* 0: no unsaved change; 0: not used since it was loaded */
     uint32_t mailbox, gated;
     uint64_t bytes;
+    uint32_t state_bytes; /* an estimate, unless the kind runs in a worker */
     const struct entity_look_timer *timers;
     size_t timers_n;
     uint32_t calls_out, owed, reminders, sends, subscriptions, crashes;
@@ -39,6 +40,7 @@ struct entity_saved {
     uint32_t version, kind_version; /* state versions: the row's, and the kind's here; 0: none */
     struct troupe_bytes json;       /* the state; data is NULL if it cannot be shown as JSON */
     const char *why;                /* the reason, if json.data is NULL */
+    const char *collections;        /* see ExportedEntity in proto/inventory.proto */
 };
 
 /* Decodes a row into *out. Strings are in the arena or static. Returns false if out of memory. */

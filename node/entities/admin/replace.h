@@ -47,6 +47,8 @@ bool replace__go_on(struct entities *es, struct entity *e);
 
 /* ---- replace.c ---- */
 
+struct imported_entries;
+
 struct offer {
     struct troupe_bytes given;  /* the offered state, in saved form */
     uint32_t version;           /* state version of `given` */
@@ -56,7 +58,12 @@ struct offer {
     struct troupe_bytes before; /* the entity's own state, for the kind to compare; may be empty */
     bool keeps;                 /* adopt the state if the kind accepts it; false: dry run */
     bool wants_read;            /* set `read` even with `keeps` */
+    /* Replaces all collections before the kind runs. NULL: they stay. */
+    const struct imported_entries *entries;
+    const char *bounds; /* with `entries`: the bounds of their logs, as an errand has them */
 
+    /* Output without `keeps`: import_entries__digest after the kind has run. */
+    uint64_t digest;
     /* Output: the state in saved form before `info` runs (see `wants_read`) and after. Valid
      * until the context is closed. */
     struct troupe_bytes read, told;
@@ -83,6 +90,8 @@ uint8_t replace__bars(const struct offer *o);
 /* Returns whether the worker's verdict on the offer is known. If not, the entity's next errand asks
  * for the verdict. */
 bool errands__know_offer(struct entities *es, struct entity *e, const struct offer *o);
+/* Returns offer.bounds of the offer that the entity's errand is about, or NULL. */
+const char *errands__offered_bounds(const struct entity *e);
 /* Runs the effects that the worker returned for the offer, and sets o->read and o->told. Does not
  * install the state. Returns false if the offer is refused. */
 bool errands__run_offer(struct troupe_ctx *ctx, struct offer *o);
@@ -93,7 +102,5 @@ bool errands__keep_offer(struct troupe_ctx *ctx, const struct offer *o);
 
 /* Returns whether the message is an $import that only validates a state (judge_only). */
 bool import__only_judges(const struct message *m);
-/* Runs an $import call on an active entity. */
-void import__run(struct entities *es, struct entity *e, struct message *m, enum entity_input input);
 
 #endif

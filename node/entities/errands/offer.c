@@ -43,6 +43,12 @@ bool errands__is_offering(const struct worker_entity *a)
     return a->offers != NULL && a->offers->asked != NULL;
 }
 
+const char *errands__offered_bounds(const struct entity *e)
+{
+    const struct worker_entity *a = e->state;
+    return errands__is_offering(a) ? a->offers->asked->offer.bounds : NULL;
+}
+
 void errands__end_offering(struct worker_entity *a)
 {
     if (a->offers != NULL)
@@ -72,7 +78,8 @@ static struct known *find(struct offers *os, const struct offer *o)
     for (uint32_t i = 0; os != NULL && i < os->n; i++) {
         const struct offer *has = &os->all[i].offer;
         if (has->version == o->version && has->gone == o->gone && has->news == o->news &&
-            has->first == o->first && troupe_bytes_equal(has->given, o->given))
+            has->first == o->first && troupe_bytes_equal(has->given, o->given) &&
+            troupe_bytes_equal(troupe_bytes_of(has->bounds), troupe_bytes_of(o->bounds)))
             return &os->all[i];
     }
     return NULL;
@@ -113,6 +120,9 @@ static struct known *add(struct worker_entity *a, const struct offer *o)
     k->offer = *o;
     k->state = k->offer.given = k->offer.read = copy(a->offers, k, o->given);
     k->offer.before = copy(a->offers, k, o->before);
+    k->offer.entries = NULL; /* valid only in the caller's context */
+    if (o->bounds != NULL)
+        k->offer.bounds = (const char *)copy(a->offers, k, troupe_bytes_of(o->bounds)).data;
     plan_steps(k, a->es->kinds->all[a->e->kind].worker);
     return k;
 }

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/entities/admin/call.h"
 #include "node/entities/admin/hot.h"
 #include "node/entities/admin/purge.h"
-#include "node/entities/admin/replace.h"
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/persist/entries.h"
@@ -258,15 +258,15 @@ static void run_built_in(struct entities *es, struct entity *e, struct message *
         entity__use(es, e);
     switch ((enum built_in_method)m->method) {
     case METHOD_IMPORT:
-        import__run(es, e, m, input);
-        return;
+    case METHOD_ENTRIES:
+        run = admin__run;
+        break;
     case METHOD_VIEW:
         view__answer(es, e, m);
         return;
     case METHOD_PURGE: /* the purge was queued while the entity was taken from its tables */
         purge__run(es, m);
         return;
-    case METHOD_ENTRIES:
     case METHOD_GET:
         run = run_get;
         break;
