@@ -4,12 +4,18 @@
 #include <stdio.h>
 
 #include "common/base/utf8.h"
+#include "node/entities/admin/replace.h"
 
 void errands__put_bounds(const struct worker_entity *a, struct json_text *t)
 {
     const struct troupe_kind *def = &a->declared->kind;
-    const char *comma = "";
-    json_text_put_literal(t, ",{");
+    const char *comma = "", *offered = errands__offered_bounds(a->e);
+    json_text_put_literal(t, ",");
+    if (offered != NULL) {
+        json_text_put_literal(t, offered);
+        return;
+    }
+    json_text_put_literal(t, "{");
     for (size_t i = 0; i < def->collections_n; i++) {
         struct troupe_bytes name = troupe_bytes_of(def->collections[i].name);
         const struct collection *c = collections_find(entity__collections(a->e), name, false);
@@ -192,6 +198,10 @@ bool errands__reads(void *entities, struct errand *r, uint64_t number, struct js
     arena_init(&arena, 0, 0);
     struct arguments args = {.s = s, .arena = &arena};
     bool is_valid = read_query(&args, a, &q);
+    if (errands__offered_bounds(a->e) != NULL) { /* an import replaces the current entries */
+        q.key = troupe_bytes(NULL, 0);
+        q.range.limit = 0;
+    }
     int rc = is_valid ? entries__read(entities, a->e, &q, &why) : 0;
     if (rc != 0)
         refuse(a, &q, rc == TROUPE_EINVAL ? TROUPE_INVALID_ARGUMENT : TROUPE_RESOURCE_EXHAUSTED,
