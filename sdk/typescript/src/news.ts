@@ -31,6 +31,17 @@ export interface News {
   readonly missed: number;
 }
 
+/**
+ * The state of a subscription.
+ *
+ * - `"idle"`: there is no client or no id, or the client was closed.
+ * - `"connecting"`: the subscription is starting.
+ * - `"live"`: the data follows the entity.
+ * - `"reconnecting"`: the data may be out of date. The client keeps trying.
+ * - `"failed"`: the subscription has ended with an error, such as `PERMISSION_DENIED`.
+ */
+export type ConnectionStatus = "idle" | "connecting" | "live" | "reconnecting" | "failed";
+
 /** Watch options. */
 export interface WatchOptions {
   /** The token of the update after which to resume. */

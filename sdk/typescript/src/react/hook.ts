@@ -2,8 +2,8 @@
 import { useInsertionEffect, useMemo, useRef, useSyncExternalStore } from "react";
 import type { Client } from "../browser/client.ts";
 import { snake } from "../names.ts";
-import type { TaskOutput } from "../news.ts";
-import type { ConnectionStatus, Reducer } from "./live.ts";
+import type { ConnectionStatus, TaskOutput } from "../news.ts";
+import type { Reducer } from "./live.ts";
 import { idleStore, newStore } from "./store.ts";
 
 const NO_TASKS: readonly TaskOutput[] = [];

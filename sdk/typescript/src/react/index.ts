@@ -1,5 +1,5 @@
 "use client";
 /** Shows entities live in React components. */
-export type { TaskOutput } from "../news.ts";
-export type { ConnectionStatus } from "./live.ts";
+export type { ConnectionStatus, TaskOutput } from "../news.ts";
 export { useEntity, type EntityOptions, type LiveEntity, type ViewOf } from "./hook.ts";
+export { useLog, type LiveLog, type ValueOf } from "./log.ts";

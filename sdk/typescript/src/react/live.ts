@@ -6,18 +6,7 @@
 import type { Client } from "../browser/client.ts";
 import { pause } from "../browser/pause.ts";
 import { Refused } from "../errors.ts";
-import type { News, TaskOutput } from "../news.ts";
-
-/**
- * The state of a subscription.
- *
- * - `"idle"`: there is no client or no id, or the client was closed.
- * - `"connecting"`: the subscription is starting.
- * - `"live"`: the view follows the entity.
- * - `"reconnecting"`: the view may be out of date. The client keeps trying.
- * - `"failed"`: the subscription has ended with an error, such as `PERMISSION_DENIED`.
- */
-export type ConnectionStatus = "idle" | "connecting" | "live" | "reconnecting" | "failed";
+import type { ConnectionStatus, News, TaskOutput } from "../news.ts";
 
 /** An immutable snapshot. It has no `view` property until the view is known. */
 export interface Snapshot {
