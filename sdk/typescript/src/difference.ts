@@ -1,4 +1,11 @@
 /** Compares a value with what was read back of it. Members that are `undefined` count as missing. */
+import { read } from "./values.ts";
+
+/** Throws a TypeError if a value differs from what its JSON `text` is read as. */
+export function checkReadBack(value: unknown, text: string, name: string, what: "state" | "entry"): void {
+  const lost = difference(value, read(text), name);
+  if (lost !== undefined) throw new TypeError(`${lost} would not be the same when the ${what} is read back`);
+}
 
 /** Returns the path of the first difference in value or type, or `undefined` if there is none. */
 export function difference(before: unknown, after: unknown, path: string): string | undefined {

@@ -1,5 +1,15 @@
 export * from "./client/index.ts";
 export type { Caller, Proof } from "./worker/caller.ts";
+export {
+  type Collection,
+  type Log,
+  log,
+  type LogEntry,
+  type Range,
+  type Table,
+  table,
+  type TableEntry,
+} from "./worker/collections/api.ts";
 export { Entity, type GivenUp, type When } from "./worker/entity.ts";
 export * from "./errors.ts";
 export { onUnwatch, onWatch } from "./worker/presence.ts";

@@ -25,6 +25,9 @@ const DIGITS_MAX = 100_000; // of a bigint; converting millions of them takes ma
 const FAKE_DATE = /^(?:Clock|Mock)Date$/; // the subclasses that fake timers put in the place of Date
 const BARE = "{ \t"; // begins an object without a prototype
 
+/** The key that marks tables and logs. */
+export const COLLECTION: unique symbol = Symbol();
+
 /** Returns the JSON text of a value; `undefined` is `null`. Throws a TypeError that names what cannot be kept. */
 export function write(value: unknown, name: string): string {
   if (value === undefined) return "null";
@@ -160,6 +163,7 @@ function described(value: object): string {
   const name = prototype.constructor.name;
   if (value instanceof RegExp || value instanceof Error || value instanceof URL)
     return `an instance of ${name}, which cannot be serialized: use String(value)`;
+  if (COLLECTION in value) return "a table or log, which can only be a field: read its entries instead";
   if (value instanceof Promise) return "a Promise: an `await` is missing";
   if (value instanceof Uint8Array || value instanceof ArrayBuffer)
     return `an instance of ${name}: use new Uint8Array(value)`;

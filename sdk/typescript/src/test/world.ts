@@ -6,6 +6,7 @@ import type { InternalProxy, KindClass } from "../types.ts";
 import { write } from "../values.ts";
 import type { Caller } from "../worker/caller.ts";
 import { standIn } from "../worker/calls.ts";
+import type { Collection } from "../worker/collections/api.ts";
 import type { EntityClass } from "../worker/entity.ts";
 import { whyMissing } from "../worker/features.ts";
 import type { Kind } from "../worker/kind.ts";
@@ -13,6 +14,7 @@ import { kindOf } from "../worker/kinds.ts";
 import { WATCHERS } from "../worker/presence.ts";
 import { strict } from "../worker/strict.ts";
 import { Begun } from "./begun.ts";
+import { allEntries, type Ask, copyEntries } from "./entries.ts";
 import { Faults } from "./faults.ts";
 import { Hand } from "./hand.ts";
 import { Program } from "./program.ts";
@@ -283,13 +285,34 @@ export class World extends Opaque {
 
   // ---- looking ----
 
-  /** Returns a copy of an entity's fields as an instance of its class. A nonexistent entity has the default values. */
+  /**
+   * Returns a copy of an entity's fields, including its tables and logs, as an instance of its class. A nonexistent
+   * entity has the default values.
+   */
   async state<K extends KindClass>(entity: AnyInWorld<K>): Promise<K["prototype"]> {
     const { name, kind } = this.#named(entity);
     const state: unknown = await this.#tell("state", write(name, "a name"));
     const made = new kind.cls();
+    const { collections } = kind.fields;
+    collections?.bind(made, await copyEntries(collections, this.#askEntries(name)));
     kind.fields.load(made, state as Record<string, unknown> | null);
     return made;
+  }
+
+  /** Returns all entries of a table or log, in ascending order. */
+  async entries<K extends KindClass, N extends keyof K["prototype"] & string>(
+    entity: AnyInWorld<K>,
+    collection: N,
+  ): Promise<K["prototype"][N] extends Collection<any, any, infer Entry> ? Entry[] : never> {
+    const { name, kind } = this.#named(entity);
+    const field = kind.fields.collections?.all.find((one) => one.name === collection);
+    if (field === undefined) throw new TypeError(`${kind.cls.name} has no table or log ${collection}`);
+    const all = await allEntries(field, this.#askEntries(name));
+    return all.map(([key, value]) => field.entry(key, value)) as never;
+  }
+
+  #askEntries(name: string): Ask {
+    return (request) => this.#call(name, "$entries", JSON.stringify(request), {});
   }
 
   /** Returns whether an entity has a state. */

@@ -1,9 +1,10 @@
 /**
- * Answers `troupe reload --check`: does a stored state, reminder or message still fit its class? No method runs except
- * `upgrade`. docs/reference/worker-protocol.md describes the `check` call.
+ * Answers `troupe reload --check`: does a stored state, entry, reminder or message still fit its class? No method runs except
+ * `upgrade` and `upgradeEntry`. docs/reference/worker-protocol.md describes the `check` call.
  */
 import { issuesText } from "../schemas.ts";
-import { put, read, write } from "../values.ts";
+import { put, read } from "../values.ts";
+import { Writes } from "./collections/writes.ts";
 import type { State } from "./fields.ts";
 import { typeOf } from "./judging.ts";
 import type { Kind, Method } from "./kind.ts";
@@ -12,7 +13,7 @@ import { WATCHERS } from "./presence.ts";
 type Finding = [problem: string, member: string, details: string];
 
 interface Request {
-  item: "state" | "reminder" | "message";
+  item: "state" | "entry" | "reminder" | "message";
   name: string;
   json: string;
   version: number;
@@ -23,7 +24,10 @@ export function checkerOf(kind: Kind): Method {
   return {
     ...kind.builtIn("$check", "read"),
     title: `the check of ${kind.cls.name}`,
-    run: (request: Request) => (request.item === "state" ? [...checkState(kind, request)] : checkCall(kind, request)),
+    run: (request: Request) => {
+      if (request.item === "state") return [...checkState(kind, request)];
+      return request.item === "entry" ? checkEntry(kind, request) : checkCall(kind, request);
+    },
   };
 }
 
@@ -36,10 +40,19 @@ async function checkCall(kind: Kind, { item, name, json }: Request): Promise<Fin
   return checked?.issues === undefined ? [] : [["message_invalid", name, issuesText(checked.issues)]];
 }
 
-function* checkState({ cls, fields, stateSchema }: Kind, { json, version }: Request): Generator<Finding> {
+function checkEntry({ fields }: Kind, { name, json, version }: Request): Finding[] {
+  const field = fields.collections?.all.find(({ stored }) => stored === name);
+  if (field === undefined) return [["collection_gone", name, ""]];
+  const issues = field.issues(field.upgrade(read(json), version));
+  return issues === undefined ? [] : [["entry_invalid", name, issues]];
+}
+
+function* checkState(kind: Kind, { json, version }: Request): Generator<Finding> {
+  const { cls, fields, stateSchema } = kind;
   let state = read(json) as State | null;
   if (state !== null) Reflect.deleteProperty(state, WATCHERS);
-  if (version < cls.version) state = read(write(cls.upgrade(state, version), `${cls.name}.upgrade's result`)) as State;
+  if (version < cls.version) state = read(kind.upgrade(state, version, new Writes({}, () => {}))) as State;
+  state = fields.collections?.loadable(state) ?? state;
   const known = { ...fields.initial };
   for (const [name, value] of Object.entries((state ??= {}))) {
     const field = fields.renames.fieldOf(name, state);

@@ -86,6 +86,11 @@ export class Entity {
   static readonly version: number = 0;
   /** The old name of each renamed field, such as `{ funds: "cents" }`. The field is still stored under that name. */
   static readonly renamed?: unknown;
+  /**
+   * A method `upgradeEntry(name, value, version)` that returns the current form of an entry written by an older
+   * `version`. `name` is the table's or log's field. It runs on each read; the saved entry does not change.
+   */
+  static readonly upgradeEntry?: unknown;
   /** The schema of the events that {@link Entity.publish} publishes on the entity's own topic. */
   static readonly events?: StandardSchema<any, any>;
   /** The schema that validates external states. Default: each field must have the type of its initial value. */
@@ -407,7 +412,12 @@ export class Entity {
     return undefined;
   }
 
-  /** Converts a state saved by an older `version` to the current format. */
+  /**
+   * Converts a state saved by an older `version` to the current format.
+   *
+   * In the result, an array under a log's name is appended to that log. An object or `Map` under a table's name sets
+   * its entries.
+   */
   static upgrade(state: any, _version: number): any {
     return state;
   }

@@ -18,6 +18,13 @@ export class TookTooLong extends Error {
   override readonly name = "TookTooLong";
 }
 
+/** Code that no handler has awaited uses an entity whose call is over. */
+export class UsedTooLate extends Error {
+  constructor(what: string) {
+    super(`${what} was used after its call finished: an \`await\` is missing`);
+  }
+}
+
 // The folders of this package's code: source maps lead from one to the other.
 // A CommonJS bundle has no import.meta.url.
 const OWN = import.meta.url ? ["../../dist/", "../../src/"].map((folder) => new URL(folder, import.meta.url).href) : [];

@@ -10,6 +10,7 @@ const SINCE = {
   internal: "0.4",
   schedules: "0.4",
   watchers: "0.4",
+  entries: "0.4",
 };
 export type Feature = keyof typeof SINCE;
 const needed = new Map<Feature, string>();

@@ -1,6 +1,7 @@
 /** The fields of a class of entities: how a state gets into an entity, and out of it. */
-import { difference } from "../difference.ts";
+import { checkReadBack } from "../difference.ts";
 import { isPlain, put, read, write } from "../values.ts";
+import { Collections } from "./collections/declared.ts";
 import { Entity } from "./entity.ts";
 import { WATCHERS } from "./presence.ts";
 import { Renames } from "./renames.ts";
@@ -23,6 +24,8 @@ export class Fields {
   /** The state of a new entity. Renamed fields have their stored names. */
   readonly initial: Readonly<State>;
   readonly renames: Renames;
+  /** The fields that are tables and logs, if any. They are not part of the state. */
+  readonly collections: Collections | undefined;
   /** Whether a field may hold an object: its first value is no string, number or boolean. */
   readonly holdObjects: boolean;
   /** Whether each state that is written is read back and compared. */
@@ -36,9 +39,10 @@ export class Fields {
 
   /** Looks at a new entity of a class. Throws a TypeError if its fields cannot be kept. */
   constructor(title: string, made: Entity) {
+    this.renames = new Renames(made.constructor, Object.keys(made));
+    this.collections = Collections.of(made, this.renames);
     const initial = (this.#byField = Object.assign(Object.create(null) as State, made));
     const names = Object.keys(initial);
-    this.renames = new Renames(made.constructor, names);
     this.#hasRenames = this.renames.stored.size > 0;
     this.initial = Object.assign(Object.create(null) as State, this.renames.toStored(made));
     this.#title = title;
@@ -61,6 +65,7 @@ export class Fields {
   load(entity: Entity, state: State | null): State | undefined {
     const fields = entity as unknown as State;
     let others: State | undefined;
+    if (this.collections !== undefined) state = this.collections.loadable(state);
     for (const name in state) {
       const field = this.#hasRenames ? this.renames.fieldOf(name, state) : name in this.initial ? name : undefined;
       if (field !== undefined || canBeField(entity, name)) fields[field ?? name] = state[name];
@@ -128,8 +133,7 @@ export class Fields {
     if (missing !== undefined)
       throw new TypeError(`${this.#title}.${missing} is undefined and would revert to its default: use null`);
     const text = write(state, this.#title);
-    const lost = this.verifies ? difference(state, read(text), this.#title) : undefined;
-    if (lost !== undefined) throw new TypeError(`${lost} would not be the same when the state is read back`);
+    if (this.verifies) checkReadBack(state, text, this.#title, "state");
     return text;
   }
 }

@@ -60,6 +60,9 @@ export type CallFrame = [
   caller?: CallerFrame | number, // a number: that of the errand's call at this place
 ];
 
+/** The bounds of an entity's logs, by name. */
+export type LogBounds = Record<string, [first: number, next: number]>;
+
 /** An errand as docs/reference/worker-protocol.md has it. */
 export type ErrandFrame = [
   number: number,
@@ -69,4 +72,5 @@ export type ErrandFrame = [
   version: number,
   again: boolean,
   calls: CallFrame[],
+  bounds?: LogBounds,
 ];

@@ -38,6 +38,11 @@ export function describe(kind: Kind): object {
     },
     methods: [...kind.methods.values()].map((method) => describeMethod(kind, method)),
     state: schemaOf(kind.stateSchema, "input") ?? jsonSchemaLike(kind.fields.initial, true),
+    collections: kind.fields.collections?.all.map(({ stored, type, schema }) => ({
+      name: stored,
+      type,
+      value: schemaOf(schema, "input"),
+    })),
     events: schemaOf(events, "output"),
   };
 }

@@ -2,13 +2,15 @@
 import { kindName, NAME, snake } from "../names.ts";
 import { issuesText, type StandardSchema } from "../schemas.ts";
 import type { Keep, Terms } from "../types.ts";
+import { write } from "../values.ts";
 import { checkerOf } from "./checking.ts";
+import type { Writes } from "./collections/writes.ts";
 import type { Entity, EntityClass } from "./entity.ts";
 import { Mistake } from "./faults.ts";
-import { ADDED_NAMES, Fields } from "./fields.ts";
+import { ADDED_NAMES, Fields, type State } from "./fields.ts";
 import { jsonSchemaOf } from "./jsonschema.ts";
 import { type Members, membersOf } from "./parameters.ts";
-import { onUnwatch, onWatch } from "./presence.ts";
+import { keepingWatchers, onUnwatch, onWatch } from "./presence.ts";
 import { Statics } from "./statics.ts";
 
 const METHODS_MAX = 250;
@@ -214,7 +216,7 @@ export class Kind {
   /** Returns whether the class, and not its base, has one of the methods that Troupe calls. */
   has(hook: Hook | "upgrade"): boolean {
     return hook === "upgrade"
-      ? this.cls.upgrade !== this.#base.upgrade
+      ? this.cls.upgrade !== this.#base.upgrade || this.fields.collections !== undefined // the default moves entries too
       : !this.#notHooks.has(hook) && this.cls.prototype[hook] !== this.#base.prototype[hook];
   }
 
@@ -222,6 +224,12 @@ export class Kind {
   own(name: string): Method | undefined {
     if (!this.#own.has(name)) this.#own.set(name, this.#method(name, {}));
     return this.#own.get(name);
+  }
+
+  /** Runs `upgrade` and returns the JSON of the new state. A class with collections needs `writes` for their entries. */
+  upgrade(old: State | null, version: number, writes: Writes | undefined): string {
+    const state = keepingWatchers(old, (fields) => this.cls.upgrade(fields, version));
+    return write(this.fields.collections?.migrate(state, writes!) ?? state, `${this.cls.name}.upgrade's result`);
   }
 
   /** Returns why others cannot call a method of that name. */

@@ -2,7 +2,7 @@
 /** Runs authors' kinds: `troupe-worker app.ts`. A node starts this, and finds it connected. */
 import { parseArgs } from "node:util";
 import { currentAttempt } from "../tasks/attempt.ts";
-import { Mistake, whole } from "./faults.ts";
+import { Mistake, UsedTooLate, whole } from "./faults.ts";
 import { InspectedTaskWorker, InspectedWorker, openInspector } from "./inspecting.ts";
 import { load } from "./loading.ts";
 import { otherWorker } from "./package.ts";
@@ -31,7 +31,7 @@ function giveUp(error: unknown): void {
   if (attempt !== undefined) return attempt.uncaught(error);
   if (process.listenerCount("uncaughtException") > 1) return; // an author sees to it
   process.stderr.write(`${whole(error)}\n`);
-  process.exit(1);
+  if (!(error instanceof UsedTooLate)) process.exit(1); // a late use changes nothing, so other calls can continue
 }
 
 let succession: Succession | undefined;

@@ -7,6 +7,8 @@ export interface Surroundings {
   readonly features: ReadonlySet<string>;
   /** Calls another entity: who asks, its kind and id as JSON, the method, the request, after how many ms to give up. */
   ask(turn: Turn, to: string, method: string, request: string, timeout: number): Promise<unknown>;
+  /** Reads entries of the turn's entity. `query` is the JSON of a `read` request from the name on. */
+  read(turn: Turn, query: string): Promise<unknown>;
   /** Runs a handler in such a way that what it logs later has its entity's name. */
   within<T>(turn: Turn, run: () => T): T;
   /** Calls a function after so many ms, and returns what makes it not do that. */
@@ -21,6 +23,7 @@ export interface Surroundings {
 export const NOBODY: Surroundings = {
   features: new Set(),
   ask: () => Promise.reject(new Error("`ask` is not available in an entity created with `new`; use a World")),
+  read: () => Promise.resolve({ entries: [] }),
   within: (_, run) => run(),
   after: () => () => {},
   inTime: (run) => run(),

@@ -17,12 +17,20 @@ import { runInTime, Watchdog } from "./watchdog.ts";
 
 const QUIET = 200; // ms without errands, after which none is on its way any more
 
+/** Empties a queue of questions, and returns their frames. */
+function takeFrames(name: string, queue: Map<number, string>): string[] {
+  const frames = framesOf(name, [...queue.values()]);
+  queue.clear();
+  return frames;
+}
+
 /** Serves the connection for kinds. */
 export class Worker extends Session implements Surroundings {
   protected readonly errands: Errands;
   protected readonly questions = new Questions();
   readonly #watchdog: Watchdog;
   readonly #calls = new Map<number, string>(); // questions that leave with the next flush
+  readonly #reads = new Map<number, string>(); // reads of entries that leave with the next flush
   #answers: string[] = []; // to errands; they leave then, too
   #heard = 0; // when the last message came, or `leave` was sent
   #pings = 0;
@@ -131,17 +139,15 @@ export class Worker extends Session implements Surroundings {
   /** Sends what has gathered: in one frame each, if there is room. */
   #send(): void {
     const messages = framesOf("done", this.#answers);
-    if (this.#calls.size > 0) {
-      messages.unshift(...framesOf("call", [...this.#calls.values()]));
-      this.#calls.clear();
-    }
+    if (this.#calls.size > 0) messages.unshift(...takeFrames("call", this.#calls));
+    if (this.#reads.size > 0) messages.unshift(...takeFrames("read", this.#reads));
     this.#answers = [];
     if (messages.length > 0) this.node.send(...messages);
   }
 
   /** Forgets what an errand has asked, as nobody waits for the answers any more. */
   #dropQuestions(errand: number): void {
-    this.questions.drop(errand, (n) => this.#calls.delete(n));
+    this.questions.drop(errand, (n) => this.#calls.delete(n) || this.#reads.delete(n));
   }
 
   // ---- what the watchdog needs ----
@@ -178,6 +184,11 @@ export class Worker extends Session implements Surroundings {
     return this.questions.add(turn.errand, (n) =>
       this.#calls.set(n, `[${n},${turn.errand},"${key}",${to},"${method}",${request},${timeout}${behalf}]`),
     );
+  }
+
+  read(turn: Turn, query: string): Promise<unknown> {
+    this.flushSoon();
+    return this.questions.add(turn.errand, (n) => this.#reads.set(n, `[${n},${turn.errand},${query}]`));
   }
 
   within<T>(turn: Turn, run: () => T): T {

@@ -1,4 +1,4 @@
-/** A connection's unanswered calls to entities. */
+/** A connection's unanswered calls to entities and reads of entries. */
 
 interface Question {
   /** The number of the errand or attempt that asked. */

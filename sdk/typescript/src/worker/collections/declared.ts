@@ -1,0 +1,109 @@
+/** The collections that a class declares, and how they are kept apart from its state. */
+import type { State } from "../fields.ts";
+import { typeOf } from "../judging.ts";
+import type { Renames } from "../renames.ts";
+import type { CollectionField } from "./field.ts";
+import { type Host, inMemory, TableHandle } from "./handle.ts";
+import type { Writes } from "./writes.ts";
+
+const COLLECTIONS_MAX = 16;
+const NAME_BYTES_MAX = 63;
+
+export class Collections {
+  readonly all: readonly CollectionField[];
+  readonly #renames: Renames;
+
+  private constructor(all: readonly CollectionField[], renames: Renames) {
+    this.all = all;
+    this.#renames = renames;
+  }
+
+  /** Returns the collections of a new entity, if it has any, and hides them from its state. Throws a TypeError. */
+  static of(made: object, renames: Renames): Collections | undefined {
+    const all = Object.entries(made).flatMap(([name, value]) =>
+      value instanceof TableHandle ? [value.describe(made, name, renames.stored.get(name))] : [],
+    );
+    if (all.length === 0) return undefined;
+    if (all.length > COLLECTIONS_MAX)
+      throw new TypeError(
+        `${made.constructor.name} has ${all.length} tables and logs; the limit is ${COLLECTIONS_MAX}`,
+      );
+    for (const { stored, title, type } of all) {
+      if (stored === "" || Buffer.byteLength(stored) > NAME_BYTES_MAX)
+        throw new TypeError(`${title}: the name of a ${type} must have 1 to ${NAME_BYTES_MAX} bytes`);
+    }
+    const collections = new Collections(all, renames);
+    collections.bind(made, inMemory());
+    return collections;
+  }
+
+  /** Connects a new entity's handles to their entries. The fields stop being enumerable, so they are not state. */
+  bind(entity: object, host: Host): void {
+    for (const field of this.all) {
+      const handle: unknown = Reflect.get(entity, field.name);
+      if (!(handle instanceof TableHandle))
+        throw new TypeError(`${field.title} must be a ${field.type} in every entity`);
+      handle.bind({ entity, field, host });
+      Object.defineProperty(entity, field.name, {
+        enumerable: false,
+        configurable: false,
+        get: () => handle,
+        set() {
+          throw new TypeError(
+            `${field.title} is a ${field.type} and cannot be assigned: use its methods, such as clear()`,
+          );
+        },
+      });
+    }
+  }
+
+  /** Returns a state without its members that have a collection's name. Passes those with data to `take`. */
+  #split<S extends State | null>(state: S, take: (field: CollectionField, data: unknown) => void): S {
+    if (typeof state !== "object" || state === null) return state;
+    let rest: State = state;
+    for (const field of this.all) {
+      const name = Object.hasOwn(state, field.stored) ? field.stored : field.name;
+      if (!Object.hasOwn(state, name) || this.#renames.fieldOf(name, state) !== field.name) continue;
+      const { [name]: data, ...others } = rest;
+      if (hasData(data)) take(field, data);
+      rest = others;
+    }
+    return rest as S;
+  }
+
+  /** Returns a state that can be loaded. Throws if it has data that a collection would hide. */
+  loadable<S extends State | null>(state: S): S {
+    return this.#split(state, ({ title, type }) => {
+      throw new TypeError(
+        `${title} is a ${type}, but the state has data under that name: increase \`version\` to move it into the ${type}`,
+      );
+    });
+  }
+
+  /** Writes the entries in a result of `upgrade`, and returns the remaining state. */
+  migrate<S extends State | null>(state: S, writes: Writes): S {
+    return this.#split(state, (field, data) => {
+      const pairs = field.isLog ? undefined : pairsOf(data);
+      if (pairs !== undefined) for (const [key, value] of pairs) writes.set(field, key, value);
+      else if (field.isLog && Array.isArray(data)) for (const value of data) writes.push(field, value);
+      else {
+        const wanted = field.isLog ? "an array" : "a plain object or a Map";
+        throw new TypeError(
+          `${field.title} is a ${field.type}: \`upgrade\` must return ${wanted} for it, not ${typeOf(data)}`,
+        );
+      }
+    });
+  }
+}
+
+/** Returns the entries of a Map or a plain object. Members that are `undefined` are left out, as in a state. */
+function pairsOf(data: unknown): [unknown, unknown][] | undefined {
+  if (data instanceof Map) return [...data];
+  if (Object.prototype.toString.call(data) !== "[object Object]" || data instanceof TableHandle) return undefined;
+  return Object.entries(data as object).filter(([, value]) => value !== undefined);
+}
+
+function hasData(data: unknown): boolean {
+  if (data === null || data === undefined) return false;
+  return (data instanceof Set ? data.size : (Array.isArray(data) ? data : pairsOf(data))?.length) !== 0;
+}
