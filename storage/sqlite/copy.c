@@ -182,7 +182,7 @@ static int add(struct copy_side *side, const char *name, struct copy_cluster *cl
     sqlite__bind_string(q, 1, name);
     sqlite__bind_string(q, 2, cluster->uid);
     sqlite3_bind_int64(q, 3, COPY_PARTITIONS);
-    sqlite3_bind_int64(q, 4, sqlite__schema_version());
+    sqlite3_bind_int64(q, 4, sqlite__schema_required());
     sqlite3_bind_int64(q, 5, cluster->joins);
     sqlite__bind_string(q, 6, cluster->kinds);
     int rc = finish(s, q);

@@ -28,7 +28,8 @@ bool sqlite__is_own_name(const char *name)
 {
     for (size_t i = 0; i < store_sqlite_migrations_n; i++) {
         const char *sql = store_sqlite_migrations[i].sql;
-        if (makes(sql, "\nCREATE TABLE ", name) || makes(sql, "\nCREATE INDEX ", name))
+        if (makes(sql, "\nCREATE TABLE ", name) || makes(sql, "\nCREATE INDEX ", name) ||
+            makes(sql, "\nCREATE VIEW ", name))
             return true;
     }
     return sqlite3_stricmp(name, "troupe_schema") == 0;

@@ -24,6 +24,16 @@ uint32_t sqlite__schema_version(void)
     return (uint32_t)store_sqlite_migrations_n;
 }
 
+static uint32_t required_after(uint32_t step)
+{
+    return step == SCHEMA_COLLECTIONS ? step - 1 : step;
+}
+
+uint32_t sqlite__schema_required(void)
+{
+    return required_after(sqlite__schema_version());
+}
+
 /* Reads the numbers of a query's row. Returns 0 or TROUPE_EIO. */
 static int read_numbers(sqlite3 *db, const char *sql, int64_t *numbers)
 {
@@ -52,11 +62,13 @@ static int check_foreign(struct sqlite_connection *c, char errmsg[STORE_ERRMSG_B
 static int read_version(struct sqlite_connection *c, uint32_t *version,
                         char errmsg[STORE_ERRMSG_BYTES])
 {
-    static const char sql[] = "SELECT user_version, application_id,"
-                              " (SELECT count(*) FROM sqlite_schema),"
-                              " (SELECT count(*) FROM sqlite_schema WHERE name = 'troupe_schema')"
-                              " FROM pragma_user_version, pragma_application_id";
-    enum { VERSION, ID, TABLES, GUEST, NUMBERS };
+    static const char sql[] =
+        "SELECT user_version, application_id,"
+        " (SELECT count(*) FROM sqlite_schema),"
+        " (SELECT count(*) FROM sqlite_schema WHERE name = 'troupe_schema'),"
+        " (SELECT count(*) FROM sqlite_schema WHERE name = 'troupe_collection_owner')"
+        " FROM pragma_user_version, pragma_application_id";
+    enum { VERSION, ID, TABLES, GUEST, COLLECTIONS, NUMBERS };
     int64_t n[NUMBERS] = {0};
     if (read_numbers(c->db, sql, n) != 0 ||
         (n[GUEST] && read_numbers(c->db, "SELECT max(version) FROM troupe_schema", n) != 0))
@@ -74,8 +86,23 @@ static int read_version(struct sqlite_connection *c, uint32_t *version,
             (long long)n[VERSION], store_sqlite_migrations_n, sqlite3_db_filename(c->db, "main"));
         return TROUPE_EVERSION;
     }
-    *version = (uint32_t)n[VERSION];
+    bool unused = n[COLLECTIONS] && n[VERSION] == required_after(SCHEMA_COLLECTIONS);
+    *version = unused ? SCHEMA_COLLECTIONS : (uint32_t)n[VERSION];
     return 0;
+}
+
+int sqlite__require_collections(struct sqlite_connection *c)
+{
+    char sql[64];
+    int64_t version = 0;
+    int rc = read_numbers(
+        c->db, c->is_guest ? "SELECT version FROM troupe_schema" : "PRAGMA user_version", &version);
+    if (rc != 0 || version >= SCHEMA_COLLECTIONS)
+        return rc;
+    snprintf(sql, sizeof sql, "%s = %d",
+             c->is_guest ? "UPDATE troupe_schema SET version" : "PRAGMA user_version",
+             SCHEMA_COLLECTIONS);
+    return sqlite3_exec(c->db, sql, NULL, NULL, NULL) == SQLITE_OK ? 0 : TROUPE_EIO;
 }
 
 int sqlite__check_schema(struct sqlite_connection *c, char errmsg[STORE_ERRMSG_BYTES])
@@ -97,10 +124,11 @@ static void report(const struct sqlite_config *config, const char *format, const
 static int apply(struct sqlite_connection *c, const struct store_migration *step)
 {
     char set_version[64];
+    uint32_t version = required_after(step->version);
     if (c->is_guest)
-        return sqlite__guest_apply(c->db, step->sql, step->version);
+        return sqlite__guest_apply(c->db, step->sql, version);
     snprintf(set_version, sizeof set_version,
-             "PRAGMA user_version = %u; PRAGMA application_id = %d", step->version,
+             "PRAGMA user_version = %u; PRAGMA application_id = %d", version,
              SQLITE_STORE_APPLICATION_ID);
     int rc = sqlite3_exec(c->db, step->sql, NULL, NULL, NULL);
     return rc == SQLITE_OK ? sqlite3_exec(c->db, set_version, NULL, NULL, NULL) : rc;

@@ -11,6 +11,14 @@ extern const size_t store_sqlite_migrations_n;
 /* Says that a file is ours: "TRUP". */
 enum { SQLITE_STORE_APPLICATION_ID = 0x54525550 };
 
+/* A program refuses a file whose version it does not know. Step 14 only adds the tables of
+ * collections, so a file keeps version 13 until it has a collection, and can be rolled back. After
+ * that, an older program must not open the file: it would copy a cluster without its entries. */
+enum { SCHEMA_COLLECTIONS = 14 };
+
+/* Raises the file's version, in a transaction that adds a collection. Returns 0 or TROUPE_EIO. */
+int sqlite__require_collections(struct sqlite_connection *c);
+
 /* Applies the steps that are missing, each in a transaction that looks again under the write lock,
  * so that any number of processes may do this at once. 0; TROUPE_EVERSION with errmsg (the file is
  * newer than this program, or another program's); TROUPE_EIO: ask db for the error. */
@@ -20,5 +28,7 @@ int sqlite__check_schema(struct sqlite_connection *c, char errmsg[STORE_ERRMSG_B
 
 /* Returns the version of this program's schema. */
 uint32_t sqlite__schema_version(void);
+/* Returns the version that a program must know to use a new file or cluster. */
+uint32_t sqlite__schema_required(void);
 
 #endif

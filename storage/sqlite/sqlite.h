@@ -93,6 +93,8 @@ int sqlite__planned(struct sqlite_connection *c, struct store_request *r);
 int sqlite__list(struct sqlite_connection *c, struct store_request *r);
 int sqlite__purge(struct sqlite_connection *c, struct store_request *r);
 int sqlite__sweep(struct sqlite_connection *c, struct store_request *r);
+int sqlite__entries(struct sqlite_connection *c, struct store_request *r);
+int sqlite__reap(struct sqlite_connection *c, struct store_request *r);
 
 /* Parts of these: when the entity of a saved row must wake; what a death changes; what is held
  * against the keys of a load; how the nodes of an owner map have died, which are sorted by name. */
@@ -108,6 +110,22 @@ int sqlite__is_marked(struct sqlite_connection *c, struct store_request *r,
 /* Leaves the mark of a purge that has removed its row. */
 int sqlite__leave_mark(struct sqlite_connection *c, struct store_request *r);
 int sqlite__read_deaths(struct sqlite_connection *c, struct store_request *r);
+
+/* Stands for `applied` of a dropped collection. Being above every `head`, it always makes a gap. */
+#define APPLIED_DROPPED UINT64_MAX
+struct section;
+
+int sqlite__find_applied(struct sqlite_connection *c, struct store_request *r, store_pid pid,
+                         uint64_t number, uint64_t *applied);
+/* Checks a row that has a section, and sets row->gap. Unless there is a gap or this is a rescue,
+ * applies its changes. */
+int sqlite__save_collections(struct sqlite_connection *c, struct store_request *r,
+                             struct store_row *row);
+/* Drops an entity's collections except those in `keep`, and adds their number to *dropped_n. Both
+ * may be NULL. */
+int sqlite__drop_collections(struct sqlite_connection *c, struct store_request *r,
+                             const struct store_key *key, const struct section *keep,
+                             uint32_t *dropped_n);
 
 /* The (epoch, version) at which the store has an entity; zeros if it has not. */
 struct sqlite_version {

@@ -21,6 +21,11 @@ _Static_assert(STORE_BEHIND_RETRY_MS_MIN == 1000 && STORE_BEHIND_RETRY_MS_MAX ==
     "name, generation, incarnation, addr, proof, renew_seq, ttl_ms, state, renewed_at, gossip,"    \
     " outage_ms, draining, kinds, joined, seen"
 
+#define OF_NUMBER " WHERE cluster_id = ?1 AND pid = ?2 AND number = ?3"
+#define ENTRY_RANGE                                                                                \
+    "SELECT key, value, version FROM troupe_entry" OF_NUMBER                                       \
+    " AND key >= ?4 AND key < ?5 ORDER BY key"
+
 #define WAKE_COLUMNS "kind, id, due_ms, reminders_n, sends_n, parked_n, pid"
 
 #define LIST_COLUMNS                                                                               \
@@ -320,4 +325,29 @@ const char *const sqlite__statements[SQL_STATEMENTS_N] = {
                        " AND id = ?4 RETURNING due_ms, reminders_n, sends_n, parked_n",
     [SQL_SWEEP_ENTITY] = "DELETE FROM entity WHERE cluster_id = ?1 AND pid = ?2 AND kind = ?3"
                          " AND id = ?4 AND deleted AND length(plans) = 0 AND saved_at <= ?5",
+
+    /* Without statistics, the planner may prefer the primary key and scan a whole partition. */
+    [SQL_OWNED_COLLECTIONS] =
+        "SELECT number FROM troupe_collection INDEXED BY troupe_collection_owner" OF_KEY,
+    [SQL_FIND_COLLECTION] = "SELECT applied, kind IS NULL FROM troupe_collection" OF_NUMBER,
+    [SQL_PUT_COLLECTION] =
+        "INSERT INTO troupe_collection (cluster_id, pid, kind, id, number, name, hidden, applied,"
+        " low, garbage) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, 0) ON CONFLICT DO UPDATE"
+        " SET hidden = ?7, applied = ?8, low = ?9, garbage = garbage OR ?9 > low",
+    [SQL_DROP_COLLECTION] =
+        "UPDATE troupe_collection SET kind = NULL, id = NULL, name = NULL, garbage = 1" OF_NUMBER,
+    [SQL_PUT_ENTRY] = "INSERT INTO troupe_entry VALUES (?1, ?2, ?3, ?4, ?5, ?6)"
+                      " ON CONFLICT DO UPDATE SET version = ?5, value = ?6",
+    [SQL_DELETE_ENTRY] = "DELETE FROM troupe_entry" OF_NUMBER " AND key = ?4",
+    [SQL_FIRST_ENTRIES] = ENTRY_RANGE,
+    [SQL_LAST_ENTRIES] = ENTRY_RANGE " DESC",
+    [SQL_GARBAGE_COLLECTIONS] =
+        "SELECT pid, number, low, kind IS NULL FROM troupe_collection"
+        " INDEXED BY troupe_collection_garbage WHERE cluster_id = ?1"
+        " AND pid BETWEEN ?2 AND ?3 AND garbage AND (kind IS NULL OR NOT ?4)",
+    [SQL_GARBAGE_ENTRIES] =
+        "SELECT rowid, length(value) FROM troupe_entry" OF_NUMBER " AND key < ?4",
+    [SQL_REAP_ENTRY] = "DELETE FROM troupe_entry WHERE rowid = ?2",
+    [SQL_CLEAR_GARBAGE] = "UPDATE troupe_collection SET garbage = 0" OF_NUMBER,
+    [SQL_DELETE_COLLECTION] = "DELETE FROM troupe_collection" OF_NUMBER,
 };

@@ -108,8 +108,9 @@ static int execute(struct sqlite_connection *c, struct store_request *r)
     case STORE_BACKUP:
         return sqlite__backup(c, r);
     case STORE_ENTRIES:
+        return sqlite__entries(c, r);
     case STORE_REAP:
-        break;
+        return sqlite__reap(c, r);
     }
     return store__fail(r, TROUPE_EINVAL, "there is no operation number %d", (int)r->op);
 }

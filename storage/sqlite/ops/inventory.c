@@ -177,6 +177,8 @@ int sqlite__purge(struct sqlite_connection *c, struct store_request *r)
     if (rc == 0)
         rc = purge_wake(c, r);
     if (rc == 0)
+        rc = sqlite__drop_collections(c, r, &purge->key, NULL, &purge->collections_n);
+    if (rc == 0)
         rc = sqlite__leave_mark(c, r);
     sqlite3_stmt *s =
         rc == 0 ? sqlite__bind(c, r, SQL_RELEASE, SQLITE_VALUES(KEY(&purge->key))) : NULL;
@@ -203,9 +205,12 @@ int sqlite__sweep(struct sqlite_connection *c, struct store_request *r)
             return r->error;
         sqlite__bind_u64(s, 5, now_ms > sweep->older_ms ? now_ms - sweep->older_ms : 0);
         sqlite3_step(s);
-        sweep->removed_n += sqlite3_changes(c->db) > 0;
+        bool removed = sqlite3_changes(c->db) > 0;
         if (sqlite3_reset(s) != SQLITE_OK)
             return sqlite__fail(c, r);
+        sweep->removed_n += removed;
+        if (removed && sqlite__drop_collections(c, r, &sweep->keys[i], NULL, NULL) != 0)
+            return r->error;
     }
     return 0;
 }

@@ -115,7 +115,7 @@ static int create_cluster(struct sqlite_connection *c, struct store_request *r)
     sqlite__bind_string(add, 1, config->cluster);
     sqlite__bind_string(add, 2, uid);
     sqlite__bind_u64(add, 3, config->partitions);
-    sqlite__bind_u64(add, 4, sqlite__schema_version());
+    sqlite__bind_u64(add, 4, sqlite__schema_required());
     sqlite3_step(add);
     if (sqlite3_reset(add) != SQLITE_OK)
         return sqlite__fail(c, r);

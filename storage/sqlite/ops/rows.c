@@ -1,6 +1,7 @@
 /* Load and save: the entity table. */
 #include <stdio.h>
 
+#include "common/base/section.h"
 #include "storage/conflicts.h"
 #include "storage/request.h"
 #include "storage/sqlite/sqlite.h"
@@ -145,9 +146,32 @@ int sqlite__save_row(struct sqlite_connection *c, struct store_request *r,
     return save == NULL ? sqlite__fail(c, r) : save_row(c, r, save, row, &applied);
 }
 
+/* Writes a row of a save with its collections, unless it is outdated or has a gap. */
+static int save_entity(struct sqlite_connection *c, struct store_request *r, sqlite3_stmt *put,
+                       struct store_row *row)
+{
+    struct store_save *save = &r->u.save;
+    struct sqlite_version saved;
+    if (!envelope_has_section(row->dedup))
+        return save_row(c, r, put, row, &save->applied);
+    int rc = sqlite__find_version(c, r, &row->key, &saved);
+    if (rc != 0 ||
+        (saved.epoch != row->epoch ? saved.epoch > row->epoch : saved.version > row->version))
+        return rc;
+    rc = sqlite__save_collections(c, r, row);
+    save->gaps_n += row->gap;
+    if (rc != 0 || row->gap)
+        return rc;
+    struct store_row stored = *row;
+    if (!save->rescue)
+        stored.dedup = section_strip(row->dedup, r->arena);
+    return stored.dedup.data == NULL ? store__fail_memory(r)
+                                     : save_row(c, r, put, &stored, &save->applied);
+}
+
 /* Writes a row of a rescue, unless it would undo a purge or a give-back. */
 static int rescue_row(struct sqlite_connection *c, struct store_request *r, sqlite3_stmt *put,
-                      const struct store_row *row)
+                      struct store_row *row)
 {
     struct sqlite_used *used = NULL;
     struct sqlite_version saved = {0};
@@ -164,7 +188,7 @@ static int rescue_row(struct sqlite_connection *c, struct store_request *r, sqli
         rc = sqlite__find_version(c, r, &row->key, &saved);
     if (rc != 0 || marked || (!ours && store_rescue_is_late(row, saved.version)))
         return rc;
-    rc = save_row(c, r, put, row, &r->u.save.applied);
+    rc = save_entity(c, r, put, row);
     if (rc == 0 && reads && r->u.save.applied > applied)
         rc = sqlite__check_keeper(c, r, used, row, &ours);
     bool same = saved.found && saved.epoch == row->epoch && saved.version == row->version;
@@ -183,8 +207,9 @@ static int save_all(struct sqlite_connection *c, struct store_request *r, sqlite
     bool open = false;
     size_t tried = 0;
     for (size_t i = 0; i < save->rows_n; i++) {
-        const struct store_row *row = &save->rows[i];
+        struct store_row *row = &save->rows[i];
         int rc = 0;
+        row->gap = false; /* the transaction may be a repeat */
         if (i == 0 || row->key.pid != save->rows[i - 1].key.pid) {
             rc = check_fence(c, r, fence, row, &open);
             if (rc == 0 && !open)
@@ -193,20 +218,19 @@ static int save_all(struct sqlite_connection *c, struct store_request *r, sqlite
         if (rc == 0 && open && (row->tables != STORE_TABLES_NOTHING || save->rescue))
             rc = sqlite__copy_migrated(c, r, &row->key);
         if (rc == 0 && open)
-            rc = save->rescue ? rescue_row(c, r, put, row)
-                              : save_row(c, r, put, row, &save->applied);
+            rc = save->rescue ? rescue_row(c, r, put, row) : save_entity(c, r, put, row);
         if (rc != 0)
             return rc;
         tried += open;
     }
-    save->skipped = tried - save->applied;
+    save->skipped = tried - save->applied - save->gaps_n;
     return 0;
 }
 
 int sqlite__save(struct sqlite_connection *c, struct store_request *r)
 {
     struct store_save *save = &r->u.save;
-    save->applied = save->skipped = save->fenced_n = 0;
+    save->applied = save->skipped = save->fenced_n = save->gaps_n = 0;
     save->fenced = arena_alloc(r->arena, save->rows_n * sizeof *save->fenced);
     if (save->fenced == NULL)
         return store__fail_memory(r);

@@ -205,7 +205,7 @@ int sqlite__write_rows(struct sqlite_connection *c, struct store_request *r, str
     bool later[STORE_ROWS_MAX] = {false};
     int rc = sqlite__run(c, r, SQL_WRITES_BEGIN, NULL, 0, NULL);
     for (size_t i = first; rc == 0 && i < n; i++)
-        if (rows[i].tables != STORE_TABLES_NOTHING)
+        if (rows[i].tables != STORE_TABLES_NOTHING && !(r->op == STORE_SAVE && rows[i].gap))
             rc = write_row(c, r, &rows[i], &later[i]);
     for (size_t i = first; rc == 0 && i < n; i++)
         if (later[i])
