@@ -18,6 +18,7 @@
 #include <string.h>
 
 #include "common/base/invariant.h"
+#include "storage/postgres/ops/entries.h"
 #include "storage/postgres/ops/tables.h"
 
 static void on_poll(uv_poll_t *poll, int status, int events);
@@ -328,7 +329,7 @@ void pg_conn_send(struct pg_conn *c, struct store_request *r)
     t->sent_ms = pg_now_ms(s);
     t->turns = s->restored.turns;
     t->sent = true;
-    t->blocked = t->declined = t->timed_out = t->refused = false;
+    t->blocked = t->declined = t->left_out = t->timed_out = t->refused = false;
     r->error = 0;
     r->refused = false;
     r->next = NULL;
@@ -368,7 +369,7 @@ static void finish_head(struct pg_conn *c)
     } else if (task_of(r)->timed_out) {
         task_of(r)->note_only = true;
         pg_requeue(c->store, r);
-    } else if (task_of(r)->declined && r->error == 0) {
+    } else if (task_of(r)->left_out || (task_of(r)->declined && r->error == 0)) {
         pg_requeue(c->store, r);
     } else {
         pg_done(c->store, r);
@@ -395,7 +396,8 @@ static void on_error(struct pg_conn *c, struct store_request *r, const PGresult 
     pg_send_failed(c, t, sqlstate);
     pg_server_stamp(c, r); /* it holds, even if the connection breaks before the end */
     t->refused = v->refused != PG_IN_DOUBT;
-    r->refused = v->refused == PG_REFUSED_ROW;
+    t->left_out = t->refused && pg_sections_refused(r, result);
+    r->refused = v->refused == PG_REFUSED_ROW && !t->left_out;
     t->blocked = r->op == STORE_SAVE && t->refused && strcmp(sqlstate, "55P03") == 0 &&
                  !t->around && !r->u.save.around;
     t->timed_out = t->refused && pg_tables_timed_out(r, sqlstate);

@@ -23,6 +23,7 @@
  *   ops.c                            which statement belongs to which operation
  *   save.c save_sql.c                the statements of a save
  *   tables.c tables_out.c keeper.c   the requests of store_tables.h
+ *   sections.c entries.c             the requests of store_entries.h
  *   held.c                           which partitions a save need not look at
  *   lease.c partitions.c backup.c rows.c wakes.c blames.c waits.c inventory.c
  *                                    parameters and results of the other operations */
@@ -72,6 +73,10 @@ enum {
     PG_SAVE_AROUND,            /* … and so is one that waits for no locked row */
     PG_SAVE_OWN,               /* a save of partitions known to be ours: see ops/held.c */
     PG_SAVE_ONE,               /* such a save of one stored row without plans */
+    PG_SAVE_ONE_PUTS,          /* as PG_SAVE_ONE, for a row whose section only puts entries */
+    PG_SECTIONS_OPEN,          /* before the rows of other saves with sections: ops/sections.c */
+    PG_SECTIONS,               /* applies the sections, after the rows */
+    PG_GENERIC_BY_KEY,         /* before PG_SAVE_ONE_PUTS */
     PG_SAVE_RESCUE,            /* a save with `rescue` */
     PG_BEFORE_PURGE,           /* waits for rescues */
     PG_FORGET,                 /* an eviction that forgets the name */
@@ -87,7 +92,7 @@ enum {
     PG_SETTINGS_SAVE,     /* … and before a save */
     PG_STATEMENTS,
     PG_ISOLATION = PG_STATEMENTS,  /* PG_READ_COMMITTED, which is never prepared */
-    PG_REQUEST_STATEMENTS_MAX = 7, /* of one request, besides its level and settings */
+    PG_REQUEST_STATEMENTS_MAX = 9, /* of one request, besides its level and settings */
     PG_TEXT_BYTES = 256,
     PG_SAID_MAX = 4,        /* lines that are counted at a time … */
     PG_SAID_MS = 10000,     /* … and how often the log has one of them: see pg_log_rarely */
@@ -114,6 +119,7 @@ struct pg_task {
     bool tried_one; /* a save that PG_SAVE_ONE has declined */
     bool fences;    /* a save that PG_SAVE_OWN has declined: further attempts lock partitions */
     bool declined;  /* by this attempt */
+    bool left_out;  /* this attempt has failed for rows that the next one leaves out */
     bool refused;   /* the server has said that it changed nothing */
     bool timed_out; /* this attempt's time ran out while tables were written */
     bool note_only; /* after such an attempt: entities are only noted as behind */
@@ -303,6 +309,7 @@ const struct pg_op *pg_op(unsigned statement);
  * its operation alone. Returns how many they are. */
 unsigned pg_statements(const struct pg_store *s, const struct store_request *r,
                        unsigned statements[PG_REQUEST_STATEMENTS_MAX]);
+void pg_no_params(const struct pg_store *s, const struct store_request *r, struct pg_params *p);
 /* Memory for what a write answers; 0, or store__fail. */
 int pg_op_reserve(struct store_request *r);
 /* Sets the request's error from what the server's answer means, its SQLSTATE (or NULL) and text. */

@@ -10,7 +10,7 @@ static const char WORD[] = "abcdefghijklmnopqrstuvwxyz0123456789_";
 static const char *const TABLES[] = {
     "behind",     "blame",      "changed",   "cluster_meta",      "entity",     "keeper", "map",
     "node_death", "node_lease", "partition", "partition_history", "purge_mark", "wake",   "gate",
-    "wrote",      "entry_key",  "conflict",  "restored",
+    "wrote",      "entry_key",  "conflict",  "restored",          "collection", "entry",
 };
 
 static bool has_word(const char *text, const char *word)

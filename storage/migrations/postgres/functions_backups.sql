@@ -95,6 +95,7 @@ BEGIN
 END $$;
 
 -- A save with `rescue`. The arrays from p_stored to p_parked are those of save_rows; p_hashes: of the names' marks.
+-- A row with version -1 is left out.
 -- Answers as the statements of a save do: -1, the number of rows applied, and which tables these are; then the
 -- partitions that are the run's; then, with 2^30 for a pid, the places of locked rows and who has them.
 CREATE OR REPLACE FUNCTION troupe.save_rescued(
@@ -134,7 +135,7 @@ BEGIN
              r (holder, hash, pid, kind, id, epoch, version, deleted, state, dedup, plans, due_ms, reminders, sends, parked, ord)
         LEFT JOIN LATERAL (SELECT q.epoch, q.version, q.deleted FROM troupe.entity q WHERE q.cluster_id = v_cluster
                            AND q.pid = r.pid AND q.kind = r.kind AND q.id = r.id OFFSET 0) e ON true
-        WHERE r.holder IS NULL AND (r.pid IN (SELECT unnest(v_ours))) IS TRUE
+        WHERE r.holder IS NULL AND r.version >= 0 AND (r.pid IN (SELECT unnest(v_ours))) IS TRUE
           AND ((e.epoch, e.version) > (r.epoch, r.version)) IS NOT TRUE
           AND NOT (v_marked AND EXISTS (
               SELECT FROM troupe.purge_mark m WHERE m.cluster_id = v_cluster AND m.hash = r.hash

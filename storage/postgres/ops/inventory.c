@@ -90,7 +90,7 @@ void pg_purge_params(const struct pg_store *s, const struct store_request *r, st
 }
 
 /* One row: whether the fence let us through, what was held against the entity, its wake, or NULL,
- * and its row, or NULL. */
+ * its row, or NULL, and the number of dropped collections. */
 int pg_purge_result(const struct pg_store *s, struct store_request *r, const PGresult *result)
 {
     (void)s;
@@ -99,6 +99,7 @@ int pg_purge_result(const struct pg_store *s, struct store_request *r, const PGr
         return store__fail(r, TROUPE_EVERSION, "unexpected result from a purge");
     purge->fenced = !pg_get_bool(result, 0, 11);
     purge->blamed = pg_get_int(result, 0, 12) > 0;
+    purge->collections_n = (uint32_t)pg_get_int(result, 0, 17);
     purge->found = !PQgetisnull(result, 0, 3);
     purge->deleted = purge->found && pg_get_bool(result, 0, 3);
     purge->wake = (struct store_wake){0};

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "storage/postgres/ops/backup_sql.h"
+#include "storage/postgres/ops/entries.h"
 #include "storage/postgres/ops/tables.h"
 #include "storage/postgres/rights.h"
 
@@ -33,7 +34,7 @@ _Static_assert(STORE_MARK_DAYS == 30, "below");
     " WHERE q.cluster_id = (SELECT id FROM c) AND q.pid = $5 AND q.kind = $6 AND q.id = $7"        \
     " AND EXISTS (SELECT FROM fence)"
 
-static void no_params(const struct pg_store *s, const struct store_request *r, struct pg_params *p)
+void pg_no_params(const struct pg_store *s, const struct store_request *r, struct pg_params *p)
 {
     (void)s;
     (void)r;
@@ -50,6 +51,7 @@ static const struct pg_op OPS[PG_OPS] = {
                 " FROM troupe.node_register($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, "
                 "$12, $13, $14, $15, $16, $17) r LEFT JOIN troupe.wake ON false"
                 " LEFT JOIN troupe.purge_mark ON false"
+                " LEFT JOIN troupe.collection ON false LEFT JOIN troupe.entry ON false"
                 " LEFT JOIN (SELECT takeovers FROM troupe.node_lease) l ON false"
                 " LEFT JOIN (SELECT backup_number FROM troupe.partition) p ON false",
          .params = pg_register_params,
@@ -146,7 +148,7 @@ static const struct pg_op OPS[PG_OPS] = {
     [PG_BY_KEY] =
         {.name = "troupe_by_key",
          .sql = "SELECT set_config('enable_seqscan', 'off', true), set_config('jit', 'off', true)",
-         .params = no_params},
+         .params = pg_no_params},
     /* Behind the entities what is held against them, their marks, and which tables these are;
      * `deleted` is NULL there. Mostly that is nothing, against anybody: then only that is looked
      * at, once. */
@@ -313,7 +315,8 @@ static const struct pg_op OPS[PG_OPS] = {
              " version = greatest(m.version, excluded.version), at = excluded.at), " PG_PURGE_BEHIND
              ", "
              "b AS (DELETE FROM troupe.blame q" OF_THE_KEY " RETURNING 1) "
-             "SELECT $5::int4, e.*, EXISTS (SELECT FROM fence), (SELECT count(*) FROM b), w.*"
+             "SELECT $5::int4, e.*, EXISTS (SELECT FROM fence), (SELECT count(*) FROM b), w.*,"
+             " (SELECT troupe.collections_drop(c.id, $5::int4, $6, $7, '{}') FROM c, fence)"
              " FROM (SELECT 1) one LEFT JOIN e ON true LEFT JOIN w ON true",
          .params = pg_purge_params,
          .result = pg_purge_result},
@@ -324,9 +327,18 @@ static const struct pg_op OPS[PG_OPS] = {
                 " WHERE e.cluster_id = (SELECT id FROM troupe.cluster_meta WHERE name = $1)"
                 " AND e.pid = k.pid AND e.kind = k.kind AND e.id = k.id"
                 " AND e.deleted AND e.plans = '' AND e.saved_at <= now() - $5 * interval '1 ms'"
-                " RETURNING 1) SELECT count(*) FROM gone",
+                " RETURNING e.cluster_id, e.pid, e.kind, e.id)"
+                " SELECT count(troupe.collections_drop(cluster_id, pid, kind, id, '{}')) FROM gone",
          .params = pg_sweep_params,
          .result = pg_sweep_result},
+    [STORE_ENTRIES] = {.name = "troupe_entries",
+                       .sql = "SELECT * FROM troupe.read_entries($1, $2, $3, $4, $5, $6, $7, $8)",
+                       .params = pg_entries_params,
+                       .result = pg_entries_result},
+    [STORE_REAP] = {.name = "troupe_reap",
+                    .sql = "SELECT * FROM troupe.reap($1, $2, $3, $4)",
+                    .params = pg_reap_params,
+                    .result = pg_reap_result},
 };
 
 const struct pg_op *pg_op(unsigned statement)

@@ -9,9 +9,14 @@
  *   fenced   locks the partitions' rows, and tells which ones are ours
  *   around   as fenced, after a locked row was met: it waits for nothing
  *
- * A rescue has a form of its own, which always locks the partitions' rows. */
+ * A rescue has a form of its own, which always locks the partitions' rows.
+ *
+ * The first form has a variant that also puts entries. The others apply sections by further
+ * statements (sections.c). */
 #include <stdio.h>
 
+#include "common/base/section.h"
+#include "storage/postgres/ops/entries.h"
 #include "storage/postgres/ops/tables.h"
 
 /* Returns whether to try PG_SAVE_ONE. It needs a prepared plan: save_own caches its own plans. */
@@ -23,6 +28,13 @@ static bool is_one_update(const struct pg_store *s, const struct store_request *
            !pg_save_has_plans(save) && !pg_tables_are_written(r);
 }
 
+static unsigned one_statement(const struct store_row *row)
+{
+    if (!envelope_has_section(row->dedup))
+        return PG_SAVE_ONE;
+    return pg_section_only_puts(row) ? PG_SAVE_ONE_PUTS : PG_SAVE_OWN;
+}
+
 static unsigned rows_statement(const struct pg_store *s, const struct store_request *r)
 {
     const struct pg_task *t = r->impl;
@@ -31,7 +43,7 @@ static unsigned rows_statement(const struct pg_store *s, const struct store_requ
     if (t->around || r->u.save.around)
         return PG_SAVE_AROUND;
     if (!t->fences && s->held->lock_holder[0] == '\0' && pg_held_covers(s, &r->u.save))
-        return is_one_update(s, r) ? PG_SAVE_ONE : PG_SAVE_OWN;
+        return is_one_update(s, r) ? one_statement(&r->u.save.rows[0]) : PG_SAVE_OWN;
     return pg_save_has_plans(&r->u.save) ? PG_SAVE_PLANS : STORE_SAVE;
 }
 
@@ -39,11 +51,18 @@ unsigned pg_save_statements(const struct pg_store *s, const struct store_request
                             unsigned statements[PG_REQUEST_STATEMENTS_MAX])
 {
     unsigned n = 0, rows = rows_statement(s, r);
+    bool sections = rows != PG_SAVE_ONE_PUTS && pg_save_has_sections(&r->u.save);
+    if (sections)
+        statements[n++] = PG_SECTIONS_OPEN;
     if (pg_tables_are_written(r))
         statements[n++] = PG_TABLES_OPEN;
     if (rows == PG_SAVE_ONE)
         statements[n++] = PG_BY_KEY;
+    if (rows == PG_SAVE_ONE_PUTS)
+        statements[n++] = PG_GENERIC_BY_KEY;
     statements[n++] = rows;
+    if (sections)
+        statements[n++] = PG_SECTIONS;
     return n + pg_tables_statements(r, statements + n);
 }
 
@@ -72,6 +91,18 @@ static void add_run(const struct pg_store *s, const struct store_save *save, str
     pg_add_int8(p, save->generation);
 }
 
+/* Returns the row's `dedup` column as it is stored. */
+static inline struct troupe_bytes dedup_of(const struct store_save *save,
+                                           const struct store_row *row, struct pg_params *p)
+{
+    if (!envelope_has_section(row->dedup) || save->rescue)
+        return row->dedup;
+    struct troupe_bytes stripped = section_strip(row->dedup, p->arena);
+    p->failed |= stripped.data == NULL;
+    return p->failed ? troupe_bytes_of("") : stripped;
+}
+
+/* A row that is left out keeps its place, with version -1. */
 static void add_rows(const struct store_save *save, struct pg_params *p)
 {
     size_t n = save->rows_n, kinds = 0, ids = 0, states = 0, dedups = 0;
@@ -79,7 +110,7 @@ static void add_rows(const struct store_save *save, struct pg_params *p)
         kinds += save->rows[i].key.kind.len;
         ids += save->rows[i].key.id.len;
         states += save->rows[i].state.len;
-        dedups += save->rows[i].dedup.len;
+        dedups += dedup_of(save, &save->rows[i], p).len;
     }
     struct pg_array pid = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
     struct pg_array kind = pg_add_array(p, PG_TEXT_ARRAY, PG_TEXT, n, kinds);
@@ -95,10 +126,10 @@ static void add_rows(const struct store_save *save, struct pg_params *p)
         pg_put_bytes(&kind, row->key.kind);
         pg_put_bytes(&id, row->key.id);
         pg_put_int8(&epoch, row->epoch);
-        pg_put_int8(&version, row->version);
+        pg_put_int8(&version, pg_row_is_left_out(row) ? UINT64_MAX : row->version);
         pg_put_bool(&deleted, row->deleted);
         pg_put_bytes(&state, row->state);
-        pg_put_bytes(&dedup, row->dedup);
+        pg_put_bytes(&dedup, dedup_of(save, row, p));
     }
 }
 
@@ -174,7 +205,9 @@ void pg_save_one_params(const struct pg_store *s, const struct store_request *r,
     pg_add_int8(p, row->version);
     pg_add_bool(p, row->deleted);
     pg_add_bytes(p, PG_BYTEA, row->state);
-    pg_add_bytes(p, PG_BYTEA, row->dedup);
+    pg_add_bytes(p, PG_BYTEA, dedup_of(&r->u.save, row, p));
+    if (envelope_has_section(row->dedup))
+        pg_add_collections(&r->u.save, p);
 }
 
 void pg_save_rescue_params(const struct pg_store *s, const struct store_request *r,
@@ -238,11 +271,19 @@ static void read_locked(struct store_request *r, const PGresult *result, int at)
     int who_column = PQnfields(result) - 1;
     for (; at < PQntuples(result) && pg_get_int(result, at, 0) == LOCKED; at++) {
         uint64_t number = pg_get_int(result, at, 1);
-        if (number == 0 || number > save->rows_n || save->rows[number - 1].locked_by != NULL)
+        if (number == 0 || number > save->rows_n || pg_row_is_left_out(&save->rows[number - 1]))
             continue;
         struct troupe_bytes who = arena_copy(r->arena, pg_get_bytes(result, at, who_column));
         save->rows[number - 1].locked_by = who.data == NULL ? "" : (const char *)who.data;
-        save->locked_n++;
+    }
+}
+
+static void count_left_out(struct store_save *save)
+{
+    save->locked_n = save->gaps_n = 0;
+    for (size_t i = 0; i < save->rows_n; i++) {
+        save->locked_n += save->rows[i].locked_by != NULL;
+        save->gaps_n += save->rows[i].gap;
     }
 }
 
@@ -269,9 +310,14 @@ int pg_save_result(const struct pg_store *s, struct store_request *r, const PGre
                 save->fenced[save->fenced_n++] = pid;
         }
         kept += fenced_in;
+        if (!fenced_in) { /* whatever an earlier attempt has found */
+            save->rows[i].gap = false;
+            save->rows[i].locked_by = NULL;
+        }
     }
     read_locked(r, result, at);
-    size_t written = save->applied + save->locked_n;
+    count_left_out(save);
+    size_t written = save->applied + save->locked_n + save->gaps_n;
     save->skipped = kept > written ? kept - written : 0;
     return 0;
 }

@@ -1,5 +1,5 @@
 /* The statements of a save. Which of them are sent, and what they answer, is in save.c. */
-#include "storage/postgres/postgres.h"
+#include "storage/postgres/ops/entries.h"
 
 /* The fence holds the partition rows FOR SHARE until the commit: a claim waits for us, or we
  * see the claim (the locked row is read again after a wait). FOR KEY SHARE would not do: a
@@ -25,7 +25,7 @@
     " SELECT (SELECT id FROM c), r.*, now() FROM unnest($6::int4[], $7::text[], $8::bytea[],"      \
     " $9::int8[], $10::int8[], $11::bool[], $12::bytea[], $13::bytea[]" plans_array ")"            \
     " r (pid, kind, id, epoch, version, deleted, state, dedup" plans_column ")"                    \
-    " WHERE (r.pid IN (SELECT f.pid FROM fence f)) IS TRUE"                                        \
+    " WHERE r.version >= 0 AND (r.pid IN (SELECT f.pid FROM fence f)) IS TRUE"                     \
     " ON CONFLICT (cluster_id, pid, kind, id) DO UPDATE SET epoch = excluded.epoch,"               \
     " version = excluded.version, deleted = excluded.deleted, state = excluded.state,"             \
     " dedup = excluded.dedup, saved_at = excluded.saved_at, plans = excluded.plans"                \
@@ -101,7 +101,7 @@
     " r.dedup, r.plans, now() FROM unnest($6::int4[], $7::text[], $8::bytea[], $9::int8[],"        \
     " $10::int8[], $11::bool[], $12::bytea[], $13::bytea[], $14::bytea[]) WITH ORDINALITY"         \
     " r (pid, kind, id, epoch, version, deleted, state, dedup, plans, ord)"                        \
-    " WHERE (r.pid IN (SELECT f.pid FROM fence f)) IS TRUE"                                        \
+    " WHERE r.version >= 0 AND (r.pid IN (SELECT f.pid FROM fence f)) IS TRUE"                     \
     " AND (r.ord IN (SELECT l.ord FROM locked l)) IS NOT TRUE"                                     \
     " ON CONFLICT (cluster_id, pid, kind, id) DO UPDATE SET epoch = excluded.epoch,"               \
     " version = excluded.version, deleted = excluded.deleted, state = excluded.state,"             \
@@ -127,7 +127,34 @@
     " FROM troupe.cluster_meta c WHERE c.name = $1 AND $5 IN (0, c.tableoid::int8))"               \
     " AND l.name = $2 AND l.generation = $3 AND l.state = 0 AND l.takeovers = $4"                  \
     " AND l.xmax = '0') END) AND e.pid = $6 AND e.kind = $7 AND e.id = $8"                         \
-    " AND (e.epoch, e.version) <= ($9, $10) RETURNING true"
+    " AND (e.epoch, e.version) <= ($9, $10)"
+
+/* Adding 0 rules out the primary key: see functions_entries_save.sql. */
+#define COLLECTIONS_OF(cluster)                                                                    \
+    " q.kind = $7 AND q.id = $8 AND q.cluster_id + 0 = " cluster " AND q.pid + 0 = $6"
+#define LISTED(array) array "[array_position($15, q.number)]"
+#define ITS_HIDDEN    LISTED("$17")
+#define ITS_BASE      LISTED("$18")
+#define ITS_HEAD      LISTED("$19")
+#define ITS_LOW       LISTED("$20")
+#define OF_THE_ROW    COLLECTIONS_OF("e.cluster_id")
+#define OF_THE_SAVED  COLLECTIONS_OF("(SELECT cluster_id FROM saved)")
+
+/* SAVE_ONE and the usual case of troupe.save_entries, whose c_* and e_* arrays begin at $14. It
+ * declines unless the entity has exactly the listed collections, each at its `base`. They are read
+ * from the snapshot, so it also declines if another save has changed the row since. */
+#define SAVE_ONE_PUTS                                                                              \
+    "WITH saved AS (" SAVE_ONE " AND e.xmin = (SELECT q.xmin FROM troupe.entity q"                 \
+    " WHERE q.cluster_id = e.cluster_id AND q.pid = $6 AND q.kind = $7 AND q.id = $8)"             \
+    " AND array_fill(true, ARRAY[cardinality($15)]) = ARRAY(SELECT q.applied = " ITS_BASE          \
+    " FROM troupe.collection q WHERE" OF_THE_ROW ") RETURNING e.cluster_id), "                     \
+    "counted AS (UPDATE troupe.collection q SET applied = " ITS_HEAD ", hidden = " ITS_HIDDEN ","  \
+    " low = " ITS_LOW ", garbage = q.garbage OR q.low < " ITS_LOW " WHERE" OF_THE_SAVED            \
+    " AND q.applied < " ITS_HEAD "), "                                                             \
+    "put AS (INSERT INTO troupe.entry (cluster_id, pid, number, version, key, value)"              \
+    " SELECT cluster_id, $6, $15[unnest($21)], unnest($23), unnest($24), unnest($25) FROM saved"   \
+    " ON CONFLICT (cluster_id, pid, number, key) DO UPDATE"                                        \
+    " SET version = excluded.version, value = excluded.value) SELECT true FROM saved"
 
 static const struct pg_op OPS[PG_OPS] = {
     /* A row without plans loses those that it had. */
@@ -146,9 +173,26 @@ static const struct pg_op OPS[PG_OPS] = {
                      .params = pg_save_own_params,
                      .result = pg_save_own_result},
     [PG_SAVE_ONE] = {.name = "troupe_save_one",
-                     .sql = SAVE_ONE,
+                     .sql = SAVE_ONE " RETURNING true",
                      .params = pg_save_one_params,
                      .result = pg_save_one_result},
+    [PG_SAVE_ONE_PUTS] = {.name = "troupe_save_one_puts",
+                          .sql = SAVE_ONE_PUTS,
+                          .params = pg_save_one_params,
+                          .result = pg_save_one_result},
+    /* As PG_BY_KEY. Planning would take longer than the save. */
+    [PG_GENERIC_BY_KEY] = {.name = "troupe_generic_by_key",
+                           .sql = "SELECT set_config('enable_seqscan', 'off', true),"
+                                  " set_config('jit', 'off', true),"
+                                  " set_config('plan_cache_mode', 'force_generic_plan', true)",
+                           .params = pg_no_params},
+    [PG_SECTIONS_OPEN] = {.name = "troupe_sections_open",
+                          .sql = "SELECT troupe.save_entries_later($1, $2, $3, $4, $5, $6, $7, $8,"
+                                 " $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19)",
+                          .params = pg_sections_params},
+    [PG_SECTIONS] = {.name = "troupe_sections",
+                     .sql = "MOVE troupe_save_entries",
+                     .params = pg_no_params},
     [PG_SAVE_RESCUE] = {.name = "troupe_save_rescue",
                         .sql =
                             "SELECT * FROM troupe.save_rescued($1, $2, $3, $4, $5, $6, $7, $8, $9,"

@@ -207,13 +207,6 @@ static int conflicts_result(const struct pg_store *s, struct store_request *r,
     return 0;
 }
 
-static void no_params(const struct pg_store *s, const struct store_request *r, struct pg_params *p)
-{
-    (void)s;
-    (void)r;
-    (void)p;
-}
-
 #define ARGUMENTS "($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)"
 
 const struct pg_op PG_OP_TABLES_OPEN = {.name = "troupe_tables_open",
@@ -224,10 +217,10 @@ const struct pg_op PG_OP_TABLES_LIMIT = {
     .sql = "SELECT set_config('statement_timeout', $1::text, true)",
     .params = limit_params};
 const struct pg_op PG_OP_TABLES = {
-    .name = "troupe_tables", .sql = "MOVE troupe_write_tables", .params = no_params};
+    .name = "troupe_tables", .sql = "MOVE troupe_write_tables", .params = pg_no_params};
 const struct pg_op PG_OP_CONFLICTS = {.name = "troupe_conflicts",
                                       .sql = "SELECT troupe.conflicts_recorded()",
-                                      .params = no_params,
+                                      .params = pg_no_params,
                                       .result = conflicts_result};
 const struct pg_op PG_OP_TABLES_WRITE = {.name = "troupe_tables_write",
                                          .sql = "SELECT troupe.write_tables" ARGUMENTS,
@@ -246,5 +239,5 @@ const struct pg_op PG_OP_BEHIND = {
     .result = behind_result};
 const struct pg_op PG_OP_ENTRY_KEYS = {.name = "troupe_entry_keys",
                                        .sql = "SELECT * FROM troupe.transaction_keys()",
-                                       .params = no_params,
+                                       .params = pg_no_params,
                                        .result = entry_keys_result};
