@@ -11,6 +11,12 @@ foreach(name test_locked test_migrate test_server_settings test_store_refused)
   troupe_test(${name} LABELS integration SOURCES ${name}.c LIBS test_node_proc test_pg Threads::Threads)
 endforeach()
 
+# Collections.
+troupe_test(test_store_entries LABELS integration SOURCES test_store_entries.c ../fixtures/pooler_fixture.c
+  LIBS test_pg store_contract)
+target_compile_definitions(test_store_entries PRIVATE TEST_PAGE="${CMAKE_SOURCE_DIR}/docs/reference/sql-entries.md")
+troupe_script_test(entries_failover SCRIPT entries_failover.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
+
 # What old databases become.
 troupe_script_test(old_schemas SCRIPT old_schemas.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
 
@@ -23,7 +29,7 @@ target_compile_definitions(test_restore PRIVATE TEST_NEWER_POSTGRES="${CMAKE_SOU
 
 # The same on a newer PostgreSQL than Debian's, if there is one: its catalogs and messages may differ.
 troupe_test_cases(newer_restore PROGRAM test_restore CASES a_newer_server LABELS integration)
-foreach(name store_server migrate server_settings cli_verdict)
+foreach(name store_server store_entries migrate server_settings cli_verdict)
   add_test(NAME newer_${name} COMMAND test_${name})
   add_custom_target(newer_${name} DEPENDS test_${name})
   set_tests_properties(newer_${name} PROPERTIES LABELS integration

@@ -674,6 +674,7 @@ static void no_run_begins_without_what_loads_and_saves_need(void **state)
         {"ALTER TABLE troupe.node_lease RENAME takeovers TO x",
          "ALTER TABLE troupe.node_lease RENAME x TO takeovers"},
         {"ALTER TABLE troupe.purge_mark RENAME TO x", "ALTER TABLE troupe.x RENAME TO purge_mark"},
+        {"ALTER TABLE troupe.entry RENAME TO x", "ALTER TABLE troupe.x RENAME TO entry"},
         {"ALTER TABLE troupe.partition RENAME backup_number TO x",
          "ALTER TABLE troupe.partition RENAME x TO backup_number"},
     };

@@ -77,6 +77,7 @@ nav:
       - reference/configuration.md
       - reference/acl.md
       - reference/maps.md
+      - reference/sql-entries.md
       - reference/metrics.md
       - reference/alerts.md
       - reference/log-messages.md

@@ -1,0 +1,281 @@
+/* What the contract suite cannot show about collections in PostgreSQL: locks, plans, privileges,
+ * a pooler, and the view troupe.entries. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/section.h"
+#include "storage/migration.h"
+#include "storage/postgres/postgres.h"
+#include "tests/integration/fixtures/pg_fixture.h"
+#include "tests/integration/fixtures/pooler_fixture.h"
+#include "tests/unit/storage/contract/parts.h"
+
+extern const struct store_migration store_postgres_migrations[];
+
+#define LOGS "SELECT string_agg(id || ':' || seq, ' ' ORDER BY id, seq) FROM troupe.entries"
+
+static const struct store_fixture FIXTURE = {.name = "postgres"};
+static struct pg_fixture server;
+
+/* Each test has a database of its own, in which run "a" owns partition 5. */
+static struct {
+    struct contract_store a;
+    struct contract_request q; /* the latest request */
+    struct arena arena;
+    PGconn *other;
+    uint64_t epoch;
+} w;
+
+/* Returns the first column of the result, with a space between rows. */
+static const char *sql(const char *text)
+{
+    PGresult *result = PQexec(w.other, text);
+    const char *all = "";
+    if (PQresultStatus(result) != PGRES_TUPLES_OK && PQresultStatus(result) != PGRES_COMMAND_OK)
+        fail_msg("%.200s: %s", text, PQerrorMessage(w.other));
+    for (int i = 0; i < PQntuples(result) && PQnfields(result) > 0; i++)
+        all = arena_printf(&w.arena, "%s%s%s", all, i > 0 ? " " : "", PQgetvalue(result, i, 0));
+    PQclear(result);
+    return all;
+}
+
+static void wait_until(const char *condition)
+{
+    uint64_t deadline = uv_hrtime() + (uint64_t)CONTRACT_DEADLINE_MS * 1000000;
+    while (strcmp(sql(condition), "t") != 0) {
+        if (!w.a.closed)
+            contract_turn(&w.a);
+        assert_true(uv_hrtime() < deadline);
+    }
+}
+
+/* Returns the row that appends entry `seq` to the log of a chat. The id is also its number. */
+static struct store_row append(const char *id, uint64_t seq, uint64_t low)
+{
+    uint8_t bytes[256], key[ENTRY_SEQ_BYTES];
+    const char *value = seq == 2 ? "{\"text\":\"Refunds?\"}" : "{\"text\":\"Hello\"}";
+    struct section_change change = {
+        .number = seq, .key = entry_seq_key(seq, key), .value = troupe_bytes_of(value)};
+    struct section_collection log = {.name = troupe_bytes_of("messages"),
+                                     .number = strtoull(id, NULL, 10),
+                                     .floor = seq - 1,
+                                     .base = seq - 1,
+                                     .head = seq,
+                                     .low = low,
+                                     .next = seq + 1,
+                                     .changes.len =
+                                         SECTION_CHANGE_BYTES + change.key.len + change.value.len};
+    uint8_t *to = section_put_collection(section_put_head(bytes, false), &log);
+    size_t len = (size_t)(section_put_change(to, &change) - bytes);
+    struct store_row row = contract_row(5, id, w.epoch, seq, "state");
+    row.key.kind = troupe_bytes_of("chat");
+    row.stored = true;
+    row.dedup = envelope_write(&(struct envelope){.section = troupe_bytes(bytes, len)}, &w.arena);
+    return row;
+}
+
+static struct store_request *request(enum store_op op)
+{
+    contract_free(&w.q);
+    contract_init(&w.q, op);
+    return &w.q.r;
+}
+
+static struct store_save save(struct store_row *rows, size_t n, bool around)
+{
+    request(STORE_SAVE)->u.save = (struct store_save){
+        .name = "a", .generation = 1, .around = around, .rows = rows, .rows_n = n};
+    assert_int_equal(contract_do(&w.a, &w.q), 0);
+    return w.q.r.u.save;
+}
+
+static struct store_reap reap(void)
+{
+    request(STORE_REAP)->u.reap.limit = 10;
+    assert_int_equal(contract_do(&w.a, &w.q), 0);
+    return w.q.r.u.reap;
+}
+
+/* Saves entry 1 of the chats 7 and 8. `pooler` may be NULL. */
+static void begin(const char *database, const struct pooler_fixture *pooler)
+{
+    char url[CONTRACT_URL_BYTES];
+    arena_init(&w.arena, 4096, 1 << 20);
+    contract_init(&w.q, STORE_SAVE);
+    pg_fixture_sql(
+        &server, "postgres",
+        arena_printf(&w.arena, "CREATE DATABASE %s TEMPLATE template0 ENCODING UTF8", database));
+    pg_fixture_url(&server, database, url, sizeof url);
+    w.other = PQconnectdb(url);
+    if (pooler != NULL)
+        pooler_fixture_url(pooler, database, url, sizeof url);
+    contract_open(&w.a, &FIXTURE, url, "c", CONTRACT_PARTITIONS);
+    struct pg_store *a = (struct pg_store *)(void *)w.a.store;
+    a->prepare = pooler == NULL;
+    a->timeout_ms = CONTRACT_DEADLINE_MS;
+    pg_settings(a, CONTRACT_DEADLINE_MS, a->settings);
+    pg_settings(a, CONTRACT_DEADLINE_MS, a->settings_save);
+    contract_must_register(&w.a, "a", 1);
+    w.epoch = contract_must_claim(&w.a, "a", 1, 5);
+    struct store_row rows[] = {append("7", 1, 1), append("8", 1, 1)};
+    assert_int_equal(save(rows, 2, false).applied, 2);
+    /* Clears the claim's xmax, which would make single saves decline. */
+    sql("UPDATE troupe.node_lease SET renewed_at = now()");
+}
+
+static int end(void **state)
+{
+    (void)state;
+    PQfinish(w.other);
+    if (!w.a.closed)
+        contract_close(&w.a);
+    contract_free(&w.q);
+    arena_close(&w.arena);
+    return 0;
+}
+
+static void a_single_append_is_checked_without_a_function(void **state)
+{
+    (void)state;
+    begin("single", NULL);
+    sql("ALTER FUNCTION troupe.save_entries RENAME TO away");
+    assert_int_equal(contract_must_save(&w.a, "a", 1, append("7", 2, 2)), 1);
+    assert_string_equal(sql(LOGS), "7:2 8:1");
+    assert_int_equal(reap().removed_n, 1);
+    sql("ALTER FUNCTION troupe.away RENAME TO save_entries");
+    struct store_row row = append("7", 4, 2);
+    assert_int_equal(save(&row, 1, false).gaps_n, 1);
+
+    /* A late save creates a collection after the statement has taken its snapshot. */
+    sql("BEGIN; UPDATE troupe.entity SET saved_at = now(); INSERT INTO troupe.collection"
+        " SELECT id, 5, 9, 'chat', '7', 'late', false, 1, 0, '', false FROM troupe.cluster_meta");
+    row = append("7", 3, 2);
+    request(STORE_SAVE)->u.save =
+        (struct store_save){.name = "a", .generation = 1, .rows = &row, .rows_n = 1};
+    contract_submit(&w.a, &w.q);
+    wait_until("SELECT count(*) > 0 FROM pg_locks WHERE NOT granted");
+    sql("COMMIT");
+    assert_int_equal(contract_wait(&w.a, &w.q), 0);
+    assert_string_equal(sql("SELECT number FROM troupe.collection WHERE kind IS NULL"), "9");
+    assert_string_equal(sql(LOGS), "7:2 7:3 8:1");
+}
+
+static void gaps_and_locks_stop_no_other_row_behind_a_pooler(void **state)
+{
+    struct pooler_fixture pooler;
+    if (!pooler_fixture_open(&pooler, server.dir, 2))
+        skip();
+    begin("pooled", &pooler);
+    sql("SET application_name = 'forgotten';"
+        "BEGIN; SELECT FROM troupe.collection WHERE id = '7' FOR UPDATE");
+    struct store_row rows[] = {append("7", 2, 1), append("8", 2, 2), append("9", 2, 1)};
+    struct store_save saved = save(rows, 3, true);
+    assert_true(saved.applied == 1 && saved.locked_n == 1 && saved.gaps_n == 1);
+    assert_true(saved.skipped == 0 && rows[2].gap);
+    assert_non_null(strstr(rows[0].locked_by, "application forgotten"));
+    assert_string_equal(sql("SELECT version FROM troupe.entity ORDER BY id"), "1 2");
+    assert_string_equal(sql(LOGS), "7:1 8:2");
+
+    sql("SELECT FROM troupe.collection FOR UPDATE");
+    assert_int_equal(reap().removed_n, 1);
+    sql("COMMIT");
+    assert_false(reap().more);
+    end(state);
+    pooler_fixture_close(&pooler);
+}
+
+static void plans_of_small_tables_read_by_key(void **state)
+{
+    (void)state;
+    begin("plans", NULL);
+    sql("VACUUM ANALYZE troupe.entity, troupe.collection, troupe.entry");
+    for (uint64_t seq = 2; seq < 10; seq += 2) {
+        if (seq == 8)
+            sql("INSERT INTO troupe.collection SELECT id, 5, g, 'chat', g::text::bytea, 'n', false,"
+                " 1, 0, '', false FROM troupe.cluster_meta, generate_series(100, 2100) g;"
+                "INSERT INTO troupe.entry SELECT id, 5, 7, 0, int8send(g), ''"
+                " FROM troupe.cluster_meta, generate_series(100, 2100) g");
+        struct store_row rows[] = {append("7", seq, seq), append("8", seq / 2 + 1, 1)};
+        assert_int_equal(save(rows, 2, true).applied, 2);
+        assert_int_equal(contract_must_save(&w.a, "a", 1, append("7", seq + 1, seq)), 1);
+        assert_false(reap().more);
+        struct store_range ranges[] = {
+            {.pid = 5, .number = 7, .limit = 2, .bytes_max = 999},
+            {.pid = 5, .number = 7, .limit = 2, .bytes_max = 999, .reverse = true}};
+        request(STORE_ENTRIES)->u.entries = (struct store_entries){ranges, 2};
+        assert_int_equal(contract_do(&w.a, &w.q), 0);
+        assert_int_equal(ranges[0].entries_n + ranges[1].entries_n, 4);
+    }
+    contract_close(&w.a); /* sessions report their statistics when they end */
+    wait_until("SELECT count(*) = 1 FROM pg_stat_activity WHERE datname = 'plans'"
+               " AND backend_type = 'client backend'");
+    const char *read = sql("SELECT sum(seq_tup_read + idx_tup_fetch) FROM pg_stat_user_tables"
+                           " WHERE relname IN ('collection', 'entry')");
+    assert_in_range(strtol(read, NULL, 10), 1, 1000);
+}
+
+/* Runs the reference page's example that follows the opening fence. */
+static const char *example(const char *fence)
+{
+    char page[8192] = "";
+    FILE *file = fopen(TEST_PAGE, "r");
+    assert_non_null(file);
+    assert_true(fread(page, 1, sizeof page - 1, file) > 0);
+    fclose(file);
+    char *text = strstr(page, fence);
+    assert_non_null(text);
+    text += strlen(fence);
+    text[strcspn(text, "`")] = '\0';
+    return sql(text);
+}
+
+static void the_view_survives_any_entry(void **state)
+{
+    (void)state;
+    begin("reports", NULL);
+    assert_int_equal(contract_must_save(&w.a, "a", 1, append("7", 2, 1)), 1);
+    sql("INSERT INTO troupe.collection SELECT id, 5, g, nullif('chat', k), '\\x00', 'messages',"
+        " g = 2, 1, 0, '', false FROM troupe.cluster_meta,"
+        " (VALUES (1, ''), (2, ''), (3, 'chat')) visible_hidden_dropped (g, k);"
+        "INSERT INTO troupe.entry SELECT id, 5, g, 0, substr(v, 1, 20), v FROM troupe.cluster_meta,"
+        " generate_series(1, 3) g, unnest(ARRAY['', '\\xff', '\\x00', '{', '1e9999999',"
+        " '\"\\\\u0000\"', '\"\\\\ud800\"', repeat('[', 500000)::bytea]) v;"
+        "CREATE ROLE reporter; GRANT USAGE ON SCHEMA troupe TO reporter;"
+        "GRANT SELECT ON troupe.entries TO reporter; SET ROLE reporter");
+    assert_string_equal(sql("SELECT (count(*), count(id), count(key), count(seq), count(value),"
+                            " count(value_text)) FROM troupe.entries"),
+                        "(11,3,6,3,3,9)");
+    assert_string_equal(example("```sql search"), "7");
+    assert_string_equal(example("```sql page"), "1 2");
+}
+
+static void roles_get_the_privileges_that_they_have_on_states(void **state)
+{
+    (void)state;
+    begin("roles", NULL);
+    sql("DROP VIEW troupe.entries; DROP FUNCTION troupe.text_or_null, troupe.jsonb_or_null,"
+        " troupe.reap_entries, troupe.reap_record; DROP TABLE troupe.collection, troupe.entry;"
+        "CREATE ROLE node; GRANT SELECT, DELETE ON troupe.entity TO node;"
+        "CREATE ROLE application; GRANT SELECT ON troupe.keeper TO application");
+    sql(store_postgres_migrations[20 - 1].sql);
+    assert_string_equal(sql("SELECT DISTINCT grantee || ':' || privilege_type"
+                            " FROM information_schema.table_privileges WHERE table_name = 'entry'"
+                            " AND grantee <> current_user ORDER BY 1"),
+                        "node:DELETE node:SELECT");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(a_single_append_is_checked_without_a_function, end),
+        cmocka_unit_test(gaps_and_locks_stop_no_other_row_behind_a_pooler),
+        cmocka_unit_test_teardown(plans_of_small_tables_read_by_key, end),
+        cmocka_unit_test_teardown(the_view_survives_any_entry, end),
+        cmocka_unit_test_teardown(roles_get_the_privileges_that_they_have_on_states, end),
+    };
+    if (!pg_fixture_open(&server))
+        return EXIT_SUCCESS;
+    int failed = cmocka_run_group_tests_name("entries", tests, NULL, NULL);
+    pg_fixture_close(&server);
+    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}
