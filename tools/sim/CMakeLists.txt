@@ -13,6 +13,8 @@ foreach(wrapped dedup_add dedup_look dedup_write entity__crash partition_drop en
     record_write record_chain_add trail_put trail__flush trail__make trail__copy copies_take copies__outlive versions__lose partition_save
     interface_lists_parameters mixed_judge_unfit errands__take_code
     attempt__reserve plans_wake task_output_truncate tasks__conclude tasks__untrack tasks_take_replies
+    stored_entries_save collections_add collections_write collections_undo collections_section collections_rewind
+    collections_forget page_add entries__load entries__gap entities_resave
     held_copy members_is_listed held__is_overtaken held__is_sealed held__is_saved held__is_for_this_run)
   target_link_options(cluster_sim INTERFACE -Wl,--wrap=${wrapped})
 endforeach()

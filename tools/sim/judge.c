@@ -11,6 +11,7 @@
 #include "tools/sim/copies.h"
 #include "tools/sim/faults/deposed.h"
 #include "tools/sim/faults/disk.h"
+#include "tools/sim/journals/journals.h"
 #include "tools/sim/peek.h"
 #include "tools/sim/tasks/tasks.h"
 #include "tools/sim/workers/processes.h"
@@ -349,8 +350,10 @@ void judge_close(struct world *w)
 void judge_before(struct world *w, struct run *run, const struct store_request *r)
 {
     (void)run;
-    if (r->op == STORE_SAVE)
-        load_rows(w, &r->u.save, &w->judge->before);
+    if (r->op != STORE_SAVE)
+        return;
+    load_rows(w, &r->u.save, &w->judge->before);
+    journals_saving(w, &r->u.save);
 }
 
 void judge_after(struct world *w, struct run *run, const struct store_request *r)
@@ -400,6 +403,7 @@ void judge_after(struct world *w, struct run *run, const struct store_request *r
     records_committed(w, r);
     promises_committed(w, r);
     projects_committed(w, r);
+    journals_committed(w, r);
 }
 
 /* ---- answers ---- */
@@ -436,6 +440,7 @@ void judge_executed(struct run *run, const struct runtime_request *request, uint
         promises_made(run, &key, call, result, owns && (n == 1 || owner->since_ns < since_ns));
         if (owns) {
             failover_answered(w, run, &key, request->rpc->client);
+            journals_answered(run, &key);
             continue;
         }
         if (excuse_if(w, EXCUSE_CLONE, run->robbed) ||

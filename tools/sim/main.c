@@ -289,6 +289,12 @@ static void print_story(const struct world *w, uint64_t seed)
                " items watched; %" PRIu64 " schedule turns, %" PRIu64 " presence lists\n",
                s->tasks, s->task_results, s->task_attempts, s->task_resumes, s->task_calls,
                s->task_items, s->schedule_turns, s->presence_lists);
+    if (group_is_on(w, GROUP_COLLECTIONS))
+        printf("           collections: %" PRIu64 " writes, %" PRIu64 " reads, %" PRIu64
+               " from the store; %" PRIu64 " resends, %" PRIu64 " reverts, %" PRIu64
+               " rows rescued, %" PRIu64 " entries reaped\n",
+               s->journal_writes, s->entry_reads, s->store_reads, s->resends, s->reverts,
+               s->rescued_sections, s->reaped);
     if (group_is_on(w, GROUP_KEEPERS))
         printf("           shelves: %" PRIu64 " writes by SQL, %" PRIu64 " by calls; %" PRIu64
                " taken, %" PRIu64 " given back; %" PRIu64 " lost takes repeated, %" PRIu64

@@ -9,6 +9,7 @@
 #include "tools/sim/faults/deposed.h"
 #include "tools/sim/faults/fatal_callbacks.h"
 #include "tools/sim/faults/trails.h"
+#include "tools/sim/journals/journals.h"
 #include "tools/sim/kinds.h"
 #include "tools/sim/losses.h"
 #include "tools/sim/mutants/product.h"
@@ -183,6 +184,7 @@ static void start(struct node *n)
     }
     config.kinds_n += group_is_on(w, GROUP_KEEPERS);
     projects_configure(w, &config);
+    journals_configure(w, &config);
     processes_start(run, &config);
     trails_make(run, &config);
     if (group_is_on(w, GROUP_REPLICAS) && dice_below(&w->dice, 5) == 0)

@@ -2,20 +2,19 @@
 #include "tools/sim/peek.h"
 
 #include "common/base/name.h"
-#include "node/entities/entities_impl.h"
+#include "node/entities/persist/entries.h"
 #include "node/entities/tasks/tasks.h"
 #include "node/replicas/held_impl.h"
 #include "node/runtime/runtime_impl.h"
 #include "proto/gossip.h"
 
-/* NULL: it is not in memory. */
-static const struct entity *find(const struct runtime *rt, const struct store_key *key)
+struct entity *peek_entity(const struct runtime *rt, const struct store_key *key)
 {
     for (size_t i = 0; rt != NULL && i < rt->kinds.n; i++) {
         if (!troupe_bytes_equal(rt->kinds.all[i].name, key->kind))
             continue;
-        const struct entity *e = table_find(&rt->entities.partitions[key->pid],
-                                            name_hash(key->kind, key->id), (uint8_t)i, key->id);
+        struct entity *e = table_find(&rt->entities.partitions[key->pid],
+                                      name_hash(key->kind, key->id), (uint8_t)i, key->id);
         return e == NULL || e->state == NULL ? NULL : e;
     }
     return NULL;
@@ -23,13 +22,13 @@ static const struct entity *find(const struct runtime *rt, const struct store_ke
 
 uint64_t peek_version(const struct runtime *rt, const struct store_key *key)
 {
-    const struct entity *e = find(rt, key);
+    const struct entity *e = peek_entity(rt, key);
     return e == NULL ? 0 : e->version;
 }
 
 bool peek_is_transient(const struct runtime *rt, const struct store_key *key)
 {
-    const struct entity *e = find(rt, key);
+    const struct entity *e = peek_entity(rt, key);
     return e != NULL && e->transient;
 }
 
@@ -156,4 +155,26 @@ uint64_t peek_held_epoch(const struct runtime *rt, uint32_t pid)
          g = g->next)
         epoch = g->count > 0 && g->epoch > epoch ? g->epoch : epoch;
     return epoch;
+}
+
+void peek_age_changes(struct runtime *rt, uint32_t seconds)
+{
+    if (rt->entities.entries != NULL)
+        rt->entities.entries->clock_s += seconds;
+}
+
+void peek_age_entity(struct runtime *rt, const struct store_key *key, uint32_t seconds)
+{
+    uint64_t then_ns = rt->fx.now.mono_ns - seconds * NS_PER_S;
+    struct entity *e = peek_entity(rt, key);
+    struct held_state *s = rt->held.state;
+    if (e != NULL && entity__is_clean(e) && e->dirty_ns != 0)
+        e->dirty_ns = then_ns;
+    for (struct backup_partition *g = s == NULL ? NULL : s->partitions[key->pid].epochs; g != NULL;
+         g = g->next) {
+        if (g->round == NULL && g->count > 0) {
+            g->due = true;
+            held__look_in(&rt->held, 0);
+        }
+    }
 }

@@ -5,6 +5,8 @@
 
 #include "node/runtime/runtime.h"
 
+/* Returns the entity, or NULL if it is not in memory. rt may be NULL. */
+struct entity *peek_entity(const struct runtime *rt, const struct store_key *key);
 /* The version that it has of an entity; 0: none. rt may be NULL. */
 uint64_t peek_version(const struct runtime *rt, const struct store_key *key);
 /* It has changed in what may be lost (TROUPE_TRANSIENT). */
@@ -47,5 +49,11 @@ uint64_t peek_server(const struct runtime *rt);
 uint64_t peek_held_epoch(const struct runtime *rt, uint32_t pid);
 /* Returns the version of an entity that the run holds as a backup of that epoch; 0: none. */
 uint64_t peek_held(const struct runtime *rt, const struct store_key *key, uint64_t epoch);
+
+/* Advances the clock by which the run forgets applied changes of collections. */
+void peek_age_changes(struct runtime *rt, uint32_t seconds);
+/* Sets the age of the entity's last commit. Also makes the run write the records that it holds for
+ * that partition, as a backup does with old ones. */
+void peek_age_entity(struct runtime *rt, const struct store_key *key, uint32_t seconds);
 
 #endif

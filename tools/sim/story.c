@@ -6,6 +6,7 @@
 #include "tools/sim/faults/lasting_cuts.h"
 #include "tools/sim/faults/pair_deaths.h"
 #include "tools/sim/faults/trails.h"
+#include "tools/sim/journals/journals.h"
 #include "tools/sim/peek.h"
 #include "tools/sim/tasks/tasks.h"
 #include "tools/sim/workloads/accounts.h"
@@ -181,6 +182,7 @@ bool story_tell(struct world *w, const struct world_options *options)
     keepers_settle(w);
     meters_settle(w);
     projects_settle(w);
+    journals_settle(w);
     clients_judge(w);
     return !w->failed;
 }

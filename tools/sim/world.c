@@ -9,6 +9,7 @@
 #include "common/base/invariant.h"
 #include "tools/sim/copies.h"
 #include "tools/sim/faults/fatal_callbacks.h"
+#include "tools/sim/journals/journals.h"
 #include "tools/sim/tasks/tasks.h"
 #include "tools/sim/workers/processes.h"
 #include "tools/sim/workloads/accounts.h"
@@ -146,6 +147,7 @@ void world_open(struct world *w, const struct world_options *options)
     tickets_open(w);
     listeners_open(w);
     projects_open(w, options->seed);
+    journals_open(w);
 }
 
 void world_close(struct world *w)
@@ -153,6 +155,7 @@ void world_close(struct world *w)
     nodes_close(w);
     processes_close(w);
     projects_close(w);
+    journals_close(w);
     releases_close(w);
     meters_close(w);
     tickets_close(w);

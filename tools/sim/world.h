@@ -303,6 +303,7 @@ struct world_stats {
     uint64_t releases, rollbacks, jobs;
     uint64_t tasks, task_attempts, task_resumes, task_results, task_calls, task_items;
     uint64_t schedule_turns, presence_lists;
+    uint64_t journal_writes, entry_reads, store_reads, resends, reverts, rescued_sections, reaped;
     uint64_t tickets; /* deferred replies */
     uint64_t heard,
         gaps; /* events that listeners were asked about; those that follow missed ones */
@@ -377,6 +378,7 @@ struct world {
     struct keepers *keepers;     /* NULL: the story has none */
     struct processes *processes; /* NULL: the story has no workers */
     struct projects *projects;   /* NULL: the story has no tasks */
+    struct journals *journals;   /* NULL: the story has no collections */
     struct tickets *tickets;
     struct releases *releases;
     struct meters *meters;

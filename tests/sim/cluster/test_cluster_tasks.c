@@ -11,7 +11,8 @@
 /* Workloads that take long and do not affect tasks. */
 #define UNRELATED                                                                                  \
     (GROUP_BIT(GROUP_TOPICS) | GROUP_BIT(GROUP_PLANS) | GROUP_BIT(GROUP_LETTERS) |                 \
-     GROUP_BIT(GROUP_BATCHES) | GROUP_BIT(GROUP_LASTING_CUTS) | GROUP_BIT(GROUP_RELEASES))
+     GROUP_BIT(GROUP_BATCHES) | GROUP_BIT(GROUP_LASTING_CUTS) | GROUP_BIT(GROUP_RELEASES) |        \
+     GROUP_BIT(GROUP_COLLECTIONS))
 
 static struct world w;
 

@@ -11,6 +11,7 @@
 #include "tools/sim/faults/fatal_callbacks.h"
 #include "tools/sim/faults/store_faults.h"
 #include "tools/sim/faults/trails.h"
+#include "tools/sim/journals/journals.h"
 #include "tools/sim/mutants/pairs.h"
 #include "tools/sim/workloads/keepers/keepers.h"
 
@@ -606,6 +607,7 @@ void disk_fail_over(struct world *w, uint64_t ns)
     failover_ends(w);
     keepers_fail_over(w);
     promises_fail_over(w);
+    journals_fail_over(w);
 }
 
 void disk_close(struct world *w)

@@ -4,6 +4,7 @@
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/faults/false_owners.h"
 #include "tools/sim/faults/store_faults.h"
+#include "tools/sim/journals/journals.h"
 #include "tools/sim/world.h"
 
 #include <stdlib.h>
@@ -371,6 +372,15 @@ static void standby_comes(struct world *w, void *data)
     world_at(w, w->now_ns + draw_ms(w, LAG_MS_MAX), fail_over, NULL);
 }
 
+/* Waits for commits of entries, because only their loss causes gaps. */
+static void standby_comes_under_writes(struct world *w, void *data)
+{
+    if (w->quiet || journals_are_busy(w))
+        standby_comes(w, data);
+    else
+        world_at(w, w->now_ns + 20 * WORLD_MS, standby_comes_under_writes, data);
+}
+
 static void fail_over_and_mutate(struct world *w, void *data)
 {
     (void)data;
@@ -444,6 +454,9 @@ void faults_open(struct world *w)
     first_ms = first_ms < FAILOVER_EVERY_MS_MIN ? first_ms : FAILOVER_EVERY_MS_MIN;
     if (w->mutant_after != FAILOVER_NONE)
         world_at(w, w->now_ns + 3 * WORLD_S, standby_comes_once, NULL);
+    else if (w->store_failovers && w->journals != NULL && world_chance(w, 800))
+        world_at(w, w->now_ns + 2 * WORLD_S + draw_ms(w, first_ms), standby_comes_under_writes,
+                 NULL);
     else if (w->store_failovers && dice_below(&w->dice, w->copies != NULL ? 2 : 3) == 0)
         world_at(w, w->now_ns + first_ms * WORLD_MS + draw_ms(w, first_ms), standby_comes, NULL);
     for (uint32_t i = 0; i < w->nodes_n; i++)

@@ -8,6 +8,7 @@ enum {
     DOUBTS_MS_MAX = 10000,
     LATE_MS_MAX = 15000, /* the lease, an eviction, and the next claim fit in */
     LATE_PER_MILLE = 40,
+    OVERTAKEN_MS_MAX = 1500, /* a backup may write a later record meanwhile */
     BACKUP_PER_MILLE = 100,
     STRANDED_PER_MILLE = 60,
 };
@@ -51,6 +52,9 @@ bool doubts_about(struct world *w, enum store_op op)
 
 uint64_t doubts_delay_ns(struct world *w, enum store_op op)
 {
+    if (op == STORE_SAVE && !w->quiet && group_is_on(w, GROUP_COLLECTIONS) &&
+        group_is_on(w, GROUP_STORE_DOUBTS) && world_chance(w, LATE_PER_MILLE))
+        return world_while(w, OVERTAKEN_MS_MAX * WORLD_MS);
     bool reads = op == STORE_LOAD || op == STORE_OWNERS || op == STORE_RECENT ||
                  op == STORE_WAKES || op == STORE_TABLES_READ || op == STORE_ENTRIES;
     if (!reads || w->quiet || !group_is_on(w, GROUP_SLOW_LOADS) || !world_chance(w, LATE_PER_MILLE))

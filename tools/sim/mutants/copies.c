@@ -6,6 +6,7 @@
 #include "node/entities/copies/trail.h"
 #include "node/replicas/held_impl.h"
 #include "tools/sim/records.h"
+#include "tools/sim/wrap.h"
 
 static enum mutant is;
 
@@ -13,12 +14,6 @@ void mutant_copies_open(enum mutant mutant)
 {
     is = mutant;
 }
-
-/* Declares both sides of a function that the linker wraps, and begins the wrapper. */
-#define WRAP(type, name, parameters)                                                               \
-    type __real_##name parameters;                                                                 \
-    type __wrap_##name parameters;                                                                 \
-    type __wrap_##name parameters
 
 /* ---- the trail ---- */
 

@@ -91,10 +91,24 @@ enum mutant {
     MUTANT_TASK_UNGATED,       /* the events of tasks do not wait for commits */
     MUTANT_TASK_FREEZE_ABORTS, /* a handoff aborts running attempts */
     MUTANT_TASK_SLOT_KEPT,     /* a grant that is not committed keeps its slot */
+    MUTANT_GAP_UNCHECKED,      /* a row with a gap is written */
+    MUTANT_RESCUE_UNCHECKED,   /* a rescue writes a row with a gap */
+    MUTANT_RESCUE_APPLIES,     /* a rescue applies the changes of collections */
+    MUTANT_SKIPPED_APPLIES,    /* the changes of an outdated row are applied */
+    MUTANT_RESCUE_NO_WAKE,     /* a rescue leaves pending changes without a wake time */
+    MUTANT_SUPERSEDED_BASE,    /* the changes of a superseded row count as applied */
+    MUTANT_DELETE_CANCELS,     /* a pending put and a delete cancel out */
+    MUTANT_NO_RESEND,          /* a gap always reverts the entity */
+    MUTANT_READ_UNCHECKED,     /* reads ignore which changes the store has applied */
+    MUTANT_IDLE_UNCHECKED,     /* only recently saved rows are checked after a failover */
+    MUTANT_IMAGE_PENDING,      /* a handoff omits the applied changes */
+    MUTANT_REFUSAL_WRITES,     /* the writes of a refused call stay */
+    MUTANT_CLEAR_NUMBER,       /* a cleared table keeps its number */
     /* Mutants of the scripted worker, which then sees what a broken node would send. */
     MUTANT_ERRAND_KEPT,   /* an errand that was not answered has taken effect */
     MUTANT_ASK_NO_KEY,    /* a question that is asked again counts as a new one */
     MUTANT_MISSED_UNTOLD, /* a subscriber is not told of events that it has missed */
+    MUTANT_KEYS_UTF16,    /* the worker orders keys by UTF-16 */
     MUTANTS,
 };
 

@@ -7,6 +7,7 @@
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/faults/fatal_callbacks.h"
 #include "tools/sim/mutants/copies.h"
+#include "tools/sim/mutants/entries.h"
 #include "tools/sim/mutants/keeper.h"
 #include "tools/sim/mutants/pairs.h"
 #include "tools/sim/mutants/product.h"
@@ -44,6 +45,7 @@ void mutant_open(struct world *w)
 {
     mutant_product_open(w->mutant);
     mutant_copies_open(w->mutant);
+    mutant_entries_open(w->mutant);
     if (w->mutant == MUTANT_NONE)
         return;
     if (w->mutant == MUTANT_EPOCH)
@@ -413,6 +415,10 @@ bool mutant_executes(struct world *w, struct run *run, struct store_request *r)
         if (r->op == STORE_RENEW)
             renew_and_evict(w, r);
         return r->op == STORE_RENEW;
+    case MUTANT_SKIPPED_APPLIES:
+    case MUTANT_SUPERSEDED_BASE:
+        mutant_entries_execute(w, r);
+        return true;
     case MUTANT_TAKE_UNCHECKED:
     case MUTANT_TAKE_UNFENCED:
     case MUTANT_BACK_UNSAVED:

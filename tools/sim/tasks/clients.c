@@ -2,6 +2,7 @@
  * so that only its wake row can make a new owner load it. */
 #include "common/base/name.h"
 #include "status.pb-c.h"
+#include "tools/sim/kinds.h"
 #include "tools/sim/peek.h"
 #include "tools/sim/tasks/tasks_impl.h"
 #include "tools/sim/workers/processes.h"
@@ -177,12 +178,7 @@ void projects_configure(struct world *w, struct runtime_config *config)
     static const uint32_t graces_ms[] = {0, GRACE_MS / 16, GRACE_MS};
     if (w->projects == NULL)
         return;
-    const struct troupe_kind **kinds =
-        projects__alloc(w, (config->kinds_n + 1) * sizeof(struct troupe_kind *));
-    for (size_t i = 0; i < config->kinds_n; i++)
-        kinds[i] = config->kinds[i];
-    kinds[config->kinds_n++] = &project_kind;
-    config->kinds = kinds;
+    sim_kinds_add(&w->projects->arena, config, &project_kind);
     config->task_grace_ms = w->no_faults ? GRACE_MS : graces_ms[projects__draw(w, 3)];
 }
 

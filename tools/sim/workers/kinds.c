@@ -7,6 +7,7 @@
 
 #include "common/base/invariant.h"
 #include "tools/chaos/clients/ledger.h"
+#include "tools/sim/journals/journals.h"
 #include "tools/sim/tasks/tasks.h"
 #include "tools/sim/workers/script.h"
 #include "tools/sim/workloads/account.h"
@@ -472,4 +473,5 @@ const struct script_kind script_kinds[SCRIPT_KINDS] = {
     {&tally_kind, 0, false, run_tally},
     {&listener_kind, 1U << WORKER_START | 1U << WORKER_EVENT, false, run_listener},
     {&project_kind, 1U << WORKER_REMINDER | 1U << WORKER_WATCHERS, false, project_script},
+    {&journal_kind, 0, false, journal_script},
 };

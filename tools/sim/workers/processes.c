@@ -8,6 +8,7 @@
 #include "common/base/built_in.h"
 #include "common/base/invariant.h"
 #include "node/entities/entities.h"
+#include "tools/sim/journals/journals.h"
 #include "tools/sim/kinds.h"
 #include "tools/sim/tasks/tasks.h"
 #include "tools/sim/workers/script.h"
@@ -42,6 +43,7 @@ struct parcel {
     struct list link; /* in `pending`, in a run's inbox, or in a process's `asking` */
     struct process *process;
     uint64_t number; /* of the errand */
+    bool reads;      /* the errand waits for entries */
     struct worker_frame *frame;
 };
 
@@ -184,6 +186,7 @@ static struct troupe_bytes write_hello(struct world *w, const struct release *re
         bool unused = (strcmp(name, "slate") == 0 && group_is_on(w, GROUP_TRAPS)) ||
                       (strcmp(name, "shelf") == 0 && !group_is_on(w, GROUP_KEEPERS));
         if ((unused && release->number != 0) ||
+            (strcmp(name, "journal") == 0 && !group_is_on(w, GROUP_COLLECTIONS)) ||
             (strcmp(name, "project") == 0 && !group_is_on(w, GROUP_TASKS)))
             omitted |= 1U << i;
     }
@@ -259,7 +262,7 @@ static bool exists_in_c(const char *name)
         if (strcmp(sim_kinds[i]->name, name) == 0)
             return true;
     }
-    return strcmp(project_kind.name, name) == 0;
+    return strcmp(project_kind.name, name) == 0 || strcmp(journal_kind.name, name) == 0;
 }
 
 void processes_start(struct run *run, struct runtime_config *config)
@@ -341,13 +344,16 @@ static void run_errand(struct process *p, struct troupe_bytes errand,
             : (enum script_fault)(1 + dice_below(&w->dice, SCRIPT_FAULTS - 1));
     uint64_t in_ns =
         misdeed == MISDEED_LATE ? world_while(w, LATE_MS_MAX * WORLD_MS) : draw_handler_ns(p);
-    bool asks = script_run(w, &p->release, errand, answer, fault, &t);
+    enum script_message sends = script_run(w, &p->release, errand, answer, fault, &t);
+    bool asks = sends != SCRIPT_SENDS_DONE;
     INVARIANT(!t.is_full);
     w->stats.errands++;
-    w->stats.questions += asks;
-    if (asks) /* the number follows the errand's bracket */
-        parcel_new(p, WORKER_FRAME, errand, &p->asking)->number =
-            strtoull((const char *)errand.data + 1, NULL, 10);
+    w->stats.questions += sends == SCRIPT_SENDS_CALL;
+    if (asks) { /* the number follows the errand's bracket */
+        struct parcel *kept = parcel_new(p, WORKER_FRAME, errand, &p->asking);
+        kept->number = strtoull((const char *)errand.data + 1, NULL, 10);
+        kept->reads = sends == SCRIPT_SENDS_READ;
+    }
     if (misdeed == MISDEED_DIES)
         end_process(p, in_ns);
     else if (misdeed != MISDEED_NEVER)
@@ -361,21 +367,17 @@ static void run_errand(struct process *p, struct troupe_bytes errand,
 /* Takes [number, status, reply], and goes on with the errand that has asked. */
 static void take_answer(struct process *p, struct troupe_bytes json)
 {
-    struct json_scan s = json_scan(json);
-    struct troupe_bytes status, reply;
-    uint64_t number;
-    bool good = json_scan_enter(&s, '[') && json_scan_next(&s, ']') &&
-                json_scan_uint(&s, &number) && json_scan_next(&s, ']') &&
-                json_scan_value(&s, &status) && json_scan_next(&s, ']') &&
-                json_scan_value(&s, &reply);
-    INVARIANT(good);
-    struct script_answer answer = {.ok = troupe_bytes_equal(status, troupe_bytes_of("\"OK\""))};
-    if (answer.ok)
-        answer.reply = script_decode(&p->run->node->w->processes->event, reply);
+    struct json_text t = {.arena = &p->run->node->w->processes->event};
+    struct script_answer answer;
+    uint64_t number = script_parse_answer(json, &answer);
+    answer.reply = answer.ok ? script_decode(t.arena, answer.reply) : troupe_bytes(NULL, 0);
     for (struct list *l = p->asking.next; l != &p->asking; l = l->next) {
         struct parcel *errand = LIST_ENTRY(l, struct parcel, link);
         if (errand->number == number) {
-            run_errand(p, troupe_bytes(errand->frame->bytes, errand->frame->len), &answer);
+            json_text_put(&t, (const char *)errand->frame->bytes, errand->frame->len);
+            if (errand->reads)
+                json_text_put(&t, (const char *)json.data, json.len);
+            run_errand(p, troupe_bytes(t.data, t.len), &answer);
             parcel_free(errand);
             return;
         }

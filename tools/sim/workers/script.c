@@ -113,6 +113,17 @@ bool script_ask(struct script_call *c, const char *kind, const char *id, const c
     return false;
 }
 
+bool script_read(struct script_call *c, const char *query, struct script_answer *answer)
+{
+    struct troupe_bytes json;
+    bool answered = json_scan_value(c->reads, &json);
+    if (answered)
+        script_parse_answer(json, answer);
+    else
+        json_text_put_literal(&c->question, query);
+    return answered;
+}
+
 enum script_outcome script_complain(struct script_call *c, const char *format, ...)
 {
     va_list args;
@@ -140,6 +151,11 @@ static void put_kind(struct json_text *t, const struct script_kind *k, size_t fi
                               arena_printf(t->arena, "%s\"%s\"", comma, worker_type_names[type]));
         comma = ",";
     }
+    for (size_t i = 0; i < def->collections_n; i++)
+        json_text_put_literal(t, arena_printf(t->arena, "%s{\"name\":\"%s\",\"type\":\"%s\"}",
+                                              i == 0 ? "],\"collections\":[" : ",",
+                                              def->collections[i].name,
+                                              def->collections[i].is_log ? "log" : "table"));
     json_text_put_literal(t, "],\"methods\":[");
     for (size_t i = 0; i < def->methods_n; i++) {
         const struct troupe_method *method = &def->methods[(first_method + i) % def->methods_n];
@@ -205,6 +221,15 @@ static struct json_scan enter(struct troupe_bytes json, char bracket)
     return s;
 }
 
+uint64_t script_parse_answer(struct troupe_bytes json, struct script_answer *answer)
+{
+    struct json_scan s = enter(json, '[');
+    uint64_t number = next_number(&s);
+    answer->ok = troupe_bytes_equal(next_value(&s), troupe_bytes_of("\"OK\""));
+    answer->reply = next_value(&s);
+    return number;
+}
+
 static void read_extra(struct script_call *c)
 {
     struct json_scan s = enter(c->extra, '{');
@@ -255,6 +280,7 @@ struct errand_run {
     const struct script_kind *kind;
     struct troupe_bytes state; /* decoded, after the calls so far */
     const char *complaint;     /* stays in all later states; NULL: there is none */
+    const void *writes;        /* see struct script_call */
     struct json_text results;
     bool next_joins; /* the next call may share a batch with the current one */
     bool in_batch;   /* the last result has left out its state */
@@ -313,6 +339,10 @@ static void put_result(struct errand_run *r, struct script_call *c, enum script_
         json_text_put_literal(t, "[\"unfit\",\"the value is too large\"]");
         return;
     }
+    if (outcome == SCRIPT_UNAVAILABLE) {
+        json_text_put_literal(t, "[\"refused\",\"UNAVAILABLE\",\"a read has failed\"]");
+        return;
+    }
     if (outcome == SCRIPT_REFUSED) {
         json_text_put_literal(
             t, arena_printf(t->arena, "[\"refused\",\"ALREADY_EXISTS\",\"%s\"]", c->text));
@@ -322,6 +352,7 @@ static void put_result(struct errand_run *r, struct script_call *c, enum script_
         script_effect(c, "[\"cast\",\"no_such_kind\",\"1\",\"put\",null]");
     bool changed = c->state.data != r->state.data || c->complaint != NULL;
     r->state = c->state;
+    r->writes = c->writes;
     r->complaint = r->complaint != NULL ? r->complaint : c->complaint;
     bool was_in_batch = r->in_batch;
     r->in_batch = r->next_joins && changed && outcome == declared_outcome(r->kind, c);
@@ -347,8 +378,9 @@ static void begin_errand(struct errand_run *r, struct arena *arena, struct troup
         r->complaint = (const char *)arena_copy(arena, complaint).data;
 }
 
-bool script_run(struct world *w, const struct release *release, struct troupe_bytes errand,
-                const struct script_answer *answer, enum script_fault fault, struct json_text *t)
+enum script_message script_run(struct world *w, const struct release *release,
+                               struct troupe_bytes errand, const struct script_answer *answer,
+                               enum script_fault fault, struct json_text *t)
 {
     struct arena *arena = t->arena;
     struct json_scan s = enter(errand, '[');
@@ -360,6 +392,10 @@ bool script_run(struct world *w, const struct release *release, struct troupe_by
     uint64_t version = next_number(&s);
     bool again = troupe_bytes_equal(next_value(&s), troupe_bytes_of("true"));
     struct json_scan calls = enter(next_value(&s), '[');
+    struct troupe_bytes bounds = {0};
+    if (json_scan_next(&s, ']') && json_scan_value(&s, &bounds))
+        json_scan_next(&s, ']'); /* the answers to reads follow the errand */
+    bool reads = bounds.len > 0; /* kinds with collections ask no questions */
     struct troupe_bytes call;
     bool ran_all = true;
     for (bool more = json_scan_next(&calls, ']'); more && json_scan_value(&calls, &call);
@@ -372,6 +408,9 @@ bool script_run(struct world *w, const struct release *release, struct troupe_by
                                 .version = version,
                                 .state = r.state,
                                 .answer = answer,
+                                .bounds = bounds,
+                                .writes = r.writes,
+                                .reads = &s,
                                 .effects.arena = arena,
                                 .question.arena = arena};
         read_call(&c, r.kind, call);
@@ -382,14 +421,15 @@ bool script_run(struct world *w, const struct release *release, struct troupe_by
         enum script_outcome outcome = r.kind->run(&c);
         if (outcome != SCRIPT_WAITS) {
             put_result(&r, &c, outcome, more ? SCRIPT_WELL : fault);
-        } else if (r.results.len > 0) {
+        } else if (r.results.len > 0 && !reads) {
             ran_all = false;
             break; /* the node asks anew for this call, which is then the first */
         } else {
-            json_text_put_literal(
-                t, arena_printf(arena, "{\"call\":[[%" PRIu64 ",%" PRIu64 ",%.*s]]}", number,
-                                number, (int)c.question.len, c.question.data));
-            return true;
+            json_text_put_literal(t,
+                                  arena_printf(arena, "{\"%s\":[[%" PRIu64 ",%" PRIu64 ",%.*s]]}",
+                                               reads ? "read" : "call", number, number,
+                                               (int)c.question.len, c.question.data));
+            return reads ? SCRIPT_SENDS_READ : SCRIPT_SENDS_CALL;
         }
     }
     json_text_put_literal(t, arena_printf(arena, "{\"done\":[[%" PRIu64 ",[", number));
@@ -397,5 +437,5 @@ bool script_run(struct world *w, const struct release *release, struct troupe_by
     if (fault == SCRIPT_MORE && ran_all) /* else the node would take it for the next call's */
         json_text_put_literal(t, ",[\"delete\",null,null,[]]");
     json_text_put_literal(t, "]]]}");
-    return false;
+    return SCRIPT_SENDS_DONE;
 }

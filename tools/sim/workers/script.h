@@ -11,6 +11,7 @@
 #define TROUPE_TOOLS_SIM_WORKERS_SCRIPT_H
 
 #include "node/workers/hello.h"
+#include "proto/json/scan.h"
 #include "proto/json/text.h"
 #include "tools/sim/workers/releases.h"
 
@@ -23,10 +24,11 @@ enum script_outcome {
     SCRIPT_SOON,
     SCRIPT_DURABLE,
     SCRIPT_DELETE,
-    SCRIPT_REFUSED, /* with ALREADY_EXISTS and script_call.text */
-    SCRIPT_UNFIT,   /* the request does not fit the parameters */
-    SCRIPT_FAILED,  /* as if the handler had thrown an exception */
-    SCRIPT_WAITS,   /* script_ask has returned false */
+    SCRIPT_REFUSED,     /* with ALREADY_EXISTS and script_call.text */
+    SCRIPT_UNFIT,       /* the request does not fit the parameters */
+    SCRIPT_FAILED,      /* as if the handler had thrown an exception */
+    SCRIPT_UNAVAILABLE, /* a read has failed */
+    SCRIPT_WAITS,       /* script_ask or script_read has returned false */
 };
 
 struct script_answer {
@@ -54,10 +56,14 @@ struct script_call {
     struct troupe_bytes state; /* empty for a new entity. The handler replaces it to change it */
     struct troupe_bytes reply;
 
+    struct troupe_bytes bounds; /* of the logs before the errand, as JSON */
+    const void *writes; /* belongs to the handler; a successful call passes it on to the next */
+
     /* For script.c. */
     const char *complaint;
     struct json_text effects, question;
     const struct script_answer *answer; /* NULL: the question has not been asked yet */
+    struct json_scan *reads;            /* the answers that no read has taken yet */
 };
 
 struct script_kind {
@@ -67,7 +73,7 @@ struct script_kind {
     enum script_outcome (*run)(struct script_call *c);
 };
 
-enum { SCRIPT_KINDS = 10 };
+enum { SCRIPT_KINDS = 11 };
 extern const struct script_kind script_kinds[SCRIPT_KINDS];
 
 /* ---- for handlers ---- */
@@ -84,6 +90,9 @@ const char *script_json(struct script_call *c, const void *data, size_t bytes);
  * from its beginning when c->answer is there. A call can ask one question. */
 bool script_ask(struct script_call *c, const char *kind, const char *id, const char *method,
                 struct troupe_bytes request, uint32_t timeout_ms);
+/* Reads a collection; `query` is the request from the name on. Returns false at first: the handler
+ * returns SCRIPT_WAITS, and the whole errand is run again. The reply is JSON. */
+bool script_read(struct script_call *c, const char *query, struct script_answer *answer);
 /* Reports a broken promise. Returns the outcome by which the report is saved. */
 enum script_outcome script_complain(struct script_call *c, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
@@ -105,17 +114,23 @@ enum script_fault {
 
 /* Writes the value of the message `hello`. omitted: bits of script_kinds. */
 void script_hello(struct json_text *t, const struct release *release, unsigned omitted);
-/* Runs an errand, and writes the message that the worker sends next: `done`, or `call` with a
- * question that bears the errand's number. Returns whether it is a question; the errand is then to
- * be run again with the answer. */
-bool script_run(struct world *w, const struct release *release, struct troupe_bytes errand,
-                const struct script_answer *answer, enum script_fault fault, struct json_text *t);
+
+enum script_message { SCRIPT_SENDS_DONE, SCRIPT_SENDS_CALL, SCRIPT_SENDS_READ };
+
+/* Runs an errand, and writes the message that the worker sends next. A `call` or `read` bears the
+ * errand's number, and the errand is to be run again: with `answer` after a call, and with the
+ * answer's JSON appended to `errand` after a read. */
+enum script_message script_run(struct world *w, const struct release *release,
+                               struct troupe_bytes errand, const struct script_answer *answer,
+                               enum script_fault fault, struct json_text *t);
 
 /* ---- the encoding ---- */
 
 struct troupe_bytes script_encode(struct arena *arena, struct troupe_bytes bytes);
 /* Decodes a payload or a state. Returns no bytes for `null` and for no text. */
 struct troupe_bytes script_decode(struct arena *arena, struct troupe_bytes json);
+/* Parses [number, status, reply], and returns the number. The reply stays JSON. */
+uint64_t script_parse_answer(struct troupe_bytes json, struct script_answer *answer);
 /* Returns the complaint that a state carries; len 0: it has none. */
 struct troupe_bytes script_complaint(struct troupe_bytes state);
 

@@ -1,0 +1,111 @@
+/* The checks of what owners have in memory: 2 to 4 of README.md. */
+#include <inttypes.h>
+
+#include "node/entities/persist/entries.h"
+#include "tools/sim/journals/journals_impl.h"
+#include "tools/sim/wrap.h"
+
+/* ---- handlers ---- */
+
+void journals__check_read(const char *id, const struct journal_state *s, struct journal_range range,
+                          const struct journal_entry *entries, size_t n)
+{
+    struct world *w = journals__world();
+    w->stats.entry_reads++;
+    if (!journal_matches(s, range, entries, n) && !excuse_if(w, EXCUSE_CLONE, w->lease_stolen))
+        world_fail(w, "journal/%s: a read of the %s between %u and %u does not match the state", id,
+                   journal_kind.collections[range.collection].name, (unsigned)range.after,
+                   (unsigned)range.before);
+}
+
+/* ---- replies ---- */
+
+void journals_answered(const struct run *run, const struct store_key *key)
+{
+    struct world *w = run->node->w;
+    const struct journal *j = journals__find(w, key);
+    const struct entity *e = j == NULL ? NULL : journals__entity(run, j);
+    const struct collections *cs = e == NULL ? NULL : entity__collections(e);
+    if (cs == NULL || run->timeline < w->timeline)
+        return;
+    for (const struct list *l = cs->all.next; l != &cs->all; l = l->next) {
+        const struct collection *c = collection_at(l);
+        if (c->base > 0 && !j->checked)
+            world_fail(w, "journal/%s: %s knows of the failover, and answers before a check", j->id,
+                       run->node->client);
+        if (c->base > journals__applied(w, key->pid, c->number) && entity__is_clean(e))
+            world_fail(w,
+                       "journal/%s: %s answers, but the store lacks change %" PRIu64 " of the %s",
+                       j->id, run->node->client, c->base, c->name);
+    }
+}
+
+/* ---- retention: only time and a load from the store may raise `floor` ---- */
+
+static uint64_t *highest_floor(const struct collection *c)
+{
+    return &journals__world()->journals->floors[c->number % JOURNAL_FLOORS];
+}
+
+static void allow_floors(const struct collections *cs)
+{
+    for (const struct list *l = cs->all.next; l != &cs->all; l = l->next) {
+        if (*highest_floor(collection_at(l)) < collection_at(l)->floor)
+            *highest_floor(collection_at(l)) = collection_at(l)->floor;
+    }
+}
+
+WRAP(bool, collections_forget, (struct collections * cs, uint32_t before_s))
+{
+    bool retains = __real_collections_forget(cs, before_s);
+    if (journals__world() != NULL && before_s != 0)
+        allow_floors(cs);
+    return retains;
+}
+
+WRAP(int, entries__load,
+     (struct entities * es, struct entity *e, struct troupe_bytes dedup, bool from_store))
+{
+    int rc = __real_entries__load(es, e, dedup, from_store);
+    const struct collections *cs = entity__collections(e);
+    if (journals__world() == NULL || cs == NULL)
+        return rc;
+    if (from_store)
+        allow_floors(cs);
+    for (const struct list *l = cs->all.next; l != &cs->all; l = l->next) {
+        if (collection_at(l)->floor > *highest_floor(collection_at(l)))
+            world_fail(journals__world(), "journal/%.*s: a handoff has lost applied changes",
+                       (int)e->id_len, (const char *)e->id);
+    }
+    return rc;
+}
+
+/* ---- gaps ---- */
+
+static bool can_close_gap(struct world *w, uint32_t pid, const struct collections *cs)
+{
+    for (const struct list *l = cs->all.next; l != &cs->all; l = l->next) {
+        const struct collection *c = collection_at(l);
+        uint64_t applied = journals__applied(w, pid, c->number);
+        if (applied < c->floor || applied > c->head)
+            return false;
+    }
+    return true;
+}
+
+WRAP(enum gap_remedy, entries__gap,
+     (struct entities * es, struct entity *e, const struct store_row *row))
+{
+    struct world *w = journals__world();
+    enum gap_remedy remedy = __real_entries__gap(es, e, row);
+    const struct collections *cs = entity__collections(e);
+    if (w == NULL || cs == NULL)
+        return remedy;
+    w->stats.resends += remedy == GAP_RESEND;
+    w->stats.reverts += remedy == GAP_RELOAD;
+    if (remedy == GAP_DAMAGED || (remedy == GAP_RELOAD && can_close_gap(w, row->key.pid, cs)))
+        world_fail(w, "journal/%.*s: %s", (int)e->id_len, (const char *)e->id,
+                   remedy == GAP_DAMAGED ? "a gap is reported as damage"
+                                         : "the owner reverts, although it can close the gap");
+    return remedy;
+}
