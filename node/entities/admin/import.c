@@ -3,13 +3,14 @@
  *
  * An import can be repeated, as an entity that has the state already stays as it is. Since the kind
  * may change a state when it is told of it, by the time of day even, "already" is asked of what the
- * kind makes of both.
+ * kind makes of both. import_entries.h explains what happens to collections.
  *
  * An entity that was loaded for an import has the flag `stop_idle` (run/inbox.c). An import does
  * not count as a use and leaves the flag set, so the entity stops after its commit. */
 #include "inventory.pb-c.h"
 #include "node/entities/admin/call.h"
 #include "node/entities/admin/form.h"
+#include "node/entities/admin/import_entries.h"
 #include "node/entities/admin/replace.h"
 #include "node/entities/tables/tables_in.h"
 
@@ -17,6 +18,9 @@ struct import {
     struct troupe_ctx *ctx;
     const Troupe__Rpc__ImportRequest *request;
     struct offer offer;
+    struct imported_entries entries;
+    bool compares;   /* the state is the same, and the entity's entries decide the reply */
+    uint64_t digest; /* the expected digest of these entries */
     Troupe__Rpc__Import reply;
 };
 
@@ -69,14 +73,38 @@ static bool read_json(struct troupe_ctx *ctx, struct troupe_bytes json, struct o
     return rc == 0;
 }
 
+static uint32_t version_of(const struct import *im)
+{
+    const Troupe__Rpc__ImportRequest *r = im->request;
+    uint32_t version_1 = r->entries != NULL ? r->entries->state_version_1 : r->state_version_1;
+    return version_1 == 0 ? im->ctx->kind->def->state_version : version_1 - 1;
+}
+
+/* An older state replaces the collections even without entries, because `upgrade` may fill them. */
+static bool read_entries(struct import *im)
+{
+    static const Troupe__Rpc__ImportEntries none = TROUPE__RPC__IMPORT_ENTRIES__INIT;
+    const Troupe__Rpc__ImportRequest *r = im->request;
+    const struct troupe_kind *def = kind_declared(im->ctx->kind);
+    if (r->entries == NULL && (def->collections_n == 0 || version_of(im) == def->state_version))
+        return true;
+    im->entries = (struct imported_entries){.part = r->entries != NULL ? r->entries : &none,
+                                            .version = version_of(im),
+                                            .dry_run = r->dry_run};
+    if (!import_entries__check(im->ctx, &im->entries))
+        return false;
+    im->offer.entries = &im->entries;
+    im->offer.bounds = import_entries__bounds(im->ctx, &im->entries);
+    return im->offer.bounds != NULL;
+}
+
 static bool read_state(struct import *im)
 {
     struct troupe_ctx *ctx = im->ctx;
     const Troupe__Rpc__ImportRequest *r = im->request;
     struct troupe_bytes json = troupe_bytes_of(r->state_json);
     im->offer = (struct offer){.given = troupe_bytes(r->saved.data, r->saved.len),
-                               .version = r->state_version_1 == 0 ? ctx->kind->def->state_version
-                                                                  : r->state_version_1 - 1,
+                               .version = version_of(im),
                                .news = TROUPE_INFO_TAKEN};
     if (json.len > 0 && r->saved.len > 0) {
         troupe_fail(ctx, TROUPE_INVALID_ARGUMENT, "set either state_json or saved, not both");
@@ -91,8 +119,9 @@ static bool read_state(struct import *im)
 
 /* ---- comparing ---- */
 
-/* Finds out whether the entity has the offered state already, which the kind has taken. */
-static enum offer_end compare(struct import *im, bool *same)
+/* Finds out whether the entity has the offered state already, which the kind has taken. Sets
+ * *digest as in struct offer, for the entity's own state. */
+static enum offer_end compare(struct import *im, bool *same, uint64_t *digest)
 {
     struct troupe_ctx *ctx = im->ctx;
     const struct offer *o = &im->offer;
@@ -101,17 +130,31 @@ static enum offer_end compare(struct import *im, bool *same)
     bool comparable = ctx->kind->worker == NULL || version == ctx->kind->def->state_version;
     *same = comparable && (form_is_same(ctx->kind, o->told, o->before) ||
                            form_is_same(ctx->kind, o->read, o->before));
+    *digest = import_entries__digest(ctx->e, false);
     if (*same)
         return OFFER_TAKEN;
     struct offer own = {
         .given = o->before, .version = version, .news = TROUPE_INFO_TAKEN, .before = o->before};
     enum offer_end end = replace__offer(ctx, &own);
     *same = end == OFFER_TAKEN && form_is_same(ctx->kind, o->told, own.told);
+    *digest = own.digest;
     if (end != OFFER_REFUSED)
         return end;
     ctx->status = TROUPE_OK; /* then the states differ, which is all that was asked */
     ctx->text = NULL;
     return OFFER_TAKEN;
+}
+
+/* Returns false if the entries are to be replaced. A comparison takes several turns, in which
+ * the entity may change, so it can decide a reply but not a replacement. */
+static bool may_keep_entries(struct import *im, uint64_t own_digest)
+{
+    if (im->offer.entries == NULL)
+        return true;
+    const Troupe__Rpc__ImportUpload *upload = im->entries.part->upload;
+    im->digest = im->offer.digest + (upload != NULL ? upload->digest : 0) - own_digest;
+    im->compares = !im->request->replace;
+    return im->compares || (im->digest == 0 && !import_entries__exist(im->ctx->e));
 }
 
 /* ---- the three cases ---- */
@@ -142,13 +185,15 @@ static enum offer_end meet(struct import *im)
 {
     struct troupe_ctx *ctx = im->ctx;
     bool same = false;
+    uint64_t own_digest = 0;
     if (!replace__look_before(ctx, &im->offer))
         return OFFER_CRASHED;
     enum offer_end end = replace__offer(ctx, &im->offer);
     if (end == OFFER_TAKEN)
-        end = compare(im, &same);
+        end = compare(im, &same, &own_digest);
     if (end != OFFER_TAKEN)
         return end;
+    same = same && may_keep_entries(im, own_digest);
     im->reply.outcome =
         same ? TROUPE__RPC__IMPORT__OUTCOME__SAME : TROUPE__RPC__IMPORT__OUTCOME__REPLACED;
     if (same)
@@ -180,16 +225,25 @@ static int run(struct import *im)
         troupe_parse(ctx, &troupe__rpc__import_request__descriptor, message_payload(ctx->m));
     if (r == NULL || !may_import(im))
         return TROUPE_UNCHANGED;
-    /* Only a retry that replaces could undo what has happened since its first attempt. */
-    bool once = r->replace && !r->dry_run && message_bears_id(ctx->m);
-    if ((once && dedup_call__answer(ctx)) || !read_state(im))
+    if (r->entries != NULL && r->entries->more) {
+        if (check_version(ctx, version_of(im)) && read_entries(im))
+            import_entries__upload(ctx, &im->entries);
+        return TROUPE_UNCHANGED;
+    }
+    /* A retry could undo later changes if it replaces, and would not find its upload again. */
+    bool once = (r->replace || (r->entries != NULL && r->entries->upload != NULL)) && !r->dry_run &&
+                message_bears_id(ctx->m);
+    if ((once && dedup_call__answer(ctx)) || !read_state(im) || !read_entries(im))
         return TROUPE_UNCHANGED;
     enum offer_end end = r->judge_only ? only_judge(im) : ctx->e->absent ? create(im) : meet(im);
     if (end != OFFER_TAKEN)
         return end == OFFER_ASKED     ? ERRAND_ASKED
                : end == OFFER_CRASHED ? TROUPE_CRASH
                                       : TROUPE_UNCHANGED;
-    troupe_reply_message(ctx, &im->reply.base);
+    if (im->compares)
+        import_entries__compare(ctx, im->digest);
+    else
+        troupe_reply_message(ctx, &im->reply.base);
     if (im->offer.keeps && once)
         dedup_call__remember(ctx, TROUPE_DURABLE);
     if (r->dry_run)
@@ -206,7 +260,7 @@ void import__run(struct troupe_ctx *ctx)
     struct entity *e = ctx->e;
     struct import im = {.ctx = ctx, .reply = TROUPE__RPC__IMPORT__INIT};
     int outcome = run(&im);
-    if (outcome == TROUPE_UNCHANGED && (e->stop_idle || tables_in__is_judge(e)) &&
+    if (outcome == TROUPE_UNCHANGED && ctx->m != NULL && (e->stop_idle || tables_in__is_judge(e)) &&
         entity__is_clean(e) && list_is_empty(&e->mailbox))
         outcome |= TROUPE_STOP;
     handler__conclude(ctx, outcome);

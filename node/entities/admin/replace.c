@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/entities/admin/import_entries.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/plans/planning.h"
 
@@ -155,7 +156,8 @@ static enum offer_end run(struct troupe_ctx *ctx, struct offer *o, const struct 
     ctx->m = NULL; /* the kind's callbacks run for no caller */
     if (takes)
         end_wishes(ctx, o);
-    bool taken = ctx->kind->worker == NULL ? run_here(ctx, o) : run_in_worker(ctx, o);
+    bool taken = (o->entries == NULL || import_entries__reveal(ctx, o->entries)) &&
+                 (ctx->kind->worker == NULL ? run_here(ctx, o) : run_in_worker(ctx, o));
     ctx->barred = 0;
     ctx->m = m;
     if (taken && o->keeps) {
@@ -164,6 +166,7 @@ static enum offer_end run(struct troupe_ctx *ctx, struct offer *o, const struct 
         settle(ctx, o);
         return OFFER_TAKEN;
     }
+    o->digest = import_entries__digest(ctx->e, false);
     int rc = undo__effects(undo, ctx);
     ctx->planned = false;
     if (rc == 0)

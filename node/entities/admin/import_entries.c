@@ -1,0 +1,248 @@
+/* See import_entries.h. */
+#include "node/entities/admin/import_entries.h"
+
+#include "node/entities/admin/entry_form.h"
+#include "node/entities/api/entries.h"
+#include "proto/json/json.h"
+#include "proto/pack.h"
+#include "proto/unpack.h"
+
+static struct troupe_bytes bytes_of(ProtobufCBinaryData data)
+{
+    return troupe_bytes(data.data, data.len);
+}
+
+static bool refuse(struct troupe_ctx *ctx, enum troupe_status status, const char *why)
+{
+    troupe_fail(ctx, status, "%s", why);
+    return false;
+}
+
+/* ---- validation ---- */
+
+/* Returns NULL, or what is wrong with the value. */
+static const char *convert_value(struct troupe_ctx *ctx, const ProtobufCMessageDescriptor *type,
+                                 Troupe__Rpc__ImportEntry *entry, char why[JSON_WHY_BYTES])
+{
+    struct troupe_bytes value = bytes_of(entry->value);
+    ProtobufCMessage *message;
+    if (!entry->is_saved || ctx->kind->worker != NULL) {
+        if (type == NULL)
+            return "the kind declares no type for the value; provide \"saved\" instead";
+        if (value.len == 0)
+            return "the value must be JSON";
+        if (json_to_message(&ctx->es->scratch, type, value, &value, why) != 0)
+            return why;
+    } else if (type != NULL && entry->version_1 - 1 == ctx->kind->def->state_version &&
+               unpack_message(&ctx->es->scratch, type, value, &message) != 0) {
+        return "the saved value does not have the collection's type";
+    }
+    entry->value = pack_binary(value);
+    return value.len > ENTRY_VALUE_BYTES_MAX ? "a value is limited to 1 MiB" : NULL;
+}
+
+static bool check_entry(struct troupe_ctx *ctx, const Troupe__Rpc__ImportCollection *c,
+                        Troupe__Rpc__ImportEntry *entry)
+{
+    char text[JSON_WHY_BYTES], name[128];
+    const struct kind *k = ctx->kind;
+    const char *why;
+    struct troupe_bytes key = bytes_of(entry->key);
+    uint64_t seq = entry_key_seq(key);
+    if (entries__check_key(key, c->next != 0, &why) != 0)
+        return refuse(ctx, TROUPE_INVALID_ARGUMENT, why);
+    if (c->next != 0 && (seq < c->first || seq >= c->next))
+        why = "the sequence number must be at least \"first\" and below \"next\"";
+    else if (entry->version_1 - 1 > (k->worker != NULL ? k->def->state_version : k->write_version))
+        why = "its version is newer than that of the kind; upgrade the kind on all nodes first";
+    else
+        why = convert_value(ctx, entry_form_type(k, troupe_bytes_of(c->name)), entry, text);
+    if (why == NULL)
+        return true;
+    name_escape(key, name, sizeof name);
+    if (c->next != 0)
+        troupe_fail(ctx, TROUPE_INVALID_ARGUMENT, "entry %llu of '%s': %s", (unsigned long long)seq,
+                    c->name, why);
+    else
+        troupe_fail(ctx, TROUPE_INVALID_ARGUMENT, "entry '%s' of '%s': %s", name, c->name, why);
+    return false;
+}
+
+static bool check_collection(struct troupe_ctx *ctx, const Troupe__Rpc__ImportEntries *part,
+                             size_t at)
+{
+    const Troupe__Rpc__ImportCollection *c = part->collections[at];
+    const char *why = NULL;
+    if (!collection_name_is_valid(troupe_bytes_of(c->name)))
+        return refuse(ctx, TROUPE_INVALID_ARGUMENT,
+                      "a collection's name must have 1 to 63 bytes of UTF-8");
+    const struct troupe_collection *declared =
+        api__collection(kind_declared(ctx->kind), troupe_bytes_of(c->name));
+    if (declared == NULL && !c->may_be_undeclared)
+        why = "is not declared by the kind; see `troupe methods`";
+    else if (declared != NULL && declared->is_log != (c->next != 0))
+        why = declared->is_log ? "is a log, so its entries need \"seq\""
+                               : "is a table, so its entries need \"key\"";
+    else if (c->first > c->next || (c->first == 0 && c->next != 0) || c->next > ENTRY_SEQ_MAX + 1)
+        why = "must have 1 <= \"first\" <= \"next\" <= 2^53";
+    for (size_t i = 0; i < at; i++) {
+        if (strcmp(part->collections[i]->name, c->name) == 0)
+            why = "is listed twice";
+    }
+    if (why != NULL)
+        troupe_fail(ctx, TROUPE_INVALID_ARGUMENT, "the collection '%s' %s", c->name, why);
+    return why == NULL;
+}
+
+bool import_entries__check(struct troupe_ctx *ctx, const struct imported_entries *in)
+{
+    size_t n = in->part->n_collections;
+    if (n > COLLECTIONS_MAX)
+        return refuse(ctx, TROUPE_INVALID_ARGUMENT, "an entity is limited to 16 collections");
+    if (n > 0 && ctx->e->tabled)
+        return refuse(ctx, TROUPE_FAILED_PRECONDITION,
+                      "an entity that SQL tables keep cannot have entries");
+    for (size_t i = 0; i < n; i++) {
+        const Troupe__Rpc__ImportCollection *c = in->part->collections[i];
+        if (!check_collection(ctx, in->part, i))
+            return false;
+        for (size_t k = 0; k < c->n_entries; k++) {
+            if (c->entries[k]->version_1 == 0)
+                c->entries[k]->version_1 = in->version + 1;
+            if (!check_entry(ctx, c, c->entries[k]))
+                return false;
+        }
+    }
+    return n == 0 || in->dry_run || kinds_use_feature(ctx->es->kinds, FEATURE_ENTRIES) ||
+           refuse(ctx, TROUPE_FAILED_PRECONDITION,
+                  "some nodes are too old for collections; upgrade them, and import again");
+}
+
+const char *import_entries__bounds(struct troupe_ctx *ctx, const struct imported_entries *in)
+{
+    struct json_text t = {.arena = &ctx->es->scratch};
+    json_text_put_literal(&t, "{");
+    for (size_t i = 0; i < in->part->n_collections; i++) {
+        const Troupe__Rpc__ImportCollection *c = in->part->collections[i];
+        if (c->next == 0)
+            continue;
+        json_text_put_literal(&t, t.len > 1 ? "," : "");
+        json_text_put_string(&t, troupe_bytes_of(c->name));
+        json_text_put_literal(&t, ":[");
+        json_text_put_uint(&t, c->first);
+        json_text_put_literal(&t, ",");
+        json_text_put_uint(&t, c->next);
+        json_text_put_literal(&t, "]");
+    }
+    json_text_put(&t, "}", sizeof "}");
+    if (t.is_full)
+        refuse(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node is out of memory");
+    return t.is_full ? NULL : t.data;
+}
+
+/* ---- staging ---- */
+
+static Troupe__Rpc__ImportUpload describe_hidden(const struct collections *cs)
+{
+    Troupe__Rpc__ImportUpload upload = TROUPE__RPC__IMPORT_UPLOAD__INIT;
+    for (const struct list *l = cs->all.next; l != &cs->all; l = l->next) {
+        if (collection_at(l)->hidden) {
+            upload.id += collection_at(l)->number;
+            upload.changes += collection_at(l)->head;
+        }
+    }
+    return upload;
+}
+
+static void drop_hidden(struct collections *cs)
+{
+    for (struct list *l = cs->all.next, *next; l != &cs->all; l = next) {
+        next = l->next;
+        if (collection_at(l)->hidden)
+            collections_drop(cs, collection_at(l));
+    }
+}
+
+/* Returns 0, TROUPE_ELIMIT, TROUPE_ENOMEM, or TROUPE_EINVAL if an earlier part had other bounds. */
+static int fill(struct troupe_ctx *ctx, struct collections *cs,
+                const Troupe__Rpc__ImportCollection *from)
+{
+    struct troupe_bytes name = troupe_bytes_of(from->name);
+    struct collection *c = collections_find(cs, name, true);
+    int rc = 0;
+    if (c == NULL) {
+        rc = collections_add(cs, name, true, from->next != 0, effects_random(ctx->es->fx), &c);
+        if (rc == 0 && from->next != 0)
+            collection_set_bounds(c, from->first, from->next);
+    } else if (c->low != from->first || c->next != from->next) {
+        rc = TROUPE_EINVAL;
+    }
+    for (size_t i = 0; rc == 0 && i < from->n_entries; i++) {
+        const Troupe__Rpc__ImportEntry *entry = from->entries[i];
+        rc = collections_write(cs, c,
+                               &(struct section_change){.version = entry->version_1 - 1,
+                                                        .key = bytes_of(entry->key),
+                                                        .value = bytes_of(entry->value)});
+    }
+    return rc;
+}
+
+static bool stage(struct troupe_ctx *ctx, const struct imported_entries *in)
+{
+    const Troupe__Rpc__ImportUpload *earlier = in->dry_run ? NULL : in->part->upload;
+    struct collections *cs = entity__extra(ctx->e) == NULL ? NULL : entries__stage(ctx);
+    if (cs == NULL)
+        return refuse(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node is out of memory");
+    Troupe__Rpc__ImportUpload found = describe_hidden(cs);
+    if (earlier != NULL && (found.id != earlier->id || found.changes < earlier->changes))
+        return refuse(ctx, TROUPE_ABORTED,
+                      "another import, a deletion or a database failover has discarded the "
+                      "uploaded entries; import the entity again");
+    if (earlier == NULL || in->part->n_collections == 0)
+        drop_hidden(cs);
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < in->part->n_collections; i++)
+        rc = fill(ctx, cs, in->part->collections[i]);
+    if (rc == TROUPE_EINVAL)
+        return refuse(ctx, TROUPE_INVALID_ARGUMENT, "all parts must list the same collections");
+    return rc == 0 ||
+           refuse(ctx, TROUPE_RESOURCE_EXHAUSTED,
+                  rc == TROUPE_ELIMIT
+                      ? "an entity is limited to 8 MiB of unsaved entries; import it again later"
+                      : "the node is out of memory");
+}
+
+/* An entity without collections must not get a section, which older nodes cannot load. */
+static bool has_effect(const struct entity *e, const struct imported_entries *in)
+{
+    return in->part->n_collections > 0 || entity__entries(e) != NULL;
+}
+
+void import_entries__upload(struct troupe_ctx *ctx, const struct imported_entries *in)
+{
+    if (!has_effect(ctx->e, in) || !stage(ctx, in))
+        return;
+    Troupe__Rpc__Import reply = TROUPE__RPC__IMPORT__INIT;
+    Troupe__Rpc__ImportUpload upload = describe_hidden(entity__collections(ctx->e));
+    upload.digest = import_entries__digest(ctx->e, true) +
+                    (in->part->upload != NULL ? in->part->upload->digest : 0);
+    reply.upload = &upload;
+    troupe_reply_message(ctx, &reply.base);
+    if (in->dry_run) {
+        entries__undo(ctx);
+        return;
+    }
+    entries__conclude(ctx, TROUPE_DURABLE); /* as the call's outcome, it would create the entity */
+    ctx->wrote = false;
+    save__changed(ctx->es, ctx->e, true);
+}
+
+bool import_entries__reveal(struct troupe_ctx *ctx, const struct imported_entries *in)
+{
+    if (!has_effect(ctx->e, in))
+        return true;
+    if (!stage(ctx, in))
+        return false;
+    collections_reveal(entity__collections(ctx->e));
+    return true;
+}
