@@ -8,7 +8,7 @@
 #include "common/base/utf8.h"
 #include "proto/json/scan.h"
 #include "tools/cli/data/import_errors.h"
-#include "tools/cli/data/import_line.h"
+#include "tools/cli/data/import_record.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -59,15 +59,12 @@ static void read_rows(struct csv text, struct csv_wishes wishes, const json_t *s
 
 static void read_lines(struct csv at)
 {
-    struct troupe_bytes line;
+    char why[CSV_WHY_BYTES];
+    struct import_record record;
     struct arena arena;
     arena_init(&arena, 0, 0);
-    for (uint64_t number; import_line_next(&at, &line, &number);) {
-        char why[CSV_WHY_BYTES] = "";
-        struct import_state state;
-        bool ok = import_line_parse(line, "k", &arena, &state, why);
-        check(ok, state.id, state.json, why);
-    }
+    while (import_record_next(&at, "k", &arena, &record, why))
+        check(*why == '\0', record.state.id, record.state.json, why);
     arena_close(&arena);
 }
 

@@ -28,7 +28,7 @@ struct export
     struct pending_file pending;
     /* Of the states that are being fetched. */
     struct manifest_kind *kind;
-    FILE *file;
+    struct export_writer writer;
 };
 
 static int fail(const char *path, const char *why)
@@ -61,10 +61,12 @@ static bool put(void *data, const Troupe__Rpc__ExportedEntity *e)
     struct export *x = data;
     if (e->deleted)
         return true;
-    export_put_line(x->file, x->kind->kind, e);
+    if (!export_put_entity(&x->writer, &x->all, x->kind->kind, e))
+        return false;
+    x->kind->entries += x->writer.entries_n;
     pending_file_add(&x->pending, x->kind->kind, e);
     x->kind->entities++;
-    return !ferror(x->file);
+    return true;
 }
 
 static int write_kind(struct export *x, Troupe__Rpc__ListedEntity *const *listed, size_t n)
@@ -78,16 +80,17 @@ static int write_kind(struct export *x, Troupe__Rpc__ListedEntity *const *listed
     if (x->kind == NULL && (x->kind = manifest_add(&x->manifest, kind)) == NULL)
         return fail(kind, strerror(ENOMEM));
     int fd = private_file_open(manifest_path(&x->manifest, kind, path), flags);
-    x->file = fd < 0 ? NULL : fdopen(fd, "a");
-    if (x->file == NULL) {
+    x->writer.file = fd < 0 ? NULL : fdopen(fd, "a");
+    if (x->writer.file == NULL) {
         int rc = fail(path, strerror(errno));
         if (fd >= 0)
             close(fd);
         return rc;
     }
     int rc = export_fetch(&x->all, listed, n, x, put);
-    bool failed = ferror(x->file) != 0;
-    return fclose(x->file) != 0 || failed ? fail(path, strerror(errno)) : rc;
+    rc = rc != EXIT_OK ? rc : x->writer.rc;
+    bool failed = ferror(x->writer.file) != 0;
+    return fclose(x->writer.file) != 0 || failed ? fail(path, strerror(errno)) : rc;
 }
 
 static int by_kind_and_id(const void *a, const void *b)
@@ -196,8 +199,14 @@ static void tell(struct export *x)
         return;
     }
     printf("%s has %s state%s\n", m->folder, output_number(n, number), output_s(n));
-    for (size_t i = 0; i < m->kinds_n; i++)
-        printf("  %11s  %s\n", output_number(m->kinds[i].entities, number), m->kinds[i].kind);
+    for (size_t i = 0; i < m->kinds_n; i++) {
+        const struct manifest_kind *k = &m->kinds[i];
+        printf("  %11s  %s", output_number(k->entities, number), k->kind);
+        if (k->entries > 0)
+            printf(", with %s %s", output_number(k->entries, number),
+                   k->entries == 1 ? "entry" : "entries");
+        putchar('\n');
+    }
     printf("Not included:\n");
     for (size_t i = 0; i < left_n; i++)
         printf("  %s\n", left_out[i]);
@@ -234,5 +243,7 @@ int export_all(struct connection *connection, const char *folder, bool fresh)
     else if (x.manifest.kinds_n > 0)
         fail(folder, "the export is incomplete: remove the directory and try again");
     manifest_close(&x.manifest);
-    return rc;
+    return rc == EXIT_OK && x.writer.is_incomplete
+               ? fail(folder, "the export lacks the entries that could not be read")
+               : rc;
 }

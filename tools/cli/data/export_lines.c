@@ -3,7 +3,9 @@
 
 #include <inttypes.h>
 
+#include "common/base/name.h"
 #include "proto/pack.h"
+#include "tools/cli/cluster/entries.h"
 #include "tools/cli/common/output.h"
 
 enum {
@@ -79,9 +81,76 @@ void export_put_state(FILE *file, const Troupe__Rpc__ExportedEntity *e)
     output_string(file, troupe_bytes_of(e->why));
 }
 
-void export_put_line(FILE *file, const char *kind, const Troupe__Rpc__ExportedEntity *e)
+static bool put_entry(const struct entries_walk *walk, const struct listed_entry *entry)
 {
-    export_put_name(file, kind, e->id, e->version, e->epoch);
-    export_put_state(file, e);
-    fputs("}\n", file);
+    struct export_writer *w = walk->data;
+    fprintf(w->file, "{\"kind\":\"%.*s\",\"id\":", (int)walk->kind.len,
+            (const char *)walk->kind.data);
+    output_string(w->file, walk->id);
+    fputs(",\"collection\":", w->file);
+    output_string(w->file, troupe_bytes_of(walk->name));
+    putc(',', w->file);
+    entries_put_members(w->file, entry);
+    putc('\n', w->file);
+    w->entries_n++;
+    return !ferror(w->file);
+}
+
+static void put_collections(FILE *file, json_t *collections, uint64_t entries_n)
+{
+    for (size_t i = 0; i < json_array_size(collections); i++)
+        json_object_del(json_array_get(collections, i), "revision");
+    fputs(",\"collections\":", file);
+    json_dumpf(collections, file, JSON_COMPACT);
+    fprintf(file, ",\"entries\":%" PRIu64, entries_n);
+}
+
+static void warn(const char *kind, const struct entries_walk *walk)
+{
+    char id[4 * INVENTORY_ID_BYTES];
+    name_escape(walk->id, id, sizeof id);
+    if (walk->why.code != TROUPE_OK)
+        fprintf(stderr, "troupe export: cannot read the entries of %s/%s: %s\n", kind, id,
+                walk->why.message);
+    else
+        fprintf(stderr,
+                "warning: %s/%s has changed since its state was saved, so some entries may be "
+                "newer; export it with --fresh while it is idle\n",
+                kind, id);
+}
+
+bool export_put_entity(struct export_writer *w, struct inventory *all, const char *kind,
+                       const Troupe__Rpc__ExportedEntity *e)
+{
+    struct entries_walk walk = {.client = all->client,
+                                .timeout_ms = all->common->timeout_ms,
+                                .kind = troupe_bytes_of(kind),
+                                .id = troupe_bytes(e->id.data, e->id.len),
+                                .data = w,
+                                .take = put_entry};
+    json_t *collections = NULL;
+    bool ok = true;
+    w->entries_n = 0;
+    if (e->collections[0] != '\0' && (collections = json_loads(e->collections, 0, NULL)) == NULL)
+        w->rc = view_refuse(TROUPE_INTERNAL, "cannot decode the reply", all->common->json);
+    for (size_t i = 0; ok && i < json_array_size(collections); i++) {
+        ok = entries_walk_listed(&walk, json_array_get(collections, i));
+        all->node_calls = 0; /* the export's own calls are no sign of a busy node */
+    }
+    if (!ok && (!walk.why.answered || walk.why.code == TROUPE_PERMISSION_DENIED))
+        w->rc = view_show_error(&walk.why, all->common->json, stdout, stderr);
+    else if (!ok || walk.changed)
+        warn(kind, &walk);
+    if (w->rc == EXIT_OK) {
+        export_put_name(w->file, kind, e->id, e->version, e->epoch);
+        export_put_state(w->file, e);
+        if (collections != NULL)
+            put_collections(w->file, collections, w->entries_n);
+        if (!ok)
+            fprintf(w->file, ",\"entries_error\":\"%s\"", troupe_status_name((int)walk.why.code));
+        fputs("}\n", w->file);
+    }
+    w->is_incomplete |= !ok;
+    json_decref(collections);
+    return w->rc == EXIT_OK && !ferror(w->file);
 }

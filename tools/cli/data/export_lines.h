@@ -21,6 +21,18 @@ void export_put_name(FILE *file, const char *kind, ProtobufCBinaryData id, uint6
                      uint64_t epoch);
 /* Writes the members that tell the state, each after a comma. */
 void export_put_state(FILE *file, const Troupe__Rpc__ExportedEntity *entity);
-void export_put_line(FILE *file, const char *kind, const Troupe__Rpc__ExportedEntity *entity);
+
+struct export_writer {
+    FILE *file;
+    uint64_t entries_n; /* written for the last entity */
+    bool is_incomplete; /* the entries of some entity could not be read */
+    int rc;             /* the exit code after an error that ends the export */
+};
+
+/* Writes an entity's entries and then its state, so that a cut file has no state without its
+ * entries. Warns of entries that have changed or cannot be read. Returns false if the export must
+ * end. */
+bool export_put_entity(struct export_writer *writer, struct inventory *all, const char *kind,
+                       const Troupe__Rpc__ExportedEntity *entity);
 
 #endif

@@ -1,4 +1,4 @@
-/* troupe import [KIND] FILE: gives entities the states that a file has. Each line or row becomes a
+/* troupe import [KIND] FILE: gives entities the states that a file has. Each entity becomes a
  * call of $import, which load/run.h sends as it does those of `troupe load`. */
 #include <errno.h>
 #include <fcntl.h>
@@ -11,14 +11,13 @@
 
 #include "common/base/name.h"
 #include "inventory.pb-c.h"
-#include "proto/pack.h"
 #include "tools/cli/cluster/view.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/data/import_errors.h"
 #include "tools/cli/data/import_folder.h"
 #include "tools/cli/data/import_input.h"
-#include "tools/cli/data/import_line.h"
 #include "tools/cli/data/import_seen.h"
+#include "tools/cli/data/import_send.h"
 #include "tools/cli/data/import_shape.h"
 #include "tools/cli/load/backslashes.h"
 #include "tools/cli/load/run.h"
@@ -64,7 +63,8 @@ struct import {
     bool read_all, stopped;
     struct import_input input;
     struct csv_sheet *sheet; /* NULL: the input has lines of JSON */
-    struct arena arena;      /* of one call */
+    struct arena arena;      /* of one record */
+    struct import_sender sender;
     struct import_seen seen;
     struct load_backslashes backslashes;
     /* Under the report's lock. */
@@ -142,8 +142,9 @@ static int refuse(struct import *im, const char *why)
     return 0;
 }
 
-static int send_state(struct import *im, const struct import_state *state)
+static int send_record(struct import *im, const struct import_record *record)
 {
+    const struct import_state *state = &record->state;
     char why[CSV_WHY_BYTES];
     uint64_t first = import_seen_add(&im->seen, state->kind, state->id, im->run.line);
     if (first != 0 && first != im->run.line) {
@@ -152,41 +153,38 @@ static int send_state(struct import *im, const struct import_state *state)
                    first);
         return refuse(im, why);
     }
-    Troupe__Rpc__ImportRequest request = TROUPE__RPC__IMPORT_REQUEST__INIT;
-    request.state_json = pack_text(state->json != NULL ? state->json : "");
-    request.saved = pack_binary(state->saved);
-    request.state_version_1 = state->version_1;
-    request.replace = im->replace;
-    request.dry_run = im->dry_run;
-    const struct load_line call = {.kind = state->kind,
-                                   .id = state->id,
-                                   .method = troupe_bytes_of("$import"),
-                                   .payload = pack_message(&im->arena, &request.base),
-                                   .ack = TROUPE_ACK_DURABLE};
-    if (first == 0 || call.payload.data == NULL)
-        return refuse(im, "out of memory");
-    return load_run_add(&im->run, &call);
+    return first == 0 ? refuse(im, "out of memory") : import_send(&im->sender, record);
 }
 
-/* Reads the next line or row. False: there is none. *why is "" if it has a state. */
-static bool read_next(struct import *im, struct csv *at, struct import_state *state,
-                      char why[CSV_WHY_BYTES])
+static bool read_lines(struct import *im, struct csv *at, struct import_record *record,
+                       char why[CSV_WHY_BYTES])
 {
     struct troupe_bytes line;
+    uint64_t number;
+    if (!import_record_next(at, im->kind, &im->arena, record, why))
+        return false;
+    im->run.line = record->line;
+    if (record->state.version_1 != 0) /* from `troupe export` */
+        return true;
+    for (struct csv again = record->start;
+         again.offset < at->offset && import_line_next(&again, &line, &number);)
+        load_backslashes_note(&im->backslashes, line, number);
+    return true;
+}
+
+/* Reads the next entity. False: there is none. *why is "" if it is valid. */
+static bool read_next(struct import *im, struct csv *at, struct import_record *record,
+                      char why[CSV_WHY_BYTES])
+{
+    struct import_state *state = &record->state;
     const char *id = "";
     *why = '\0';
-    if (im->sheet == NULL) {
-        if (!import_line_next(at, &line, &im->run.line))
-            return false;
-        import_line_parse(line, im->kind, &im->arena, state, why);
-        if (state->version_1 == 0) /* not from `troupe export` */
-            load_backslashes_note(&im->backslashes, line, im->run.line);
-        return true;
-    }
+    if (im->sheet == NULL)
+        return read_lines(im, at, record, why);
     if (!csv_sheet_next(im->sheet, at))
         return false;
     im->run.line = im->sheet->record.line;
-    *state = (struct import_state){.kind = troupe_bytes_of(im->kind)};
+    *record = (struct import_record){.state.kind = troupe_bytes_of(im->kind)};
     if (csv_sheet_state(im->sheet, &id, &state->json, why))
         state->id = troupe_bytes_of(id);
     return true;
@@ -195,17 +193,21 @@ static bool read_next(struct import *im, struct csv *at, struct import_state *st
 static int send_all(struct import *im)
 {
     char why[CSV_WHY_BYTES];
-    struct import_state state;
+    struct import_record record;
     struct csv at = im->sheet != NULL ? im->sheet->rows : im->input.text;
     int rc = 0;
+    im->sender = (struct import_sender){
+        .run = &im->run, .kind = im->kind, .replace = im->replace, .dry_run = im->dry_run};
+    arena_init(&im->sender.arena, CHUNK_BYTES, 0);
     im->run.whole_bytes = im->input.source.size;
-    while (rc == 0 && !load_run_must_stop(&im->run) && read_next(im, &at, &state, why)) {
+    while (rc == 0 && !load_run_must_stop(&im->run) && read_next(im, &at, &record, why)) {
         im->run.read_bytes = at.offset;
-        rc = *why != '\0' ? refuse(im, why) : send_state(im, &state);
+        rc = *why != '\0' ? refuse(im, why) : send_record(im, &record);
         arena_rewind(&im->arena);
     }
+    arena_close(&im->sender.arena);
     uint64_t last = im->run.line;
-    im->read_all = rc == 0 && !read_next(im, &at, &state, why);
+    im->read_all = rc == 0 && !read_next(im, &at, &record, why);
     im->run.line = last;
     return rc;
 }
@@ -234,7 +236,7 @@ static int run(struct import *im)
     if (errors != NULL && im->sheet != NULL)
         import_errors_write_rows(&im->errors, im->sheet, im->input.marked, errors);
     else if (errors != NULL)
-        import_errors_write_lines(&im->errors, im->input.text, errors);
+        import_errors_write_lines(&im->errors, im->input.text, im->kind, errors);
     if (cut_short || report_input_error(im)) {
         im->errors.lost = true;
         rc = EXIT_ANSWERED;

@@ -6,7 +6,7 @@
 
 #include "common/base/text.h"
 #include "tools/cli/common/output.h"
-#include "tools/cli/data/import_line.h"
+#include "tools/cli/data/import_record.h"
 
 struct import_error {
     uint64_t line;
@@ -104,22 +104,37 @@ void import_errors_write_rows(struct import_errors *e, struct csv_sheet *s, bool
     }
 }
 
-void import_errors_write_lines(struct import_errors *e, struct csv lines, FILE *file)
+static void put_lines(struct csv at, uint64_t end, const char *why, FILE *file)
 {
     struct troupe_bytes line;
     uint64_t number;
-    if (e->n > 0)
-        qsort(e->all, e->n, sizeof *e->all, by_line);
-    for (size_t i = 0; i < e->n && import_line_next(&lines, &line, &number);) {
-        if (number != e->all[i].line)
-            continue;
-        fputs("{\"" CSV_ERROR_COLUMN "\":", file);
-        output_string(file, troupe_bytes_of(e->all[i++].why));
-        /* A line that is no object follows its reason, on a line of its own. */
-        bool is_object = line.data[0] == '{' && line.len > 2;
-        fputs(is_object ? "," : "}\n", file);
-        line = is_object ? import_line_members(line) : line;
+    for (; at.offset < end && import_line_next(&at, &line, &number); why = NULL) {
+        if (why != NULL) {
+            fputs("{\"" CSV_ERROR_COLUMN "\":", file);
+            output_string(file, troupe_bytes_of(why));
+            /* A line that is no object follows its reason, on a line of its own. */
+            bool is_object = line.data[0] == '{' && line.len > 2;
+            fputs(is_object ? "," : "}\n", file);
+            line = is_object ? import_line_members(line) : line;
+        }
         fwrite(line.data, 1, line.len, file);
         putc('\n', file);
     }
+}
+
+void import_errors_write_lines(struct import_errors *e, struct csv lines, const char *kind,
+                               FILE *file)
+{
+    char why[CSV_WHY_BYTES];
+    struct import_record record;
+    struct arena arena;
+    arena_init(&arena, 0, 0);
+    if (e->n > 0)
+        qsort(e->all, e->n, sizeof *e->all, by_line);
+    for (size_t i = 0; i < e->n && import_record_next(&lines, kind, &arena, &record, why);) {
+        if (record.line == e->all[i].line)
+            put_lines(record.start, lines.offset, e->all[i++].why, file);
+        arena_rewind(&arena);
+    }
+    arena_close(&arena);
 }

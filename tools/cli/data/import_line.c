@@ -2,6 +2,7 @@
 #include "tools/cli/data/import_line.h"
 
 #include "common/base/name.h"
+#include "common/base/section.h"
 #include "common/base/text.h"
 #include "proto/json/base64.h"
 #include "proto/json/scan.h"
@@ -9,11 +10,29 @@
 #include "tools/cli/csv/sheet.h"
 #include "tools/cli/load/line.h"
 
-enum key { KIND, ID, STATE, BASE64, STATE_VERSION, EPOCH, KEYS_N = 10 };
+enum key {
+    KIND,
+    ID,
+    STATE,
+    BASE64,
+    STATE_VERSION,
+    EPOCH,
+    VERSION,
+    COLLECTIONS,
+    ENTRIES,
+    ENTRIES_ERROR,
+    COLLECTION,
+    KEY,
+    SEQ,
+    VALUE,
+    SAVED,
+    KEYS_N = SAVED + 4
+};
 
 static const char *const keys[KEYS_N] = {
-    "kind",  "id",      "state",        "state_base64", "state_version",
-    "epoch", "version", "kind_version", "why",          CSV_ERROR_COLUMN};
+    "kind",    "id",          "state",   "state_base64",  "state_version", "epoch",
+    "version", "collections", "entries", "entries_error", "collection",    "key",
+    "seq",     "value",       "saved",   "kind_version",  "why",           CSV_ERROR_COLUMN};
 
 /* ---- lines ---- */
 
@@ -146,38 +165,79 @@ static bool take_name(const struct troupe_bytes values[KEYS_N], const char *kind
                       state->kind.data, kind);
 }
 
-static bool take_state(const struct troupe_bytes values[KEYS_N], struct arena *arena,
-                       struct import_state *state, char why[CSV_WHY_BYTES])
+static bool take_value(const struct troupe_bytes values[KEYS_N], enum key json, enum key base64,
+                       struct arena *arena, struct import_state *state, char why[CSV_WHY_BYTES])
 {
     struct troupe_bytes text = {0};
-    if ((values[STATE].len > 0) == (values[BASE64].len > 0))
-        return csv_refuse(why, "expected either \"state\" or \"state_base64\"");
-    if (values[STATE].len > 0) {
-        state->json = (const char *)arena_copy(arena, values[STATE]).data;
+    if ((values[json].len > 0) == (values[base64].len > 0))
+        return csv_refuse(why, "expected either \"%s\" or \"%s\"", keys[json], keys[base64]);
+    if (values[json].len > 0) {
+        state->json = (const char *)arena_copy(arena, values[json]).data;
         return state->json != NULL || csv_refuse(why, "out of memory");
     }
-    if (!take_string(values, BASE64, arena, &text, why))
+    if (!take_string(values, base64, arena, &text, why))
         return false;
     uint8_t *bytes = arena_alloc(arena, text.len + 3);
     long len = bytes == NULL ? -1 : json_base64_decode(text, bytes);
     state->saved = troupe_bytes(bytes, len < 0 ? 0 : (size_t)len);
-    return len >= 0 || csv_refuse(why, "\"state_base64\" is not base64");
+    return len >= 0 || csv_refuse(why, "\"%s\" is not base64", keys[base64]);
+}
+
+static bool read_number(struct troupe_bytes value, uint64_t max, uint64_t *number)
+{
+    struct json_scan s = json_scan(value);
+    return json_scan_uint(&s, number) && json_scan_is_done(&s) && *number <= max;
 }
 
 /* An export, which has the key "epoch", leaves the version 0 out. Lines that others have written
  * are of the version that the kind has now. */
-static bool take_version(const struct troupe_bytes values[KEYS_N], struct import_state *state,
-                         char why[CSV_WHY_BYTES])
+static bool take_version(const struct troupe_bytes values[KEYS_N], enum key key,
+                         struct import_state *state, char why[CSV_WHY_BYTES])
 {
-    struct json_scan s = json_scan(values[STATE_VERSION]);
     uint64_t version;
     state->version_1 = values[EPOCH].len > 0;
-    if (values[STATE_VERSION].len == 0)
+    if (values[key].len == 0)
         return true;
-    if (!json_scan_uint(&s, &version) || !json_scan_is_done(&s) || version >= UINT32_MAX)
-        return csv_refuse(why, "\"state_version\" must be a whole number");
+    if (!read_number(values[key], UINT32_MAX - 1, &version))
+        return csv_refuse(why, "\"%s\" must be a whole number", keys[key]);
     state->version_1 = (uint32_t)version + 1;
     return true;
+}
+
+static bool take_state(const struct troupe_bytes values[KEYS_N], struct arena *arena,
+                       struct import_state *state, char why[CSV_WHY_BYTES])
+{
+    if (values[ENTRIES_ERROR].len > 0)
+        return csv_refuse(why, "the export could not read all entries; to import the rest, remove "
+                               "the key \"entries_error\"");
+    if (values[ENTRIES].len > 0 && !read_number(values[ENTRIES], UINT64_MAX, &state->entries_n))
+        return csv_refuse(why, "\"entries\" must be a count; each entry needs its own line");
+    for (size_t key = KEY; key <= SAVED; key++)
+        if (values[key].len > 0)
+            return csv_refuse(why, "unknown key \"%s\"; only an entry with \"collection\" has it",
+                              keys[key]);
+    state->collections = values[COLLECTIONS];
+    return take_value(values, STATE, BASE64, arena, state, why) &&
+           take_version(values, STATE_VERSION, state, why);
+}
+
+static bool take_entry(const struct troupe_bytes values[KEYS_N], struct arena *arena,
+                       struct import_state *state, char why[CSV_WHY_BYTES])
+{
+    if (values[STATE].len + values[BASE64].len > 0)
+        return csv_refuse(why, "a state and an entry need separate lines");
+    if ((values[KEY].len > 0) == (values[SEQ].len > 0))
+        return csv_refuse(why, "expected either \"key\" for a table or \"seq\" for a log");
+    if (values[SEQ].len > 0 &&
+        (!read_number(values[SEQ], ENTRY_SEQ_MAX, &state->entry.seq) || state->entry.seq == 0))
+        return csv_refuse(why, "\"seq\" must be a whole number from 1 to 2^53 - 1");
+    if (is_whole_number(values[KEY]))
+        state->entry.key = values[KEY];
+    else if (values[KEY].len > 0 && !take_string(values, KEY, arena, &state->entry.key, why))
+        return false;
+    return take_string(values, COLLECTION, arena, &state->entry.collection, why) &&
+           take_value(values, VALUE, SAVED, arena, state, why) &&
+           take_version(values, VERSION, state, why);
 }
 
 bool import_line_parse(struct troupe_bytes line, const char *kind, struct arena *arena,
@@ -187,6 +247,7 @@ bool import_line_parse(struct troupe_bytes line, const char *kind, struct arena 
     *state = (struct import_state){0};
     if (line.len > CSV_LINE_BYTES_MAX)
         return csv_refuse(why, "longer than 32 MiB");
-    return split(line, values, why) && take_name(values, kind, arena, state, why) &&
-           take_state(values, arena, state, why) && take_version(values, state, why);
+    bool ok = split(line, values, why) && take_name(values, kind, arena, state, why);
+    state->is_entry = values[COLLECTION].len > 0 && values[STATE].len == 0;
+    return ok && (values[COLLECTION].len > 0 ? take_entry : take_state)(values, arena, state, why);
 }

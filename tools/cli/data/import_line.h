@@ -5,12 +5,20 @@
 
 #include "tools/cli/csv/csv.h"
 
-/* The state that an entity is to have, from a line or from a row. */
+/* The state that an entity is to have, from a line or from a row. For an entry, `json`, `saved`
+ * and `version_1` describe its value. */
 struct import_state {
     struct troupe_bytes kind, id;
     const char *json; /* or NULL, and `saved` has it */
     struct troupe_bytes saved;
-    uint32_t version_1; /* of the state, plus 1; 0: that of the kind */
+    uint32_t version_1;              /* of the state, plus 1; 0: that of the kind */
+    struct troupe_bytes collections; /* the state's list of them, as JSON; or empty */
+    uint64_t entries_n;              /* how many were exported with the state */
+    bool is_entry;
+    struct {
+        struct troupe_bytes collection, key;
+        uint64_t seq; /* 0 in a table */
+    } entry;
 };
 
 /* Steps to the next line that has a state, or should have one. False: there is none. */

@@ -27,8 +27,8 @@ static const char about_list[] =
     "  troupe list venue --after 42 --limit 1000";
 
 static const char about_export[] =
-    "Prints the saved states of a kind as JSON Lines, in the order of `troupe list`. Each\n"
-    "line is consistent, but the export is not a snapshot across entities.\n"
+    "Prints the saved states and entries of a kind as JSON Lines, in the order of\n"
+    "`troupe list`. Each line is consistent, but the export is not a snapshot.\n"
     "docs/reference/import.md describes the format.\n"
     "\n"
     "While the node is serving other calls, the export pauses half of the time. With an\n"
@@ -50,6 +50,7 @@ struct listing {
     const char *command, *after;
     const char *folder; /* of --all */
     bool fresh;
+    struct export_writer writer;
     int (*print)(struct listing *l, const Troupe__Rpc__List *page);
     uint32_t limit, n; /* 0: all; how many have been printed */
     char last[INVENTORY_ID_BYTES];
@@ -90,14 +91,17 @@ static void print_listed(const struct listing *l, const Troupe__Rpc__ListedEntit
 static bool print_exported(void *data, const Troupe__Rpc__ExportedEntity *e)
 {
     struct listing *l = data;
-    export_put_line(stdout, l->all.kind, e);
+    if (!export_put_entity(&l->writer, &l->all, l->all.kind, e))
+        return false;
     note_last(l, e->id);
     return !is_full(l);
 }
 
 static int export_page(struct listing *l, const Troupe__Rpc__List *page)
 {
-    return export_fetch(&l->all, page->entities, page->n_entities, l, print_exported);
+    l->writer.file = stdout;
+    int rc = export_fetch(&l->all, page->entities, page->n_entities, l, print_exported);
+    return rc != EXIT_OK ? rc : l->writer.rc;
 }
 
 static int list_page(struct listing *l, const Troupe__Rpc__List *page)
@@ -200,7 +204,9 @@ static int show(struct connection *connection, void *data)
     if (!l->common.json && l->print == list_page)
         printf("%9s  %9s  %-20s  %s\n", "VERSION", "BYTES", "SAVED", "ID");
     int rc = walk(l);
-    return rc == EXIT_OK && l->n == 0 ? explain_nothing(l) : rc;
+    if (rc == EXIT_OK && l->writer.is_incomplete)
+        return EXIT_ANSWERED;
+    return rc == EXIT_OK && !ferror(stdout) && l->n == 0 ? explain_nothing(l) : rc;
 }
 
 static int run(const char *command, const char *about, int argc, char **argv,

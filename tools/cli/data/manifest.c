@@ -16,7 +16,7 @@
 #include "tools/cli/common/private_file.h"
 #include "tools/cli/data/import_input.h"
 
-enum { FORMAT = 1, CHUNK_BYTES = 64 << 10 };
+enum { FORMAT_STATES = 1, FORMAT_ENTRIES = 2, CHUNK_BYTES = 64 << 10 };
 
 #define MANIFEST "manifest.json"
 
@@ -108,10 +108,10 @@ bool manifest_verify(const struct manifest *m, const struct manifest_kind *k,
     struct measure is;
     if (!measure(m, k->kind, false, &is, why))
         return false;
-    if (is.lines != k->entities)
+    if (is.lines != k->entities + k->entries)
         return csv_refuse(
             why, "%s.jsonl has %" PRIu64 " complete lines, but " MANIFEST " lists %" PRIu64,
-            k->kind, is.lines, k->entities);
+            k->kind, is.lines, k->entities + k->entries);
     return strcasecmp(is.sha256, k->sha256) == 0 ||
            csv_refuse(why, "%s.jsonl does not match the checksum in " MANIFEST "%s", k->kind,
                       is.has_cr ? ": its line endings were converted to CR LF" : "");
@@ -123,11 +123,16 @@ static char *text_of(const struct manifest *m)
 {
     char time[DURATION_TEXT_BYTES];
     json_t *kinds = json_array();
-    for (const struct manifest_kind *k = m->kinds; k != NULL && k < m->kinds + m->kinds_n; k++)
-        json_array_append_new(kinds, json_pack("{s:s, s:I, s:s}", "kind", k->kind, "entities",
-                                               (json_int_t)k->entities, "sha256", k->sha256));
+    int format = FORMAT_STATES; /* earlier versions can import this format */
+    for (const struct manifest_kind *k = m->kinds; k != NULL && k < m->kinds + m->kinds_n; k++) {
+        json_t *entries = k->entries > 0 ? json_integer((json_int_t)k->entries) : NULL;
+        format = k->entries > 0 ? FORMAT_ENTRIES : format;
+        json_array_append_new(kinds, json_pack("{s:s, s:I, s:o*, s:s}", "kind", k->kind, "entities",
+                                               (json_int_t)k->entities, "entries", entries,
+                                               "sha256", k->sha256));
+    }
     json_t *all =
-        json_pack("{s:i, s:s, s:I, s:o}", "format", FORMAT, "at", duration_date(wall_ms(), time),
+        json_pack("{s:i, s:s, s:I, s:o}", "format", format, "at", duration_date(wall_ms(), time),
                   "entities", (json_int_t)manifest_entities(m), "kinds", kinds);
     char *text = json_dumps(all, JSON_INDENT(2));
     json_decref(all);
@@ -141,7 +146,7 @@ bool manifest_write(struct manifest *m, char why[CSV_WHY_BYTES])
     for (size_t i = 0; i < m->kinds_n; i++) {
         if (!measure(m, m->kinds[i].kind, true, &is, why))
             return false;
-        if (is.lines != m->kinds[i].entities)
+        if (is.lines != m->kinds[i].entities + m->kinds[i].entries)
             return csv_refuse(why, "%s.jsonl was modified during the export", m->kinds[i].kind);
         memcpy(m->kinds[i].sha256, is.sha256, sizeof is.sha256);
     }
@@ -164,10 +169,10 @@ bool manifest_write(struct manifest *m, char why[CSV_WHY_BYTES])
 static bool take_kind(struct manifest *m, json_t *entry, char why[CSV_WHY_BYTES])
 {
     const char *kind = "", *sha256 = "", *wrong;
-    json_int_t entities = 0;
+    json_int_t entities = 0, entries = 0;
     json_error_t error;
-    if (json_unpack_ex(entry, &error, 0, "{s:s, s:I, s:s}", "kind", &kind, "entities", &entities,
-                       "sha256", &sha256) != 0)
+    if (json_unpack_ex(entry, &error, 0, "{s:s, s:I, s?I, s:s}", "kind", &kind, "entities",
+                       &entities, "entries", &entries, "sha256", &sha256) != 0)
         return csv_refuse(why, MANIFEST " is damaged: %s", error.text);
     if (name_check_kind(troupe_bytes_of(kind), &wrong) != 0)
         return csv_refuse(why, MANIFEST " is damaged: %s", wrong);
@@ -177,6 +182,7 @@ static bool take_kind(struct manifest *m, json_t *entry, char why[CSV_WHY_BYTES]
     if (k == NULL)
         return csv_refuse(why, "out of memory");
     k->entities = (uint64_t)entities;
+    k->entries = (uint64_t)entries;
     snprintf(k->sha256, sizeof k->sha256, "%s", sha256);
     return true;
 }
@@ -185,9 +191,9 @@ static bool take_all(struct manifest *m, json_t *all, char why[CSV_WHY_BYTES])
 {
     json_t *kinds = json_object_get(all, "kinds"), *entities = json_object_get(all, "entities");
     json_int_t format = json_integer_value(json_object_get(all, "format"));
-    if (format > FORMAT)
+    if (format > FORMAT_ENTRIES)
         return csv_refuse(why, "this export is from a later version: import it with that version");
-    if (format != FORMAT || !json_is_array(kinds) || !json_is_integer(entities))
+    if (format < FORMAT_STATES || !json_is_array(kinds) || !json_is_integer(entities))
         return csv_refuse(why, MANIFEST " was not written by `troupe export --all`");
     for (size_t i = 0; i < json_array_size(kinds); i++)
         if (!take_kind(m, json_array_get(kinds, i), why))

@@ -14,7 +14,7 @@ enum { MANIFEST_SUM_BYTES = 65 };
 
 struct manifest_kind {
     char kind[INVENTORY_KIND_BYTES];
-    uint64_t entities;
+    uint64_t entities, entries; /* each has one line */
     char sha256[MANIFEST_SUM_BYTES];
 };
 

@@ -1,9 +1,11 @@
-/* Reads a sample of a running cluster's store, as `troupe export` does, so no entity is loaded.
+/* Reads a sample of a running cluster's store, as `troupe export` does. Only entities with
+ * collections are loaded.
  *
  * Entities are listed by partition, which is a hash of the name, so the first ones are a fair
  * sample. Few entities may have reminders, so the search for those continues past the sample. */
 #include <string.h>
 
+#include "tools/cli/cluster/entries.h"
 #include "tools/cli/data/export_lines.h"
 #include "tools/cli/data/fresh.h"
 #include "tools/cli/data/pending.h"
@@ -16,6 +18,7 @@ struct sampling {
     struct precheck *check;
     struct view view;
     struct inventory all;
+    int rc;          /* the exit code after entries could not be read */
     json_t *foreign; /* the set of kinds that other programs or plugins serve */
     json_t *senders; /* the set of entities whose messages have been checked */
 };
@@ -122,6 +125,48 @@ static bool take_sender(void *data, const char *kind, const Troupe__Rpc__Exporte
     return !s->check->has_failed;
 }
 
+static bool take_entry(const struct entries_walk *walk, const struct listed_entry *entry)
+{
+    struct precheck *c = walk->data;
+    precheck_item(c, &(struct precheck_item){.type = PRECHECK_ENTRY,
+                                             .kind = walk->kind,
+                                             .id = walk->id,
+                                             .method = troupe_bytes_of(walk->name),
+                                             .json = entry->value,
+                                             .version = (uint32_t)entry->version,
+                                             .is_log = entry->key.data[0] != '"'});
+    return !c->has_failed;
+}
+
+/* A sample has both ends of each collection: a log's oldest and newest entries. */
+static void check_entries(struct sampling *s, const Troupe__Rpc__ExportedEntity *e)
+{
+    struct precheck *c = s->check;
+    json_t *collections = json_loads(e->collections, 0, NULL);
+    for (size_t i = 0; s->rc == EXIT_OK && i < json_array_size(collections); i++) {
+        struct entries_walk walk = {.client = s->all.client,
+                                    .timeout_ms = c->common.timeout_ms,
+                                    .kind = troupe_bytes_of(s->all.kind),
+                                    .id = bytes_of(e->id),
+                                    .limit = c->sample == 0 ? 0 : PRECHECK_ENTRIES,
+                                    .data = c,
+                                    .take = take_entry};
+        bool ok = entries_walk_listed(&walk, json_array_get(collections, i));
+        if (ok && walk.limit != 0 && walk.entries_n == walk.limit) {
+            c->report.is_sample = walk.reverse = true;
+            ok = entries_walk_listed(&walk, json_array_get(collections, i));
+        }
+        if (!ok && !walk.why.answered)
+            s->rc = view_show_error(&walk.why, c->common.json, stdout, stderr);
+        else if (!ok) /* the new code may be the fix for an entity that does not start */
+            precheck_report_add(&c->report, (struct precheck_finding){.problem = "not_checked",
+                                                                      .kind = s->all.kind,
+                                                                      .member = walk.name,
+                                                                      .details = walk.why.message});
+    }
+    json_decref(collections);
+}
+
 static bool take_entity(void *data, const Troupe__Rpc__ExportedEntity *e)
 {
     char name[NAME_BYTES];
@@ -133,10 +178,12 @@ static bool take_entity(void *data, const Troupe__Rpc__ExportedEntity *e)
                                                         .id = bytes_of(e->id),
                                                         .json = state,
                                                         .version = e->state_version});
+    if (!e->deleted && precheck_find(s->check, kind) != NULL)
+        check_entries(s, e);
     check_pending(s, kind, e, PRECHECK_REMINDER);
     if (json_object_get(s->senders, name_of(kind, e, name)) == NULL)
         check_pending(s, kind, e, PRECHECK_MESSAGE);
-    return !s->check->has_failed;
+    return !s->check->has_failed && s->rc == EXIT_OK;
 }
 
 /* Moves the entities to check to the front of the page, and returns their number. Those are the
@@ -170,6 +217,7 @@ static int sample_kind(struct sampling *s, const char *kind)
         listed_n += page->n_entities;
         chosen_n += n;
         rc = export_fetch(&s->all, page->entities, n, s, take_entity);
+        rc = rc != EXIT_OK ? rc : s->rc;
         troupe__rpc__list__free_unpacked(page, NULL);
     }
     c->report.is_sample |= !c->has_failed && (!s->all.ended || chosen_n < listed_n);

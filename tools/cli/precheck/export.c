@@ -19,13 +19,14 @@
 struct reading {
     struct precheck *check;
     struct arena arena; /* of the current line */
-    json_t *counts;     /* states per kind */
+    json_t *counts;     /* states per kind, and entries per KIND.COLLECTION */
 };
 
 struct line {
     struct precheck_item item;
     uint64_t state_version, kind_version;
-    bool is_binary; /* the exporting node could not read the state */
+    struct troupe_bytes version; /* a number in an entry; a string in a state */
+    bool is_binary;              /* the exporting node could not read the state */
 };
 
 static bool is(struct troupe_bytes name, const char *text)
@@ -38,6 +39,7 @@ static void read_member(struct json_scan *s, struct arena *arena, struct troupe_
 {
     struct troupe_bytes skipped;
     l->is_binary |= is(name, "state_base64");
+    l->item.is_log |= is(name, "seq");
     if (is(name, "kind")) {
         json_scan_string(s, arena, &l->item.kind);
     } else if (is(name, "id")) {
@@ -48,12 +50,17 @@ static void read_member(struct json_scan *s, struct arena *arena, struct troupe_
         json_scan_uint(s, &l->state_version);
     } else if (is(name, "kind_version")) {
         json_scan_uint(s, &l->kind_version);
+    } else if (is(name, "version")) {
+        json_scan_value(s, &l->version);
+    } else if (is(name, "collection")) {
+        l->item.type = PRECHECK_ENTRY;
+        json_scan_string(s, arena, &l->item.method);
     } else if (is(name, "reminder") || is(name, "message")) {
         l->item.type = is(name, "message") ? PRECHECK_MESSAGE : PRECHECK_REMINDER;
         if (!json_scan_null(s)) /* a plugin's reminder can have a binary name */
             json_scan_string(s, arena, &l->item.method);
     } else {
-        json_scan_value(s, is(name, "state") ? &l->item.json : &skipped);
+        json_scan_value(s, is(name, "state") || is(name, "value") ? &l->item.json : &skipped);
     }
 }
 
@@ -70,6 +77,10 @@ static const char *read_line(struct arena *arena, struct troupe_bytes text, stru
         (l->item.type == PRECHECK_STATE && l->item.json.len == 0 && !l->is_binary))
         return "expected a line of `troupe export`: a JSON object with \"kind\", \"id\" and "
                "\"state\"";
+    s = json_scan(l->version);
+    if (l->item.type == PRECHECK_ENTRY && l->version.len > 0 &&
+        !json_scan_uint(&s, &l->state_version))
+        return "an entry's version must be a whole number";
     if (l->state_version > UINT32_MAX || l->kind_version > UINT32_MAX)
         return "the state version is too large";
     l->item.version = (uint32_t)l->state_version;
@@ -98,6 +109,20 @@ static void check_state(struct reading *r, const struct line *l)
         precheck_item(c, &l->item);
 }
 
+static void check_entry(struct reading *r, const struct precheck_item *item)
+{
+    char key[INVENTORY_KIND_BYTES + INVENTORY_ID_BYTES];
+    struct precheck *c = r->check;
+    snprintf(key, sizeof key, "%.*s.%.*s", (int)item->kind.len, (const char *)item->kind.data,
+             (int)item->method.len, (const char *)item->method.data);
+    json_int_t n = json_integer_value(json_object_get(r->counts, key));
+    json_object_set_new(r->counts, key, json_integer(n + 1));
+    if (c->sample != 0 && n >= (json_int_t)c->sample * 2 * PRECHECK_ENTRIES)
+        c->report.is_sample = true;
+    else
+        precheck_item(c, item);
+}
+
 /* Returns NULL, or why the reader's current line cannot be checked. */
 static const char *check_lines(struct reading *r, struct line_reader *reader)
 {
@@ -118,6 +143,8 @@ static const char *check_lines(struct reading *r, struct line_reader *reader)
             return why;
         if (line.item.type == PRECHECK_STATE)
             check_state(r, &line);
+        else if (line.item.type == PRECHECK_ENTRY)
+            check_entry(r, &line.item);
         else
             precheck_item(r->check, &line.item);
     }

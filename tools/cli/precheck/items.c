@@ -1,4 +1,4 @@
-/* Presents stored states, reminders and messages to the new code, and reports its answers. */
+/* Presents stored items to the new code, and reports its answers. */
 #include <string.h>
 
 #include "tools/cli/data/inventory.h"
@@ -10,6 +10,7 @@ static const struct {
     [PRECHECK_STATE] = {"state", "kind_gone", "state_invalid"},
     [PRECHECK_REMINDER] = {"reminder", "reminder_gone", "reminder_invalid"},
     [PRECHECK_MESSAGE] = {"message", "message_gone", "message_invalid"},
+    [PRECHECK_ENTRY] = {"entry", "collection_gone", "entry_invalid"},
 };
 
 static void fail(struct precheck *c, const struct precheck_worker *w, const char *entity)
@@ -92,6 +93,19 @@ static void report_result(struct precheck *c, const json_t *result, struct prech
     }
 }
 
+/* Returns whether the kind has a collection with this name and type. */
+static bool declares(const json_t *kind, const char *name, bool is_log)
+{
+    const json_t *all = json_object_get(kind, "collections");
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        const char *has = "", *type = "";
+        if (json_unpack(json_array_get(all, i), "{s:s, s:s}", "name", &has, "type", &type) == 0 &&
+            strcmp(has, name) == 0)
+            return (strcmp(type, "log") == 0) == is_log;
+    }
+    return false;
+}
+
 void precheck_item(struct precheck *c, const struct precheck_item *item)
 {
     char kind[INVENTORY_KIND_BYTES], id[INVENTORY_ID_BYTES], method[INVENTORY_ID_BYTES];
@@ -104,19 +118,25 @@ void precheck_item(struct precheck *c, const struct precheck_item *item)
     snprintf(method, sizeof method, "%.*s", (int)item->method.len, chars(item->method));
     snprintf(entity, sizeof entity, "%.*s/%s", (int)item->kind.len, chars(item->kind), id);
     c->report.states_n += item->type == PRECHECK_STATE;
+    c->report.entries_n += item->type == PRECHECK_ENTRY;
     c->report.reminders_n += item->type == PRECHECK_REMINDER;
     c->report.messages_n += item->type == PRECHECK_MESSAGE;
 
     struct precheck_finding f = {
         .problem = types[item->type].gone, .kind = kind, .member = method, .entity = entity};
     struct precheck_worker *w = precheck_find(c, kind);
-    if (w == NULL) {
+    if (w == NULL || (item->type == PRECHECK_ENTRY &&
+                      !declares(precheck_worker_kind(w, kind), method, item->is_log))) {
         precheck_report_add(&c->report, f);
     } else if (item->version > version_of(w, kind)) {
         precheck_version(c, kind, item->version);
     } else if (!json_is_true(json_object_get(precheck_worker_kind(w, kind), "check"))) {
         precheck_report_add(&c->report,
                             (struct precheck_finding){.problem = "unsupported", .kind = kind});
+    } else if (item->type == PRECHECK_ENTRY && item->json.len == 0) {
+        f.problem = "not_checked";
+        f.details = "entries that are not JSON";
+        precheck_report_add(&c->report, f);
     } else {
         json_t *result =
             precheck_worker_ask(w, kind, id,

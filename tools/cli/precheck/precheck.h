@@ -20,15 +20,18 @@ struct precheck {
     struct precheck_report report;
 };
 
-enum precheck_type { PRECHECK_STATE, PRECHECK_REMINDER, PRECHECK_MESSAGE };
+enum precheck_type { PRECHECK_STATE, PRECHECK_REMINDER, PRECHECK_MESSAGE, PRECHECK_ENTRY };
+
+enum { PRECHECK_ENTRIES = 10 }; /* from each end of a collection, unless everything is checked */
 
 struct precheck_item {
     enum precheck_type type;
     struct troupe_bytes kind, id; /* of the entity that stores the item */
     struct troupe_bytes to;       /* the kind that receives a message */
-    struct troupe_bytes method;
-    struct troupe_bytes json; /* the state or the arguments; empty: unknown */
-    uint32_t version;         /* of a state */
+    struct troupe_bytes method;   /* for an entry: its collection */
+    struct troupe_bytes json;     /* the state, the value or the arguments; empty: unknown */
+    uint32_t version;             /* of a state or an entry */
+    bool is_log;                  /* for an entry */
 };
 
 /* ---- items.c ---- */

@@ -28,6 +28,12 @@ static const struct problem {
      "Accept the stored value, or increase `version` and convert it in `upgrade`."},
     {"type_changed", true, "the stored value has a different type",
      "Convert it in `upgrade`, or allow it in `stateSchema`."},
+    {"collection_gone", true,
+     "the collection has entries, but the new code does not declare it with the same type",
+     "Restore its name and type. To leave the entries unused, pass --ignore KIND.NAME."},
+    {"entry_invalid", true, "an entry no longer loads",
+     "Accept the stored value, or increase `version` and convert it in `upgradeEntry` (Python: "
+     "`upgrade_entry`)."},
     {"reminder_gone", true, "the method of a pending reminder or task is gone",
      "Keep the method until these reminders and tasks have ended or are cancelled."},
     {"reminder_invalid", true, "the method rejects the arguments of a pending reminder",
@@ -161,8 +167,11 @@ static void print_summary(const struct precheck_report *r, size_t errors_n)
     char numbers[3][OUTPUT_NUMBER_BYTES];
     if (r->is_truncated)
         printf("Only the first %d findings are listed.\n", FINDINGS_MAX);
-    printf("Checked %s state%s, %s reminder%s and %s message%s: %zu error%s.\n",
-           output_number(r->states_n, numbers[0]), output_s(r->states_n),
+    printf("Checked %s state%s, ", output_number(r->states_n, numbers[0]), output_s(r->states_n));
+    if (r->entries_n > 0)
+        printf("%s %s, ", output_number(r->entries_n, numbers[0]),
+               r->entries_n == 1 ? "entry" : "entries");
+    printf("%s reminder%s and %s message%s: %zu error%s.\n",
            output_number(r->reminders_n, numbers[1]), output_s(r->reminders_n),
            output_number(r->messages_n, numbers[2]), output_s(r->messages_n), errors_n,
            output_s(errors_n));
@@ -177,11 +186,12 @@ int precheck_report_print(const struct precheck_report *r, bool json)
     size_t errors_n = json_array_size(list);
     collect(r, "note", list);
     if (json) {
-        view_print_json(stdout, json_pack("{s:b, s:I, s:I, s:I, s:b, s:b, s:O}", "ok",
-                                          !r->has_errors, "states", (json_int_t)r->states_n,
-                                          "reminders", (json_int_t)r->reminders_n, "messages",
-                                          (json_int_t)r->messages_n, "sampled", r->is_sample,
-                                          "truncated", r->is_truncated, "findings", list));
+        view_print_json(stdout,
+                        json_pack("{s:b, s:I, s:I, s:I, s:I, s:b, s:b, s:O}", "ok", !r->has_errors,
+                                  "states", (json_int_t)r->states_n, "entries",
+                                  (json_int_t)r->entries_n, "reminders", (json_int_t)r->reminders_n,
+                                  "messages", (json_int_t)r->messages_n, "sampled", r->is_sample,
+                                  "truncated", r->is_truncated, "findings", list));
     } else {
         for (size_t i = 0; i < json_array_size(list); i++)
             print_finding(json_array_get(list, i));

@@ -206,10 +206,10 @@ static bool greet(struct precheck_worker *w, uint64_t until_ms)
         json_array_size(json_object_get(w->hello, "kinds")) == 0)
         return fail(w, "the worker's hello must have protocol 1 and at least one kind");
     return send_frame(w,
-                      json_pack("{s:{s:s, s:s, s:i, s:i, s:[sssssss]}}", "welcome", "node", "check",
-                                "cluster", "check", "ping_ms", (int)w->timeout_ms, "state_max",
-                                FRAME_BYTES_MAX, "features", "redeclare", "unfit", "view", "tasks",
-                                "internal", "schedules", "watchers"),
+                      json_pack("{s:{s:s, s:s, s:i, s:i, s:[ssssssss]}}", "welcome", "node",
+                                "check", "cluster", "check", "ping_ms", (int)w->timeout_ms,
+                                "state_max", FRAME_BYTES_MAX, "features", "redeclare", "unfit",
+                                "view", "tasks", "internal", "schedules", "watchers", "entries"),
                       until_ms);
 }
 
@@ -255,7 +255,11 @@ json_t *precheck_worker_ask(struct precheck_worker *w, const char *kind, const c
     json_int_t n = ++w->asked_n;
     json_t *call =
         json_pack("[s, s, o, I, I, {}]", "check", "$check", request, (json_int_t)wall_ms(), n);
-    if (!send_frame(w, json_pack("{s:[[I, s, s, n, i, b, [o]]]}", "do", n, kind, id, 0, 0, call),
+    bool has_bounds =
+        json_array_size(json_object_get(precheck_worker_kind(w, kind), "collections")) > 0;
+    if (!send_frame(w,
+                    json_pack("{s:[[I, s, s, n, i, b, [o], o*]]}", "do", n, kind, id, 0, 0, call,
+                              has_bounds ? json_object() : NULL),
                     until_ms))
         return NULL;
     json_t *done = receive(w, "done", until_ms);

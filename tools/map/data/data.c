@@ -6,6 +6,7 @@
 
 #include "common/base/utf8.h"
 #include "proto/json/scan.h"
+#include "tools/cli/cluster/entries.h"
 #include "tools/cli/common/duration.h"
 #include "tools/cli/common/now.h"
 #include "tools/cli/common/output.h"
@@ -17,9 +18,9 @@
 enum { DEFAULT_TIMEOUT_MS = 30000 };
 
 static const char about[] =
-    "Exports an entity's data as JSON: its state, reminders, messages and rows, and the rows that\n"
-    "refer to it through a foreign key or a `-- refers:` line. `not_looked_at` lists the places\n"
-    "that were not searched. The nodes save pending changes first.\n\n"
+    "Exports an entity's data as JSON: its state, entries, reminders, messages and rows, and the\n"
+    "rows that refer to it through a foreign key or a `-- refers:` line. `not_looked_at` lists\n"
+    "the places that were not searched. The nodes save pending changes first.\n\n"
     "Examples:\n"
     "  troupe data user/7 > user-7.json";
 
@@ -118,6 +119,63 @@ static void put_state(struct data *d)
             note_refusal(d, "its state", r);
     }
     troupe__rpc__export__free_unpacked(saved, NULL);
+}
+
+static bool put_entry(const struct entries_walk *walk, const struct listed_entry *entry)
+{
+    struct data *d = walk->data;
+    fputs(walk->entries_n == 0 ? "{" : ",{", d->out);
+    entries_put_members(d->out, entry);
+    d->found = true;
+    return true;
+}
+
+static void put_entries(struct data *d, const json_t *collection)
+{
+    struct entries_walk walk = {.client = d->connection->client,
+                                .timeout_ms = d->common.timeout_ms,
+                                .kind = troupe_bytes_of(d->kind),
+                                .id = troupe_bytes_of(d->id),
+                                .data = d,
+                                .take = put_entry};
+    fputs(":[", d->out);
+    if (!entries_walk_listed(&walk, collection))
+        note(d, true, "the entries of %s: %s", walk.name, walk.why.message);
+    else if (walk.changed)
+        note(d, false, "changes to %s that were made while it was read", walk.name);
+    fputc(']', d->out);
+}
+
+/* A refusal does not matter if the store shows that the entity has no collections. */
+static void note_unlisted(struct data *d, const struct troupe_call_result *r)
+{
+    struct view why;
+    Troupe__Rpc__Export *saved =
+        export_fetch_one(d->connection->client, d->kind, d->id, d->common.timeout_ms, &why);
+    if (saved == NULL)
+        note(d, false, "its collections, if it has any: %s", why.message);
+    else if (saved->n_entities > 0 && saved->entities[0]->collections[0] != '\0')
+        note_refusal(d, "its collections", r);
+    troupe__rpc__export__free_unpacked(saved, NULL);
+}
+
+static void put_collections(struct data *d)
+{
+    const struct troupe_call_result *r = call(d, "$entries", 0);
+    json_t *reply = r != NULL && r->status == TROUPE_OK
+                        ? json_loadb((const char *)r->payload.data, r->payload.len, 0, NULL)
+                        : NULL;
+    const json_t *all = json_object_get(reply, "collections");
+    if (all == NULL)
+        note_unlisted(d, r);
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        const json_t *collection = json_array_get(all, i);
+        put_text(d, i == 0 ? ",\"collections\":{" : ",",
+                 json_string_value(json_object_get(collection, "name")));
+        put_entries(d, collection);
+    }
+    fputs(json_array_size(all) > 0 ? "}" : "", d->out);
+    json_decref(reply);
 }
 
 static void put_plans(struct data *d)
@@ -325,6 +383,7 @@ static void put_all(struct data *d)
     put_text(d, "{\"entity\":", d->entity);
     put_text(d, ",\"at\":", duration_date(wall_ms(), time));
     put_state(d);
+    put_collections(d);
     put_plans(d);
     put_own(d, places);
     put_others(d, places);
