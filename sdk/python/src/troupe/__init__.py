@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Any
 from .callers import Caller
 from .decorators import durable, read, soon, volatile
 from .entity import Entity
+from .entries.handles import Log, Table
 from .errors import (
     Aborted,
     AlreadyExists,
@@ -46,6 +47,7 @@ __all__ = [
     "FailedPrecondition",
     "Internal",
     "InvalidArgument",
+    "Log",
     "News",
     "NotFound",
     "OutOfRange",
@@ -53,6 +55,7 @@ __all__ = [
     "PermissionDenied",
     "Refused",
     "ResourceExhausted",
+    "Table",
     "Task",
     "TaskContext",
     "TaskOutput",

@@ -1,6 +1,7 @@
-"""Answers `troupe reload --check`: does a stored state, reminder or message still fit its class?
+"""Answers `troupe reload --check`: does a stored state, entry, reminder or message fit its class?
 
-No method runs except ``upgrade``. docs/reference/worker-protocol.md describes the ``check`` call.
+No method runs except ``upgrade`` and ``upgrade_entry``.
+docs/reference/worker-protocol.md describes the ``check`` call.
 """
 
 from __future__ import annotations
@@ -10,6 +11,8 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 from .decorators import read as reads
+from .entries.journal import Journal
+from .entries.migration import move_entries
 from .fields import take_hidden
 from .methods import Method
 from .values.jsontext import read, write
@@ -27,6 +30,8 @@ def checker_of(kind: Kind) -> Method:
     def check(_: Any, item: str, name: str = "", json: str = "", version: int = 0) -> list[Finding]:
         if item == "state":
             return list(_check_state(kind, read(json), version))
+        if item == "entry":
+            return list(_check_entry(kind, name, json, version))
         if item == "reminder" and not json and kind.has(name):  # such as a task's `done`
             return []
         method = kind.own(name) if item == "reminder" else kind.methods.get(name)
@@ -48,10 +53,16 @@ def checker_of(kind: Kind) -> Method:
 
 def _check_state(kind: Kind, state: Any, version: int) -> Iterator[Finding]:
     take_hidden(state)
-    if version < kind.options.version and "upgrade" in kind.hooks:
-        state = read(write(kind.cls.upgrade(state, version)))
+    try:
+        if version < kind.options.version and kind.upgrades:
+            state = read(write(kind.cls.upgrade(state, version)))
+            state, _ = move_entries(kind.fields, state, Journal(None))
+        state = kind.fields.without_collections(state or {})
+    except Misfit as misfit:
+        yield ["state_invalid", misfit.where, misfit.text]
+        return
     members = kind.fields.record.members
-    for name, stored in kind.fields.with_stored_names(state or {}).items():
+    for name, stored in kind.fields.with_stored_names(state).items():
         if name not in members:
             yield from _unread(name, stored, kind.fields.renamed.get(name))
             continue
@@ -61,6 +72,20 @@ def _check_state(kind: Kind, state: Any, version: int) -> Iterator[Finding]:
             yield ["state_invalid", name, misfit.inside(name).text]
         else:
             yield from _gone_inside(name, stored, loaded)
+
+
+def _check_entry(kind: Kind, name: str, json: str, version: int) -> Iterator[Finding]:
+    of = kind.fields.collection_keys.get(name)
+    if of is None or of.name != name:
+        yield ["collection_gone", name, ""]
+    elif json:
+        stored = of.upgraded(read(json), version)
+        try:
+            loaded = of.hint.read(stored)
+        except Misfit as misfit:
+            yield ["entry_invalid", name, misfit.text]
+        else:
+            yield from _gone_inside(f"{name}.*", stored, loaded)
 
 
 def _unread(path: str, stored: Any, old_name: str | None = None) -> Iterator[Finding]:

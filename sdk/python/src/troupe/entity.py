@@ -17,6 +17,7 @@ from .added import added, prefer_mixins
 from .callers import Caller
 from .calls import Calls, address
 from .durations import Duration, milliseconds
+from .entries.turn import EntriesTurn
 from .errors import Refused
 from .faults import caller
 from .kinds import Kind, Options, snake
@@ -104,6 +105,7 @@ class Entity:
         request_ids_max: int | None = None,
         on_watch: str = "",
         on_unwatch: str = "",
+        upgrade_entry: str = "",
     ) -> None:
         """Make the class a kind.
 
@@ -119,6 +121,7 @@ class Entity:
         :param request_ids_max: how many of them are remembered
         :param on_watch: the method to use as this hook, if the hook's own name is taken
         :param on_unwatch: the same for :meth:`on_unwatch`
+        :param upgrade_entry: the same for :meth:`upgrade_entry`
         """
         super().__init_subclass__()
         prefer_mixins(cls, Entity)
@@ -140,18 +143,30 @@ class Entity:
             events=events,
             limits={name: limit for name, limit in limits.items() if limit is not None},
             presence={hook: name for hook, name in hooks.items() if name},
+            upgrade_entry=upgrade_entry,
         )
 
     def __init__(self, **fields: Any) -> None:
         """Create a standalone instance for testing a method. Its messages are discarded."""
-        made, _ = kind_of(type(self)).fields.load(None)
-        self.__troupe_be__("", {**made.__dict__, **fields})
+        kind = kind_of(type(self))
+        entries = {of: fields.pop(name, None) for name, of in kind.collections.items()}
+        made, _ = kind.fields.load(None)
+        self.__troupe_be__("", {**made.__dict__, **fields}, has_entries=bool(entries))
+        for of, given in entries.items():
+            if given:
+                for key, value in enumerate(given, 1) if of.is_log else given.items():
+                    getattr(self, of.field).set(key, value)
 
-    def __troupe_be__(self, id: str, fields: dict[str, Any]) -> None:
+    def __troupe_be__(self, id: str, fields: dict[str, Any], has_entries: bool = False) -> None:
         """Become an entity with these fields, to which nobody listens."""
         kind = kind_of(type(self))
+        errand: list[Any] = [0, kind.name, id, None, 0, False, []]
         self.__dict__ = fields
-        self._turn = Turn(kind, [0, kind.name, id, None, 0, False, []], _ask_nobody)
+        if has_entries:
+            self._turn = EntriesTurn(kind, errand, _ask_nobody, None)
+            self._turn.entity = self
+        else:
+            self._turn = Turn(kind, errand, _ask_nobody)
         self._turn.effects = []
         self._turn.call = ["call", "", None, round(time.time() * 1000), 1, {}]
 
@@ -533,9 +548,19 @@ class Entity:
 
     @classmethod
     def upgrade(cls, state: dict[str, Any], version: int) -> dict[str, Any]:
-        """Convert a state saved by an older ``version`` to the current format."""
+        """Convert a state saved by an older ``version`` to the current format.
+
+        A list under a ``Log`` field's name, or a dict under a ``Table``'s, becomes entries.
+        """
         del version
         return state
+
+    @added
+    @classmethod
+    def upgrade_entry(cls, name: str, value: Any, version: int) -> Any:
+        """Convert the JSON value of an older entry of the collection ``name``, on each read."""
+        del name, version
+        return value
 
 
 @cache

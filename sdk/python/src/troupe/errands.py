@@ -8,6 +8,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from typing import Any, TypeAlias
 
 from .batches import Batches
+from .entries.turn import EntriesTurn, ReadEntries
 from .errors import Refused
 from .faults import Mistake
 from .kinds import Kind
@@ -23,8 +24,10 @@ _logger = logging.getLogger("troupe")
 class Errands:
     """Runs errands with the kinds of a program."""
 
-    def __init__(self, kinds: Mapping[str, Kind], ask: Ask, wait: Wait) -> None:
-        """Have ``ask`` call other entities, and ``wait`` wait for async methods."""
+    def __init__(
+        self, kinds: Mapping[str, Kind], ask: Ask, wait: Wait, read: ReadEntries | None = None
+    ) -> None:
+        """Have ``ask`` call other entities, ``wait`` await methods, and ``read`` read entries."""
         self.kinds = kinds
         self.features = frozenset[str]()  # of the node
         self.turn: Turn | None = None  # of the entity whose methods run now
@@ -32,6 +35,7 @@ class Errands:
         self.faults: tuple[type[BaseException], ...] = (BaseException,)
         self._ask = ask
         self._wait = wait
+        self._read = read
 
     def waits(self, errand: list[Any]) -> bool:
         """Tell whether an errand may have to wait for something."""
@@ -54,7 +58,11 @@ class Errands:
         kind = self.kinds.get(errand[1])
         if kind is None:
             return self._refuse(errand)
-        self.turn = turn = Turn(kind, errand, self._ask)
+        self.turn = turn = (
+            EntriesTurn(kind, errand, self._ask, self._read)
+            if kind.collections
+            else Turn(kind, errand, self._ask)
+        )
         methods = kind.methods
         results: list[str] = []
         size = 0
@@ -85,7 +93,12 @@ class Errands:
 
     async def run_side_by_side(self, errand: list[Any]) -> str:
         """Return the answer to an errand while others run, too."""
-        turn = Turn(self.kinds[errand[1]], errand, self._ask)
+        kind = self.kinds[errand[1]]
+        turn = (
+            EntriesTurn(kind, errand, self._ask, self._read)
+            if kind.collections
+            else Turn(kind, errand, self._ask)
+        )
         results: list[str] = []
         size = 0
         self.turn = turn
@@ -95,7 +108,7 @@ class Errands:
                     result = turn.run(call)
                 else:
                     turn.questions = 0
-                    reply = turn.begin(call, *turn.kind.find(call))
+                    reply = turn.begin(call, *kind.find(call))
                     result = turn.end(await self._wait(turn, reply) if turn.method.waits else reply)
             except CancelledError as why:  # by the node, which drops the answer, or by the method
                 results.append(turn.failed(why))
@@ -111,6 +124,8 @@ class Errands:
             if size > SURELY_FITS and results:
                 break
             results.append(result)
+            if kind.collections:
+                turn.entity = None  # or a task that this call left behind could write in the next
         self.turn = turn.entity = None
         return f"[{errand[0]},[{','.join(results)}]]"
 

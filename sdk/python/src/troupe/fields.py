@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import MISSING
-from typing import Annotated, Any, ClassVar, Final, TypeAlias, get_origin
+from typing import Annotated, Any, ClassVar, Final, TypeAlias, get_args, get_origin
 
 from .added import ADDED_NAMES
+from .entries.declared import Declared
+from .entries.handles import CollectionField, Log, Table
 from .faults import Mistake
+from .limits import COLLECTION_NAME_BYTES_MAX, COLLECTIONS_MAX
 from .renames import stored_names
 from .values.classes import Makers, hints_of, maker_of_default
 from .values.compiled import identity_test_of, maker_of, writer_of
@@ -15,9 +18,9 @@ from .values.hints import hint_of
 from .values.jsontext import code, read, write
 from .values.models import with_field_info
 from .values.records import Hint, Lossy, Misfit, Record, Unsuitable, Violation
-from .values.roundtrip import same
+from .values.saved import check_same, write_checked
 from .values.unions import is_mutable
-from .values.untyped import TOO_DEEP, check_finite
+from .values.untyped import check_finite
 
 Blame: TypeAlias = Callable[[str, str], Mistake]  # of a text and the name of a field
 
@@ -56,12 +59,20 @@ class Fields:
         self._types: dict[str, Any] = {}
         self._defaults: Makers = {}
         self.members: dict[str, Hint] = {}
+        self.collections: dict[str, Declared] = {}  # by field
         for name, hint in self.annotations.items():
-            if name not in base.__annotations__ and origin_of(hint) not in (ClassVar, Final):
+            if name in base.__annotations__ or origin_of(hint) in (ClassVar, Final):
+                continue
+            if hasattr(base, name) and name not in ADDED_NAMES:
+                raise mistake("is reserved by Entity: rename it", name)
+            if origin_of(hint) in (Table, Log):
+                self._add_collection(name, hint)
+            else:
                 self._add(name, hint)
-        self.renamed = stored_names(cls, self.members, mistake)
+        self.renamed = stored_names(cls, [*self.members, *self.collections], mistake)
         self._keys = {name: self.renamed.get(name, name) for name in self.members}  # in the state
         self.record = Record(self._stored(self.members), (), open=True)
+        self.collection_keys = self._name_collections()
         self.text = writer_of(self.members, stored=self.renamed)  # of the fields, if they fit
         self.take_over = maker_of(cls, self.record, self.renamed)  # `load` for most states
         self.constrained = [
@@ -72,16 +83,45 @@ class Fields:
         self.same_objects = identity_test_of(mutable) if mutable else None
         self._closed: Record | None = None  # the fields, where no others are allowed
 
-    def _add(self, name: str, annotation: Any) -> None:
-        if hasattr(self._base, name) and name not in ADDED_NAMES:
-            raise self._mistake("is reserved by Entity: rename it", name)
-        given = self._given(name)
-        self._types[name] = with_field_info(annotation, given)
+    def _hint(self, name: str, annotation: Any) -> Hint:
         try:
-            hint = self.members[name] = hint_of(self._types[name], open=True)
+            hint = hint_of(annotation, open=True)
         except Unsuitable as why:
             raise self._mistake(f"is not JSON serializable: {why}", name) from None
         self.warnings += [self._mistake(f"is ambiguous: {w}", name) for w in warnings_of(hint)]
+        return hint
+
+    def _add_collection(self, name: str, annotation: Any) -> None:
+        if get_origin(annotation) is Annotated:
+            raise self._mistake("cannot be Annotated; annotate the type of its values", name)
+        if (make := maker_of_default(self._given(name))) and make():
+            raise self._mistake("is a collection, which starts empty: remove its default", name)
+        if len(self.collections) == COLLECTIONS_MAX:
+            raise self._mistake(f"exceeds the limit of {COLLECTIONS_MAX} collections", name)
+        self.collections[name] = Declared(
+            field=name,
+            name=name,
+            title=f"{self._cls.__name__}.{name}",
+            is_log=origin_of(annotation) is Log,
+            hint=self._hint(name, (*get_args(annotation), Any)[0]),
+            version=self._cls.__troupe_options__.version,
+        )
+        setattr(self._cls, name, CollectionField(name))
+
+    def _name_collections(self) -> dict[str, Declared]:
+        """Apply renames. Returns the collections by each name that a state may have for them."""
+        for field, of in self.collections.items():
+            of.name = self.renamed.pop(field, field)
+            if len(of.name.encode()) > COLLECTION_NAME_BYTES_MAX:
+                raise self._mistake(f"has a name of over {COLLECTION_NAME_BYTES_MAX} bytes", field)
+        stored = {of.name: of for of in self.collections.values()}
+        taken = stored.keys() | self.record.members.keys()
+        return stored | {name: of for name, of in self.collections.items() if name not in taken}
+
+    def _add(self, name: str, annotation: Any) -> None:
+        given = self._given(name)
+        self._types[name] = with_field_info(annotation, given)
+        hint = self.members[name] = self._hint(name, self._types[name])
         make = maker_of_default(given) or hint.empty
         if make is None:
             raise self._mistake(f"needs a default value, such as `{name}: … = …`", name)
@@ -100,7 +140,8 @@ class Fields:
         """Return what the class assigns to a field, or MISSING."""
         known: dict[str, Any] = getattr(self._cls, "__dataclass_fields__", {})
         owners = (owner for owner in self._cls.__mro__ if owner is not self._base)
-        return known.get(name, next((vars(o)[name] for o in owners if name in vars(o)), MISSING))
+        given = known.get(name, next((vars(o)[name] for o in owners if name in vars(o)), MISSING))
+        return MISSING if isinstance(given, CollectionField) else given
 
     def _stored(self, by_field: Mapping[str, Any]) -> dict[str, Any]:
         """Return the same values under the fields' stored names."""
@@ -129,7 +170,16 @@ class Fields:
             name: others.pop(key) if key in others else self._defaults[name]()
             for name, key in self._keys.items()
         }
-        return entity, others or None
+        if not others:
+            return entity, None
+        return entity, self.without_collections(others) or None
+
+    def without_collections(self, state: dict[str, Any]) -> dict[str, Any]:
+        """Return a state without members named like collections. Raises Misfit if one has data."""
+        for name in self.collection_keys:
+            if state.get(name) not in (None, [], {}):
+                raise Misfit("is now a collection, but the state still has data for it", name)
+        return {name: value for name, value in state.items() if name not in self.collection_keys}
 
     def violations(self, entity: Any) -> dict[str, str]:
         """Return the JSON of the fields that break a constraint when the entity is loaded.
@@ -155,7 +205,7 @@ class Fields:
         given = self._closed.read(
             {
                 name: value
-                for name, value in state.items()
+                for name, value in self.without_collections(state).items()
                 if value is not None or name not in members or members[name].keeps(None)
             }
         )
@@ -184,19 +234,7 @@ class Fields:
         title, hint = f"{self._cls.__name__}.{name}", self.members[name]
         if name not in values:
             raise TypeError(f"{title} was deleted; assign a value instead")
-        try:
-            if hint.fits(values[name]):
-                return write(values[name])
-        except Violation as why:
-            if violations.get(name) == write(values[name]):
-                return violations[name]
-            raise TypeError(f"{title}: {why}") from None
-        except RecursionError:
-            raise TypeError(f"{title}: {TOO_DEEP}") from None
-        except (TypeError, ValueError) as why:
-            raise TypeError(f"{title}: {why}") from None
-        path, wrong, wanted = hint.locate(values[name])
-        raise TypeError(f"{title}{path} = {code(wrong)} is not of type {wanted.code}")
+        return write_checked(title, hint, values[name], violations.get(name))
 
     def verify(self, entity: Any, text: str) -> None:
         """Read a written state back. Raises TypeError if a value or a type differs."""
@@ -206,7 +244,4 @@ class Fields:
         except Misfit as misfit:
             raise Lossy(f"the state of {title} cannot be read back: {misfit}") from None
         for name, value in entity.__dict__.items():
-            if not same(value, again[name]):
-                raise Lossy(
-                    f"{title}.{name} = {code(value)} would come back as {code(again[name])}"
-                )
+            check_same(f"{title}.{name}", value, again[name])

@@ -15,6 +15,7 @@ from . import presence
 from .added import ADDED_NAMES
 from .checking import checker_of
 from .decorators import terms_of
+from .entries.declared import is_entry_upgrader
 from .faults import Mistake, short
 from .fields import WATCHERS, Fields, warnings_of
 from .methods import Method, no_answer
@@ -54,6 +55,7 @@ class Options:
     events: Any
     limits: Mapping[str, int]  # as the protocol has them
     presence: Mapping[str, str]  # other names for the presence hooks
+    upgrade_entry: str  # another name for this hook, or ""
 
 
 def snake(name: str) -> str:
@@ -92,6 +94,7 @@ class Kind:
         except Unsuitable as why:
             raise self.mistake(f"has events that are not JSON serializable: {why}") from None
         self.fields = Fields(cls, base, self.mistake)
+        self.collections = self.fields.collections
         self.take_over = self.fields.take_over
         self.same_objects = self.fields.same_objects
         self.shared = SharedData(cls, self.fields.annotations, self.mistake)
@@ -108,6 +111,11 @@ class Kind:
         self.blamed: set[str] = set()  # places already logged as losing a type
         self.hooks = {name: self._hook(name) for name in _HOOKS if self._is_hook(name)}
         self.presence = self._presence_hooks()
+        # Even the default `upgrade` moves lists and dicts into collections.
+        self.upgrades = "upgrade" in self.hooks or bool(self.collections and self.options.version)
+        upgrade_entry = self._entry_upgrader() if self.collections else None
+        for collection in self.collections.values():
+            collection.upgrade = upgrade_entry
         self.start = self.hooks.get("on_start") or self._hook("on_start")
         if "on_start" not in self.hooks:
             self.start.where = self.where
@@ -174,6 +182,23 @@ class Kind:
                 names[hook] = hook
         return names
 
+    def _entry_upgrader(self) -> Any:
+        """Return the class's ``upgrade_entry``, or None. Raises Mistake."""
+        options = (vars(cls).get("__troupe_options__") for cls in self.cls.__mro__)
+        chosen = next((o.upgrade_entry for o in options if o and o.upgrade_entry), "")
+        name = chosen or "upgrade_entry"
+        member = inspect.getattr_static(self.cls, name, None)
+        if is_entry_upgrader(member):
+            return getattr(self.cls, name)
+        wrong = f"must be `@classmethod def {name}(cls, name, value, version)`"
+        if chosen:
+            raise self.mistake(wrong, name)
+        if (self.has(name) or isinstance(member, staticmethod)) and name not in self.methods:
+            self.warnings.append(
+                self.mistake(f"is not called by Troupe: as a hook it {wrong}", name)
+            )
+        return None
+
     def _hook(self, name: str) -> Method:
         """Return a hook's name and place, for messages. Its arguments need not be JSON."""
         return self.adapter(name, self.base.on_start)
@@ -237,7 +262,7 @@ class Kind:
     def lacks(self, name: str) -> str:
         """Return why others cannot call a method of that name."""
         title = f"{self.cls.__name__}.{name}"
-        if name in self.fields.members:
+        if name in self.fields.members or name in self.collections:
             return f"{title} is a field; callers can only call methods"
         if self.has(name):
             return f"{title} has no decorator, such as @durable: only the entity itself can call it"
@@ -292,6 +317,8 @@ class Kind:
     def describe(self) -> Schema:
         """Return the kind as ``hello`` has it."""
         handles = [call for call, hooks in _HANDLES.items() if self.hooks.keys() & hooks]
+        if self.upgrades and "upgrade" not in handles:
+            handles.append("upgrade")
         if self.presence:
             handles.append("watchers")
         about: Schema = {
@@ -303,6 +330,8 @@ class Kind:
             "methods": [self._describe_method(method) for method in self.methods.values()],
             "state": self.fields.record.schema(),
         }
+        if self.collections:
+            about["collections"] = [each.describe() for each in self.collections.values()]
         if self.options.events is not None:
             about["events"] = self.events.schema
         if view := self.own("view"):

@@ -12,12 +12,21 @@ TOPIC_BYTES_MAX = 255
 TASK_INPUT_BYTES_MAX = 256 << 10
 TASK_LABEL_BYTES_MAX = 255
 PERIOD_MS_MIN = 1000
+COLLECTIONS_MAX = 16
+COLLECTION_NAME_BYTES_MAX = 63
+ENTRY_KEY_BYTES_MAX = 512
+ENTRY_VALUE_BYTES_MAX = 1 << 20
+ENTRIES_READ_MAX = 1000
+ENTRIES_READ_BYTES_MAX = 4 << 20
+ENTRIES_WRITE_BYTES_MAX = 8 << 20
+ENTRY_OVERHEAD_BYTES = 64  # counted for each write, besides its key and value
+ENTRY_SEQ_BYTES = 8  # counted for a log's key
 
 
-def check_size(text: str, most: int, *what: object) -> None:
-    """Raise ValueError if a text has too many bytes. ``what`` are words for it."""
+def check_size(text: str, most: int, *what: object, error: type[Exception] = ValueError) -> None:
+    """Raise ``error`` if a text has too many bytes. ``what`` are words for it."""
     if 4 * len(text) <= most:
         return
     size = len(text.encode("utf-8", "surrogatepass"))
     if size > most:
-        raise ValueError(f"{' '.join(map(str, what))} has {size:,} bytes; the limit is {most:,}")
+        raise error(f"{' '.join(map(str, what))} has {size:,} bytes; the limit is {most:,}")

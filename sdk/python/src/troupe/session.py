@@ -51,7 +51,7 @@ class Session(ABC):
         self.on_reload: Callable[[float], None] = lambda _: None  # gets the timeout in seconds
         self.is_dismissed = False  # the node has sent `leave`
         self._hello = hello
-        self._asked: dict[int, tuple[asyncio.Future[Any], Method]] = {}
+        self._asked: dict[int, tuple[asyncio.Future[Any], Callable[[Any], Any]]] = {}
         self._questions = itertools.count(1)
 
     @abstractmethod
@@ -132,21 +132,26 @@ class Session(ABC):
         """Return the members of an element of ``call``, and the future for its answer."""
         if pauses.is_inspected:
             timeout_ms = _CALL_TIMEOUT_MS_MAX
+        n, future = self._expect(method.read_reply)
+        return f'{n},{asker},"{key}",{to},"{method.name}",{request},{timeout_ms}', future
+
+    def _expect(self, convert: Callable[[Any], Any]) -> tuple[int, asyncio.Future[Any]]:
+        """Return a number for a request, and the future for its converted reply."""
         n = next(self._questions)
         future: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
         future.add_done_callback(lambda _: self._asked.pop(n))
-        self._asked[n] = future, method
-        return f'{n},{asker},"{key}",{to},"{method.name}",{request},{timeout_ms}', future
+        self._asked[n] = future, convert
+        return n, future
 
     def _answered(self, answers: list[list[Any]]) -> None:
         for n, status, reply in answers:
             if n not in self._asked or self._asked[n][0].done():
                 continue  # the caller was cancelled
-            future, method = self._asked[n]
+            future, convert = self._asked[n]
             if status != "OK":
                 future.set_exception(refused(status, reply))
                 continue
             try:
-                future.set_result(method.read_reply(reply))
+                future.set_result(convert(reply))
             except Exception as error:  # noqa: BLE001  # also of a validator of the author
                 future.set_exception(error)

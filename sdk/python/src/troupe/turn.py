@@ -374,7 +374,10 @@ class Turn:
         state = self.kind.cls.upgrade(self._state, self._errand[4])
         if hidden:
             state = {**state, **hidden}
-        self._saved = f'["volatile",null,{write(state)},[]]'
+        return self._upgraded(state)
+
+    def _upgraded(self, state: Any, effects: str = "") -> str:
+        self._saved = f'["volatile",null,{write(state)},[{effects}]]'
         self._state = _USED
         return self._saved
 

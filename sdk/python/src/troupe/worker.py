@@ -23,6 +23,7 @@ from .logs import to_node
 from .methods import Method
 from .session import Session, messages_of
 from .turn import Turn
+from .values.jsontext import write
 from .waiting import Steps, in_time
 from .watchdog import watched
 
@@ -39,10 +40,11 @@ class Worker(Session):
     ) -> None:
         """Serve these kinds. ``about`` is what ``hello`` says of the program."""
         super().__init__({**about, "kinds": [kind.describe() for kind in kinds.values()]}, node)
-        self.errands = Errands(kinds, self._ask, in_time)
+        self.errands = Errands(kinds, self._ask, in_time, self._read)
         self._tasks: dict[int, asyncio.Task[str]] = {}  # errands that wait for something
         self._calls: list[str] = []  # to other entities; they leave with the next flush
         self._answers: list[str] = []  # so do these, to errands
+        self._reads: list[str] = []  # of entries; only the main thread sends them
         self._flushes = False  # soon
         self._gathers = Lock()  # held by who takes something out of these lists
         self._may_wait = any(kind.waits for kind in kinds.values())
@@ -104,6 +106,9 @@ class Worker(Session):
     def _flush(self) -> None:
         """Send what has gathered, and end if nothing more is to come."""
         self._flushes = False
+        if self._reads:
+            reads, self._reads = self._reads, []
+            self.node.send(*messages_of("read", reads))
         self._send()
         if self.is_dismissed and not self._tasks:
             self.node.end()
@@ -149,6 +154,13 @@ class Worker(Session):
         members, future = self.question(turn.errand, key, to, method, request, timeout_ms)
         place = turn.place()
         self._calls.append(f"[{members}]" if place is None else f"[{members},{place}]")
+        self._flush_soon()
+        return future
+
+    def _read(self, errand: int, request: list[Any]) -> asyncio.Future[Any]:
+        """Read entries of a collection."""
+        n, future = self._expect(lambda page: page)
+        self._reads.append(write([n, errand, *request]))
         self._flush_soon()
         return future
 

@@ -21,6 +21,7 @@ from ..errors import Internal, refused
 from ..faults import Mistake, TookTooLong
 from ..fields import WATCHERS
 from ..kinds import Kind
+from ..limits import ENTRIES_READ_MAX
 from ..methods import Method
 from ..tasks.definition import TaskFunction
 from ..values.jsontext import read, write
@@ -117,6 +118,8 @@ class _Entity(Calls):
     def __getattr__(self, name: str) -> Callable[..., Any]:
         if name in self._kind.fields.members:
             raise AttributeError(f"callers cannot see {name}; world.state(…).{name} shows it")
+        if name in self._kind.collections:
+            raise AttributeError(f'callers cannot see {name}; world.entries(…, "{name}") shows it')
         return super().__getattr__(name)
 
 
@@ -398,6 +401,24 @@ class World:
         _, _, id = str(entity).partition("/")
         state = self._tell("state", _name(entity))
         return cast(E, copy_of(self._kind_of(entity).cls, id, state))
+
+    def entries(self, entity: Entity, name: str) -> list[tuple[Any, Any]]:
+        """Return all keys and values of an entity's table or log, in ascending order."""
+        address, kind = _name(entity), self._kind_of(entity)
+        of = kind.collections.get(name)
+        if of is None:
+            known = ", ".join(kind.collections) or "none"
+            raise ValueError(f"{kind.cls.__name__} has no collection {name}; it has: {known}")
+        request: dict[str, Any] = {"name": of.name, "limit": ENTRIES_READ_MAX}
+        found: list[tuple[Any, Any]] = []
+        while True:
+            answer = self._tell("call", address, '"$entries"', write(request), *_terms(5, None))
+            page = self._answer(*answer)
+            for entry in page["entries"]:
+                key = request["after"] = entry["seq" if of.is_log else "key"]
+                found.append((key, of.decode(key, entry["value"], entry["version"])))
+            if len(page["entries"]) < ENTRIES_READ_MAX and not page.get("truncated"):
+                return found
 
     def exists(self, entity: Entity) -> bool:
         """Return whether an entity has a state."""

@@ -1,0 +1,1 @@
+"""Tables and logs: collections whose entries are stored outside of the state."""

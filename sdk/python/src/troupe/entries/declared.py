@@ -1,0 +1,83 @@
+"""A collection as its class declares it, with the checks and the encoding of keys and values."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+from ..errors import InvalidArgument, ResourceExhausted
+from ..limits import ENTRY_KEY_BYTES_MAX, check_size
+from ..values.jsontext import code, is_whole, read, write
+from ..values.records import Hint, Misfit, Schema
+from ..values.saved import check_same, write_checked
+
+
+@dataclass(eq=False)
+class Declared:
+    """One table or log of a kind."""
+
+    field: str
+    name: str  # in the store; differs from `field` after a rename
+    title: str  # "Chat.messages"
+    is_log: bool
+    hint: Hint
+    version: int  # of the class
+    upgrade: Callable[[str, Any, int], Any] | None = None
+
+    def describe(self) -> Schema:
+        """Return the collection for ``hello``."""
+        form = "log" if self.is_log else "table"
+        return {"name": self.name, "type": form, "value": self.hint.schema}
+
+    def key(self, key: Any, bound: str = "") -> Any:
+        """Return a key, or the named bound of a range, as a plain str or int. Raises Refused."""
+        what = f"{self.title}: {bound or 'the key'}"
+        if self.is_log:
+            if not isinstance(key, int) or isinstance(key, bool):
+                raise InvalidArgument(f"{what} must be a sequence number, not {code(key)}")
+            return int(key)
+        if not isinstance(key, str):
+            raise InvalidArgument(f"{what} must be a string, not {code(key)}")
+        if not is_whole(key):
+            raise InvalidArgument(f"{what} has an unpaired surrogate")
+        error = InvalidArgument if bound else ResourceExhausted
+        check_size(key, ENTRY_KEY_BYTES_MAX, what, error=error)
+        return str.__str__(key)  # of a member of an Enum, this is its value
+
+    def encode(self, key: Any, value: Any, strict: bool) -> str:
+        """Return a value as JSON. Raises TypeError if it would not read back the same."""
+        title = f"{self.title}[{code(key)}]"
+        text = write_checked(title, self.hint, value)
+        if strict:
+            check_same(title, value, self.decode(key, read(text), self.version))
+        return text
+
+    def upgraded(self, stored: Any, version: int) -> Any:
+        """Return a JSON value in the format of the class's version."""
+        if version >= self.version or self.upgrade is None:
+            return stored
+        return read(write(self.upgrade(self.field, stored, version)))
+
+    def decode(self, key: Any, stored: Any, version: int) -> Any:
+        """Return a JSON value as the declared type. Raises TypeError."""
+        try:
+            return self.hint.read(self.upgraded(stored, version))
+        except Misfit as misfit:
+            raise TypeError(
+                f"the saved entry {self.title}[{code(key)}] does not match its type: {misfit}; "
+                "increase the class's `version` and convert it in `upgrade_entry`"
+            ) from None
+
+
+def is_entry_upgrader(member: Any) -> bool:
+    """Tell whether a member of a class's body can serve as ``upgrade_entry``."""
+    if member.__class__ not in (classmethod, staticmethod):
+        return False
+    function = member.__get__(None, object)
+    try:
+        inspect.signature(function).bind("name", "value", "version")
+    except TypeError:
+        return False
+    return not inspect.iscoroutinefunction(function)

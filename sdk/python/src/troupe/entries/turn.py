@@ -1,0 +1,138 @@
+"""The turn of an entity with collections. Other kinds use the plain Turn, and pay nothing for it."""
+
+from __future__ import annotations
+
+from asyncio import Future
+from collections.abc import Callable, Container, Coroutine, Generator
+from contextlib import contextmanager
+from inspect import CORO_CREATED, getcoroutinestate
+from typing import Any, TypeAlias
+
+from ..errors import Refused
+from ..kinds import Kind
+from ..turn import PREPARES, Ask, Turn
+from ..values.records import Misfit
+from .journal import Journal
+from .migration import move_entries
+
+# Sends a `read` request for an invocation, and returns the future for the reply.
+ReadEntries: TypeAlias = "Callable[[int, list[Any]], Future[Any]]"
+
+
+class EntriesTurn(Turn):
+    """Keeps each call's writes if the call succeeds, and ends its reads with it."""
+
+    __slots__ = ("_fetches", "_in_view", "_read", "_reads", "journal")
+
+    def __init__(self, kind: Kind, errand: list[Any], ask: Ask, read: ReadEntries | None) -> None:
+        """Begin an invocation. Without ``read``, the collections begin empty."""
+        super().__init__(kind, errand, ask)
+        self.journal = Journal(errand[7] if read and len(errand) > 7 else None)
+        self._read = read
+        self._reads: list[tuple[str, Coroutine[Any, Any, Any]]] = []  # of the current call
+        self._fetches: set[Future[Any]] = set()
+        self._in_view = False
+
+    # ---- for tables and logs ----
+
+    def check_write(self, title: str) -> None:
+        """Raise TypeError unless the running code may write entries."""
+        if self._in_view or self.call[0] in PREPARES:
+            hook = "view" if self._in_view else self.method.name
+            raise TypeError(f"`{hook}` cannot change {title}; use a method or a reminder")
+        if self.method.reads:
+            raise TypeError(f"{self.method.title} is @read and cannot change {title}")
+        if self._read is None:
+            self.journal.keep()  # a standalone instance has no call whose writes are limited
+
+    def track(self, title: str, read: Coroutine[Any, Any, Any]) -> None:
+        """Note a read that the call has to await. Raises TypeError if it cannot."""
+        if self._read is None:
+            return
+        if self._in_view or not self.method.waits:
+            read.close()
+            if self._in_view or self.call[0] in PREPARES:
+                hook = "view" if self._in_view else self.method.name
+                raise TypeError(f"`{hook}` cannot call {title}; keep what it needs in a field")
+            raise TypeError(f"{title} needs `await`: define {self.method.title} with `async def`")
+        self._reads.append((title, read))
+
+    async def fetch(self, request: list[Any]) -> Any:
+        """Return the node's reply to a read."""
+        assert self._read is not None
+        future = self._read(self.errand, request)
+        self._fetches.add(future)
+        try:
+            return await future
+        finally:
+            self._fetches.discard(future)
+
+    # ---- the end of a call ----
+
+    def end(self, reply: Any) -> str:
+        """Return the result of a call that has succeeded."""
+        # Without this check, `if self.seen.has(id): return` would silently drop every request.
+        missed = [pair for pair in self._reads if getcoroutinestate(pair[1]) == CORO_CREATED]
+        for _, read in missed:
+            read.close()
+        if missed:
+            raise TypeError(f"{missed[0][0]} is async: `await` is missing before its call")
+        result = super().end(reply)
+        self._finish(succeeded=True)
+        if self.ends:
+            self.journal = Journal(None)
+        return result
+
+    def end_batched(self, reply: Any) -> str | None:
+        """Return a result without the state, or None."""
+        result = super().end_batched(reply)
+        if result is not None:
+            self._finish(succeeded=True)
+        return result
+
+    def refused(self, why: Refused, features: Container[str] = ()) -> str:
+        """Return the result of a refused call."""
+        self._finish(succeeded=False)
+        return super().refused(why, features)
+
+    def failed(self, why: BaseException) -> str:
+        """Return the result of a failed call."""
+        self._finish(succeeded=False)
+        return super().failed(why)
+
+    def _finish(self, *, succeeded: bool) -> None:
+        if succeeded:
+            self.journal.keep()
+        else:
+            self.journal.undo()
+        self._reads.clear()
+        for future in self._fetches:  # the node does not answer after the invocation
+            if not future.done():
+                future.set_result(None)  # the reader then finds that its call has ended
+
+    # ---- hooks ----
+
+    @contextmanager
+    def isolated(self, hook: str) -> Generator[None]:
+        """Run one of a call's several hooks, and undo its writes together with its effects."""
+        savepoint, effects = self.journal.savepoint(), len(self.effects)
+        with super().isolated(hook):
+            yield
+        if len(self.effects) == effects:
+            self.journal.undo(savepoint)
+
+    def _view(self) -> str:
+        self._in_view = True
+        try:
+            return super()._view()
+        finally:
+            self._in_view = False
+
+    def _upgraded(self, state: Any, effects: str = "") -> str:
+        try:
+            rest, puts = move_entries(self.kind.fields, state, self.journal)
+        except Misfit as why:
+            raise ValueError(f"cannot upgrade {self.kind.cls.__name__}: {why}") from None
+        result = super()._upgraded(rest, ",".join(puts))
+        self._finish(succeeded=True)
+        return result
