@@ -1,31 +1,44 @@
-"""Chat rooms. Who watches the topic chat:lobby gets its last lines, and then each new one."""
+"""Chat rooms. Read a room's lines with `page`, and watch the topic chat:lobby for new ones."""
 
 from dataclasses import dataclass
+from typing import Any
 
-from troupe import Entity, InvalidArgument, durable
+from troupe import Entity, InvalidArgument, Log, durable, read
 
 
 @dataclass
 class Line:
-    number: int
     name: str
     text: str
 
 
-class Chat(Entity, events=Line):
-    last: int = 0
-    lines: list[Line]
+@dataclass
+class Said:
+    """An event in the format that `follow` expects in a web page."""
+
+    seq: int
+    value: Line
+
+
+class Chat(Entity, events=Said, version=1):
+    lines: Log[Line]
 
     @durable
     def say(self, name: str, text: str) -> int:
         """Say a line in the room. Returns its number."""
         if not 1 <= len(text) <= 1000:
             raise InvalidArgument("a line has 1 to 1,000 characters")
-        self.last += 1
-        line = Line(self.last, name, text)
-        self.lines = [*self.lines, line][-100:]
-        self.publish(line)
-        return line.number
+        line = Line(name, text)
+        seq = self.lines.push(line)
+        self.publish(Said(seq, line))
+        return seq
 
-    def view(self) -> list[Line]:
-        return self.lines
+    @read
+    async def page(self, before: int | None = None) -> list[tuple[int, Line]]:
+        """Return the last 20 lines, or the 20 before a number."""
+        return await self.lines.last(20, before=before)
+
+    @classmethod
+    def upgrade(cls, state: dict[str, Any], version: int) -> dict[str, Any]:
+        """Move the list of version 0 into the log, which numbers its lines from 1."""
+        return {"lines": [Line(old["name"], old["text"]) for old in state["lines"]]}

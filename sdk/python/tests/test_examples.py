@@ -9,7 +9,8 @@ import unittest
 from contextlib import closing
 from pathlib import Path
 
-from node import SOURCE, Node, Refused
+from children import wait
+from node import PATIENCE, SOURCE, Node, Refused
 
 EXAMPLES = Path(__file__).parent.parent / "examples"
 ENVIRONMENT = {**os.environ, "PYTHONPATH": str(SOURCE)}
@@ -43,13 +44,21 @@ class Examples(unittest.TestCase):
             self.assertEqual(["seat 7 was not paid"], node.call("guest/ann", "news"))
 
     def test_chat(self) -> None:
-        with closing(Node(EXAMPLES / "chat.py")) as node:
+        with closing(Node(EXAMPLES / "chat.py", welcome=False)) as node:
+            node.accept(welcome=False)
+            node.send({"welcome": {"features": ["entries"]}})
             self.assertEqual(1, node.call("chat/lobby", "say", name="ann", text="hello"))
-            line = {"number": 1, "name": "ann", "text": "hello"}
-            self.assertEqual([["publish", None, line], ["view", [line]]], node.effects)
+            line = {"name": "ann", "text": "hello"}
+            event = {"seq": 1, "value": line}
+            self.assertEqual([["put", "lines", 1, line], ["publish", None, event]], node.effects)
             with self.assertRaisesRegex(Refused, "INVALID_ARGUMENT.*1 to 1,000"):
                 node.call("chat/lobby", "say", name="ann", text="")
-            self.assertEqual({"last": 1, "lines": [line]}, node.states["chat/lobby"])
+            self.assertEqual({}, node.states["chat/lobby"])
+
+    def test_the_chat_needs_a_node_with_collections(self) -> None:
+        with closing(Node(EXAMPLES / "chat.py")) as node:
+            self.assertEqual(1, node.process.wait(PATIENCE))
+            wait("the message", lambda: '"entries"; upgrade the node to Troupe 0.4' in node.printed)
 
     def test_billing(self) -> None:
         command = [sys.executable, "-m", "unittest"]

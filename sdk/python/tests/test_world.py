@@ -13,7 +13,7 @@ from typing import Any
 
 sys.path.insert(0, str(Path(__file__).parent.parent / "examples"))
 
-from chat import Chat, Line
+from chat import Chat, Line, Said
 from limiter import Limiter
 from seats import Guest, Venue
 
@@ -206,11 +206,23 @@ class Examples(unittest.TestCase):
         with World(Chat) as world:
             lobby = world(Chat, "lobby")
             self.assertEqual(1, lobby.say("ann", "hello"))
-            line = Line(1, "ann", "hello")
-            self.assertEqual([Published("chat/lobby", "chat:lobby", line)], world.published)
-            self.assertEqual([line], world.view(lobby))
+            line = Line("ann", "hello")
+            self.assertEqual(
+                [Published("chat/lobby", "chat:lobby", Said(1, line))], world.published
+            )
+            self.assertEqual([(1, line)], lobby.page())
             with self.assertRaises(InvalidArgument):
                 lobby.say("ann", "")
+
+    def test_a_view_has_its_type(self) -> None:
+        class Topic(Chat):
+            def view(self) -> Line:
+                return Line("next", str(self.lines.next))
+
+        with World(Topic) as world:
+            topic = world(Topic, "a")
+            topic.say("ann", "hello")
+            self.assertEqual(Line("next", "2"), world.view(topic))
 
 
 class Looking(unittest.TestCase):

@@ -1,4 +1,4 @@
-"""A FastAPI server for orders, with a webhook for a payment provider."""
+"""A FastAPI server for orders and wallets, with a webhook for a payment provider."""
 
 import logging
 from collections.abc import AsyncGenerator
@@ -10,6 +10,7 @@ from fastapi.responses import JSONResponse
 from orders import Order, Summary
 from pydantic import BaseModel, Field, ValidationError
 from troupe import AsyncClient, Refused, Unanswered, http_status
+from wallets import Wallet
 from webhooks import is_authentic, load_key
 
 WEBHOOK_BYTES_MAX = 65536
@@ -54,6 +55,11 @@ async def show(id: str, troupe: Troupe) -> Summary:
     return await troupe(Order, id).show()
 
 
+@app.get("/wallets/{id}")
+async def balance(id: str, troupe: Troupe) -> int:
+    return await troupe(Wallet, id).balance()
+
+
 class Event(BaseModel):
     type: str
     data: object = None
@@ -63,6 +69,12 @@ class Payment(BaseModel):
     id: str = Field(min_length=1)
     order: str
     cents: int
+
+
+class TopUp(BaseModel):
+    id: str = Field(min_length=1, max_length=128)
+    wallet: str
+    cents: int = Field(gt=0)
 
 
 async def signed_body(request: Request) -> bytes:
@@ -82,9 +94,11 @@ async def paid(body: Annotated[bytes, Depends(signed_body)], troupe: Troupe) -> 
     """Reply after the commit, so that the provider retries until the payment is saved."""
     try:
         event = Event.model_validate_json(body)
-        if event.type != "payment.succeeded":
-            return
-        payment = Payment.model_validate(event.data)
+        if event.type == "payment.succeeded":
+            payment = Payment.model_validate(event.data)
+            await troupe(Order, payment.order).pay(payment.id, payment.cents)
+        elif event.type == "top_up.succeeded":
+            top_up = TopUp.model_validate(event.data)
+            await troupe(Wallet, top_up.wallet).top_up(top_up.id, top_up.cents)
     except ValidationError as error:
         raise HTTPException(422, str(error)) from None
-    await troupe(Order, payment.order).pay(payment.id, payment.cents)

@@ -60,7 +60,7 @@ class Shop(unittest.TestCase):
     def setUp(self) -> None:
         stack = contextlib.ExitStack()
         self.addCleanup(stack.close)
-        worker = f"{sys.executable} -m troupe {EXAMPLE}/orders.py"
+        worker = f"{sys.executable} -m troupe {EXAMPLE}/orders.py {EXAMPLE}/wallets.py"
         self.cluster = stack.enter_context(Cluster(1, "--worker", worker))
         self.port = free_port()
         self.env = {
@@ -128,6 +128,12 @@ class Shop(unittest.TestCase):
         ):
             self.expect(status, "POST", HOOK, body, **signed(body))
         self.assertTrue(json.loads(self.expect(200, "GET", "/orders/1"))["paid"])
+
+        for id in ("t1", "t2", "t1"):
+            data = {"id": id, "wallet": "ann", "cents": 500}
+            body = json.dumps({"type": "top_up.succeeded", "data": data})
+            self.expect(204, "POST", HOOK, body, **signed(body))
+        self.assertEqual("1000", self.expect(200, "GET", "/wallets/ann"))
 
         url = f"http://127.0.0.1:{self.port}{HOOK}"
         send = [sys.executable, "webhooks.py", url, '{"type": "ping"}']
