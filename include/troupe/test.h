@@ -138,6 +138,10 @@ TROUPE_API const void *world_state(struct world *w, const char *entity);
 TROUPE_API const char *world_state_json(struct world *w, const char *entity);
 /* Like world_state, but returns the serialized bytes. */
 TROUPE_API struct troupe_bytes world_state_bytes(struct world *w, const char *entity);
+/* Returns all entries of a table or log as one JSON object, in order of key or sequence number.
+ * Values without a declared type are base64. Loads the entity if necessary. */
+TROUPE_API const char *world_entries_json(struct world *w, const char *entity,
+                                          const char *collection);
 /* Returns whether the entity is in memory. */
 TROUPE_API bool world_is_running(struct world *w, const char *entity);
 /* Returns the state's heap bytes as estimated by the kind's `memory`, or 0 if not loaded. */

@@ -175,15 +175,24 @@ void calls__close(struct world *w)
 
 /* ---- requests ---- */
 
-static const struct troupe_method *find_method(struct world *w, const char *entity,
-                                               const char *name)
+const struct troupe_method *calls__method(const struct troupe_kind *kind, const char *name)
 {
-    const struct troupe_kind *kind = look__kind(w, look__find(w, entity).kind);
+    static const struct troupe_method entries = {.name = "$entries"};
     for (size_t i = 0; i < kind->methods_n; i++) {
         if (strcmp(kind->methods[i].name, name) == 0)
             return &kind->methods[i];
     }
-    world__misuse("%s: kind %s has no method \"%s\"", entity, kind->name, name);
+    return strcmp(name, entries.name) == 0 ? &entries : NULL;
+}
+
+static const struct troupe_method *find_method(struct world *w, const char *entity,
+                                               const char *name)
+{
+    const struct troupe_kind *kind = look__kind(w, look__find(w, entity).kind);
+    const struct troupe_method *method = calls__method(kind, name);
+    if (method == NULL)
+        world__misuse("%s: kind %s has no method \"%s\"", entity, kind->name, name);
+    return method;
 }
 
 /* Valid until the next. */

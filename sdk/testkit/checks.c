@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/entities/entities_impl.h"
+#include "node/entities/persist/entries.h"
 #include "node/runtime/runtime_impl.h"
 #include "proto/json/json.h"
 #include "sdk/testkit/world_impl.h"
@@ -95,6 +95,32 @@ void check__close_mirror(struct mirror *mirror)
     free(mirror);
 }
 
+/* Returns a section with the bounds of the collections, which `start` can see, and no changes.
+ * collections_section cannot be used while the callback's writes are staged. */
+static struct troupe_bytes bounds_section(const struct collections *cs, struct arena *arena)
+{
+    enum { EACH_BYTES = SECTION_COLLECTION_BYTES + COLLECTION_NAME_BYTES_MAX };
+    if (cs == NULL)
+        return troupe_bytes(NULL, 0);
+    uint8_t *begin = arena_alloc(arena, SECTION_HEAD_BYTES + 2 * COLLECTIONS_MAX * EACH_BYTES);
+    if (begin == NULL)
+        world__misuse("out of memory");
+    uint8_t *end = section_put_head(begin, true);
+    for (const struct list *l = cs->all.next; l != &cs->all; l = l->next) {
+        const struct collection *c = collection_at(l);
+        const struct section_collection bounds = {.name = troupe_bytes_of(c->name),
+                                                  .hidden = c->hidden,
+                                                  .number = c->number,
+                                                  .floor = c->head,
+                                                  .base = c->head,
+                                                  .head = c->head,
+                                                  .low = c->low,
+                                                  .next = c->next};
+        end = section_put_collection(end, &bounds);
+    }
+    return troupe_bytes(begin, (size_t)(end - begin));
+}
+
 /* Starts an entity from that state, and saves it. False: it does not start. */
 static bool reflect(struct troupe_ctx *ctx, struct world *w, struct arena *arena,
                     struct troupe_bytes state, struct troupe_bytes *again)
@@ -104,14 +130,14 @@ static bool reflect(struct troupe_ctx *ctx, struct world *w, struct arena *arena
     struct entities *es = &mirror->entities;
     const struct entity *e = ctx->e;
     uint32_t pid = name_partition(e->hash, es->self->partition_bits);
-    struct troupe_bytes sealed =
-        state_version__seal(arena, ctx->kind->write_version, troupe_bytes(NULL, 0));
+    const struct envelope parts = {.version = ctx->kind->write_version,
+                                   .section = bounds_section(entity__collections(e), arena)};
     Troupe__Peer__Entity image = TROUPE__PEER__ENTITY__INIT;
     image.kind = pack_binary(ctx->kind->name);
     image.id = pack_binary(troupe_bytes(e->id, e->id_len));
     image.version = image.saved = 1;
     image.state = pack_binary(state);
-    image.dedup = pack_binary(sealed);
+    image.dedup = pack_binary(envelope_write(&parts, arena));
     mirror->fx.now = ctx->es->fx->now;
     es->kinds->all[e->kind].write_version = ctx->kind->write_version;
     w->p->refusal[0] = '\0';
@@ -165,7 +191,7 @@ void check__changes(struct troupe_ctx *ctx, struct world *w, const char *what, i
     arena_init(&arena, 0, 0);
     if (check__take(ctx, &arena, &after)) {
         record__of(w, entity__name(ctx->es, ctx->e))->state_bytes = after.len;
-        if (did != TROUPE_UNCHANGED)
+        if (did != TROUPE_UNCHANGED || (ctx->wrote && ctx->status == TROUPE_OK))
             check_whole(ctx, w, what, &arena, after);
         else if (!troupe_bytes_equal(*before, after))
             world__mistake(w,

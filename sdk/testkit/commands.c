@@ -230,10 +230,7 @@ static struct call read_call(struct run *r)
         return c;
     (void)name_parse(troupe_bytes_of(c.entity), &kind, &id, &why);
     const struct troupe_kind *k = look__kind(r->w, kind);
-    size_t i = 0;
-    while (i < k->methods_n && strcmp(k->methods[i].name, c.method) != 0)
-        i++;
-    if (i == k->methods_n)
+    if (calls__method(k, c.method) == NULL)
         fail(r, "kind %s has no method \"%s\"", k->name, c.method);
     return c;
 }

@@ -7,7 +7,7 @@
  *
  * ["call", entity, method, request, timeout_ms, user, proof, claims, through, on_behalf]
  *     If on_behalf is true, the call comes from an entity, and may reach internal methods. The
- *     user may still be null. "begin" has the same arguments.
+ *     user may still be null. "begin" has the same arguments. The method may be "$entries".
  * ["tasks", entity]
  *     Returns [{name, label, key, phase, attempt, input, output, status, error, on_behalf_of}], as
  *     in struct world_task. `input` and `output` are JSON values, and `status` is a name.

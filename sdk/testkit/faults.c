@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/section.h"
 #include "node/entities/entities_impl.h"
 #include "node/entities/tasks/tasks.h"
 #include "node/runtime/runtime_impl.h"
@@ -247,12 +248,16 @@ void world_put_state(struct world *w, const char *entity, uint32_t state_version
     struct store_key key = {.pid = pid, .kind = at.kind, .id = at.id};
     struct store_request load = {.op = STORE_LOAD, .u.load = {.keys = &key, .keys_n = 1}};
     ask_store(w, &load);
+    struct envelope old = {0}; /* its section keeps the entity's collections */
+    if (load.u.load.found[0])
+        (void)envelope_read(load.u.load.rows[0].dedup, &old);
+    const struct envelope parts = {.version = state_version, .section = old.section};
     struct store_row row = {
         .key = key,
         .epoch = at.rt->ownership.entries[pid].epoch,
         .version = load.u.load.found[0] ? load.u.load.rows[0].version + 1 : 1,
         .state = state,
-        .dedup = state_version__seal(&w->p->shown, state_version, troupe_bytes(NULL, 0)),
+        .dedup = envelope_write(&parts, &w->p->shown),
     };
     struct store_request save = {.op = STORE_SAVE,
                                  .u.save = {.name = at.rt->self.config.name,

@@ -90,7 +90,14 @@ static const Troupe__Peer__Entity *image_of(struct world *w, const struct place 
 bool look__ask(struct world *w, const struct place *at, const char *method,
                struct troupe_bytes *reply)
 {
-    struct rpc_call call = {.kind = at->kind, .id = at->id, .method = troupe_bytes_of(method)};
+    return look__call(w, at, method, troupe_bytes(NULL, 0), reply);
+}
+
+bool look__call(struct world *w, const struct place *at, const char *method,
+                struct troupe_bytes payload, struct troupe_bytes *reply)
+{
+    struct rpc_call call = {
+        .kind = at->kind, .id = at->id, .method = troupe_bytes_of(method), .payload = payload};
     if (!world__enter(w))
         world__misuse("%s", w->p->text);
     struct testcluster_peer *peer = testcluster_begin(&w->p->t, w->p->node, &call, 1, 5000);

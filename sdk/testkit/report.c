@@ -36,12 +36,15 @@ void *world__allocate(size_t size)
 
 char *world__print(struct arena *arena, const char *format, ...)
 {
-    char text[2 * WORLD_TEXT_BYTES];
+    char *text;
     va_list args;
     va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
+    int len = vasprintf(&text, format, args);
     va_end(args);
+    if (len < 0)
+        world__misuse("out of memory");
     char *copy = arena_printf(arena, "%s", text);
+    free(text);
     if (copy == NULL)
         world__misuse("out of memory");
     return copy;

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "node/entities/deferred/deferred.h"
+#include "node/entities/persist/entries.h"
 #include "node/entities/plans/planning.h"
 #include "sdk/testkit/world_impl.h"
 
@@ -50,6 +51,19 @@ static void put_outputs(FILE *out, const struct troupe_ctx *ctx)
     }
 }
 
+static void put_collections(FILE *out, const struct collections *cs)
+{
+    for (const struct list *l = cs->all.next; l != &cs->all; l = l->next) {
+        const struct collection *c = collection_at(l);
+        put_bytes(out, troupe_bytes_of(c->name));
+        put_number(out, c->low);
+        for (const struct list *at = c->changes.next; at != &c->changes; at = at->next) {
+            put_bytes(out, entry_change_key(collections__change_at(at)));
+            put_bytes(out, entry_change_value(collections__change_at(at)));
+        }
+    }
+}
+
 static void put_entity(FILE *out, struct troupe_ctx *ctx, bool has_state)
 {
     const struct entity_extra *x = ctx->e->extra;
@@ -60,6 +74,9 @@ static void put_entity(FILE *out, struct troupe_ctx *ctx, bool has_state)
         put_bytes(out, state);
     if (entity__plans(ctx->e) != NULL)
         put_bytes(out, plans_write(entity__plans(ctx->e), &arena));
+    if (entity__collections(ctx->e) != NULL)
+        put_collections(out, entity__collections(ctx->e));
+    put_number(out, ctx->es->entries == NULL ? 0 : ctx->es->entries->figures.reads);
     put_number(out, x == NULL ? 0 : x->subscriptions_n);
     for (uint32_t i = 0; x != NULL && i < x->timers_n; i++) {
         put_number(out, x->timers[i].tag);

@@ -229,6 +229,9 @@ struct place look__find(struct world *w, const char *entity);
 /* Calls $get or $view. False: NOT_FOUND. */
 bool look__ask(struct world *w, const struct place *at, const char *method,
                struct troupe_bytes *reply);
+/* Calls like look__ask, with a payload. */
+bool look__call(struct world *w, const struct place *at, const char *method,
+                struct troupe_bytes payload, struct troupe_bytes *reply);
 
 /* The payload as a message of that type; NULL: it is none. */
 const void *look__message(struct arena *arena, const ProtobufCMessageDescriptor *type,
@@ -294,6 +297,8 @@ void messages__close(struct world *w);
 
 /* ---- calls.c ---- */
 
+/* Returns the method of this name that a test may call, or NULL. */
+const struct troupe_method *calls__method(const struct troupe_kind *kind, const char *name);
 /* The next thing that happens, late messages among them, if it is due until then. */
 bool world__once(struct world *w, uint64_t until_ns);
 /* As world_begin, with the payload. */
