@@ -5,11 +5,13 @@
 
 #include "inventory.pb-c.h"
 #include "node/entities/copies/copies_impl.h"
+#include "node/entities/persist/entries.h"
 
 enum {
     PURGES_MAX = 8, /* under way */
     LOOK_AGAIN_MS = 20,
-    DOUBT_MS = 15000, /* three times what the store gives a statement */
+    REAP_AGAIN_MS = 50, /* after an error, or while another node deletes the entries */
+    DOUBT_MS = 15000,   /* three times what the store gives a statement */
 };
 
 struct purge {
@@ -17,6 +19,8 @@ struct purge {
     struct message *m;       /* NULL: nobody waits for the answer any more */
     struct entity *e;        /* it stands for what is being removed */
     uint64_t doubt_until_ns; /* the store may still do it until then; 0: it has said what it did */
+    uint64_t wake_ns;        /* when purge__tick has work; 0: never */
+    struct store_purge gone; /* the result, since REAP reuses the slot */
     uint64_t hash;
     uint8_t kind, id_len;
     uint8_t id[NAME_ID_BYTES_MAX];
@@ -37,7 +41,7 @@ static const struct waiter waiter = {.let_go = forget, .what = KEPT_FOR_STORE};
 
 static void answer(struct entities *es, const struct purge *p, struct message *m)
 {
-    const struct store_purge *gone = &p->slot.request.u.purge;
+    const struct store_purge *gone = &p->gone;
     Troupe__Rpc__Purge out = TROUPE__RPC__PURGE__INIT;
     if (gone->found) {
         out.saved = true;
@@ -50,6 +54,7 @@ static void answer(struct entities *es, const struct purge *p, struct message *m
     out.reminders = gone->wake.reminders_n;
     out.messages = gone->wake.sends_n;
     out.parked = gone->wake.parked_n;
+    out.collections = gone->collections_n;
     out.blamed = gone->blamed;
     out.in_memory = p->in_memory;
     request_finish_packed(es->calls, m, pack_message(m->request->arena, &out.base));
@@ -58,7 +63,7 @@ static void answer(struct entities *es, const struct purge *p, struct message *m
 static void tell(struct entities *es, const struct purge *p, struct message *m)
 {
     const struct store_request *request = &p->slot.request;
-    m->waiter = NULL;
+    forget(m);
     if (request->error == TROUPE_EOUTCOME)
         message_refuse(es->calls, m, TROUPE_UNKNOWN,
                        "the outcome of the purge is unknown (%s); the store may still apply it. "
@@ -72,6 +77,66 @@ static void tell(struct entities *es, const struct purge *p, struct message *m)
                        "nothing was removed: the entity moved to another node. Purge it again");
     else
         answer(es, p, m);
+}
+
+/* ---- entries ---- */
+
+/* Returns when to tell the caller that entries are left. A plain timeout would not say that the
+ * entity is gone. */
+static uint64_t give_up_ns(const struct message *m)
+{
+    return m->request->deadline_ns - m->request->rpc->timeout_ms * NS_PER_MS / 10;
+}
+
+/* Deletes more of the partition's dropped entries, or leaves them to node/ops/reap.c. They include
+ * those that the entity dropped before the purge, which no longer have its name. */
+static void reap(struct entities *es, struct purge *p)
+{
+    struct message *m = p->m;
+    p->wake_ns = 0;
+    if (m == NULL)
+        return;
+    if (es->fx->now.mono_ns >= give_up_ns(m) || es->self->phase >= RUNTIME_STOPPING) {
+        forget(m);
+        message_refuse(
+            es->calls, m, TROUPE_UNKNOWN,
+            "the entity is purged, but some of its entries may still be in the database. "
+            "The nodes keep deleting them; purge it again to wait for that");
+        return;
+    }
+    p->wake_ns = give_up_ns(m);
+    if (p->slot.out)
+        return;
+    arena_reset(&p->slot.arena);
+    p->slot.request.u.reap =
+        (struct store_reap){.limit = STORE_REAP_MAX, .for_purge = true, .pid = p->gone.key.pid};
+    slot_submit(es->fx, &p->slot, STORE_REAP);
+}
+
+static void reaped(struct entities *es, struct purge *p)
+{
+    const struct store_request *request = &p->slot.request;
+    struct message *m = p->m;
+    size_t removed_n = request->error == 0 ? request->u.reap.removed_n : 0;
+    if (removed_n > 0 && entries__node(es) != NULL)
+        es->entries->figures.reaped += removed_n;
+    p->wake_ns = 0;
+    if (m == NULL)
+        return;
+    if (request->error == 0 && !request->u.reap.more) {
+        forget(m);
+        answer(es, p, m);
+    } else if (removed_n > 0) {
+        reap(es, p);
+    } else {
+        p->wake_ns = es->fx->now.mono_ns + REAP_AGAIN_MS * NS_PER_MS;
+    }
+}
+
+static bool may_leave_entries(const struct entities *es, const struct purge *p)
+{
+    return p->slot.request.error == 0 && !p->gone.fenced &&
+           (p->gone.collections_n > 0 || kinds_have_feature(es->kinds, FEATURE_ENTRIES));
 }
 
 /* ---- the entity ---- */
@@ -95,7 +160,8 @@ static bool may_remove(const struct entities *es, const struct purge *p, uint64_
                        uint8_t kind, struct troupe_bytes id)
 {
     const struct store_purge *request = &p->slot.request.u.purge;
-    return (p->slot.out || p->doubt_until_ns != 0) && p->hash == hash && p->kind == kind &&
+    return (p->slot.out || p->doubt_until_ns != 0) && p->slot.request.op == STORE_PURGE &&
+           p->hash == hash && p->kind == kind &&
            troupe_bytes_equal(troupe_bytes(p->id, p->id_len), id) &&
            request->epoch == es->ownership->entries[request->key.pid].epoch;
 }
@@ -114,7 +180,7 @@ static void release(struct entities *es, struct purge *p)
 {
     const struct table *t = &es->partitions[p->slot.request.u.purge.key.pid];
     struct entity *e = table_find(t, p->hash, p->kind, troupe_bytes(p->id, p->id_len));
-    p->doubt_until_ns = 0;
+    p->doubt_until_ns = p->wake_ns = 0;
     if (e != NULL && e->phase == ENTITY_LOADING && e->io == IO_NONE)
         entity__load(es, e);
 }
@@ -123,8 +189,12 @@ void purge__tick(struct entities *es)
 {
     for (int i = 0; i < PURGES_MAX; i++) {
         struct purge *p = &es->purges[i];
-        if (p->doubt_until_ns != 0 && es->fx->now.mono_ns >= p->doubt_until_ns)
+        if (p->wake_ns == 0 || es->fx->now.mono_ns < p->wake_ns)
+            continue;
+        if (p->doubt_until_ns != 0)
             release(es, p);
+        else
+            reap(es, p);
     }
 }
 
@@ -132,7 +202,7 @@ uint64_t purge__next_ns(const struct entities *es)
 {
     uint64_t next = UINT64_MAX;
     for (int i = 0; i < PURGES_MAX; i++) {
-        uint64_t until = es->purges[i].doubt_until_ns;
+        uint64_t until = es->purges[i].wake_ns;
         next = until != 0 && until < next ? until : next;
     }
     return next;
@@ -151,23 +221,32 @@ uint32_t entities_purge_left_ms(const struct entities *es, const struct message 
 
 /* ---- the store has answered ---- */
 
-static void done(void *owner, struct store_slot *slot)
+static void purged(struct entities *es, struct purge *p)
 {
-    struct entities *es = owner;
-    struct purge *p = LIST_ENTRY(slot, struct purge, slot);
-    struct message *m = p->m;
-    p->m = NULL;
+    struct store_slot *slot = &p->slot;
+    p->gone = slot->request.u.purge;
     let_go(es, p->e);
     p->e = NULL;
     if (slot->request.error == TROUPE_EOUTCOME) {
         es->doubt_ns = es->fx->now.mono_ns;
-        p->doubt_until_ns = es->doubt_ns + DOUBT_MS * NS_PER_MS;
+        p->doubt_until_ns = p->wake_ns = es->doubt_ns + DOUBT_MS * NS_PER_MS;
     } else {
         release(es, p);
     }
-    if (m != NULL)
-        tell(es, p, m);
     arena_reset(&slot->arena);
+    if (may_leave_entries(es, p))
+        reap(es, p);
+    else if (p->m != NULL)
+        tell(es, p, p->m);
+}
+
+static void done(void *owner, struct store_slot *slot)
+{
+    struct purge *p = LIST_ENTRY(slot, struct purge, slot);
+    if (slot->request.op == STORE_REAP)
+        reaped(owner, p);
+    else
+        purged(owner, p);
 }
 
 /* Drops what the entity has in memory, and keeps it from being loaded. */
@@ -191,7 +270,7 @@ static void clear(struct entities *es, struct entity *e)
 static struct purge *free_purge(struct entities *es)
 {
     for (int i = 0; i < PURGES_MAX; i++) {
-        if (!es->purges[i].slot.out && es->purges[i].doubt_until_ns == 0)
+        if (!es->purges[i].slot.out && es->purges[i].wake_ns == 0)
             return &es->purges[i];
     }
     return NULL;
@@ -285,7 +364,7 @@ void purge__close(struct entities *es)
 bool purge__is_out(const struct entities *es)
 {
     for (int i = 0; i < PURGES_MAX; i++) {
-        if (es->purges[i].slot.out)
+        if (es->purges[i].slot.out || es->purges[i].m != NULL)
             return true;
     }
     return false;

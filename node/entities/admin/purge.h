@@ -12,6 +12,9 @@
  * No late purge may delete the entity's successor. After a purge of unknown outcome, the entity is
  * not loaded under the same epoch for DOUBT_MS. Its calls wait, or are refused at their deadlines.
  *
+ * The store only hides the entries of collections. The caller gets its reply when REAP has deleted
+ * them, but other calls do not wait for that.
+ *
  * A message from another entity would recreate the purged entity. So the store keeps a *purge mark*
  * (struct store_mark), which loads return. While a marked entity is absent, such messages are
  * refused. Calls from clients are accepted. */

@@ -14,7 +14,8 @@ static const char about[] =
     "Permanently removes an entity, even a deleted one: its loaded and saved state, request\n"
     "ids, reminders and pending messages. This cannot be undone. Calls that are waiting for\n"
     "unsaved changes fail with ABORTED. A later client call finds a new entity; messages\n"
-    "from other entities are rejected for 30 days.\n"
+    "from other entities are rejected for 30 days. The command returns when the entries of\n"
+    "its tables and logs are deleted too.\n"
     "\n"
     "With --everywhere, entities whose rows refer to it are first called to remove the\n"
     "references, as defined in their maps. Run the command again after any failure. Keep\n"
@@ -58,6 +59,8 @@ static void show(const char *entity, const Troupe__Rpc__Purge *gone)
         printf("  scheduled     %s: %u reminder%s, %u message%s, %u of them parked\n",
                output_bytes(gone->plans_bytes, plans), gone->reminders, output_s(gone->reminders),
                gone->messages, output_s(gone->messages), gone->parked);
+    if (gone->collections > 0)
+        printf("  collections   %u, with all entries\n", gone->collections);
     if (gone->blamed)
         printf("  strikes       crash records removed\n");
 }
