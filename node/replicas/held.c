@@ -232,6 +232,7 @@ void held_stats(const struct held *h, struct runtime_stats *stats)
     stats->copies.held_bytes = s->bytes;
     stats->copies.no_room = s->no_room;
     stats->copies.rescued = s->rescued;
+    stats->entries.gaps += s->gaps;
     stats->copies.held_orphaned = 0;
     for (struct list *l = s->sources.next; l != &s->sources; l = l->next) {
         const struct backup_source *w = LIST_ENTRY(l, struct backup_source, link);

@@ -43,7 +43,8 @@ bool held_is_busy(const struct held *h);
 /* Returns whether this node has unwritten records of an owner that may be dead. */
 bool held_has_last_copies(const struct held *h);
 
-/* Fills in stats->copies: held, held_bytes, held_bytes_max, no_room and rescued. */
+/* Fills in stats->copies: held, held_bytes, held_bytes_max, no_room and rescued. Adds to
+ * stats->entries.gaps. */
 void held_stats(const struct held *h, struct runtime_stats *stats);
 /* Returns why records of an exited owner cannot be written, and that owner; NULL: none wait. */
 const char *held_obstacle(const struct held *h, const char **owner);

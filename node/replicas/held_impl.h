@@ -64,7 +64,7 @@ struct held_state {
     struct held_partition *partitions;
     struct list sources, rounds;
     uint64_t records, bytes; /* bytes: all that is allocated for records and backup partitions */
-    uint64_t no_room, rescued;
+    uint64_t no_room, rescued, gaps;
     uint64_t no_room_told_ns, failed_told_ns;
 
     uint64_t look_ns; /* when to look for what can be written or released; UINT64_MAX: never */

@@ -76,16 +76,28 @@ static void note_failure(struct held *h, const struct round *round, struct backu
             rescue_errmsg(round->rescue), NULL);
 }
 
+static void note_gaps(struct held *h, const struct round *round, uint64_t gaps_n)
+{
+    char entities[LOG_NUMBER_BYTES];
+    h->state->gaps += gaps_n;
+    log_add(
+        h->fx, RUNTIME_ERROR,
+        "discarded copies of another node's changes: the store has lost entries that they build on",
+        "owner", round->source->name, "entities", log_number(entities, gaps_n), NULL);
+}
+
 static void conclude(struct held *h, struct round *round)
 {
     size_t n = 0;
+    uint64_t gaps_n = 0;
     const struct rescue_partition *all = rescue_partitions(round->rescue, &n);
     for (const struct rescue_partition *p = all; p < all + n; p++) {
         struct backup_partition *g = held__partition(h, round->source, p->pid, p->epoch);
         if (p->outcome == RESCUE_PENDING || g == NULL || g->round != round)
             continue;
         leave_round(h, g);
-        uint32_t written_n = p->outcome == RESCUE_FENCED ? 0 : p->written_n;
+        uint32_t written_n = p->outcome == RESCUE_FENCED ? 0 : p->written_n - p->gaps_n;
+        gaps_n += p->gaps_n;
         h->state->rescued += written_n;
         round->source->untold_rows += written_n;
         g->failed = p->outcome == RESCUE_FAILED;
@@ -95,6 +107,8 @@ static void conclude(struct held *h, struct round *round)
             held__free_if(h, g, p->outcome == RESCUE_FENCED ? NULL : is_in_round, 0);
         held__look_in(h, 0);
     }
+    if (gaps_n > 0)
+        note_gaps(h, round, gaps_n);
     if (rescue_is_done(round->rescue)) {
         close_round(h, round);
         held__look_in(h, 0);

@@ -61,6 +61,7 @@ struct rescue_partition {
     uint32_t rows_n;    /* entities */
     uint32_t written_n; /* of these, so far */
     uint32_t fenced_n;  /* of these, so far */
+    uint32_t gaps_n;    /* of written_n: left out for good, see storage/store_entries.h */
     uint32_t dropped_n; /* records of earlier epochs */
 };
 

@@ -128,7 +128,12 @@ static uint32_t count_unwritten(const struct rescue_partition *p)
 
 static uint32_t count_written(const struct rescue_partition *p)
 {
-    return p->written_n;
+    return p->written_n - p->gaps_n;
+}
+
+static uint32_t count_gaps(const struct rescue_partition *p)
+{
+    return p->gaps_n;
 }
 
 typedef uint32_t count_fn(const struct rescue_partition *p);
@@ -187,6 +192,12 @@ static void tell_lost(const struct redo_report *r, count_fn *count, const char *
                  NULL);
 }
 
+static void tell_gaps(const struct redo_report *r)
+{
+    tell_lost(r, count_gaps,
+              "a failover or restore of the database has lost entries that they build on");
+}
+
 static void tell_settled(const struct process *p, const struct redo_report *r)
 {
     struct tally t = tally(r, count_written);
@@ -203,6 +214,7 @@ static void tell_settled(const struct process *p, const struct redo_report *r)
     tell_lost(r, count_fenced,
               "their partitions now have other owners. Changes at ack level replica are not lost: "
               "backup nodes write them");
+    tell_gaps(r);
     lineage_note_unrecovered((uint64_t)r->left_out + r->damaged_n);
     if (r->left_out) {
         black_box_describe(&b->death.death.at, callback);
@@ -240,6 +252,7 @@ static void tell_holds_ended(const struct process *p, const struct redo_report *
         log_line(LOG_LEVEL_ERROR, "changes in the trail are lost", "entities",
                  number(entities, lost_n), "why",
                  "an operator abandoned them, or their hold expired", "among", names, NULL);
+    tell_gaps(r);
     log_line(LOG_LEVEL_INFO, "no partition waits for the trail any more", "entities_written",
              tally(r, count_written).entities, NULL);
 }

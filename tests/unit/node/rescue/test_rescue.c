@@ -8,6 +8,7 @@
 
 #include "common/base/trail.h"
 #include "node/rescue/redo.h"
+#include "node/rescue/window.h"
 #include "storage/memory/memory.h"
 
 /* last: cmocka wants the ones above */
@@ -285,6 +286,28 @@ static void batches_shrink_to_what_the_store_can_do(void **state)
         add(i, epoch, 1);
     run();
     assert_int_equal(count_saved(), ENTITIES);
+}
+
+static void a_row_with_a_gap_is_counted_and_holds_nothing_up(void **state)
+{
+    (void)state;
+    const struct section_collection lost = {
+        .name = troupe_bytes_of("t"), .number = 1, .floor = 3, .base = 3, .head = 3};
+    uint8_t section[128], *end = section_put_collection(section_put_head(section, false), &lost);
+    const struct envelope parts = {.section = troupe_bytes(section, (size_t)(end - section))};
+    struct record records[] = {record_of(0, epoch, 1), record_of(PIDS, epoch, 1)};
+    records[0].dedup = envelope_write(&parts, &arena);
+    rescue = rescue_open(&(struct rescue_options){.name = "a", .generation = generation});
+    for (size_t i = 0; i < 2; i++)
+        assert_int_equal(rescue_add(rescue, window_fold(&records[i], &arena)), 0);
+    while (step())
+        continue;
+    size_t n;
+    const struct rescue_partition *p = rescue_partitions(rescue, &n);
+    assert_int_equal(p->outcome, RESCUE_WRITTEN);
+    assert_int_equal(p->gaps_n, 1);
+    assert_int_equal(saved(0), 0);
+    assert_int_equal(saved(PIDS), 1);
 }
 
 static void a_refused_row_fails_alone(void **state)
@@ -636,6 +659,7 @@ int main(void)
         TEST(a_claimed_partition_is_fenced),
         TEST(the_store_may_be_away_for_long),
         TEST(batches_shrink_to_what_the_store_can_do),
+        TEST(a_row_with_a_gap_is_counted_and_holds_nothing_up),
         TEST(a_refused_row_fails_alone),
         TEST(a_locked_row_is_waited_for_a_while),
         TEST(a_failover_has_all_written_again),
