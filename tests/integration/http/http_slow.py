@@ -62,7 +62,7 @@ def main():
     address = free_address()
     options = ["--kinds", "counter.so,chat.so", "--store", "memory:", "--http-listen", address, "--rpc-memory-max", "64MiB"]
     with tempfile.TemporaryDirectory() as work, running_node(BUILD, options, work):
-        # As JSON, the room's state has 600 KB, and 63 of them have 38 MB.
+        # As JSON, the room's lines have 600 KB, and 63 replies have 38 MB.
         first, second = Socket(address), Socket(address)
         for _ in range(2):
             first.call([{"kind": "chat", "id": "a", "method": "say", "request": {"name": "ann", "text": "\1" * 1000}}] * 50)
@@ -70,7 +70,7 @@ def main():
                 first.hear()
         refused = []
         for count, late in enumerate((first, second), 1):
-            late.call([{"kind": "chat", "id": "a", "method": "$get"}] * (CALLS - 1) +
+            late.call([{"kind": "chat", "id": "a", "method": "read"}] * (CALLS - 1) +
                       [{"kind": "counter", "id": "c", "method": "incr"}])
             wait_for_count(address, count)
         for late in (first, second):

@@ -39,7 +39,7 @@ static const Chat__Room *look(struct world *w, uint64_t after)
     return world_reply(w);
 }
 
-static void the_last_hundred_lines_are_kept(void **state)
+static void lines_are_read_in_pages(void **state)
 {
     struct world *w = *state;
     char text[24];
@@ -57,6 +57,32 @@ static void the_last_hundred_lines_are_kept(void **state)
     assert_int_equal(room->n_lines, 2);
     assert_int_equal(room->lines[0]->number, 104);
     assert_int_equal(look(w, 105)->n_lines, 0);
+    assert_int_equal(world_call_json(w, "chat/tea", "read", "{\"before\": 6}"), TROUPE_OK);
+    room = world_reply(w);
+    assert_int_equal(room->n_lines, 5);
+    assert_string_equal(room->lines[0]->text, "line 1");
+    assert_int_equal(((const Chat__Room *)world_state(w, "chat/tea"))->n_lines, 20);
+}
+
+static void a_room_from_before_the_log_keeps_its_lines(void **state)
+{
+    struct world *w = *state;
+    Chat__Line each[100], *lines[100];
+    Chat__Room old = CHAT__ROOM__INIT;
+    uint8_t packed[1024];
+    for (old.lines = lines; old.n_lines < 100; old.n_lines++) {
+        chat__line__init(lines[old.n_lines] = &each[old.n_lines]);
+        each[old.n_lines].number = old.last = 401 + old.n_lines;
+    }
+    world_put_state(w, "chat/tea", 0, troupe_bytes(packed, chat__room__pack(&old, packed)));
+    assert_int_equal(look(w, 0)->n_lines, 100);
+    assert_int_equal(say(w, "", "refused"), TROUPE_INVALID_ARGUMENT);
+    assert_int_equal(say(w, "ann", "hello"), TROUPE_OK);
+    world_reload(w, NULL);
+    assert_int_equal(look(w, 0)->lines[99]->number, 501);
+    assert_int_equal(look(w, 450)->lines[0]->number, 451);
+    assert_int_equal(world_call_json(w, "chat/tea", "read", "{\"before\": 402}"), TROUPE_OK);
+    assert_int_equal(((const Chat__Room *)world_reply(w))->n_lines, 1);
 }
 
 /* Who watches chat:tea gets each line; who comes in sees the latest. */
@@ -150,7 +176,9 @@ static void a_room_that_nobody_enters_does_not_stay(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(the_last_hundred_lines_are_kept, setup, teardown),
+        cmocka_unit_test_setup_teardown(lines_are_read_in_pages, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_room_from_before_the_log_keeps_its_lines, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(lines_are_published_and_shown, setup, teardown),
         cmocka_unit_test_setup_teardown(who_is_silent_leaves, setup, teardown),
         cmocka_unit_test_setup_teardown(members_that_were_saved_leave_too, setup, teardown),
