@@ -3,6 +3,7 @@
 #include "node/entities/tables/keeper.h"
 
 #include "node/entities/admin/purge.h"
+#include "node/entities/persist/entries.h"
 #include "node/entities/tables/tables_in.h"
 
 enum {
@@ -78,6 +79,11 @@ static void give_back(struct entities *es, struct entity *e, struct message *m, 
             es->calls, m, TROUPE_FAILED_PRECONDITION,
             "not given back: the map of %s has no `in`, so entities cannot be read from its tables",
             es->kinds->all[e->kind].def->name);
+    else if (entity__collections(e) != NULL && !list_is_empty(&entity__collections(e)->all))
+        message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
+                       "not given back: %s has collections, which a map cannot store. Remove them "
+                       "from the kind and clear them first",
+                       entity__name(es, e));
     else if (!writes && !discard && !provisional)
         keeper__refuse_without_out(es, m);
     else if (why != NULL)

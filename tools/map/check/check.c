@@ -143,9 +143,14 @@ static int run(struct map_session *session, void *data)
     c->sqlite = c->db->dialect == SQL_SQLITE;
     if (!map_read(session, c->path, &c->map))
         return EXIT_USAGE;
-    int code = draft_ask_shape(c->connection, &c->arena, c->map.kind, &c->state);
+    bool has_collections;
+    int code = draft_ask_shape(c->connection, &c->arena, c->map.kind, &c->state, &has_collections);
     if (code != EXIT_OK)
         return code;
+    if (has_collections && c->map.in.sql != NULL) {
+        change_refuse_collections(session, c->map.kind);
+        return map_failed(session, c->path);
+    }
     c->has_maps = map_find_cluster(session) &&
                   (c->sqlite || db_run(c->db, "SELECT FROM troupe.map LIMIT 0", DB_NO_PARAMS));
     if ((c->sqlite && !db_run(c->db, "PRAGMA foreign_keys = ON", DB_NO_PARAMS)) ||

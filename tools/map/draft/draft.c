@@ -85,7 +85,7 @@ static int run(struct connection *connection, void *data)
 {
     struct wanted *wanted = data;
     struct draft *d = &wanted->draft;
-    int code = draft_ask_shape(connection, d->arena, d->kind, &d->state);
+    int code = draft_ask_shape(connection, d->arena, d->kind, &d->state, NULL);
     if (code != EXIT_OK)
         return code;
     wanted->json = connection->common->json;

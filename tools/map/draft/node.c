@@ -22,8 +22,14 @@ static const char *holder_of(const Troupe__Rpc__Kinds *kinds, const char *name)
     return holder;
 }
 
-int draft_ask_schema(struct connection *connection, struct arena *arena, const char *kind,
-                     const char **schema)
+/* What a node says about a kind. */
+struct declared {
+    const char *schema;
+    bool has_collections;
+};
+
+static int ask(struct connection *connection, struct arena *arena, const char *kind,
+               struct declared *out)
 {
     const struct common *common = connection->common;
     struct view all, view;
@@ -42,18 +48,31 @@ int draft_ask_schema(struct connection *connection, struct arena *arena, const c
     view_close(&all);
     if (message == NULL)
         return view_show_error(&view, common->json, stdout, stderr);
-    *schema = catalog_printf(arena, "%s",
-                             ((const Troupe__Rpc__Methods *)(const void *)message)->state_schema);
+    const Troupe__Rpc__Methods *methods = (const void *)message;
+    out->schema = catalog_printf(arena, "%s", methods->state_schema);
+    out->has_collections = methods->n_collections > 0;
     protobuf_c_message_free_unpacked(message, NULL);
     return EXIT_OK;
 }
 
-int draft_ask_shape(struct connection *connection, struct arena *arena, const char *kind,
-                    const struct field **state)
+int draft_ask_schema(struct connection *connection, struct arena *arena, const char *kind,
+                     const char **schema)
 {
-    const char *schema = "";
-    int code = draft_ask_schema(connection, arena, kind, &schema);
+    struct declared declared = {.schema = ""};
+    int code = ask(connection, arena, kind, &declared);
     if (code == EXIT_OK)
-        *state = shape_read(arena, schema);
+        *schema = declared.schema;
+    return code;
+}
+
+int draft_ask_shape(struct connection *connection, struct arena *arena, const char *kind,
+                    const struct field **state, bool *has_collections)
+{
+    struct declared declared = {.schema = ""};
+    int code = ask(connection, arena, kind, &declared);
+    if (has_collections != NULL)
+        *has_collections = declared.has_collections;
+    if (code == EXIT_OK)
+        *state = shape_read(arena, declared.schema);
     return code;
 }

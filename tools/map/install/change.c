@@ -25,6 +25,14 @@ bool change_open(struct map_session *s, bool changes)
     return map_find_cluster(s);
 }
 
+bool change_refuse_collections(struct map_session *s, const char *kind)
+{
+    return db_fail(&s->db,
+                   "kind %s has collections, but a map covers only the state. Remove the "
+                   "map's `in`, or move the collections to another kind",
+                   kind);
+}
+
 struct map_facts change_facts_of(const struct db_rows *rows, size_t row)
 {
     return (struct map_facts){

@@ -31,6 +31,9 @@ bool change_print_refusals(struct map_session *session, const char *kind);
 bool change_check_given_back(struct map_session *session, const struct sqlmap *map,
                              const char *sql);
 
+/* Fails with the reason why a kind with collections cannot have a map with `in`. */
+bool change_refuse_collections(struct map_session *session, const char *kind);
+
 /* Runs `work` in a transaction that has the kind's map to itself. While others hold locks it begins
  * anew, until the time is over. */
 bool change_map(struct map_session *session, const char *kind, uint32_t timeout_ms,

@@ -73,6 +73,26 @@ static bool review_casts(struct map_session *s, struct use *use, bool upgraded)
     return true;
 }
 
+/* Refuses a kind's first map with `in` if a saved row lists a collection (common/base/section.h).
+ * The user may lack rights on the table of collections. A map in use must stay repairable. */
+static bool review_collections(struct map_session *s, const struct sqlmap *map)
+{
+    struct map_facts former;
+    if (!change_facts(s, map->kind, false, &former))
+        return false;
+    if (map->in.sql == NULL || former.reads)
+        return true;
+    const char *lists = s->db.dialect == SQL_SQLITE
+                            ? "substr(dedup, 1, 2) = x'c801' AND substr(dedup, 9, 4) <> x'01000000'"
+                            : "substr(dedup, 1, 2) = decode('c801', 'hex')"
+                              " AND substr(dedup, 9, 4) <> decode('01000000', 'hex')";
+    const char *sql = db_printf(
+        &s->db, "SELECT 1 FROM %sentity WHERE cluster_id = $1 AND kind = $2 AND %s LIMIT 1",
+        s->schema, lists);
+    const char *found = db_value(&s->db, sql, DB_PARAMS(s->cluster_id, map->kind));
+    return found != NULL && (found[0] == '\0' || change_refuse_collections(s, map->kind));
+}
+
 static bool install(struct map_session *s, void *data)
 {
     struct use *use = data;
@@ -131,7 +151,7 @@ static int run(struct map_session *s, void *data)
     uint64_t behind_n = 0;
     if (!map_read(s, use->path, &use->map))
         return EXIT_USAGE;
-    if (!change_open(s, true) || !nodes_check(s) ||
+    if (!change_open(s, true) || !nodes_check(s) || !review_collections(s, &use->map) ||
         !change_map(s, use->map.kind, use->timeout_ms, install, use))
         return map_failed(s, use->path);
     tell_installed(s, use);
