@@ -170,6 +170,18 @@ const struct metric metrics_table[] = {
     {"troupe_entities_overdue", "Entities overdue to wake for a reminder, durable message or task.",
      GAUGE(wakes_due)},
 
+    /* Collections. */
+    {"troupe_entries_memory_bytes", "Memory used by recent changes of tables and logs.",
+     GAUGE(entries.bytes)},
+    {"troupe_entries_changes_total", "Changes of entries saved.", COUNTER(entries.changes)},
+    {"troupe_entries_reads_total", "Reads of tables and logs.", COUNTER(entries.reads)},
+    {"troupe_entries_store_reads_total", "Ranges of entries requested from the store.",
+     COUNTER(entries.store_reads)},
+    {"troupe_entries_gaps_total",
+     "Saves that found earlier changes of entries missing in the store.", COUNTER(entries.gaps)},
+    {"troupe_entries_reaped_total",
+     "Dropped or trimmed entries that this node deleted from the store.", COUNTER(entries.reaped)},
+
     /* Tasks. */
     {"troupe_tasks_running", "Attempts running on this node.", METRIC_GAUGE, TASKS(running, 1)},
     {"troupe_tasks_queued", "Tasks waiting for a worker.", METRIC_GAUGE, TASKS(queued, 1)},

@@ -2,6 +2,8 @@
 #include <stdlib.h>
 
 #include "node/entities/admin/hot.h"
+#include "node/entities/admin/inspect.h"
+#include "node/entities/run/limit.h"
 #include "node/ops/ops_impl.h"
 
 enum { LIMIT_DEFAULT = 20, LIMIT_MAX = 100, METHODS_SHOWN_MAX = 100 };
@@ -49,6 +51,19 @@ static float us_per_call(const struct hot_cost *c)
 
 /* ---- entities ---- */
 
+static uint32_t large_state_bytes(const struct ops *ops, const struct hot_entity *hot,
+                                  struct arena *arena)
+{
+    const struct kind *k = &ops->kinds->all[hot->kind];
+    struct entity_look look;
+    if (!entities_look(ops->entities, k->name, troupe_bytes(hot->id, hot->id_len), arena, &look))
+        return 0;
+    /* For a plugin, state_bytes includes the requests since the last save. */
+    uint32_t bytes = k->worker == NULL && look.bytes < look.state_bytes ? (uint32_t)look.bytes
+                                                                        : look.state_bytes;
+    return bytes > STATE_ADVISED_BYTES_MAX ? bytes : 0;
+}
+
 static bool fill_entity(const struct ops *ops, const struct hot_entity *from, double seconds,
                         struct arena *arena, Troupe__Rpc__HotEntity *out)
 {
@@ -67,6 +82,7 @@ static bool fill_entity(const struct ops *ops, const struct hot_entity *from, do
     out->bytes_per_s = (float)(from->cost.bytes / seconds);
     out->busy_percent = busy_percent(&from->cost, seconds);
     out->us_per_call = us_per_call(&from->cost);
+    out->large_state_bytes = large_state_bytes(ops, from, arena);
     return true;
 }
 

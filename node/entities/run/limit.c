@@ -6,6 +6,8 @@
  * the last time, and what calls have brought since is added, if that is much. Only a call that may
  * exceed the limit by this measure runs between two looks at the state. A handler that makes much
  * out of little is detected when its state is saved (persist/save.c). */
+#include "node/entities/run/limit.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -14,6 +16,18 @@
 
 enum { TOLD_S = 60 }; /* of each kind, that long at least between two lines in the log */
 
+/* The value of kind.large_told_ns between the advice and the first warning. */
+enum { ADVISED = 1 };
+
+/* Logs once for each kind. `troupe dev` shows the line. */
+static void advise(struct entities *es, const struct entity *e, struct kind *k)
+{
+    char size[LOG_NUMBER_BYTES];
+    k->large_told_ns = ADVISED;
+    log_add(es->fx, RUNTIME_INFO, "a state has grown past 10 KB: consider a table or log", "entity",
+            entity__name(es, e), "bytes", log_number(size, e->state_bytes), NULL);
+}
+
 void limit__saved(struct entities *es, struct entity *e, size_t bytes)
 {
     struct kind *k = &es->kinds->all[e->kind];
@@ -21,7 +35,11 @@ void limit__saved(struct entities *es, struct entity *e, size_t bytes)
     char size[24], limit[24];
     e->state_bytes = (uint32_t)bytes;
     e->large = bytes >= STATE_LARGE_BYTES;
-    if (!e->large || (k->large_told_ns != 0 && now - k->large_told_ns < TOLD_S * NS_PER_S))
+    if (bytes <= STATE_ADVISED_BYTES_MAX)
+        return;
+    if (k->large_told_ns == 0)
+        advise(es, e, k);
+    if (!e->large || (k->large_told_ns != ADVISED && now - k->large_told_ns < TOLD_S * NS_PER_S))
         return;
     k->large_told_ns = now;
     snprintf(size, sizeof size, "%zu", bytes);

@@ -134,6 +134,11 @@ class Options(Case):
             other.wait_for(why)
             self.assertEqual(other.process.wait(DEADLINE_S), 2)
 
+    def test_large_state_is_pointed_out(self) -> None:
+        dev = self.start(self.app("app.py", APP + '    text: str = "x" * 10_000\n'))
+        self.assertEqual(dev.troupe("call", "box/1", "add"), "1")
+        dev.wait_for("box/1 has over 10 KB of state")
+
     def test_two_projects_share_postgres(self) -> None:
         database = Database(self.folder())
         self.addCleanup(database.stop)

@@ -224,6 +224,11 @@ static bool has_agreed(const char *name)
         return ask_back("kinds",
                         "Nodes older than 0.4 will take partitions, but cannot load entities that "
                         "still have tasks or calendar schedules. Continue?") == OPTIONS_GO_ON;
+    if (strcmp(name, "$entries") == 0)
+        return ask_back("kinds",
+                        "Nodes older than 0.4 will take partitions, but cannot load entities that "
+                        "have ever had tables or logs, unless you purged them. Continue?") ==
+               OPTIONS_GO_ON;
     snprintf(question, sizeof question,
              "Nodes without kind %.80s will take partitions. Its entities stay in the store but "
              "will be unreachable. Forget it?",

@@ -200,6 +200,29 @@ static void show_entities(const struct row *rows, size_t n, FILE *out)
     table_close(&table);
 }
 
+static void show_large_states(const struct row *rows, size_t n, FILE *out)
+{
+    static const struct table_column columns[] = {{"LARGE STATE", false}, {"SIZE", true}};
+    char text[OUTPUT_NUMBER_BYTES];
+    struct table table;
+    bool found = false;
+    table_init(&table, columns, sizeof columns / sizeof columns[0]);
+    for (size_t i = 0; i < n; i++) {
+        if (rows[i].entity->large_state_bytes == 0)
+            continue;
+        found = true;
+        table_cell(&table, "%s", rows[i].entity->entity);
+        table_cell(&table, "%s", output_bytes(rows[i].entity->large_state_bytes, text));
+    }
+    if (found) {
+        fprintf(out, "\n");
+        table_print(&table, out);
+        fprintf(out, "Every save writes the whole state. Move growing data to a table or log:\n"
+                     "see docs/guides/collections.md\n");
+    }
+    table_close(&table);
+}
+
 static void show_methods(const struct method *all, size_t n, FILE *out)
 {
     static const struct table_column columns[] = {
@@ -225,11 +248,13 @@ static int show(const struct answers *a, const struct top *top, FILE *out)
     struct method *all = calloc(methods + 1, sizeof *all);
     if (rows != NULL && all != NULL) {
         size_t n = gather_rows(a, top->by, rows), m = gather_methods(a, top->by, all);
-        show_entities(rows, n < top->limit ? n : top->limit, out);
+        n = n < top->limit ? n : top->limit;
+        show_entities(rows, n, out);
         if (m > 0)
             fprintf(out, "\n");
         if (m > 0)
             show_methods(all, m < LIMIT_METHODS ? m : LIMIT_METHODS, out);
+        show_large_states(rows, n, out);
         if (entities == 0)
             fprintf(out, "No entities were called recently.\n");
     }
@@ -315,6 +340,7 @@ int command_top(int argc, char **argv)
         "Shows the busiest entities and methods: calls per second, the share of a CPU that\n"
         "their handlers use, mean time per call, and traffic. Values are averages over the last\n"
         "few seconds. Nodes collect them only on demand, so the first output takes a second.\n"
+        "Busy entities with over 10 KB of state are listed again at the end.\n"
         "\n"
         "Example:\n"
         "  troupe top --by calls --watch";

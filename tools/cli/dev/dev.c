@@ -199,6 +199,10 @@ static void hear(struct dev *d, enum dev_news news, const char *text)
     case DEV_BUNDLER:
         say(text, " needs a bundler, such as Vite: see docs/guides/development.md");
         return;
+    case DEV_LARGE:
+        say(text, " has over 10 KB of state, and every save writes all of it. Move growing data to "
+                  "a table or log: see docs/guides/collections.md");
+        return;
     case DEV_READY:
         d->state = d->state == STARTS ? RUNS : d->state;
         show_call(d);

@@ -107,6 +107,7 @@ enum dev_news {
     DEV_NO_START, /* a worker has ended */
     DEV_ACL,      /* a changed ACL is in effect */
     DEV_BUNDLER,  /* a browser cannot run the script that `text` names */
+    DEV_LARGE,    /* the entity that `text` names has a large state */
 };
 enum { DEV_TEXT_BYTES = 512 };
 

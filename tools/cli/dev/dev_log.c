@@ -18,6 +18,7 @@ static const struct {
     {"a worker has ended", "how", DEV_NO_START},
     {"reloaded the ACL", "", DEV_ACL},
     {"a page needs a bundler", "file", DEV_BUNDLER},
+    {"a state has grown past 10 KB: consider a table or log", "entity", DEV_LARGE},
     {"made a new cluster: there was none of this name in the store", "", DEV_NOTHING},
 };
 enum { NEWS_N = sizeof news_of / sizeof news_of[0] };

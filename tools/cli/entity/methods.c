@@ -12,6 +12,7 @@ enum { DEFAULT_TIMEOUT_MS = 5000 };
 static const char about[] =
     "Lists the methods of a kind, each with an example command and an example reply.\n"
     "Replace ID with an entity id. The example values show the type of each field.\n"
+    "The kind's tables and logs follow.\n"
     "\n"
     "Example:\n"
     "  troupe methods venue";
@@ -52,6 +53,14 @@ static void show_method(const char *kind, const Troupe__Rpc__Method *m)
     printf("\n  %s\n", m->response[0] != '\0' ? m->response : "(binary data)");
 }
 
+static void show_collection(const Troupe__Rpc__DeclaredCollection *c)
+{
+    terminal_clean(c->type);
+    terminal_clean(c->name);
+    terminal_clean(c->value);
+    printf("  %s: a %s of %s\n", c->name, c->type, c->value[0] != '\0' ? c->value : "binary data");
+}
+
 static void show(const Troupe__Rpc__Methods *all)
 {
     terminal_clean(all->kind);
@@ -67,6 +76,10 @@ static void show(const Troupe__Rpc__Methods *all)
     if (all->n_methods == 0)
         printf("kind %s has no methods for clients; `troupe get %s/ID` shows a state\n", all->kind,
                all->kind);
+    if (all->n_collections > 0)
+        printf("\nCollections:\n");
+    for (size_t i = 0; i < all->n_collections; i++)
+        show_collection(all->collections[i]);
 }
 
 /* ---- for programs ---- */
@@ -89,6 +102,11 @@ static json_t *to_json(const Troupe__Rpc__Methods *all)
             json_object_del(method, "text");
         json_object_del(method, "request_schema"); /* `troupe types` has these */
         json_object_del(method, "response_schema");
+    }
+    for (size_t i = 0; i < all->n_collections; i++) {
+        json_t *value = json_loads(all->collections[i]->value, JSON_DECODE_ANY, NULL);
+        json_object_set_new(json_array_get(json_object_get(json, "collections"), i), "value",
+                            value != NULL ? value : json_null());
     }
     json_object_del(json, "types");
     return json;
