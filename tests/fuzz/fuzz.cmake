@@ -1,4 +1,5 @@
 troupe_fuzz(name SOURCES ${CMAKE_CURRENT_LIST_DIR}/fuzz_name.c LIBS troupe_base)
+troupe_fuzz(section SOURCES ${CMAKE_CURRENT_LIST_DIR}/fuzz_section.c LIBS troupe_base)
 troupe_fuzz(dedup SOURCES ${CMAKE_CURRENT_LIST_DIR}/fuzz_dedup.c LIBS troupe_runtime)
 set(rpc_oracle ${CMAKE_SOURCE_DIR}/tests/unit/proto/rpc_oracle.c)
 troupe_fuzz(rpc_request SOURCES ${CMAKE_CURRENT_LIST_DIR}/fuzz_rpc_request.c ${rpc_oracle} LIBS troupe_proto)
