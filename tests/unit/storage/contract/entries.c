@@ -356,6 +356,41 @@ static void check_clear_and_delete(void)
     assert_string_equal(show(10), "0");
 }
 
+/* Each save trims or clears a log while another handle reaps. */
+static void check_reaping_during_saves(const struct contract_bed *bed)
+{
+    enum { ROUNDS = 20 };
+    struct section_collection c = {0};
+    struct contract_store reaper;
+    struct contract_request reaping;
+    size_t removed_n = 0;
+    bed_open(&reaper, bed);
+    contract_must_register(&reaper, "b", 2);
+    for (uint64_t i = 0; i < ROUNDS; i++) {
+        if (i % 4 == 0)
+            c = (struct section_collection){.name = B("l"), .number = 100 + i, .next = 1};
+        c.low = c.next;
+        contract_push(&arena, &c, "m");
+        contract_init(&reaping, STORE_REAP);
+        reaping.r.u.reap.limit = STORE_REAP_MAX;
+        contract_submit(&reaper, &reaping);
+        contract_turn(&reaper);
+        struct store_row row = row_of("busy", i + 1, &c);
+        if (save_rows(&row, 1, false)->locked_n == 1) /* a slow machine has stalled the reaper */
+            contract_wait(&reaper, &reaping);
+        assert_int_equal(save(row, false), APPLIED);
+        settle(&c);
+        if (contract_wait(&reaper, &reaping) != TROUPE_EUNAVAILABLE) {
+            assert_int_equal(reaping.r.error, 0);
+            removed_n += reaping.r.u.reap.removed_n;
+        }
+        contract_free(&reaping);
+    }
+    contract_close(&reaper);
+    assert_int_equal(removed_n + reap(false, 0), ROUNDS - 1);
+    assert_string_equal(show(c.number), "4 m");
+}
+
 static void only_garbage_is_reaped(void **state)
 {
     const struct contract_bed *bed = *state;
@@ -370,6 +405,7 @@ static void only_garbage_is_reaped(void **state)
     check_repeated_trims();
     check_clear_and_delete();
     assert_int_equal(reap(false, 0), 1);
+    check_reaping_during_saves(bed);
     struct store_range range = all_of(1);
     begin(STORE_ENTRIES)->u.entries = (struct store_entries){&range, 1};
     assert_int_equal(contract_do(&other, &q), 0);
