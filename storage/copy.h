@@ -44,6 +44,9 @@ struct copy_table {
 /* But for cluster_meta, which is a struct copy_cluster. */
 extern const struct copy_table copy_tables[];
 extern const size_t copy_tables_n;
+bool copy_holds_collections(const struct copy_table *table);
+/* Returns what precedes the table's name in SQLite. */
+const char *copy_sqlite_prefix(const struct copy_table *table);
 
 /* The first two tables, and their columns that count. */
 enum { COPY_LEASES, COPY_OWNERS };

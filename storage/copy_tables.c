@@ -2,6 +2,8 @@
  * column adds it here, too; tests/unit/storage/test_copy.c compares this with the schema. */
 #include "storage/copy.h"
 
+#include <string.h>
+
 #define INT(name)                                                                                  \
     {                                                                                              \
         name, COPY_INT, COPY_AS_IS                                                                 \
@@ -70,6 +72,23 @@ const struct copy_table copy_tables[] = {
      7,
      {INT("pid"), TEXT("kind"), ID("id"), INT("due_ms"), INT("reminders_n"), INT("sends_n"),
       INT("parked_n")}},
+    /* PostgreSQL's `reaped` is only a hint, and starts again from its default. */
+    {"collection",
+     true,
+     9,
+     {INT("pid"), INT("number"), TEXT("kind"), ID("id"), ID("name"), BOOL("hidden"), INT("applied"),
+      INT("low"), BOOL("garbage")}},
+    {"entry", true, 5, {INT("pid"), INT("number"), BYTES("key"), INT("version"), BYTES("value")}},
 };
 
 const size_t copy_tables_n = sizeof copy_tables / sizeof copy_tables[0];
+
+bool copy_holds_collections(const struct copy_table *table)
+{
+    return strcmp(table->name, "collection") == 0 || strcmp(table->name, "entry") == 0;
+}
+
+const char *copy_sqlite_prefix(const struct copy_table *table)
+{
+    return copy_holds_collections(table) ? "troupe_" : "";
+}

@@ -135,7 +135,8 @@ static int read_table(struct copy_side *side, const struct copy_table *table, in
     int rc = 0, step;
     add_columns(sql, table, false);
     size_t len = strlen(sql);
-    snprintf(sql + len, sizeof sql - len, " FROM %s WHERE cluster_id = ?1", table->name);
+    snprintf(sql + len, sizeof sql - len, " FROM %s%s WHERE cluster_id = ?1",
+             copy_sqlite_prefix(table), table->name);
     sqlite3_stmt *q = prepare(s, sql);
     if (q == NULL)
         return s->request.error;
@@ -197,7 +198,10 @@ static int begin_write(struct copy_side *side, const struct copy_table *table, i
     int rc = run(s, "BEGIN IMMEDIATE");
     if (rc != 0)
         return rc;
-    snprintf(sql, sizeof sql, "INSERT INTO %s (cluster_id", table->name);
+    if (copy_holds_collections(table) && sqlite__require_collections(&s->connection) != 0)
+        return fail(s);
+    snprintf(sql, sizeof sql, "INSERT INTO %s%s (cluster_id", copy_sqlite_prefix(table),
+             table->name);
     add_columns(sql, table, false);
     size_t len = strlen(sql);
     snprintf(sql + len, sizeof sql - len, ") VALUES (?1");
@@ -248,8 +252,8 @@ static int forget(struct copy_side *side, const struct copy_table *table, int64_
 {
     struct sqlite_side *s = side_of(side);
     char sql[SQL_BYTES];
-    snprintf(sql, sizeof sql, "DELETE FROM %s WHERE cluster_id = ?1%s", table->name,
-             table->has_pid ? " AND pid BETWEEN ?2 AND ?3" : "");
+    snprintf(sql, sizeof sql, "DELETE FROM %s%s WHERE cluster_id = ?1%s", copy_sqlite_prefix(table),
+             table->name, table->has_pid ? " AND pid BETWEEN ?2 AND ?3" : "");
     sqlite3_stmt *q = prepare(s, sql);
     if (q == NULL)
         return s->request.error;

@@ -1,4 +1,4 @@
-/* What only SQLite does with collections: the view, the file's version, and the query plans. */
+/* Collections in SQLite: the view, the file's version, and the query plans. */
 #include <sqlite3.h>
 
 #include "storage/sqlite/statements.h"
