@@ -66,6 +66,8 @@ static inline enum troupe_outcome journal_info(struct troupe_ctx *ctx, void *sta
 {
     char text[64] = {0};
     int len = snprintf(text, sizeof text, "%u%c", *(uint32_t *)state, info->truncated ? '+' : ':');
+    if (info->type == TROUPE_INFO_TAKEN)
+        return TROUPE_UNCHANGED;
     assert_int_equal(info->type, TROUPE_INFO_ENTRIES);
     for (size_t i = 0; i < info->entries_n; i++)
         text[len++] = (char)info->entries[i].value.data[0];
