@@ -20,8 +20,12 @@ export class TookTooLong extends Error {
 
 /** Code that no handler has awaited uses an entity whose call is over. */
 export class UsedTooLate extends Error {
-  constructor(what: string) {
+  /** Whether the worker exits if nothing catches this error. False for entities with collections. */
+  readonly isFatal: boolean;
+
+  constructor(what: string, { isFatal = false } = {}) {
     super(`${what} was used after its call finished: an \`await\` is missing`);
+    this.isFatal = isFatal;
   }
 }
 

@@ -31,7 +31,7 @@ function giveUp(error: unknown): void {
   if (attempt !== undefined) return attempt.uncaught(error);
   if (process.listenerCount("uncaughtException") > 1) return; // an author sees to it
   process.stderr.write(`${whole(error)}\n`);
-  if (!(error instanceof UsedTooLate)) process.exit(1); // a late use changes nothing, so other calls can continue
+  if (!(error instanceof UsedTooLate) || error.isFatal) process.exit(1);
 }
 
 let succession: Succession | undefined;
