@@ -77,7 +77,7 @@ describe("shapes of projects", { concurrency: 2 }, () => {
 });
 
 describe("bundles that include the package", { concurrency: 2 }, () => {
-  const app = `import { Entity, notFound, Refused } from "troupe";
+  const app = `import { Entity, log, notFound, Refused, table } from "troupe";
     export class Cart extends Entity {
       static kind = "cart";
       static calls = { add: "durable", miss: "read" };
@@ -108,9 +108,10 @@ describe("bundles that include the package", { concurrency: 2 }, () => {
   }
 
   test("a world runs them", needs("troupe-world"), async () => {
-    const use = `import { World } from "troupe/test"; import { Cart } from "./out.mjs";
-      console.log(await new World(Cart).get(Cart, "a").miss().catch((error) => error.status));`;
-    const project = new Project({ "app.ts": app, "use.js": use });
+    const use = `import { World } from "troupe/test"; import { Cart, Chat } from "./out.mjs";
+      console.log(await new World(Cart, Chat).get(Cart, "a").miss().catch((error) => error.status));`;
+    const chat = cls("Chat", 'static kind = "chat"; messages = log(); seen = table();');
+    const project = new Project({ "app.ts": `${app} export ${chat}`, "use.js": use });
     project.bundle({ minify: true });
     assert.equal(await project.run(["use.js"]), "0 NOT_FOUND");
   });

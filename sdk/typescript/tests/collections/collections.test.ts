@@ -251,7 +251,9 @@ test("the pre-deploy check", async () => {
     return (await invoke([frame("check", "$check", request)], undefined, cls)).flat().slice(0, 3).join();
   };
   class Converts extends Box {
-    static override upgradeEntry = (_: string, value: unknown) => Number(value);
+    static override upgradeEntry(_: string, value: unknown) {
+      return Number(value);
+    }
   }
   class OwnMember extends Box {
     static override upgradeEntry = (entry: unknown) => [entry];
