@@ -11,8 +11,8 @@
  *
  * A rescue has a form of its own, which always locks the partitions' rows.
  *
- * The first form has a variant that also puts entries. The others apply sections by further
- * statements (sections.c). */
+ * The first form has a variant that also writes plans and puts entries. The others apply sections
+ * by further statements (sections.c). */
 #include <stdio.h>
 
 #include "common/base/section.h"
@@ -25,13 +25,13 @@ static bool is_one_update(const struct pg_store *s, const struct store_request *
     const struct store_save *save = &r->u.save;
     const struct pg_task *t = r->impl;
     return s->prepare && !t->tried_one && save->rows_n == 1 && save->rows[0].stored &&
-           !pg_save_has_plans(save) && !pg_tables_are_written(r);
+           !save->rows[0].wake.changed && !pg_tables_are_written(r);
 }
 
 static unsigned one_statement(const struct store_row *row)
 {
     if (!envelope_has_section(row->dedup))
-        return PG_SAVE_ONE;
+        return row->plans.len == 0 ? PG_SAVE_ONE : PG_SAVE_OWN;
     return pg_section_only_puts(row) ? PG_SAVE_ONE_PUTS : PG_SAVE_OWN;
 }
 
@@ -206,8 +206,10 @@ void pg_save_one_params(const struct pg_store *s, const struct store_request *r,
     pg_add_bool(p, row->deleted);
     pg_add_bytes(p, PG_BYTEA, row->state);
     pg_add_bytes(p, PG_BYTEA, dedup_of(&r->u.save, row, p));
-    if (envelope_has_section(row->dedup))
+    if (envelope_has_section(row->dedup)) {
         pg_add_collections(&r->u.save, p);
+        pg_add_bytes(p, PG_BYTEA, row->plans);
+    }
 }
 
 void pg_save_rescue_params(const struct pg_store *s, const struct store_request *r,

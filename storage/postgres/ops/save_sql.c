@@ -119,9 +119,10 @@
  * lock, so a takeover may have committed in between. But xmax does not depend on the snapshot: if
  * it is still 0 once the lock is held, nobody has changed the lease's row, and a new snapshot would
  * show the same. CASE ensures that order. */
-#define SAVE_ONE                                                                                   \
+#define SAVE_ONE(plans)                                                                            \
     "UPDATE troupe.entity e SET epoch = $9, version = $10, deleted = $11, state = $12,"            \
-    " dedup = $13, plans = '', saved_at = now() WHERE e.cluster_id = (SELECT CASE WHEN"            \
+    " dedup = $13, plans = " plans ", saved_at = now()"                                            \
+    " WHERE e.cluster_id = (SELECT CASE WHEN"                                                      \
     " pg_try_advisory_xact_lock_shared(hashtext('troupe.run'), troupe.run_key($1, $2, $3)) THEN"   \
     " (SELECT l.cluster_id FROM troupe.node_lease l WHERE l.cluster_id = (SELECT c.id"             \
     " FROM troupe.cluster_meta c WHERE c.name = $1 AND $5 IN (0, c.tableoid::int8))"               \
@@ -132,19 +133,20 @@
 /* Adding 0 rules out the primary key: see functions_entries_save.sql. */
 #define COLLECTIONS_OF(cluster)                                                                    \
     " q.kind = $7 AND q.id = $8 AND q.cluster_id + 0 = " cluster " AND q.pid + 0 = $6"
-#define LISTED(array) array "[array_position($15, q.number)]"
-#define ITS_HIDDEN    LISTED("$17")
-#define ITS_BASE      LISTED("$18")
-#define ITS_HEAD      LISTED("$19")
-#define ITS_LOW       LISTED("$20")
-#define OF_THE_ROW    COLLECTIONS_OF("e.cluster_id")
-#define OF_THE_SAVED  COLLECTIONS_OF("(SELECT cluster_id FROM saved)")
+#define LISTED(array)  array "[array_position($15, q.number)]"
+#define ITS_HIDDEN     LISTED("$17")
+#define ITS_BASE       LISTED("$18")
+#define ITS_HEAD       LISTED("$19")
+#define ITS_LOW        LISTED("$20")
+#define SAVE_ONE_PLANS SAVE_ONE("$26")
+#define OF_THE_ROW     COLLECTIONS_OF("e.cluster_id")
+#define OF_THE_SAVED   COLLECTIONS_OF("(SELECT cluster_id FROM saved)")
 
 /* SAVE_ONE and the usual case of troupe.save_entries, whose c_* and e_* arrays begin at $14. It
  * declines unless the entity has exactly the listed collections, each at its `base`. They are read
  * from the snapshot, so it also declines if another save has changed the row since. */
 #define SAVE_ONE_PUTS                                                                              \
-    "WITH saved AS (" SAVE_ONE " AND e.xmin = (SELECT q.xmin FROM troupe.entity q"                 \
+    "WITH saved AS (" SAVE_ONE_PLANS " AND e.xmin = (SELECT q.xmin FROM troupe.entity q"           \
     " WHERE q.cluster_id = e.cluster_id AND q.pid = $6 AND q.kind = $7 AND q.id = $8)"             \
     " AND array_fill(true, ARRAY[cardinality($15)]) = ARRAY(SELECT q.applied = " ITS_BASE          \
     " FROM troupe.collection q WHERE" OF_THE_ROW ") RETURNING e.cluster_id), "                     \
@@ -173,7 +175,7 @@ static const struct pg_op OPS[PG_OPS] = {
                      .params = pg_save_own_params,
                      .result = pg_save_own_result},
     [PG_SAVE_ONE] = {.name = "troupe_save_one",
-                     .sql = SAVE_ONE " RETURNING true",
+                     .sql = SAVE_ONE("''") " RETURNING true",
                      .params = pg_save_one_params,
                      .result = pg_save_one_result},
     [PG_SAVE_ONE_PUTS] = {.name = "troupe_save_one_puts",

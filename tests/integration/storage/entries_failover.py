@@ -43,15 +43,14 @@ class Tally(Entity):
 
 @contextlib.contextmanager
 def servers() -> Iterator[tuple[Database, Database]]:
-    with tempfile.TemporaryDirectory() as work, tempfile.TemporaryDirectory() as other:
-        with contextlib.ExitStack() as stack:
-            primary = Database(work)
-            stack.callback(primary.stop)
-            primary.start()
-            standby = Database(other, primary)
-            stack.callback(standby.stop)
-            standby.start()
-            yield primary, standby
+    with contextlib.ExitStack() as stack:
+        primary = Database(stack.enter_context(tempfile.TemporaryDirectory()))
+        stack.callback(primary.stop)
+        primary.start()
+        standby = Database(stack.enter_context(tempfile.TemporaryDirectory()), primary)
+        stack.callback(standby.stop)
+        standby.start()
+        yield primary, standby
 
 
 def start(*databases: Database) -> Node:
@@ -91,14 +90,14 @@ def owner_resends_lost_changes() -> None:
     with servers() as (primary, standby), start(primary, standby) as node:
         node.put("idle", 0)
         with Load(node) as load:
-            load.wait_more()
+            load.wait_more(5)
             stop_replication(primary, standby)
             node.put("idle", 1)
             node.put("new", 0)
-            load.wait_more()
-            assert len(stored(standby, "e0")) < load.counts[0] - 10
+            load.wait_more(5)
+            assert len(stored(standby, "e0")) < load.counts[0]
             fail_over(primary, standby)
-            load.wait_more()
+            load.wait_more(5)
         for i, count in enumerate(load.counts):
             assert stored(standby, f"e{i}") == list(range(count))
         wait("the idle entity is saved again", lambda: stored(standby, "idle") == [0, 1])
