@@ -77,7 +77,8 @@ void held_call__read(struct troupe_ctx *ctx, struct entry_query q, held_call_cb 
     held->resume = resume;
     if (ctx->e->stop_idle) { /* otherwise a save would stop the entity before the read ends */
         entity__use(ctx->es, ctx->e);
-        held->visit_ns = ctx->e->used_ns;
+        if (list_is_empty(&ctx->e->mailbox)) /* a stop would restart the reads of other calls */
+            held->visit_ns = ctx->e->used_ns;
     }
     if (message_wait(ctx->es->calls, ctx->m, &held->waiting))
         ctx->m->waiter = &waiter;

@@ -119,6 +119,24 @@ static void warn(const char *kind, const struct entries_walk *walk)
                 kind, id);
 }
 
+/* Each call to a retired kind would wait for its timeout. */
+static bool check_served(struct export_writer *w, const char *kind, struct entries_walk *walk)
+{
+    struct view view;
+    if (strcmp(w->kind, kind) != 0) {
+        view_ask(walk->client, VIEW_KINDS, walk->timeout_ms, &view);
+        w->is_served = view.kinds == NULL || inventory_has_kind(view.kinds, kind);
+        snprintf(w->kind, sizeof w->kind, "%s", kind);
+        view_close(&view);
+    }
+    if (!w->is_served)
+        walk->why =
+            (struct view){.code = TROUPE_UNAVAILABLE,
+                          .answered = true,
+                          .message = "no node has the kind; start one, or use `troupe-node copy`"};
+    return w->is_served;
+}
+
 bool export_put_entity(struct export_writer *w, struct inventory *all, const char *kind,
                        const Troupe__Rpc__ExportedEntity *e)
 {
@@ -134,7 +152,8 @@ bool export_put_entity(struct export_writer *w, struct inventory *all, const cha
     if (e->collections[0] != '\0' && (collections = json_loads(e->collections, 0, NULL)) == NULL)
         w->rc = view_refuse(TROUPE_INTERNAL, "cannot decode the reply", all->common->json);
     for (size_t i = 0; ok && i < json_array_size(collections); i++) {
-        ok = entries_walk_listed(&walk, json_array_get(collections, i));
+        ok = check_served(w, kind, &walk) &&
+             entries_walk_listed(&walk, json_array_get(collections, i));
         all->node_calls = 0; /* the export's own calls are no sign of a busy node */
     }
     if (!ok && (!walk.why.answered || walk.why.code == TROUPE_PERMISSION_DENIED))

@@ -24,9 +24,11 @@ void export_put_state(FILE *file, const Troupe__Rpc__ExportedEntity *entity);
 
 struct export_writer {
     FILE *file;
-    uint64_t entries_n; /* written for the last entity */
-    bool is_incomplete; /* the entries of some entity could not be read */
-    int rc;             /* the exit code after an error that ends the export */
+    uint64_t entries_n;              /* written for the last entity */
+    bool is_incomplete;              /* the entries of some entity could not be read */
+    int rc;                          /* the exit code after an error that ends the export */
+    char kind[INVENTORY_KIND_BYTES]; /* the last one with entries */
+    bool is_served;                  /* some node has that kind */
 };
 
 /* Writes an entity's entries and then its state, so that a cut file has no state without its
