@@ -57,6 +57,7 @@ struct copies_judge {
     struct list backed;
     struct run_name backups[PARTITIONS]; /* as the store's rows have them */
     bool rows_locked;                    /* see pair_deaths.c */
+    uint64_t unlocked_ns;                /* the end of the last such lock */
     uint64_t epochs_before[PARTITIONS];  /* of the last claim */
     uint64_t awaited_ns[PARTITIONS];     /* a claim has first waited for the backup; 0: none has */
     struct seal {

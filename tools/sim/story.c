@@ -68,7 +68,8 @@ static bool is_served(const struct world *w, uint32_t pid)
  */
 static bool is_watching_dead_holds(const struct world *w)
 {
-    bool recent = false, held = false;
+    bool held = false;
+    bool recent = w->copies != NULL && w->now_ns < w->copies->unlocked_ns + DEAD_HOLD_S * WORLD_S;
     for (uint32_t i = 0; i < w->nodes_n; i++) {
         const struct run *run = w->nodes[i].run;
         recent |= run != NULL && w->now_ns < run->started_ns + DEAD_HOLD_S * WORLD_S;

@@ -126,6 +126,7 @@ static void unlock_rows(struct world *w, void *data)
     (void)data;
     store_memory_lock(w->store, NULL);
     w->copies->rows_locked = false;
+    w->copies->unlocked_ns = w->now_ns;
 }
 
 /* Locks one entity's row, or all rows, and then kills the entity's owner. */
