@@ -14,7 +14,7 @@ endforeach()
 # Collections.
 troupe_test(test_store_entries LABELS integration SOURCES test_store_entries.c ../fixtures/pooler_fixture.c
   LIBS test_pg store_contract)
-target_compile_definitions(test_store_entries PRIVATE TEST_PAGE="${CMAKE_SOURCE_DIR}/docs/reference/sql-entries.md")
+target_compile_definitions(test_store_entries PRIVATE TEST_DOCS="${CMAKE_SOURCE_DIR}/docs")
 troupe_script_test(entries_failover SCRIPT entries_failover.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
 
 # What old databases become.

@@ -217,11 +217,11 @@ static void plans_of_small_tables_read_by_key(void **state)
     assert_in_range(strtol(read, NULL, 10), 1, 1000);
 }
 
-/* Runs the reference page's example that follows the opening fence. */
-static const char *example(const char *fence)
+/* Runs the page's example that follows the opening fence. */
+static const char *example(const char *path, const char *fence)
 {
-    char page[8192] = "";
-    FILE *file = fopen(TEST_PAGE, "r");
+    char page[32768] = "";
+    FILE *file = fopen(path, "r");
     assert_non_null(file);
     assert_true(fread(page, 1, sizeof page - 1, file) > 0);
     fclose(file);
@@ -248,8 +248,8 @@ static void the_view_survives_any_entry(void **state)
     assert_string_equal(sql("SELECT (count(*), count(id), count(key), count(seq), count(value),"
                             " count(value_text)) FROM troupe.entries"),
                         "(11,3,6,3,3,9)");
-    assert_string_equal(example("```sql search"), "7");
-    assert_string_equal(example("```sql page"), "1 2");
+    assert_string_equal(example(TEST_DOCS "/guides/collections.md", "```sql"), "7");
+    assert_string_equal(example(TEST_DOCS "/reference/sql-entries.md", "```sql"), "1 2");
 }
 
 static void roles_get_the_privileges_that_they_have_on_states(void **state)
