@@ -41,7 +41,10 @@ export interface FollowedLog<Value> extends AsyncIterable<LogSnapshot<Value>> {
   subscribe(listener: (snapshot: LogSnapshot<Value>) => void): () => void;
   /** Loads one more page. Concurrent calls share it. Errors appear in the snapshot. */
   loadOlder(): Promise<void>;
-  /** Loads older entries while a DOM element above them is visible. Returns a function that stops this. */
+  /**
+   * Loads older entries while a DOM element above them is visible. Returns a function that stops this. The scroll
+   * container must keep its distance from the bottom, as with `flex-direction: column-reverse`.
+   */
   loadOnScroll(element: { readonly tagName: string }): () => void;
   /** Stops following, and closes the watch. */
   close(): void;
@@ -148,6 +151,8 @@ export class Follower<Value> extends Opaque implements FollowedLog<Value> {
   }
 
   loadOnScroll(element: { readonly tagName: string }): () => void {
+    // Scroll anchoring would keep the element in view as entries appear below it, and the whole log would load.
+    (element as HTMLElement).style.overflowAnchor = "none";
     const observer = new IntersectionObserver((changes) => {
       if (changes.at(-1)?.isIntersecting) void this.loadOlder();
     });

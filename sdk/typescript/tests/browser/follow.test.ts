@@ -49,7 +49,11 @@ class Scene {
 
   async settle() {
     this.deliver(Infinity);
-    for (await turn(); this.network.length > 0; await turn()) this.network.shift()!();
+    await turn();
+    while (this.network.length > 0) {
+      this.network.shift()!();
+      await turn();
+    }
   }
 }
 
