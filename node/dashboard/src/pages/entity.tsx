@@ -4,6 +4,7 @@ import { useEffect, useState } from "preact/hooks";
 import { askNode, askState } from "../ask";
 import { bytes, count, num, plural, time, toBase64 } from "../format";
 import { Act, SAID_MS, Empty, Loaded, NodeName, Tag, type Tone } from "../parts/bits";
+import { Collections } from "../parts/entries";
 import { Changes } from "../parts/history";
 import { Json } from "../parts/json";
 import { useMayOperate } from "../parts/login";
@@ -247,7 +248,16 @@ export function EntityPage({ kind, id }: { kind: string; id: string }) {
           <>
             <HeldBack held={held} released={released} />
             <div class="entity">
-              <State kind={kind} id={id} told={inspected} held={held} />
+              <div class="stack">
+                <State kind={kind} id={id} told={inspected} held={held} />
+                {operate && (
+                  <Collections
+                    kind={kind}
+                    id={id}
+                    version={inspected.phase === "active" ? String(inspected.version) : undefined}
+                  />
+                )}
+              </div>
               <div class="stack">
                 <section class="card stack">
                   <h2>In memory</h2>

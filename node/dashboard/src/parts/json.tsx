@@ -65,7 +65,7 @@ function Entries({ entries, depth }: { entries: [string, unknown][]; depth: numb
 }
 
 export function Json({ value }: { value: unknown }) {
-  return value !== null && typeof value === "object" ? (
+  return value !== null && typeof value === "object" && Object.keys(value).length > 0 ? (
     <Entries entries={Object.entries(value)} depth={1} />
   ) : (
     <Leaf value={value} />
