@@ -9,7 +9,7 @@ import { PassThrough } from "node:stream";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { build } from "esbuild";
 import { freePort } from "../../sdk/typescript/tests/ports.mjs";
-import { open, picture } from "./browser.mjs";
+import { checkAccessible, open, picture } from "./browser.mjs";
 import { cleanup, run, test, until } from "./harness.mjs";
 
 const PATIENCE_MS = 120000;
@@ -24,8 +24,20 @@ const requests = [];
 const pages = [];
 let url, output = "";
 
+// Lets a test fill a chat in one call, and adds a table for the dashboard.
+const FILL = `seen = table<number>();
+  fill() {
+    while (this.messages.next <= 50) {
+      this.seen.set("key " + (100 + this.messages.next), 0);
+      this.add({ role: "assistant", content: "message " + this.messages.next });
+    }
+  }
+  static override calls = { fill: "durable",`;
+
 async function install() {
   fs.cpSync(source("sdk/typescript/examples/assistant"), cwd, { recursive: true });
+  const code = fs.readFileSync(file("app.ts"), "utf8").replace("static override calls = {", FILL);
+  fs.writeFileSync(file("app.ts"), `import { table } from "troupe";\n${code}`);
   fs.writeFileSync(file("package.json"), '{"type":"module"}');
   fs.mkdirSync(file("node_modules"));
   fs.symlinkSync(built("share/troupe/typescript"), file("node_modules/troupe"));
@@ -89,7 +101,8 @@ async function expect(text) {
 }
 
 test("the_kind_has_at_most_40_lines", () => {
-  assert.ok(fs.readFileSync(file("app.ts"), "utf8").trimEnd().split("\n").length <= 40);
+  const code = fs.readFileSync(source("sdk/typescript/examples/assistant/app.ts"), "utf8");
+  assert.ok(code.trimEnd().split("\n").length <= 40);
 });
 
 test("tokens_are_live_and_outlast_a_page_reload_and_new_code", async () => {
@@ -125,6 +138,40 @@ test("a_broken_stream_starts_over_and_stop_aborts_the_request", async () => {
   await expect("Stopped");
   await expect("Once upon a time");
   await picture(pages[0], "assistant");
+}, slow);
+
+test("older_messages_load_on_scroll", async () => {
+  const [page] = pages;
+  await pages[1].close();
+  const fill = () => page.request.post(`${url}/v1/call/chat/long/fill`, { data: {}, timeout: PATIENCE_MS });
+  await until(async () => (await fill()).ok(), "the chat is filled", PATIENCE_MS);
+  await page.goto(`${url}/app/?chat=long`);
+  for (const first of [31, 11, 1]) {
+    await page.getByText(`message ${first}`, { exact: true }).waitFor();
+    const expected = Array.from({ length: 51 - first }, (_, i) => `message ${first + i}`);
+    assert.deepEqual(await page.locator("article p").allTextContents(), expected);
+    await page.getByRole("log").evaluate((log) => log.scrollTo(0, -log.scrollHeight));
+  }
+  assert.deepEqual(page.complaints, []);
+}, slow);
+
+test("the_dashboard_pages_through_entries", async () => {
+  const [page] = pages;
+  await page.goto(`${url}/#/entity/chat/long`);
+  async function press(collection, button, firstKey, rows) {
+    const card = page.getByRole("region", { name: collection });
+    await card.getByRole("button", { name: button }).click();
+    await card.locator("td").first().getByText(firstKey, { exact: true }).waitFor();
+    assert.equal(await card.locator("tbody tr").count(), rows);
+  }
+  await press("log messages", "Older", "30", 20);
+  await press("log messages", "Older", "10", 10);
+  await press("log messages", "Newer", "30", 20);
+  await press("table seen", "Next", '"key 121"', 20);
+  await page.getByLabel("After key").fill("key 147");
+  await press("table seen", "Go", '"key 148"', 3);
+  await checkAccessible(page);
+  assert.deepEqual(page.complaints, []);
 }, slow);
 
 await run({ before: start });

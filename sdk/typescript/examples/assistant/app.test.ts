@@ -14,5 +14,13 @@ test("a lost attempt starts over", async () => {
   await chat.say({ text: "Hello" });
   await world.loseAttempt(chat, reply);
   await world.advance(60_000);
-  assert.equal((await world.state(chat)).messages[1]?.content, "attempt 2");
+  assert.equal((await chat.page({}))[1]?.value.content, "attempt 2");
+});
+
+test("a chat that was saved as an array keeps its messages", async () => {
+  const world = new World({ tasks: { reply } }, Chat);
+  const chat = world.get(Chat, "7");
+  const value = { role: "user", content: "Hello" };
+  await world.put(chat, { messages: [value] }, { version: 0 });
+  assert.deepEqual(await chat.page({}), [{ seq: 1, value }]);
 });

@@ -2,7 +2,7 @@
 import { failedPrecondition, unavailable } from "troupe";
 
 const { LLM_URL = "http://127.0.0.1:7791/v1", LLM_MODEL = "stand-in", LLM_KEY } = process.env;
-const HISTORY_BYTES_MAX = 60_000; // a view is limited to 64 KiB
+const HISTORY_BYTES_MAX = 60_000;
 const ANSWER_BYTES_MAX = 50_000;
 
 export interface Message {
@@ -14,9 +14,9 @@ export interface Message {
 
 const sizeOf = (value: unknown) => Buffer.byteLength(JSON.stringify(value));
 
-/** Drops the oldest messages of a long chat. */
-export function newest(messages: Message[]): Message[] {
-  return sizeOf(messages) > HISTORY_BYTES_MAX ? newest(messages.slice(1)) : messages;
+/** Returns the newest messages that fit in a prompt. */
+export function newest(entries: { value: Message }[]): Message[] {
+  return sizeOf(entries) > HISTORY_BYTES_MAX ? newest(entries.slice(1)) : entries.map(({ value }) => value);
 }
 
 /** Yields the tokens of the model's answer. Aborting the signal closes the connection. */

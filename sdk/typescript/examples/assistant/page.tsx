@@ -1,8 +1,8 @@
 /** Shows a chat's saved messages, followed by the live output of its task. `?chat=NAME` selects the chat. */
-import { StrictMode, useEffect, useRef, useState } from "react";
+import { StrictMode, useRef, useState } from "react";
 import { createRoot } from "react-dom/client";
 import { Client } from "troupe/browser";
-import { useEntity } from "troupe/react";
+import { useEntity, useLog } from "troupe/react";
 import type { Chat } from "./app.ts";
 import type { Message } from "./llm.ts";
 
@@ -19,22 +19,20 @@ function Bubble({ role, content, note }: Message) {
 }
 
 function Assistant({ id }: { id: string }) {
-  const { view: messages = [], tasks, status, error } = useEntity(troupe, "chat", id, { tasks: true });
+  const { entries, hasOlder, olderRef, status, error } = useLog(troupe, "chat", id, "page");
+  const { tasks } = useEntity(troupe, "chat", id, { tasks: true });
   const [text, setText] = useState("");
   const [problem, setProblem] = useState("");
-  const form = useRef<HTMLFormElement>(null);
+  const scroller = useRef<HTMLDivElement>(null);
   const chat = troupe.get("chat", id);
-  const isAnswering = messages.at(-1)?.role === "user";
+  const isAnswering = entries.at(-1)?.value.role === "user";
   const draft = tasks.at(-1)?.output.join("");
   const report = (thrown: unknown) => setProblem((thrown as Error).message);
-
-  useEffect(() => {
-    form.current?.scrollIntoView({ block: "nearest" });
-  }, [messages.length, draft]);
 
   function send() {
     setText("");
     setProblem("");
+    scroller.current?.scrollTo(0, 0);
     chat.say({ text }).catch((thrown: unknown) => {
       setText(text);
       report(thrown);
@@ -47,16 +45,18 @@ function Assistant({ id }: { id: string }) {
         <h1>Assistant</h1>
         <small role="status">{status}</small>
       </header>
-      <div role="log" aria-busy={isAnswering}>
-        {status === "live" && messages.length === 0 && <p>Ask a question to begin.</p>}
-        {messages.map((message, i) => (
-          <Bubble key={i} {...message} />
-        ))}
-        {isAnswering && <Bubble role="assistant" content={draft || "…"} />}
+      <div role="log" aria-label="Chat" aria-busy={isAnswering} tabIndex={0} ref={scroller}>
+        <div>
+          {hasOlder && <small ref={olderRef}>Loading older messages…</small>}
+          {status === "live" && entries.length === 0 && <p>Ask a question to begin.</p>}
+          {entries.map(({ seq, value }) => (
+            <Bubble key={seq} {...value} />
+          ))}
+          {isAnswering && <Bubble role="assistant" content={draft || "…"} />}
+        </div>
       </div>
       <p role="alert">{error?.message ?? problem}</p>
       <form
-        ref={form}
         onSubmit={(event) => {
           event.preventDefault();
           send();
