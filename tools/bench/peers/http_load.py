@@ -31,6 +31,7 @@ class Group:
 class HttpWorkload:
     group: Group
     connections: int
+    method: str = "add"
 
     @property
     def title(self) -> str:
@@ -47,28 +48,37 @@ def http_workloads(entities: int) -> list[HttpWorkload]:
     counters = Group(f"{entities:,} counters", "counter/c", entities=entities)
     medium = Group("100 KB state", "big/k", items=100_000 // ITEM_BYTES)
     large = Group("1 MB state", "big/m", items=1_000_000 // ITEM_BYTES)
+    tables = [
+        Group("100 KB table", "keyed/k", items=medium.items),
+        Group("1 MB table", "keyed/m", items=large.items),
+    ]
     return [
         HttpWorkload(counters, 64),
         HttpWorkload(counters, 1),
         HttpWorkload(medium, 64),
         HttpWorkload(medium, 1),
         HttpWorkload(large, 1),
+        *(HttpWorkload(table, n) for table in tables for n in (64, 1)),
     ]
 
 
-def post(port: int, paths: list[str], body: str = "{}") -> int:
-    """Call each KIND/ID/METHOD on one connection, and return the sum of the replies."""
-    total = 0
+def requests(port: int, paths: list[str], body: str | None = None) -> list[str]:
+    """Request each path on one connection, and return the replies. A body means POST."""
+    texts = []
     headers = {"Content-Type": "application/json"}
     with closing(HTTPConnection(HOST, port, timeout=TIMEOUT_S)) as connection:
         for path in paths:
-            connection.request("POST", f"/v1/call/{path}", body, headers)
+            connection.request("POST" if body else "GET", path, body, headers)
             reply = connection.getresponse()
-            text = reply.read().decode()
+            texts.append(reply.read().decode())
             if reply.status != 200:
-                raise BenchError(f"{path}: HTTP status {reply.status}: {text}")
-            total += int(text)
-    return total
+                raise BenchError(f"{path}: HTTP status {reply.status}: {texts[-1]}")
+    return texts
+
+
+def post(port: int, paths: list[str], body: str = "{}") -> int:
+    """Call each KIND/ID/METHOD, and return the sum of the replies."""
+    return sum(map(int, requests(port, [f"/v1/call/{path}" for path in paths], body)))
 
 
 def probe(port: int) -> None:
@@ -108,7 +118,7 @@ class HttpSystem:
             seconds = math.ceil(seconds / 2)  # a median needs less time than a rate
         wrk = ["wrk", "-t1", f"-c{workload.connections}", f"-d{seconds}"]
         wrk += ["--timeout=30", f"--script={HERE / 'load.lua'}"]
-        load = [group.prefix, group.entities, group.items, int(serial)]
+        load = [group.prefix, group.entities, group.items, int(serial), workload.method]
         output = self.box.run(*wrk, f"http://{HOST}:{self.port}", "--", *load)
         result = json.loads(output.splitlines()[-1])
         if result["errors"] > 0 or result["replies"] == 0:
@@ -116,7 +126,8 @@ class HttpSystem:
                 f"{self.name}, {workload.title}: {result['errors']} errors "
                 f"and {result['replies']} replies in {seconds} s"
             )
-        self.tallies[group].add(result["sent"], result["replies"])
+        if workload.method == "add":
+            self.tallies[group].add(result["sent"], result["replies"])
         # The read waits behind the calls that wrk left in flight.
         post(self.port, [f"{group.prefix}0/count"])
         return float(result["median_ms" if serial else "rate"])

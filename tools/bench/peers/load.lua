@@ -1,6 +1,6 @@
--- Calls `add` on random entities, and prints the result as one line of JSON.
+-- Calls a method on random entities, and prints the result as one line of JSON.
 --
---   wrk -t1 --script=load.lua URL -- PREFIX ENTITIES ITEMS SERIAL
+--   wrk -t1 --script=load.lua URL -- PREFIX ENTITIES ITEMS SERIAL METHOD
 --
 -- If ITEMS is not 0, each call also replaces a random item with 100 new bytes. If SERIAL is 1, the script times each
 -- call, because wrk's own percentiles include samples for calls that it never made.
@@ -8,7 +8,7 @@ local ffi = require("ffi")
 ffi.cdef("struct timespec { long s, ns; }; int clock_gettime(int, struct timespec *);")
 local CLOCK_MONOTONIC = 1
 local clock = ffi.new("struct timespec")
-local thread, prefix, entities, items, began_ms
+local thread, prefix, entities, items, method, began_ms
 
 -- done() runs in another interpreter, and can read only globals.
 sent, times_ms = 0, {}
@@ -23,7 +23,7 @@ function setup(only_thread)
 end
 
 function init(args)
-  prefix, entities, items = args[1], tonumber(args[2]), tonumber(args[3])
+  prefix, entities, items, method = args[1], tonumber(args[2]), tonumber(args[3]), args[5]
   math.randomseed(now_ms())
   wrk.headers["Content-Type"] = "application/json"
   if args[4] == "1" then
@@ -39,7 +39,7 @@ function request()
   if items > 0 then
     body = string.format('{"at":%d,"text":"%050d%050d"}', math.random(items) - 1, sent, math.random(1e9))
   end
-  local text = wrk.format("POST", string.format("/v1/call/%s%d/add", prefix, math.random(entities) - 1), nil, body)
+  local text = wrk.format("POST", string.format("/v1/call/%s%d/%s", prefix, math.random(entities) - 1, method), nil, body)
   began_ms = now_ms()
   return text
 end

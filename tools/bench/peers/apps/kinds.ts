@@ -1,5 +1,5 @@
-// The workload on Troupe. Each commit saves the entity's whole state.
-import { Entity } from "troupe";
+// The workloads on Troupe.
+import { Entity, log, table } from "troupe";
 import type { Change, Fill } from "./requests.ts";
 
 export class Counter extends Entity {
@@ -15,6 +15,7 @@ export class Counter extends Entity {
   }
 }
 
+/** Keeps the items in the state, so each commit saves all of them. */
 export class Big extends Entity {
   static override calls = { fill: "durable", add: "durable", count: "read" } as const;
   n = 0;
@@ -32,5 +33,51 @@ export class Big extends Entity {
 
   count() {
     return this.n;
+  }
+}
+
+/** Keeps one entry per item, as the peers do. */
+export class Keyed extends Entity {
+  static override calls = { fill: "durable", add: "durable", count: "read" } as const;
+  n = 0;
+  items = table<string>();
+
+  fill({ first, items }: Fill) {
+    items.forEach((item, i) => this.items.set(`i${first + i}`, item));
+    return 0;
+  }
+
+  add({ at, text }: Change) {
+    this.items.set(`i${at}`, text);
+    return ++this.n;
+  }
+
+  count() {
+    return this.n;
+  }
+}
+
+const MESSAGE_BYTES = 500;
+
+/** The log of run-collections. */
+export class Chat extends Entity {
+  static override calls = { grow: "durable", add: "durable", page: "read", count: "read" } as const;
+  messages = log<string>();
+
+  grow({ by }: { by: number }) {
+    for (let i = 0; i < by; i++) this.add();
+    return by;
+  }
+
+  add() {
+    return this.messages.push("".padEnd(MESSAGE_BYTES, String(Math.random())));
+  }
+
+  async page() {
+    return this.messages.last(20);
+  }
+
+  count() {
+    return this.messages.next - 1;
   }
 }

@@ -27,7 +27,7 @@ async function call(path: string, json: string) {
   const body = JSON.parse(json) as Change & Fill;
   if (method === "fill") return query("fill", id, body.first, body.items);
   if (method === "count") return query("count", id);
-  const n = await (kind === "big" ? query("change", id, body.at, body.text) : query("increment", id));
+  const n = await (kind !== "counter" ? query("change", id, body.at, body.text) : query("increment", id));
   return n ?? query("create", id);
 }
 
