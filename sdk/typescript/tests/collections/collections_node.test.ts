@@ -1,8 +1,9 @@
 /** Tables and logs in a world, and in a worker process. */
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
+import { transform } from "esbuild";
 import { type Calls, Entity, log, type Range, table } from "troupe";
 import { World } from "troupe/test";
 import { read } from "../../src/values.ts";
@@ -58,6 +59,23 @@ describe("in a world", needs("troupe-world"), () => {
     assert.equal(await copy.seen.get(""), 1100);
     assert.deepEqual(await world.entries(chat, "seen"), []);
     assert.equal(await world.exists(chat), false);
+    await world.close();
+  });
+
+  test("the guide's classes", async () => {
+    const page = readFileSync(new URL("../../../../docs/guides/collections.md", import.meta.url), "utf8");
+    const blocks = [...page.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, block]) => block!);
+    const { code } = await transform(blocks.filter((block) => block.includes("extends Entity")).join(""), {
+      loader: "ts",
+    });
+    const linked = code.replace('"troupe"', JSON.stringify(new URL("../../dist/entry.js", import.meta.url)));
+    const guide = await import(`data:text/javascript,${encodeURIComponent(linked)}`);
+    const world = new World(guide.Chat, guide.Notes);
+    const [chat, notes] = [world.get(guide.Chat, "7"), world.get(guide.Notes, "7")];
+    for (const id of "aab") await chat.say({ id, text: id });
+    assert.deepEqual(await chat.page(), numbered(["a", "b"]));
+    await world.put(notes, { lines: ["old"] });
+    assert.deepEqual(await (await world.state<any>(notes)).lines.last(9), numbered(["old"]));
     await world.close();
   });
 
