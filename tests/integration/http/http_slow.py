@@ -47,6 +47,12 @@ class Socket:
         return json.loads(text) if head[0] == 0x81 else self.hear()  # not a ping
 
 
+def import_state(address, entity, state):
+    request = urllib.request.Request("http://%s/v1/call/%s/$import?timeout_ms=%d" % (address, entity, TIMEOUT_MS),
+                                     json.dumps({"state_json": json.dumps(state)}).encode(), {"Content-Type": "application/json"})
+    urllib.request.urlopen(request, timeout=DEADLINE_S).close()
+
+
 def wait_for_count(address, count):
     end = time.monotonic() + DEADLINE_S
     while time.monotonic() < end:
@@ -62,15 +68,12 @@ def main():
     address = free_address()
     options = ["--kinds", "counter.so,chat.so", "--store", "memory:", "--http-listen", address, "--rpc-memory-max", "64MiB"]
     with tempfile.TemporaryDirectory() as work, running_node(BUILD, options, work):
-        # As JSON, the room's lines have 600 KB, and 63 replies have 38 MB.
+        # As JSON, the room's state has 600 KB, and 63 of them have 38 MB.
         first, second = Socket(address), Socket(address)
-        for _ in range(2):
-            first.call([{"kind": "chat", "id": "a", "method": "say", "request": {"name": "ann", "text": "\1" * 1000}}] * 50)
-            for _ in range(50):
-                first.hear()
+        import_state(address, "chat/a", {"lines": [{"name": "ann", "text": "\1" * 1000}] * 100})
         refused = []
         for count, late in enumerate((first, second), 1):
-            late.call([{"kind": "chat", "id": "a", "method": "read"}] * (CALLS - 1) +
+            late.call([{"kind": "chat", "id": "a", "method": "$get"}] * (CALLS - 1) +
                       [{"kind": "counter", "id": "c", "method": "incr"}])
             wait_for_count(address, count)
         for late in (first, second):
