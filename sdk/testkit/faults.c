@@ -248,7 +248,7 @@ void world_put_state(struct world *w, const char *entity, uint32_t state_version
     struct store_key key = {.pid = pid, .kind = at.kind, .id = at.id};
     struct store_request load = {.op = STORE_LOAD, .u.load = {.keys = &key, .keys_n = 1}};
     ask_store(w, &load);
-    struct envelope old = {0}; /* its section keeps the entity's collections */
+    struct envelope old = {0}; /* the old section keeps the entity's collections */
     if (load.u.load.found[0])
         (void)envelope_read(load.u.load.rows[0].dedup, &old);
     const struct envelope parts = {.version = state_version, .section = old.section};

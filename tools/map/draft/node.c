@@ -22,7 +22,7 @@ static const char *holder_of(const Troupe__Rpc__Kinds *kinds, const char *name)
     return holder;
 }
 
-/* What a node says about a kind. */
+/* A kind as a node describes it. */
 struct declared {
     const char *schema;
     bool has_collections;
