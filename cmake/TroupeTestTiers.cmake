@@ -3,7 +3,7 @@
 set(old_release_tests kubernetes_versions test_cluster_versions test_earlier_mains)
 set(extra_program_tests kubernetes_chart kubernetes_database kubernetes_pods kubernetes_server kubernetes_settings
   kubernetes_releases kubernetes_versions newer_cli_verdict newer_migrate newer_node_22 newer_node_24 newer_restore
-  newer_map_schema newer_server_settings newer_store_server typescript_deno_bun)
+  newer_map_schema newer_server_settings newer_store_entries newer_store_server typescript_deno_bun)
 # These need a build without sanitizers, or make their own builds.
 set(release_tests fresh_debian_12 fresh_debian_13 fuzz image kubernetes_pods kubernetes_versions packages
   kubernetes_releases server_packages static_analysis test_cluster_sim_soak)
@@ -23,7 +23,7 @@ set(slow_tests old_releases extra_programs ${old_release_tests} ${extra_program_
   all_places ports_fuzz_soak test_cluster_saga                      # soak
   twenty_releases_python twenty_releases_typescript dev_debugpy test_web_react_project
   map_property_soak_postgres map_property_soak_sqlite map_property_sweep_postgres map_property_sweep_sqlite
-  patroni test_cluster_failover test_cluster_pooler test_restore    # failovers
+  entries_failover patroni test_cluster_failover test_cluster_pooler test_restore # failovers
   deploy_doc_python deploy_doc_typescript lease_end npm_package old_schemas)
 list(REMOVE_DUPLICATES slow_tests)
 set_property(TEST ${slow_tests} APPEND PROPERTY LABELS slow)

@@ -66,6 +66,8 @@ enum entity_woken entities_wake(struct entities *es, const struct store_key *key
  * Callers should wake no more entities once the result reaches ENTITIES_WAKING_MAX. */
 uint32_t entities_waking(const struct entities *es);
 enum { ENTITIES_WAKING_MAX = 256 };
+/* Returns whether the cluster has begun to use collections. */
+bool entities_may_have_entries(const struct entities *es);
 
 /* ---- at each collect ---- */
 

@@ -203,8 +203,10 @@ enum row_feature {
     ROW_FEATURES_N,
 };
 
-/* Returns whether rows may contain the feature, because all nodes know it. If so, adds its name to
- * the open kinds, after which older nodes take no partitions. */
+/* Returns whether rows may contain the feature, because all nodes know it. */
+bool kinds_allow_feature(const struct kinds *kinds, enum row_feature feature);
+/* Returns the same. If true, adds the feature's name to the open kinds, after which older nodes
+ * take no partitions. */
 bool kinds_use_feature(struct kinds *kinds, enum row_feature feature);
 /* Returns whether the cluster has begun to use the feature. */
 bool kinds_have_feature(const struct kinds *kinds, enum row_feature feature);
@@ -265,7 +267,7 @@ struct kinds_open {
     uint64_t read_ns;         /* when the rows were read last */
     bool wanted;              /* calls wait for the rows to be read again */
     unsigned features;        /* bits of enum row_feature that are open */
-    unsigned wanted_features; /* those that this node is to open */
+    unsigned wanted_features; /* the features that this node is to open */
     bool lacks;
     bool untold;                             /* another active node has not told yet */
     char refused[STORE_KINDS_BYTES_MAX + 1]; /* kinds of which the log has told so */

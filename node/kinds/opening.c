@@ -107,9 +107,9 @@ bool kinds_have_feature(const struct kinds *kinds, enum row_feature feature)
     return ((kinds->opened.features | kinds->opened.wanted_features) >> feature & 1) != 0;
 }
 
-bool kinds_use_feature(struct kinds *kinds, enum row_feature feature)
+bool kinds_allow_feature(const struct kinds *kinds, enum row_feature feature)
 {
-    struct kinds_open *o = &kinds->opened;
+    const struct kinds_open *o = &kinds->opened;
     if (kinds_have_feature(kinds, feature))
         return true;
     for (size_t i = 0; i < o->rows_n; i++) {
@@ -117,9 +117,18 @@ bool kinds_use_feature(struct kinds *kinds, enum row_feature feature)
         if (r->silent || (r->kinds != NULL && (r->features >> feature & 1) == 0))
             return false;
     }
+    return true;
+}
+
+bool kinds_use_feature(struct kinds *kinds, enum row_feature feature)
+{
+    if (kinds_have_feature(kinds, feature))
+        return true;
+    if (!kinds_allow_feature(kinds, feature))
+        return false;
     /* The caller need not wait for the store: an old node that joins meanwhile can neither load nor
      * overwrite such a row. */
-    o->wanted_features |= 1U << feature;
+    kinds->opened.wanted_features |= 1U << feature;
     set(kinds);
     return true;
 }

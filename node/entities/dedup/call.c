@@ -4,13 +4,6 @@
 
 #include "node/entities/entities_impl.h"
 
-static struct dedup_id request_id(const struct message *m)
-{
-    const struct rpc_request *rpc = m->request->rpc;
-    return (struct dedup_id){
-        .client = rpc->client, .sequence = rpc->calls[m->index].sequence, .acked = rpc->acked};
-}
-
 void dedup_call__account(struct entities *es, struct entity *e, size_t before)
 {
     size_t now = dedup_memory(e->dedup);
@@ -33,7 +26,7 @@ void dedup_call__remember(struct troupe_ctx *ctx, enum troupe_outcome outcome)
 {
     struct entities *es = ctx->es;
     struct entity *e = ctx->e;
-    struct dedup_id id = request_id(ctx->m);
+    struct dedup_id id = message_request_id(ctx->m);
     struct dedup_time time = dedup_time(es, e);
     struct dedup_reply reply = {
         .status = (uint8_t)ctx->status,
@@ -98,7 +91,7 @@ static void refuse_id(struct troupe_ctx *ctx, const struct dedup_found *found, b
 bool dedup_call__knows(const struct entities *es, const struct entity *e,
                        const struct dedup *window, const struct message *m)
 {
-    struct dedup_id id = request_id(m);
+    struct dedup_id id = message_request_id(m);
     struct dedup_time time = dedup_time(es, e);
     struct dedup_found found;
     enum dedup_verdict verdict = dedup_look(window, &id, &time, &found);
@@ -108,7 +101,7 @@ bool dedup_call__knows(const struct entities *es, const struct entity *e,
 static inline enum dedup_verdict look_up(const struct entities *es, const struct entity *e,
                                          const struct message *m, struct dedup_found *found)
 {
-    struct dedup_id id = request_id(m);
+    struct dedup_id id = message_request_id(m);
     struct dedup_time time = dedup_time(es, e);
     enum dedup_verdict verdict = dedup_look(e->dedup, &id, &time, found);
     if (verdict == DEDUP_NEW && rpc_client_is_key(id.client) &&
@@ -149,7 +142,7 @@ void dedup_call__lost(struct troupe_ctx *ctx)
     ctx->text = "the call was executed, but the reply was lost when the entity moved between "
                 "nodes. Read the state before trying again";
     if (ctx->m->type == MESSAGE_REQUEST && message_bears_id(ctx->m)) {
-        struct dedup_id id = request_id(ctx->m);
+        struct dedup_id id = message_request_id(ctx->m);
         if (dedup_look(ctx->e->dedup, &id, &time, &found) == DEDUP_DONE)
             reply_again(ctx, &found.reply);
     }

@@ -18,9 +18,7 @@ bool dedup_trial__add(const struct troupe_ctx *ctx, struct troupe_bytes reply)
 {
     if (!dedup_call__has_id(ctx, TROUPE_METHOD_NO_IDS))
         return true;
-    const struct rpc_request *rpc = ctx->m->request->rpc;
-    const struct dedup_id id = {
-        .client = rpc->client, .sequence = rpc->calls[ctx->m->index].sequence, .acked = rpc->acked};
+    const struct dedup_id id = message_request_id(ctx->m);
     const struct dedup_time time = dedup_time(ctx->es, ctx->e);
     return !dedup_call__has_answer(ctx->es, ctx->e, ctx->m) &&
            dedup_add(&ctx->e->dedup, &id, &time, &(struct dedup_reply){.payload = reply}) == 0;

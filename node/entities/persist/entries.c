@@ -115,6 +115,7 @@ int entries__conclude(struct troupe_ctx *ctx, int outcome)
     }
     while (outcome == TROUPE_DELETE && !list_is_empty(&own->set.all))
         collections_drop(&own->set, collection_at(own->set.all.next));
+    (void)kinds_use_feature(ctx->es->kinds, FEATURE_ENTRIES); /* not for a dry run or a refusal */
     collections_keep(&own->set);
     own->staged = false;
     tidy(ctx->es, own, 0);

@@ -29,7 +29,7 @@ void losses__add(struct entities *es, const struct entity *e, enum troupe_stop_r
 {
     count(es, 1, entity__name(es, e),
           reason == TROUPE_STOP_CRASH ? "the entity crashed or its state could not be saved"
-                                      : "the node lost ownership before saving");
+                                      : "the node lost ownership, or the store refused the row");
 }
 
 static bool may_log(const struct entities *es)

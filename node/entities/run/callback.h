@@ -209,6 +209,12 @@ static inline bool message_bears_id(const struct message *m)
     const struct rpc_request *rpc = m->request->rpc;
     return rpc->client != 0 && rpc->calls[m->index].sequence != 0;
 }
+static inline struct dedup_id message_request_id(const struct message *m)
+{
+    const struct rpc_request *rpc = m->request->rpc;
+    return (struct dedup_id){
+        .client = rpc->client, .sequence = rpc->calls[m->index].sequence, .acked = rpc->acked};
+}
 /* Returns whether the current call has a request id and its method is deduplicated: the method is
  * not built in, and has none of the flags in `without`. */
 static inline bool dedup_call__has_id(const struct troupe_ctx *ctx, unsigned without)

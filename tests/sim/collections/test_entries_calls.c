@@ -1,4 +1,5 @@
 /* Writes and reads of a kind in C: outcomes, limits and outages. */
+#include "node/runtime/runtime_impl.h"
 #include "tests/sim/collections/journal.h"
 
 static uint8_t large[ENTRY_VALUE_BYTES_MAX + 1];
@@ -90,6 +91,21 @@ static enum troupe_outcome may_not_write(struct troupe_ctx *ctx)
     return TROUPE_UNCHANGED;
 }
 
+static enum troupe_outcome tags_and_refuses(struct troupe_ctx *ctx)
+{
+    tags(ctx);
+    return troupe_fail(ctx, TROUPE_FAILED_PRECONDITION, "no");
+}
+
+static void only_a_kept_write_rules_out_older_nodes(void **state)
+{
+    (void)state;
+    assert_int_equal(run(tags_and_refuses), TROUPE_FAILED_PRECONDITION);
+    assert_false(entities_may_have_entries(&t.nodes[0].rt->entities));
+    assert_int_equal(run(tags), TROUPE_OK);
+    assert_true(entities_may_have_entries(&t.nodes[0].rt->entities));
+}
+
 static void invalid_writes_do_not_create_the_entity(void **state)
 {
     (void)state;
@@ -147,6 +163,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(writes_count_unless_the_call_fails),
         TEST(a_deleted_entity_has_no_entries),
+        TEST(only_a_kept_write_rules_out_older_nodes),
         TEST(invalid_writes_do_not_create_the_entity),
         TEST(unsaved_entries_and_reads_are_bounded),
         TEST(an_outage_fails_only_reads_that_need_the_store),

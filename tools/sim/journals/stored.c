@@ -2,7 +2,6 @@
 #include <inttypes.h>
 
 #include "common/base/invariant.h"
-#include "node/reminders/reminders_impl.h"
 #include "storage/memory/database.h"
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/journals/journals_impl.h"
@@ -176,18 +175,6 @@ static bool has_pending(struct world *w, uint32_t pid, const struct section *sec
     return pending;
 }
 
-/* Returns whether a backup has written a row for an owner that has kept the partition. That owner
- * finds the wake time only at its next periodic query. */
-static bool awaits_query(struct world *w)
-{
-    struct section section;
-    for (const struct journal *j = w->journals->all; j < w->journals->all + JOURNALS_N; j++) {
-        if (load(w, j, &section).epoch == w->owners[j->key.pid].epoch && !section.applied)
-            return true;
-    }
-    return false;
-}
-
 /* Returns what is left to do in the store, or NULL. Changes the tree, which is a copy. */
 static const char *find_leftover(struct world *w, struct tree *entries)
 {
@@ -226,12 +213,10 @@ static const char *find_unsettled(struct world *w)
 
 void journals_settle(struct world *w)
 {
-    uint64_t begun_ns = w->now_ns, limit_s = SETTLE_S;
+    uint64_t begun_ns = w->now_ns;
     while (w->journals != NULL && !w->failed && find_unsettled(w) != NULL) {
-        if (w->now_ns >= begun_ns + limit_s * WORLD_S && awaits_query(w))
-            limit_s = SETTLE_S + AHEAD_MS / 1000;
-        if (w->now_ns >= begun_ns + limit_s * WORLD_S)
-            world_fail(w, "%" PRIu64 " s after all was calm, %s", limit_s, find_unsettled(w));
+        if (w->now_ns >= begun_ns + SETTLE_S * WORLD_S)
+            world_fail(w, "%d s after all was calm, %s", SETTLE_S, find_unsettled(w));
         world_run(w, w->now_ns + LOOK_MS * WORLD_MS);
         faults_restart(w);
     }

@@ -26,11 +26,11 @@ static void each_property_has_its_methods(void **state)
 {
     (void)state;
     expect_methods(BUILT_IN_READS, "$view $get $output");
-    expect_methods(BUILT_IN_OPERATES, "$import $purge $keeper");
+    expect_methods(BUILT_IN_OPERATES, "$import $purge $keeper $entries");
     expect_methods(BUILT_IN_CHANGES, "$import $purge");
     expect_methods(BUILT_IN_DURABLE, "$import");
-    expect_methods(BUILT_IN_VISITS, "$import $keeper");
-    expect_methods(BUILT_IN_IDEMPOTENT, "$later $keeper $task");
+    expect_methods(BUILT_IN_VISITS, "$import $keeper $entries");
+    expect_methods(BUILT_IN_IDEMPOTENT, "$later $keeper $task $entries");
     expect_methods(BUILT_IN_CONTINUES, "$later");
     expect_methods(BUILT_IN_BEFORE_START, "$import $task");
     expect_methods(BUILT_IN_NO_STATE, "$purge");
