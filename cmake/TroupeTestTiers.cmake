@@ -1,6 +1,6 @@
 # Which tests are left to `tools/test --slow`, what they need first, and in which order all tests start.
 
-set(old_release_tests kubernetes_versions test_cluster_versions test_earlier_mains)
+set(old_release_tests entries_old_node kubernetes_versions test_cluster_versions test_earlier_mains)
 set(extra_program_tests kubernetes_chart kubernetes_database kubernetes_pods kubernetes_server kubernetes_settings
   kubernetes_releases kubernetes_versions newer_cli_verdict newer_migrate newer_node_22 newer_node_24 newer_restore
   newer_map_schema newer_server_settings newer_store_entries newer_store_server typescript_deno_bun)
