@@ -135,11 +135,8 @@ uint64_t partition_bytes(const struct entities *es, uint32_t pid)
 {
     const struct table *t = &es->partitions[pid];
     uint64_t bytes = 0;
-    for (uint32_t i = 0; i < table_slots(t); i++) {
-        const struct entity *e = t->slots[i];
-        if (e != NULL)
-            bytes += e->bytes + (entity__entries(e) == NULL ? 0 : entity__entries(e)->counted);
-    }
+    for (uint32_t i = 0; i < table_slots(t); i++)
+        bytes += t->slots[i] == NULL ? 0 : entity__memory(t->slots[i]);
     return bytes;
 }
 

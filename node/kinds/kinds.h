@@ -100,6 +100,7 @@ struct kind {
     uint64_t newer_told_ns;   /* the log told then of an entity of a newer version; 0: never */
     uint64_t large_told_ns;   /* the same of an entity with a large state */
     uint64_t refusal_told_ns; /* the same of a function that has refused an entity */
+    bool advised;             /* the log has suggested collections for a large state */
 
     /* Of this part. */
     bool closed_told; /* the log has told that nodes lack it */

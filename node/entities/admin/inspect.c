@@ -4,6 +4,7 @@
 #include "node/entities/admin/form.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/entities_impl.h"
+#include "node/entities/persist/entries.h"
 #include "node/entities/plans/planning.h"
 
 static struct entity *find(const struct entities *es, struct troupe_bytes kind,
@@ -84,7 +85,7 @@ bool entities_look(const struct entities *es, struct troupe_bytes kind, struct t
         .used_ns = e->used_ns,
         .mailbox = e->mailbox_n,
         .gated = count(&e->gate),
-        .bytes = e->bytes,
+        .bytes = (uint32_t)entity__memory(e),
         .state_bytes = e->state_bytes,
     };
     return look_at_extra(e, arena, out);

@@ -46,6 +46,12 @@ static inline struct collections *entity__collections(const struct entity *e)
     return entity__entries(e) == NULL ? NULL : &e->extra->entries->set;
 }
 
+/* Returns the entity's estimated memory, including the recent changes of its collections. */
+static inline size_t entity__memory(const struct entity *e)
+{
+    return e->bytes + (entity__entries(e) == NULL ? 0 : entity__entries(e)->counted);
+}
+
 static inline size_t entries__pending_bytes(const struct entity *e)
 {
     return entity__entries(e) == NULL ? 0 : collections_pending_bytes(&e->extra->entries->set);

@@ -16,14 +16,11 @@
 
 enum { TOLD_S = 60 }; /* of each kind, that long at least between two lines in the log */
 
-/* The value of kind.large_told_ns between the advice and the first warning. */
-enum { ADVISED = 1 };
-
 /* Logs once for each kind. `troupe dev` shows the line. */
 static void advise(struct entities *es, const struct entity *e, struct kind *k)
 {
     char size[LOG_NUMBER_BYTES];
-    k->large_told_ns = ADVISED;
+    k->advised = true;
     log_add(es->fx, RUNTIME_INFO, "a state has grown past 10 KB: consider a table or log", "entity",
             entity__name(es, e), "bytes", log_number(size, e->state_bytes), NULL);
 }
@@ -37,9 +34,9 @@ void limit__saved(struct entities *es, struct entity *e, size_t bytes)
     e->large = bytes >= STATE_LARGE_BYTES;
     if (bytes <= STATE_ADVISED_BYTES_MAX)
         return;
-    if (k->large_told_ns == 0)
+    if (!k->advised)
         advise(es, e, k);
-    if (!e->large || (k->large_told_ns != ADVISED && now - k->large_told_ns < TOLD_S * NS_PER_S))
+    if (!e->large || (k->large_told_ns != 0 && now - k->large_told_ns < TOLD_S * NS_PER_S))
         return;
     k->large_told_ns = now;
     snprintf(size, sizeof size, "%zu", bytes);

@@ -19,7 +19,7 @@ interface Entry {
   key?: string;
   seq?: number;
   value?: unknown;
-  /** Base64, in place of a value that is not JSON. */
+  /** Base64, instead of a value that is not JSON. */
   saved?: string;
   version: number;
 }
