@@ -40,7 +40,7 @@ static size_t pending_cost(const struct collection *c, const struct entry_change
 
 void collections__enter(struct collection *c, struct entry_change *change)
 {
-    overlay_insert(&c->overlay, change);
+    overlay_insert(change->removed ? &c->deleted : &c->overlay, change);
     c->bytes += collections__cost(change);
     c->pending_bytes += pending_cost(c, change);
 }
@@ -49,7 +49,7 @@ static void leave(struct collection *c, struct entry_change *change)
 {
     c->bytes -= collections__cost(change);
     c->pending_bytes -= pending_cost(c, change);
-    overlay_remove(&c->overlay, change);
+    overlay_remove(change->removed ? &c->deleted : &c->overlay, change);
 }
 
 void collections__discard(struct collection *c, struct entry_change *change)
@@ -144,7 +144,7 @@ int collections_write(struct collections *cs, struct collection *c,
 {
     uint64_t seq = entry_key_seq(change->key);
     INVARIANT(!collection_is_log(c) || (seq >= c->low && seq <= ENTRY_SEQ_MAX));
-    struct entry_change *old = overlay_find(c->overlay, change->key);
+    struct entry_change *old = collection_change(c, change->key);
     size_t cost = CHANGE_OVERHEAD_BYTES + change->key.len + change->value.len;
     if (collections_pending_bytes(cs) - pending_cost(c, old) + cost > OVERLAY_BYTES_MAX)
         return TROUPE_ELIMIT;
@@ -207,16 +207,23 @@ static struct entry_change *pop_replaced(struct collection *c)
     return change;
 }
 
+/* Returns a change below the log's `low`, or NULL. */
+static struct entry_change *find_trimmed(const struct collection *c)
+{
+    uint8_t room[ENTRY_SEQ_BYTES];
+    struct troupe_bytes low = entry_seq_key(c->low, room);
+    struct entry_change *change = overlay_next(c->overlay, low, true, false);
+    return change != NULL ? change : overlay_next(c->deleted, low, true, false);
+}
+
 static void keep(struct collection *c)
 {
-    uint8_t low[ENTRY_SEQ_BYTES];
     struct entry_change *change;
     while ((change = pop_replaced(c)) != NULL) {
         list_remove(&change->link);
         free(change);
     }
-    while (c->low > c->kept.low &&
-           (change = overlay_next(c->overlay, entry_seq_key(c->low, low), true, false)) != NULL)
+    while (c->low > c->kept.low && (change = find_trimmed(c)) != NULL)
         collections__discard(c, change);
     c->kept.head = c->head;
     c->kept.low = c->low;

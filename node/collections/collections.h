@@ -20,7 +20,8 @@ struct collection {
     uint64_t number, floor, base, head;
     uint64_t low, next; /* see struct section_collection */
     bool hidden;
-    struct entry_change *overlay;
+    /* The values and the deletions. They are apart, so that a read does not step over deletions. */
+    struct entry_change *overlay, *deleted;
     struct list changes;         /* the same changes, by ascending number */
     size_t bytes, pending_bytes; /* of all changes; of those after `base` */
     /* The values before the staged writes. head 0: the collection itself is staged. */
@@ -47,6 +48,14 @@ static inline struct collection *collection_at(const struct list *link)
 static inline bool collection_is_log(const struct collection *c)
 {
     return c->next != 0;
+}
+
+/* Returns the key's latest value or deletion, or NULL if memory has none. */
+static inline struct entry_change *collection_change(const struct collection *c,
+                                                     struct troupe_bytes key)
+{
+    struct entry_change *change = overlay_find(c->overlay, key);
+    return change != NULL ? change : overlay_find(c->deleted, key);
 }
 
 /* ---- collections.c ---- */

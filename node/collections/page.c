@@ -67,9 +67,9 @@ struct merge {
     struct page *p;
     const struct collection *c;
     struct bounds all, unread;
-    const struct entry_change *change; /* the next one in the range, or NULL */
+    const struct entry_change *change; /* the overlay's next value in the range, or NULL */
     size_t stored_at;
-    uint64_t unread_seen_n; /* changes passed in `unread` */
+    uint64_t unread_seen_n; /* values passed in `unread` */
 };
 
 /* Returns the lowest sequence number whose key is not below the bound. */
@@ -91,7 +91,7 @@ static uint64_t count_keys(const struct collection *c, struct bounds b)
 }
 
 /* Returns whether the store may have an unknown key before m->change, or before the range ends. It
- * has none if the overlay has a change for each possible key. */
+ * has none if the overlay has a value for each possible key. */
 static bool may_miss_key(const struct merge *m)
 {
     struct bounds b = m->unread;
@@ -119,7 +119,7 @@ static const struct store_entry *next_stored(struct merge *m)
 {
     for (; m->stored_at < m->p->stored_n; m->stored_at++) {
         const struct store_entry *entry = &m->p->stored[m->stored_at];
-        if (contains(m->all, entry->key) && overlay_find(m->c->overlay, entry->key) == NULL)
+        if (contains(m->all, entry->key) && collection_change(m->c, entry->key) == NULL)
             return entry;
     }
     return NULL;
@@ -129,26 +129,23 @@ static const struct store_entry *next_stored(struct merge *m)
 static int take_next(struct merge *m, struct store_entry *out)
 {
     const struct store_entry *stored = next_stored(m);
-    for (;;) {
-        const struct entry_change *change = m->change;
-        if (stored != NULL &&
-            (change == NULL ||
-             (entry_key_compare(stored->key, entry_change_key(change)) > 0) == m->p->reverse)) {
-            m->stored_at++;
-            *out = *stored;
-            return 0;
-        }
-        if (may_miss_key(m))
-            return TROUPE_EBUSY;
-        if (change == NULL)
-            return TROUPE_ENOTFOUND;
-        *out = (struct store_entry){entry_change_key(change), entry_change_value(change),
-                                    change->version};
-        m->unread_seen_n += contains(m->unread, out->key);
-        seek(m, out->key, false);
-        if (!change->removed)
-            return 0;
+    const struct entry_change *change = m->change;
+    if (stored != NULL &&
+        (change == NULL ||
+         (entry_key_compare(stored->key, entry_change_key(change)) > 0) == m->p->reverse)) {
+        m->stored_at++;
+        *out = *stored;
+        return 0;
     }
+    if (may_miss_key(m))
+        return TROUPE_EBUSY;
+    if (change == NULL)
+        return TROUPE_ENOTFOUND;
+    *out =
+        (struct store_entry){entry_change_key(change), entry_change_value(change), change->version};
+    m->unread_seen_n += contains(m->unread, out->key);
+    seek(m, out->key, false);
+    return 0;
 }
 
 int page_merge(struct page *p, const struct collection *c, struct arena *arena,
@@ -162,6 +159,8 @@ int page_merge(struct page *p, const struct collection *c, struct arena *arena,
     if (p->answers_n > 0 && !fits(c, p->number, p->applied))
         page_restart(p);
     struct merge m = {.p = p, .c = c, .all = bounds_of(p, c)};
+    if (count_keys(c, m.all) == 1 && overlay_find(c->deleted, m.all.from) != NULL)
+        return 0;
     m.unread = p->complete ? m.all : unread(p, m.all);
     seek(&m, p->reverse ? m.all.to : m.all.from, !p->reverse);
     for (size_t bytes = 0; out->n < p->limit;) {
@@ -202,7 +201,7 @@ struct store_range page_wanted(struct page *p, const struct collection *c)
 /* A change after `applied` replaces the stored entry, and stays as long as the answer fits. */
 static bool is_outdated(const struct collection *c, const struct store_range *answer, size_t i)
 {
-    const struct entry_change *change = overlay_find(c->overlay, answer->entries[i].key);
+    const struct entry_change *change = collection_change(c, answer->entries[i].key);
     return change != NULL && change->number > answer->applied;
 }
 

@@ -82,7 +82,7 @@ static int load_collection(struct collections *cs, const struct section_collecti
     c->low = from->low;
     c->next = from->next;
     for (struct troupe_bytes rest = from->changes; section_next_change(&rest, &next);) {
-        if (overlay_find(c->overlay, next.key) != NULL)
+        if (collection_change(c, next.key) != NULL)
             return TROUPE_EMALFORMED;
         struct entry_change *change = collections__append(c, &next, next.number);
         if (change == NULL)

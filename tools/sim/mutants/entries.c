@@ -78,12 +78,12 @@ WRAP(int, collections_add,
 WRAP(int, collections_write,
      (struct collections * cs, struct collection *c, const struct section_change *change))
 {
-    const struct entry_change *old = overlay_find(c->overlay, change->key);
+    const struct entry_change *old = collection_change(c, change->key);
     bool cancels = is == MUTANT_DELETE_CANCELS && change->removed && old != NULL && !old->removed &&
                    old->number > c->base;
     int rc = __real_collections_write(cs, c, change);
     if (rc == 0 && cancels)
-        collections__discard(c, overlay_find(c->overlay, change->key));
+        collections__discard(c, collection_change(c, change->key));
     return rc;
 }
 

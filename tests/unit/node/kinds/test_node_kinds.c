@@ -484,21 +484,21 @@ static void tasks_open_at_first_use_once_all_nodes_know_them(void **state)
     open_venue(&p);
     renewed(&p, "venue:2", "", 1);
     renewed(&p, "venue:2", "", 2); /* too old to list its kinds */
-    assert_false(kinds_use_tasks(&p.kinds));
+    assert_false(kinds_use_feature(&p.kinds, FEATURE_TASKS));
     renewed(&p, "venue:2", "5;+maps,venue:2", 3);
-    assert_false(kinds_use_tasks(&p.kinds));
+    assert_false(kinds_use_feature(&p.kinds, FEATURE_TASKS));
     renewed(&p, "venue:2", "5;+maps+tasks,venue:2", 4);
     assert_false(kinds_is_out(&p.kinds));
-    assert_true(kinds_use_tasks(&p.kinds));
+    assert_true(kinds_use_feature(&p.kinds, FEATURE_TASKS));
     expect_opening(&p, "venue:2", "venue:2,$tasks:0");
 
     /* An old node that joins later takes no partitions, even if it has more kinds. */
     renewed(&p, "venue:2,$tasks:0,user:0", "5;+maps,venue:2,user:0", 5);
-    assert_true(kinds_use_tasks(&p.kinds));
+    assert_true(kinds_use_feature(&p.kinds, FEATURE_TASKS));
     assert_false(kinds_lacks(&p.kinds));
 
     renewed(&p, "venue:2", "5;+maps,venue:2", 6); /* forgotten, for a downgrade */
-    assert_false(kinds_use_tasks(&p.kinds));
+    assert_false(kinds_use_feature(&p.kinds, FEATURE_TASKS));
     assert_false(kinds_is_out(&p.kinds));
     node_parts_close(&p);
 }
