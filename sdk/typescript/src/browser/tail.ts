@@ -4,6 +4,7 @@
  * Only an event that continues the copy is applied. Any other could be an edit, a late duplicate, or the start of a new
  * history that reuses the numbers. It marks the copy as stale from its number on, and that part is read again.
  */
+import { difference } from "../difference.ts";
 
 /** An entry of a followed log. */
 export interface FollowedEntry<Value> {
@@ -96,7 +97,7 @@ export class Tail<Value> {
 
   #has(seq: number, value: Value | undefined): boolean {
     const known = this.entries.find((entry) => entry.seq === seq);
-    return known !== undefined && JSON.stringify(known.value) === JSON.stringify(value);
+    return known !== undefined && difference(known.value, value, "") === undefined;
   }
 
   #keep(entries: FollowedEntry<Value>[]): void {

@@ -107,6 +107,21 @@ test("appends need no reads, and the limit bounds both the entries and catching 
   assert.deepEqual(seen(), [4, 192]);
 });
 
+test("edits of values that JSON cannot compare", async () => {
+  for (const make of [BigInt, (n: number) => new Set([n])]) {
+    const { watch } = new Scene();
+    const log = [1, 2].map((seq) => ({ seq, value: make(0) }));
+    const followed = follow(watch, () => Promise.resolve(log));
+    for (const entry of log) {
+      await turn();
+      entry.value = make(1);
+      watch.hear({ event: entry });
+    }
+    await turn();
+    assert.deepEqual(followed.snapshot.entries, log);
+  }
+});
+
 test("an outage is retried, and revoked access ends the loop and drops the entries", async () => {
   const { watch } = new Scene();
   const seen: string[] = [];
