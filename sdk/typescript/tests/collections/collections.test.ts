@@ -192,6 +192,28 @@ test("invalid uses and limits", async () => {
   assert.match(String(await invoke([frame("call", "look", ({ t }: Box) => t.clear())])), /is "read" in `calls`/);
 });
 
+test("a call that does not wait for a read fails", async () => {
+  const forgetful: Script[] = [
+    ({ t, l }) => Promise.resolve(Boolean(t.has("a")) || l.push(0)),
+    ({ t, l }) =>
+      Promise.resolve(
+        void t
+          .has("a")
+          .then(() => l.push(0))
+          .catch(String),
+      ),
+    ({ t, l }) => (void l.has(9), t.has("a")),
+  ];
+  for (const script of forgetful) {
+    const [first, next] = await invoke([call(script), call(({ l }) => l.push(0))], empty());
+    assert.match(String(first), /^failed.*`await` is missing/);
+    assert.deepEqual(next!.slice(0, 2), ["durable", 1]);
+  }
+  const recovers = call(({ t }) => [t.has("a"), t.has("b")][0]!.catch(() => 7));
+  const races = frame("call", "look", ({ t }: Box) => Promise.race([t.has("a"), Promise.resolve(7)]));
+  for (const result of await invoke([recovers, races])) assert.equal(result[1], 7);
+});
+
 test("hooks", async () => {
   class Hooks extends Box {
     override onStart() {
@@ -236,6 +258,10 @@ test("a renamed collection keeps its stored name", async () => {
     results.map((result) => result[3]),
     [[["put", "old", "a", 1]], [["remove", "old", "a"]]],
   );
+  const upgrade = async (old: object) =>
+    (await invoke([frame("upgrade")], undefined, Renamed, { old, t: { a: 2 } }))[0];
+  assert.deepEqual(await upgrade({}), ["volatile", null, {}, [["put", "old", "a", 2]]]);
+  assert.match(String(await upgrade({ a: 1 })), /^failed.*also has data under its old name/);
 });
 
 test("data under a collection's name is never dropped", async () => {

@@ -116,7 +116,7 @@ test("a worker survives a forgotten await, converts entries, and needs the featu
   t.after(() => node.close());
   await node.accept(["entries"]);
   assert.deepEqual(node.hello.kinds[0].collections, [{ name: "seen", type: "table" }]);
-  assert.deepEqual((await node.call("a/1", "lose"))[3], []);
+  assert.match(String(await node.call("a/1", "lose")), /^failed.*A\.lose reads seen: an `await` is missing/);
   node.send({ do: [node.errand(2, "a/1", node.request("look"))] });
   let request;
   do [request] = await node.receive("read");

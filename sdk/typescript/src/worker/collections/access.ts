@@ -9,12 +9,32 @@ import type { Host, Use } from "./handle.ts";
 import type { Page } from "./reads.ts";
 import { Writes } from "./writes.ts";
 
+/** The result of a read. It is a subclass because `await` does not call the `then` of a plain promise. */
+class Read<T> extends Promise<T> {
+  static override readonly [Symbol.species] = Promise;
+  isAwaited = false;
+  onDelivery: ((hasFailed: boolean) => void) | undefined;
+
+  override then<A = T, B = never>(
+    onValue?: ((value: T) => A | PromiseLike<A>) | null,
+    onError?: ((why: unknown) => B | PromiseLike<B>) | null,
+  ): Promise<A | B> {
+    this.isAwaited = true;
+    super.then(
+      () => this.onDelivery?.(false),
+      () => this.onDelivery?.(true),
+    );
+    return super.then(onValue, onError);
+  }
+}
+
 export class Access implements Host {
   readonly writes: Writes;
   readonly #turn: Turn;
   readonly #around: Surroundings;
   readonly #waiting = new Map<(why: Error) => void, CollectionField>(); // the unanswered reads, by their `reject`
-  #read: CollectionField | undefined; // the last collection that the current call has read
+  readonly #open = new Map<Read<unknown>, CollectionField>(); // the reads whose results the call has not received
+  #hasFailedRead = false;
   #isInView = false;
 
   constructor(turn: Turn, around: Surroundings, bounds: LogBounds = {}) {
@@ -26,7 +46,6 @@ export class Access implements Host {
 
   beginCall(): void {
     this.writes.beginCall();
-    this.#read = undefined;
     this.#isInView = false;
   }
 
@@ -43,8 +62,7 @@ export class Access implements Host {
       const hook = this.#isInView ? `${turn.kind.cls.name}.view` : turn.title;
       throw new TypeError(`${hook} cannot ${use} the entries of ${field.name}: use a method`);
     }
-    if (use === "read") this.#read = field;
-    else if (turn.method.terms.keep === "read")
+    if (use === "write" && turn.method.terms.keep === "read")
       throw new TypeError(`${turn.title} is "read" in \`calls\` and cannot write the entries of ${field.name}`);
   }
 
@@ -59,15 +77,29 @@ export class Access implements Host {
     });
   }
 
-  /** Throws if a handler that returned no promise has started a read. */
-  checkSynchronous(): void {
-    if (this.#read !== undefined)
-      throw new TypeError(`${this.#turn.title} reads ${this.#read.name}: an \`await\` is missing`);
+  track<T>(field: CollectionField, result: Promise<T>): Promise<T> {
+    const read = new Read<T>((resolve, reject) => void result.then(resolve, reject));
+    this.#open.set(read, field);
+    read.onDelivery = (hasFailed) => {
+      if (this.#open.delete(read) && hasFailed) this.#hasFailedRead = true;
+    };
+    return read;
+  }
+
+  /** Throws if a handler has ended without the result of a read. It would succeed without the writes that follow it. */
+  checkAwaited(wasAsync: boolean): void {
+    if (this.#hasFailedRead) return; // a caught failure, as of `Promise.all`, leaves the other reads behind
+    for (const [{ isAwaited }, { name }] of this.#open) {
+      const canAbandon = wasAsync && isAwaited && this.#turn.method?.terms.keep === "read"; // as in `Promise.race`
+      if (!canAbandon) throw new TypeError(`${this.#turn.title} reads ${name}: an \`await\` is missing`);
+    }
   }
 
   /** Rejects the reads that have outlived their call, so that the code after them does not run. */
   rejectReads(): void {
     for (const [reject, { title }] of this.#waiting) reject(new UsedTooLate(title));
     this.#waiting.clear();
+    this.#open.clear();
+    this.#hasFailedRead = false;
   }
 }

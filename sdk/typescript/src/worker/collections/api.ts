@@ -24,7 +24,7 @@ export interface LogEntry<T> {
  * The methods of both tables and logs. Writes are saved atomically with the state.
  *
  * A read returns copies, and sees all writes made before it was called. It throws `UNAVAILABLE` if it needs the database
- * and gets no answer.
+ * and gets no answer. A method that returns without awaiting a read fails.
  */
 export interface Collection<K, T, Entry> {
   /** Returns the value, or `undefined` if there is no such entry. */

@@ -62,11 +62,19 @@ export class Collections {
     if (typeof state !== "object" || state === null) return state;
     let rest: State = state;
     for (const field of this.all) {
-      const name = Object.hasOwn(state, field.stored) ? field.stored : field.name;
-      if (!Object.hasOwn(state, name) || this.#renames.fieldOf(name, state) !== field.name) continue;
-      const { [name]: data, ...others } = rest;
-      if (hasData(data)) take(field, data);
-      rest = others;
+      let isTaken = false;
+      for (const name of [field.stored, field.name]) {
+        if (!Object.hasOwn(rest, name) || this.#renames.fieldOf(name, rest) !== field.name) continue;
+        const { [name]: data, ...others } = rest;
+        rest = others;
+        if (!hasData(data)) continue;
+        if (isTaken)
+          throw new TypeError(
+            `${field.title} also has data under its old name ${field.stored}: \`upgrade\` must return only one`,
+          );
+        take(field, data);
+        isTaken = true;
+      }
     }
     return rest as S;
   }

@@ -17,6 +17,8 @@ export interface Host {
   allow(entity: object, field: CollectionField, use: Use): void;
   /** Reads from the node. */
   fetch(entity: object, field: CollectionField, query: unknown[]): Promise<Page>;
+  /** Returns the promise that the author gets for a read, so that a missing `await` is noticed. */
+  track?<T>(field: CollectionField, result: Promise<T>): Promise<T>;
 }
 
 /** Returns a host without a node, whose collections start empty. */
@@ -86,8 +88,10 @@ export class TableHandle {
       overlay: host.writes.overlay(field),
       fetch: (...query) => host.fetch(entity, field, query),
     });
-    result.catch(() => {}); // a read may fail before it is awaited, which must not end the process
-    return result;
+    const tracked = host.track?.(field, result) ?? result;
+    // A read may fail before it is awaited, which must not end the process. Its own `then` would count as an `await`.
+    void Promise.prototype.then.call(tracked, undefined, () => {});
+    return tracked;
   }
 
   get(key: unknown): Promise<any> {
