@@ -175,6 +175,8 @@ class Classes(unittest.TestCase):
             ("entry", "gone", 5, 1, "collection_gone gone"),
             ("state", "", {"notes": ["a"]}, 0, "^$"),
             ("state", "", {"notes": ["a"]}, 1, "state_invalid notes .*now a collection"),
+            ("state", "", {"notes": [], "texts": ["a"], "days": []}, 0, "^$"),
+            ("state", "", {"notes": ["a"], "texts": ["A"]}, 0, "state_invalid texts .*old name"),
             ("state", "", {"notes": [1]}, 0, "state_invalid notes .*entry 1: 1 is not a string"),
             ("state", "", {"notes": ["x" * 10**6] * 9}, 0, "state_invalid notes .*8 MiB"),
             ("state", "", {"days": {"k" * 513: []}}, 0, "state_invalid days .*512"),

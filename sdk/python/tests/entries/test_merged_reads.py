@@ -154,6 +154,14 @@ class MergedReads(unittest.TestCase):
         self.assertEqual("[2, [(2, 7)], False]", self.invoke(call)[0][1])
         self.read.assert_not_called()
 
+    def test_a_key_counts_once_toward_the_limit_of_a_call(self) -> None:
+        def write(keys: str) -> Any:
+            return lambda box: asyncio.sleep(0, [box.table.set(key, 1) for key in keys])
+
+        with patch("troupe.limits.ENTRIES_WRITE_BYTES_MAX", 100):
+            results = self.invoke(write("aaa"), write("ab"), write("ab"))
+        self.assertEqual(["durable", "refused", "refused"], [result[0] for result in results])
+
     def test_an_outage_reaches_the_caller(self) -> None:
         self.read.side_effect = Unavailable("down")
         self.assertEqual(

@@ -69,6 +69,7 @@ class Journal:
         self._changes: dict[Declared, Changes] = {}
         self._undo: list[Callable[[], None]] = []
         self._bytes = 0  # written by the current call
+        self._costs: dict[tuple[Changes, Any], int] = {}  # the part of `_bytes` for each key
 
     def changes(self, of: Declared) -> Changes:
         """Return the changes to a collection."""
@@ -122,13 +123,17 @@ class Journal:
 
     def _count(self, of: Declared, key: Any, text: str) -> None:
         key_bytes = limits.ENTRY_SEQ_BYTES if of.is_log else len(key.encode())
-        size = self._bytes + limits.ENTRY_OVERHEAD_BYTES + key_bytes + len(text.encode())
+        cost = limits.ENTRY_OVERHEAD_BYTES + key_bytes + len(text.encode())
+        entry = self.changes(of), key
+        replaced = self._costs.get(entry, 0)
+        size = self._bytes + cost - replaced
         if size > limits.ENTRIES_WRITE_BYTES_MAX:
             raise ResourceExhausted(
                 f"{of.title}: one call can write {limits.ENTRIES_WRITE_BYTES_MAX >> 20} MiB of "
                 f"entries, counting {limits.ENTRY_OVERHEAD_BYTES} more bytes for each"
             )
-        self._bytes = size
+        self._bytes, self._costs[entry] = size, cost
+        self._undo.append(partial(self._costs.__setitem__, entry, replaced))
 
     def savepoint(self) -> tuple[int, int]:
         """Return a point in the current call for ``undo``."""
@@ -143,4 +148,5 @@ class Journal:
     def keep(self) -> None:
         """Keep the current call's writes."""
         self._undo.clear()
+        self._costs.clear()
         self._bytes = 0

@@ -19,10 +19,15 @@ def move_entries(fields: Fields, state: Any, journal: Journal) -> tuple[Any, lis
         return state, effects
     rest = dict(state)
     for name, of in fields.collection_keys.items():
-        given = rest.pop(name, None)
+        given = read(write(rest.pop(name, None)))
+        if given in (None, [], {}):
+            continue
+        if name != of.name and state.get(of.name):
+            raise Misfit(
+                f"also has data under its old name {of.name}: `upgrade` must return only one", name
+            )
         try:
-            if given is not None:
-                effects += _fill(of, read(write(given)), journal)
+            effects += _fill(of, given, journal)
         except Refused as why:
             raise Misfit(why.text, name) from None
     return rest, effects
