@@ -130,7 +130,7 @@ static enum offer_end compare(struct import *im, bool *same, uint64_t *digest)
     bool comparable = ctx->kind->worker == NULL || version == ctx->kind->def->state_version;
     *same = comparable && (form_is_same(ctx->kind, o->told, o->before) ||
                            form_is_same(ctx->kind, o->read, o->before));
-    *digest = import_entries__digest(ctx->e, false);
+    *digest = import_entries__digest(ctx, false);
     if (*same)
         return OFFER_TAKEN;
     struct offer own = {

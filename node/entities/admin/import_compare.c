@@ -1,4 +1,5 @@
 /* Finds out whether an entity already has the entries of an import: see import_entries.h. */
+#include "node/entities/admin/form.h"
 #include "node/entities/admin/held_call.h"
 #include "node/entities/admin/import_entries.h"
 
@@ -10,13 +11,13 @@ static uint64_t hash_of(struct troupe_bytes name, uint64_t a, uint64_t b, uint64
     return name_text_hash(troupe_bytes(parts, sizeof parts));
 }
 
-static uint64_t hash_entry(struct troupe_bytes name, struct troupe_bytes key,
+static uint64_t hash_entry(const struct kind *k, struct troupe_bytes name, struct troupe_bytes key,
                            struct troupe_bytes value, uint32_t version)
 {
-    return hash_of(name, name_text_hash(key), name_text_hash(value), version);
+    return hash_of(name, name_text_hash(key), form_hash(k, value), version);
 }
 
-static uint64_t digest_of(const struct collection *c)
+static uint64_t digest_of(const struct kind *k, const struct collection *c)
 {
     struct troupe_bytes name = troupe_bytes_of(c->name);
     uint64_t sum = !c->hidden && c->next > 1 ? hash_of(name, c->low, c->next, 0) : 0;
@@ -25,20 +26,20 @@ static uint64_t digest_of(const struct collection *c)
         if (change->number <= c->kept.head)
             break;
         if (!change->removed)
-            sum += hash_entry(name, entry_change_key(change), entry_change_value(change),
+            sum += hash_entry(k, name, entry_change_key(change), entry_change_value(change),
                               change->version);
     }
     return sum;
 }
 
-uint64_t import_entries__digest(const struct entity *e, bool hidden)
+uint64_t import_entries__digest(const struct troupe_ctx *ctx, bool hidden)
 {
-    const struct collections *cs = entity__collections(e);
+    const struct collections *cs = entity__collections(ctx->e);
     uint64_t sum = 0;
     if (cs == NULL)
         return 0;
     for (const struct list *l = cs->all.next; l != &cs->all; l = l->next)
-        sum += collection_at(l)->hidden == hidden ? digest_of(collection_at(l)) : 0;
+        sum += collection_at(l)->hidden == hidden ? digest_of(ctx->kind, collection_at(l)) : 0;
     return sum;
 }
 
@@ -82,7 +83,7 @@ static void subtract(struct troupe_ctx *ctx, const struct entry_query *q,
     struct entry_query next = {.ids[1] = q->ids[1], .name = q->name, .is_log = q->is_log};
     for (size_t i = 0; i < page->n; i++) {
         const struct troupe_entry *entry = &page->entries[i];
-        next.ids[1] -= hash_entry(q->name, entry->key, entry->value, entry->version);
+        next.ids[1] -= hash_entry(ctx->kind, q->name, entry->key, entry->value, entry->version);
     }
     const struct collection *c = next_collection(ctx->e, q->name);
     if (page->n > 0 && (page->truncated || page->n == q->range.limit)) {

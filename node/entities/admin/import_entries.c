@@ -2,6 +2,7 @@
 #include "node/entities/admin/import_entries.h"
 
 #include "node/entities/admin/entry_form.h"
+#include "node/entities/admin/form.h"
 #include "node/entities/api/entries.h"
 #include "proto/json/json.h"
 #include "proto/pack.h"
@@ -31,7 +32,7 @@ static const char *convert_value(struct troupe_ctx *ctx, const ProtobufCMessageD
             return "the kind declares no type for the value; provide \"saved\" instead";
         if (value.len == 0)
             return "the value must be JSON";
-        if (json_to_message(&ctx->es->scratch, type, value, &value, why) != 0)
+        if (form_pack(&ctx->es->scratch, type, value, &value, why) != 0)
             return why;
     } else if (type != NULL && entry->version_1 - 1 == ctx->kind->def->state_version &&
                unpack_message(&ctx->es->scratch, type, value, &message) != 0) {
@@ -224,7 +225,7 @@ void import_entries__upload(struct troupe_ctx *ctx, const struct imported_entrie
         return;
     Troupe__Rpc__Import reply = TROUPE__RPC__IMPORT__INIT;
     Troupe__Rpc__ImportUpload upload = describe_hidden(entity__collections(ctx->e));
-    upload.digest = import_entries__digest(ctx->e, true) +
+    upload.digest = import_entries__digest(ctx, true) +
                     (in->part->upload != NULL ? in->part->upload->digest : 0);
     reply.upload = &upload;
     troupe_reply_message(ctx, &reply.base);

@@ -33,7 +33,7 @@ bool import_entries__reveal(struct troupe_ctx *ctx, const struct imported_entrie
 
 /* Returns the digest of the staged entries in the hidden or the visible collections. That of the
  * visible ones includes the bounds of the logs. */
-uint64_t import_entries__digest(const struct entity *e, bool hidden);
+uint64_t import_entries__digest(const struct troupe_ctx *ctx, bool hidden);
 /* Returns whether the entity has a visible collection. */
 bool import_entries__exist(const struct entity *e);
 /* Reads all visible entries, and replies SAME if they have this digest, or else ALREADY_EXISTS. */

@@ -166,7 +166,7 @@ static enum offer_end run(struct troupe_ctx *ctx, struct offer *o, const struct 
         settle(ctx, o);
         return OFFER_TAKEN;
     }
-    o->digest = import_entries__digest(ctx->e, false);
+    o->digest = import_entries__digest(ctx, false);
     int rc = undo__effects(undo, ctx);
     ctx->planned = false;
     if (rc == 0)

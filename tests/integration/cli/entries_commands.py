@@ -12,7 +12,8 @@ from pathlib import Path
 from worker_node import BUILD, DEADLINE_S, SDK, Node, fail
 
 CODE = """
-from troupe import Entity, Log, Table, durable
+from typing import Any
+from troupe import Entity, Log, Table, durable, soon
 class Chat(Entity, version=2):
     title: str = ""
     messages: Log[str]
@@ -23,6 +24,15 @@ class Chat(Entity, version=2):
     @durable
     def say(self, text: str) -> int:
         return self.messages.push(text)
+class Box(Entity):
+    last: Any = None
+    items: Log[Any]
+    @soon
+    def keep(self, text: str, depth: int = 0) -> None:
+        self.last = {text: text}
+        for _ in range(depth):
+            self.last = [self.last]
+        self.items.trim(self.items.push([self.last]))
 """
 WORKER = f"'{sys.executable}' -m troupe app.py"
 LARGE = 5100  # entries: more than one request of an import
@@ -42,9 +52,9 @@ def troupe(node: Node, *words: str, code: int = 0, says: str = "", stdin: str = 
     return [json.loads(line) for line in done.stdout.splitlines()]
 
 
-def load(node: Node, lines: list, *options: str, says: str = "", **counts: int) -> None:
+def load(node: Node, lines: list, *options: str, kind: str = "chat", says: str = "", **counts: int) -> None:
     text = "".join((line if isinstance(line, str) else json.dumps(line)) + "\n" for line in lines)
-    [report] = troupe(node, "import", "chat", "-", *options, code=int("refused" in counts), says=says, stdin=text)
+    [report] = troupe(node, "import", kind, "-", *options, code=int("refused" in counts), says=says, stdin=text)
     expect({name: report[name] for name in ("created", "same", "replaced", "refused") if report[name]}, counts)
 
 
@@ -85,6 +95,33 @@ def an_entity_is_rejected_whole(node: Node) -> None:
     expect(messages(node, "c"), {})
 
 
+def duplicates_are_rejected(node: Node) -> None:
+    for count in (1, LARGE):
+        lines = chat("h", range(1, count + 1))
+        load(node, [*lines, lines[1]], refused=1, says=f'lines 2 and {count + 2} have the same "seq"')
+    lines = chat("h", range(2, 0, -1)) + [{"id": "h", "collection": "seen", "key": key, "value": 1} for key in ("k" * 512, "")]
+    load(node, [*lines, lines[3]], refused=1, says='lines 4 and 6 have the same "key"')
+    load(node, lines, created=1)
+
+
+def an_older_client_is_refused(node: Node) -> None:
+    load(node, [{"id": "z", "state": {}}], created=1)
+    troupe(node, "call", "$node/n1", "export", '{"kind": "chat", "ids": ["eg=="]}')
+    [error] = troupe(node, "call", "$node/n1", "export", '{"kind": "chat", "ids": ["eg==", "YQ=="]}', code=1)
+    expect([text for text in ("FAILED_PRECONDITION", "use a newer troupe") if text not in str(error)], [])
+
+
+def an_idle_entity_is_exported_and_imported_unchanged(node: Node) -> None:
+    load(node, [{"id": "a", "state": {}}, {"id": "a", "collection": "items", "seq": 1, "value": 0}], kind="box", created=1)
+    for request in ({"text": "x"}, {"text": "x", "depth": 98}, {"text": "\u2028\x85\u202e"}):
+        node.ask("box/a", "keep", request)
+        *entries, saved = troupe(node, "export", "box")
+        expect([entry["value"] for entry in entries], [[saved["state"]["last"]]])
+        load(node, [*entries, saved], kind="box", same=1)
+    load(node, [entries[0] | {"value": [{"x": "x"}]}, saved], kind="box", refused=1, says="different entries")
+    load(node, [entries[0] | {"value": json.loads("[" * 113 + "]" * 113)}, saved], kind="box", refused=1, says="too deep")
+
+
 def an_upgrade_makes_entries(node: Node) -> None:
     old = [{"id": "old", "state_version": 1, "state": {"messages": ["x", "y"]}}]
     load(node, old, "--dry-run", created=1)
@@ -94,6 +131,8 @@ def an_upgrade_makes_entries(node: Node) -> None:
     load(node, old, refused=1, says="different entries")
     load(node, old + chat("old", range(7, 8))[1:], "--replace", replaced=1)
     expect(messages(node, "old"), {7: "m7", 8: "x", 9: "y"})
+    load(node, [old[0] | {"state": {}}], "--replace", replaced=1)
+    expect(messages(node, "old"), {})
 
 
 def new_code_is_checked(node: Node) -> None:
@@ -111,7 +150,8 @@ def a_retired_kind_is_exported_without_entries(node: Node) -> None:
     load(node, lines, refused=1, says="entries_error")
 
 
-with Node(worker=WORKER, files={"app.py": CODE}) as running:
+with Node("--name", "n1", worker=WORKER, files={"app.py": CODE}) as running:
     for check in (round_trip, an_entity_is_rejected_whole, an_upgrade_makes_entries, new_code_is_checked,
+                  duplicates_are_rejected, an_older_client_is_refused, an_idle_entity_is_exported_and_imported_unchanged,
                   a_retired_kind_is_exported_without_entries):
         check(running)

@@ -224,7 +224,8 @@ int export_all(struct connection *connection, const char *folder, bool fresh)
     struct export x = {.all = {.client = connection->client,
                                .common = connection->common,
                                .kind = "",
-                               .pending = true},
+                               .pending = true,
+                               .must_save = !fresh},
                        .pending.folder = folder,
                        .manifest.folder = folder,
                        .fresh = fresh};

@@ -7,12 +7,32 @@
 #include "proto/pack.h"
 #include "tools/cli/cluster/entries.h"
 #include "tools/cli/common/output.h"
+#include "tools/cli/data/fresh.h"
 
 enum {
     EXPORT_BYTES = 128 << 10, /* of states that are asked for at once, unless one has more */
     EXPORT_IDS = 1000,
     EXPORT_IDS_BUSY = 256, /* others wait while the node makes the answer */
 };
+
+static bool has_collections(const Troupe__Rpc__Export *page)
+{
+    for (size_t i = 0; i < page->n_entities; i++)
+        if (page->entities[i]->collections[0] != '\0')
+            return true;
+    return false;
+}
+
+/* States come from the store, but entries include unsaved changes. A failure does not end the
+ * export, which warns of each entity whose entries have changed. */
+static void save_changes(struct inventory *all)
+{
+    struct view why;
+    all->must_save = false;
+    if (!fresh_save(all->client, all->common->timeout_ms, &why))
+        fprintf(stderr, "warning: cannot save pending changes first: %s\n", why.message);
+    all->node_calls = 0;
+}
 
 int export_fetch(struct inventory *all, Troupe__Rpc__ListedEntity *const *listed, size_t n,
                  void *data, export_cb take)
@@ -25,6 +45,7 @@ int export_fetch(struct inventory *all, Troupe__Rpc__ListedEntity *const *listed
         request.kind = listed[0]->kind;
         request.ids = ids;
         request.pending = all->pending;
+        request.knows_collections = true;
         for (size_t i = 0, bytes = 0; i < n && i < most && bytes < EXPORT_BYTES; i++) {
             bytes += listed[i]->state_bytes;
             ids[request.n_ids++] = listed[i]->id;
@@ -33,6 +54,11 @@ int export_fetch(struct inventory *all, Troupe__Rpc__ListedEntity *const *listed
             all, "export", &request.base, &troupe__rpc__export__descriptor, &rc);
         if (page == NULL)
             return rc;
+        if (all->must_save && has_collections(page)) {
+            troupe__rpc__export__free_unpacked(page, NULL);
+            save_changes(all);
+            continue;
+        }
         all->pending = page->pending;
         for (size_t i = 0; i < page->n_entities && wanted; i++)
             wanted = take(data, page->entities[i]);
@@ -54,6 +80,7 @@ Troupe__Rpc__Export *export_fetch_one(struct troupe_client *client, const char *
     request.kind = pack_text(kind);
     request.ids = &ids;
     request.n_ids = 1;
+    request.knows_collections = true;
     return (Troupe__Rpc__Export *)(void *)view_call(
         client, "export", &request.base, &troupe__rpc__export__descriptor, timeout_ms, why);
 }
@@ -115,7 +142,7 @@ static void warn(const char *kind, const struct entries_walk *walk)
     else
         fprintf(stderr,
                 "warning: %s/%s has changed since its state was saved, so some entries may be "
-                "newer; export it with --fresh while it is idle\n",
+                "newer or missing; export it again while it is idle\n",
                 kind, id);
 }
 

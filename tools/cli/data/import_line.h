@@ -3,6 +3,7 @@
 #ifndef TROUPE_TOOLS_CLI_DATA_IMPORT_LINE_H
 #define TROUPE_TOOLS_CLI_DATA_IMPORT_LINE_H
 
+#include "common/base/section.h"
 #include "tools/cli/csv/csv.h"
 
 /* The state that an entity is to have, from a line or from a row. For an entry, `json`, `saved`
@@ -20,6 +21,13 @@ struct import_state {
         uint64_t seq; /* 0 in a table */
     } entry;
 };
+
+/* Returns an entry's key as it is saved. That of a log is written to `seq`. */
+static inline struct troupe_bytes import_line_key(const struct import_state *line,
+                                                  uint8_t seq[ENTRY_SEQ_BYTES])
+{
+    return line->entry.seq != 0 ? entry_seq_key(line->entry.seq, seq) : line->entry.key;
+}
 
 /* Steps to the next line that has a state, or should have one. False: there is none. */
 bool import_line_next(struct csv *at, struct troupe_bytes *line, uint64_t *number);

@@ -4,6 +4,8 @@
 #include <inttypes.h>
 #include <jansson.h>
 
+#include "tools/cli/data/import_seen.h"
+
 struct reading {
     struct import_record *record;
     const char *kind;
@@ -11,6 +13,10 @@ struct reading {
     struct arena scratch; /* for one line */
     bool has_state;
     char *why;
+    /* Entries in ascending order, as in an export, need no search for duplicates. */
+    bool is_unordered;
+    size_t last_collection, last_key_len;
+    uint8_t last_key[ENTRY_KEY_BYTES_MAX];
 };
 
 /* ---- collections ---- */
@@ -78,6 +84,50 @@ static bool add_list(struct reading *g, struct troupe_bytes text, char why[CSV_W
     return ok;
 }
 
+/* ---- duplicates ---- */
+
+static void note_order(struct reading *g, const struct import_state *line)
+{
+    uint8_t seq[ENTRY_SEQ_BYTES];
+    struct troupe_bytes key = import_line_key(line, seq);
+    size_t i = import_record_find(g->record, line->entry.collection);
+    bool ascends = i == g->last_collection
+                       ? entry_key_compare(key, troupe_bytes(g->last_key, g->last_key_len)) > 0
+                       : i > g->last_collection;
+    g->is_unordered |= (g->record->entries_n > 0 && !ascends) || key.len > sizeof g->last_key;
+    if (g->is_unordered)
+        return;
+    g->last_collection = i;
+    g->last_key_len = key.len;
+    memcpy(g->last_key, key.data, key.len);
+}
+
+/* Reads the record again, and sets g->why if two entries have the same key. */
+static void find_duplicate(struct reading *g)
+{
+    uint8_t seq[ENTRY_SEQ_BYTES];
+    struct csv at = g->record->start;
+    struct import_seen seen;
+    struct import_state line;
+    struct troupe_bytes text;
+    uint64_t number;
+    import_seen_init(&seen);
+    while (*g->why == '\0' && seen.n < g->record->entries_n &&
+           import_line_next(&at, &text, &number)) {
+        arena_rewind(&g->scratch);
+        if (!import_line_parse(text, g->kind, &g->scratch, &line, g->why) || !line.is_entry)
+            continue;
+        uint64_t first =
+            import_seen_add(&seen, line.entry.collection, import_line_key(&line, seq), number);
+        if (first == 0)
+            csv_refuse(g->why, "out of memory");
+        else if (first != number)
+            csv_refuse(g->why, "lines %" PRIu64 " and %" PRIu64 " have the same \"%s\"; remove one",
+                       first, number, line.entry.seq != 0 ? "seq" : "key");
+    }
+    import_seen_close(&seen);
+}
+
 /* ---- lines ---- */
 
 static bool contains(struct troupe_bytes line, const char *text)
@@ -91,6 +141,7 @@ static bool add_line(struct reading *g, const struct import_state *line, char wh
     uint64_t seq = line->entry.seq;
     r->has_collections |= line->is_entry || line->collections.len > 0;
     if (line->is_entry) {
+        note_order(g, line);
         r->entries_n++;
         return add_collection(g,
                               (struct import_collection){.name = line->entry.collection,
@@ -165,6 +216,8 @@ bool import_record_next(struct csv *at, const char *kind, struct arena *arena,
     for (struct csv ahead = *at;
          import_line_next(&ahead, &text, &number) && take_line(&g, text, number); *at = ahead)
         arena_rewind(&g.scratch);
+    if (*why == '\0' && g.is_unordered)
+        find_duplicate(&g);
     arena_close(&g.scratch);
     if (*why == '\0' && !g.has_state)
         csv_refuse(why, "entries without a state: the lines of one entity must be adjacent, and "

@@ -9,11 +9,9 @@ enum { SLOTS_MIN = 1024, CHUNK_BYTES = 256 << 10 };
 
 struct import_name {
     uint64_t hash, line;
-    uint8_t kind_len, id_len;
+    uint32_t kind_len, id_len;
     uint8_t text[]; /* kind, then id */
 };
-
-_Static_assert(NAME_KIND_BYTES_MAX < 256 && NAME_ID_BYTES_MAX < 256, "lengths fit into a byte");
 
 void import_seen_init(struct import_seen *s)
 {
@@ -52,7 +50,7 @@ uint64_t import_seen_add(struct import_seen *s, struct troupe_bytes kind, struct
 {
     if (2 * s->n >= s->slots_n && !grow(s))
         return 0;
-    uint64_t hash = name_hash(kind, id);
+    uint64_t hash = 31 * name_text_hash(kind) + name_text_hash(id);
     size_t at = hash & (s->slots_n - 1);
     struct import_name *name;
     for (; (name = s->slots[at]) != NULL; at = (at + 1) & (s->slots_n - 1))
@@ -63,7 +61,7 @@ uint64_t import_seen_add(struct import_seen *s, struct troupe_bytes kind, struct
     name = arena_alloc(&s->arena, sizeof *name + kind.len + id.len);
     if (name == NULL)
         return 0;
-    *name = (struct import_name){hash, line, (uint8_t)kind.len, (uint8_t)id.len};
+    *name = (struct import_name){hash, line, (uint32_t)kind.len, (uint32_t)id.len};
     memcpy(name->text, kind.data, kind.len);
     memcpy(name->text + kind.len, id.data, id.len);
     s->slots[at] = name;

@@ -1,4 +1,5 @@
-/* The entities that a file has named so far: about 60 bytes for each. */
+/* The entities that a file has named so far: about 60 bytes for each. Also used for entries,
+ * with the collection as `kind` and the key as `id`. */
 #ifndef TROUPE_TOOLS_CLI_DATA_IMPORT_SEEN_H
 #define TROUPE_TOOLS_CLI_DATA_IMPORT_SEEN_H
 

@@ -59,8 +59,7 @@ static bool add_entry(const struct pass *p, const struct import_state *line,
     uint8_t seq[ENTRY_SEQ_BYTES];
     size_t i = import_record_find(p->record, line->entry.collection);
     Troupe__Rpc__ImportEntry *entry = arena_alloc(arena, sizeof *entry);
-    struct troupe_bytes key = arena_copy(
-        arena, line->entry.seq != 0 ? entry_seq_key(line->entry.seq, seq) : line->entry.key);
+    struct troupe_bytes key = arena_copy(arena, import_line_key(line, seq));
     if (entry == NULL || key.data == NULL || i >= part->n_collections)
         return false;
     troupe__rpc__import_entry__init(entry);

@@ -242,7 +242,7 @@ static int run(const char *command, const char *about, int argc, char **argv,
         (l.after != NULL &&
          name_check_id(troupe_bytes_of(without_kind(arguments[0], l.after)), &why) != 0))
         return usage_error(command, "%s", why);
-    l.all = (struct inventory){.common = &l.common, .kind = arguments[0]};
+    l.all = (struct inventory){.common = &l.common, .kind = arguments[0], .must_save = !l.fresh};
     return command_connect(&usage, show, &l);
 }
 
