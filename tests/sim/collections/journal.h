@@ -20,6 +20,9 @@ enum { JOURNAL_CALL_MS = 30000 };
 static struct testcluster t;
 /* The body of the methods `run` and `peek`. */
 static enum troupe_outcome (*journal_body)(struct troupe_ctx *ctx);
+/* If set, it gets the results of reads. */
+static enum troupe_outcome (*journal_reader)(struct troupe_ctx *ctx,
+                                             const struct troupe_info *info);
 
 static inline int journal_start(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is_new,
                                 void **state)
@@ -69,6 +72,8 @@ static inline enum troupe_outcome journal_info(struct troupe_ctx *ctx, void *sta
     if (info->type == TROUPE_INFO_TAKEN)
         return TROUPE_UNCHANGED;
     assert_int_equal(info->type, TROUPE_INFO_ENTRIES);
+    if (journal_reader != NULL)
+        return journal_reader(ctx, info);
     for (size_t i = 0; i < info->entries_n; i++)
         text[len++] = (char)info->entries[i].value.data[0];
     if (info->status == TROUPE_OK)

@@ -23,6 +23,9 @@ static void lost_entries_are_sent_again(void **state)
     testcluster_run(&t, 55000);
     fail_over();
     assert_int_equal(figures().gaps, 1);
+    uint64_t retained = figures().bytes;
+    testcluster_run(&t, 70000);
+    assert_true(figures().bytes < retained);
     unload();
     assert_string_equal(list("lines"), "2:ab");
 }
@@ -76,6 +79,18 @@ static void a_fresh_row_that_does_not_match_its_entries_is_damage(void **state)
     assert_string_equal(list("lines"), "1:a");
 }
 
+static void a_row_loaded_before_a_known_failover_is_not_damage(void **state)
+{
+    (void)state;
+    lag();
+    unload();
+    assert_string_equal(list("lines"), "2:ab");
+    store_memory_fail_over(t.store);
+    for (int ms = 0; ms < 5000 && figures().gaps == 0; ms++)
+        testcluster_run(&t, 1);
+    assert_string_equal(list("lines"), "1:a");
+}
+
 static void retained_changes_move_with_the_entity(void **state)
 {
     (void)state;
@@ -97,6 +112,7 @@ int main(void)
         TEST(an_idle_entity_reverts_whole_before_its_next_call),
         TEST(a_read_notices_a_hidden_failover),
         TEST(a_fresh_row_that_does_not_match_its_entries_is_damage),
+        TEST(a_row_loaded_before_a_known_failover_is_not_damage),
         TEST(retained_changes_move_with_the_entity),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

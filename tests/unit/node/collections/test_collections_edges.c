@@ -1,0 +1,167 @@
+/* Cases that test_collections_model.c does not reach: limits, several collections, and damage. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "node/collections/page.h"
+
+static uint8_t zeros[ENTRY_VALUE_BYTES_MAX];
+static struct collections cs;
+static struct collection *table;
+static struct section section;
+static struct arena arena;
+static struct page page;
+
+static int add_table(uint8_t letter, bool hidden, struct collection **added)
+{
+    return collections_add(&cs, troupe_bytes(&letter, 1), hidden, false, letter, added);
+}
+
+static int put(struct collection *c, uint8_t key, size_t len)
+{
+    struct section_change change = {.key = troupe_bytes(&key, 1),
+                                    .value = troupe_bytes(zeros, len)};
+    return collections_write(&cs, c, &change);
+}
+
+static void make_section(bool whole)
+{
+    collections_keep(&cs);
+    assert_true(section_read(collections_section(&cs, whole, &arena), &section));
+}
+
+static void save(uint32_t now_s)
+{
+    make_section(false);
+    collections_applied(&cs, &section, now_s);
+}
+
+/* Starts with one table, whose key "a" was saved at second 10. */
+static int set_up(void **state)
+{
+    (void)state;
+    collections_init(&cs);
+    arena_init(&arena, 0, 0);
+    page_init(&page, troupe_bytes_of(""), PAGE_END, 2, false);
+    assert_int_equal(add_table('A', false, &table), 0);
+    assert_int_equal(put(table, 'a', 1), 0);
+    save(10);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    page_close(&page);
+    arena_close(&arena);
+    collections_close(&cs);
+    return 0;
+}
+
+static void hidden_collections_have_their_own_limit(void **state)
+{
+    struct collection *c;
+    (void)state;
+    for (int i = 1; i <= COLLECTIONS_MAX; i++)
+        assert_int_equal(add_table((uint8_t)('A' + i), false, &c),
+                         i < COLLECTIONS_MAX ? 0 : TROUPE_ELIMIT);
+    assert_int_equal(add_table('z', true, &c), 0);
+    make_section(false);
+}
+
+static void a_pending_value_can_be_replaced_at_the_limit(void **state)
+{
+    (void)state;
+    for (uint8_t key = 0; key < 8; key++)
+        assert_int_equal(put(table, key, sizeof zeros), key < 7 ? 0 : TROUPE_ELIMIT);
+    assert_int_equal(put(table, 0, sizeof zeros), 0);
+}
+
+static void the_oldest_change_of_any_collection_is_forgotten_first(void **state)
+{
+    struct collection *other;
+    (void)state;
+    assert_int_equal(add_table('B', false, &other), 0);
+    assert_int_equal(put(other, 'a', 1), 0);
+    save(20);
+    assert_int_equal(put(table, 'a', 1), 0);
+    save(30);
+    assert_true(collections_forget(&cs, 25));
+    assert_int_equal(other->floor, other->head);
+    assert_int_equal(table->floor, 0);
+}
+
+static void a_gap_in_a_dropped_collection_allows_another_save(void **state)
+{
+    (void)state;
+    assert_false(collections_forget(&cs, 11));
+    make_section(false);
+    assert_false(collections_rewind(&cs, &section));
+    collections_drop(&cs, table);
+    collections_keep(&cs);
+    assert_true(collections_rewind(&cs, &section));
+}
+
+/* Answers the page's next request with one large entry. */
+static int answer(const char *key, uint64_t applied)
+{
+    struct store_entry entry = {.key = troupe_bytes_of(key),
+                                .value = troupe_bytes(zeros, sizeof zeros)};
+    struct store_range range = page_wanted(&page, table);
+    range.applied = applied;
+    range.entries = &entry;
+    range.entries_n = 1;
+    return page_add(&page, table, &range);
+}
+
+static void an_answer_from_a_longer_history_is_refused(void **state)
+{
+    (void)state;
+    assert_int_equal(answer("a", table->head + 1), TROUPE_EVERSION);
+}
+
+static void a_page_is_read_again_when_its_oldest_answer_is_outdated(void **state)
+{
+    struct page_result result;
+    (void)state;
+    assert_false(collections_forget(&cs, 11));
+    assert_int_equal(answer("a", table->head), 0);
+    assert_int_equal(page_merge(&page, table, &arena, &result), TROUPE_EBUSY);
+    assert_int_equal(put(table, 'a', 1), 0);
+    save(20);
+    assert_int_equal(answer("b", table->head), 0);
+    assert_int_equal(page_merge(&page, table, &arena, &result), 0);
+    assert_false(collections_forget(&cs, 21));
+    assert_int_equal(page_merge(&page, table, &arena, &result), TROUPE_EBUSY);
+}
+
+static void damaged_changes_are_refused(void **state)
+{
+    struct section_change change;
+    (void)state;
+    make_section(true);
+    struct troupe_bytes cut = section.all[0].changes;
+    cut.len--;
+    assert_false(section_next_change(&cut, &change));
+    collection_change(table, troupe_bytes_of("a"))->number = table->head + 1;
+    assert_false(section_read(collections_section(&cs, true, &arena), &section));
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(hidden_collections_have_their_own_limit),
+        TEST(a_pending_value_can_be_replaced_at_the_limit),
+        TEST(the_oldest_change_of_any_collection_is_forgotten_first),
+        TEST(a_gap_in_a_dropped_collection_allows_another_save),
+        TEST(an_answer_from_a_longer_history_is_refused),
+        TEST(a_page_is_read_again_when_its_oldest_answer_is_outdated),
+        TEST(damaged_changes_are_refused),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
