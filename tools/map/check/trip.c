@@ -425,6 +425,7 @@ static int try_exported(struct check *c, struct inventory *all, const Troupe__Rp
 {
     ProtobufCBinaryData ids[CHECK_PAGE_ENTITIES];
     Troupe__Rpc__ExportRequest request = TROUPE__RPC__EXPORT_REQUEST__INIT;
+    request.knows_collections = true;
     request.kind = (char *)(uintptr_t)c->map.kind;
     request.ids = ids;
     for (size_t i = *at; i < list->n_entities && request.n_ids < CHECK_PAGE_ENTITIES; i++)

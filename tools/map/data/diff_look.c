@@ -73,6 +73,7 @@ static int export(struct diff *d, struct diff_seen **asked, size_t n)
     int code = EXIT_OK;
     for (size_t at = 0; at < n;) {
         Troupe__Rpc__ExportRequest request = TROUPE__RPC__EXPORT_REQUEST__INIT;
+        request.knows_collections = true;
         request.kind = (char *)(uintptr_t)c->map.kind;
         request.ids = ids + at;
         request.n_ids = n - at;
