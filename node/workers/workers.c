@@ -260,7 +260,9 @@ static bool read_calls(struct workers *ws, struct worker *w, struct troupe_bytes
 static void answer(struct workers *ws, const struct worker *w, uint64_t number,
                    enum troupe_status status, struct troupe_bytes bytes)
 {
-    struct json_text t = {.arena = &ws->arena};
+    struct arena arena; /* the answers of one turn can exceed the limit of ws->arena */
+    arena_init(&arena, 0, 0);
+    struct json_text t = {.arena = &arena};
     json_text_put_literal(&t, "{\"answer\":[[");
     json_text_put_uint(&t, number);
     json_text_put_literal(&t, ",\"");
@@ -273,6 +275,7 @@ static void answer(struct workers *ws, const struct worker *w, uint64_t number,
     json_text_put_literal(&t, "]]}");
     if (!t.is_full)
         workers__send(ws, w, WORKER_FRAME, troupe_bytes(t.data, t.len));
+    arena_close(&arena);
 }
 
 void workers_answer(struct workers *ws, struct errand *r, uint64_t number,

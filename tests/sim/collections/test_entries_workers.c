@@ -84,9 +84,48 @@ static void the_read_of_a_finished_invocation_gets_no_answer(void **state)
     assert_string_equal(manual.answer, "");
 }
 
+static uint32_t answers_n;
+
+static void count_answers(struct testcluster *tc, uint32_t n, struct worker_frame *f)
+{
+    if (f->len < TEXT_BYTES) {
+        on_worker(tc, n, f);
+        return;
+    }
+    answers_n++;
+    free(f);
+}
+
+static void many_large_answers_all_arrive(void **state)
+{
+    (void)state;
+    enum { READS_N = 80, VALUE_BYTES = 1000000 };
+    static char frame[VALUE_BYTES + 100];
+    struct testcluster_peer *p = begin(0, "pay", 0, LONG_MS);
+    struct invocation i = next_invocation();
+    snprintf(frame, sizeof frame, "{'done':[[%lld,[['durable',7,{},[['put','lines',1,'%*s']]]]]]}",
+             i.number, VALUE_BYTES, "");
+    testcluster_hear_worker(&t, 0, worker_frame_new(i.worker, WORKER_FRAME, requote(frame)),
+                            t.now.mono_ns);
+    expect(p, TROUPE_OK, "7");
+    p = begin(0, "get", 0, LONG_MS);
+    i = next_invocation();
+    size_t len = 0;
+    for (int n = 0; n < READS_N; n++)
+        len +=
+            (size_t)snprintf(frame + len, sizeof frame - len, ",[%d,%lld,'lines',1]", n, i.number);
+    t.on_worker = count_answers;
+    say(0, i.worker, "{'read':[%s]}", frame + 1);
+    testcluster_run(&t, 20);
+    assert_int_equal(answers_n, READS_N);
+    finish(i, "['read',0,null,[]]");
+    expect(p, TROUPE_OK, "0");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(many_large_answers_all_arrive),
         TEST(keys_and_values_come_back_unchanged),
         TEST(a_bad_effect_undoes_the_earlier_writes),
         TEST(a_log_becomes_a_table_only_after_clear),
