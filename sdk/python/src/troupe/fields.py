@@ -174,11 +174,13 @@ class Fields:
             return entity, None
         return entity, self.without_collections(others) or None
 
-    def without_collections(self, state: dict[str, Any]) -> dict[str, Any]:
+    def without_collections(self, state: dict[str, Any], advice: str = "") -> dict[str, Any]:
         """Return a state without members named like collections. Raises Misfit if one has data."""
         for name in self.collection_keys:
             if state.get(name) not in (None, [], {}):
-                raise Misfit("is now a collection, but the state still has data for it", name)
+                raise Misfit(
+                    f"is now a collection, but the state still has data for it{advice}", name
+                )
         return {name: value for name, value in state.items() if name not in self.collection_keys}
 
     def violations(self, entity: Any) -> dict[str, str]:
@@ -202,10 +204,11 @@ class Fields:
             self._closed = Record(self._stored(closed), (), open=False)
         check_finite(state)
         hidden = take_hidden(state)
+        state = self.without_collections(state, "; import each entry as its own line")
         given = self._closed.read(
             {
                 name: value
-                for name, value in self.without_collections(state).items()
+                for name, value in state.items()
                 if value is not None or name not in members or members[name].keeps(None)
             }
         )

@@ -115,8 +115,9 @@ class InWorld(unittest.TestCase):
         self.world.put(self.diary, {"notes": ["a"], "days": {"": ["0001-01-01"]}})
         self.assertEqual("[(1, 'a')]", self.diary.run("self.texts.last(5, before=10**30)"))
         self.assertEqual([("", {date.min})], self.world.entries(self.diary, "days"))
-        with self.assertRaisesRegex(Refused, "notes: is now a collection"):
+        with self.assertRaisesRegex(Refused, "notes: is now a collection.*own line") as caught:
             self.world.import_state(self.diary, {"notes": ["a"]})
+        self.assertEqual("INVALID_ARGUMENT", caught.exception.status)
 
     def test_an_old_chat_is_upgraded_once(self) -> None:
         chat = self.world(Chat, "a")

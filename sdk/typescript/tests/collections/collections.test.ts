@@ -265,8 +265,11 @@ test("a renamed collection keeps its stored name", async () => {
 });
 
 test("data under a collection's name is never dropped", async () => {
-  for (const first of [call(() => 0), frame("judge")]) {
-    assert.match(String(await invoke([first], undefined, Box, { l: [1] })), /^failed.*increase `version`/);
+  for (const [first, error] of [
+    [call(() => 0), /^failed.*increase `version`/],
+    [frame("judge"), /^refused,INVALID_ARGUMENT.*import each entry/],
+  ] as const) {
+    assert.match(String(await invoke([first], undefined, Box, { l: [1] })), error);
     assert.deepEqual((await invoke([first], undefined, Box, { l: [], t: null }))[0]![2], { other: null });
   }
 });

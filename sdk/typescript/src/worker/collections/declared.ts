@@ -1,4 +1,5 @@
 /** The collections that a class declares, and how they are kept apart from its state. */
+import { Refused } from "../../errors.ts";
 import type { State } from "../fields.ts";
 import { typeOf } from "../judging.ts";
 import type { Renames } from "../renames.ts";
@@ -84,6 +85,16 @@ export class Collections {
     return this.#split(state, ({ title, type }) => {
       throw new TypeError(
         `${title} is a ${type}, but the state has data under that name: increase \`version\` to move it into the ${type}`,
+      );
+    });
+  }
+
+  /** As `loadable`, for a state from an import or from SQL rows. */
+  importable(state: State): State {
+    return this.#split(state, ({ title, type }) => {
+      throw new Refused(
+        "INVALID_ARGUMENT",
+        `${title} is a ${type}, so it cannot be part of the state; import each entry as its own line`,
       );
     });
   }
