@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tools/map/common/sql_words.h"
 #include "tools/map/draft/node.h"
 #include "tools/map/install/change.h"
 #include "tools/map/install/schema.h"
@@ -130,6 +131,24 @@ static bool review_store(struct check *c)
     return c->map.in.sql == NULL || c->map.out_n == 0 || find_saved(c);
 }
 
+/* Refuses a map that needs more than the state of a kind with these collections. */
+static bool review_collections(struct check *c, const char *const *names)
+{
+    if (names[0] != NULL && c->map.in.sql != NULL)
+        return change_refuse_collections(&c->session, c->map.kind);
+    for (size_t i = 0; i < c->map.out_n; i++) {
+        struct words all = words_of(&c->arena, c->map.out[i].sql, c->sqlite);
+        for (size_t k = 0; names[k] != NULL; k++) {
+            if (words_read_field(&all, names[k]))
+                return db_fail(c->db,
+                               "`out` reads %s, which is a collection and would always be NULL in "
+                               "the state. Remove it from the map",
+                               names[k]);
+        }
+    }
+    return true;
+}
+
 static int errors_failed(const struct check *c)
 {
     fprintf(stderr, "troupe map check: %s: %s\n", c->errors_path, strerror(errno));
@@ -143,14 +162,12 @@ static int run(struct map_session *session, void *data)
     c->sqlite = c->db->dialect == SQL_SQLITE;
     if (!map_read(session, c->path, &c->map))
         return EXIT_USAGE;
-    bool has_collections;
-    int code = draft_ask_shape(c->connection, &c->arena, c->map.kind, &c->state, &has_collections);
+    const char **collections;
+    int code = draft_ask_shape(c->connection, &c->arena, c->map.kind, &c->state, &collections);
     if (code != EXIT_OK)
         return code;
-    if (has_collections && c->map.in.sql != NULL) {
-        change_refuse_collections(session, c->map.kind);
+    if (!review_collections(c, collections))
         return map_failed(session, c->path);
-    }
     c->has_maps = map_find_cluster(session) &&
                   (c->sqlite || db_run(c->db, "SELECT FROM troupe.map LIMIT 0", DB_NO_PARAMS));
     if ((c->sqlite && !db_run(c->db, "PRAGMA foreign_keys = ON", DB_NO_PARAMS)) ||

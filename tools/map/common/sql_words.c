@@ -167,3 +167,33 @@ bool words_next_change(struct arena *arena, const struct words *all, size_t *at,
     *at = first;
     return true;
 }
+
+/* Returns whether a path, such as $.a[0] or {a,0}, begins with the name. */
+static bool path_begins_with(const char *path, const char *name)
+{
+    if (path[0] != '{' && strncmp(path, "$.", 2) != 0)
+        return false;
+    path += path[0] == '{' ? 1 : 2;
+    path += path[0] == '"';
+    size_t len = strlen(name);
+    return strncmp(path, name, len) == 0 && strchr("\".[,} ", path[len]) != NULL;
+}
+
+bool words_read_field(const struct words *all, const char *name)
+{
+    for (size_t i = 0; i < all->n; i++) {
+        if (!words_is(all, i, "state"))
+            continue;
+        size_t at = i + 1;
+        while (at < all->n && all->at[at].sort == WORD_SIGN)
+            at++;
+        if (at == all->n || all->at[at].sort != WORD_STRING)
+            continue;
+        bool is_key = words_is(all, at - 1, "->") || words_is(all, at - 1, "->>") ||
+                      words_is(all, at - 1, "[");
+        if ((is_key && strcmp(all->at[at].text, name) == 0) ||
+            path_begins_with(all->at[at].text, name))
+            return true;
+    }
+    return false;
+}

@@ -28,6 +28,8 @@ bool words_is(const struct words *all, size_t i, const char *text);
 const struct column *words_column(const struct table *table, const char *name, bool sqlite);
 /* Returns whether the words name a column: alone, or after its table or an alias of that. */
 bool words_use(const struct words *all, const struct table *table, const struct column *column);
+/* Returns whether the words read a top-level field of `state`, by its key or by a path. */
+bool words_read_field(const struct words *all, const char *name);
 
 /* A table that an INSERT, UPDATE, DELETE or MERGE changes. */
 struct words_change {

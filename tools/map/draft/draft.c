@@ -85,12 +85,19 @@ static int run(struct connection *connection, void *data)
 {
     struct wanted *wanted = data;
     struct draft *d = &wanted->draft;
-    int code = draft_ask_shape(connection, d->arena, d->kind, &d->state, NULL);
+    const char **collections;
+    int code = draft_ask_shape(connection, d->arena, d->kind, &d->state, &collections);
     if (code != EXIT_OK)
         return code;
     wanted->json = connection->common->json;
     if (d->state != NULL)
         return map_connect(&wanted->session, print, wanted);
+    if (collections[0] != NULL)
+        return view_refuse(TROUPE_FAILED_PRECONDITION,
+                           SQL("the kind %s declares collections but no state fields, and a map "
+                               "covers only the state",
+                               d->kind),
+                           wanted->json);
     return view_refuse(TROUPE_FAILED_PRECONDITION,
                        SQL("the kind %s declares no state fields, or its node is too old; a C kind "
                            "needs the descriptor `state`",

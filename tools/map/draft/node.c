@@ -25,7 +25,7 @@ static const char *holder_of(const Troupe__Rpc__Kinds *kinds, const char *name)
 /* A kind as a node describes it. */
 struct declared {
     const char *schema;
-    bool has_collections;
+    const char **collections;
 };
 
 static int ask(struct connection *connection, struct arena *arena, const char *kind,
@@ -50,7 +50,9 @@ static int ask(struct connection *connection, struct arena *arena, const char *k
         return view_show_error(&view, common->json, stdout, stderr);
     const Troupe__Rpc__Methods *methods = (const void *)message;
     out->schema = catalog_printf(arena, "%s", methods->state_schema);
-    out->has_collections = methods->n_collections > 0;
+    out->collections = catalog_alloc(arena, methods->n_collections + 1, sizeof *out->collections);
+    for (size_t i = 0; i < methods->n_collections; i++)
+        out->collections[i] = catalog_printf(arena, "%s", methods->collections[i]->name);
     protobuf_c_message_free_unpacked(message, NULL);
     return EXIT_OK;
 }
@@ -66,12 +68,11 @@ int draft_ask_schema(struct connection *connection, struct arena *arena, const c
 }
 
 int draft_ask_shape(struct connection *connection, struct arena *arena, const char *kind,
-                    const struct field **state, bool *has_collections)
+                    const struct field **state, const char ***collections)
 {
     struct declared declared = {.schema = ""};
     int code = ask(connection, arena, kind, &declared);
-    if (has_collections != NULL)
-        *has_collections = declared.has_collections;
+    *collections = declared.collections;
     if (code == EXIT_OK)
         *state = shape_read(arena, declared.schema);
     return code;
