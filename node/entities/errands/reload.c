@@ -3,10 +3,67 @@
  * An errand that is at a worker finishes there, and its results count under the declaration that it
  * was written for. The entity takes the new code before its next errand. A reload therefore costs
  * nothing for idle entities, and repeats no handler. */
+#include <stdio.h>
+
 #include "node/entities/admin/hot.h"
 #include "node/entities/errands/errand.h"
+#include "node/entities/tables/tables.h"
 #include "node/entities/tables/tables_in.h"
 #include "node/kinds/internal.h"
+#include "proto/json/type.h"
+
+/* ---- maps ---- */
+
+static bool has_collection(const struct troupe_kind *def, const char *name)
+{
+    for (size_t i = 0; i < def->collections_n; i++) {
+        if (strcmp(def->collections[i].name, name) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool has_field(const struct troupe_kind *def, const char *name)
+{
+    const struct json_type *state = json_type_of(def->state);
+    struct json_property field;
+    for (size_t i = 0; state != NULL && json_type_property(state, i, &field); i++) {
+        if (troupe_bytes_equal(field.name, troupe_bytes_of(name)))
+            return true;
+    }
+    return false;
+}
+
+/* Returns whether the kind's map is safe with the collections that `def` adds. The node does not
+ * know which fields a map reads. tools/cli/precheck/cluster.c predicts this decision. */
+static bool suits_map(const struct entities *es, const struct troupe_kind *def,
+                      char why[WORKER_WHY_BYTES])
+{
+    const struct kind *k = kinds_named(es->kinds, troupe_bytes_of(def->name));
+    if (k == NULL || k->removed || k->map == 0)
+        return true;
+    for (size_t i = 0; i < def->collections_n; i++) {
+        const char *name = def->collections[i].name;
+        if (has_collection(k->def, name))
+            continue;
+        if (tables_may_read(es, k)) {
+            snprintf(why, WORKER_WHY_BYTES,
+                     "kind '%s' cannot gain the collection '%s' while its map has `in`: take all "
+                     "its entities with `troupe take`, then use a map without `in`",
+                     def->name, name);
+            return false;
+        }
+        if (has_field(k->def, name)) {
+            snprintf(
+                why, WORKER_WHY_BYTES,
+                "the field '%s' becomes a collection, so its kind's map could erase it from "
+                "the tables: run `troupe map drop %s`, reload, then use a map without that field",
+                name, def->name);
+            return false;
+        }
+    }
+    return true;
+}
 
 /* ---- the node ---- */
 
@@ -15,6 +72,10 @@ bool errands__declares(void *entities, uint16_t program, const struct worker_hel
 {
     struct entities *es = entities;
     size_t before = es->kinds->n;
+    for (size_t i = 0; must_serve && i < hello->kinds_n; i++) {
+        if (!suits_map(es, &hello->kinds[i].kind, why))
+            return false;
+    }
     hot__close(es); /* sized for the old kinds; `troupe top` starts it again */
     if (!kinds_redeclare(es->kinds, es->workers, program, hello, must_serve, why))
         return false;

@@ -2,6 +2,7 @@
 #include "node/entities/tables/tables.h"
 
 #include "node/entities/tables/keeper.h"
+#include "node/entities/tables/tables_in.h"
 #include "node/entities/tables/tables_out.h"
 
 int tables__init(struct entities *es)
@@ -26,4 +27,9 @@ uint64_t tables__next_ns(const struct entities *es)
 {
     uint64_t behind = behind__next_ns(es), keeper = keeper__next_ns(es);
     return behind < keeper ? behind : keeper;
+}
+
+bool tables_may_read(const struct entities *es, const struct kind *kind)
+{
+    return tables_in__applies(es, (uint8_t)(kind - es->kinds->all));
 }

@@ -11,4 +11,7 @@ void tables__close(struct entities *es);
 void tables__tick(struct entities *es);
 uint64_t tables__next_ns(const struct entities *es);
 
+/* Returns whether the kind has a map with `in`, or a map that the node has not read yet. */
+bool tables_may_read(const struct entities *es, const struct kind *kind);
+
 #endif

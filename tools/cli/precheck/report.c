@@ -31,6 +31,11 @@ static const struct problem {
     {"collection_gone", true,
      "the collection has entries, but the new code does not declare it with the same type",
      "Restore its name and type. To leave the entries unused, pass --ignore KIND.NAME."},
+    {"map_has_in", true, "the kind cannot gain a collection while its map has `in`",
+     "Take all its entities with `troupe take`, then use a map without `in`."},
+    {"field_mapped", true,
+     "the field becomes a collection, so the kind's map could erase it from the tables",
+     "Run `troupe map drop KIND`, reload, then use a map without that field."},
     {"entry_invalid", true, "an entry no longer loads",
      "Accept the stored value, or increase `version` and convert it in `upgradeEntry` (Python: "
      "`upgrade_entry`)."},
