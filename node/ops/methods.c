@@ -3,6 +3,7 @@
  * files. */
 #include <stdio.h>
 
+#include "node/entities/tables/tables.h"
 #include "node/ops/ops_impl.h"
 #include "proto/json/schema.h"
 #include "proto/json/type.h"
@@ -65,6 +66,22 @@ static bool put_state_schema(const struct troupe_kind *kind, struct arena *arena
     json_text_put(&text, "}}", 3);
     *schema = text.data;
     return !text.is_full && !schemas.is_full;
+}
+
+/* Adds "x-map": "in" or "out" to the state's schema of a worker's kind that has a map, for
+ * `troupe reload --check`. */
+static bool mark_map(const struct ops *ops, const struct kind *k, struct arena *arena,
+                     char **schema)
+{
+    if (k->map == 0 || k->worker == NULL || (*schema)[0] != '{')
+        return true;
+    const char *rest = *schema + 1;
+    const char *marked = arena_printf(arena, "{\"x-map\":\"%s\"%s%s",
+                                      tables_may_read(ops->entities, k) ? "in" : "out",
+                                      rest[0] == '}' ? "" : ",", rest);
+    if (marked != NULL)
+        *schema = pack_text(marked);
+    return marked != NULL;
 }
 
 /* The list is for clients, which cannot call internal methods. */
@@ -139,7 +156,8 @@ static struct troupe_bytes pack_methods(struct ops *ops, const struct kind *k, b
             return troupe_bytes(NULL, 0);
         out.methods[out.n_methods++] = &all[i];
     }
-    if (!list_collections(kind, arena, &out) || (with_schemas && !put_schemas(kind, arena, &out)))
+    if (!list_collections(kind, arena, &out) || (with_schemas && !put_schemas(kind, arena, &out)) ||
+        !mark_map(ops, k, arena, &out.state_schema))
         return troupe_bytes(NULL, 0);
     out.node = pack_text(ops->self->config.name);
     out.kind = pack_text(kind->name);

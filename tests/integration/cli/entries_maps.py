@@ -51,6 +51,7 @@ def write_map(node: Node, lines: str, reads: str = "") -> str:
 
 
 def assert_refused(node: Node, advice: str) -> None:
+    assert advice in troupe(node, 1, "reload", "--check")
     assert advice in troupe(node, 1, "reload")
     assert "a log of" not in troupe(node, 0, "methods", "note")
 
