@@ -68,22 +68,6 @@ static bool put_state_schema(const struct troupe_kind *kind, struct arena *arena
     return !text.is_full && !schemas.is_full;
 }
 
-/* Adds "x-map": "in" or "out" to the state's schema of a worker's kind that has a map, for
- * `troupe reload --check`. */
-static bool mark_map(const struct ops *ops, const struct kind *k, struct arena *arena,
-                     char **schema)
-{
-    if (k->map == 0 || k->worker == NULL || (*schema)[0] != '{')
-        return true;
-    const char *rest = *schema + 1;
-    const char *marked = arena_printf(arena, "{\"x-map\":\"%s\"%s%s",
-                                      tables_may_read(ops->entities, k) ? "in" : "out",
-                                      rest[0] == '}' ? "" : ",", rest);
-    if (marked != NULL)
-        *schema = pack_text(marked);
-    return marked != NULL;
-}
-
 /* The list is for clients, which cannot call internal methods. */
 static bool is_listed(const struct troupe_method *method)
 {
@@ -156,11 +140,12 @@ static struct troupe_bytes pack_methods(struct ops *ops, const struct kind *k, b
             return troupe_bytes(NULL, 0);
         out.methods[out.n_methods++] = &all[i];
     }
-    if (!list_collections(kind, arena, &out) || (with_schemas && !put_schemas(kind, arena, &out)) ||
-        !mark_map(ops, k, arena, &out.state_schema))
+    if (!list_collections(kind, arena, &out) || (with_schemas && !put_schemas(kind, arena, &out)))
         return troupe_bytes(NULL, 0);
     out.node = pack_text(ops->self->config.name);
     out.kind = pack_text(kind->name);
+    if (k->map != 0)
+        out.map_direction = pack_text(tables_may_read(ops->entities, k) ? "in" : "out");
     return pack_message(arena, &out.base);
 }
 

@@ -91,8 +91,8 @@ static void compare_collections(struct precheck *c, const Troupe__Rpc__Methods *
 {
     json_t *schema =
         json_loads(deployed->state_schema, JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, NULL);
-    const char *map = json_string_value(json_object_get(schema, "x-map"));
-    for (size_t i = 0; map != NULL && i < json_array_size(collections); i++) {
+    const char *map = deployed->map_direction;
+    for (size_t i = 0; map[0] != '\0' && i < json_array_size(collections); i++) {
         const char *name =
             json_string_value(json_object_get(json_array_get(collections, i), "name"));
         struct precheck_finding f = {.kind = deployed->kind, .member = name};
