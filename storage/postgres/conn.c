@@ -321,6 +321,10 @@ void pg_conn_send(struct pg_conn *c, struct store_request *r)
     struct pg_store *s = c->store;
     struct pg_task *t = task_of(r);
     struct pg_params params[PG_REQUEST_STATEMENTS_MAX];
+    t->extra_ms = r->op == STORE_SAVE ? pg_sections_extra_ms(&r->u.save) : 0;
+    t->grace_ms = t->extra_ms;
+    for (struct store_request *ahead = c->head; ahead != NULL; ahead = ahead->next)
+        t->grace_ms += task_of(ahead)->extra_ms;
     if (!pg_send_plan(c, r, params)) {
         store__fail(r, TROUPE_EUNAVAILABLE, "out of memory for a statement");
         pg_done(s, r);
@@ -564,7 +568,7 @@ uint32_t pg_lockwait_ms(const struct store_request *r, uint32_t most_ms)
 static bool is_late(const struct pg_conn *c, uint64_t now_ms)
 {
     const struct store_request *r = c->head;
-    return r != NULL && now_ms > task_of(c->head)->sent_ms +
+    return r != NULL && now_ms > task_of(c->head)->sent_ms + task_of(c->head)->grace_ms +
                                      pg_lockwait_ms(r, c->store->timeout_ms + PG_SLACK_MS);
 }
 

@@ -7,7 +7,8 @@
  *
  * A save or load may take longer than a second by itself, over a slow line, say. Then giving up the
  * connection helps nobody: the store waits for twice as long as it has seen such requests take, or
- * has waited in vain, within the last minute or two. */
+ * has waited in vain, within the last minute or two. The time allowed for many entries
+ * (pg_task.grace_ms) does not count. */
 #include "storage/postgres/postgres.h"
 
 enum {
@@ -19,6 +20,12 @@ enum {
 static const struct pg_task *head_of(const struct pg_conn *c)
 {
     return c->head == NULL ? NULL : c->head->impl;
+}
+
+static uint64_t waited_ms(const struct pg_task *t, uint64_t now_ms)
+{
+    uint64_t from_ms = t->sent_ms + t->grace_ms;
+    return now_ms > from_ms ? now_ms - from_ms : 0;
 }
 
 static void note_slow(struct pg_hang *h, uint64_t took_ms, uint64_t now_ms)
@@ -39,7 +46,7 @@ void pg_hang_answered(struct pg_store *s, const struct store_request *r)
     if (store_op_writes(r->op) && t->sent_ms > h->written_ms)
         h->written_ms = t->sent_ms;
     if (r->op == STORE_SAVE || r->op == STORE_LOAD)
-        note_slow(h, now_ms - t->sent_ms, now_ms);
+        note_slow(h, waited_ms(t, now_ms), now_ms);
 }
 
 bool pg_hang_is_sure(struct pg_conn *c, uint64_t now_ms)
@@ -54,7 +61,7 @@ bool pg_hang_is_sure(struct pg_conn *c, uint64_t now_ms)
         return false;
     uint64_t lockwait_ms = h->slow_ms * 2 > HANGS_MS ? h->slow_ms * 2 : HANGS_MS;
     uint64_t proof_ms = c->head->op == STORE_SAVE ? h->written_ms : h->read_ms;
-    if (now_ms - t->sent_ms < lockwait_ms || proof_ms <= t->sent_ms)
+    if (waited_ms(t, now_ms) < lockwait_ms || proof_ms <= t->sent_ms)
         return false;
     note_slow(h, lockwait_ms, now_ms);
     return true;
@@ -63,6 +70,6 @@ bool pg_hang_is_sure(struct pg_conn *c, uint64_t now_ms)
 unsigned pg_hang_load(const struct pg_conn *c, uint64_t now_ms)
 {
     const struct pg_task *t = head_of(c);
-    bool away = t != NULL && now_ms - t->sent_ms > AWAY_MS;
+    bool away = t != NULL && (t->extra_ms > 0 || now_ms - t->sent_ms > AWAY_MS);
     return c->in_flight + (away ? PG_PIPELINE_MAX : 0);
 }

@@ -74,6 +74,7 @@ enum {
     PG_SAVE_OWN,               /* a save of partitions known to be ours: see ops/held.c */
     PG_SAVE_ONE,               /* such a save of one stored row without plans */
     PG_SAVE_ONE_PUTS,          /* as PG_SAVE_ONE, for a row whose section only puts entries */
+    PG_SECTIONS_LIMIT,         /* raises the statement timeout for a save with many entries */
     PG_SECTIONS_OPEN,          /* before the rows of other saves with sections: ops/sections.c */
     PG_SECTIONS,               /* applies the sections, after the rows */
     PG_GENERIC_BY_KEY,         /* before PG_SAVE_ONE_PUTS */
@@ -91,8 +92,8 @@ enum {
     PG_SETTINGS = PG_OPS, /* the statement before each other one, see pg_settings … */
     PG_SETTINGS_SAVE,     /* … and before a save */
     PG_STATEMENTS,
-    PG_ISOLATION = PG_STATEMENTS,  /* PG_READ_COMMITTED, which is never prepared */
-    PG_REQUEST_STATEMENTS_MAX = 9, /* of one request, besides its level and settings */
+    PG_ISOLATION = PG_STATEMENTS,   /* PG_READ_COMMITTED, which is never prepared */
+    PG_REQUEST_STATEMENTS_MAX = 10, /* of one request, besides its level and settings */
     PG_TEXT_BYTES = 256,
     PG_SAID_MAX = 4,        /* lines that are counted at a time … */
     PG_SAID_MS = 10000,     /* … and how often the log has one of them: see pg_log_rarely */
@@ -111,6 +112,8 @@ struct pg_step {
 struct pg_task {
     uint64_t deadline_ms; /* while it waits for a connection */
     uint64_t sent_ms;
+    uint32_t extra_ms; /* see pg_sections_extra_ms */
+    uint32_t grace_ms; /* extra_ms of this request and of those ahead of it on the connection */
     /* The results of this attempt in their order; those from `at` on are still to come. */
     struct pg_step steps[3 + 2 * PG_REQUEST_STATEMENTS_MAX];
     unsigned steps_n, at;

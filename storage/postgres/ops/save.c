@@ -50,8 +50,11 @@ static unsigned rows_statement(const struct pg_store *s, const struct store_requ
 unsigned pg_save_statements(const struct pg_store *s, const struct store_request *r,
                             unsigned statements[PG_REQUEST_STATEMENTS_MAX])
 {
+    const struct pg_task *t = r->impl;
     unsigned n = 0, rows = rows_statement(s, r);
     bool sections = rows != PG_SAVE_ONE_PUTS && pg_save_has_sections(&r->u.save);
+    if (t->extra_ms > 0)
+        statements[n++] = PG_SECTIONS_LIMIT;
     if (sections)
         statements[n++] = PG_SECTIONS_OPEN;
     if (pg_tables_are_written(r))

@@ -188,6 +188,9 @@ static const struct pg_op OPS[PG_OPS] = {
                                   " set_config('jit', 'off', true),"
                                   " set_config('plan_cache_mode', 'force_generic_plan', true)",
                            .params = pg_no_params},
+    [PG_SECTIONS_LIMIT] = {.name = "troupe_sections_limit",
+                           .sql = "SELECT set_config('statement_timeout', $1::text, true)",
+                           .params = pg_sections_limit_params},
     [PG_SECTIONS_OPEN] = {.name = "troupe_sections_open",
                           .sql = "SELECT troupe.save_entries_later($1, $2, $3, $4, $5, $6, $7, $8,"
                                  " $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19)",

@@ -10,6 +10,11 @@
 #include "common/base/section.h"
 #include "storage/postgres/ops/entries.h"
 
+enum {
+    FEW_ENTRIES = 1000, /* fit into the usual time limits */
+    ENTRIES_PER_MS = 2, /* even on an overloaded server */
+};
+
 static bool is_sent(const struct store_row *row)
 {
     return envelope_has_section(row->dedup) && !pg_row_is_left_out(row);
@@ -72,6 +77,19 @@ static struct sizes measure(const struct store_save *save)
         }
     }
     return sizes;
+}
+
+uint32_t pg_sections_extra_ms(const struct store_save *save)
+{
+    size_t n = measure(save).changes_n;
+    return n <= FEW_ENTRIES ? 0 : (uint32_t)(n / ENTRIES_PER_MS);
+}
+
+void pg_sections_limit_params(const struct pg_store *s, const struct store_request *r,
+                              struct pg_params *p)
+{
+    const struct pg_task *t = r->impl;
+    pg_add_int4(p, s->timeout_ms + t->extra_ms);
 }
 
 struct arrays {

@@ -49,29 +49,39 @@ static void wait_until(const char *condition)
     }
 }
 
-/* Returns the row that appends entry `seq` to the log of a chat. The id is also its number. */
-static struct store_row append(const char *id, uint64_t seq, uint64_t low)
+/* Returns the row that appends entries to the log of a chat. The id is also its number. */
+static struct store_row append_range(const char *id, uint64_t first, uint64_t last, uint64_t low)
 {
-    uint8_t bytes[256], key[ENTRY_SEQ_BYTES];
-    const char *value = seq == 2 ? "{\"text\":\"Refunds?\"}" : "{\"text\":\"Hello\"}";
-    struct section_change change = {
-        .number = seq, .key = entry_seq_key(seq, key), .value = troupe_bytes_of(value)};
+    uint8_t key[ENTRY_SEQ_BYTES];
+    const char *value = first == 2 ? "{\"text\":\"Refunds?\"}" : "{\"text\":\"Hello\"}";
+    size_t change_bytes = SECTION_CHANGE_BYTES + sizeof key + strlen(value);
     struct section_collection log = {.name = troupe_bytes_of("messages"),
                                      .number = strtoull(id, NULL, 10),
-                                     .floor = seq - 1,
-                                     .base = seq - 1,
-                                     .head = seq,
+                                     .floor = first - 1,
+                                     .base = first - 1,
+                                     .head = last,
                                      .low = low,
-                                     .next = seq + 1,
-                                     .changes.len =
-                                         SECTION_CHANGE_BYTES + change.key.len + change.value.len};
+                                     .next = last + 1,
+                                     .changes.len = (last - first + 1) * change_bytes};
+    size_t len = SECTION_HEAD_BYTES + SECTION_COLLECTION_BYTES + log.name.len + log.changes.len;
+    uint8_t *bytes = arena_alloc(&w.arena, len);
+    assert_non_null(bytes);
     uint8_t *to = section_put_collection(section_put_head(bytes, false), &log);
-    size_t len = (size_t)(section_put_change(to, &change) - bytes);
-    struct store_row row = contract_row(5, id, w.epoch, seq, "state");
+    for (uint64_t seq = first; seq <= last; seq++) {
+        struct section_change change = {
+            .number = seq, .key = entry_seq_key(seq, key), .value = troupe_bytes_of(value)};
+        to = section_put_change(to, &change);
+    }
+    struct store_row row = contract_row(5, id, w.epoch, last, "state");
     row.key.kind = troupe_bytes_of("chat");
     row.stored = true;
     row.dedup = envelope_write(&(struct envelope){.section = troupe_bytes(bytes, len)}, &w.arena);
     return row;
+}
+
+static struct store_row append(const char *id, uint64_t seq, uint64_t low)
+{
+    return append_range(id, seq, seq, low);
 }
 
 static struct store_request *request(enum store_op op)
@@ -217,6 +227,59 @@ static void plans_of_small_tables_read_by_key(void **state)
     assert_in_range(strtol(read, NULL, 10), 1, 1000);
 }
 
+static long extra_timeout_ms(void)
+{
+    return strtol(sql("SELECT ms FROM seen"), NULL, 10) - CONTRACT_DEADLINE_MS;
+}
+
+static void many_entries_raise_the_statement_timeout(void **state)
+{
+    (void)state;
+    begin("many", NULL);
+    sql("CREATE TABLE seen AS SELECT '' AS ms;"
+        "CREATE FUNCTION see() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN UPDATE public.seen"
+        " SET ms = setting FROM pg_settings WHERE name = 'statement_timeout'; RETURN NULL; END $$;"
+        "CREATE TRIGGER see AFTER INSERT ON troupe.entry EXECUTE FUNCTION see()");
+    assert_int_equal(contract_must_save(&w.a, "a", 1, append_range("7", 2, 1201, 1)), 1);
+    assert_int_equal(extra_timeout_ms(), 600);
+    struct store_row rows[] = {append_range("8", 2, 701, 1), append_range("9", 1, 700, 1)};
+    assert_int_equal(save(rows, 2, false).applied, 2);
+    assert_int_equal(extra_timeout_ms(), 700);
+    assert_int_equal(contract_must_save(&w.a, "a", 1, append_range("9", 701, 800, 1)), 1);
+    assert_int_equal(extra_timeout_ms(), 0);
+}
+
+/* The loop does not run between the submits and the checks, so no answer arrives. */
+static void a_connection_waits_longer_for_many_entries(void **state)
+{
+    (void)state;
+    begin("patient", NULL);
+    struct pg_store *s = (struct pg_store *)(void *)w.a.store;
+    struct pg_conn *c = &s->conns[1];
+    while (c->state != PG_READY)
+        contract_turn(&w.a);
+    for (unsigned i = 2; i < s->conns_n; i++)
+        pg_conn_break(&s->conns[i], "the test needs one connection");
+    struct store_row row = append_range("7", 2, 1201, 1);
+    request(STORE_SAVE)->u.save =
+        (struct store_save){.name = "a", .generation = 1, .rows = &row, .rows_n = 1};
+    contract_submit(&w.a, &w.q);
+    struct contract_request behind;
+    contract_init(&behind, STORE_OWNERS);
+    contract_submit(&w.a, &behind);
+    const struct pg_task *first = w.q.r.impl, *second = behind.r.impl;
+    assert_int_equal(second->grace_ms, 600);
+
+    s->hang = (struct pg_hang){.written_ms = first->sent_ms + 1};
+    assert_false(pg_hang_is_sure(c, first->sent_ms + 1599));
+    assert_true(pg_hang_is_sure(c, first->sent_ms + 1600));
+    s->hang = (struct pg_hang){0};
+    pg_conn_tick(c, first->sent_ms + s->timeout_ms + PG_SLACK_MS + 600);
+    assert_int_equal(contract_wait(&w.a, &w.q), 0);
+    assert_int_equal(contract_wait(&w.a, &behind), 0);
+    contract_free(&behind);
+}
+
 /* Runs the page's example that follows the opening fence. */
 static const char *example(const char *path, const char *fence)
 {
@@ -273,6 +336,8 @@ int main(void)
         cmocka_unit_test_teardown(a_single_append_is_checked_without_a_function, end),
         cmocka_unit_test(gaps_and_locks_stop_no_other_row_behind_a_pooler),
         cmocka_unit_test_teardown(plans_of_small_tables_read_by_key, end),
+        cmocka_unit_test_teardown(many_entries_raise_the_statement_timeout, end),
+        cmocka_unit_test_teardown(a_connection_waits_longer_for_many_entries, end),
         cmocka_unit_test_teardown(the_view_survives_any_entry, end),
         cmocka_unit_test_teardown(roles_get_the_privileges_that_they_have_on_states, end),
     };
