@@ -225,6 +225,16 @@ void pg_dial_follow(struct pg_conn *c, const struct pg_conn *other)
         pg_dial(c);
 }
 
+bool pg_dial_is_unreachable(const struct pg_store *s)
+{
+    for (const struct pg_conn *c = s->conns; c < s->conns + s->conns_n; c++) {
+        bool reached = c->pg != NULL && PQstatus(c->pg) != CONNECTION_STARTED;
+        if (reached || c->failures < 2) /* the first failure may be a lost connection */
+            return false;
+    }
+    return true;
+}
+
 /* ---- names ---- */
 
 static bool read_address(const struct addrinfo *found, char address[PG_ADDRESS_BYTES])

@@ -85,7 +85,7 @@ static void submit(struct store *base, struct store_request *r)
     r->impl = t;
     s->outstanding++;
     if (t != NULL)
-        t->deadline_ms = pg_now_ms(s) + pg_lockwait_ms(r, s->timeout_ms);
+        t->submitted_ms = pg_now_ms(s);
     if (r->op == STORE_REGISTER)
         s->lease_ttl_ms = r->u.reg.ttl_ms;
     if (t == NULL)
@@ -112,6 +112,16 @@ static void answer_rejected(struct pg_store *s)
     }
 }
 
+static bool has_waited_too_long(const struct pg_store *s, const struct store_request *r,
+                                uint64_t now_ms)
+{
+    const struct pg_task *t = r->impl;
+    if (now_ms >= t->submitted_ms + pg_lockwait_ms(r, s->timeout_ms))
+        return true;
+    return r->op == STORE_ENTRIES && now_ms >= t->submitted_ms + PG_UNREACHABLE_MS &&
+           pg_dial_is_unreachable(s);
+}
+
 /* Fails what has waited too long for a connection. */
 static void expire(struct pg_store *s, struct store_request **head, struct store_request ***tail,
                    uint64_t now_ms)
@@ -122,8 +132,7 @@ static void expire(struct pg_store *s, struct store_request **head, struct store
     *tail = head;
     while (r != NULL) {
         struct store_request *next = r->next;
-        struct pg_task *t = r->impl;
-        bool late = t != NULL && (now_ms >= t->deadline_ms || s->closing);
+        bool late = r->impl != NULL && (has_waited_too_long(s, r, now_ms) || s->closing);
         if (unfit)
             store__fail(r, TROUPE_EVERSION, "%s", s->migrate_error);
         else if (late)

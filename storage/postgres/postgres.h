@@ -64,6 +64,9 @@ enum {
     PG_KEEPALIVE_MS = 1000 * (PG_KEEPALIVE_IDLE_S + PG_KEEPALIVE_INTERVAL_S * PG_KEEPALIVE_COUNT),
     PG_SILENT_MAX = 16,
     PG_SILENT_MS = 60000, /* a host that did not answer is tried after the others for so long */
+    /* How long ENTRIES waits for an unreachable database: it must fail before the call that reads
+     * reaches its deadline. */
+    PG_UNREACHABLE_MS = 1000,
     PG_TICK_MS = 50,
     PG_SLACK_MS =
         1000, /* an answer this much later than statement_timeout: the connection is dead */
@@ -110,8 +113,7 @@ struct pg_step {
 
 /* A request on its way: request->impl, from submit to done. */
 struct pg_task {
-    uint64_t deadline_ms; /* while it waits for a connection */
-    uint64_t sent_ms;
+    uint64_t submitted_ms, sent_ms;
     uint32_t extra_ms; /* see pg_sections_extra_ms */
     uint32_t grace_ms; /* extra_ms of this request and of those ahead of it on the connection */
     /* The results of this attempt in their order; those from `at` on are still to come. */
@@ -540,6 +542,8 @@ void pg_dial_give_up(struct pg_conn *c, const char *why);
 void pg_dial_follow(struct pg_conn *c, const struct pg_conn *other);
 /* Whether another one could be tried. */
 bool pg_dial_has_more(const struct pg_conn *c);
+/* Returns whether every connection has failed to reconnect, and none has reached a server since. */
+bool pg_dial_is_unreachable(const struct pg_store *s);
 void pg_dial_tick(struct pg_conn *c, uint64_t now_ms);
 
 /* ---- url.c ---- */

@@ -1,5 +1,6 @@
 /* Tests collections in PostgreSQL beyond the contract suite: locks, plans, privileges,
  * a pooler, and the view troupe.entries. */
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -330,6 +331,45 @@ static void roles_get_the_privileges_that_they_have_on_states(void **state)
                         "node:DELETE node:SELECT");
 }
 
+/* Reads entries as if the request had already waited for PG_UNREACHABLE_MS. */
+static int read_after_waiting(void)
+{
+    static struct store_range range = {.pid = 5, .number = 7, .limit = 1, .bytes_max = 999};
+    request(STORE_ENTRIES)->u.entries = (struct store_entries){&range, 1};
+    contract_submit(&w.a, &w.q);
+    struct pg_task *t = w.q.r.impl;
+    t->submitted_ms -= PG_UNREACHABLE_MS;
+    return contract_wait(&w.a, &w.q);
+}
+
+/* Stops the server, so it must be the last test. */
+static void a_read_fails_early_only_if_the_server_is_unreachable(void **state)
+{
+    (void)state;
+    begin("down", NULL);
+    struct pg_store *s = (struct pg_store *)(void *)w.a.store;
+    s->timeout_ms = 10 * CONTRACT_DEADLINE_MS;
+    for (unsigned i = 0; i < s->conns_n; i++)
+        pg_conn_break(&s->conns[i], "the test closes it");
+    assert_false(pg_dial_is_unreachable(s));
+    pg_dial(&s->conns[1]);
+    s->conns[1].dial.hosts.timeout_ms = CONTRACT_DEADLINE_MS;
+    assert_int_equal(read_after_waiting(), 0);
+
+    for (unsigned i = 0; i < s->conns_n; i++) {
+        pg_conn_break(&s->conns[i], "the test closes it");
+        s->conns[i].failures = 2;
+    }
+    assert_true(pg_dial_is_unreachable(s));
+    pg_dial(&s->conns[1]);
+    PQconnectPoll(s->conns[1].pg); /* a Unix socket connects at once */
+    assert_false(pg_dial_is_unreachable(s));
+
+    pg_fixture_stop(&server, SIGQUIT);
+    assert_int_equal(read_after_waiting(), TROUPE_EUNAVAILABLE);
+    assert_non_null(strstr(w.q.r.errmsg, "no connection to the database"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -340,6 +380,7 @@ int main(void)
         cmocka_unit_test_teardown(a_connection_waits_longer_for_many_entries, end),
         cmocka_unit_test_teardown(the_view_survives_any_entry, end),
         cmocka_unit_test_teardown(roles_get_the_privileges_that_they_have_on_states, end),
+        cmocka_unit_test_teardown(a_read_fails_early_only_if_the_server_is_unreachable, end),
     };
     if (!pg_fixture_open(&server))
         return EXIT_SUCCESS;
