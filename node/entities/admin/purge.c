@@ -399,8 +399,10 @@ bool purge__keeps_away(struct entities *es, struct entity *e, const struct store
             refuse(es, e, m);
         }
     }
-    es->woken_n -= e->woken; /* the purge has removed the plans that it was woken for */
-    e->woken = false;
+    if (row == NULL) { /* a tombstone is younger than the purge, and may have its own work */
+        es->woken_n -= e->woken;
+        e->woken = false;
+    }
     return entity__abandon(es, e);
 }
 

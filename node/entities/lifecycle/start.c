@@ -83,6 +83,15 @@ static int read_parts(struct troupe_ctx *ctx, const struct store_row *row)
     return rc;
 }
 
+/* A failover that loses a purge brings the name's old collections back. Only a row with a section
+ * drops them again, so the next entity of that name has one from the start. */
+static void follow_purge(struct entities *es, struct entity *e)
+{
+    if (!e->tabled && es->kinds->all[e->kind].def->collections_n > 0 &&
+        kinds_have_feature(es->kinds, FEATURE_ENTRIES) && entity__extra(e) != NULL)
+        entries__ensure(es, e);
+}
+
 /* Resumes the plans. Saves a row that a rescue has left with pending changes or with a wake time.
  */
 static void resume(struct entities *es, struct entity *e)
@@ -109,6 +118,8 @@ void entity__start(struct entities *es, struct entity *e, const struct store_row
     struct troupe_bytes saved = is_new ? troupe_bytes(NULL, 0) : row->state;
     e->version = e->saved = row == NULL ? 0 : row->version;
     versions__start(es, e, purged);
+    if (row == NULL && e->purged)
+        follow_purge(es, e);
     e->absent = is_new;
     context__open(&ctx, es, e, NULL);
     uint32_t version = 0;

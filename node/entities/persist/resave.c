@@ -17,12 +17,8 @@ static bool is_recent(uint64_t committed_ns, uint64_t now_ns)
 
 /* Returns whether the entity has collections. The store must then check its row, however old the
  * last commit is: a gap that showed only later would undo acknowledged changes. */
-static bool doubt_entries(struct entities *es, struct entity *e)
+static bool doubt_entries(const struct entity *e)
 {
-    /* A lost purge brings collections back. Only a row with a section drops them again. */
-    if (e->version > 0 && es->kinds->all[e->kind].def->collections_n > 0 &&
-        kinds_have_feature(es->kinds, FEATURE_ENTRIES) && entity__extra(e) != NULL)
-        entries__ensure(es, e);
     struct entity_entries *own = entity__entries(e);
     if (own != NULL)
         own->unchecked = own->stale_wake = true;
@@ -35,7 +31,7 @@ static void resave(struct entities *es, struct entity *e)
 {
     uint64_t now = es->fx->now.mono_ns;
     bool recent = !entity__is_clean(e) || is_recent(e->dirty_ns, now);
-    bool has_entries = doubt_entries(es, e);
+    bool has_entries = doubt_entries(e);
     e->given = 0;
     if (entity__is_clean(e)) {
         if (e->version == 0 || (!recent && !es->self->restored && !has_entries))

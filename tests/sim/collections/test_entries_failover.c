@@ -104,9 +104,30 @@ static void retained_changes_move_with_the_entity(void **state)
     assert_int_equal(figures().store_reads, 0);
 }
 
+static enum troupe_outcome saves(struct troupe_ctx *ctx)
+{
+    (void)ctx;
+    return TROUPE_DURABLE;
+}
+
+static void entries_of_a_lost_purge_are_deleted_again(void **state)
+{
+    (void)state;
+    lag();
+    assert_int_equal(call("$purge", "").status, TROUPE_OK);
+    assert_int_equal(run(saves), TROUPE_OK);
+    assert_true(figures().bytes > 0); /* every row and record has a section, so a rescue does too */
+    uint64_t reaped = figures().reaped;
+    fail_over();
+    testcluster_run(&t, 15000);
+    assert_int_equal(figures().reaped, reaped + 1);
+    assert_string_equal(list("lines"), "0:");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(entries_of_a_lost_purge_are_deleted_again),
         TEST(lost_entries_are_sent_again),
         TEST(an_outage_does_not_age_retained_changes),
         TEST(an_idle_entity_reverts_whole_before_its_next_call),

@@ -94,6 +94,18 @@ static void what_is_deleted_can_be_purged(void **state)
     assert_int_equal(rows(), 0);
 }
 
+static void a_tombstone_after_a_purge_still_wakes(void **state)
+{
+    (void)state;
+    purge("1");
+    pass_ms(50);
+    plan_and_wait("1", "send",
+                  (struct diary_plan){.name = "2", .token = 1, .count = 1, .due_ms = HOUR_MS});
+    ask_diary("1", "erase", NULL, 0);
+    pass_ms(HOUR_MS + MINUTE_MS);
+    assert_int_equal(read_diary("2").n, 1);
+}
+
 /* A change is on its way to the store, a reply waits for that, and calls come meanwhile. */
 static void what_is_under_way_comes_first_or_finds_it_new(void **state)
 {
@@ -312,6 +324,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         DIARY_STORY(all_of_it_goes),
+        DIARY_STORY(a_tombstone_after_a_purge_still_wakes),
         DIARY_STORY(what_may_be_lost_is_purged_too),
         DIARY_STORY(what_is_deleted_can_be_purged),
         DIARY_STORY(what_is_under_way_comes_first_or_finds_it_new),
