@@ -11,6 +11,7 @@
 #include "tools/sim/copies.h"
 #include "tools/sim/faults/deposed.h"
 #include "tools/sim/faults/disk.h"
+#include "tools/sim/faults/trails.h"
 #include "tools/sim/journals/journals.h"
 #include "tools/sim/peek.h"
 #include "tools/sim/tasks/tasks.h"
@@ -404,6 +405,7 @@ void judge_after(struct world *w, struct run *run, const struct store_request *r
     promises_committed(w, r);
     projects_committed(w, r);
     journals_committed(w, r);
+    trails_committed(run, r);
 }
 
 /* ---- answers ---- */

@@ -26,7 +26,7 @@ struct run_trail {
     uint64_t wake_ns;
     bool pending, abandoned;
     bool resumed;        /* held partitions are being written, while the next run may serve */
-    bool died_holding;   /* abandoned while it held partitions */
+    bool has_held;       /* the store has committed a hold, even if its answer was lost */
     uint64_t renewed_ns; /* when the store last confirmed their holds */
     uint64_t generation; /* in the trail's head */
     struct store_request leave;
@@ -209,7 +209,6 @@ void trails_abandon(struct node *n)
             continue;
         world_trace(n->w, "%s's machine dies while run %" PRIu64 " is recovered", n->client,
                     run->number);
-        g->died_holding = g->renewed_ns != 0;
         g->pending = g->resumed = false;
         g->abandoned = true;
         disk_forget(run);
@@ -220,6 +219,12 @@ void trails_abandon(struct node *n)
 
 /* ---- for the judge ---- */
 
+void trails_committed(const struct run *run, const struct store_request *r)
+{
+    if (r->op == STORE_BACKUP && r->u.backup.what == STORE_BACKUP_HOLD && run->run_trail != NULL)
+        run->run_trail->has_held = true;
+}
+
 bool trails_is_pending(const struct run *run)
 {
     return run->run_trail != NULL && run->run_trail->pending;
@@ -229,7 +234,7 @@ bool trails_died_holding(const struct world *w, uint32_t pid)
 {
     for (const struct run *run = w->runs; run != NULL; run = run->next) {
         if (run->number == w->owners[pid].run_number)
-            return run->run_trail != NULL && run->run_trail->died_holding;
+            return run->run_trail != NULL && run->run_trail->abandoned && run->run_trail->has_held;
     }
     return false;
 }
