@@ -18,6 +18,7 @@ enum {
     RPC_REQUEST_HEAD_BYTES_MAX = 19456,
     RPC_TRACE_BYTES = 55, /* of a traceparent */
     RPC_CALLS_MAX = 4096, /* in one request */
+    RPC_TRANSACTION_CALLS_MAX = 16, /* in the payload of $transaction */
     RPC_TIMEOUT_MS_DEFAULT = 5000,
     RPC_TIMEOUT_MS_MAX = 3600000,
     RPC_SEQUENCE_COUNTER_BITS = 20, /* sequence = ms since 1970 << 20 | counter */

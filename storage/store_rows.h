@@ -44,6 +44,7 @@ struct store_row {
      * write. A wrong hint costs only time. */
     bool stored;
     bool gap; /* output of SAVE: the row was not written; see store_entries.h */
+    uint16_t group, run; /* TRANSACT only: indexes in its `groups` and `runs` */
     struct troupe_bytes state;
     struct troupe_bytes dedup; /* state version, collections, request ids: common/base/section.h */
     /* Reminders, sends and receipts; opaque to the store, except for conflicts.h. A save by a

@@ -29,6 +29,9 @@ const struct built_in built_ins[BUILT_IN_END - BUILT_IN_FIRST] = {
     ROW(METHOD_ENTRIES) = {.name = "$entries",
                            .flags = BUILT_IN_OPERATES | BUILT_IN_IDEMPOTENT | BUILT_IN_VISITS,
                            .operators_do = "list the entries of"},
+    ROW(METHOD_TRANSACTION) = {.name = "$transaction",
+                               .flags = BUILT_IN_HAS_CALLS,
+                               .too_old = "run transactions. Upgrade all nodes, and try again"},
 };
 
 int built_in_named(struct troupe_bytes name)

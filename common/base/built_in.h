@@ -24,8 +24,9 @@ enum built_in_method {
     METHOD_TASK,    /* a node reports on an attempt of a task */
     METHOD_OUTPUT,  /* reads the output of running tasks */
     METHOD_ENTRIES, /* lists collections and reads their entries */
+    METHOD_TRANSACTION, /* runs the calls in its payload as one transaction */
 };
-enum { BUILT_IN_FIRST = METHOD_IMPORT, BUILT_IN_END = METHOD_ENTRIES + 1 };
+enum { BUILT_IN_FIRST = METHOD_IMPORT, BUILT_IN_END = METHOD_TRANSACTION + 1 };
 
 enum built_in_flag {
     /* Only reads: the ACL's @read and HTTP GET allow it, and it is not audited. */
@@ -58,6 +59,9 @@ enum built_in_flag {
     BUILT_IN_NODES_ONLY = 1 << 12,
     /* Does not use the state, so it need not wait for earlier messages or a running handler. */
     BUILT_IN_OVERTAKES = 1 << 13,
+    /* The payload is an encoded request, and the reply an encoded reply (proto/rpc.h). The ACL
+     * applies to each call inside, not to the method itself. */
+    BUILT_IN_HAS_CALLS = 1 << 14,
 };
 
 struct built_in {

@@ -54,7 +54,7 @@ extern "C" {
 
 /* The interface version of this header. Nodes also load plugins built for versions back to
  * TROUPE_ENTITY_ABI_OLDEST, and do not read fields added since. */
-enum { TROUPE_ENTITY_ABI = 8, TROUPE_ENTITY_ABI_OLDEST = 1 };
+enum { TROUPE_ENTITY_ABI = 9, TROUPE_ENTITY_ABI_OLDEST = 1 };
 
 struct troupe_ctx; /* the current call; valid until the callback returns */
 
@@ -185,6 +185,10 @@ enum troupe_method_flags {
     /* Only entities and their tasks may call the method. Clients get PERMISSION_DENIED, even
        without an ACL. Since interface 7. */
     TROUPE_METHOD_INTERNAL = 8,
+    /* Each call runs as a transaction. The method may use troupe_also, its change is always durable,
+     * and a constraint of a mapped table can refuse the call. The node serializes the state before
+     * each call, so that it can roll the call back. Since interface 9. */
+    TROUPE_METHOD_TRANSACTION = 16,
 };
 
 /* A method of a kind. With the descriptors, callers can use JSON; NULL: the payload is opaque
@@ -305,6 +309,11 @@ struct troupe_kind {
 
     const struct troupe_collection *collections; /* at most 16 */
     size_t collections_n;
+
+    /* ---- since interface 9 ---- */
+
+    /* `info` runs as a transaction for reminders and the outcomes of tasks: see troupe_also. */
+    bool reminders_are_transactions;
 };
 
 struct troupe_plugin {
@@ -458,6 +467,26 @@ TROUPE_RESULT TROUPE_API int troupe_timer_set_named(struct troupe_ctx *ctx, cons
                                                     uint64_t delay_ms, struct troupe_bytes payload);
 /* Cancels the timer with this name. */
 TROUPE_API void troupe_timer_cancel_named(struct troupe_ctx *ctx, const char *name);
+
+/* ---- transactions (since interface 9) ---- */
+
+/* Adds a call to this callback's transaction: the changes of both take effect in one commit, or not
+ * at all. The other method runs after this callback has returned, and may add further calls. If it
+ * fails, the node rolls back every participant, and the caller gets its status and message. Its
+ * reply is dropped. A rollback of a changed state runs `stop` and `start`, as a move does.
+ *
+ * The method must have the flag TROUPE_METHOD_TRANSACTION; for reminders, the kind must set
+ * `reminders_are_transactions`. A transaction cannot defer replies or give deferred ones.
+ *
+ * Errors: TROUPE_EINVAL (no such flag, unknown kind or method, invalid ID), TROUPE_ELIMIT (over 16
+ * entities), TROUPE_ENOMEM. After an error the transaction fails, whatever the callback returns. */
+TROUPE_RESULT TROUPE_API int troupe_also(struct troupe_ctx *ctx, const char *kind,
+                                         struct troupe_bytes id, const char *method,
+                                         struct troupe_bytes payload);
+/* Like troupe_also, with a string ID and a protobuf message (NULL = empty). */
+TROUPE_RESULT TROUPE_API int troupe_also_message(struct troupe_ctx *ctx, const char *kind,
+                                                 const char *id, const char *method,
+                                                 const ProtobufCMessage *message);
 
 /* ---- reminders and durable sends (since interface 4) ---- */
 

@@ -20,6 +20,22 @@ struct entry_figures {
     uint64_t reaped;             /* dropped or trimmed entries that this node has deleted */
 };
 
+/* Figures on transactions. The counters are of those that this node has coordinated. */
+struct transaction_figures {
+    uint64_t committed; /* ended with OK, including those that only read */
+    uint64_t refused;   /* by a participant, or by a constraint */
+    uint64_t aborted;   /* by the node: time limit, unreachable participant, failed commit */
+    uint64_t conflicts; /* restarts to let an older transaction or a waiting commit go first */
+    uint64_t batches;   /* groups of transactions that were committed together */
+    uint64_t waits, wait_us; /* calls on this node that waited for a lock, and their total wait */
+    uint64_t resolved;       /* times this node has asked the store about a transaction in doubt */
+    /* At present, on this node. */
+    uint64_t locked;   /* entities that a transaction has locked */
+    uint64_t lock_ms;  /* age of the oldest lock */
+    uint64_t waiting;  /* calls of transactions that wait for a lock */
+    uint64_t in_doubt; /* transactions whose outcome only the store can tell */
+};
+
 struct runtime_stats {
     enum runtime_phase phase;
     uint64_t generation;
@@ -47,6 +63,7 @@ struct runtime_stats {
     uint64_t store_redials; /* effects.redial, so far */
 
     struct entry_figures entries;
+    struct transaction_figures transactions;
 
     uint64_t requests;         /* batches of calls */
     uint64_t keys_evicted;     /* idempotency keys dropped before their window had passed */

@@ -281,6 +281,10 @@ struct entities_watch {
     int (*refuses)(void *data, int rc, const char *function, const char *why);
     /* Called when an `info` callback is due but the entity's kind has none. */
     void (*unheard)(void *data, const char *entity, enum troupe_info_type type);
+    /* Called when a callback in a transaction has succeeded. `method` is "" for a reminder. Another
+     * result than TROUPE_OK makes the participant refuse after all; TROUPE_INTERNAL crashes it. May
+     * be NULL. */
+    enum troupe_status (*participates)(void *data, const char *entity, const char *method);
 };
 
 /* ---- the module's state; private to node/entities ---- */

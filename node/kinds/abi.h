@@ -9,7 +9,10 @@ static inline size_t kind_abi_bytes(uint32_t abi)
 {
     if (abi < 7)
         return offsetof(struct troupe_kind, wants_watchers);
-    return abi < 8 ? offsetof(struct troupe_kind, collections) : sizeof(struct troupe_kind);
+    if (abi < 8)
+        return offsetof(struct troupe_kind, collections);
+    return abi < 9 ? offsetof(struct troupe_kind, reminders_are_transactions)
+                   : sizeof(struct troupe_kind);
 }
 
 #endif

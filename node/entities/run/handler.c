@@ -278,6 +278,9 @@ static void run_built_in(struct entities *es, struct entity *e, struct message *
     case METHOD_LATER:
         run = run_lost;
         break;
+    case METHOD_TRANSACTION:
+        message_refuse(es->calls, m, TROUPE_UNIMPLEMENTED, "not executed: no transactions yet");
+        return;
     case METHOD_KEEPER: /* keeper__meets has run it */
         break;
     }

@@ -1,6 +1,6 @@
 /* See kinds_old.h. The structs here are those of the headers of that time, and never change. Up to
  * interface 3 members were only added at the end; since interface 4 methods and options have more
- * members, too. Interfaces 7 and 8 have added to the end of a kind. */
+ * members, too. Interfaces 7 to 9 have added to the end of a kind. */
 #include "node/shell/core/kinds_old.h"
 
 #include <stdlib.h>
