@@ -5,6 +5,8 @@ static struct store_row *rows_of(const struct store_request *r)
 {
     if (r->op == STORE_LOAD)
         return r->u.load.rows;
+    if (r->op == STORE_TRANSACT)
+        return r->u.transact.rows;
     return r->op == STORE_SAVE ? r->u.save.rows : r->u.tables_write.rows;
 }
 
@@ -12,6 +14,8 @@ size_t store__behind_count(const struct store_request *r)
 {
     if (r->op == STORE_LOAD)
         return r->u.load.mapped ? r->u.load.keys_n : 0;
+    if (r->op == STORE_TRANSACT)
+        return r->u.transact.rows_n;
     return r->op == STORE_SAVE ? r->u.save.rows_n : r->u.tables_write.rows_n;
 }
 
@@ -20,6 +24,8 @@ const struct store_key *store__behind_key(const struct store_request *r, size_t 
     if (r->op == STORE_LOAD)
         return &r->u.load.keys[i];
     const struct store_row *row = &rows_of(r)[i];
+    if (r->op == STORE_TRANSACT && r->u.transact.groups[row->group].outcome != STORE_GROUP_WRITTEN)
+        return NULL;
     return row->tables == STORE_TABLES_NOTHING ? NULL : &row->key;
 }
 

@@ -1,4 +1,5 @@
-/* For stores: the rows of a LOAD, SAVE or TABLES_WRITE for which store_row.behind is an output. */
+/* For stores: the rows of a LOAD, SAVE, TRANSACT or TABLES_WRITE for which store_row.behind is an
+ * output. */
 #ifndef TROUPE_STORAGE_BEHIND_H
 #define TROUPE_STORAGE_BEHIND_H
 

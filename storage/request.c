@@ -323,7 +323,7 @@ static int check_rows(struct store_request *r, struct store_row *rows, size_t ro
                                "the rows of a save must be sorted by partition, kind and id");
         if (order == 0)
             return store__fail(r, TROUPE_EINVAL, "two rows of one save are for the same entity");
-        if (a->key.pid == b->key.pid && a->epoch != b->epoch)
+        if (a->key.pid == b->key.pid && a->epoch != b->epoch && r->op != STORE_TRANSACT)
             return store__fail(r, TROUPE_EINVAL, "two rows of one partition have different epochs");
     }
     return 0;
@@ -342,6 +342,19 @@ static int check_save(struct store_request *r)
                 store__fail(r, TROUPE_EINVAL, "a recovery write must not write application tables");
     }
     return rc != 0 ? rc : check_rows(r, save->rows, save->rows_n);
+}
+
+static int check_transact(struct store_request *r)
+{
+    const struct store_transact *t = &r->u.transact;
+    int rc = 0;
+    if (t->runs_n == 0 || t->runs_n > STORE_ROWS_MAX + 1)
+        return store__fail(r, TROUPE_EINVAL, "a commit must name 1 to %d runs", STORE_ROWS_MAX + 1);
+    for (size_t i = 0; rc == 0 && i < t->runs_n; i++)
+        rc = check_run(r, t->runs[i].name, t->runs[i].generation);
+    if (rc == 0)
+        rc = check_rows(r, t->rows, t->rows_n);
+    return rc != 0 ? rc : store__check_groups(r);
 }
 
 static int check_keeper(struct store_request *r)
@@ -513,6 +526,8 @@ int store__check_request(struct store_request *r)
         return store__check_entries(r);
     case STORE_REAP:
         return store__check_reap(r);
+    case STORE_TRANSACT:
+        return check_transact(r);
     }
     return store__fail(r, TROUPE_EINVAL, "there is no operation number %d", (int)r->op);
 }

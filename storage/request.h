@@ -31,6 +31,15 @@ int store__check_tables(struct store_request *request);
 int store__check_section(struct store_request *r, const struct store_row *row);
 int store__check_entries(struct store_request *r);
 int store__check_reap(struct store_request *r);
+/* The part for the groups of a TRANSACT, whose rows have been checked. Resets the outputs. */
+int store__check_groups(struct store_request *r);
+
+/* Resets the outputs of a TRANSACT: all groups are WRITTEN. */
+void store__reset_groups(struct store_request *r);
+/* Gives the group of rows[culprit] its outcome, unless it already has one other than WRITTEN. `why`
+ * is not copied, may be NULL, and is ignored for outcomes that have no text. */
+void store__stop_group(struct store_request *r, size_t culprit, enum store_group_outcome outcome,
+                       const char *why);
 
 struct section;
 /* Returns whether the section has a collection with this number. */

@@ -617,18 +617,19 @@ static bool undoes(const struct cluster *c, uint64_t now_ms, const struct store_
             store_rescue_is_late(row, stored == NULL ? 0 : stored->version));
 }
 
-/* Stages the row's changes to collections, and returns the row as it is to be stored. Returns NULL
- * if it has a gap, or if out of memory. */
-static struct stored_row *prepare_row(struct cluster *c, uint64_t now_ms, struct store_request *r,
-                                      struct store_row *row)
+struct stored_row *cluster_prepare_row(struct cluster *c, uint64_t now_ms, struct arena *arena,
+                                       struct store_row *row, bool rescue)
 {
-    if (!envelope_has_section(row->dedup))
-        return rows_copy(row, now_ms);
-    if (!stored_entries_save(&c->entries, row, r->u.save.rescue) || row->gap)
-        return NULL;
+    const struct stored_row *was = rows_find(&c->rows, &row->key);
     struct store_row stored = *row;
-    if (!r->u.save.rescue)
-        stored.dedup = section_strip(row->dedup, r->arena);
+    if (!row->wake.changed)
+        stored.wake = was == NULL ? (struct store_wake){0} : was->wake;
+    if (!envelope_has_section(row->dedup))
+        return rows_copy(&stored, now_ms);
+    if (!stored_entries_save(&c->entries, row, rescue) || row->gap)
+        return NULL;
+    if (!rescue)
+        stored.dedup = section_strip(row->dedup, arena);
     return stored.dedup.data == NULL ? NULL : rows_copy(&stored, now_ms);
 }
 
@@ -657,15 +658,13 @@ static int prepare_save(struct cluster *c, uint64_t now_ms, struct store_request
             save->skipped++;
             continue;
         }
-        copies[i] = prepare_row(c, now_ms, r, row);
+        copies[i] = cluster_prepare_row(c, now_ms, r->arena, row, save->rescue);
         if (row->gap) {
             save->gaps_n++;
             continue;
         }
         if (copies[i] == NULL)
             return TROUPE_ENOMEM;
-        if (!row->wake.changed)
-            copies[i]->wake = stored == NULL ? (struct store_wake){0} : stored->wake;
         save->applied++;
     }
     return rows_reserve(&c->rows, save->applied);
@@ -717,6 +716,8 @@ static int run(struct database *db, struct cluster *c, uint32_t partitions, stru
         return run_load(c, now_ms(db), r);
     case STORE_SAVE:
         return run_save(c, now_ms(db), r);
+    case STORE_TRANSACT:
+        return transact_run(c, now_ms(db), r);
     case STORE_OWNERS:
         return run_owners(db, c, r);
     case STORE_EVICT:

@@ -104,6 +104,10 @@ bool cluster_is_owned_by(const struct cluster *c, const struct cluster_partition
 bool cluster_may_write(const struct cluster *c, const struct cluster_node *n, uint64_t generation,
                        const struct store_row *row);
 bool cluster_is_locked(const struct cluster *c, const struct store_key *key);
+/* Stages the row's changes to collections, and returns the row as it is to be stored. Returns NULL
+ * if it has a gap, or if out of memory. */
+struct stored_row *cluster_prepare_row(struct cluster *c, uint64_t now_ms, struct arena *arena,
+                                       struct store_row *row, bool rescue);
 /* Returns the floor of epochs, so that a failover never hands one out twice. */
 uint64_t cluster_epoch_floor(const struct cluster *c);
 int cluster_fail_fenced(struct store_request *r, const char *name, uint64_t generation);
@@ -113,6 +117,9 @@ int partitions_claim(struct cluster *c, uint64_t now_ms, struct store_request *r
 int partitions_transfer(struct cluster *c, uint64_t now_ms, struct store_request *r);
 int partitions_backup(struct cluster *c, struct store_request *r);
 int partitions_history(const struct cluster *c, struct store_request *r);
+
+/* ---- transact.c ---- */
+int transact_run(struct cluster *c, uint64_t now_ms, struct store_request *r);
 
 /* ---- blames.c ---- */
 /* What a death changes: the row of the node, which must be there, and what is held against the

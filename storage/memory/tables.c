@@ -169,7 +169,7 @@ bool tables_refuse(const struct tables *t, struct troupe_bytes id)
 static int fail_query(struct store_request *r)
 {
     r->refused = true;
-    return store__fail(r, TROUPE_EUNAVAILABLE, "the table rejects the row");
+    return store__fail(r, TROUPE_EUNAVAILABLE, TABLES_REFUSAL);
 }
 
 int tables_in(const struct tables *t, const struct store_key *key, struct store_request *r,

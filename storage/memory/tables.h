@@ -8,6 +8,8 @@
 
 enum { TABLES_MAPS_MAX = 8 };
 
+#define TABLES_REFUSAL "the table rejects the row"
+
 struct cluster;
 
 struct tables_map {
@@ -75,6 +77,8 @@ int tables_drop_changes(struct tables *t, struct store_request *r);
 
 /* Does what row.tables says, for each row that the store has at that very version. */
 void tables_write(struct cluster *c, uint64_t now_ms, const struct store_row *rows, size_t n);
+/* Returns whether the tables would refuse the state of a row that does not become a conflict. */
+bool tables_would_refuse(const struct tables *t, const struct store_row *row);
 /* Fills in store_row.behind. */
 void tables_report_behind(const struct tables *t, struct store_request *r);
 /* Notes an entity as behind and due, if its kind has a map with `out`. */
@@ -86,6 +90,8 @@ int tables_behind(const struct cluster *c, uint64_t now_ms, struct store_request
 /* Repeats the take of a stored row if it has been lost. Returns false if the row became a conflict.
  */
 bool tables_check_keeper(struct cluster *c, uint64_t now_ms, const struct store_row *row);
+/* Returns whether tables_check_keeper would make the row a conflict. */
+bool tables_would_conflict(const struct tables *t, const struct store_row *row);
 /* Makes Troupe the keeper of the kind's saved entities, as `troupe map use` does. */
 void tables_keep_saved(struct cluster *c, struct troupe_bytes kind);
 uint64_t tables_count_conflicts(const struct tables *t, struct troupe_bytes kind);

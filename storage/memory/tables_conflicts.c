@@ -27,20 +27,31 @@ static void record_conflict(struct cluster *c, uint64_t now_ms, const struct sto
     tables_note(&c->tables, now_ms, &row->key, 0);
 }
 
+static bool needs_keeper(const struct tables *t, const struct store_row *row)
+{
+    const struct tables_map *map = tables_map_of(t, row->key.kind);
+    return map != NULL && map->reads && (!row->deleted || store_fingerprint_in(row->plans).len > 0);
+}
+
+bool tables_would_conflict(const struct tables *t, const struct store_row *row)
+{
+    struct store_key name = {.kind = row->key.kind, .id = row->key.id};
+    return needs_keeper(t, row) && rows_find(&t->keepers, &name) == NULL &&
+           !may_repeat_take(t, row, &name);
+}
+
 bool tables_check_keeper(struct cluster *c, uint64_t now_ms, const struct store_row *row)
 {
     struct tables *t = &c->tables;
-    const struct tables_map *map = tables_map_of(t, row->key.kind);
     struct store_row name = {.key = {.kind = row->key.kind, .id = row->key.id}};
-    if (map == NULL || !map->reads || (row->deleted && store_fingerprint_in(row->plans).len == 0))
+    if (!needs_keeper(t, row))
         return true;
-    if (rows_find(&t->keepers, &name.key) == NULL) {
-        if (!may_repeat_take(t, row, &name.key)) {
-            record_conflict(c, now_ms, row);
-            return false;
-        }
-        tables_put(&t->keepers, &name, now_ms);
+    if (tables_would_conflict(t, row)) {
+        record_conflict(c, now_ms, row);
+        return false;
     }
+    if (rows_find(&t->keepers, &name.key) == NULL)
+        tables_put(&t->keepers, &name, now_ms);
     if (store_has_only_fingerprint(row)) {
         struct store_row bare = *row;
         bare.plans.len = 0;

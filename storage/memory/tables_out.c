@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "storage/behind.h"
+#include "storage/conflicts.h"
 #include "storage/memory/database.h"
 #include "storage/request.h"
 
@@ -38,7 +39,7 @@ static void write_one(struct tables *t, uint64_t now_ms, const struct store_row 
         return;
     }
     if (tables_refuse(t, row->key.id)) {
-        note_refused(t, now_ms, &row->key, troupe_bytes_of("the table rejects the row"));
+        note_refused(t, now_ms, &row->key, troupe_bytes_of(TABLES_REFUSAL));
         return;
     }
     tables_remove(&t->behind, &row->key);
@@ -60,6 +61,17 @@ void tables_write(struct cluster *c, uint64_t now_ms, const struct store_row *ro
             tables_check_keeper(c, now_ms, &rows[i]))
             write_one(&c->tables, now_ms, &rows[i], map->reads);
     }
+}
+
+bool tables_would_refuse(const struct tables *t, const struct store_row *row)
+{
+    const struct tables_map *map = tables_map_of(t, row->key.kind);
+    struct store_key name = {.kind = row->key.kind, .id = row->key.id};
+    if (map == NULL || !map->writes)
+        return false;
+    bool ignored = row->deleted && map->reads && rows_find(&t->keepers, &name) == NULL &&
+                   store_fingerprint_in(row->plans).len == 0;
+    return !ignored && tables_refuse(t, row->key.id);
 }
 
 void tables_note_behind(struct tables *t, uint64_t now_ms, const struct store_key *key)

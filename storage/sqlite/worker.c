@@ -62,6 +62,8 @@ static int execute(struct sqlite_connection *c, struct store_request *r)
         return sqlite__load(c, r);
     case STORE_SAVE:
         return sqlite__save(c, r);
+    case STORE_TRANSACT:
+        return store__fail(r, TROUPE_EINVAL, "this store does not support transactions");
     case STORE_OWNERS:
         return sqlite__owners(c, r);
     case STORE_EVICT:
