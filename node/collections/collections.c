@@ -52,11 +52,27 @@ static void leave(struct collection *c, struct entry_change *change)
     overlay_remove(change->removed ? &c->deleted : &c->overlay, change);
 }
 
+static void free_change(struct entry_change *change)
+{
+    list_remove(&change->link);
+    free(change);
+}
+
 void collections__discard(struct collection *c, struct entry_change *change)
 {
     leave(c, change);
-    list_remove(&change->link);
-    free(change);
+    free_change(change);
+}
+
+void collections__displace(const struct collections *cs, struct collection *c,
+                           struct entry_change *change)
+{
+    if (cs->marks_n == 0 || change->number > c->marks[cs->marks_n - 1].point.head) {
+        free_change(change);
+        return;
+    }
+    change->displaced = true;
+    collections__push(&c->marks[cs->marks_n - 1].displaced, change);
 }
 
 /* ---- collections ---- */
@@ -65,10 +81,17 @@ void collections_init(struct collections *cs)
 {
     list_init(&cs->all);
     list_init(&cs->dropped);
+    for (size_t i = 0; i < COLLECTIONS_MARKS_MAX; i++)
+        list_init(&cs->retired[i]);
+    cs->marks_n = 0;
 }
 
 static void free_collection(struct collection *c)
 {
+    for (size_t i = 0; i < COLLECTIONS_MARKS_MAX; i++) {
+        while (c->marks[i].displaced != NULL)
+            free_change(collections__pop(&c->marks[i].displaced));
+    }
     for (struct list *l; (l = list_pop(&c->changes)) != NULL;)
         free(collections__change_at(l));
     free(c);
@@ -84,6 +107,16 @@ void collections_close(struct collections *cs)
 {
     free_all(&cs->all);
     free_all(&cs->dropped);
+    while (cs->marks_n > 0)
+        free_all(&cs->retired[--cs->marks_n]);
+}
+
+void collections__retire(struct collections *cs, struct collection *c)
+{
+    if (cs->marks_n > 0 && c->marks[cs->marks_n - 1].point.head != 0)
+        list_push(&cs->retired[cs->marks_n - 1], &c->link);
+    else
+        free_collection(c);
 }
 
 struct collection *collections_find(const struct collections *cs, struct troupe_bytes name,
@@ -155,8 +188,7 @@ int collections_write(struct collections *cs, struct collection *c,
         collections__discard(c, old);
     } else if (old != NULL) {
         leave(c, old);
-        old->child[0] = c->replaced;
-        c->replaced = old;
+        collections__push(&c->replaced, old);
     }
     collections__enter(c, added);
     c->head++;
@@ -199,14 +231,6 @@ void collections_reveal(struct collections *cs)
 
 /* ---- keeping and undoing ---- */
 
-static struct entry_change *pop_replaced(struct collection *c)
-{
-    struct entry_change *change = c->replaced;
-    if (change != NULL)
-        c->replaced = change->child[0];
-    return change;
-}
-
 /* Returns a change below the log's `low`, or NULL. */
 static struct entry_change *find_trimmed(const struct collection *c)
 {
@@ -216,26 +240,19 @@ static struct entry_change *find_trimmed(const struct collection *c)
     return change != NULL ? change : overlay_next(c->deleted, low, true, false);
 }
 
-static void keep(struct collection *c)
+static void keep(const struct collections *cs, struct collection *c)
 {
     struct entry_change *change;
-    while ((change = pop_replaced(c)) != NULL) {
-        list_remove(&change->link);
-        free(change);
+    while ((change = collections__pop(&c->replaced)) != NULL)
+        collections__displace(cs, c, change);
+    while (c->low > c->kept.low && (change = find_trimmed(c)) != NULL) {
+        leave(c, change);
+        collections__displace(cs, c, change);
     }
-    while (c->low > c->kept.low && (change = find_trimmed(c)) != NULL)
-        collections__discard(c, change);
     c->kept.head = c->head;
     c->kept.low = c->low;
     c->kept.next = c->next;
     c->kept.hidden = c->hidden;
-}
-
-void collections_keep(struct collections *cs)
-{
-    free_all(&cs->dropped);
-    for (struct list *l = cs->all.next; l != &cs->all; l = l->next)
-        keep(collection_at(l));
 }
 
 static void undo(struct collection *c)
@@ -245,12 +262,22 @@ static void undo(struct collection *c)
         previous = l->prev;
         collections__discard(c, collections__change_at(l));
     }
-    for (struct entry_change *change; (change = pop_replaced(c)) != NULL;)
+    for (struct entry_change *change; (change = collections__pop(&c->replaced)) != NULL;)
         collections__enter(c, change);
     c->head = c->kept.head;
     c->low = c->kept.low;
     c->next = c->kept.next;
     c->hidden = c->kept.hidden;
+}
+
+void collections_keep(struct collections *cs)
+{
+    for (struct list *l; (l = list_pop(&cs->dropped)) != NULL;) {
+        undo(collection_at(l)); /* a retired collection has nothing staged */
+        collections__retire(cs, collection_at(l));
+    }
+    for (struct list *l = cs->all.next; l != &cs->all; l = l->next)
+        keep(cs, collection_at(l));
 }
 
 void collections_undo(struct collections *cs)

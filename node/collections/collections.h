@@ -1,7 +1,7 @@
 /* The collections of one entity, as far as they are in memory. README.md explains the counters.
  *
  * Writes take effect at once, and are *staged* until collections_keep or collections_undo. Neither
- * can fail. The functions of saving.c require that nothing is staged. */
+ * can fail. The functions of marks.c and saving.c require that nothing is staged. */
 #ifndef TROUPE_NODE_COLLECTIONS_COLLECTIONS_H
 #define TROUPE_NODE_COLLECTIONS_COLLECTIONS_H
 
@@ -11,33 +11,48 @@
 enum {
     OVERLAY_BYTES_MAX = 8 << 20, /* per entity; applied changes are forgotten first */
     CHANGE_OVERHEAD_BYTES = 64,  /* counted for each change, besides its key and value */
+    COLLECTIONS_MARKS_MAX = 2,   /* a transaction batch, and one transaction in it */
 };
 
 _Static_assert(sizeof(struct entry_change) <= CHANGE_OVERHEAD_BYTES, "the overhead is realistic");
 
+/* The values to which a collection can return. head 0: the collection did not exist. */
+struct collection_point {
+    uint64_t head, low, next;
+    bool hidden;
+};
+
+struct collection_mark {
+    struct collection_point point;
+    /* A stack of the changes up to point.head that kept writes have since replaced or trimmed,
+     * linked by child[0]. They are in neither the overlay nor the sizes, but stay in `changes`, so
+     * that they are applied and forgotten in order. A forgotten one is on no list. */
+    struct entry_change *displaced;
+};
+
 struct collection {
-    struct list link; /* in collections.all, or collections.dropped */
+    struct list link; /* in one of the lists of struct collections */
     uint64_t number, floor, base, head;
     uint64_t low, next; /* see struct section_collection */
     bool hidden;
     /* The values and the deletions. They are apart, so that a read does not step over deletions. */
     struct entry_change *overlay, *deleted;
-    struct list changes;         /* the same changes, by ascending number */
-    size_t bytes, pending_bytes; /* of all changes; of those after `base` */
-    /* The values before the staged writes. head 0: the collection itself is staged. */
-    struct {
-        uint64_t head, low, next;
-        bool hidden;
-    } kept;
+    struct list changes;          /* the same changes, by ascending number */
+    size_t bytes, pending_bytes;  /* of all changes; of those after `base` */
+    struct collection_point kept; /* before the staged writes */
     /* A stack of the kept changes that staged writes have replaced, linked by child[0]. They stay
      * in `changes` until collections_keep. */
     struct entry_change *replaced;
+    struct collection_mark marks[COLLECTIONS_MARKS_MAX]; /* oldest first; unused ones are zero */
     char name[];
 };
 
 struct collections {
     struct list all;
     struct list dropped; /* by staged writes */
+    /* For each mark, the collections that existed then and that kept writes have dropped. */
+    struct list retired[COLLECTIONS_MARKS_MAX];
+    size_t marks_n;
 };
 
 static inline struct collection *collection_at(const struct list *link)
@@ -88,6 +103,19 @@ void collections_reveal(struct collections *cs);
 void collections_keep(struct collections *cs);
 void collections_undo(struct collections *cs);
 
+/* ---- marks.c ----
+ * Marks are nested savepoints. While one exists, collections_applied and collections_rewind accept
+ * only sections that were taken before the oldest mark. */
+
+/* Pushes a mark; there must be fewer than COLLECTIONS_MARKS_MAX. Always returns 0. */
+int collections_mark(struct collections *cs);
+/* Undoes everything that was kept since the newest mark, and pops it. This can bring back applied
+ * changes, so collections_forget may have work again. They keep the time at which they were
+ * applied, whatever now_s is. */
+void collections_roll_back(struct collections *cs, uint32_t now_s);
+/* Pops the newest mark and keeps the changes. An older mark can still roll them back. */
+void collections_unmark(struct collections *cs);
+
 /* ---- saving.c ---- */
 
 /* Returns the section for a row, or with `whole` for a handoff's image, which also has the applied
@@ -105,7 +133,7 @@ bool collections_rewind(struct collections *cs, const struct section *refused);
  * OVERLAY_BYTES_MAX. Returns whether applied changes remain. */
 bool collections_forget(struct collections *cs, uint32_t before_s);
 
-/* ---- shared by both files ---- */
+/* ---- shared inside the folder ---- */
 
 static inline struct entry_change *collections__change_at(const struct list *link)
 {
@@ -117,6 +145,21 @@ static inline size_t collections__cost(const struct entry_change *change)
     return (size_t)CHANGE_OVERHEAD_BYTES + change->key_len + change->value_len;
 }
 
+static inline void collections__push(struct entry_change **stack, struct entry_change *change)
+{
+    change->child[0] = *stack;
+    *stack = change;
+}
+
+/* Returns NULL if the stack is empty. */
+static inline struct entry_change *collections__pop(struct entry_change **stack)
+{
+    struct entry_change *change = *stack;
+    if (change != NULL)
+        *stack = change->child[0];
+    return change;
+}
+
 /* Appends a copy of the change to c->changes only. Returns NULL if out of memory. */
 struct entry_change *collections__append(struct collection *c, const struct section_change *from,
                                          uint64_t number);
@@ -124,5 +167,10 @@ struct entry_change *collections__append(struct collection *c, const struct sect
 void collections__enter(struct collection *c, struct entry_change *change);
 /* Removes a change from the overlay and the list, and frees it. */
 void collections__discard(struct collection *c, struct entry_change *change);
+/* Frees a change that has left the overlay, unless the newest mark needs it. */
+void collections__displace(const struct collections *cs, struct collection *c,
+                           struct entry_change *change);
+/* Frees a dropped collection that is on no list, unless the newest mark needs it. */
+void collections__retire(struct collections *cs, struct collection *c);
 
 #endif

@@ -16,6 +16,7 @@ struct entry_change {
     uint32_t version, value_len;
     uint16_t key_len;
     bool removed;
+    bool displaced; /* exists only for a rollback: see struct collection_mark */
     uint8_t data[]; /* key, value */
 };
 

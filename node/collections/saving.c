@@ -12,13 +12,22 @@ static struct list *first_after(const struct collection *c, uint64_t number)
     return l->next;
 }
 
-static struct collection *find_number(const struct collections *cs, uint64_t number)
+static struct collection *find_number(const struct list *collections, uint64_t number)
 {
-    for (const struct list *l = cs->all.next; l != &cs->all; l = l->next) {
+    for (const struct list *l = collections->next; l != collections; l = l->next) {
         if (collection_at(l)->number == number)
             return collection_at(l);
     }
     return NULL;
+}
+
+/* Finds a collection that is in use, or that a rollback can bring back. */
+static struct collection *find_anywhere(const struct collections *cs, uint64_t number)
+{
+    struct collection *c = find_number(&cs->all, number);
+    for (size_t i = 0; c == NULL && i < cs->marks_n; i++)
+        c = find_number(&cs->retired[i], number);
+    return c;
 }
 
 /* ---- sections ---- */
@@ -39,6 +48,8 @@ static uint8_t *put_collection(uint8_t *start, const struct collection *c, bool 
     uint8_t *changes = start + SECTION_COLLECTION_BYTES + out.name.len, *to = changes;
     for (const struct list *l = first_after(c, out.floor); l != &c->changes; l = l->next) {
         const struct entry_change *change = collections__change_at(l);
+        if (change->displaced)
+            continue;
         to = section_put_change(to, &(struct section_change){.number = change->number,
                                                              .version = change->version,
                                                              .removed = change->removed,
@@ -107,10 +118,12 @@ int collections_load(struct collections *cs, const struct section *from, uint32_
 static void advance_base(struct collection *c, uint64_t base, uint32_t now_s)
 {
     INVARIANT(c->base <= base && base <= c->head);
+    INVARIANT(c->marks[0].point.head == 0 || base <= c->marks[0].point.head);
     for (struct list *l = first_after(c, c->base);
          l != &c->changes && collections__change_at(l)->number <= base; l = l->next) {
-        collections__change_at(l)->applied_s = now_s;
-        c->pending_bytes -= collections__cost(collections__change_at(l));
+        struct entry_change *change = collections__change_at(l);
+        change->applied_s = now_s;
+        c->pending_bytes -= change->displaced ? 0 : collections__cost(change);
     }
     c->base = base;
 }
@@ -118,7 +131,7 @@ static void advance_base(struct collection *c, uint64_t base, uint32_t now_s)
 void collections_applied(struct collections *cs, const struct section *saved, uint32_t now_s)
 {
     for (size_t i = 0; i < saved->n; i++) {
-        struct collection *c = find_number(cs, saved->all[i].number);
+        struct collection *c = find_anywhere(cs, saved->all[i].number);
         if (c != NULL)
             advance_base(c, saved->all[i].head, now_s);
     }
@@ -128,10 +141,11 @@ bool collections_rewind(struct collections *cs, const struct section *refused)
 {
     bool differs = false;
     for (size_t i = 0; i < refused->n; i++) {
-        struct collection *c = find_number(cs, refused->all[i].number);
-        differs |= c == NULL || c->floor < refused->all[i].base;
+        struct collection *c = find_anywhere(cs, refused->all[i].number);
+        differs |= find_number(&cs->all, refused->all[i].number) == NULL;
         if (c == NULL)
             continue;
+        differs |= c->floor < refused->all[i].base;
         c->base = c->floor;
         c->pending_bytes = c->bytes;
     }
@@ -170,7 +184,10 @@ bool collections_forget(struct collections *cs, uint32_t before_s)
             return true;
         INVARIANT(change->number > c->floor && change->number <= c->base);
         c->floor = change->number;
-        collections__discard(c, change);
+        if (change->displaced)
+            list_remove(&change->link); /* its mark frees it */
+        else
+            collections__discard(c, change);
     }
     return false;
 }
