@@ -10,7 +10,18 @@ from typing import Any
 
 from typing_extensions import assert_type
 
-from troupe import AsyncClient, BlockingTask, Client, Entity, Outcome, Task, durable, read, task
+from troupe import (
+    AsyncClient,
+    BlockingTask,
+    Client,
+    Entity,
+    Outcome,
+    Task,
+    durable,
+    read,
+    task,
+    transaction,
+)
 from troupe.test import World
 
 
@@ -38,6 +49,14 @@ class Venue(Entity):
         assert_type(self.book(7), bool)
         self.remind(self.lapse, after=60, seat=7)
         self.remind(self.lapse, after=60, seat="7")  # type: ignore[call-overload]
+
+    @transaction(timeout=1)
+    def move(self, seat: int) -> int:
+        self.also(Venue, "hall").book(seat, guest="ann")
+        self.also(Venue, "hall").book("7")  # type: ignore[arg-type]
+        self.also(Venue, "hall").bok(7)  # type: ignore[attr-defined]
+        self.also("counter", "moves").incr(by=1)
+        return seat
 
     def lapse(self, seat: int) -> None:
         del self.booked[seat]
@@ -83,6 +102,13 @@ def wait(client: Client, world: World) -> None:
     client.get(Venue)  # type: ignore[call-overload]
     assert_type(world(Venue, "opera").book(7), bool)
     assert_type(world.wait(world.begin(Venue, "opera").weather()), str)
+    with client.transaction(timeout=3) as t:
+        moved, state = t(Venue, "opera").move(7), t.get(Venue, "hall")
+        t(Venue, "arena").book(seat="7")  # type: ignore[arg-type]
+        t.call("counter/moves", "incr")
+    assert_type(t.result(moved), int)
+    assert_type(t.result(state).booked, dict[int, str])
+    assert_type(world.fail_each_participant(lambda: opera.move(7)), int)
 
 
 async def go_on(client: AsyncClient) -> None:
@@ -90,3 +116,7 @@ async def go_on(client: AsyncClient) -> None:
     assert_type(await task, bool)
     assert_type(await client(Venue, "opera").weather(), str)
     assert_type((await client.get(Venue, "opera")).booked, dict[int, str])
+    async with client.transaction() as t:
+        weather = t(Venue, "opera").weather()
+        t(Venue, "hall").book(7)
+    assert_type(t.result(weather), str)

@@ -3,7 +3,7 @@
 from typing import TYPE_CHECKING, Any
 
 from .callers import Caller
-from .decorators import durable, read, soon, volatile
+from .decorators import durable, read, soon, transaction, volatile
 from .entity import Entity
 from .entries.handles import Log, Table
 from .errors import (
@@ -69,6 +69,7 @@ __all__ = [
     "read",
     "soon",
     "task",
+    "transaction",
     "volatile",
 ]
 

@@ -10,7 +10,7 @@ F = TypeVar("F", bound=Callable[..., Any])
 
 ADDED_NAMES = frozenset(
     ("caller", "on_taken", "on_reread", "start_task", "cancel_task", "on_watch", "on_unwatch")
-) | {"upgrade_entry"}
+) | {"upgrade_entry", "also"}
 
 
 class _Added:

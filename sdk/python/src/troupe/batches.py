@@ -14,7 +14,16 @@ from .turn import SURELY_FITS, Turn
 _QUICK = 0.0005  # s
 _UNBATCHED_EFFECTS = tuple(
     f'["{name}"'
-    for name in ("cancel_task", "subscribe", "unsubscribe", "later", "answer", "refuse", "stop")
+    for name in (
+        "also",
+        "cancel_task",
+        "subscribe",
+        "unsubscribe",
+        "later",
+        "answer",
+        "refuse",
+        "stop",
+    )
 )
 
 

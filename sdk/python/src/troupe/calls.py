@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from .kinds import Kind
+from .kinds import NAME, Kind
 from .methods import Method
 from .values.jsontext import code, write
+from .values.untyped import check_depth
 
 __tracebackhide__ = True  # pytest shows tracebacks without this file
 _ID_BYTES_MAX = 255
@@ -47,9 +48,35 @@ class Calls:
         return f"<{self._name}>"
 
 
-def address(kind: Kind, id: str) -> str:
+class NamedCalls:
+    """Stands for an entity whose kind has no class in this program, such as a kind in C."""
+
+    __slots__ = ("_leave",)
+
+    def __init__(self, kind: str, leave: Callable[[str, str], Any]) -> None:
+        """Have ``leave`` make each call, with the method's name and the request as JSON."""
+        if not NAME.fullmatch(kind):
+            raise ValueError(f'expected the name of a kind, such as "wallet", not {code(kind)}')
+        self._leave = leave
+
+    def __getattr__(self, name: str) -> Callable[..., Any]:
+        """Return a method of the entity, which takes its arguments by keyword."""
+        if name.startswith("_") or not name.isascii() or not name.isidentifier():
+            raise AttributeError(f"{name} is not a public method")
+
+        def call(*args: object, **named: object) -> Any:
+            if args:
+                raise TypeError(f"pass the arguments of {name} by keyword: its kind has no class")
+            request = write(named)
+            check_depth(request)
+            return self._leave(name, request)
+
+        return call
+
+
+def address(kind: str, id: str) -> str:
     """Return an entity's kind and id, as effects have them."""
     given: Any = id
     if not isinstance(given, str) or not 1 <= len(id.encode()) <= _ID_BYTES_MAX:
         raise ValueError(f"an id must be a str of 1 to {_ID_BYTES_MAX} bytes, not {code(given)}")
-    return f'"{kind.name}",{write(id)}'
+    return f'"{kind}",{write(id)}'

@@ -47,6 +47,7 @@ class Terms:
     ids: bool = True
     declares_timeout: bool = False
     internal: bool = False
+    transaction: bool = False
 
 
 def terms_of(function: object) -> Terms | None:
@@ -101,7 +102,7 @@ class Decorator(Protocol):
         ...
 
 
-def _decorator(keep: Keep) -> Decorator:
+def _decorator(keep: Keep, *, transaction: bool = False) -> Decorator:
     def decorate(
         method: Any = None,
         *,
@@ -112,7 +113,8 @@ def _decorator(keep: Keep) -> Decorator:
         limit = Terms.timeout if timeout is None else timeout
 
         def mark(function: Any) -> Any:
-            function.__troupe_terms__ = Terms(keep, limit, ids, timeout is not None, internal)
+            terms = Terms(keep, limit, ids, timeout is not None, internal, transaction)
+            function.__troupe_terms__ = terms
             return function
 
         return mark if method is None else mark(method)
@@ -122,6 +124,12 @@ def _decorator(keep: Keep) -> Decorator:
 
 durable = _decorator("durable")
 """Marks a method whose reply waits until the change is committed."""
+transaction = _decorator("durable", transaction=True)
+"""Marks a durable method that always runs as a transaction, even if it does not use ``also``.
+
+A constraint of a mapped SQL table then refuses the call, and the change is rolled back. The method
+cannot use ``ask``, ``later``, ``answer`` or ``refuse``.
+"""
 soon = _decorator("soon")
 """Marks a method whose change is saved after the reply, by default within 30 seconds.
 

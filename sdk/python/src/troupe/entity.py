@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Literal, ParamSpec, TypeVar, cast, overlo
 from . import features, limits
 from .added import added, prefer_mixins
 from .callers import Caller
-from .calls import Calls, address
+from .calls import Calls, NamedCalls, address
 from .durations import Duration, milliseconds
 from .entries.turn import EntriesTurn
 from .errors import Refused
@@ -23,6 +23,7 @@ from .faults import caller
 from .kinds import Kind, Options, snake
 from .limits import check_size
 from .methods import Method
+from .participants import add_participant, check_no_transaction
 from .tasks.definition import TaskFunction
 from .tasks.effects import cancel_effect, start_effect
 from .tasks.outcome import Outcome
@@ -67,8 +68,8 @@ class Entity:
     """The base class for entities, which have a name (``venue/opera``), a state and methods.
 
     The fields are the state. A new entity starts with their defaults; types with a zero or empty
-    value need no default. Clients can call methods marked ``@durable``, ``@soon``, ``@volatile`` or
-    ``@read``::
+    value need no default. Clients can call methods marked ``@durable``, ``@transaction``, ``@soon``,
+    ``@volatile`` or ``@read``::
 
         class Counter(Entity):
             value: int = 0
@@ -232,7 +233,7 @@ class Entity:
         seconds. See docs/guarantees.md for exceptions to exactly-once delivery.
         """
         effects, other, delay_ms = self._turn.effects, kind_of(kind), milliseconds(after)
-        to = address(other, id)
+        to = address(other.name, id)
 
         def leave(method: Method, request: str) -> None:
             check_size(request, limits.MESSAGE_BYTES_MAX, "the message to", f"{other.name}/{id}")
@@ -243,7 +244,7 @@ class Entity:
     def cast(self, kind: type[E], id: str) -> type[E]:
         """Send a message that arrives at most once. Cheaper than :meth:`send`."""
         effects, other = self._turn.effects, kind_of(kind)
-        to = address(other, id)
+        to = address(other.name, id)
 
         def leave(method: Method, request: str) -> None:
             effects.append(f'["cast",{to},"{method.name}",{request}]')
@@ -259,9 +260,10 @@ class Entity:
         call is not rolled back if this handler fails later.
         """
         turn, other = self._turn, kind_of(kind)
-        to = address(other, id)
+        to = address(other.name, id)
 
         def leave(method: Method, request: str) -> Coroutine[Any, Any, Any]:
+            check_no_transaction(turn, "ask")
             if not turn.method.waits:
                 raise RuntimeError(
                     "only an async method can wait for an answer: "
@@ -271,6 +273,35 @@ class Entity:
             return _answer(turn.ask(turn, to, method, request, milliseconds(timeout)))
 
         return cast("type[E]", Calls(other, id, leave))
+
+    @overload
+    def also(self, kind: type[E], id: str) -> type[E]: ...
+    @overload
+    def also(self, kind: str, id: str) -> Any: ...
+    @added
+    def also(self, kind: type[Entity] | str, id: str) -> Any:
+        """Call another entity in one transaction with this call: both take effect, or neither.
+
+            self.also(Wallet, user).take(cents=self.price)
+
+        The other method runs after this one has returned, and its reply is dropped. If it raises,
+        everything is rolled back, and the caller gets its error. For a kind without a class in
+        this program, pass its name.
+
+        Works in reminders and in methods that are not ``@read``. A transaction has up to 16
+        entities, each once, and cannot use ``ask``, ``later``, ``answer`` or ``refuse``. A class
+        with its own ``also`` can use ``Entity.also(self, …)``.
+        """
+        turn, name = self._turn, kind if isinstance(kind, str) else kind_of(kind).name
+        address(name, id)  # raises for an invalid id
+
+        def leave(method: str, request: str) -> None:
+            if turn.ask is not _ask_nobody:  # a standalone instance discards its messages
+                add_participant(turn, name, id, method, request)
+
+        if isinstance(kind, str):
+            return NamedCalls(kind, leave)
+        return Calls(kind_of(kind), id, lambda method, request: leave(method.name, request))
 
     # ---- later ----
 
@@ -483,12 +514,14 @@ class Entity:
         Complete the call with ``self.answer(number, reply)`` or
         ``self.refuse(number, NotFound("…"))``.
         """
+        check_no_transaction(self._turn, "later")
         self._turn.effects.append(LATER)
         return cast(T, None)
 
     def answer(self, number: int, reply: object = None) -> None:
         """Send the reply to a deferred call. Ignored if the caller is no longer waiting."""
         turn = self._turn
+        check_no_transaction(turn, "answer")
         hints = (method.reply for method in turn.kind.methods.values())  # of whichever was called
         hint = next((hint for hint in hints if hint.keeps(reply)), ANYTHING)
         text = turn.outgoing(hint, reply, f"an answer of {turn.method.title}")
@@ -496,6 +529,7 @@ class Entity:
 
     def refuse(self, number: int, why: Refused) -> None:
         """Reject a deferred call."""
+        check_no_transaction(self._turn, "refuse")
         text = write_line(why.text)
         self._turn.effects.append(f'["refuse",{write(number)},"{why.status}",{text}]')
 

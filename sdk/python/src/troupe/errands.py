@@ -88,6 +88,8 @@ class Errands:
             if size > SURELY_FITS and results:
                 break  # the node asks for this call and the rest anew
             results.append(result)
+            if turn.participants:
+                break  # the next call has to see whether the transaction commits
         self.turn = turn.entity = None  # which refers to the turn; no need for a garbage collection
         return f"[{errand[0]},[{','.join(results)}]]"
 
@@ -124,6 +126,8 @@ class Errands:
             if size > SURELY_FITS and results:
                 break
             results.append(result)
+            if turn.participants:
+                break
             if kind.collections:
                 turn.entity = None  # or a task that this call left behind could write in the next
         self.turn = turn.entity = None

@@ -2,7 +2,17 @@
 
 from __future__ import annotations
 
+import re
+from functools import cached_property
 from typing import ClassVar
+
+_REFUSAL = re.compile(r"([a-z][a-z0-9_]*/.+?) refused the transaction: (.*)", re.DOTALL)
+
+
+def split_refusal(text: str) -> tuple[str | None, str]:
+    """Return the entity that refused a transaction, if the text names one, and the reason."""
+    found = _REFUSAL.match(text)
+    return (found[1], found[2]) if found else (None, text)
 
 
 class Refused(Exception):
@@ -19,6 +29,11 @@ class Refused(Exception):
         """Create an error. ``text`` is the message for the caller."""
         super().__init__(text)
         self.text = str(text)  # also of `raise InvalidArgument(error)`
+
+    @cached_property  # unlike a property, it lets a subclass set an attribute of this name
+    def refused_by(self) -> str | None:
+        """The participant that refused a transaction, such as ``"wallet/ann"``, or ``None``."""
+        return split_refusal(self.text)[0]
 
 
 class InvalidArgument(Refused):

@@ -8,6 +8,7 @@ from typing import Any
 _SINCE = {
     **dict.fromkeys(("redeclare", "unfit", "view", "stale", "reload"), "0.4"),
     **dict.fromkeys(("tasks", "internal", "schedules", "watchers", "entries"), "0.4"),
+    "transactions": "0.4",
 }
 _missing: set[str] = set()  # on the node that sent the last welcome
 _needed: dict[str, str] = {}

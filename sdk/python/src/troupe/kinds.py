@@ -26,7 +26,7 @@ from .values.compiled import answerer_of
 from .values.hints import hint_of
 from .values.records import Schema, Unsuitable
 
-_NAME = re.compile(r"[a-z][a-z0-9_]{0,62}")
+NAME = re.compile(r"[a-z][a-z0-9_]{0,62}")
 _METHODS_MAX = 250
 _HOLDS_UP = "awaiting would block the entity"
 
@@ -84,7 +84,7 @@ class Kind:
         file, line = self.options.where
         self.where = f"{short(file)}:{line}"
         self.name: str = cls.__troupe_kind__
-        if not _NAME.fullmatch(self.name):
+        if not NAME.fullmatch(self.name):
             raise self.mistake(
                 f'has the invalid kind name "{self.name}": use lowercase letters, digits and _ in `class '
                 f'{cls.__name__}({base.__name__}, kind="…")`'
@@ -137,7 +137,8 @@ class Kind:
         # A call that breaks a constraint must fail, even if a later call would repair the state.
         hints = (inner for hint in self.fields.members.values() for inner in hint.walk())
         is_checked = self.strict or any(hint.constrained or hint.validates for hint in hints)
-        if is_checked or method.waits or method.keep not in ("durable", "soon"):
+        runs_alone = is_checked or method.waits or method.terms.transaction
+        if runs_alone or method.keep not in ("durable", "soon"):
             return method.describe()
         return {**method.describe(), "batch_bytes": _BATCH_BYTES}
 
@@ -236,7 +237,7 @@ class Kind:
                 raise method.mistake("needs a decorator, like the method that it overrides")
             if hasattr(self.base, name) and name not in ADDED_NAMES:
                 raise method.mistake("is reserved by Entity: rename it")
-            if not _NAME.fullmatch(name):
+            if not NAME.fullmatch(name):
                 raise method.mistake(f"is not a valid method name: use `{snake(name)}`")
             methods[name] = method
         if len(methods) > _METHODS_MAX:

@@ -48,6 +48,8 @@ def load(names: list[str], *, strict: bool = False) -> Application:
         for method in kind.methods.values():
             if method.terms.internal:
                 need("internal", method.title)
+            if method.terms.transaction:
+                need("transactions", method.title)
     tasks: dict[str, TaskFunction[..., Any]] = {}
     for task in defined:
         other = tasks.setdefault(task.name, task)

@@ -225,4 +225,6 @@ class Method:
             about["ids"] = False
         if self.terms.internal:
             about["internal"] = True
+        if self.terms.transaction:
+            about["transaction"] = True
         return about

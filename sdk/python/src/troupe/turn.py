@@ -96,6 +96,7 @@ class Turn:
         "errand",
         "kind",
         "method",
+        "participants",
         "questions",
     )
 
@@ -108,6 +109,7 @@ class Turn:
         self.call = _NO_CALL
         self.method = kind.start
         self.ends = False  # the entity is to be deleted
+        self.participants: tuple[str, ...] = ()  # the entities that the call has added by `also`
         self.questions: int  # so many the call has asked other entities; only async methods do
         self._errand = errand
         self._state: Any = errand[3]
@@ -288,7 +290,10 @@ class Turn:
             raise TypeError(f"{what}: {why}") from None
 
     def _view(self) -> str:
+        participants = self.participants
         text = write(self.entity.view())
+        if self.participants is not participants:
+            raise TypeError("`view` cannot use `also`; use a method or a reminder")
         check_size(text, VIEW_BYTES_MAX, "the return value of", f"{self.kind.cls.__name__}.view")
         return f'["view",{text}]'
 
@@ -426,14 +431,14 @@ class Turn:
                 exc_info=why,
             )
             return self.failed(why)
-        self.entity = None
+        self.entity, self.participants = None, ()
         if isinstance(why, Misfit) and self.call[0] == "call" and "unfit" in features:
             return f'["unfit",{write_line(why.text)}]'
         return f'["refused",{write(why.status)},{write_line(why.text)}]'
 
     def failed(self, why: BaseException) -> str:
         """Return the result of a call whose method has a fault."""
-        self.entity = None
+        self.entity, self.participants = None, ()
         self._drops_offer()
         method = self.method
         if isinstance(why, TookTooLong) and self.call[0] == "call":

@@ -10,7 +10,7 @@ from troupe import Entity, Internal, Refused, Task, durable, task
 from troupe.entity import kind_of
 from troupe.test import World
 
-NAMES = ("start_task", "cancel_task", "on_watch", "on_unwatch", "upgrade_entry")
+NAMES = ("start_task", "cancel_task", "on_watch", "on_unwatch", "upgrade_entry", "also")
 
 
 @task

@@ -13,15 +13,18 @@ from .call import Ack, Unanswered
 from .outputs import TaskOutput
 from .statuses import http_status
 from .sync import Client, Watch
+from .transactions import AsyncTransaction, Transaction
 from .watching import News
 
 __all__ = [
     "Ack",
     "AsyncClient",
+    "AsyncTransaction",
     "AsyncWatch",
     "Client",
     "News",
     "TaskOutput",
+    "Transaction",
     "Unanswered",
     "Watch",
     "http_status",

@@ -12,9 +12,20 @@ from ..entity import Entity, kind_of
 from ..errors import Refused
 from ..methods import Method
 from ..values.jsontext import write
-from .call import Ack, Call, OnAck, OnWarning, answer_of, body_of, check_name, level_of, look_at
+from .call import (
+    Ack,
+    Call,
+    OnAck,
+    OnWarning,
+    answer_of,
+    body_of,
+    check_name,
+    level_of,
+    state_reader,
+)
 from .core import Core
 from .options import Options, Uncopied
+from .transactions import AsyncTransaction, Part, replies_of, transaction_body
 from .watching import Heard, News, Sign, Watcher, Watching
 
 if TYPE_CHECKING:
@@ -86,8 +97,28 @@ class AsyncClient(Options):
         self, kind: type[E] | str, id: str | None = None, /, *, timeout: Duration | None = None
     ) -> Any:
         """Return an entity's state, like ``Client.get``: ``await troupe.get(Venue, "opera")``."""
-        body, read = look_at(kind, id)
-        return read(await self._call(body, self._time(timeout)))
+        entity, read = state_reader(kind, id)
+        return read(await self._call(body_of(entity, "$get", ""), self._time(timeout)))
+
+    def transaction(
+        self, *, timeout: Duration | None = None, on_warning: OnWarning | None = None
+    ) -> AsyncTransaction:
+        """Collect calls that take effect together or not at all, like ``Client.transaction``.
+
+            async with troupe.transaction() as t:
+                seat = t(Venue, "opera").book(seat=7)
+                t(Wallet, "ann").take(cents=900)
+            print(t.result(seat))
+
+        The calls run when the block ends, so do not await them inside it.
+        """
+        time = self._time(timeout)
+
+        async def run(parts: list[Part]) -> list[Any]:
+            call = await self._send(transaction_body(parts), time)
+            return replies_of(call, len(parts), on_warning)
+
+        return AsyncTransaction(run)
 
     async def _call(
         self,
@@ -96,6 +127,9 @@ class AsyncClient(Options):
         on_ack: OnAck | None = None,
         on_warning: OnWarning | None = None,
     ) -> Any:
+        return answer_of(await self._send(body, timeout), on_ack, on_warning)
+
+    async def _send(self, body: bytes, timeout: float) -> Call:
         core = self._open()
         over: asyncio.Future[None] = core.loop.create_future()
 
@@ -110,7 +144,7 @@ class AsyncClient(Options):
         except asyncio.CancelledError:
             core.drop(call)
             raise
-        return answer_of(call, on_ack, on_warning)
+        return call
 
     def watch(
         self, topic: str, *, after: str = "", latest: bool = False, tasks: bool = False

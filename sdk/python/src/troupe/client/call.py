@@ -127,9 +127,10 @@ def level_of(ack: Ack, *, durable: bool) -> int:
     return rpc.ACK_DURABLE if durable else _ACKS.index(ack)
 
 
-def body_of(entity: str, method: str, request: str, ack: int = 0) -> bytes:
-    """Return a call with JSON as the core sends it. Raises ``Refused`` if no node would take it."""
-    body = rpc.call_body(_head_of(entity, method), request.encode(), json=True, ack=ack)
+def body_of(entity: str, method: str, request: str | bytes, ack: int = 0) -> bytes:
+    """Return a call with JSON text or protobuf bytes. Raises ``Refused`` if no node would take it."""
+    payload, is_json = (request.encode(), True) if isinstance(request, str) else (request, False)
+    body = rpc.call_body(head_of(entity, method), payload, json=is_json, ack=ack)
     if len(body) > rpc.FRAME_BYTES_MAX - rpc.HEAD_BYTES_MAX:
         raise ResourceExhausted(
             f"{entity} {method}: the arguments are {len(body) >> 20} MiB of JSON; the limit is 32 MiB"
@@ -137,21 +138,25 @@ def body_of(entity: str, method: str, request: str, ack: int = 0) -> bytes:
     return body
 
 
-def look_at(kind: type[Entity] | str, id: str | None) -> tuple[bytes, Callable[[Any], Any]]:
-    """Return a call that asks for an entity's state, and what makes of its answer what callers get.
+def state_reader(kind: type[Entity] | str, id: str | None) -> tuple[str, Callable[[Any], Any]]:
+    """Return an entity's name, and a function that converts its ``$get`` reply for the caller.
 
     Without an id the first argument is the whole name, and they get the JSON value.
     """
     if isinstance(kind, str):
-        return body_of(kind, "$get", ""), lambda state: state
+        return kind, lambda state: state
     if id is None:
         raise TypeError(f'missing id for {kind.__name__}: use get({kind.__name__}, "…")')
-    body = body_of(f"{kind_of(kind).name}/{id}", "$get", "")
-    return body, partial(copy_of, kind, id)
+    return f"{kind_of(kind).name}/{id}", partial(copy_of, kind, id)
 
 
 def answer_of(call: Call, on_ack: OnAck | None = None, on_warning: OnWarning | None = None) -> Any:
     """Return the JSON value of the reply, or raise what there is instead."""
+    return value_of(payload_of(call, on_ack, on_warning))
+
+
+def payload_of(call: Call, on_ack: OnAck | None, on_warning: OnWarning | None) -> bytes:
+    """Return the encoded reply, or raise the call's error."""
     if call.error is not None:
         raise call.error
     result = call.result
@@ -161,14 +166,20 @@ def answer_of(call: Call, on_ack: OnAck | None = None, on_warning: OnWarning | N
         on_ack(_ACKS[min(result.ack, rpc.ACK_DURABLE)])
     if result.message:
         (on_warning or _logger.warning)(result.message)
+    return result.payload
+
+
+def value_of(payload: bytes) -> Any:
+    """Return the value of a JSON reply. Raises ``Internal``."""
     try:
-        return json.loads(result.payload) if result.payload else None
+        return json.loads(payload) if payload else None
     except ValueError as why:
         raise Internal(f"the call was executed, but its reply is not JSON: {why}") from None
 
 
 @lru_cache(maxsize=4096)
-def _head_of(entity: str, method: str) -> bytes:
+def head_of(entity: str, method: str) -> bytes:
+    """Return the encoded names of a call. Raises ``InvalidArgument``."""
     kind, slash, name = entity.partition("/")
     if not slash:
         raise InvalidArgument(f'invalid entity name "{entity}": expected kind/id, such as venue/42')

@@ -24,11 +24,12 @@ from .call import (
     body_of,
     check_name,
     level_of,
-    look_at,
+    state_reader,
 )
 from .green import is_green
 from .options import Options, Uncopied
 from .thread import CoreThread
+from .transactions import Part, Transaction, replies_of, transaction_body
 from .watching import Heard, News, Sign, Watcher
 
 if TYPE_CHECKING:
@@ -117,8 +118,30 @@ class Client(Options):
         Given a name, as in ``troupe.get("venue/opera")``, returns plain JSON values. No entity
         method runs. Raises ``NotFound`` if the entity has never had a state.
         """
-        body, read = look_at(kind, id)
-        return read(self._call(body, self._time(timeout)))
+        entity, read = state_reader(kind, id)
+        return read(self._call(body_of(entity, "$get", ""), self._time(timeout)))
+
+    def transaction(
+        self, *, timeout: Duration | None = None, on_warning: OnWarning | None = None
+    ) -> Transaction:
+        """Collect calls to up to 16 entities, which take effect together or not at all.
+
+            with troupe.transaction() as t:
+                seat = t(Venue, "opera").book(seat=7)
+                t(Wallet, "ann").take(cents=900)
+            print(t.result(seat))
+
+        The calls run when the block ends, and are durable. If the block raises, nothing is sent.
+        If an entity refuses, the ``with`` statement raises that error, and its ``refused_by`` names
+        the entity. Reads in one transaction see the same moment.
+        """
+        time = self._time(timeout)
+
+        def run(parts: list[Part]) -> list[Any]:
+            call = self._open().call(transaction_body(parts), time, self._user)
+            return replies_of(call, len(parts), on_warning)
+
+        return Transaction(run)
 
     def _call(
         self,

@@ -78,7 +78,7 @@ class TaskContext(Generic[C]):
         run: Callable[[Callable[[], Coroutine[Any, Any, Any]]], Any],
     ) -> Calls:
         other = kind_of(kind)
-        to = address(other, id)
+        to = address(other.name, id)
 
         def leave(method: Method, request: str) -> Any:
             limits.check_size(request, limits.QUESTION_BYTES_MAX, "the request to", method.title)

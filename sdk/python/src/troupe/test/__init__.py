@@ -14,6 +14,15 @@ method's exception becomes the cause of the error that the test receives.
 """
 
 from .tasks import PendingTask
-from .world import Begun, Published, Reminder, Sent, Unsent, World
+from .world import Begun, Participant, Published, Reminder, Sent, Unsent, World
 
-__all__ = ["Begun", "PendingTask", "Published", "Reminder", "Sent", "Unsent", "World"]
+__all__ = [
+    "Begun",
+    "Participant",
+    "PendingTask",
+    "Published",
+    "Reminder",
+    "Sent",
+    "Unsent",
+    "World",
+]

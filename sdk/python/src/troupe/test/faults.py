@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any
 
-from ..errors import Internal
+from ..errors import Internal, split_refusal
 from ..faults import begin_with_author, one_line
 from ..turn import OFFERS
 
@@ -105,7 +105,7 @@ class Faults(logging.Filter):
                 error.__cause__ = self._asked.pop(error.text, None)
             self._faults.append(Fault(entity, call[1] or call[0], text, error))
         for effect in result[3] if result[0] not in ("failed", "refused") else ():
-            if effect[0] in ("send", "cast") and effect[1] not in self._kinds:
+            if effect[0] in ("send", "cast", "also") and effect[1] not in self._kinds:
                 text = f"this world has no kind {effect[1]}: pass its class to World"
                 self._faults.append(Fault(entity, call[1] or call[0], text))
 
@@ -113,8 +113,9 @@ class Faults(logging.Filter):
 
     def take(self, text: str) -> Fault | None:
         """Return the fault with the text that its caller was told, which counts as told then."""
+        reason = split_refusal(text)[1]
         for fault in self._faults:
-            if text.startswith(fault.text[:_TEXT_MAX]):  # the node adds what has changed
+            if reason.startswith(fault.text[:_TEXT_MAX]):  # the node adds what has changed
                 self._faults.remove(fault)
                 return fault
         if text in self._asked:  # an entity was told, and has told its own caller

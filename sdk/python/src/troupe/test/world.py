@@ -14,10 +14,11 @@ from typing import TYPE_CHECKING, Any, NoReturn, TypeVar, cast
 
 from ..callers import Caller
 from ..calls import Calls
+from ..client.transactions import Part, Transaction
 from ..connection import Closed
 from ..durations import Duration, milliseconds
 from ..entity import Entity, copy_of, kind_of
-from ..errors import Internal, refused
+from ..errors import Internal, Refused, refused
 from ..faults import Mistake, TookTooLong
 from ..fields import WATCHERS
 from ..kinds import Kind
@@ -84,6 +85,15 @@ class Reminder:
     on_behalf_of: str = field(default="", compare=False)  # the name of a caller
     cron: str = ""  # the schedule, if there is one
     zone: str = ""
+
+
+@dataclass(frozen=True)
+class Participant:
+    """An entity whose handler has succeeded in a transaction."""
+
+    entity: str  # "wallet/ann"
+    method: str  # "" for a reminder
+    failed: bool = False  # by `World.fail_participant`
 
 
 class Begun(Coroutine[Any, Any, T]):
@@ -374,6 +384,81 @@ class World:
         reply: T = begun.wait()
         return reply
 
+    # ---- transactions ----
+
+    def transaction(
+        self, *, timeout: Duration = 5, caller: Caller | str | None = None
+    ) -> Transaction:
+        """Collect calls that take effect together or not at all, like ``Client.transaction``.
+
+        Unlike a client, the world does not retry after ``Aborted``.
+        """
+
+        def run(parts: list[Part]) -> list[Any]:
+            first, terms = write(parts[0].entity), _terms(timeout, caller)
+            calls = ",".join(
+                f"[{write(entity)},{write(method)},{request or 'null'}]"
+                for entity, method, request in parts
+            )
+            answer = self._tell("call", first, '"$transaction"', f"[{calls}]", *terms)
+            replies: list[Any] = self._answer(*answer)
+            return replies
+
+        return Transaction(run)
+
+    @property
+    def participants(self) -> list[Participant]:
+        """The participants of transactions since :meth:`fail_participant` or :meth:`forget`.
+
+        Each entity is listed once, in the order in which the handlers succeeded.
+        """
+        return [
+            Participant(p["entity"], p["method"], p["failed"]) for p in self._tell("participants")
+        ]
+
+    def fail_participant(self, n: int, *, crash: bool = False) -> None:
+        """Make the ``n``-th participant from now on fail once, after its handler has succeeded.
+
+        The coordinator is number 1, and 0 cancels the fault. The caller gets
+        ``FailedPrecondition``. With ``crash`` it gets ``Internal``, and the entity also loses its
+        unsaved changes.
+        """
+        self._tell("fail_participant", str(n), '"crash"' if crash else '"refuse"')
+
+    def fail_each_participant(
+        self, action: Callable[[], T], check: Callable[[str], object] | None = None
+    ) -> T:
+        """Run ``action`` with each participant refusing and crashing in turn, then without a fault.
+
+            def nothing_changed(failed: str) -> None:
+                assert world.state(wallet).cents == 900
+
+            world.fail_each_participant(lambda: opera.book(seat=7), nothing_changed)
+
+        ``check`` gets the entity's name after each failure. Returns the result of the last run.
+        """
+        failures = 0
+        while True:
+            self.fail_participant(failures // 2 + 1, crash=failures % 2 == 1)
+            try:
+                result = action()
+            except Refused as error:
+                if error.__cause__ is not None or self._failed_participant() is None:
+                    self.fail_participant(0)
+                    raise  # a method's own exception or refusal
+            else:
+                if self._failed_participant() is None:
+                    self.fail_participant(0)
+                    if failures == 0:
+                        raise AssertionError("the action ran no transaction")
+                    return result
+            failures += 1
+            if check is not None:
+                check(self._failed_participant() or "")
+
+    def _failed_participant(self) -> str | None:
+        return next((each.entity for each in self.participants if each.failed), None)
+
     # ---- time ----
 
     @property
@@ -473,7 +558,7 @@ class World:
         ]
 
     def forget(self) -> None:
-        """Clear the recorded events and messages."""
+        """Clear the recorded events, messages and participants."""
         self._tell("forget")
 
     def publish(self, topic: str, event: object) -> None:
