@@ -4,9 +4,7 @@
 
 Each task must have exactly one outcome, with its complete output. Its key must be stable, and no attempt may run twice."""
 import collections
-import contextlib
 import glob
-import json
 import os
 import random
 import shlex
@@ -17,6 +15,14 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from children import wait
+from node_faults import (
+    descendants,
+    kill,
+    kind_worker,
+    node_process,
+    task_worker,
+    workers,
+)
 from tables_fixture import Tables, read, tables
 
 HERE = Path(__file__).resolve().parent
@@ -30,43 +36,6 @@ NODES, STREAMS, ROUNDS, DEADLINE_S = ("n1", "n2", "n3"), 200, 3, 180
 def start(t: Tables, name: str) -> None:
     t.node(name, "--partitions", "256", "--lease-ttl", "5s",
            "--worker", shlex.join([sys.executable, "-m", "troupe", str(HERE / "stream_app.py")]), kinds=None)
-
-
-def descendants(pid: int) -> list[int]:
-    found = []
-    with contextlib.suppress(ProcessLookupError):
-        for path in glob.glob(f"/proc/{pid}/task/*/children"):
-            for child in map(int, read(path).split()):
-                found += [child, *descendants(child)]
-    return found
-
-
-def workers(t: Tables, name: str, role: str) -> list[int]:
-    found = []
-    for pid in descendants(t.nodes[name].pid):
-        with contextlib.suppress(OSError):
-            if f"TROUPE_WORKER_ROLE={role}".encode() in Path(f"/proc/{pid}/environ").read_bytes():
-                found.append(pid)
-    return found
-
-
-def kill(pids: list[int], how: int = signal.SIGKILL) -> None:
-    for pid in pids:
-        with contextlib.suppress(ProcessLookupError):
-            os.kill(pid, how)
-
-
-def task_worker(t: Tables, name: str) -> None:
-    kill(workers(t, name, "tasks"))
-
-
-def kind_worker(t: Tables, name: str) -> None:
-    kill(wait("a kind worker", lambda: workers(t, name, "kinds")))
-
-
-def node_process(t: Tables, name: str) -> None:
-    lines = map(json.loads, read(f"{name}.log").rpartition("\n")[0].splitlines())
-    kill([int(line["pid"]) for line in lines if line["msg"] == "starting"][-1:])
 
 
 def machine(t: Tables, name: str) -> None:
