@@ -49,21 +49,26 @@ static bool meets_a_lock(const struct testcluster *t, const struct store_save *s
     return false;
 }
 
+static bool is_commit(const struct store_request *r)
+{
+    return r->op == STORE_SAVE || r->op == STORE_TRANSACT;
+}
+
 static uint64_t delay_ns(const struct testcluster *t, const struct store_request *r)
 {
     return r->op == STORE_LOAD       ? t->load_ns
            : r->op == STORE_OWNERS   ? t->owners_ns
            : r->op == STORE_TRANSFER ? t->transfer_ns
-           : r->op == STORE_SAVE     ? t->save_ns
+           : is_commit(r)            ? t->save_ns
                                      : 0;
 }
 
 static bool is_lost(struct testcluster *t, uint32_t n, const struct store_request *r)
 {
-    bool fails = r->op == STORE_SAVE && t->saves_fail > 0;
+    bool fails = is_commit(r) && t->saves_fail > 0;
     t->saves_fail -= fails;
     return fails || t->store_down || t->nodes[n].store_cut ||
-           (t->nodes[n].saves_cut && r->op == STORE_SAVE);
+           (t->nodes[n].saves_cut && is_commit(r));
 }
 
 static struct testcluster_fate draw_fate(struct testcluster *t, uint32_t n,
