@@ -308,6 +308,24 @@ tests:
           - {labels: '{alertname="TroupeMessagesParked", severity="ticket", cluster="c"}', value: 1}
       - {expr: *firing, eval_time: 5m, exp_samples: []}
 
+  - name: a lock of a transaction lasts, first alone and then during a store outage
+    interval: 30s
+    input_series:
+      - {series: 'up{job="t", instance="n1"}', values: "1x14"}
+      - {series: 'troupe_info{job="t", instance="n1", cluster="c"}', values: "1x14"}
+      - {series: 'troupe_trouble{job="t", instance="n1", cause="transaction_stuck"}', values: "1x10 0x3"}
+      - {series: 'troupe_trouble{job="t", instance="n1", cause="store_away"}', values: "0x5 1x4 0x3"}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="TroupeTransactionStuck", instance="n1"}', value: 1}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 4m30s
+        exp_samples:
+          - {labels: '{alertname="TroupeStoreFails"}', value: 1}
+      - {expr: *firing, eval_time: 6m30s, exp_samples: []}
+
   - name: one task lacks a worker for minutes, and another only briefly
     interval: 30s
     input_series:

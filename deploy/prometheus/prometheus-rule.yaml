@@ -241,6 +241,19 @@ spec:
             action: "The calls are safe, but slower. Run `troupe status` for the reason."
             runbook_url: "docs/reference/alerts.md#troupereplicaasdurable"
 
+        # Transactions.
+
+        - alert: TroupeTransactionStuck
+          expr: |
+            troupe:node:trouble{cause="transaction_stuck"}
+            unless on (job, namespace, cluster) troupe:cluster:trouble{cause=~"store_.*"}
+          for: 30s
+          labels: {severity: page}
+          annotations:
+            summary: "A transaction keeps entities on {{ $labels.instance }} locked, so their calls wait"
+            action: "Run `troupe status`, then `troupe why KIND/ID` for the lock's phase and coordinator. Check the database."
+            runbook_url: "docs/reference/alerts.md#troupetransactionstuck"
+
         # Kinds.
 
         # The window bridges a scrape at which the kind was being tried again.

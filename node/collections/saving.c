@@ -185,7 +185,7 @@ bool collections_forget(struct collections *cs, uint32_t before_s)
         INVARIANT(change->number > c->floor && change->number <= c->base);
         c->floor = change->number;
         if (change->displaced)
-            list_remove(&change->link); /* its mark frees it */
+            list_remove(&change->link); /* freed when the mark is popped */
         else
             collections__discard(c, change);
     }

@@ -8,6 +8,7 @@
 #include "node/ops/ops_impl.h"
 
 enum { DAY_S = 86400, CERTIFICATE_TOLD_DAYS = 30 };
+enum { STUCK_LOCK_MS = 5000 }; /* a transaction's lock lasts at most 2 s while the store answers */
 
 struct words {
     char text[48];
@@ -154,6 +155,16 @@ static void diagnose_entities(const Troupe__Rpc__NodeStatus *s, struct troubles 
             "%" PRIu64
             " %s in quarantine because of crashes or invalid rows: see `troupe quarantine`",
             s->entities_quarantined, s->entities_quarantined == 1 ? "entity is" : "entities are");
+}
+
+static void diagnose_transactions(const struct ops *ops, const Troupe__Rpc__NodeTransactions *t,
+                                  struct troubles *list)
+{
+    if (t->lock_ms >= STUCK_LOCK_MS && health_is_well(ops->view)) /* else the store is the cause */
+        troubles_add(list, CAUSE_TRANSACTION_STUCK, "",
+                     "a transaction has held a lock for %s; locked entities: %" PRIu64
+                     ", transactions in doubt: %" PRIu64,
+                     span(t->lock_ms).text, t->locked, t->in_doubt);
 }
 
 static void diagnose_parked(const struct ops *ops, struct troubles *list)
@@ -329,6 +340,7 @@ void ops__diagnose(const struct ops *ops, const Troupe__Rpc__NodeStatus *status,
     ops__diagnose_code(ops, status, list);
     diagnose_load(ops, list);
     diagnose_entities(status, list);
+    diagnose_transactions(ops, status->transactions, list);
     diagnose_losses(ops, list);
     diagnose_keys(ops, list);
     diagnose_parked(ops, list);

@@ -75,6 +75,14 @@ static float fallbacks(const struct history_window *w)
     return (float)((double)n / w->seconds);
 }
 
+static float lock_wait_ms(const struct history_window *w)
+{
+    const struct transaction_figures *now = &w->now->stats.transactions;
+    const struct transaction_figures *before = &w->before->stats.transactions;
+    double waits = (double)(now->waits - before->waits);
+    return waits == 0 ? 0 : (float)((double)(now->wait_us - before->wait_us) / waits / 1000);
+}
+
 #define RATE(field)       .how = LINE_RATE, .figure = STATS_FIGURE(field, 1)
 #define NOW(field)        .how = LINE_NOW, .figure = STATS_FIGURE(field, 1)
 #define PEAK(field, unit) .how = LINE_PEAK, .figure = STATS_FIGURE(field, unit)
@@ -128,6 +136,13 @@ const struct history_line history_lines[] = {
     {"copies_held", "bytes", PEAK(copies.held_bytes, 1)},
     {"replica", "/s", RATE(copies.replies)},
     {"replica_as_durable", "/s", .reckon = fallbacks},
+    {"transactions", "/s", RATE(transactions.committed)},
+    {"transactions_refused", "/s", RATE(transactions.refused)},
+    {"transactions_aborted", "/s", RATE(transactions.aborted)},
+    {"transaction_conflicts", "/s", RATE(transactions.conflicts)},
+    {"lock_waits", "/s", RATE(transactions.waits)},
+    {"lock_wait_time", "ms", .reckon = lock_wait_ms},
+    {"lock_age", "ms", PEAK(transactions.lock_ms, 1)},
 };
 
 const size_t history_lines_n = sizeof history_lines / sizeof history_lines[0];

@@ -100,6 +100,7 @@ static void answer(struct ops *ops, struct message *m, const struct store_key *k
     char id[4 * NAME_ID_BYTES_MAX + 1];
     struct entity_look look;
     Troupe__Rpc__Inspect out = TROUPE__RPC__INSPECT__INIT;
+    Troupe__Rpc__InspectLock lock = TROUPE__RPC__INSPECT_LOCK__INIT;
     name_escape(key->id, id, sizeof id);
     const char *entity =
         arena_printf(arena, "%.*s/%s", (int)key->kind.len, (const char *)key->kind.data, id);
@@ -112,6 +113,12 @@ static void answer(struct ops *ops, struct message *m, const struct store_key *k
     out.entity = pack_text(entity);
     fill_owner(ops, key->pid, &out);
     fill_state(ops, &look, &out);
+    if (look.lock_phase != NULL) {
+        lock.phase = pack_text(look.lock_phase);
+        lock.age_ms = age_ms(ops, look.locked_ns);
+        lock.coordinator = pack_text(look.lock_coordinator);
+        out.lock = &lock;
+    }
     request_finish_packed(ops->calls, m, pack_message(arena, &out.base));
 }
 

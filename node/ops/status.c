@@ -325,6 +325,22 @@ static bool list_kinds(const struct ops *ops, struct arena *arena, Troupe__Rpc__
     return true;
 }
 
+static void fill_transactions(const struct ops *ops, const struct transaction_figures *figures,
+                              Troupe__Rpc__NodeTransactions *out)
+{
+    troupe__rpc__node_transactions__init(out);
+    out->committed = figures->committed;
+    out->refused = figures->refused;
+    out->aborted = figures->aborted;
+    out->conflicts = figures->conflicts;
+    out->waits = figures->waits;
+    out->wait_us = figures->wait_us;
+    out->locked = figures->locked;
+    out->lock_ms = figures->lock_ms;
+    out->waiting = figures->waiting;
+    out->in_doubt = figures->in_doubt;
+}
+
 /* Fills in the figures, and adds to the list what follows from them. */
 static void examine(struct ops *ops, const struct runtime_stats *stats,
                     Troupe__Rpc__NodeStatus *status, struct troubles *list)
@@ -336,7 +352,10 @@ static void examine(struct ops *ops, const struct runtime_stats *stats,
     status->loop_lag_us = sums.loop_lag_us;
     status->commit_mean_us = sums.commit_mean_us;
     status->copies = ops__copies(ops, stats, arena);
-    if (status->copies != NULL && list_waits(ops, arena, status) &&
+    status->transactions = arena_alloc(arena, sizeof *status->transactions);
+    if (status->transactions != NULL)
+        fill_transactions(ops, &stats->transactions, status->transactions);
+    if (status->copies != NULL && status->transactions != NULL && list_waits(ops, arena, status) &&
         list_store_troubles(ops, arena, status) && list_kinds(ops, arena, status) &&
         list_held(ops, arena, status) && ops__list_code(ops, arena, status))
         ops__diagnose(ops, status, list);

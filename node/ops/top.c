@@ -6,7 +6,7 @@
 #include "node/entities/run/limit.h"
 #include "node/ops/ops_impl.h"
 
-enum { LIMIT_DEFAULT = 20, LIMIT_MAX = 100, METHODS_SHOWN_MAX = 100 };
+enum { LIMIT_DEFAULT = 20, LIMIT_MAX = 100, METHODS_SHOWN_MAX = 100, RECENT_SECONDS = 5 };
 
 enum by { BY_TIME, BY_CALLS, BY_BYTES, BY_NOTHING };
 
@@ -150,6 +150,43 @@ static bool fill_methods(const struct ops *ops, const struct hot *hot, enum by b
     return true;
 }
 
+/* ---- transactions ---- */
+
+/* Returns the history line's value of `age` seconds ago, or 0 if that is not known. */
+static float recent(const struct ops *ops, const char *name, uint32_t age)
+{
+    const struct history_span *span = &ops->past.spans[0];
+    size_t line = 0;
+    while (strcmp(history_lines[line].name, name) != 0)
+        line++;
+    if (!ops->past.on || age >= span->points_n)
+        return 0;
+    float value = span->values[line * span->size + (span->points_n - 1 - age) % span->size];
+    return value < 0 ? 0 : value;
+}
+
+/* Returns false if the node has had nothing to do with transactions. */
+static bool fill_transactions(const struct ops *ops, Troupe__Rpc__TopTransactions *out)
+{
+    struct runtime_stats stats;
+    const struct transaction_figures *f = &stats.transactions;
+    float waited_ms = 0;
+    ops_stats(ops, ops->fx->now, &stats);
+    troupe__rpc__top_transactions__init(out);
+    for (uint32_t age = 0; age < RECENT_SECONDS; age++) {
+        float waits = recent(ops, "lock_waits", age) / RECENT_SECONDS;
+        out->committed_per_s += recent(ops, "transactions", age) / RECENT_SECONDS;
+        out->refused_per_s += recent(ops, "transactions_refused", age) / RECENT_SECONDS;
+        out->aborted_per_s += recent(ops, "transactions_aborted", age) / RECENT_SECONDS;
+        out->conflicts_per_s += recent(ops, "transaction_conflicts", age) / RECENT_SECONDS;
+        out->waits_per_s += waits;
+        waited_ms += waits * recent(ops, "lock_wait_time", age);
+    }
+    out->wait_ms = out->waits_per_s > 0 ? waited_ms / out->waits_per_s : 0;
+    out->locked = (uint32_t)f->locked;
+    return f->committed + f->refused + f->aborted + f->conflicts + f->waits + f->locked > 0;
+}
+
 /* ---- the whole ---- */
 
 static struct troupe_bytes pack_top(struct ops *ops, enum by by, size_t limit, struct arena *arena)
@@ -157,7 +194,10 @@ static struct troupe_bytes pack_top(struct ops *ops, enum by by, size_t limit, s
     const struct hot *hot = entities_watch_costs(ops->entities);
     uint64_t now_ns = ops->fx->now.mono_ns;
     Troupe__Rpc__Top out = TROUPE__RPC__TOP__INIT;
+    Troupe__Rpc__TopTransactions transactions;
     out.node = pack_text(ops->self->config.name);
+    if (fill_transactions(ops, &transactions))
+        out.transactions = &transactions;
     if (hot == NULL || hot->begun_ns == now_ns)
         return pack_message(arena, &out.base);
     double seconds = hot_seconds(hot, now_ns);

@@ -72,6 +72,11 @@ const struct cause_info causes[CAUSES] = {
     [CAUSE_ENTITY_CROWDED] = {"entity_crowded", NOTE, "Many calls wait for one entity",
                               "`troupe top` shows which methods are called.",
                               "Do not add nodes: an entity always runs on a single node."},
+    [CAUSE_TRANSACTION_STUCK] =
+        {"transaction_stuck", DEGRADED, "A transaction keeps entities locked",
+         "`troupe why KIND/ID` shows the lock's phase and coordinator. Check the database and the "
+         "coordinator's node.",
+         ""},
     [CAUSE_KEYS_EVICTED] =
         {"keys_evicted", NOTE, "An entity drops idempotency keys early",
          "Spread the calls over more entities, or use UUIDv7 keys, which never run twice.", ""},
@@ -85,7 +90,8 @@ const struct cause_info causes[CAUSES] = {
          "Do not release an entity that crashed a node until its code is fixed."},
     [CAUSE_ROWS_REFUSED] = {"rows_refused", DEGRADED, "A table rejects rows of a kind",
                             "Fix the reported error. The rows are retried within 5 minutes; "
-                            "`troupe map rebuild KIND` retries them now.",
+                            "`troupe map rebuild KIND` retries them now. Declare the method a "
+                            "transaction, so that a constraint refuses the call instead.",
                             "Do not restart nodes: the entities are saved.", "kind"},
     [CAUSE_ROWS_CONFLICT] = {"rows_conflict", DEGRADED, "Entities conflict with their table rows",
                              "`troupe map conflicts` shows both sides and lets you choose.",

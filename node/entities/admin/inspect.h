@@ -21,6 +21,9 @@ struct entity_look {
     uint32_t calls_out, owed, reminders, sends, subscriptions, crashes;
     const char *held;       /* why the entity is quarantined; NULL if it is not */
     uint64_t held_until_ns; /* end of the quarantine; UINT64_MAX: until it is released */
+    /* The lock of a transaction. lock_phase is NULL if there is none. */
+    const char *lock_phase, *lock_coordinator;
+    uint64_t locked_ns;
 };
 
 /* Describes an entity in *out. Strings are in the arena, or valid until the node's next step.

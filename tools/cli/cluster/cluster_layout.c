@@ -8,6 +8,7 @@
 #include "tools/cli/cluster/copies_layout.h"
 #include "tools/cli/cluster/members_layout.h"
 #include "tools/cli/cluster/status_layout.h"
+#include "tools/cli/cluster/transactions_layout.h"
 #include "tools/cli/cluster/view.h"
 #include "tools/cli/common/duration.h"
 #include "tools/cli/common/output.h"
@@ -132,6 +133,15 @@ static void print_copies(FILE *out, const struct cluster_view *v)
         putc('\n', out);
 }
 
+static void print_transactions(FILE *out, const struct cluster_view *v)
+{
+    Troupe__Rpc__NodeTransactions sum = TROUPE__RPC__NODE_TRANSACTIONS__INIT;
+    for (size_t i = 0; i < v->nodes_n; i++)
+        transactions_add(&sum, v->nodes[i].status);
+    if (transactions_layout(out, &sum))
+        putc('\n', out);
+}
+
 static void print_verdict(FILE *out, const struct verdict *v)
 {
     fprintf(out, "%-13s%s\n", "verdict", v->code == EXIT_OK ? "HEALTHY" : "DEGRADED");
@@ -151,6 +161,7 @@ void cluster_layout(FILE *out, const struct cluster_view *v, const struct verdic
         print_head(out, v);
         print_nodes(out, v);
         print_copies(out, v);
+        print_transactions(out, v);
     }
     print_verdict(out, verdict);
 }

@@ -5,6 +5,7 @@
 #include <stdarg.h>
 
 #include "tools/cli/cluster/copies_layout.h"
+#include "tools/cli/cluster/transactions_layout.h"
 #include "tools/cli/common/duration.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/common/terminal.h"
@@ -101,6 +102,7 @@ void status_layout(FILE *out, const Troupe__Rpc__NodeStatus *s)
          duration_text(s->persist_lag_ms, lag), n(s->rows_saved).text, n(s->rows_loaded).text,
          n(s->saves_in_flight).text);
     copies_layout(out, s);
+    transactions_layout(out, s->transactions);
     if (s->reminders > 0 || s->messages > 0 || s->overdue > 0)
         line(out, "plans", "%s reminders done, %s durable messages executed; %s entities overdue",
              n(s->reminders).text, n(s->messages).text, n(s->overdue).text);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "telemetry.pb-c.h"
+#include "tools/cli/cluster/transactions_layout.h"
 #include "tools/cli/cluster/watch.h"
 #include "tools/cli/common/now.h"
 #include "tools/cli/common/output.h"
@@ -257,6 +258,7 @@ static int show(const struct answers *a, const struct top *top, FILE *out)
         show_large_states(rows, n, out);
         if (entities == 0)
             fprintf(out, "No entities were called recently.\n");
+        transactions_layout_top(out, a->all, a->n);
     }
     free(rows);
     free(all);
@@ -340,7 +342,8 @@ int command_top(int argc, char **argv)
         "Shows the busiest entities and methods: calls per second, the share of a CPU that\n"
         "their handlers use, mean time per call, and traffic. Values are averages over the last\n"
         "few seconds. Nodes collect them only on demand, so the first output takes a second.\n"
-        "Busy entities with over 10 KB of state are listed again at the end.\n"
+        "Busy entities with over 10 KB of state are listed again. Nodes that run transactions\n"
+        "also show their outcomes, conflicts, waits for locks, and a contended entity.\n"
         "\n"
         "Example:\n"
         "  troupe top --by calls --watch";

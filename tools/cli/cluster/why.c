@@ -5,11 +5,13 @@
 #include "tools/cli/common/connect.h"
 #include "tools/cli/common/now.h"
 
-enum { DEFAULT_TIMEOUT_MS = 5000, PARTITION_NONE = UINT32_MAX };
+enum { DEFAULT_TIMEOUT_MS = 5000, OWNER_TIMEOUT_MS = 1000, PARTITION_NONE = UINT32_MAX };
 
 static const char about[] =
     "Shows an entity's partition, its owner and backup, and the last 8 ownership changes\n"
-    "with their causes. The entity does not have to exist. The store must be available.\n"
+    "with their causes. If a transaction has locked the entity, shows for how long, its\n"
+    "phase and coordinator, and how many calls wait. The entity does not have to exist. The\n"
+    "store must be available.\n"
     "\n"
     "Examples:\n"
     "  troupe why venue/42\n"
@@ -25,6 +27,24 @@ struct asked {
     struct troupe_bytes kind, id;
     uint32_t partition;
 };
+
+/* Returns the owner's view of the entity, or NULL. A silent owner must not delay the rest. */
+static ProtobufCMessage *ask_owner(const struct asked *a, struct troupe_client *client,
+                                   const Troupe__Rpc__Ring *ring, uint32_t partition)
+{
+    char kind[NAME_KIND_BYTES_MAX + 1];
+    struct view failed = {0};
+    Troupe__Rpc__InspectRequest request = TROUPE__RPC__INSPECT_REQUEST__INIT;
+    uint32_t timeout_ms = a->common.timeout_ms;
+    if (a->entity == NULL || ring->owner[partition] == 0)
+        return NULL;
+    snprintf(kind, sizeof kind, "%.*s", (int)a->kind.len, (const char *)a->kind.data);
+    request.kind = kind;
+    request.id = (ProtobufCBinaryData){a->id.len, (uint8_t *)(uintptr_t)a->id.data};
+    return view_call_node(client, ring->nodes[ring->owner[partition] - 1], "inspect", &request.base,
+                          &troupe__rpc__inspect__descriptor,
+                          timeout_ms < OWNER_TIMEOUT_MS ? timeout_ms : OWNER_TIMEOUT_MS, &failed);
+}
 
 static int show(const struct asked *a, struct troupe_client *client, const struct view *view)
 {
@@ -44,18 +64,21 @@ static int show(const struct asked *a, struct troupe_client *client, const struc
     if (message == NULL)
         return view_show_error(&failed, a->common.json, stdout, stderr);
     view_ask(client, VIEW_OWNERS, a->common.timeout_ms, &failed);
+    ProtobufCMessage *inspect = ask_owner(a, client, view->ring, request.partition);
     struct why why = {.owners = failed.code == TROUPE_OK ? failed.owners : NULL,
                       .entity = a->entity,
                       .partition = request.partition,
                       .asked = view->status->name,
                       .ring = view->ring,
                       .history = (const Troupe__Rpc__History *)(const void *)message,
+                      .inspect = (const Troupe__Rpc__Inspect *)(const void *)inspect,
                       .now_ms = wall_ms()};
     if (a->common.json)
         view_print_json(stdout, why_json(&why));
     else
         why_layout(stdout, &why);
     view_close(&failed);
+    protobuf_c_message_free_unpacked(inspect, NULL);
     protobuf_c_message_free_unpacked(message, NULL);
     return EXIT_OK;
 }

@@ -163,6 +163,31 @@ static void print_entity(FILE *out, const char *entity)
     fprintf(out, "entity       %s\n", text);
 }
 
+static const Troupe__Rpc__InspectLock *lock_of(const struct why *w)
+{
+    return w->inspect == NULL ? NULL : w->inspect->lock;
+}
+
+static uint64_t lock_age_ms(const Troupe__Rpc__InspectLock *lock)
+{
+    return lock->age_ms > 0 && lock->age_ms < 1e15 ? (uint64_t)lock->age_ms : 0;
+}
+
+static void print_lock(FILE *out, const struct why *w)
+{
+    char text[ENTITY_BYTES], age[DURATION_TEXT_BYTES];
+    const Troupe__Rpc__InspectLock *lock = lock_of(w);
+    if (lock == NULL)
+        return;
+    snprintf(text, sizeof text,
+             "by a transaction for %s; phase: %.80s; coordinator: %.1500s; %" PRIu32
+             " call%s waiting",
+             duration_text(lock_age_ms(lock), age), lock->phase, lock->coordinator,
+             w->inspect->mailbox, output_s(w->inspect->mailbox));
+    terminal_clean(text);
+    fprintf(out, "locked       %s\n", text);
+}
+
 void why_layout(FILE *out, const struct why *w)
 {
     char number[OUTPUT_NUMBER_BYTES], all[OUTPUT_NUMBER_BYTES], at[DURATION_TEXT_BYTES],
@@ -174,12 +199,23 @@ void why_layout(FILE *out, const struct why *w)
             output_number(w->ring->n_owner, all));
     print_owner(out, w);
     print_backup(out, w);
+    print_lock(out, w);
     for (size_t i = 0; i < h->n_changes; i++) {
         change_text(h->changes[i], text);
         fprintf(out, "%-13s%s  epoch %" PRIu64 "  %s\n", i == 0 ? "history" : "",
                 duration_date(h->changes[i]->at_ms, at), h->changes[i]->epoch, text);
     }
     print_gap(out, w);
+}
+
+static json_t *lock_json(const struct why *w)
+{
+    const Troupe__Rpc__InspectLock *lock = lock_of(w);
+    if (lock == NULL)
+        return json_null();
+    return json_pack("{s:o, s:I, s:o, s:I}", "phase", view_text_json(lock->phase), "age_ms",
+                     (json_int_t)lock_age_ms(lock), "coordinator",
+                     view_text_json(lock->coordinator), "waiting", (json_int_t)w->inspect->mailbox);
 }
 
 json_t *why_json(const struct why *w)
@@ -199,11 +235,11 @@ json_t *why_json(const struct why *w)
                                "cause", view_text_json(c->cause), "at", duration_date(c->at_ms, at),
                                "text", view_text_json(text), "lost", c->lost));
     }
-    return json_pack("{s:o, s:i, s:i, s:s, s:o, s:o, s:o, s:b, s:o}", "entity",
+    return json_pack("{s:o, s:i, s:i, s:s, s:o, s:o, s:o, s:b, s:o, s:o}", "entity",
                      w->entity == NULL ? json_null() : view_text_json(w->entity), "partition",
                      (int)w->partition, "partitions", (int)w->ring->n_owner, "answered_by",
                      w->asked, "owner", owner == NULL ? json_null() : view_text_json(owner),
                      "epoch", json_sprintf("%" PRIu64, w->ring->epoch[w->partition]), "backup",
                      backup == NULL ? json_null() : view_text_json(backup), "agrees_with_store",
-                     is_known(w), "history", changes);
+                     is_known(w), "history", changes, "lock", lock_json(w));
 }

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "status.pb-c.h"
+#include "telemetry.pb-c.h"
 
 struct why {
     const char *entity; /* "venue/42", or NULL: asked for by its number */
@@ -13,8 +14,9 @@ struct why {
     const char *asked;  /* the node that answered */
     const Troupe__Rpc__Ring *ring;
     const Troupe__Rpc__History *history;
-    const Troupe__Rpc__Owners *owners; /* the store's, sound; NULL: the history has to do */
-    uint64_t now_ms;                   /* since 1970 */
+    const Troupe__Rpc__Owners *owners;   /* the store's, sound; NULL: the history has to do */
+    const Troupe__Rpc__Inspect *inspect; /* the owner's view of the entity; may be NULL */
+    uint64_t now_ms;                     /* since 1970 */
 };
 
 void why_layout(FILE *out, const struct why *why);

@@ -12,6 +12,7 @@
 #include "tools/cli/cluster/copies_layout.h"
 #include "tools/cli/cluster/members_layout.h"
 #include "tools/cli/cluster/ring_layout.h"
+#include "tools/cli/cluster/transactions_layout.h"
 #include "tools/cli/cluster/view.h"
 #include "tools/cli/common/duration.h"
 #include "tools/cli/common/table.h"
@@ -332,6 +333,61 @@ static void trails_and_backups_have_their_lines(void **state)
                       "backups      of n1: n2 for 2,048 partitions\n");
 }
 
+/* ---- transactions ---- */
+
+static void transactions_are_summed_over_nodes(void **state)
+{
+    (void)state;
+    Troupe__Rpc__NodeStatus status = TROUPE__RPC__NODE_STATUS__INIT;
+    Troupe__Rpc__NodeTransactions one = TROUPE__RPC__NODE_TRANSACTIONS__INIT, sum = one;
+    char *text = NULL;
+    transactions_add(&sum, NULL);
+    transactions_add(&sum, &status); /* of an earlier version */
+    CLI_TEXT(text, transactions_layout(out, &sum));
+    assert_string_equal(text, "");
+    free(text);
+    status.transactions = &one;
+    one.committed = 600;
+    one.refused = 3;
+    transactions_add(&sum, &status);
+    one.aborted = one.conflicts = one.locked = one.waiting = one.in_doubt = 1;
+    one.waits = 2;
+    one.wait_us = 3000;
+    one.lock_ms = 40;
+    one.contended = cli_text("bank/\033ann");
+    transactions_add(&sum, &status);
+    CLI_TEXT(text, transactions_layout(out, &sum));
+    assert_string_equal(text,
+                        "transactions 1,200 committed, 6 refused, 1 aborted; 1 conflict, 2 lock "
+                        "waits (mean 1.5 ms)\n"
+                        "             1 lock, the oldest for 40 ms; 1 call waiting, 1 in doubt\n"
+                        "             contended: bank/?ann\n");
+    free(text);
+}
+
+static void top_has_a_row_for_each_node_with_transactions(void **state)
+{
+    (void)state;
+    Troupe__Rpc__Top idle = TROUPE__RPC__TOP__INIT, busy = idle, *all[] = {NULL, &idle, &busy};
+    Troupe__Rpc__TopTransactions t = TROUPE__RPC__TOP_TRANSACTIONS__INIT;
+    char *text = NULL;
+    busy.node = cli_text("n2");
+    busy.transactions = &t;
+    t.committed_per_s = 80;
+    t.conflicts_per_s = 2.5F;
+    t.locked = 3;
+    t.contended = cli_text("bank/ann");
+    CLI_TEXT(text, transactions_layout_top(out, all, 2));
+    assert_string_equal(text, "");
+    free(text);
+    CLI_TEXT(text, transactions_layout_top(out, all, 3));
+    assert_string_equal(text, "\nTRANSACTIONS  OK/S  REFUSED/S  ABORTED/S  CONFLICTS/S  WAITS/S  "
+                              "MS/WAIT  LOCKS  CONTENDED\n"
+                              "n2            80.0        0.0        0.0          2.5      0.0      "
+                              "0.0      3  bank/ann\n");
+    free(text);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -348,6 +404,8 @@ int main(void)
         cmocka_unit_test(the_ring_has_a_json_form),
         cmocka_unit_test(unsound_rings_are_refused),
         cmocka_unit_test(trails_and_backups_have_their_lines),
+        cmocka_unit_test(transactions_are_summed_over_nodes),
+        cmocka_unit_test(top_has_a_row_for_each_node_with_transactions),
     };
     return cmocka_run_group_tests_name("cli layout", tests, NULL, NULL);
 }

@@ -228,6 +228,37 @@ static void a_history_that_lacks_changes_is_told(void **state)
     free(text);
 }
 
+static void a_lock_is_told(void **state)
+{
+    (void)state;
+    Troupe__Rpc__History history = TROUPE__RPC__HISTORY__INIT;
+    Troupe__Rpc__Inspect inspect = TROUPE__RPC__INSPECT__INIT;
+    Troupe__Rpc__InspectLock lock = TROUPE__RPC__INSPECT_LOCK__INIT;
+    char *text = NULL;
+    cli_cluster_make(&cluster, NODES);
+    struct why why = {.entity = "bank/ann",
+                      .asked = "node-1",
+                      .ring = &cluster.ring,
+                      .history = &history,
+                      .inspect = &inspect};
+    CLI_TEXT(text, why_layout(out, &why));
+    assert_null(strstr(text, "locked"));
+    free(text);
+    lock.phase = cli_text("in doubt");
+    lock.coordinator = cli_text("order/\0331");
+    lock.age_ms = 1500;
+    inspect.lock = &lock;
+    inspect.mailbox = 4;
+    CLI_TEXT(text, why_layout(out, &why));
+    assert_has(text, "\nlocked       by a transaction for 1.5 s; phase: in doubt; coordinator: "
+                     "order/?1; 4 calls waiting\n");
+    free(text);
+    json_t *json = why_json(&why), *told = json_object_get(json, "lock");
+    assert_int_equal(json_integer_value(json_object_get(told, "age_ms")), 1500);
+    assert_int_equal(json_integer_value(json_object_get(told, "waiting")), 4);
+    json_decref(json);
+}
+
 /* ---- transfers ---- */
 
 struct moving {
@@ -523,6 +554,7 @@ int main(void)
         cmocka_unit_test(what_is_held_back_is_shown_once),
         cmocka_unit_test(a_history_is_told_in_words),
         cmocka_unit_test(a_history_that_lacks_changes_is_told),
+        cmocka_unit_test(a_lock_is_told),
         cmocka_unit_test(transfers_are_told_by_pairs),
         cmocka_unit_test(a_plan_is_told_by_pairs),
         cmocka_unit_test(differences_are_named),
