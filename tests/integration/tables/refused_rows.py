@@ -105,7 +105,8 @@ def check_lists_constraints(t):
     draft = t.troupe("map", "draft", "person", "--table", "person", "--timeout", "60s")
     report = t.troupe("map", "check", write("person.sql", draft), "--timeout", "60s")
     print(report)
-    wanted = ["the kind must enforce", "UNIQUE (email)", "CHECK (abs(age", "FOREIGN KEY (team) REFERENCES team"]
+    wanted = ["the kind must enforce", "declare the method a transaction",
+              "UNIQUE (email)", "CHECK (abs(age", "FOREIGN KEY (team) REFERENCES team"]
     wanted += ["UNIQUE (lower(email", "WHERE age", "referenced by badge", "email, age, mood)"]
     if t.postgres:
         wanted += ["email fits character varying(40)", "age: CHECK (VALUE < 200)", "mood IN ('good', 'bad')"]

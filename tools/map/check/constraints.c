@@ -1,5 +1,5 @@
 /* Lists the constraints that `out` can violate. A table that refuses rows does not fail the call,
- * so the kind has to enforce them. */
+ * so the kind has to enforce them, unless the method is a transaction. */
 #include "tools/map/check/check.h"
 
 /* The columns of both queries. A constraint has one row for each of its columns, or one row with

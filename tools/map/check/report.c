@@ -135,6 +135,9 @@ static void print_topic(struct check *c, enum topic topic)
         printf("%-*s%s\n", LABEL_WIDTH, "",
                "Troupe owns the entities in the store. To keep their rows, purge them before `map "
                "use`");
+    if (topic == TOPIC_CONSTRAINTS && c->counts[topic] > 0)
+        printf("%-*s%s\n", LABEL_WIDTH, "",
+               "Or declare the method a transaction: a constraint then refuses the call");
 }
 
 static void print_for_people(struct check *c, bool is_ready)
