@@ -16,8 +16,8 @@ enum {
     RPC_ROLES_BYTES_MAX = 512,
     /* With a cluster_uid of 36 bytes, a trace, and all of the above at their longest. */
     RPC_REQUEST_HEAD_BYTES_MAX = 19456,
-    RPC_TRACE_BYTES = 55, /* of a traceparent */
-    RPC_CALLS_MAX = 4096, /* in one request */
+    RPC_TRACE_BYTES = 55,           /* of a traceparent */
+    RPC_CALLS_MAX = 4096,           /* in one request */
     RPC_TRANSACTION_CALLS_MAX = 16, /* in the payload of $transaction */
     RPC_TIMEOUT_MS_DEFAULT = 5000,
     RPC_TIMEOUT_MS_MAX = 3600000,

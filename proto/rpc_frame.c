@@ -10,8 +10,7 @@
 _Static_assert(RPC_FRAME_BYTES_MAX == 32 << 20 && RPC_CALLS_MAX == 4096,
                "the texts below name them");
 
-/* How many fields have the tag; false when the frame is malformed. */
-static bool count_parts(struct troupe_bytes frame, uint64_t tag, size_t *count)
+bool rpc__count_parts(struct troupe_bytes frame, uint64_t tag, size_t *count)
 {
     struct wire_field field;
     *count = 0;
@@ -31,7 +30,7 @@ int rpc__frame_open(struct arena *arena, struct troupe_bytes frame, uint64_t tag
         *why = "the message is larger than 32 MiB; send smaller batches";
         return TROUPE_ELIMIT;
     }
-    if (!count_parts(frame, tag, &count)) {
+    if (!rpc__count_parts(frame, tag, &count)) {
         *why = "the message is not protobuf, or is truncated";
         return TROUPE_EMALFORMED;
     }

@@ -9,6 +9,12 @@
 /* Of Request.user_calls. In a reply such a field is counted, too, and leaves an item unused. */
 #define RPC_USER_CALLS_TAG WIRE_TAG(17, WIRE_BYTES)
 
+/* Counts the fields that have the tag. Returns false if the frame is malformed. */
+bool rpc__count_parts(struct troupe_bytes frame, uint64_t tag, size_t *count);
+/* Reads a request that points into the frame. request->calls has a zeroed item for each counted
+ * call. Returns false if the frame is malformed. */
+bool rpc__request_read(struct troupe_bytes frame, struct rpc_request *request);
+
 /* Scans the fields of the frame once. Then allocates all that decoding will need (but the owners in
  * a reply): *parts, a zeroed array with an item of item_bytes for every field that has the tag, and
  * *copy, the frame. Errors, with *why: TROUPE_ELIMIT, TROUPE_EMALFORMED. */

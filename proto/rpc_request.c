@@ -56,7 +56,7 @@ static bool read_call(struct troupe_bytes part, struct rpc_call *call)
     return true;
 }
 
-static bool read_request(struct troupe_bytes frame, struct rpc_request *request)
+bool rpc__request_read(struct troupe_bytes frame, struct rpc_request *request)
 {
     struct wire_field field;
     for (struct wire_reader r = wire_reader(frame); !wire_at_end(&r);) {
@@ -144,7 +144,7 @@ int rpc_request_decode(struct arena *arena, struct troupe_bytes frame, struct rp
     if (rc != 0)
         return rc;
     *request = (struct rpc_request){.calls = calls};
-    if (!read_request(copy, request)) {
+    if (!rpc__request_read(copy, request)) {
         *why = "the message is not a troupe.rpc.Request";
         return TROUPE_EMALFORMED;
     }

@@ -7,6 +7,7 @@ troupe_test(test_json_example LABELS unit SOURCES test_json_example.c
 troupe_test(test_json_scan LABELS unit SOURCES test_json_scan.c
   LIBS troupe_proto PkgConfig::JANSSON)
 troupe_test(test_rpc LABELS unit SOURCES test_rpc.c rpc_oracle.c LIBS troupe_proto)
+troupe_test(test_rpc_transaction LABELS unit SOURCES test_rpc_transaction.c LIBS troupe_proto)
 foreach(name test_gossip test_gossip_random)
   troupe_test(${name} LABELS unit SOURCES ${name}.c gossip_oracle.c LIBS troupe_proto)
 endforeach()
