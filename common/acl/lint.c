@@ -127,7 +127,7 @@ static bool is_for_no_kind(const struct lint *d, const struct acl_rule *r)
 static bool is_for_all_kinds(const char *method)
 {
     for (int b = BUILT_IN_FIRST; b < BUILT_IN_END; b++) {
-        if (!method_has(b, BUILT_IN_CONTINUES | BUILT_IN_NODES_ONLY) &&
+        if (!method_has(b, BUILT_IN_CONTINUES | BUILT_IN_NODES_ONLY | BUILT_IN_HAS_CALLS) &&
             acl__glob(method, NULL, troupe_bytes_of(method_built_in(b)->name)))
             return true;
     }
@@ -141,6 +141,10 @@ static bool is_for_no_method(const struct lint *d, const struct acl_rule *r)
     bool any = false;
     if (built_in_named(troupe_bytes_of(r->method)) == METHOD_OUTPUT)
         return tell(d, r->line, "this rule has no effect, because the rules for $view apply to",
+                    r->method, meant);
+    if (method_has(built_in_named(troupe_bytes_of(r->method)), BUILT_IN_HAS_CALLS))
+        return tell(d, r->line,
+                    "this rule has no effect, because the rules apply to each call inside",
                     r->method, meant);
     if (is_for_all_kinds(r->method))
         return false;

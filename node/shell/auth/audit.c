@@ -15,6 +15,7 @@
 #include "node/gateway/gateway.h"
 #include "node/shell/log/log.h"
 #include "node/shell/system/clock.h"
+#include "proto/transaction.h"
 
 enum { BUCKETS = 256, SERVERS = 64, FIELDS_MAX = 12, NAME_BYTES = 400, NUMBER_BYTES = 24 };
 
@@ -181,10 +182,28 @@ static bool is_refusal(uint8_t status)
     return status == TROUPE_UNAUTHENTICATED || status == TROUPE_PERMISSION_DENIED;
 }
 
+static bool wants_call(const struct audit *a, const struct rpc_call *call, uint8_t status)
+{
+    enum audit_level level = level_of(a, call);
+    return is_refusal(status) || (level != AUDIT_NONE && level <= a->level);
+}
+
+/* Returns whether the call is a well-formed transaction, which is audited by the calls inside. */
+static bool open_transaction(const struct rpc_call *call, struct rpc_transaction *transaction)
+{
+    return rpc_call_is_transaction(call) && rpc_transaction_open(call, transaction) == NULL;
+}
+
 static bool wants(const struct audit *a, const struct runtime_request *r, size_t i)
 {
-    enum audit_level level = level_of(a, &r->rpc->calls[i]);
-    return is_refusal(r->reply.results[i].status) || (level != AUDIT_NONE && level <= a->level);
+    struct rpc_transaction transaction;
+    uint8_t status = r->reply.results[i].status;
+    if (!open_transaction(&r->rpc->calls[i], &transaction))
+        return wants_call(a, &r->rpc->calls[i], status);
+    for (size_t k = 0; k < transaction.calls_n; k++)
+        if (wants_call(a, &transaction.calls[k], status))
+            return true;
+    return false;
 }
 
 static bool wants_server(const struct audit *a, const struct runtime_request *r)
@@ -202,8 +221,9 @@ bool audit_wants(const struct audit *a, const struct runtime_request *r)
     return false;
 }
 
+/* position: of the call in its transaction, such as "2/3"; NULL outside of one. */
 static void tell(struct audit *a, const struct audit_who *who, const struct rpc_request *rpc,
-                 const struct rpc_call *call, uint8_t status)
+                 const struct rpc_call *call, uint8_t status, const char *position)
 {
     char user[ACL_CALLER_BYTES];
     char address[SLOTS_TEXT_BYTES], entity[NAME_BYTES], method[NAME_KIND_BYTES_MAX + 1],
@@ -225,9 +245,31 @@ static void tell(struct audit *a, const struct audit_who *who, const struct rpc_
     add(&f, "address", address);
     add(&f, "entity", entity);
     add(&f, "method", method);
+    if (position != NULL)
+        add(&f, "transaction", position);
     add(&f, "status", troupe_status_name(status));
     if (!is_refusal(status) || may_tell(a, who->host, &f, number))
         write_line(a, is_refusal(status) ? "refused" : "call", f);
+}
+
+/* Writes the lines for call i of the request. */
+static void tell_of_call(struct audit *a, const struct audit_who *who,
+                         const struct runtime_request *r, size_t i)
+{
+    struct rpc_transaction transaction;
+    const struct rpc_call *call = &r->rpc->calls[i];
+    uint8_t status = r->reply.results[i].status;
+    if (!open_transaction(call, &transaction)) {
+        if (wants_call(a, call, status))
+            tell(a, who, r->rpc, call, status, NULL);
+        return;
+    }
+    for (size_t k = 0; k < transaction.calls_n; k++) {
+        char position[2 * NUMBER_BYTES];
+        snprintf(position, sizeof position, "%zu/%zu", k + 1, transaction.calls_n);
+        if (wants_call(a, &transaction.calls[k], status))
+            tell(a, who, r->rpc, &transaction.calls[k], status, position);
+    }
 }
 
 /* Returns the server's entry. If it has none, reuses the entry that was logged longest ago. */
@@ -271,7 +313,6 @@ void audit_request(struct audit *a, const struct audit_who *who, const struct ru
     if (wants_server(a, r))
         tell_of_server(a, who, r->rpc);
     for (size_t i = 0; i < r->reply.results_n; i++)
-        if (wants(a, r, i))
-            tell(a, who, r->rpc, &r->rpc->calls[i], r->reply.results[i].status);
+        tell_of_call(a, who, r, i);
     pthread_mutex_unlock(&a->lock);
 }

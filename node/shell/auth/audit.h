@@ -8,6 +8,8 @@
  *   AUDIT_SERVER_S with the number of his calls.
  * - All calls that change something, also those that failed (audit = write).
  *
+ * A transaction is recorded as the calls inside it, each with the transaction's status.
+ *
  * A line is one write. Nobody waits for a reader: a line for which there is no room, in a pipe for
  * instance, is lost, and the next one says how many were. */
 #ifndef TROUPE_NODE_SHELL_AUTH_AUDIT_H

@@ -7,6 +7,7 @@
 #include "node/shell/auth/auth_impl.h"
 #include "node/shell/auth/dev_login.h"
 #include "node/shell/config/development.h"
+#include "proto/transaction.h"
 #include "proto/unpack.h"
 #include "topic.pb-c.h"
 
@@ -192,6 +193,59 @@ static void authorize(const struct auth_session *s, struct runtime_request *r, s
     }
 }
 
+/* Returns whether the rules allow the call, given whether its method only reads. */
+static bool allows_if(const struct auth_session *s, const struct acl_call *call, bool reads)
+{
+    const struct auth_caller *c = s->caller;
+    return acl_allows_if(s->rules->acl, c->name, c->has.roles, call, reads) &&
+           (c->has.withheld == 0 ||
+            acl_allows_if(s->rules->acl, c->name, c->has.roles | c->has.withheld, call, reads));
+}
+
+static bool has_method(const struct troupe_kind *kind, struct troupe_bytes name)
+{
+    for (size_t i = 0; kind != NULL && i < kind->methods_n; i++)
+        if (troupe_bytes_equal(name, troupe_bytes_of(kind->methods[i].name)))
+            return true;
+    return false;
+}
+
+/* Decides about a call inside a transaction. Such a call carries no verdicts to its entity, so a
+ * method that this node does not know must be allowed whether or not it reads. */
+static bool may_participate(const struct auth *g, const struct auth_session *s,
+                            const struct acl_call *call, bool outdated)
+{
+    enum acl_verdict verdict = decide(s, call);
+    if (verdict == ACL_DENIED)
+        return false;
+    if (verdict == ACL_ALLOWED &&
+        (!outdated || is_exempt(s->caller, call) || built_in_named(call->method) >= 0))
+        return true;
+    if (has_method(catalog_kind(g->kinds, call->kind), call->method))
+        return allows_if(s, call, catalog_reads(g->kinds, call->kind, call->method));
+    return allows_if(s, call, true) && allows_if(s, call, false);
+}
+
+/* Authorizes each call inside call i. The first denied call refuses the whole transaction. */
+static void authorize_transaction(const struct auth *g, const struct auth_session *s,
+                                  struct runtime_request *r, size_t i, bool outdated)
+{
+    struct rpc_transaction transaction;
+    const char *why = rpc_transaction_open(&r->rpc->calls[i], &transaction);
+    if (why != NULL) {
+        runtime_request_refuse(r, i, TROUPE_INVALID_ARGUMENT, why);
+        return;
+    }
+    for (size_t k = 0; k < transaction.calls_n; k++) {
+        const struct rpc_call *c = &transaction.calls[k];
+        struct acl_call call = {c->kind, c->id, c->method};
+        if (!may_participate(g, s, &call, outdated)) {
+            refuse(s, r, i, &call);
+            return;
+        }
+    }
+}
+
 static bool is_poll(const struct rpc_call *call)
 {
     return troupe_bytes_equal(call->kind, troupe_bytes_of("$topic")) &&
@@ -293,6 +347,8 @@ void auth_check(struct auth *g, struct auth_session **session, const char *name,
         struct acl_call call = {c->kind, c->id, c->method};
         if (is_poll(c))
             polls = true;
+        else if (rpc_call_is_transaction(c))
+            authorize_transaction(g, s, r, i, outdated);
         else if (!is_answer(r, c))
             authorize(s, r, i, &call, outdated);
     }

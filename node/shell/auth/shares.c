@@ -9,6 +9,7 @@
 
 #include "common/acl/acl.h"
 #include "common/base/name.h"
+#include "proto/transaction.h"
 #include "troupe/caller.h"
 
 enum { BUCKETS = 4096 };
@@ -139,6 +140,16 @@ static void unref(struct share *s)
     pthread_mutex_unlock(&all->lock);
 }
 
+/* Returns how much of a share the call takes. A transaction counts as the calls inside it, but at
+ * most as a whole share, so that it can run under any limit. */
+static uint32_t weight_of(const struct rpc_call *call, uint32_t max)
+{
+    struct rpc_transaction transaction;
+    if (!rpc_call_is_transaction(call) || rpc_transaction_open(call, &transaction) != NULL)
+        return 1;
+    return transaction.calls_n < max ? (uint32_t)transaction.calls_n : max;
+}
+
 /* ---- calls that were given up ---- */
 
 /* Lets the late calls of the period before go. Under the lock. */
@@ -193,14 +204,15 @@ static void keep_late(struct share *s, uint32_t n)
     pthread_mutex_unlock(&all->lock);
 }
 
-static uint32_t count_late(const struct runtime_request *r)
+static uint32_t count_late(const struct runtime_request *r, uint32_t max)
 {
     uint32_t n = 0;
     for (size_t i = 0; i < r->reply.results_n; i++) {
         uint8_t status = r->reply.results[i].status;
         struct troupe_bytes kind = r->rpc->calls[i].kind;
-        n += (status == TROUPE_DEADLINE_EXCEEDED || status == TROUPE_UNKNOWN) &&
-             (kind.len == 0 || kind.data[0] != '$');
+        if ((status == TROUPE_DEADLINE_EXCEEDED || status == TROUPE_UNKNOWN) &&
+            (kind.len == 0 || kind.data[0] != '$'))
+            n += weight_of(&r->rpc->calls[i], max);
     }
     return n;
 }
@@ -242,15 +254,28 @@ static const char NO_MEMORY[] = "not executed: the node has no memory left for t
 
 /* ---- calls ---- */
 
-static void refuse_last(struct shares *all, struct runtime_request *r, uint32_t n, const char *why)
+static uint32_t count_pending(const struct runtime_request *r, uint32_t max)
 {
-    atomic_fetch_add(all->options.refused, n);
-    for (size_t i = r->reply.results_n; n > 0; i--) {
+    uint32_t n = 0;
+    for (size_t i = 0; i < r->reply.results_n; i++)
+        n += r->calls[i].finished ? 0 : weight_of(&r->rpc->calls[i], max);
+    return n;
+}
+
+/* Refuses the last calls until the others fit into calls->n, and gives back what they leave. */
+static void refuse_last(struct shares *all, struct runtime_request *r, struct share_calls *calls,
+                        uint32_t wanted, const char *why)
+{
+    for (size_t i = r->reply.results_n; wanted > calls->n; i--) {
         if (!r->calls[i - 1].finished) {
             runtime_request_refuse(r, i - 1, TROUPE_RESOURCE_EXHAUSTED, why);
-            n--;
+            atomic_fetch_add(all->options.refused, 1);
+            wanted -= weight_of(&r->rpc->calls[i - 1], calls->max);
         }
     }
+    if (calls->share != NULL)
+        atomic_fetch_sub(&calls->share->calls_n, calls->n - wanted);
+    calls->n = wanted;
 }
 
 void shares_take_calls(struct shares *all, struct share *seat, struct runtime_request *r,
@@ -258,10 +283,11 @@ void shares_take_calls(struct shares *all, struct share *seat, struct runtime_re
 {
     const struct rpc_request *rpc = r->rpc;
     uint32_t max = limit_for(rpc, all->options.calls_max, SHARES_CALLS_DEFAULT);
-    uint32_t wanted = (uint32_t)r->pending;
     INVARIANT(calls->share == NULL);
-    if (max == 0 || wanted == 0)
+    if (max == 0 || r->pending == 0)
         return;
+    uint32_t wanted = count_pending(r, max);
+    calls->max = max;
     forget_late(all);
     struct share *s = calls->share = ref(all, seat, rpc);
     calls->n = s == NULL ? 0 : take(s, &s->calls_n, wanted, max);
@@ -273,14 +299,14 @@ void shares_take_calls(struct shares *all, struct share *seat, struct runtime_re
                                          "not executed: %.*s has %u calls in flight or recently "
                                          "timed out on this node (user-calls-max): try again later",
                                          (int)s->name_len, (const char *)s->name, max);
-    refuse_last(all, r, wanted - calls->n, why != NULL ? why : NO_MEMORY);
+    refuse_last(all, r, calls, wanted, why != NULL ? why : NO_MEMORY);
 }
 
 void shares_give_calls(struct share_calls *calls, const struct runtime_request *r)
 {
     if (calls->share == NULL)
         return;
-    uint32_t late_n = count_late(r);
+    uint32_t late_n = count_late(r, calls->max);
     INVARIANT(late_n <= calls->n);
     if (late_n > 0)
         keep_late(calls->share, late_n);

@@ -34,6 +34,7 @@ struct shares_options {
 struct share_calls {
     struct share *share;
     uint32_t n;
+    uint32_t max; /* the caller's limit */
 };
 
 /* Returns NULL without memory. What options points to lives longer. */
@@ -41,9 +42,9 @@ struct shares *shares_open(const struct shares_options *options);
 /* Frees the table, when nothing is held any more. NULL is fine. */
 void shares_close(struct shares *shares);
 
-/* Counts the authorized calls of a request, and refuses those beyond the caller's share. It refuses
- * the last calls, so that a retry keeps their order. seat: the connection's share, or NULL; it
- * saves a table lookup. */
+/* Counts the authorized calls of a request, and refuses those beyond the caller's share. A
+ * transaction counts as the calls inside it. It refuses the last calls, so that a retry keeps their
+ * order. seat: the connection's share, or NULL; it saves a table lookup. */
 void shares_take_calls(struct shares *shares, struct share *seat, struct runtime_request *request,
                        struct share_calls *calls);
 /* Gives the calls back. Call it before the reply leaves, for the next call may come at once. */

@@ -3,6 +3,7 @@
 
 #include "common/base/invariant.h"
 #include "proto/json/json.h"
+#include "proto/transaction.h"
 #include "troupe/error.h"
 
 static void refuse(struct runtime_request *request, size_t i, const char *format, const char *what)
@@ -21,7 +22,12 @@ void json_calls_in(const struct runtime *rt, struct runtime_request *request,
         char why[JSON_WHY_BYTES];
         if (request->calls[i].finished || call->format != RPC_JSON ||
             !runtime_method(rt, call->kind, call->method, &in, &out))
-            continue; /* what does not exist is refused by the runtime */
+            continue;                        /* what does not exist is refused by the runtime */
+        if (rpc_call_is_transaction(call)) { /* only the calls inside may be JSON */
+            struct rpc_transaction unused;
+            refuse(request, i, "%s", rpc_transaction_open(call, &unused));
+            continue;
+        }
         if (in == NULL) {
             if (call->payload.len > 0 && !troupe_bytes_equal(call->payload, troupe_bytes_of("{}")))
                 refuse(request, i, "%s", "the method takes no JSON payload: omit it");

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/built_in.h"
 #include "common/base/name.h"
 #include "tools/cli/common/options.h"
 #include "tools/cli/security/acl_file.h"
@@ -125,6 +126,9 @@ static int check(const char *path, struct asker *who, char **words, int n)
         return EXIT_USAGE;
     if (n == 4 && name_parse(troupe_bytes_of(words[2]), &call.kind, &call.id, &why) != 0)
         return usage_error("acl", "\"%.300s\": %s", words[2], why);
+    if (n == 4 && method_has(built_in_named(troupe_bytes_of(words[3])), BUILT_IN_HAS_CALLS))
+        return usage_error("acl", "%s needs no rule of its own: check each call inside it",
+                           words[3]);
     int rc = acl_file_read("acl", path, false, &acl, &ends);
     if (rc != 0)
         return rc;

@@ -1,4 +1,4 @@
-foreach(name test_auth test_auth_reload test_auth_signed test_key_schedule test_shares)
+foreach(name test_audit test_auth test_auth_reload test_auth_signed test_key_schedule test_shares)
   troupe_test(${name} LABELS unit SOURCES ${name}.c LIBS shell_libraries PkgConfig::OPENSSL)
 endforeach()
 foreach(name test_throttle test_reauth)

@@ -10,6 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "proto/transaction.h"
+
 /* last: cmocka wants the ones above */
 #include <cmocka.h>
 
@@ -84,12 +86,13 @@ static int tear_down(void **state)
 
 struct ask {
     const char *name; /* the connection's */
-    const char *token, *caller;
+    const char *token, *caller, *user;
     bool from_peer;
     struct rpc_call call;
 };
 
 static struct message checked; /* the call of the last request */
+static char refusal[TEXT_BYTES];
 
 static enum troupe_status look(const struct ask *ask)
 {
@@ -98,7 +101,8 @@ static enum troupe_status look(const struct ask *ask)
     struct rpc_request rpc = {.calls = &call,
                               .calls_n = 1,
                               .token = troupe_bytes_of(ask->token),
-                              .caller = troupe_bytes_of(ask->caller)};
+                              .caller = troupe_bytes_of(ask->caller),
+                              .user = troupe_bytes_of(ask->user)};
     struct runtime_request request;
     arena_init(&arena, 0, 0);
     assert_int_equal(runtime_request_init(&request, &arena, &rpc), 0);
@@ -107,6 +111,9 @@ static enum troupe_status look(const struct ask *ask)
     auth_check_topics(session, &request, &rpc);
     enum troupe_status status = request.reply.results[0].status;
     checked = request.calls[0];
+    struct troupe_bytes message = request.reply.results[0].message;
+    snprintf(refusal, sizeof refusal, "%.*s", (int)message.len,
+             message.len > 0 ? (const char *)message.data : "");
     arena_close(&arena);
     return status;
 }
@@ -271,6 +278,114 @@ static void the_rules_follow_new_code(void **state)
     atomic_store(&kinds.current, before);
 }
 
+/* ---- transactions ---- */
+
+/* Checks a transaction of calls such as "venue/1/book wallet/bob/take". */
+static enum troupe_status transact(struct ask ask, const char *text)
+{
+    struct rpc_call calls[RPC_TRANSACTION_CALLS_MAX] = {0};
+    struct arena arena;
+    size_t n = 0;
+    arena_init(&arena, 0, 0);
+    for (char *rest = arena_printf(&arena, "%s", text); rest != NULL; n++) {
+        calls[n].kind = troupe_bytes_of(strsep(&rest, "/"));
+        calls[n].id = troupe_bytes_of(strsep(&rest, "/"));
+        calls[n].method = troupe_bytes_of(strsep(&rest, " "));
+    }
+    assert_int_equal(rpc_transaction_pack(&arena, calls, n, &ask.call), 0);
+    enum troupe_status status = look(&ask);
+    arena_close(&arena);
+    return status;
+}
+
+static const struct ask as_alice = {.name = ACL_ANYBODY, .token = TOKEN "1"};
+static const struct ask as_bob = {.name = ACL_ANYBODY, .token = TOKEN "2"};
+
+static void use_rules(const char *rules)
+{
+    bool changed;
+    char errmsg[AUTH_ERRMSG_BYTES];
+    write_rules(rules);
+    assert_int_equal(auth_reload(auth, &changed, errmsg), 0);
+}
+
+static void a_transaction_needs_the_right_to_each_call(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *calls, *denied;
+    } cases[] = {
+        {"venue/bob/book", NULL},
+        {"venue/1/seats venue/bob/book venue/2/$get", NULL},
+        {"venue/1/book venue/bob/book", "bob may not call book of venue/1 "},
+        {"venue/bob/book venue/1/seats venue/2/book", "bob may not call book of venue/2 "},
+        {"venue/bob/book venue/vip/seats", "bob may not call seats of venue/vip "},
+        {"venue/1/seats venue/bob/$purge", "bob may not call $purge of venue/bob "},
+        {"venue/1/seats venue/2/$later", "bob may not call $later of venue/2 "},
+        {"venue/1/seats wallet/bob/take", NULL},
+        {"venue/1/seats wallet/1/$get", NULL},
+        /* The node does not have this kind, so it cannot tell whether the method reads. */
+        {"venue/1/seats wallet/1/balance", "bob may not call balance of wallet/1 "},
+    };
+    const struct ask ways[] = {
+        as_bob,
+        {.name = ACL_ANYBODY, .token = TOKEN "1", .user = "bob"},
+        {.name = ACL_ANYBODY, .caller = "bob", .from_peer = true},
+    };
+    use_rules("allow user * ${sub} *\nallow user * @read\ndeny user venue vip *\n"
+              "bind user bob\nbind write alice\nbind impersonate alice\n");
+    for (size_t w = 0; w < sizeof ways / sizeof ways[0]; w++) {
+        for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+            const char *denied = cases[i].denied;
+            assert_int_equal(transact(ways[w], cases[i].calls),
+                             denied == NULL ? TROUPE_OK : TROUPE_PERMISSION_DENIED);
+            assert_true(denied == NULL || strstr(refusal, denied) != NULL);
+        }
+    }
+    assert_int_equal(transact((struct ask){.name = ACL_ANYBODY}, "venue/1/seats"),
+                     TROUPE_UNAUTHENTICATED);
+}
+
+static void rules_for_the_transaction_method_have_no_effect(void **state)
+{
+    (void)state;
+    use_rules("allow user venue $transaction\ndeny write venue $transaction\n"
+              "bind user bob\nbind write alice\n");
+    assert_non_null(strstr(auth_lint(auth), "the rules apply to each call inside '$transaction'"));
+    assert_int_equal(transact(as_bob, "venue/1/book"), TROUPE_PERMISSION_DENIED);
+    assert_int_equal(transact(as_alice, "venue/1/book"), TROUPE_OK);
+}
+
+static void a_malformed_transaction_is_refused(void **state)
+{
+    (void)state;
+    struct ask ask = as_alice;
+    ask.call = call_of("venue", "$transaction");
+    assert_int_equal(look(&ask), TROUPE_INVALID_ARGUMENT);
+    ask.call.payload = troupe_bytes_of("\xff");
+    assert_int_equal(look(&ask), TROUPE_INVALID_ARGUMENT);
+    assert_int_equal(transact(as_alice, "venue/1/book $topic/news/poll"), TROUPE_INVALID_ARGUMENT);
+    assert_int_equal(transact(as_alice, "venue/1/$transaction"), TROUPE_INVALID_ARGUMENT);
+}
+
+static void a_transaction_follows_new_code_before_the_rules_do(void **state)
+{
+    (void)state;
+    static const struct troupe_method later_methods[] = {
+        {.name = "seats"}, {.name = "price", .flags = TROUPE_METHOD_READ}};
+    static const struct troupe_kind later = {
+        .name = "venue", .methods = later_methods, .methods_n = 2};
+    static const struct troupe_kind *const later_defs[] = {&later};
+    static const struct catalog catalog = {later_defs, 1};
+    assert_int_equal(transact(as_bob, "venue/1/seats"), TROUPE_OK);
+    assert_int_equal(transact(as_bob, "venue/1/price"), TROUPE_PERMISSION_DENIED);
+    const struct catalog *before = atomic_exchange(&kinds.current, &catalog);
+    assert_int_equal(transact(as_bob, "venue/1/seats"), TROUPE_PERMISSION_DENIED);
+    assert_int_equal(transact(as_bob, "venue/1/price venue/2/$get"), TROUPE_OK);
+    assert_int_equal(transact(as_alice, "venue/1/seats venue/2/other"), TROUPE_OK);
+    atomic_store(&kinds.current, before);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -282,6 +397,11 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_empty_file_locks_nobody_out, set_up, tear_down),
         cmocka_unit_test_setup_teardown(warnings_are_told, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_token_that_has_gone_is_remembered, set_up, tear_down),
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+        TEST(a_transaction_needs_the_right_to_each_call),
+        TEST(rules_for_the_transaction_method_have_no_effect),
+        TEST(a_malformed_transaction_is_refused),
+        TEST(a_transaction_follows_new_code_before_the_rules_do),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/transaction.h"
 #include "tools/sim/random.h"
 #include "troupe/caller.h"
 
@@ -104,6 +105,40 @@ static void a_namesake_takes_nothing_from_a_server(void **state)
     assert_int_equal(let_through(all, "shop", TROUPE_PROOF_CERTIFICATE), 7);
     assert_int_equal(let_through(all, "shop", TROUPE_PROOF_IMPERSONATED), 0);
     end(&a);
+    shares_close(all);
+}
+
+/* Sends one transaction for each of the sizes, which end with 0. Returns how many are accepted. */
+static size_t transact(struct shares *all, struct asking *a, const size_t *sizes)
+{
+    size_t n = 0;
+    while (sizes[n] != 0)
+        n++;
+    begin(a, "ann", TROUPE_PROOF_JWT, n);
+    a->rpc.calls = arena_calloc(&a->arena, n, sizeof *a->rpc.calls);
+    for (size_t i = 0; i < n; i++)
+        assert_int_equal(rpc_transaction_pack(&a->arena, no_calls, sizes[i], &a->rpc.calls[i]), 0);
+    shares_take_calls(all, NULL, &a->request, &a->calls);
+    return a->request.pending;
+}
+
+static void a_transaction_counts_as_its_calls(void **state)
+{
+    (void)state;
+    struct asking a;
+    struct shares *all = open_with(7, 0, "");
+    assert_int_equal(transact(all, &a, (const size_t[]){3, 2, 4, 0}), 2);
+    assert_int_equal(a.request.reply.results[2].status, TROUPE_RESOURCE_EXHAUSTED);
+    assert_int_equal(atomic_load(&refused), 1);
+    assert_int_equal(let_through(all, "ann", TROUPE_PROOF_JWT), 2);
+    a.request.reply.results[0].status = TROUPE_DEADLINE_EXCEEDED;
+    end(&a);
+    assert_int_equal(let_through(all, "ann", TROUPE_PROOF_JWT), 4);
+    now_ms += 2 * (uint64_t)SHARES_LATE_MS;
+    assert_int_equal(transact(all, &a, (const size_t[]){16, 0}), 1); /* larger than the share */
+    assert_int_equal(let_through(all, "ann", TROUPE_PROOF_JWT), 0);
+    end(&a);
+    assert_int_equal(let_through(all, "ann", TROUPE_PROOF_JWT), 7);
     shares_close(all);
 }
 
@@ -265,6 +300,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(who_is_limited),
+        cmocka_unit_test(a_transaction_counts_as_its_calls),
         cmocka_unit_test(a_namesake_takes_nothing_from_a_server),
         cmocka_unit_test(the_last_calls_are_refused_and_forbidden_ones_do_not_count),
         cmocka_unit_test(calls_that_time_out_count_for_a_while),
