@@ -9,6 +9,8 @@
 #include "common/base/invariant.h"
 #include "common/base/utf8.h"
 #include "node/gateway/gateway_impl.h"
+#include "proto/transaction.h"
+#include "troupe/error.h"
 
 enum { SHOWN_BYTES_MAX = 80 };
 
@@ -74,6 +76,11 @@ void gateway__put_problem(struct json_text *t, unsigned http, enum troupe_status
     json_text_put_string(t, mend(t->arena, text));
     json_text_put_literal(t, ",\"code\":");
     json_text_put_uint(t, (uint64_t)status);
+    struct troupe_bytes entity = rpc_transaction_refused_by(text);
+    if (entity.len > 0) {
+        json_text_put_literal(t, ",\"refused_by\":");
+        json_text_put_string(t, entity);
+    }
     json_text_put_literal(t, "}");
 }
 
@@ -214,6 +221,33 @@ static bool is_retryable(const struct gateway_route *route, enum troupe_status s
     return message.len > 0 && memmem(message.data, message.len, phrase, sizeof phrase - 1) != NULL;
 }
 
+/* Answers with the payload of a successful call. */
+static void answer_result(const struct gateway_config *config, struct arena *arena,
+                          const struct gateway_route *route, const struct rpc_result *result,
+                          struct gateway_response *response)
+{
+    const struct rpc_call *call = &route->rpc.calls[0];
+    *response = (struct gateway_response){.status = 200, .body = result->payload};
+    int rc = route->lists_results
+                 ? rpc_transaction_reply_to_json(arena, result->payload, &response->body)
+                 : 0;
+    if (rc != 0) {
+        enum troupe_status status =
+            rc == TROUPE_ENOMEM ? TROUPE_RESOURCE_EXHAUSTED : TROUPE_INTERNAL;
+        const char *why = rc == TROUPE_ENOMEM
+                              ? "executed, but the node has no memory left to write the results"
+                              : "executed, but the transaction's reply is malformed";
+        answer_problem(arena, gateway__http_status(status), status, troupe_bytes_of(why), response);
+        return;
+    }
+    add_text(response, "Content-Type",
+             route->lists_results ? "application/json"
+                                  : content_type(config, call, &response->body));
+    add_text(response, "Cache-Control", "no-store");
+    if (call->kind.data[0] != '$')
+        add_entity(arena, result, response);
+}
+
 void gateway_answer(const struct gateway_config *config, struct arena *arena,
                     const struct gateway_route *route, const struct rpc_reply *reply,
                     struct gateway_response *response)
@@ -227,12 +261,7 @@ void gateway_answer(const struct gateway_config *config, struct arena *arena,
         unsigned http = is_retryable(route, status, message) ? 503 : gateway__http_status(status);
         answer_problem(arena, http, status, message, response);
     } else {
-        *response = (struct gateway_response){.status = 200, .body = result->payload};
-        add_text(response, "Content-Type",
-                 content_type(config, &route->rpc.calls[0], &response->body));
-        add_text(response, "Cache-Control", "no-store");
-        if (route->rpc.calls[0].kind.data[0] != '$')
-            add_entity(arena, result, response);
+        answer_result(config, arena, route, result, response);
     }
     response->head = route->response.head;
     gateway__add_cors(config, &route->request, response);

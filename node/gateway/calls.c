@@ -59,8 +59,8 @@ bool gateway__take_body(struct work *w, struct rpc_call *call)
 
 /* ---- calls ---- */
 
-static bool check_name(struct work *w, struct troupe_bytes kind, struct troupe_bytes id,
-                       struct troupe_bytes method)
+bool gateway__check_name(struct work *w, struct troupe_bytes kind, struct troupe_bytes id,
+                         struct troupe_bytes method)
 {
     if (kind.len == 0 || kind.len > NAME_KIND_BYTES_MAX)
         return gateway__refuse(w, TROUPE_NOT_FOUND, "there is no kind '%s'",
@@ -83,7 +83,7 @@ static bool check_name(struct work *w, struct troupe_bytes kind, struct troupe_b
     return true;
 }
 
-static bool take_ack(struct work *w, struct rpc_call *call)
+bool gateway__take_ack(struct work *w, struct rpc_call *call)
 {
     const struct param *p = gateway__param(w, "ack");
     if (p == NULL || text_is(p->value, "memory"))
@@ -104,7 +104,7 @@ struct rpc_call *gateway__begin_call(struct work *w, struct troupe_bytes kind,
 {
     struct rpc_request *rpc = &w->route->rpc;
     rpc->timeout_ms = RPC_TIMEOUT_MS_DEFAULT;
-    if (!check_name(w, kind, id, method) || !gateway__take_token(w) ||
+    if (!gateway__check_name(w, kind, id, method) || !gateway__take_token(w) ||
         !gateway__number_param(w, "timeout_ms", RPC_TIMEOUT_MS_MAX, &rpc->timeout_ms))
         return NULL;
     if (rpc->timeout_ms == 0)
@@ -141,7 +141,7 @@ bool gateway__take_payload(struct work *w, struct rpc_call *call)
 void gateway__route_call(struct work *w)
 {
     struct rpc_call *call = gateway__begin_call(w, w->parts[2], w->parts[3], w->parts[4]);
-    if (call != NULL && take_ack(w, call) && gateway__take_payload(w, call))
+    if (call != NULL && gateway__take_ack(w, call) && gateway__take_payload(w, call))
         gateway__take_key(w);
 }
 

@@ -112,7 +112,7 @@ struct gateway_route {
 
     /* Of the gateway: how the result is to be shown. */
     struct gateway_request request;
-    uint8_t form;
+    bool lists_results; /* the call is a transaction, and its reply is shown as JSON */
 };
 
 /* Routes the request. Every request gets a route, even an invalid one. */

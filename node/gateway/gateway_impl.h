@@ -45,12 +45,6 @@ struct work {
 
 /* ---- answer.c: answers, and problems ---- */
 
-/* How the result of a call is shown. */
-enum form {
-    FORM_JSON,     /* what the node has made JSON of, if it knows the type */
-    FORM_PROTOBUF, /* the bytes */
-};
-
 void gateway__add_field(struct gateway_response *r, const char *name, struct troupe_bytes value);
 /* Refuses with a problem that has an HTTP status of its own. Makes the route an answer and returns
  * false, as gateway__refuse does, so that a check can end with it. */
@@ -94,6 +88,11 @@ bool gateway__params_to_json(struct work *w, const ProtobufCMessageDescriptor *d
 
 /* ---- calls.c, key.c: what becomes a call ---- */
 
+/* Checks the target of a call. False: refused. */
+bool gateway__check_name(struct work *w, struct troupe_bytes kind, struct troupe_bytes id,
+                         struct troupe_bytes method);
+/* Takes the parameter ack. False: refused. */
+bool gateway__take_ack(struct work *w, struct rpc_call *call);
 /* Begins a request with one call, and what all of them have: a token, a deadline. NULL: refused. */
 struct rpc_call *gateway__begin_call(struct work *w, struct troupe_bytes kind,
                                      struct troupe_bytes id, struct troupe_bytes method);
@@ -108,6 +107,13 @@ void gateway__route_view(struct work *w);
 bool gateway__call_reads(const struct work *w);
 /* Takes the request id of an Idempotency-Key, if there is one. False: refused. */
 bool gateway__take_key(struct work *w);
+
+/* ---- transaction.c ---- */
+
+void gateway__route_transaction(struct work *w);
+/* Makes a transaction of a JSON array of calls. The text is UTF-8, and lives as long as the route.
+ */
+void gateway__route_call_list(struct work *w, struct troupe_bytes list);
 
 /* ---- cluster.c: the kinds $node and $topic ---- */
 

@@ -3,7 +3,8 @@
  * retry may go to another one, and the entity tells that it has done it already.
  *
  * A key belongs to its caller, the entity and the method. Nobody gets the reply to another one's
- * call, even if he has guessed the key.
+ * call, even if he has guessed the key. A transaction's key belongs to all of its entities and
+ * methods, so that two different transactions may share a key as two different calls may.
  *
  * The body is no part of the id, or a retry whose JSON is written otherwise would be executed
  * again. The draft recommends refusing a known key with another body; an entity keeps no
@@ -16,6 +17,7 @@
 
 #include "common/base/name.h"
 #include "node/gateway/gateway_impl.h"
+#include "proto/transaction.h"
 
 /* RFC 8941 has strings in quotes, and most programs send the key as it is. */
 static struct troupe_bytes unquote(struct troupe_bytes key)
@@ -43,6 +45,22 @@ static bool read_uuid_time(struct troupe_bytes key, uint64_t *ms)
     return key.data[UUID_VERSION_AT] == '7' && number > 0 && number >> 43 == 0;
 }
 
+static uint64_t mix(uint64_t hash, struct troupe_bytes text)
+{
+    return (hash << 23 | hash >> 41) * UINT64_C(0x9E3779B97F4A7C15) ^ name_text_hash(text);
+}
+
+static uint64_t hash_key(const struct rpc_call *call, struct troupe_bytes key)
+{
+    struct rpc_transaction t;
+    uint64_t hash = name_hash(call->method, key);
+    if (!rpc_call_is_transaction(call) || rpc_transaction_open(call, &t) != NULL)
+        return hash;
+    for (size_t i = 0; i < t.calls_n; i++)
+        hash = mix(mix(mix(hash, t.calls[i].kind), t.calls[i].id), t.calls[i].method);
+    return hash;
+}
+
 bool gateway__take_key(struct work *w)
 {
     struct troupe_bytes key = unquote(w->request->idempotency_key);
@@ -53,7 +71,7 @@ bool gateway__take_key(struct work *w)
         return gateway__refuse(w, TROUPE_INVALID_ARGUMENT,
                                "Idempotency-Key: expected 1 to %d characters, such as a UUID",
                                GATEWAY_KEY_BYTES_MAX);
-    uint64_t hash = name_hash(call->method, key), made_ms;
+    uint64_t hash = hash_key(call, key), made_ms;
     w->route->rpc.client = rpc_key_client(hash);
     call->sequence = rpc_key_sequence(w->request->now_ms);
     if (read_uuid_time(key, &made_ms)) { /* any counter but that of a key */

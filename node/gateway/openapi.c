@@ -32,7 +32,28 @@ static const char COMPONENTS[] =
     "\"detail\",\"code\"],\"properties\":{\"type\":{\"type\":\"string\"},\"title\":{\"type\":"
     "\"string\",\"description\":\"The status name.\"},\"status\":{\"type\":"
     "\"integer\"},\"detail\":{\"type\":\"string\",\"description\":\"What is wrong, and what to "
-    "do.\"},\"code\":{\"type\":\"integer\",\"description\":\"The gRPC status code.\"}}}";
+    "do.\"},\"code\":{\"type\":\"integer\",\"description\":\"The gRPC status code.\"},"
+    "\"refused_by\":{\"type\":\"string\",\"description\":\"The KIND/ID of the entity that "
+    "refused a transaction.\"}}}";
+
+#define REF(name)              "{\"$ref\":\"#/components/parameters/" name "\"}"
+#define TRANSACTION_PARAMETERS REF("ack") "," REF("timeout_ms") "," REF("key")
+
+static const char TRANSACTION[] =
+    ",\"/v1/transaction\":{\"post\":{\"operationId\":\"transaction\",\"summary\":\"Call several "
+    "entities in one transaction\",\"parameters\":[" TRANSACTION_PARAMETERS "],"
+    "\"requestBody\":{\"required\":true,\"content\":{\"application/json\":{\"schema\":{"
+    "\"type\":\"object\",\"required\":[\"calls\"],\"additionalProperties\":false,\"properties\":{"
+    "\"calls\":{\"type\":\"array\",\"minItems\":1,\"maxItems\":16,\"items\":{\"type\":\"object\","
+    "\"required\":[\"kind\",\"id\",\"method\"],\"additionalProperties\":false,\"properties\":{"
+    "\"kind\":{\"type\":\"string\"},\"id\":{\"type\":\"string\"},\"method\":{\"type\":\"string\"},"
+    "\"request\":{}}}}}}}}},"
+    "\"responses\":{\"200\":{\"description\":\"The replies, in the order of the calls.\","
+    "\"content\":{\"application/json\":{\"schema\":{\"type\":\"object\",\"required\":[\"results\"],"
+    "\"properties\":{\"results\":{\"type\":\"array\",\"items\":{}}}}}}},"
+    "\"default\":{\"$ref\":\"#/components/responses/problem\"}}}}";
+
+_Static_assert(RPC_TRANSACTION_CALLS_MAX == 16, "maxItems names it");
 
 static const char TOPICS[] =
     "\"/v1/topic/{topic}\":{\"post\":{\"operationId\":\"publish\",\"summary\":\"Publish an event\","
@@ -164,8 +185,6 @@ static void begin_path(struct doc *d, const char *path, const char *name)
     put(d, "\":{");
 }
 
-#define REF(name) "{\"$ref\":\"#/components/parameters/" name "\"}"
-
 /* ---- paths ---- */
 
 static void put_kind(struct doc *d, const struct troupe_kind *kind)
@@ -237,6 +256,7 @@ void gateway__route_openapi(struct work *w)
     put(&d, "},\"servers\":[{\"url\":\"/\"}],\"security\":[{},{\"token\":[]},"
             "{\"token\":[],\"user\":[]}],\"paths\":{");
     put(&d, TOPICS);
+    put(&d, TRANSACTION);
     const struct catalog *catalog = catalog_current(w->config->kinds);
     for (size_t i = 0; i < catalog->n; i++)
         put_kind(&d, catalog->kinds[i]);

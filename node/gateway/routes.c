@@ -16,6 +16,7 @@ static const struct endpoint {
     const char *form;
 } endpoints[] = {
     {"call", 5, GET | POST, gateway__route_call, gateway__call_reads, "/v1/call/KIND/ID/METHOD"},
+    {"transaction", 2, POST, gateway__route_transaction, NULL, "/v1/transaction"},
     {"state", 4, GET, gateway__route_state, NULL, "/v1/state/KIND/ID"},
     {"view", 4, GET, gateway__route_view, NULL, "/v1/view/KIND/ID"},
     {"topic", 3, POST, gateway__route_publish, NULL, "/v1/topic/TOPIC"},

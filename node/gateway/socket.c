@@ -2,6 +2,7 @@
  *
  *     in   {"watch":["venue:42"],"lag":"latest","id":"…"}   {"unwatch":["venue:42"]}
  *          {"call":{"kind":"venue","id":"42","method":"book","request":{…},"key":"…"},"n":1}
+ *          {"call":{"transaction":[{"kind":"venue","id":"42","method":"book"},…],"key":"…"},"n":2}
  *     out  {"type":"event","id":"…","topic":"venue:42","event":{…}}
  *          {"n":1,"reply":{…},"version":7}   {"n":1,"problem":{…}} */
 #include "node/gateway/stream.h"

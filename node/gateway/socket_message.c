@@ -128,6 +128,14 @@ static const struct shape within_call = {"inside \"call\"",
                                           {"key", is_text, A_TEXT},
                                           {"ack", is_text, A_TEXT},
                                           {"timeout_ms", NULL, NULL}}};
+static const struct shape within_transaction = {
+    "inside \"call\" in a transaction",
+    "{\"call\":{\"transaction\":[{\"kind\":\"venue\",\"id\":\"42\",\"method\":\"book\","
+    "\"request\":{}}],\"key\":\"order-17\",\"timeout_ms\":5000},\"n\":1}",
+    {{"transaction", NULL, NULL},
+     {"key", is_text, A_TEXT},
+     {"ack", is_text, A_TEXT},
+     {"timeout_ms", NULL, NULL}}};
 static const struct shape of_topics = {
     "in a watch message",
     "{\"watch\":[\"venue:42\"],\"unwatch\":[\"venue:7\"],\"lag\":\"resync\",\"id\":\"THE LAST "
@@ -163,7 +171,7 @@ static bool check_keys(struct saying *s, json_t *object, const struct shape *sha
             snprintf(why, sizeof why, "not executed: \"%s\" must be %s", name, k->wanted);
         else if (other != NULL && find_key(other, name) != NULL)
             snprintf(why, sizeof why, "not executed: \"%s\" belongs %s: write %s", name,
-                     other->where, shape->example);
+                     other->where, other == &within_transaction ? other->example : shape->example);
         else
             snprintf(why, sizeof why, "not executed: \"%s\" is not allowed %s: write %s",
                      gateway__show(s->arena, troupe_bytes_of(name)), shape->where, shape->example);
@@ -181,16 +189,22 @@ static void add_param(struct work *w, const char *name, struct troupe_bytes valu
         w->params[w->params_n++] = (struct param){.name = troupe_bytes_of(name), .value = value};
 }
 
+static bool is_transaction(const json_t *call)
+{
+    return json_object_get(call, "transaction") != NULL;
+}
+
 /* Returns false if the message has been refused. */
 static bool check_call(struct saying *s, json_t *message, json_t *call)
 {
-    if (!check_keys(s, message, &beside_call, &within_call) ||
-        !check_keys(s, call, &within_call, &beside_call))
+    const struct shape *within = is_transaction(call) ? &within_transaction : &within_call;
+    if (!check_keys(s, message, &beside_call, within) || !check_keys(s, call, within, &beside_call))
         return false;
     if (s->said->number.len == 0)
         refuse(s, "a call needs an \"n\": a number or string that identifies its reply");
-    else if (json_object_get(call, "kind") == NULL || json_object_get(call, "id") == NULL ||
-             json_object_get(call, "method") == NULL)
+    else if (!is_transaction(call) &&
+             (json_object_get(call, "kind") == NULL || json_object_get(call, "id") == NULL ||
+              json_object_get(call, "method") == NULL))
         refuse(s, "not executed: a call needs \"kind\", \"id\" and \"method\": write " THE_CALL);
     else
         return true;
@@ -206,16 +220,16 @@ static struct troupe_bytes copy_user(struct arena *arena, struct troupe_bytes us
     return copy.data != NULL ? copy : troupe_bytes("", 0);
 }
 
-/* Returns the JSON text of the call's "request", with its numbers unchanged. */
+/* Returns the JSON text of the call's "request" or "transaction", with its numbers unchanged. */
 static struct troupe_bytes request_text(struct arena *arena, json_t *message,
                                         struct troupe_bytes text)
 {
     json_t *call = json_object_get(message, "call");
+    const char *name = is_transaction(call) ? "transaction" : "request";
     struct troupe_bytes source = troupe_bytes(NULL, 0);
     if (json_number_may_round(text))
-        source = json_member_source(call, json_member_source(message, text, "call"), "request");
-    return source.len > 0 ? arena_copy(arena, source)
-                          : dump(arena, json_object_get(call, "request"));
+        source = json_member_source(call, json_member_source(message, text, "call"), name);
+    return source.len > 0 ? arena_copy(arena, source) : dump(arena, json_object_get(call, name));
 }
 
 static void say_call(struct saying *s, const struct gateway_request *request, const json_t *call,
@@ -250,7 +264,10 @@ static void say_call(struct saying *s, const struct gateway_request *request, co
     add_param(&w, "ack", member_text(s->arena, call, "ack"));
     add_param(&w, "timeout_ms", dump(s->arena, json_object_get(call, "timeout_ms")));
     *route = (struct gateway_route){.request = own};
-    gateway__route_call(&w);
+    if (is_transaction(call))
+        gateway__route_call_list(&w, body);
+    else
+        gateway__route_call(&w);
     s->said->what = GATEWAY_MESSAGE_CALL;
     if (route->what != GATEWAY_CALL)
         answer_problem(s, route->response.body);
@@ -389,6 +406,8 @@ void gateway_socket_read(const struct gateway_config *config, struct arena *aren
     } else if (json_object_get(json, "watch") != NULL || json_object_get(json, "unwatch") != NULL) {
         if (check_keys(&s, json, &of_topics, NULL))
             say_topics(&s, state, json);
+    } else if (is_transaction(json)) {
+        check_keys(&s, json, &beside_call, &within_transaction); /* says where it belongs */
     } else {
         refuse(&s, forms);
     }

@@ -4,4 +4,5 @@ troupe_test(test_gateway LABELS unit SOURCES test_gateway.c LIBS gateway_fixture
 troupe_test(test_gateway_answers LABELS unit SOURCES test_gateway_answers.c LIBS gateway_fixture PkgConfig::JANSSON)
 troupe_test(test_gateway_headers LABELS unit SOURCES test_gateway_headers.c LIBS gateway_fixture)
 troupe_test(test_gateway_limits LABELS unit SOURCES test_gateway_limits.c LIBS gateway_fixture)
+troupe_test(test_gateway_transaction LABELS unit SOURCES test_gateway_transaction.c LIBS gateway_fixture)
 troupe_test(test_gateway_streams LABELS unit SOURCES test_gateway_streams.c LIBS gateway_fixture)
