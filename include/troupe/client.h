@@ -193,6 +193,23 @@ TROUPE_CLIENT_API int troupe_batch_send(struct troupe_batch *batch, uint32_t tim
  * callback. */
 TROUPE_CLIENT_API int troupe_batch_send_wait(struct troupe_batch *batch, uint32_t timeout_ms);
 
+/* ---- transactions ---- */
+
+/* Creates a batch whose calls are one transaction: either all take effect durably, or none does.
+ * Fill, send, reset and free it like any batch; it remains a transaction after a reset. Returns
+ * NULL without memory.
+ *
+ * - It takes up to 16 calls, each to a different entity. If troupe_batch_add fails, sending returns
+ *   TROUPE_EINVAL until the batch is reset, so an incomplete transaction never runs.
+ * - All results have the same status and message. With OK, each has its own payload. `version` is
+ *   set only in the first result.
+ * - It has one request ID and is retried as a whole, unless all calls have TROUPE_CALL_NO_ID. */
+TROUPE_CLIENT_API struct troupe_batch *troupe_transaction_new(struct troupe_client *client);
+/* Returns the "KIND/ID" of the entity that refused a transaction, given the message of a failed
+ * call. Also works if a handler started the transaction. The result points into the message, and
+ * is empty for any other error. */
+TROUPE_CLIENT_API struct troupe_bytes troupe_transaction_refused_by(struct troupe_bytes message);
+
 /* ---- topics (docs/reference/c-client.md) ---- */
 
 /* A topic subscription. Events reach the callback in order, one at a time, until the watch is

@@ -1,6 +1,6 @@
 troupe_library(troupe_client
   SOURCES batch.c batch_reply.c call.c check.c client.c clock.c due.c engine.c engine_in.c engine_token.c ids.c
-    reconnect.c ring_table.c route.c split.c token.c topic.c watch.c watch_news.c watch_poll.c
+    reconnect.c ring_table.c route.c split.c token.c topic.c transaction.c watch.c watch_news.c watch_poll.c
   PUBLIC troupe_base troupe_net troupe_tls
   PRIVATE troupe_proto nng::nng Threads::Threads)
 

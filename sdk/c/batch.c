@@ -39,7 +39,7 @@ struct troupe_batch *troupe_batch_new(struct troupe_client *client)
     return b;
 }
 
-void troupe_batch_free(struct troupe_batch *b)
+static void free_one(struct troupe_batch *b)
 {
     if (b == NULL)
         return;
@@ -56,6 +56,13 @@ void troupe_batch_free(struct troupe_batch *b)
     free(b->todo);
     free(b->spots);
     free(b);
+}
+
+void troupe_batch_free(struct troupe_batch *b)
+{
+    if (b != NULL)
+        free_one(b->carrier);
+    free_one(b);
 }
 
 /* Empties an arena. When one chunk was not enough, the next one is as large as all that was used,
@@ -89,6 +96,7 @@ void troupe_batch_reset(struct troupe_batch *b)
     b->state = BATCH_FILLING;
     b->calls_n = b->pinned_n = b->bytes = 0;
     b->subbatches_n = 0;
+    b->lacks_call = false;
 }
 
 int batch_user_set(struct batch_user *user, const char *name)
@@ -174,14 +182,15 @@ static bool is_for_the_node(struct troupe_bytes kind)
            !troupe_bytes_equal(kind, troupe_bytes_of("$topic"));
 }
 
-int troupe_batch_add(struct troupe_batch *b, struct troupe_bytes kind, struct troupe_bytes id,
-                     struct troupe_bytes method, struct troupe_bytes payload, enum troupe_ack ack,
-                     unsigned flags)
+static int add(struct troupe_batch *b, struct troupe_bytes kind, struct troupe_bytes id,
+               struct troupe_bytes method, struct troupe_bytes payload, enum troupe_ack ack,
+               unsigned flags)
 {
     if (b->state != BATCH_FILLING || ack > TROUPE_ACK_DURABLE || kind.len > NAME_KIND_BYTES_MAX ||
         id.len > NAME_ID_BYTES_MAX || method.len > METHOD_BYTES_MAX)
         return TROUPE_EINVAL;
-    if (b->calls_n == RPC_CALLS_MAX || payload.len > RPC_FRAME_BYTES_MAX - b->bytes)
+    size_t calls_max = b->carrier != NULL ? RPC_TRANSACTION_CALLS_MAX : RPC_CALLS_MAX;
+    if (b->calls_n == calls_max || payload.len > RPC_FRAME_BYTES_MAX - b->bytes)
         return TROUPE_ELIMIT;
     if (b->calls_n == b->calls_capacity && grow(b) != 0)
         return TROUPE_ENOMEM;
@@ -202,6 +211,16 @@ int troupe_batch_add(struct troupe_batch *b, struct troupe_bytes kind, struct tr
     b->todo[b->calls_n] = (uint16_t)b->calls_n;
     b->calls[b->calls_n++] = call;
     return 0;
+}
+
+int troupe_batch_add(struct troupe_batch *b, struct troupe_bytes kind, struct troupe_bytes id,
+                     struct troupe_bytes method, struct troupe_bytes payload, enum troupe_ack ack,
+                     unsigned flags)
+{
+    int rc = add(b, kind, id, method, payload, ack, flags);
+    if (rc != 0 && b->state == BATCH_FILLING)
+        b->lacks_call = true;
+    return rc;
 }
 
 size_t troupe_batch_count(const struct troupe_batch *b)

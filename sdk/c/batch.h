@@ -114,7 +114,15 @@ struct troupe_batch {
     /* A call whose earlier attempt may have been executed is repeated after RESOURCE_EXHAUSTED,
      * too: only its request id can tell what has become of it. */
     bool patient;
+
+    /* For a transaction: the batch that travels in this one's place. Otherwise NULL. */
+    struct troupe_batch *carrier;
+    bool lacks_call; /* adding a call has failed, so a transaction must not be sent */
 };
+
+/* Sends a batch that has a carrier, as troupe_batch_send does. */
+int batch_send_transaction(struct troupe_batch *batch, uint32_t timeout_ms,
+                           troupe_batch_cb callback, void *data);
 
 /* A sequence other than 0 means that the call shall have a request id. The client draws the id when
  * it sends the call. */

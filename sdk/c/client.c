@@ -1,4 +1,4 @@
-/* Opening and closing a client, and waiting for a batch. See engine.h for what goes on between. */
+/* Opening and closing a client, and sending a batch. See engine.h for what goes on between. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -171,6 +171,15 @@ void troupe_client_close(struct troupe_client *c)
 int troupe_client_set_user(struct troupe_client *c, const char *user)
 {
     return batch_user_set(&c->user, user);
+}
+
+int troupe_batch_send(struct troupe_batch *b, uint32_t timeout_ms, troupe_batch_cb callback,
+                      void *data)
+{
+    if (b->state != BATCH_FILLING || b->calls_n == 0 || callback == NULL || b->user.is_bad)
+        return TROUPE_EINVAL;
+    return b->carrier != NULL ? batch_send_transaction(b, timeout_ms, callback, data)
+                              : engine_send(b, timeout_ms, callback, data);
 }
 
 struct waiter {

@@ -264,12 +264,9 @@ static void start_subbatch(struct troupe_client *c, struct subbatch *subbatch)
     engine_enqueue(c, subbatch, false);
 }
 
-int troupe_batch_send(struct troupe_batch *b, uint32_t timeout_ms, troupe_batch_cb callback,
-                      void *data)
+int engine_send(struct troupe_batch *b, uint32_t timeout_ms, troupe_batch_cb callback, void *data)
 {
     struct troupe_client *c = b->client;
-    if (b->state != BATCH_FILLING || b->calls_n == 0 || callback == NULL || b->user.is_bad)
-        return TROUPE_EINVAL;
     if (over_frame_limit(b))
         return TROUPE_ELIMIT;
     uint64_t now_ms = monotonic_ms();

@@ -130,4 +130,8 @@ void reconnect_end(struct troupe_client *client);
 /* Fails a subbatch whose connection was lost, or which was taken away from its node. */
 void reconnect_fail_lost(struct subbatch *subbatch);
 
+/* Sends the calls of a filled batch as they are. Returns as troupe_batch_send. Without the lock. */
+int engine_send(struct troupe_batch *batch, uint32_t timeout_ms, troupe_batch_cb callback,
+                void *data);
+
 #endif
