@@ -44,6 +44,7 @@ static const struct {
 
     {CALL, "methods", command_methods, "list the methods of a kind"},
     {CALL, "call", command_call, "call a method of an entity"},
+    {CALL, "transaction", command_transaction, "call several entities in one transaction"},
     {CALL, "get", command_get, "show the state of an entity"},
     {CALL, "view", command_view, "show the published view of an entity"},
     {CALL, "load", command_load, "send calls in bulk from a JSON Lines file"},

@@ -59,6 +59,7 @@ int command_status(int argc, char **argv);
 int command_token(int argc, char **argv);
 int command_top(int argc, char **argv);
 int command_topics(int argc, char **argv);
+int command_transaction(int argc, char **argv);
 int command_transfers(int argc, char **argv);
 int command_types(int argc, char **argv);
 int command_view(int argc, char **argv);

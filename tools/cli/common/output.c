@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "proto/json/base64.h"
+#include "proto/transaction.h"
 #include "tools/cli/common/terminal.h"
 
 static json_t *parse(struct troupe_bytes text)
@@ -133,6 +134,9 @@ static void result_as_json(const struct troupe_call_result *r)
     } else {
         json_object_set_new(all, "message", text_of(r->message));
         json_object_set_new(all, "answered", json_boolean(r->answered));
+        struct troupe_bytes entity = rpc_transaction_refused_by(r->message);
+        if (entity.len > 0)
+            json_object_set_new(all, "refused_by", text_of(entity));
     }
     if (r->owner_address.len != 0) {
         json_object_set_new(all, "owner", text_of(r->owner_node));
@@ -169,6 +173,19 @@ void output_result(const struct troupe_call_result *r, bool json)
                 (const char *)r->owner_node.data, (int)r->owner_address.len,
                 (const char *)r->owner_address.data, (int)r->owner_address.len,
                 (const char *)r->owner_address.data);
+}
+
+struct troupe_call_result output_transaction(struct arena *arena,
+                                             const struct troupe_call_result *result)
+{
+    struct troupe_call_result shown = *result;
+    if (result->status != TROUPE_OK ||
+        rpc_transaction_reply_to_json(arena, result->payload, &shown.payload) == 0)
+        return shown;
+    return (struct troupe_call_result){
+        .status = TROUPE_INTERNAL,
+        .answered = true,
+        .message = troupe_bytes_of("executed, but the transaction's reply cannot be read")};
 }
 
 enum exit_code output_exit_code(const struct troupe_call_result *r)

@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "common/base/arena.h"
 #include "tools/cli/common/cli.h"
 #include "troupe/client.h"
 
@@ -20,6 +21,11 @@ extern const char *const output_acks[];
 
 /* The result of a call, in the form of --json or for people; errors for people go to stderr. */
 void output_result(const struct troupe_call_result *result, bool json);
+
+/* Returns the result of `$transaction` with the payload {"results":[…]}, in the arena, or with an
+ * error if its reply cannot be converted. */
+struct troupe_call_result output_transaction(struct arena *arena,
+                                             const struct troupe_call_result *result);
 
 /* Shows, in the form of --json, a call that was not even sent. */
 void output_refusal(const char *why);

@@ -10,12 +10,22 @@
 #include "common/base/utf8.h"
 #include "proto/json/number.h"
 #include "proto/json/scan.h"
+#include "proto/transaction.h"
 #include "tools/cli/common/near.h"
 #include "tools/cli/common/output.h"
 
-static const char *const keys[] = {"entity", "method", "payload", "ack"};
+/* The keys that an object may have. */
+struct shape {
+    const char *keys[4];
+    int keys_n;
+    const char *expected;
+};
 
-enum { KEYS_N = sizeof keys / sizeof keys[0] };
+static const struct shape of_call = {
+    {"entity", "method", "payload", "ack"}, 4, "entity, method, payload or ack"};
+static const struct shape of_transaction = {{"transaction", "ack"}, 2, "only ack with transaction"};
+static const struct shape of_participant = {
+    {"entity", "method", "payload"}, 3, "entity, method or payload"};
 
 static bool wrong(char why[LOAD_WHY_BYTES], const char *format, const char *what)
 {
@@ -23,16 +33,28 @@ static bool wrong(char why[LOAD_WHY_BYTES], const char *format, const char *what
     return false;
 }
 
-static bool check_key(const char *key, char why[LOAD_WHY_BYTES])
+static bool check_key(const char *key, const struct shape *shape, char why[LOAD_WHY_BYTES])
 {
-    for (int i = 0; i < KEYS_N; i++)
-        if (strcmp(key, keys[i]) == 0)
+    static const char *const transaction = "transaction";
+    for (int i = 0; i < shape->keys_n; i++)
+        if (strcmp(key, shape->keys[i]) == 0)
             return true;
-    const char *meant = near_find(key, keys, KEYS_N);
+    const char *meant = near_find(key, shape->keys, shape->keys_n);
+    if (meant == NULL && shape == &of_call)
+        meant = near_find(key, &transaction, 1);
     if (meant == NULL)
-        return wrong(why, "unknown key \"%.60s\"; expected entity, method, payload or ack", key);
-    snprintf(why, LOAD_WHY_BYTES, "unknown key \"%.60s\"; did you mean \"%s\"?", key, meant);
+        snprintf(why, LOAD_WHY_BYTES, "unknown key \"%.60s\"; expected %s", key, shape->expected);
+    else
+        snprintf(why, LOAD_WHY_BYTES, "unknown key \"%.60s\"; did you mean \"%s\"?", key, meant);
     return false;
+}
+
+static bool check_keys(json_t *object, const struct shape *shape, char why[LOAD_WHY_BYTES])
+{
+    for (void *at = json_object_iter(object); at != NULL; at = json_object_iter_next(object, at))
+        if (!check_key(json_object_iter_key(at), shape, why))
+            return false;
+    return true;
 }
 
 static bool take_ack(const json_t *json, enum troupe_ack *ack, char why[LOAD_WHY_BYTES])
@@ -73,22 +95,88 @@ static bool take_payload(struct load_line *line, struct troupe_bytes text, char 
     return true;
 }
 
-static bool take_all(struct load_line *line, struct troupe_bytes text, char why[LOAD_WHY_BYTES])
+/* Reads the call in line->json, which was loaded from `text`. */
+static bool take_call(struct load_line *line, struct troupe_bytes text, char why[LOAD_WHY_BYTES])
 {
-    const char *key, *name_why = "";
-    json_t *value;
-    if (!json_is_object(line->json))
-        return wrong(why, "%s", "a line must be a JSON object, {\"entity\": …, \"method\": …}");
-    json_object_foreach(line->json, key, value) if (!check_key(key, why)) return false;
+    const char *name_why = "";
     struct troupe_bytes entity;
-    const json_t *ack = json_object_get(line->json, "ack");
     if (!take_text(json_object_get(line->json, "entity"), "entity", &entity, why) ||
-        !take_text(json_object_get(line->json, "method"), "method", &line->method, why) ||
-        (ack != NULL && !take_ack(ack, &line->ack, why)))
+        !take_text(json_object_get(line->json, "method"), "method", &line->method, why))
         return false;
     if (name_parse(entity, &line->kind, &line->id, &name_why) != 0)
         return wrong(why, "\"entity\": %s", name_why);
     return take_payload(line, text, why);
+}
+
+/* Reads one call of a transaction. Its payload lives in the arena, and its names in `json`. */
+static bool take_participant(struct arena *arena, json_t *json, struct troupe_bytes text,
+                             struct rpc_call *call, char why[LOAD_WHY_BYTES])
+{
+    struct load_line part = {.json = json};
+    if (!json_is_object(json))
+        return wrong(why, "%s", "expected an object, {\"entity\": …, \"method\": …}");
+    if (!check_keys(json, &of_participant, why) || !take_call(&part, text, why))
+        return false;
+    *call = (struct rpc_call){.kind = part.kind,
+                              .id = part.id,
+                              .method = part.method,
+                              .payload = arena_copy(arena, part.payload),
+                              .format = RPC_JSON};
+    free(part.dumped);
+    return call->payload.data != NULL || wrong(why, "%s", "out of memory");
+}
+
+/* Makes the line one call of `$transaction`. */
+static bool take_transaction(struct load_line *line, struct arena *arena, struct troupe_bytes text,
+                             char why[LOAD_WHY_BYTES])
+{
+    const json_t *list = json_object_get(line->json, "transaction");
+    struct rpc_call calls[RPC_TRANSACTION_CALLS_MAX], packed = {0};
+    struct json_scan source = json_scan(json_member_source(line->json, text, "transaction"));
+    size_t n = json_array_size(list);
+    if (n == 0 || n > RPC_TRANSACTION_CALLS_MAX) {
+        snprintf(why, LOAD_WHY_BYTES, "\"transaction\" must be an array of 1 to %d calls",
+                 RPC_TRANSACTION_CALLS_MAX);
+        return false;
+    }
+    json_scan_enter(&source, '[');
+    for (size_t i = 0; i < n; i++) {
+        char call_why[LOAD_WHY_BYTES];
+        struct troupe_bytes element;
+        if (!json_scan_next(&source, ']') || !json_scan_value(&source, &element))
+            return wrong(why, "%s", "the transaction is nested too deeply");
+        if (!take_participant(arena, json_array_get(list, i), element, &calls[i], call_why)) {
+            snprintf(why, LOAD_WHY_BYTES, "call %zu of the transaction: %.200s", i + 1, call_why);
+            return false;
+        }
+    }
+    if (rpc_transaction_pack(arena, calls, n, &packed) != 0 ||
+        (line->dumped = malloc(packed.payload.len)) == NULL)
+        return wrong(why, "%s", "out of memory");
+    memcpy(line->dumped, packed.payload.data, packed.payload.len);
+    line->kind = packed.kind;
+    line->id = packed.id;
+    line->method = packed.method;
+    line->payload = troupe_bytes(line->dumped, packed.payload.len);
+    return true;
+}
+
+static bool take_all(struct load_line *line, struct troupe_bytes text, char why[LOAD_WHY_BYTES])
+{
+    if (!json_is_object(line->json))
+        return wrong(why, "%s", "a line must be a JSON object, {\"entity\": …, \"method\": …}");
+    bool is_transaction = json_object_get(line->json, "transaction") != NULL;
+    const json_t *ack = json_object_get(line->json, "ack");
+    if (!check_keys(line->json, is_transaction ? &of_transaction : &of_call, why) ||
+        (ack != NULL && !take_ack(ack, &line->ack, why)))
+        return false;
+    if (!is_transaction)
+        return take_call(line, text, why);
+    struct arena arena;
+    arena_init(&arena, 0, 0);
+    bool taken = take_transaction(line, &arena, text, why);
+    arena_close(&arena);
+    return taken;
 }
 
 bool load_line_is_of_copy(struct troupe_bytes text)

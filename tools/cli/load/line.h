@@ -11,13 +11,14 @@ enum { LOAD_WHY_BYTES = 256 };
 
 struct load_line {
     json_t *json; /* owns what the rest points to */
-    char *dumped; /* the payload's text */
+    char *dumped; /* the payload's bytes */
     struct troupe_bytes kind, id, method, payload;
     enum troupe_ack ack;
 };
 
 /* Reads {"entity": "venue/42", "method": "create", "payload": {…}, "ack": "durable"}; payload and
- * ack may be left out. False with what is wrong in why; true: load_line_close it. */
+ * ack may be left out. {"transaction": [CALL, …]} becomes one call of `$transaction`. False with
+ * what is wrong in why; true: load_line_close it. */
 bool load_line_parse(struct load_line *line, struct troupe_bytes text, enum troupe_ack ack,
                      char why[LOAD_WHY_BYTES]);
 void load_line_close(struct load_line *line);

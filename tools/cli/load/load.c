@@ -21,6 +21,8 @@ static const char about[] =
     "  {\"entity\": \"venue/42\", \"method\": \"create\", \"payload\": {\"name\": \"Hall\"}, "
     "\"ack\": \"durable\"}\n"
     "\n"
+    "A line {\"transaction\": [CALL, ...]} runs up to 16 such calls as one transaction.\n"
+    "\n"
     "Calls to the same entity are sent in file order. Calls that a node rejects because it\n"
     "is full are retried. See docs/reference/import.md for ordering and error handling.\n"
     "\n"

@@ -3,11 +3,14 @@
 
 #include <signal.h>
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
 #include "common/base/name.h"
+#include "proto/transaction.h"
 #include "sdk/c/batch.h"
 #include "tools/cli/common/now.h"
+#include "tools/cli/common/output.h"
 
 enum { CALL_BYTES = 640 };
 
@@ -58,8 +61,10 @@ static int add(const struct streams *all, struct parcel *p, const struct rpc_cal
                struct entry entry)
 {
     size_t at = troupe_batch_count(p->batch);
+    unsigned flags =
+        rpc_call_is_transaction(call) ? all->flags & ~(unsigned)TROUPE_CALL_JSON : all->flags;
     int rc = troupe_batch_add(p->batch, call->kind, call->id, call->method, call->payload,
-                              (enum troupe_ack)call->ack, all->flags);
+                              (enum troupe_ack)call->ack, flags);
     if (rc != 0)
         return rc;
     p->entries[at] = entry;
@@ -106,7 +111,15 @@ static void tell(struct stream *stream, size_t call, const struct troupe_call_re
 {
     struct entry *entry = &stream->sent.entries[call];
     entry->told = true;
-    load_report_result(stream->all->report, entry->line, result);
+    if (!rpc_call_is_transaction(&stream->sent.batch->calls[call])) {
+        load_report_result(stream->all->report, entry->line, result);
+        return;
+    }
+    struct arena arena;
+    arena_init(&arena, 0, 0);
+    const struct troupe_call_result shown = output_transaction(&arena, result);
+    load_report_result(stream->all->report, entry->line, &shown);
+    arena_close(&arena);
 }
 
 /* Reports an answer before the rest of its batch, which may wait for a node that is away. */
@@ -339,6 +352,55 @@ static int send_filled(struct stream *stream)
     return 0;
 }
 
+/* Waits until everything that was sent has its last answer. */
+static void wait_for_all(struct streams *all)
+{
+    pthread_mutex_lock(&all->mu);
+    for (uint32_t i = 0; i < all->n; i++)
+        wait_for(&all->items[i], 0);
+    pthread_mutex_unlock(&all->mu);
+}
+
+static bool filter_has(const uint8_t *filter, uint64_t hash)
+{
+    return (filter[hash / 8 % STREAMS_FILTER_BYTES] & 1u << hash % 8) != 0;
+}
+
+static void filter_add(uint8_t *filter, uint64_t hash)
+{
+    filter[hash / 8 % STREAMS_FILTER_BYTES] |= (uint8_t)(1u << hash % 8);
+}
+
+/* Drains the streams if the call and an earlier one may share an entity, and one of them is a
+ * transaction. hash: of the call's own entity. */
+static int keep_order(struct streams *all, const struct rpc_call *call, uint64_t hash)
+{
+    struct rpc_transaction t;
+    uint64_t hashes[RPC_TRANSACTION_CALLS_MAX] = {hash};
+    bool is_transaction = rpc_call_is_transaction(call) && rpc_transaction_open(call, &t) == NULL;
+    size_t n = is_transaction ? t.calls_n : 1;
+    bool conflicts = false;
+    for (size_t i = 0; i < n; i++) {
+        if (i > 0)
+            hashes[i] = name_hash(t.calls[i].kind, t.calls[i].id);
+        conflicts |= filter_has(is_transaction ? all->called : all->in_transactions, hashes[i]);
+    }
+    if (conflicts) {
+        int rc = streams_flush(all);
+        if (rc != 0)
+            return rc;
+        wait_for_all(all);
+        memset(all->called, 0, sizeof all->called);
+        memset(all->in_transactions, 0, sizeof all->in_transactions);
+    }
+    for (size_t i = 0; i < n; i++) {
+        filter_add(all->called, hashes[i]);
+        if (is_transaction)
+            filter_add(all->in_transactions, hashes[i]);
+    }
+    return 0;
+}
+
 int streams_add(struct streams *all, const struct load_line *line, uint64_t number)
 {
     const struct entry entry = {.line = number, .hash = name_hash(line->kind, line->id)};
@@ -348,8 +410,8 @@ int streams_add(struct streams *all, const struct load_line *line, uint64_t numb
                                   .payload = line->payload,
                                   .ack = (uint8_t)line->ack};
     struct stream *stream = &all->items[entry.hash % all->n];
-    int rc = 0;
-    if (stream->filling.bytes + line->payload.len > STREAM_BATCH_BYTES)
+    int rc = keep_order(all, &call, entry.hash);
+    if (rc == 0 && stream->filling.bytes + line->payload.len > STREAM_BATCH_BYTES)
         rc = send_filled(stream);
     if (rc == 0)
         rc = add(all, &stream->filling, &call, entry);
@@ -386,10 +448,7 @@ bool streams_have_stopped(struct streams *all)
 
 void streams_finish(struct streams *all)
 {
-    pthread_mutex_lock(&all->mu);
-    for (uint32_t i = 0; i < all->n; i++)
-        wait_for(&all->items[i], 0);
-    pthread_mutex_unlock(&all->mu);
+    wait_for_all(all);
     for (uint32_t i = 0; i < all->n; i++)
         cancel_filled(&all->items[i]);
 }

@@ -3,6 +3,9 @@
  * the order of the file, while different entities do not wait for each other. Memory is bounded by
  * streams × three batches, whatever the size of the file.
  *
+ * A transaction takes the stream of its first entity. If it shares an entity with another call that
+ * may be unfinished, all streams are drained between the two.
+ *
  * Calls that a node refuses for want of room were not executed. Their stream holds them, and sends
  * them again after a pause, before anything else. If for timeout_ms no call of any stream gets
  * another answer, the streams stop.
@@ -27,6 +30,7 @@ enum {
     STREAM_PAUSE_MS_MIN = 4, /* before calls are repeated; doubles while all are refused again */
     STREAM_PAUSE_MS_MAX = 256,
     STREAM_WHY_BYTES = 512,
+    STREAMS_FILTER_BYTES = 8192,
 };
 
 struct stream;
@@ -43,6 +47,10 @@ struct streams {
     /* To be read after streams_finish: the node's last refusal, if the streams have stopped because
      * nothing moved; else "". */
     char stuck[STREAM_WHY_BYTES];
+
+    /* Bloom filters of the entities that were called since the streams were last drained: by any
+     * call, and by transactions. Only for the filling thread. */
+    uint8_t called[STREAMS_FILTER_BYTES], in_transactions[STREAMS_FILTER_BYTES];
 
     struct stream *items;
     pthread_t repeater;

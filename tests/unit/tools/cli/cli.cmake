@@ -9,3 +9,4 @@ troupe_test(test_cli_explain LABELS unit SOURCES test_cli_explain.c LIBS troupe_
 troupe_test(test_cli_types LABELS unit SOURCES test_cli_types.c LIBS troupe_cli_parts)
 troupe_test(test_cli_terminal LABELS unit SOURCES test_cli_terminal.c LIBS troupe_cli_parts)
 troupe_test(test_cli_report_scrub LABELS unit SOURCES test_cli_report_scrub.c LIBS troupe_cli_parts)
+troupe_test(test_cli_transaction LABELS unit SOURCES test_cli_transaction.c LIBS troupe_cli_parts)
