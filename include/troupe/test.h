@@ -121,6 +121,48 @@ TROUPE_API bool world_is_answered(struct world *w, uint64_t call);
 /* Waits for a call's reply and makes it the last result. Use it only once per call. */
 TROUPE_API enum troupe_status world_wait(struct world *w, uint64_t call);
 
+/* ---- transactions ---- */
+
+/* A call in a client's transaction. Set at most one of `request`, `json` and `payload`. */
+struct world_step {
+    const char *entity, *method; /* the method may be "$get" */
+    const void *request;         /* as for world_call */
+    const char *json;            /* as for world_call_json */
+    struct troupe_bytes payload; /* as for world_call_bytes */
+};
+
+/* Like world_call, but runs n calls as one transaction, as a client does:
+ *
+ *     const struct world_step steps[] = {{"bank/ann", "take", &nine}, {"bank/bob", "add", &nine}};
+ *     assert(world_transaction(w, steps, 2) == TROUPE_OK); */
+TROUPE_API enum troupe_status world_transaction(struct world *w, const struct world_step *steps,
+                                                size_t n);
+/* Like world_reply, for step i of the last call. Returns NULL if there is no such step. */
+TROUPE_API const void *world_step_reply(struct world *w, size_t i);
+/* Like world_step_reply, but returns the bytes. */
+TROUPE_API struct troupe_bytes world_step_reply_bytes(struct world *w, size_t i);
+
+/* An entity whose callback has succeeded in a transaction, whatever became of the transaction. */
+struct world_participant {
+    const char *entity;
+    const char *method; /* "" for a reminder */
+    bool failed;        /* world_fail_participant has made it fail */
+};
+
+/* Returns participant i since world_forget or world_fail_participant, or NULL if i is out of range.
+ * Each entity is listed once, in the order in which they first took part. */
+TROUPE_API const struct world_participant *world_participant(struct world *w, size_t i);
+
+enum world_failure {
+    WORLD_REFUSES, /* the caller gets FAILED_PRECONDITION */
+    WORLD_CRASHES, /* the caller gets INTERNAL, and the entity loses its unsaved changes */
+};
+
+/* Clears the list of participants, and makes its next n-th element (from 1) fail once, after its
+ * callback has succeeded. The node then rolls back the transaction. n = 0 cancels the fault. To
+ * fail each participant in turn, raise n until world_participant(w, n - 1) stays NULL. */
+TROUPE_API void world_fail_participant(struct world *w, size_t n, enum world_failure how);
+
 /* ---- time ---- */
 
 /* Advances time. Timers fire, messages arrive (within a few ms), states are saved, and idle
@@ -285,7 +327,7 @@ TROUPE_API bool world_task_emit(struct world *w, const char *entity, const char 
 
 /* Returns whether `part` occurs in a node warning or error, or in any entity log line. */
 TROUPE_API bool world_logged(struct world *w, const char *part);
-/* Clears the recorded messages, events, log and slowest callback. */
+/* Clears the recorded messages, events, participants, log and slowest callback. */
 TROUPE_API void world_forget(struct world *w);
 
 /* ---- fault injection ----
@@ -302,7 +344,7 @@ TROUPE_API void world_refuse(struct world *w, const char *to, size_t n, enum tro
 /* Makes the next n uses of troupe_cast, troupe_call or troupe_send return this error. */
 TROUPE_API void world_fail_sends(struct world *w, const char *to, size_t n, int error);
 
-/* Fails the next n commits. The node retries them as usual. */
+/* Fails the next n commits, including those of transactions. The node reacts as usual. */
 TROUPE_API void world_fail_commits(struct world *w, size_t n);
 /* Makes every later commit take `ms`. */
 TROUPE_API void world_delay_commits(struct world *w, uint64_t ms);

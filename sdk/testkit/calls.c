@@ -177,12 +177,16 @@ void calls__close(struct world *w)
 
 const struct troupe_method *calls__method(const struct troupe_kind *kind, const char *name)
 {
-    static const struct troupe_method entries = {.name = "$entries"};
+    static const struct troupe_method built_in[] = {{.name = "$entries"}, {.name = "$transaction"}};
     for (size_t i = 0; i < kind->methods_n; i++) {
         if (strcmp(kind->methods[i].name, name) == 0)
             return &kind->methods[i];
     }
-    return strcmp(name, entries.name) == 0 ? &entries : NULL;
+    for (size_t i = 0; i < sizeof built_in / sizeof built_in[0]; i++) {
+        if (strcmp(built_in[i].name, name) == 0)
+            return &built_in[i];
+    }
+    return NULL;
 }
 
 static const struct troupe_method *find_method(struct world *w, const char *entity,
@@ -195,13 +199,10 @@ static const struct troupe_method *find_method(struct world *w, const char *enti
     return method;
 }
 
-/* Valid until the next. */
-static struct troupe_bytes pack(struct world *w, const char *entity,
+struct troupe_bytes calls__pack(struct arena *arena, const char *entity,
                                 const struct troupe_method *method, const void *request)
 {
     const ProtobufCMessage *message = request;
-    struct arena *arena = &w->p->request;
-    arena_reset(arena);
     if (message == NULL)
         return troupe_bytes(NULL, 0);
     if (method->request == NULL)
@@ -214,6 +215,27 @@ static struct troupe_bytes pack(struct world *w, const char *entity,
     if (packed == NULL)
         world__misuse("out of memory");
     return troupe_bytes(packed, protobuf_c_message_pack(message, packed));
+}
+
+struct troupe_bytes calls__pack_json(struct arena *arena, const char *entity,
+                                     const struct troupe_method *method, const char *json)
+{
+    char why[JSON_WHY_BYTES];
+    struct troupe_bytes payload;
+    if (method->request == NULL)
+        world__misuse("%s: method %s takes bytes, not messages: use world_call_bytes", entity,
+                      method->name);
+    if (json_to_message(arena, method->request, troupe_bytes_of(json), &payload, why) != 0)
+        world__misuse("%s: %s takes a %s: %s", entity, method->name, method->request->name, why);
+    return payload;
+}
+
+/* Returns the payload, which is valid until the next one is packed. */
+static struct troupe_bytes pack(struct world *w, const char *entity,
+                                const struct troupe_method *method, const void *request)
+{
+    arena_reset(&w->p->request);
+    return calls__pack(&w->p->request, entity, method, request);
 }
 
 enum troupe_status calls__call(struct world *w, const char *entity, const struct troupe_method *m,
@@ -242,16 +264,9 @@ enum troupe_status world_call(struct world *w, const char *entity, const char *m
 enum troupe_status world_call_json(struct world *w, const char *entity, const char *method,
                                    const char *json)
 {
-    char why[JSON_WHY_BYTES];
-    struct troupe_bytes payload;
     const struct troupe_method *m = find_method(w, entity, method);
-    if (m->request == NULL)
-        world__misuse("%s: method %s takes bytes, not messages: use world_call_bytes", entity,
-                      method);
     arena_reset(&w->p->request);
-    if (json_to_message(&w->p->request, m->request, troupe_bytes_of(json), &payload, why) != 0)
-        world__misuse("%s: %s takes a %s: %s", entity, method, m->request->name, why);
-    return world_call_bytes(w, entity, method, payload);
+    return calls__call(w, entity, m, calls__pack_json(&w->p->request, entity, m, json));
 }
 
 enum troupe_status world_retry(struct world *w)

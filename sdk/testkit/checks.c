@@ -59,7 +59,8 @@ struct entities_watch check__watch(struct witness *by)
                                    .sends = messages__sends,
                                    .takes = messages__takes,
                                    .refuses = unchecked__refuses,
-                                   .unheard = unheard};
+                                   .unheard = unheard,
+                                   .participates = transactions__participates};
 }
 
 /* ---- the mirror ---- */

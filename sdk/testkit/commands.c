@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/transaction.h"
 #include "sdk/testkit/remote.h"
 
 struct run {
@@ -218,6 +219,47 @@ static void read_caller(struct run *r)
         fail(r, "%s", why);
 }
 
+/* Reads [entity, method, request]. */
+static struct world_step read_step(struct run *r)
+{
+    struct world_step step = {.entity = "", .method = ""};
+    if (!json_scan_enter(&r->s, '[')) {
+        fail(r, "each call of a transaction must be [entity, method, request]");
+        return step;
+    }
+    r->has_ended = false;
+    step.entity = entity(r);
+    step.method = text(r, "a method");
+    step.payload = value(r);
+    if (!r->has_ended && json_scan_next(&r->s, ']'))
+        fail(r, "each call of a transaction must be [entity, method, request]");
+    if (has_failed(r))
+        return step;
+    const struct troupe_kind *k = look__kind(r->w, look__find(r->w, step.entity).kind);
+    if (!transactions__knows(k, step.method))
+        fail(r, "kind %s has no method \"%s\"", k->name, step.method);
+    return step;
+}
+
+/* Returns the payload of `$transaction` for the list in c->request. Comes after all other
+ * arguments, because it replaces r->s. */
+static struct troupe_bytes read_transaction(struct run *r, const struct call *c)
+{
+    /* One call more than allowed is enough for the node to refuse them. */
+    struct world_step steps[RPC_TRANSACTION_CALLS_MAX + 1];
+    size_t n = 0;
+    r->s = json_scan(c->request);
+    bool is_list = c->request.len > 0 && json_scan_enter(&r->s, '[');
+    while (is_list && !has_failed(r) && n < sizeof steps / sizeof steps[0] &&
+           json_scan_next(&r->s, ']'))
+        steps[n++] = read_step(r);
+    if (n == 0)
+        fail(r, "a transaction needs a list of at least one call");
+    else if (strcmp(steps[0].entity, c->entity) != 0)
+        fail(r, "a transaction must be sent to %s, the entity of its first call", steps[0].entity);
+    return has_failed(r) ? troupe_bytes(NULL, 0) : transactions__pack(r->w, &r->arena, steps, n);
+}
+
 static struct call read_call(struct run *r)
 {
     struct call c = {.entity = entity(r), .method = text(r, "a method")};
@@ -232,17 +274,31 @@ static struct call read_call(struct run *r)
     const struct troupe_kind *k = look__kind(r->w, kind);
     if (calls__method(k, c.method) == NULL)
         fail(r, "kind %s has no method \"%s\"", k->name, c.method);
+    else if (strcmp(c.method, "$transaction") == 0)
+        c.request = read_transaction(r, &c);
     return c;
+}
+
+static void put_replies(struct run *r)
+{
+    struct rpc_reply reply = transactions__replies(r->w);
+    put_next(r, NULL);
+    json_text_put_literal(&r->out, "[");
+    for (size_t i = 0; i < reply.results_n; i++)
+        put_member(r, NULL, reply.results[i].payload);
+    json_text_put_literal(&r->out, "]");
 }
 
 static void put_answer(struct run *r)
 {
     json_text_put_literal(&r->out, "[");
     put_text(r, NULL, troupe_status_name((int)r->w->status));
-    if (r->w->status == TROUPE_OK)
-        put_member(r, NULL, r->w->payload);
-    else
+    if (r->w->status != TROUPE_OK)
         put_text(r, NULL, r->w->text);
+    else if (r->w->payload.len > 0 && rpc_call_is_transaction(&r->w->p->last->call))
+        put_replies(r);
+    else
+        put_member(r, NULL, r->w->payload);
     json_text_put_literal(&r->out, "]");
 }
 
@@ -502,6 +558,22 @@ static void run_published(struct run *r)
     json_text_put_literal(&r->out, "]");
 }
 
+static void run_participants(struct run *r)
+{
+    const struct world_participant *p;
+    json_text_put_literal(&r->out, "[");
+    for (size_t i = 0; (p = world_participant(r->w, i)) != NULL; i++) {
+        put_next(r, NULL);
+        json_text_put_literal(&r->out, "{");
+        put_text(r, "entity", p->entity);
+        put_text(r, "method", p->method);
+        put_next(r, "failed");
+        put_bool(r, p->failed);
+        json_text_put_literal(&r->out, "}");
+    }
+    json_text_put_literal(&r->out, "]");
+}
+
 static void run_publish(struct run *r)
 {
     const char *topic = text(r, "a topic"), *why;
@@ -544,6 +616,17 @@ static void run_delay(struct run *r)
     uint64_t ms = number(r, "the time in ms"), n = number_or(r, "the number of messages", 1);
     if (!has_failed(r))
         world_delay(r->w, to, n, ms);
+}
+
+static void run_fail_participant(struct run *r)
+{
+    uint64_t n = number(r, "the participant's number");
+    const char *how = text_or_null(r, "the failure");
+    bool crashes = how != NULL && strcmp(how, "crash") == 0;
+    if (how != NULL && !crashes && strcmp(how, "refuse") != 0)
+        fail(r, "the failure must be \"refuse\" or \"crash\", not \"%s\"", how);
+    if (!has_failed(r))
+        world_fail_participant(r->w, n, crashes ? WORLD_CRASHES : WORLD_REFUSES);
 }
 
 static void run_fail_commits(struct run *r)
@@ -661,11 +744,13 @@ static const struct {
     {"unwatch", run_unwatch},
     {"sent", run_sent},
     {"published", run_published},
+    {"participants", run_participants},
     {"publish", run_publish},
     {"logged", run_logged},
     {"forget", run_forget},
     {"lose", run_lose},
     {"delay", run_delay},
+    {"fail_participant", run_fail_participant},
     {"fail_commits", run_fail_commits},
     {"delay_commits", run_delay_commits},
     {"repeat", run_repeat},

@@ -8,6 +8,11 @@
  * ["call", entity, method, request, timeout_ms, user, proof, claims, through, on_behalf]
  *     If on_behalf is true, the call comes from an entity, and may reach internal methods. The
  *     user may still be null. "begin" has the same arguments. The method may be "$entries".
+ * ["call", entity, "$transaction", [[entity, method, request], ...], timeout_ms, ...]
+ *     Runs a client's transaction; `entity` is that of its first call. The reply is a list with one
+ *     reply for each call.
+ * ["fail_participant", n, "refuse" or "crash"], ["participants"]
+ *     See world_fail_participant. The latter returns [{entity, method, failed}].
  * ["tasks", entity]
  *     Returns [{name, label, key, phase, attempt, input, output, status, error, on_behalf_of}], as
  *     in struct world_task. `input` and `output` are JSON values, and `status` is a name.

@@ -86,6 +86,7 @@ void world_forget(struct world *w)
 {
     struct world_private *p = w->p;
     p->lines = NULL;
+    p->participants = NULL;
     p->sent_n = p->published_n = 0;
     p->slowest = (struct world_run){0};
     arena_reset(&p->record);

@@ -23,7 +23,7 @@ static bool is_work(const struct testcluster_event *e)
 {
     if (e->what == TESTCLUSTER_STORE || e->what == TESTCLUSTER_STORE_ANSWER)
         return e->store->op == STORE_SAVE || e->store->op == STORE_LOAD ||
-               e->store->op == STORE_ENTRIES;
+               e->store->op == STORE_ENTRIES || e->store->op == STORE_TRANSACT;
     return e->what != TESTCLUSTER_FRAME && e->what != TESTCLUSTER_CLOSE_DEAD;
 }
 

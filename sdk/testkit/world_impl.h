@@ -98,6 +98,11 @@ struct unchecked_tries {
     uint32_t n;
 };
 
+struct participant {
+    struct participant *next;
+    struct world_participant shown;
+};
+
 /* What a node's callbacks find in es->watch->data. */
 struct witness {
     struct entities_watch watch;
@@ -157,6 +162,9 @@ struct world_private {
     struct line *lines;
     struct rule *rules; /* in the order in which they were made */
     struct late_letter *held;
+    struct participant *participants; /* in `record` */
+    size_t failing_participant;       /* a place in `participants`, from 1; 0: none */
+    enum world_failure participant_failure;
 
     struct arena lasting; /* holds declarations and watchers until the world closes */
     struct task_declaration *declarations;
@@ -317,6 +325,25 @@ const char *caller__set(struct world *w, const struct troupe_caller *caller);
 /* Gives a new call the caller that was set last. */
 void caller__give(const struct world *w, struct asked *a);
 void calls__close(struct world *w);
+
+/* Returns a message of the method's request type as a payload in the arena. */
+struct troupe_bytes calls__pack(struct arena *arena, const char *entity,
+                                const struct troupe_method *method, const void *request);
+/* Like calls__pack, for a request in JSON. */
+struct troupe_bytes calls__pack_json(struct arena *arena, const char *entity,
+                                     const struct troupe_method *method, const char *json);
+
+/* ---- transactions.c ---- */
+
+/* Returns whether a step of a transaction may name this method. */
+bool transactions__knows(const struct troupe_kind *kind, const char *method);
+/* Returns the payload of `$transaction` for these steps, in the arena. */
+struct troupe_bytes transactions__pack(struct world *w, struct arena *arena,
+                                       const struct world_step *steps, size_t n);
+/* Decodes the last reply into w->p->shown. Has no results unless it is a transaction's OK. */
+struct rpc_reply transactions__replies(struct world *w);
+/* Implements entities_watch.participates. */
+enum troupe_status transactions__participates(void *data, const char *entity, const char *method);
 
 /* ---- settle.c ---- */
 
