@@ -1,3 +1,5 @@
+import { splitRefusal } from "./refusal.ts";
+
 /** The status codes of failed calls. Newer nodes may return others. */
 export type Status =
   | "ABORTED"
@@ -31,11 +33,18 @@ export class Refused extends Error {
   override readonly name = "Refused";
   /** The status code, such as `"NOT_FOUND"`. */
   readonly status: Status;
+  /**
+   * The entity that refused a transaction, such as `"wallet/ann"`. Absent for other errors, including those of the
+   * handler that called `also`.
+   */
+  declare readonly refusedBy?: string;
 
   /** Creates an error. `text` is the message for the caller. */
   constructor(status: Status, text = "") {
     super(text);
     this.status = status;
+    const refusal = splitRefusal(this.message);
+    if (refusal) this.refusedBy = refusal[0];
   }
 }
 

@@ -12,8 +12,10 @@ import type { ADDED_NAMES } from "./worker/fields.ts";
  *   crash, but not a machine failure.
  * - `"volatile"`: the change can be lost in a crash or when the idle entity is unloaded.
  * - `"read"`: the method changes nothing.
+ * - `"transaction"`: like `"durable"`, but each call runs as a transaction even without `also`, so a constraint of a
+ *   mapped table can reject it.
  */
-export type Keep = "durable" | "soon" | "volatile" | "read";
+export type Keep = "durable" | "soon" | "volatile" | "read" | "transaction";
 
 /** Additional options for a callable method. */
 export interface Terms<Request = any> {
@@ -135,6 +137,49 @@ export type Receiver<K> = 0 extends 1 & K
     : { readonly [M in keyof K]: Message<K[M]> };
 
 type Message<M, Terms = unknown> = M extends (...request: any) => any ? (...request: Given<M, Terms>) => void : never;
+
+declare const reply: unique symbol;
+
+/** A call that runs when its transaction does. `Reply` is the type of its result. */
+export interface TransactionCall<Reply = unknown> {
+  /** @hidden */
+  readonly [reply]: Reply;
+}
+
+type Queued<M, Terms = unknown> = M extends (...request: any) => infer Reply
+  ? (...request: Given<M, Terms>) => TransactionCall<Awaited<Reply>>
+  : never;
+
+/** A {@link Proxy} whose methods describe the calls of a transaction. */
+export type TransactionProxy<K> = 0 extends 1 & K
+  ? any
+  : K extends KindClass
+    ? {
+        readonly [
+          M in keyof K["calls"] & keyof K["prototype"] as K["calls"][M] extends { internal: true } ? never : M
+        ]: Queued<K["prototype"][M], K["calls"][M]>;
+      }
+    : { readonly [M in keyof K]: Queued<K[M]> };
+
+/** The `t` in `troupe.transaction((t) => […])`. It describes calls without sending them. */
+export interface Transaction<Kinds = AnyKinds> {
+  /** Returns a proxy for an entity: `t(Wallet, "ann").take({ cents: 900 })`. */
+  <Kind extends KindClass>(kind: Kind, id: string): TransactionProxy<Kind>;
+  /** Returns a proxy by kind name: `t("wallet", "ann").take({ cents: 900 })`. */
+  <Name extends keyof Kinds & string>(kind: Name, id: string): TransactionProxy<Kinds[Name]>;
+  /** Calls a method by name: `t.call("wallet/ann", "take", { cents: 900 })`. */
+  call<Reply = any>(entity: string, method: string, request?: unknown): TransactionCall<NoInference<Reply>>;
+  /** Reads an entity's state in its stored form. The transaction fails with `NOT_FOUND` if there is no state. */
+  state<State = any>(entity: string): TransactionCall<NoInference<State>>;
+}
+
+// Keeps the default `any`, which the surrounding array would turn into `unknown`. `NoInfer` needs TypeScript 5.4.
+type NoInference<T> = [T][T extends unknown ? 0 : never];
+
+/** The results of a transaction's calls, in order. */
+export type TransactionResults<List> = { -readonly [I in keyof List]: ReplyOf<List[I]> };
+
+type ReplyOf<Call> = 0 extends 1 & Call ? any : Call extends TransactionCall<infer Reply> ? Reply : never;
 
 /**
  * Maps an application's kind names to types, for callers that import only the types:

@@ -42,7 +42,8 @@ export interface Message {
   again?: number;
 }
 
-function readMessage(body: Buffer): Message {
+/** Decodes a request, or the payload of a transaction. */
+export function readMessage(body: Buffer): Message {
   const message: Message = { timeoutMs: 0, client: 0n, acked: 0n, token: "", user: "", calls: [] };
   for (const of = new Reader(body); of.next();) {
     if (of.field === 1) message.timeoutMs = of.number();

@@ -81,7 +81,7 @@ class Tries {
         `an earlier attempt may have been executed; the last attempt failed with: ${refused.message}`,
       );
     if (refused && !passing.has(refused.status)) throw refused;
-    this.#mayBeDone ||= !refused?.message.startsWith("not executed");
+    this.#mayBeDone ||= !refused?.refusedBy && !refused?.message.startsWith("not executed");
     if (late || refused?.status === "DEADLINE_EXCEEDED") this.#attemptMs *= 2;
     const pauseMs = this.#pauseMs * (0.5 + Math.random());
     const lastMs = this.timeMs - LAST_MS;

@@ -5,7 +5,8 @@ import { snake } from "../names.ts";
 import type { Watch } from "../news.ts";
 import { allowProxies, Opaque } from "../opaque.ts";
 import { Renewal, type TokenFunction } from "../renewal.ts";
-import type { AnyKinds, Proxy as Entity } from "../types.ts";
+import { partsOfTransaction } from "../transaction.ts";
+import type { AnyKinds, Proxy as Entity, Transaction, TransactionCall, TransactionResults } from "../types.ts";
 import { isWellFormed } from "../unicode.ts";
 import { write } from "../values.ts";
 import { type Attempt, insist } from "./call.ts";
@@ -13,6 +14,7 @@ import { cookieTimeLeft, withToken } from "./fresh.ts";
 import { ask } from "./http.ts";
 import { Nodes, parseAddresses } from "./nodes.ts";
 import type { PageCallOptions } from "./options.ts";
+import { withRequest } from "./socket.ts";
 import { Token } from "./token.ts";
 import { PageWatch, type PageWatchOptions } from "./watch.ts";
 import { Watching } from "./watching.ts";
@@ -127,6 +129,34 @@ export class Client<Kinds = AnyKinds> extends Opaque {
     };
     const attempt = (key: string, ms: number | undefined, signal: AbortSignal) => this.#ways.ask(call, key, ms, signal);
     return (await this.#insist(attempt, options)) as Reply;
+  }
+
+  /**
+   * Runs calls to several entities as one transaction, and returns their results in order.
+   *
+   * ```ts
+   * const [seat] = await troupe.transaction((t) => [
+   *   t("venue", "opera").book({ seat: 7 }),
+   *   t("wallet", "ann").take({ cents: 900 }),
+   * ]);
+   * ```
+   *
+   * All changes are committed together. If an entity refuses its call, nothing changes, and the error's `refusedBy`
+   * names that entity. A transaction has up to 16 entities, each at most once. Its reads see one moment in time.
+   *
+   * The function runs once. The first entity remembers the idempotency key, so keep the order when you retry. A
+   * transaction is always durable, whatever `ack` says.
+   */
+  async transaction<const List extends readonly TransactionCall[]>(
+    build: (t: Transaction<Kinds>) => List,
+    options: PageCallOptions = {},
+  ): Promise<TransactionResults<List>> {
+    const calls = partsOfTransaction(build).map(({ entity, method, body }) =>
+      withRequest({ ...partsOf(entity), method }, body),
+    );
+    const transaction = { calls: `[${calls.join()}]` };
+    const attempt: Attempt = (key, ms, signal) => this.#ways.ask(transaction, key, ms, signal);
+    return ((await this.#insist(attempt, options)) as { results: TransactionResults<List> }).results;
   }
 
   /** Returns an entity's state once it has reached the `ack` level. Rejects with `NOT_FOUND` if there is no state. */

@@ -2,7 +2,16 @@
 export { Refused, Unanswered, type Status } from "../errors.ts";
 export type { ConnectionStatus, News, TaskOutput, Watch, WatchOptions } from "../news.ts";
 export type { TokenFunction } from "../renewal.ts";
-export type { Ack, AnyKinds, CallOptions, Proxy } from "../types.ts";
+export type {
+  Ack,
+  AnyKinds,
+  CallOptions,
+  Proxy,
+  Transaction,
+  TransactionCall,
+  TransactionProxy,
+  TransactionResults,
+} from "../types.ts";
 export { Client, type Caller, type ClientOptions } from "./client.ts";
 export {
   follow,

@@ -4,7 +4,7 @@ import { read } from "../values.ts";
 import { type Answer, type Problem, refusalOf } from "./answer.ts";
 import type { Nodes } from "./nodes.ts";
 import { bytesOf } from "./told.ts";
-import type { Call } from "./ways.ts";
+import type { Call, TransactionCalls } from "./ways.ts";
 
 /** A node takes no more of a WebSocket at a time. */
 const CALLS_MAX = 64;
@@ -54,7 +54,12 @@ export class Socket {
   }
 
   /** Makes a call once. Returns undefined if it has not been sent. */
-  ask(call: Call, key: string, ms: number | undefined, signal: AbortSignal): Promise<Answer | undefined> {
+  ask(
+    call: Call | TransactionCalls,
+    key: string,
+    ms: number | undefined,
+    signal: AbortSignal,
+  ): Promise<Answer | undefined> {
     const n = ++this.#last;
     return new Promise((resolve) => {
       const answer = (given?: Answer) => {
@@ -135,14 +140,15 @@ export class Socket {
   }
 }
 
-function textOf(n: number, { kind, id, method, body, ack }: Call, key: string, ms: number | undefined): string {
-  const names = JSON.stringify({
-    kind,
-    id,
-    method,
-    key,
-    ...(ack !== "memory" && { ack }),
-    ...(ms && { timeout_ms: ms }),
-  });
-  return `{"n":${n},"call":${body ? `${names.slice(0, -1)},"request":${body}}` : names}}`;
+function textOf(n: number, call: Call | TransactionCalls, key: string, ms: number | undefined): string {
+  const options = { key, ...(ms && { timeout_ms: ms }) };
+  if ("calls" in call) return `{"n":${n},"call":{"transaction":${call.calls},${JSON.stringify(options).slice(1)}}`;
+  const { kind, id, method, body, ack } = call;
+  return `{"n":${n},"call":${withRequest({ kind, id, method, ...options, ...(ack !== "memory" && { ack }) }, body)}}`;
+}
+
+/** Returns the JSON of a call with these members, and with the JSON in `body` as its request, if there is one. */
+export function withRequest(members: object, body: string): string {
+  const text = JSON.stringify(members);
+  return body ? `${text.slice(0, -1)},"request":${body}}` : text;
 }

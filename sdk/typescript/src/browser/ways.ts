@@ -1,7 +1,7 @@
 /** The way that a call takes. */
 import type { Ack } from "../types.ts";
 import type { Answer } from "./answer.ts";
-import { ask } from "./http.ts";
+import { ask, type Question } from "./http.ts";
 import type { Nodes } from "./nodes.ts";
 import { Socket } from "./socket.ts";
 
@@ -13,6 +13,12 @@ export interface Call {
   /** The request as JSON; empty: there is none. */
   body: string;
   ack: Ack;
+}
+
+/** The calls of a transaction, which travel as one. */
+export interface TransactionCalls {
+  /** A JSON array. */
+  calls: string;
 }
 
 /** Browsers have six connections for all pages of an address; some are for streams, and for what pages are made of. */
@@ -35,18 +41,19 @@ export class Ways {
   }
 
   /** Makes one attempt. */
-  async ask(call: Call, key: string, ms: number | undefined, signal: AbortSignal): Promise<Answer> {
+  async ask(call: Call | TransactionCalls, key: string, ms: number | undefined, signal: AbortSignal): Promise<Answer> {
     const answer = this.#takesSocket(call) && (await this.#socket.ask(call, key, ms, signal));
     if (answer) return answer;
     this.#requests++;
     try {
-      return await ask(this.#nodes, { path: pathOf(call, ms), body: call.body, key }, signal);
+      return await ask(this.#nodes, { ...questionOf(call, ms), key }, signal);
     } finally {
       this.#requests--;
     }
   }
 
-  #takesSocket({ id, body }: Call): boolean {
+  #takesSocket(call: Call | TransactionCalls): boolean {
+    const { id, body } = "calls" in call ? { id: "", body: call.calls } : call;
     if (this.#nodes.token || this.#nodes.renewal) return false; // a socket would keep a cookie that is replaced
     if (!this.#socket.isPossible || body.length > SOCKET_BYTES_MAX) return false;
     if (/\d{19}/.test(body)) return false; // there, numbers have 64 bits
@@ -57,6 +64,11 @@ export class Ways {
   close(): void {
     this.#socket.close();
   }
+}
+
+function questionOf(call: Call | TransactionCalls, ms: number | undefined): Question {
+  if (!("calls" in call)) return { path: pathOf(call, ms), body: call.body };
+  return { path: `/v1/transaction${ms ? `?timeout_ms=${ms}` : ""}`, body: `{"calls":${call.calls}}` };
 }
 
 function pathOf({ kind, id, method, ack }: Call, ms: number | undefined): string {

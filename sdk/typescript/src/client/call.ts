@@ -51,7 +51,11 @@ export class Call {
 
 /** Returns a call with JSON as the core sends it. Throws `Refused` if no node would take it. */
 export function bodyOf(target: Target, request: string, ack: Ack): Buffer {
-  const body = callBody(target.head, Buffer.from(request), { json: true, ack: ACKS.indexOf(ack) });
+  return checkSize(target, callBody(target.head, Buffer.from(request), { json: true, ack: ACKS.indexOf(ack) }));
+}
+
+/** Returns the body of a call. Throws `Refused` if no frame has room for it. */
+export function checkSize(target: Target, body: Buffer): Buffer {
   if (body.length > FRAME_BYTES_MAX - HEAD_BYTES_MAX)
     throw new Refused(
       "RESOURCE_EXHAUSTED",
@@ -61,12 +65,22 @@ export function bodyOf(target: Target, request: string, ack: Ack): Buffer {
 }
 
 /** Returns the value of the reply, or throws what there is instead. */
-export function answerOf(call: Call, { onAck, onWarning = console.warn }: CallOptions = {}): unknown {
+export function answerOf(call: Call, options: CallOptions = {}): unknown {
+  return valueOf(payloadOf(call, options));
+}
+
+/** Returns the payload of the reply and reports its ack level and warning, or throws the call's error. */
+export function payloadOf(call: Call, { onAck, onWarning = console.warn }: CallOptions): Buffer {
   if (call.error) throw call.error;
   const { code, message, payload, ack } = call.result;
   if (code !== Code.OK) throw new Refused(statusOf(code), message);
   onAck?.(ACKS[ack] ?? "durable");
   if (message) onWarning(message);
+  return payload;
+}
+
+/** Parses the JSON of a reply. */
+export function valueOf(payload: Buffer): unknown {
   if (payload.length === 0) return undefined;
   try {
     return read(payload.toString());

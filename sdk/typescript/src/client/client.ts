@@ -5,7 +5,17 @@ import { isMethodName, newHandle } from "../handle.ts";
 import { kindName, snake } from "../names.ts";
 import type { Watch, WatchOptions } from "../news.ts";
 import { allowProxies, Opaque } from "../opaque.ts";
-import type { AnyKinds, CallOptions, KindClass, Proxy as Entity, Terms } from "../types.ts";
+import { partsOfTransaction } from "../transaction.ts";
+import type {
+  AnyKinds,
+  CallOptions,
+  KindClass,
+  Proxy as Entity,
+  Terms,
+  Transaction,
+  TransactionCall,
+  TransactionResults,
+} from "../types.ts";
 import { write } from "../values.ts";
 import { textOf } from "./address.ts";
 import { answerOf, bodyOf, Call } from "./call.ts";
@@ -14,6 +24,7 @@ import { idOfKey } from "./idempotency.ts";
 import type { ClientCallOptions, ClientOptions } from "./options.ts";
 import { checkTimeout, defaultTimeout, settingsOf, type Settings } from "./settings.ts";
 import { checkName, checkUser, targetOf } from "./target.ts";
+import { encodeTransaction, repliesOf } from "./transaction.ts";
 import { TopicWatch } from "./watch.ts";
 import { Watching } from "./watching.ts";
 
@@ -103,12 +114,48 @@ export class Client<Kinds = AnyKinds> extends Opaque {
   async #call<Reply>(entity: string, method: string, request: unknown, options: ClientCallOptions): Promise<Reply> {
     const target = targetOf(entity, snake(method));
     const body = bodyOf(target, request === undefined ? "" : write(request, "the request"), ackOf(options));
-    const timeout = options.timeout === undefined ? this.#settings.timeout : checkTimeout(options.timeout);
-    const call = await this.#make(target, body, timeout ?? defaultTimeout(), options);
+    const call = await this.#make(target, body, options);
     try {
       return answerOf(call, options) as Reply;
     } catch (error) {
       Error.captureStackTrace(error as Error, this.#call); // the author's lines
+      throw error;
+    }
+  }
+
+  /**
+   * Runs calls to several entities as one transaction, and returns their results in order.
+   *
+   * ```ts
+   * const [seat] = await troupe.transaction((t) => [
+   *   t(Venue, "opera").book({ seat: 7 }),
+   *   t(Wallet, "ann").take({ cents: 900 }),
+   * ]);
+   * ```
+   *
+   * All changes are committed together. If an entity refuses its call, nothing changes, and the error's `refusedBy`
+   * names that entity. A transaction has up to 16 entities, each at most once. Its reads see one moment in time.
+   *
+   * The function runs once. The first entity remembers the idempotency key, so keep the order when you retry. A
+   * transaction is always durable, whatever `ack` says.
+   */
+  transaction<const List extends readonly TransactionCall[]>(
+    build: (t: Transaction<Kinds>) => List,
+    options: ClientCallOptions = {},
+  ): Promise<TransactionResults<List>> {
+    return this.#transaction(build, options) as Promise<TransactionResults<List>>;
+  }
+
+  async #transaction(
+    build: (t: Transaction<Kinds>) => readonly TransactionCall[],
+    options: ClientCallOptions,
+  ): Promise<unknown> {
+    const parts = partsOfTransaction(build);
+    const call = await this.#make(...encodeTransaction(parts), options);
+    try {
+      return repliesOf(call, parts.length, options);
+    } catch (error) {
+      Error.captureStackTrace(error as Error, this.#transaction); // the author's lines
       throw error;
     }
   }
@@ -148,7 +195,8 @@ export class Client<Kinds = AnyKinds> extends Opaque {
     return this.close();
   }
 
-  #make(target: Call["target"], body: Buffer, timeout: number, { key, signal }: CallOptions): Promise<Call> {
+  #make(target: Call["target"], body: Buffer, { timeout: given, key, signal }: CallOptions): Promise<Call> {
+    const timeout = given === undefined ? (this.#settings.timeout ?? defaultTimeout()) : checkTimeout(given);
     this.#checkOpen();
     signal?.throwIfAborted();
     return new Promise((resolve, reject) => {

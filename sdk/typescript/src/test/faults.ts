@@ -4,6 +4,7 @@
  * for the test.
  */
 import { Refused } from "../errors.ts";
+import { splitRefusal } from "../refusal.ts";
 
 const TEXT_MAX = 400; // of what a caller is told, so much is surely there
 
@@ -23,7 +24,7 @@ export class Faults {
 
   /** Returns what a caller is told of a refusal, with the error behind it if there is one. It counts as told then. */
   refusal(status: string, text: string): Refused {
-    const key = text.slice(0, TEXT_MAX);
+    const key = (splitRefusal(text)?.[1] ?? text).slice(0, TEXT_MAX);
     const at = this.#faults.findIndex((fault) => fault.text.slice(0, TEXT_MAX) === key);
     if (at >= 0) this.#told.set(key, this.#faults.splice(at, 1)[0]!.error);
     const refusal = new Refused(status, text);

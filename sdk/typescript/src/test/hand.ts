@@ -87,7 +87,7 @@ export class Hand extends Worker {
 
   /** Tells of messages to kinds that the world does not have: nobody would hear of them. */
   protected override answer(errand: number, answer: string): void {
-    for (const [, kind] of answer.matchAll(/\["(?:send|cast)","(\w+)",/g)) {
+    for (const [, kind] of answer.matchAll(/\["(?:send|cast|also)","(\w+)",/g)) {
       if (!this.errands.kinds.has(kind!))
         this.#faults.add("a message", `this world has no kind ${kind}: pass its class to World`, undefined);
     }

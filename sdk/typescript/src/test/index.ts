@@ -1,3 +1,4 @@
+export type { Participant, ParticipantFailure } from "./participants.ts";
 export {
   type CallTerms,
   type InWorld,

@@ -2,7 +2,8 @@
 import { allowProxies, Opaque, unwrap } from "../opaque.ts";
 import { nameOf, nameTasks } from "../tasks/naming.ts";
 import type { TaskDefinition } from "../tasks/task.ts";
-import type { InternalProxy, KindClass } from "../types.ts";
+import { partsOfTransaction } from "../transaction.ts";
+import type { InternalProxy, KindClass, Transaction, TransactionCall, TransactionResults } from "../types.ts";
 import { write } from "../values.ts";
 import type { Caller } from "../worker/caller.ts";
 import { standIn } from "../worker/calls.ts";
@@ -17,6 +18,7 @@ import { Begun } from "./begun.ts";
 import { allEntries, type Ask, copyEntries } from "./entries.ts";
 import { Faults } from "./faults.ts";
 import { Hand } from "./hand.ts";
+import { type Participant, type ParticipantFailure, failEach } from "./participants.ts";
 import { Program } from "./program.ts";
 
 /** Options for a test world. */
@@ -244,13 +246,33 @@ export class World extends Opaque {
     return entity as InWorld<K>;
   }
 
-  #call(name: string, method: string, request: string, terms: CallTerms): Begun<any> {
-    const title = `${name} ${method}`;
+  /**
+   * Runs calls as one transaction, as a client does, and returns their results in order. `ABORTED` is not retried.
+   *
+   * ```ts
+   * const [seat] = await world.transaction((t) => [t(Venue, "opera").book(), t(Wallet, "ann").take({ cents: 900 })]);
+   * ```
+   */
+  transaction<const List extends readonly TransactionCall[]>(
+    build: (t: Transaction) => List,
+    terms: CallTerms = {},
+  ): Promise<TransactionResults<List>> {
+    const parts = partsOfTransaction(build);
+    const calls = parts.map(
+      ({ entity, method, body }) => `[${write(entity, "a name")},${write(method, "a method")},${body || "null"}]`,
+    );
+    const titles = parts.map(({ entity, method }) => `${entity} ${method}`);
+    const call = this.#call(parts[0].entity, "$transaction", `[${calls.join()}]`, terms, titles);
+    return new Begun(async () => ((await call) as unknown[]).map((reply) => reply ?? undefined) as never);
+  }
+
+  /** Begins a call. `titles` names the handlers whose errors its caller will get. */
+  #call(name: string, method: string, request: string, terms: CallTerms, titles = [`${name} ${method}`]): Begun<any> {
     const number = this.#tell("begin", write(name, "a name"), `"${method}"`, request, ...wordsOf(terms));
-    this.#awaited.push(title);
+    this.#awaited.push(...titles);
     return new Begun(async () => {
       const [status, reply] = await this.#tell("wait", String(await number));
-      this.#awaited.splice(this.#awaited.indexOf(title), 1);
+      for (const title of titles) this.#awaited.splice(this.#awaited.indexOf(title), 1);
       if (status !== "OK") {
         const refusal = this.#faults.refusal(status, reply);
         if (refusal.cause === undefined) this.#faults.check(this.#awaited);
@@ -367,7 +389,7 @@ export class World extends Opaque {
     }));
   }
 
-  /** Clears the recorded events and messages. */
+  /** Clears the recorded events, messages and participants. */
   async forget(): Promise<void> {
     await this.#tell("forget");
   }
@@ -471,6 +493,41 @@ export class World extends Opaque {
 
   #receiver(to: AnyInWorld | EntityClass | undefined): string | undefined {
     return typeof to === "function" ? `"${kindOf(to).name}"` : this.#nameOf(to);
+  }
+
+  /**
+   * Fails the `n`-th entity whose handler succeeds in a transaction, once. The coordinator is 1; 0 cancels the failure.
+   *
+   * The transaction is rolled back. After `"refuse"` its caller gets `FAILED_PRECONDITION`. After `"crash"` the caller
+   * gets `INTERNAL`, and the entity also loses its unsaved changes.
+   */
+  async failParticipant(n: number, how: ParticipantFailure = "refuse"): Promise<void> {
+    await this.#tell("fail_participant", write(n, "a number"), write(how, "a failure"));
+  }
+
+  /** Returns the entities that have taken part in transactions since `failParticipant` or {@link World.forget}. */
+  participants(): Promise<Participant[]> {
+    return this.#tell("participants");
+  }
+
+  /**
+   * Fails each participant of a transaction in turn, then lets it succeed. Returns the result of that last run.
+   *
+   * ```ts
+   * await world.failEachParticipant(
+   *   () => opera.buy({ seat: "A7", user: "ann" }),
+   *   async () => assert.equal(await wallet.balance(), 1000),
+   * );
+   * ```
+   *
+   * For each participant, `action` runs once with a refusal and once with a crash. `check` runs after each of these,
+   * with the participant's `kind/id`. Throws if `action` runs no transaction.
+   */
+  failEachParticipant<T>(
+    action: () => PromiseLike<T>,
+    check: (entity: string, how: ParticipantFailure) => unknown = () => {},
+  ): Promise<T> {
+    return failEach(this, action, check);
   }
 
   /** Stores a state as if the given `version` had saved it, to test `upgrade`. */

@@ -205,9 +205,31 @@ export class Entity {
     return askStandIn(kind, id, options, (...call) => this.#live.ask(...call));
   }
 
-  // ---- tasks ----
+  // TypeScript checks an override against overloads with their type parameters as `any`. So an author's own `also`,
+  // `startTask` or `cancelTask` may have any parameters.
 
-  // TypeScript checks an override against overloads with `T` as `any`, so an author's method may have any parameters.
+  /**
+   * Adds a call to this handler's transaction: the changes of both entities are committed together, or not at all.
+   *
+   * ```ts
+   * this.also(Wallet, user).take({ cents: 900 });
+   * ```
+   *
+   * The other method runs after this handler returns, and its reply is dropped. If it throws, everything is rolled
+   * back, and the caller gets its error with `refusedBy` set. Address kinds in other languages by name.
+   *
+   * Available in callable methods that are not `"read"`, and in reminders. A transaction has up to 16 entities, each at
+   * most once. Its handlers cannot use `ask` or deferred replies.
+   */
+  also<K extends KindClass>(kind: K, ...id: unknown extends K ? any[] : [id: string]): Receiver<K>;
+  also<K = any, N extends string = string>(kind: N, ...id: unknown extends N ? any[] : [id: string]): Receiver<K>;
+  also(kind: KindClass | string, id: string): unknown {
+    return standIn(kind, id, (to, method, request) => {
+      this.#live.also(to, method.outside, requestOf(method, request));
+    });
+  }
+
+  // ---- tasks ----
 
   /**
    * Starts a task once this handler's changes are committed. The entity keeps handling calls while the task runs.
@@ -333,18 +355,21 @@ export class Entity {
    * Complete the call with `this.answer(number, reply)` or `this.refuse(number, notFound("…"))`.
    */
   later<T = void>(): T {
+    this.#live.forbidTransaction("later");
     this.#live.add('["later"]');
     return undefined as T;
   }
 
   /** Sends the reply to a deferred call. Ignored if the caller is no longer waiting. */
   answer(number: number, reply?: unknown): void {
+    this.#live.forbidTransaction("answer");
     this.#live.add(`["answer",${write(number, "the number of a call")},${write(reply, "an answer")}]`);
   }
 
   /** Rejects a deferred call. */
   refuse(number: number, why: Refused): void {
     const [status, text] = [why.status, why.message].map(writeLine);
+    this.#live.forbidTransaction("refuse");
     this.#live.add(`["refuse",${write(number, "the number of a call")},${status},${text}]`);
   }
 

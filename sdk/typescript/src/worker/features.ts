@@ -11,6 +11,7 @@ const SINCE = {
   schedules: "0.4",
   watchers: "0.4",
   entries: "0.4",
+  transactions: "0.4",
 };
 export type Feature = keyof typeof SINCE;
 const needed = new Map<Feature, string>();

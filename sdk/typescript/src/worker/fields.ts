@@ -17,6 +17,7 @@ export const ADDED_NAMES = [
   "cancelTask",
   "onWatch",
   "onUnwatch",
+  "also",
 ] as const;
 
 /** The fields of a class, which are an entity's state. */

@@ -49,11 +49,13 @@ export function describe(kind: Kind): object {
 
 const BATCH_BYTES = 2048; // a smaller state costs little to write after each call
 
-function describeMethod(kind: Kind, { name, outside, terms, timeout, members, isAsync }: Method): object {
-  const batches = !isAsync && !kind.isStrict && ["durable", "soon"].includes(terms.keep ?? "durable");
+function describeMethod(kind: Kind, method: Method): object {
+  const { name, outside, terms, timeout, members, isAsync, isTransaction } = method;
+  const batches = !isAsync && !isTransaction && !kind.isStrict && ["durable", "soon"].includes(terms.keep ?? "durable");
   return {
     name: outside,
     keep: terms.keep,
+    transaction: isTransaction ? true : undefined,
     timeout_ms: timeout,
     batch_bytes: batches ? BATCH_BYTES : undefined,
     internal: terms.internal ? true : undefined,

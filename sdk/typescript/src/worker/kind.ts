@@ -15,7 +15,7 @@ import { Statics } from "./statics.ts";
 
 const METHODS_MAX = 250;
 const TIMEOUT = 10_000;
-const KEEPS: readonly unknown[] = ["durable", "soon", "volatile", "read"] satisfies Keep[];
+const KEEPS: readonly unknown[] = ["durable", "soon", "volatile", "read", "transaction"] satisfies Keep[];
 const HOLDS_UP = "cannot be async: awaiting would block the entity";
 
 /** A method of a class, and on which terms it runs. */
@@ -26,7 +26,9 @@ export interface Method {
   /** For people: `Venue.bookSeat`. */
   readonly title: string;
   readonly run: (this: Entity, ...request: any[]) => unknown;
+  /** `keep` is as the node knows it: "durable" for a transaction. */
   readonly terms: Partial<Terms>;
+  readonly isTransaction: boolean;
   readonly timeout: number;
   /** Whether it is `async`. Others may return a promise as well. */
   readonly isAsync: boolean;
@@ -174,7 +176,7 @@ export class Kind {
         throw this.mistake(`has no method ${name}, which is listed in \`calls\``);
       if (!KEEPS.includes(method.terms.keep))
         throw this.mistake(
-          `is ${JSON.stringify(method.terms.keep)} in \`calls\`: expected "durable", "soon", "volatile" or "read"`,
+          `is ${JSON.stringify(method.terms.keep)} in \`calls\`: expected "durable", "soon", "volatile", "read" or "transaction"`,
           name,
         );
       if (this.#isTaken(name)) throw this.mistake("is reserved by Entity: rename it", name);
@@ -200,12 +202,14 @@ export class Kind {
   }
 
   #describe(name: string, run: Function, terms: Partial<Terms>): Method {
+    const isTransaction = terms.keep === "transaction";
     return {
       name,
       outside: snake(name),
       title: `${this.cls.name}.${name}`,
       run: run as Method["run"],
-      terms,
+      terms: isTransaction ? { ...terms, keep: "durable" } : terms,
+      isTransaction,
       timeout: terms.timeout ?? TIMEOUT,
       isAsync: run.constructor.name === "AsyncFunction",
       suitsBatches: false,

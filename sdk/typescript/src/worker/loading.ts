@@ -65,6 +65,7 @@ function needFeatures({ kinds, tasks }: Application): void {
   for (const { methods, fields, watchHook, unwatchHook } of kinds.values()) {
     for (const { title } of fields.collections?.all ?? []) need("entries", title);
     for (const { terms, title } of methods.values()) if (terms.internal) need("internal", title);
+    for (const { isTransaction, title } of methods.values()) if (isTransaction) need("transactions", title);
     for (const hook of [watchHook, unwatchHook]) if (hook !== undefined) need("watchers", hook.title);
   }
 }

@@ -86,6 +86,21 @@ test("calls that would wait for others share a WebSocket", async (t) => {
   assert.equal(node.asked.length, 3);
 });
 
+test("a transaction can use the WebSocket", async (t) => {
+  const { troupe, free } = await busy(t);
+  const results = troupe.transaction((t) => [t("venue", "9").book({ seat: 7 }), t.state("wallet/ann")], { key: "k" });
+  await until(() => MockSocket.all[0]?.said.length, "a transaction");
+  const socket = MockSocket.all[0]!;
+  const transaction = [
+    { kind: "venue", id: "9", method: "book", request: { seat: 7 } },
+    { kind: "wallet", id: "ann", method: "$get" },
+  ];
+  assert.deepEqual(socket.said[0]!.call, { transaction, key: "k" });
+  socket.answer(socket.said[0]!, { reply: { results: [7, { cents: 5 }] } });
+  assert.deepEqual(await results, [7, { cents: 5 }]);
+  await free();
+});
+
 test("a warning in a WebSocket reply reaches the caller", async (t) => {
   const { troupe, free } = await busy(t);
   const warnings: string[] = [];

@@ -63,7 +63,7 @@ test("the list of watchers passes upgrades, imports and checks, and goes with th
   assert.deepEqual(result.slice(2), [{ log: "" }, [["forget", "$watchers"]]]);
 });
 
-for (const name of ["startTask", "cancelTask", "onWatch", "onUnwatch"]) {
+for (const name of ["startTask", "cancelTask", "onWatch", "onUnwatch", "also"]) {
   test(`an author's field, getter or callable method ${name} wins`, async () => {
     class Undeclared extends Entity {
       static override calls = { get: "read" } satisfies Calls<Undeclared>;

@@ -35,7 +35,6 @@ export class Access implements Host {
   readonly #waiting = new Map<(why: Error) => void, CollectionField>(); // the unanswered reads, by their `reject`
   readonly #open = new Map<Read<unknown>, CollectionField>(); // the reads whose results the call has not received
   #hasFailedRead = false;
-  #isInView = false;
 
   constructor(turn: Turn, around: Surroundings, bounds: LogBounds = {}) {
     this.#turn = turn;
@@ -46,20 +45,14 @@ export class Access implements Host {
 
   beginCall(): void {
     this.writes.beginCall();
-    this.#isInView = false;
-  }
-
-  /** Notes that `view` runs, which is the last step of a call. */
-  beginView(): void {
-    this.#isInView = true;
   }
 
   allow(entity: Entity, field: CollectionField, use: Use): void {
     const turn = this.#turn.of(entity);
     turn.need("entries", field.title);
     if (use === "next") return;
-    if (this.#isInView || turn.method === undefined) {
-      const hook = this.#isInView ? `${turn.kind.cls.name}.view` : turn.title;
+    if (turn.isInView || turn.method === undefined) {
+      const hook = turn.isInView ? `${turn.kind.cls.name}.view` : turn.title;
       throw new TypeError(`${hook} cannot ${use} the entries of ${field.name}: use a method`);
     }
     if (use === "write" && turn.method.terms.keep === "read")
