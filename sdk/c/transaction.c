@@ -26,9 +26,10 @@ static void on_reply(struct troupe_batch *carrier, void *data)
     struct troupe_call_result whole = *troupe_batch_result(carrier, 0);
     struct rpc_reply reply = {0};
     const char *why;
-    if (whole.status == TROUPE_OK &&
-        (rpc_reply_decode(&b->arena, whole.payload, &reply, &why) != 0 ||
-         reply.results_n != b->calls_n))
+    bool has_replies = whole.status == TROUPE_OK &&
+                       rpc_reply_decode(&b->arena, whole.payload, &reply, &why) == 0 &&
+                       reply.results_n == b->calls_n;
+    if (whole.status == TROUPE_OK && !has_replies)
         whole = (struct troupe_call_result){
             .status = TROUPE_INTERNAL,
             .answered = true,
@@ -36,8 +37,7 @@ static void on_reply(struct troupe_batch *carrier, void *data)
     for (size_t i = 0; i < b->calls_n; i++) {
         b->results[i] = whole;
         b->results[i].version = i == 0 ? whole.version : 0;
-        b->results[i].payload =
-            whole.status == TROUPE_OK ? reply.results[i].payload : troupe_bytes(NULL, 0);
+        b->results[i].payload = has_replies ? reply.results[i].payload : troupe_bytes(NULL, 0);
     }
     b->state = BATCH_DONE;
     b->callback(b, b->data);
