@@ -59,6 +59,7 @@ void store__stop_group(struct store_request *r, size_t culprit, enum store_group
     struct store_group *group = &t->groups[t->rows[culprit].group];
     bool has_why = outcome == STORE_GROUP_LOCKED || outcome == STORE_GROUP_REFUSED ||
                    outcome == STORE_GROUP_DUPLICATE;
+    t->rows[culprit].gap = outcome == STORE_GROUP_GAP;
     if (group->outcome != STORE_GROUP_WRITTEN)
         return;
     group->outcome = (uint8_t)outcome;

@@ -43,7 +43,7 @@ struct store_row {
     /* SAVE only: a hint that the store already has a row for the entity, which allows a cheaper
      * write. A wrong hint costs only time. */
     bool stored;
-    bool gap; /* output of SAVE: the row was not written; see store_entries.h */
+    bool gap;            /* output of SAVE: the row was not written; see store_entries.h */
     uint16_t group, run; /* TRANSACT only: indexes in its `groups` and `runs` */
     struct troupe_bytes state;
     struct troupe_bytes dedup; /* state version, collections, request ids: common/base/section.h */

@@ -10,7 +10,7 @@ struct store_run {
     uint64_t generation;
 };
 
-/* What became of a group. If several causes apply, the store reports any one of them. */
+/* The result of a group. If several causes apply, the store reports any one of them. */
 enum store_group_outcome {
     STORE_GROUP_WRITTEN,
     STORE_GROUP_FENCED,   /* a row's run does not own its partition at the row's epoch */
@@ -45,15 +45,22 @@ struct store_group {
  * - The application's tables accept it, if row.tables is STORE_TABLES_STATE. Unlike in SAVE, a
  *   refusal or a lock in these tables leaves the whole group unwritten, and records nothing as
  *   behind. Deferred constraints count, and are checked once all rows of the group are written.
+ *   The order of the rows does not matter to constraints. The group is also LOCKED while the map is
+ *   being replaced, if it runs out of time, or while a restored entity awaits its comparison. A row
+ *   that would become a conflict (conflicts.h) makes it OUTDATED, and no conflict is recorded.
+ *
+ * The tables cannot refuse a row that the store already has; it is written to them as in SAVE. Even
+ * so, if a repeat after an unknown outcome is not WRITTEN, the first request may have been.
  *
  * A written row has the effects that it has in an owner's SAVE: wake row, collections, table rows,
  * and the outputs `behind` and `entry_keys`. Other sessions see all of a group appear at once.
  *
- * With `resolves`, each group has one row, and decides a transaction that is in doubt. If the stored
- * row has exactly (unless_epoch, unless_version), nothing is written, and the outcome is FOUND. This
- * is tested after the fence and before all other conditions. Otherwise the row is written as in
- * SAVE, so the application's tables cannot refuse it. A concurrent request that writes the row in
- * question either commits first and is seen, or finds the new row and is OUTDATED.
+ * With `resolves`, each group has one row, and decides a transaction that is in doubt. If the
+ * stored row has exactly (unless_epoch, unless_version), nothing is written, and the outcome is
+ * FOUND. This is tested after the fence and before all other conditions. Otherwise the row is
+ * written as in SAVE, so the application's tables cannot refuse it; if it becomes a conflict, it is
+ * OUTDATED. A concurrent request that writes the row in question either commits first and is seen,
+ * or finds the new row and is OUTDATED.
  *
  * Rows must be in the order of store_sort_rows, with one row per entity. Rows of one partition may
  * differ in run and epoch. Each group has at least one row. row.tables must not be

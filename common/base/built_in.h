@@ -21,9 +21,9 @@ enum built_in_method {
     METHOD_LATER, /* a node asks for a deferred reply */
     METHOD_GET,
     METHOD_KEEPER,
-    METHOD_TASK,    /* a node reports on an attempt of a task */
-    METHOD_OUTPUT,  /* reads the output of running tasks */
-    METHOD_ENTRIES, /* lists collections and reads their entries */
+    METHOD_TASK,        /* a node reports on an attempt of a task */
+    METHOD_OUTPUT,      /* reads the output of running tasks */
+    METHOD_ENTRIES,     /* lists collections and reads their entries */
     METHOD_TRANSACTION, /* runs the calls in its payload as one transaction */
 };
 enum { BUILT_IN_FIRST = METHOD_IMPORT, BUILT_IN_END = METHOD_TRANSACTION + 1 };

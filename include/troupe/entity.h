@@ -185,9 +185,9 @@ enum troupe_method_flags {
     /* Only entities and their tasks may call the method. Clients get PERMISSION_DENIED, even
        without an ACL. Since interface 7. */
     TROUPE_METHOD_INTERNAL = 8,
-    /* Each call runs as a transaction. The method may use troupe_also, its change is always durable,
-     * and a constraint of a mapped table can refuse the call. The node serializes the state before
-     * each call, so that it can roll the call back. Since interface 9. */
+    /* Each call runs as a transaction. The method may use troupe_also, its change is always
+     * durable, and a constraint of a mapped table can refuse the call. The node serializes the
+     * state before each call, so that it can roll the call back. Since interface 9. */
     TROUPE_METHOD_TRANSACTION = 16,
 };
 

@@ -22,11 +22,11 @@ struct entry_figures {
 
 /* Figures on transactions. The counters are of those that this node has coordinated. */
 struct transaction_figures {
-    uint64_t committed; /* ended with OK, including those that only read */
-    uint64_t refused;   /* by a participant, or by a constraint */
-    uint64_t aborted;   /* by the node: time limit, unreachable participant, failed commit */
-    uint64_t conflicts; /* restarts to let an older transaction or a waiting commit go first */
-    uint64_t batches;   /* groups of transactions that were committed together */
+    uint64_t committed;      /* ended with OK, including those that only read */
+    uint64_t refused;        /* by a participant, or by a constraint */
+    uint64_t aborted;        /* by the node: time limit, unreachable participant, failed commit */
+    uint64_t conflicts;      /* restarts to let an older transaction or a waiting commit go first */
+    uint64_t batches;        /* groups of transactions that were committed together */
     uint64_t waits, wait_us; /* calls on this node that waited for a lock, and their total wait */
     uint64_t resolved;       /* times this node has asked the store about a transaction in doubt */
     /* At present, on this node. */

@@ -20,6 +20,7 @@
 #include "common/base/invariant.h"
 #include "storage/postgres/ops/entries.h"
 #include "storage/postgres/ops/tables.h"
+#include "storage/postgres/ops/transact.h"
 
 static void on_poll(uv_poll_t *poll, int status, int events);
 
@@ -321,7 +322,9 @@ void pg_conn_send(struct pg_conn *c, struct store_request *r)
     struct pg_store *s = c->store;
     struct pg_task *t = task_of(r);
     struct pg_params params[PG_REQUEST_STATEMENTS_MAX];
-    t->extra_ms = r->op == STORE_SAVE ? pg_sections_extra_ms(&r->u.save) : 0;
+    t->extra_ms = r->op == STORE_SAVE       ? pg_sections_extra_ms(&r->u.save)
+                  : r->op == STORE_TRANSACT ? pg_transact_extra_ms(&r->u.transact)
+                                            : 0;
     t->grace_ms = t->extra_ms;
     for (struct store_request *ahead = c->head; ahead != NULL; ahead = ahead->next)
         t->grace_ms += task_of(ahead)->extra_ms;
@@ -400,7 +403,8 @@ static void on_error(struct pg_conn *c, struct store_request *r, const PGresult 
     pg_send_failed(c, t, sqlstate);
     pg_server_stamp(c, r); /* it holds, even if the connection breaks before the end */
     t->refused = v->refused != PG_IN_DOUBT;
-    t->left_out = t->refused && pg_sections_refused(r, result);
+    t->left_out =
+        t->refused && (pg_sections_refused(r, result) || pg_transact_declined(r, sqlstate));
     r->refused = v->refused == PG_REFUSED_ROW && !t->left_out;
     t->blocked = r->op == STORE_SAVE && t->refused && strcmp(sqlstate, "55P03") == 0 &&
                  !t->around && !r->u.save.around;

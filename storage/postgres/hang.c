@@ -45,7 +45,7 @@ void pg_hang_answered(struct pg_store *s, const struct store_request *r)
         h->read_ms = t->sent_ms;
     if (store_op_writes(r->op) && t->sent_ms > h->written_ms)
         h->written_ms = t->sent_ms;
-    if (r->op == STORE_SAVE || r->op == STORE_LOAD)
+    if (store_op_saves(r->op) || r->op == STORE_LOAD)
         note_slow(h, waited_ms(t, now_ms), now_ms);
 }
 
@@ -57,10 +57,10 @@ bool pg_hang_is_sure(struct pg_conn *c, uint64_t now_ms)
         h->slow_ms /= 2;
         h->slow_until_ms = now_ms + SLOW_FOR_MS;
     }
-    if (t == NULL || (c->head->op != STORE_SAVE && c->head->op != STORE_LOAD))
+    if (t == NULL || (!store_op_saves(c->head->op) && c->head->op != STORE_LOAD))
         return false;
     uint64_t lockwait_ms = h->slow_ms * 2 > HANGS_MS ? h->slow_ms * 2 : HANGS_MS;
-    uint64_t proof_ms = c->head->op == STORE_SAVE ? h->written_ms : h->read_ms;
+    uint64_t proof_ms = store_op_saves(c->head->op) ? h->written_ms : h->read_ms;
     if (waited_ms(t, now_ms) < lockwait_ms || proof_ms <= t->sent_ms)
         return false;
     note_slow(h, lockwait_ms, now_ms);

@@ -9,7 +9,7 @@
 
 #include "common/base/arena.h"
 
-enum { PG_PARAMS_MAX = 28 };
+enum { PG_PARAMS_MAX = 45 };
 
 enum pg_oid {
     PG_BOOL = 16,

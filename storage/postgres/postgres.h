@@ -82,6 +82,8 @@ enum {
     PG_SECTIONS,               /* applies the sections, after the rows */
     PG_GENERIC_BY_KEY,         /* before PG_SAVE_ONE_PUTS */
     PG_SAVE_RESCUE,            /* a save with `rescue` */
+    PG_BY_PLACE,               /* before PG_TRANSACT_OWN */
+    PG_TRANSACT_OWN,           /* a TRANSACT as one UPDATE: see ops/transact.c */
     PG_BEFORE_PURGE,           /* waits for rescues */
     PG_FORGET,                 /* an eviction that forgets the name */
     PG_BY_KEY,                 /* before a load or PG_SAVE_ONE: see ops/ops.c */
@@ -121,7 +123,7 @@ struct pg_task {
     unsigned steps_n, at;
     bool around;    /* a save that has met a locked row: the next attempt goes around it */
     bool blocked;   /* this attempt has met one */
-    bool tried_one; /* a save that PG_SAVE_ONE has declined */
+    bool tried_one; /* PG_SAVE_ONE or PG_TRANSACT_OWN has declined */
     bool fences;    /* a save that PG_SAVE_OWN has declined: further attempts lock partitions */
     bool declined;  /* by this attempt */
     bool left_out;  /* this attempt has failed for rows that the next one leaves out */
@@ -154,6 +156,7 @@ struct pg_held {
     uint64_t generation, takeovers; /* takeovers 0: nothing is known */
     /* The session that has kept the run's lock from the last save; "": none. */
     char lock_holder[PG_TEXT_BYTES];
+    bool runs_locked;  /* a session has kept a run's lock from the last TRANSACT */
     uint64_t epochs[]; /* by pid; 0: not known to be ours */
 };
 
@@ -381,6 +384,10 @@ int pg_save_fenced_result(const struct pg_store *s, struct store_request *r,
                           const PGresult *result);
 /* Adds the arrays that the function troupe.save_rows takes. */
 void pg_save_rows_params(const struct store_save *save, struct pg_params *p);
+/* The arrays of troupe.save_rows from p_pids to p_dedups. */
+void pg_add_rows(const struct store_save *save, struct pg_params *p);
+/* The first five arguments of troupe.save_own. */
+void pg_add_own_fence(const struct pg_store *s, const struct store_save *save, struct pg_params *p);
 void pg_save_own_params(const struct pg_store *s, const struct store_request *r,
                         struct pg_params *p);
 int pg_save_own_result(const struct pg_store *s, struct store_request *r, const PGresult *result);

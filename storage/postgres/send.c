@@ -40,7 +40,7 @@ bool pg_send_plan(struct pg_conn *c, struct store_request *r,
         if (params[i].failed)
             return false;
     }
-    unsigned settings = r->op == STORE_SAVE ? PG_SETTINGS_SAVE : PG_SETTINGS;
+    unsigned settings = store_op_saves(r->op) ? PG_SETTINGS_SAVE : PG_SETTINGS;
     t->steps_n = t->at = 0;
     add_step(t, PG_ISOLATION, false);
     add_statements(c, t, &settings, 1);

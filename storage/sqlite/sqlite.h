@@ -85,6 +85,7 @@ int sqlite__owners(struct sqlite_connection *c, struct store_request *r);
 int sqlite__history(struct sqlite_connection *c, struct store_request *r);
 int sqlite__load(struct sqlite_connection *c, struct store_request *r);
 int sqlite__save(struct sqlite_connection *c, struct store_request *r);
+int sqlite__transact(struct sqlite_connection *c, struct store_request *r);
 int sqlite__recent(struct sqlite_connection *c, struct store_request *r);
 int sqlite__blames(struct sqlite_connection *c, struct store_request *r);
 int sqlite__release(struct sqlite_connection *c, struct store_request *r);
@@ -104,8 +105,8 @@ int sqlite__note_death(struct sqlite_connection *c, struct store_request *r, con
                        const struct store_death *death);
 int sqlite__load_blames(struct sqlite_connection *c, struct store_request *r);
 int sqlite__load_marks(struct sqlite_connection *c, struct store_request *r);
-/* Finds out whether a mark keeps a row of a rescue out. */
-int sqlite__is_marked(struct sqlite_connection *c, struct store_request *r,
+/* Finds out whether a mark keeps a row of a rescue or a transaction out. */
+int sqlite__is_marked(struct sqlite_connection *c, struct store_request *r, uint64_t secret,
                       const struct store_row *row, bool *marked);
 /* Leaves the mark of a purge that has removed its row. */
 int sqlite__leave_mark(struct sqlite_connection *c, struct store_request *r);
@@ -117,10 +118,10 @@ struct section;
 
 int sqlite__find_applied(struct sqlite_connection *c, struct store_request *r, store_pid pid,
                          uint64_t number, uint64_t *applied);
-/* Checks a row that has a section, and sets row->gap. Unless there is a gap or this is a rescue,
+/* Checks a row that has a section, and sets row->gap. Unless there is a gap or `only_checks`,
  * applies its changes. */
 int sqlite__save_collections(struct sqlite_connection *c, struct store_request *r,
-                             struct store_row *row);
+                             struct store_row *row, bool only_checks);
 /* Drops an entity's collections except those in `keep`, and adds their number to *dropped_n. Both
  * may be NULL. */
 int sqlite__drop_collections(struct sqlite_connection *c, struct store_request *r,

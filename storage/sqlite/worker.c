@@ -63,7 +63,7 @@ static int execute(struct sqlite_connection *c, struct store_request *r)
     case STORE_SAVE:
         return sqlite__save(c, r);
     case STORE_TRANSACT:
-        return store__fail(r, TROUPE_EINVAL, "this store does not support transactions");
+        return sqlite__transact(c, r);
     case STORE_OWNERS:
         return sqlite__owners(c, r);
     case STORE_EVICT:
@@ -312,22 +312,22 @@ static bool run_transaction(struct sqlite_worker *w, struct store_request *first
 
 /* ---- groups ---- */
 
-static size_t bytes_of(const struct store_request *r)
+/* Adds the size of a SAVE or TRANSACT to *rows_n and *bytes. */
+static void measure(const struct store_request *r, size_t *rows_n, size_t *bytes)
 {
-    size_t bytes = 0;
-    for (size_t i = 0; i < r->u.save.rows_n; i++)
-        bytes +=
-            r->u.save.rows[i].state.len + r->u.save.rows[i].dedup.len + r->u.save.rows[i].plans.len;
-    return bytes;
+    const struct store_row *rows = r->op == STORE_SAVE ? r->u.save.rows : r->u.transact.rows;
+    size_t n = r->op == STORE_SAVE ? r->u.save.rows_n : r->u.transact.rows_n;
+    *rows_n += n;
+    for (size_t i = 0; i < n; i++)
+        *bytes += rows[i].state.len + rows[i].dedup.len + rows[i].plans.len;
 }
 
 /* How many requests from the head of the list share a transaction. */
 static size_t group_of(const struct store_request *first)
 {
     size_t n = 0, rows = 0, bytes = 0;
-    for (const struct store_request *r = first; r != NULL && r->op == STORE_SAVE; r = r->next) {
-        rows += r->u.save.rows_n;
-        bytes += bytes_of(r);
+    for (const struct store_request *r = first; r != NULL && store_op_saves(r->op); r = r->next) {
+        measure(r, &rows, &bytes);
         if (n > 0 && (rows > GROUP_ROWS_MAX || bytes > GROUP_BYTES_MAX))
             break;
         n++;

@@ -39,10 +39,12 @@ END $$;
 
 -- Checks the rows that this transaction has written, and applies their changes unless it is a rescue.
 -- Raises TM200 if some rows must be left out. Each line of the detail is "PLACE" for a gap, or "PLACE HOLDER" for a lock.
+-- p_written says for each place which rows were written. NULL: those written outside any subtransaction.
 CREATE OR REPLACE FUNCTION troupe.save_entries(
     p_cluster text, p_rescue boolean, p_around boolean, r_places int[], r_pids int[], r_kinds text[], r_ids bytea[],
     c_rows int[], c_numbers bigint[], c_names bytea[], c_hidden boolean[], c_bases bigint[], c_heads bigint[], c_lows bigint[],
-    e_collections int[], e_removed boolean[], e_versions bigint[], e_keys bytea[], e_values bytea[]) RETURNS void
+    e_collections int[], e_removed boolean[], e_versions bigint[], e_keys bytea[], e_values bytea[],
+    p_written boolean[]) RETURNS void
 LANGUAGE plpgsql
 SET enable_seqscan = off SET enable_bitmapscan = off SET enable_hashjoin = off SET enable_mergejoin = off
 SET enable_nestloop = on SET enable_indexscan = on SET enable_tidscan = on SET plan_cache_mode = force_generic_plan
@@ -62,8 +64,8 @@ BEGIN
             SELECT (SELECT count(*)::int FROM troupe.collection q
                     WHERE q.kind = r.kind AND q.id = r.id AND q.cluster_id + 0 = v_cluster AND q.pid + 0 = r.pid)
             FROM troupe.entity e WHERE e.cluster_id = v_cluster AND e.pid = r.pid AND e.kind = r.kind AND e.id = r.id
-            AND e.xmin = v_ours AND e.saved_at = now()), -1)
-        FROM (SELECT unnest(r_pids), unnest(r_kinds), unnest(r_ids)) r (pid, kind, id) OFFSET 0) t (n);
+            AND coalesce(p_written[r.place + 1], e.xmin = v_ours AND e.saved_at = now())), -1)
+        FROM (SELECT unnest(r_places), unnest(r_pids), unnest(r_kinds), unnest(r_ids)) r (place, pid, kind, id) OFFSET 0) t (n);
     SELECT array_agg(t.applied), count(*) FILTER (WHERE t.applied > 0 AND r_counts[c_rows[t.c]] > 0),
            string_agg(r_places[c_rows[t.c]]::text, chr(10)) FILTER (WHERE t.applied NOT BETWEEN c_bases[t.c] AND c_heads[t.c])
     INTO c_applied, v_listed, v_refused FROM (
@@ -112,6 +114,15 @@ BEGIN
     END IF;
 END $$;
 
+-- A save that began under schema 20 can still call this after the migration.
+CREATE OR REPLACE FUNCTION troupe.save_entries(
+    p_cluster text, p_rescue boolean, p_around boolean, r_places int[], r_pids int[], r_kinds text[], r_ids bytea[],
+    c_rows int[], c_numbers bigint[], c_names bytea[], c_hidden boolean[], c_bases bigint[], c_heads bigint[], c_lows bigint[],
+    e_collections int[], e_removed boolean[], e_versions bigint[], e_keys bytea[], e_values bytea[]) RETURNS void
+LANGUAGE sql AS $$
+    SELECT troupe.save_entries($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19, NULL)
+$$;
+
 -- Keeps the arguments in a cursor: `MOVE troupe_save_entries` calls save_entries with them.
 CREATE OR REPLACE FUNCTION troupe.save_entries_later(
     text, boolean, boolean, int[], int[], text[], bytea[], int[], bigint[], bytea[], boolean[], bigint[], bigint[], bigint[],
@@ -121,5 +132,5 @@ DECLARE
     v_cursor refcursor := 'troupe_save_entries';
 BEGIN
     OPEN v_cursor NO SCROLL FOR
-    SELECT troupe.save_entries($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19);
+    SELECT troupe.save_entries($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19, NULL);
 END $$;

@@ -93,9 +93,11 @@ LANGUAGE plpgsql AS $$ BEGIN END $$;
 
 -- One attempt, in a subtransaction: the maps of p_maps for a group, which may be empty. o_code NULL: it is written.
 -- Constraints are deferred for the attempt and checked at its end, where a refusal can still be caught.
+-- Without p_finishes they stay deferred, and a later attempt must check them.
 CREATE OR REPLACE FUNCTION troupe.out_try(
     p_cluster_id int, p_maps text[], p_group int[], p_lock_ms int, p_kinds text[], p_ids bytea[],
-    p_versions bigint[], p_deleted boolean[], p_json bytea[], OUT o_code text, OUT o_table text, OUT o_why text)
+    p_versions bigint[], p_deleted boolean[], p_json bytea[], p_finishes boolean,
+    OUT o_code text, OUT o_table text, OUT o_why text)
 LANGUAGE plpgsql SET lock_timeout = 0 SET search_path = pg_catalog SET row_security = off AS $$
 DECLARE
     m record;
@@ -132,8 +134,10 @@ BEGIN
         END IF;
         PERFORM troupe.out_forget(p_cluster_id, m.kind, v_purged);
     END LOOP;
-    PERFORM set_config('search_path', coalesce(v_path, ''), true);
-    PERFORM troupe.out_finish(cardinality(p_group) = 1, m.id, v_ids, v_states, v_gone);
+    IF p_finishes THEN
+        PERFORM set_config('search_path', coalesce(v_path, ''), true);
+        PERFORM troupe.out_finish(cardinality(p_group) = 1, m.id, v_ids, v_states, v_gone);
+    END IF;
 EXCEPTION WHEN OTHERS OR query_canceled OR assert_failure THEN
     GET STACKED DIAGNOSTICS v_detail = PG_EXCEPTION_DETAIL, v_context = PG_EXCEPTION_CONTEXT,
                             v_schema = SCHEMA_NAME, o_table = TABLE_NAME;
@@ -142,6 +146,12 @@ EXCEPTION WHEN OTHERS OR query_canceled OR assert_failure THEN
         p_cluster_id, v_kind, SQLSTATE, SQLERRM, v_detail, split_part(v_context, 'troupe.out_try', 1),
         CASE WHEN o_table <> '' THEN format('%I.%I', v_schema, o_table) END);
 END $$;
+
+-- A save that began under schema 20 can still call this after the migration.
+CREATE OR REPLACE FUNCTION troupe.out_try(
+    p_cluster_id int, p_maps text[], p_group int[], p_lock_ms int, p_kinds text[], p_ids bytea[],
+    p_versions bigint[], p_deleted boolean[], p_json bytea[], OUT o_code text, OUT o_table text, OUT o_why text)
+LANGUAGE sql AS $$ SELECT * FROM troupe.out_try($1, $2, $3, $4, $5, $6, $7, $8, $9, true) $$;
 
 -- Whether an error says that a key's type cannot hold this id, or a piece of it. No row has such an id.
 CREATE OR REPLACE FUNCTION troupe.out_is_no_key(p_id bytea, p_code text, p_why text) RETURNS boolean
@@ -188,7 +198,7 @@ BEGIN
             SELECT DISTINCT k.kind FROM unnest(p_kinds) WITH ORDINALITY k (kind, ord)
             WHERE (k.ord IN (SELECT unnest(o_group))) IS TRUE ORDER BY 1) END;
         SELECT * INTO v_code, o_table, o_why FROM troupe.out_try(
-            p_cluster_id, v_maps, o_group, p_lock_ms, p_kinds, p_ids, p_versions, p_deleted, p_json);
+            p_cluster_id, v_maps, o_group, p_lock_ms, p_kinds, p_ids, p_versions, p_deleted, p_json, true);
         IF v_code = '55P03' THEN
             p_lock_ms := 10;  -- the lock has had its time
         ELSIF v_n = 1 AND p_deleted[o_group[1]] AND troupe.out_is_no_key(p_ids[o_group[1]], v_code, o_why) THEN
@@ -219,7 +229,7 @@ BEGIN
         ELSE
             IF v_maps[1] <> ALL (v_sound) THEN  -- a dropped column or a missing right is no entity's fault
                 SELECT * INTO v_probe FROM troupe.out_try(
-                    p_cluster_id, v_maps, '{}', p_lock_ms, '{}', '{}', '{}', '{}', '{}');
+                    p_cluster_id, v_maps, '{}', p_lock_ms, '{}', '{}', '{}', '{}', '{}', true);
                 IF v_probe.o_code IS NOT NULL THEN
                     v_code := v_probe.o_code;
                     RETURN NEXT;

@@ -36,7 +36,7 @@ static int read_reasons(const struct pg_store *s, struct store_request *r, const
     store__behind_clear(r);
     for (int i = 0; i < PQntuples(result); i++) {
         size_t number = (size_t)pg_get_int(result, i, 0);
-        if (number < store__behind_count(r))
+        if (number < store__behind_count(r) && store__behind_key(r, number) != NULL)
             store__behind_set(r, number, pg_get_bytes(result, i, 1), pg_get_bytes(result, i, 2));
     }
     return 0;

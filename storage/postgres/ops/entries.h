@@ -28,6 +28,8 @@ void pg_sections_limit_params(const struct pg_store *s, const struct store_reque
                               struct pg_params *p);
 /* Adds the c_* and e_* arrays of troupe.save_entries. */
 void pg_add_collections(const struct store_save *save, struct pg_params *p);
+/* Adds the r_* arrays, too. */
+void pg_add_sections(const struct store_save *save, struct pg_params *p);
 /* Adds all arguments of troupe.save_entries. */
 void pg_sections_params(const struct pg_store *s, const struct store_request *r,
                         struct pg_params *p);

@@ -5,6 +5,7 @@
 #include "storage/postgres/ops/backup_sql.h"
 #include "storage/postgres/ops/entries.h"
 #include "storage/postgres/ops/tables.h"
+#include "storage/postgres/ops/transact.h"
 #include "storage/postgres/rights.h"
 
 _Static_assert(STORE_HISTORY_MAX == 8, "the slots of partition_history, and below");
@@ -345,6 +346,8 @@ const struct pg_op *pg_op(unsigned statement)
 {
     if (pg_tables_op(statement) != NULL)
         return pg_tables_op(statement);
+    if (pg_transact_op(statement) != NULL)
+        return pg_transact_op(statement);
     return pg_save_op(statement) != NULL ? pg_save_op(statement) : &OPS[statement];
 }
 
@@ -353,6 +356,8 @@ unsigned pg_statements(const struct pg_store *s, const struct store_request *r,
 {
     if (r->op == STORE_SAVE)
         return pg_save_statements(s, r, statements);
+    if (r->op == STORE_TRANSACT)
+        return pg_transact_statements(s, r, statements);
     if (r->op == STORE_TABLES_WRITE)
         return pg_tables_statements(r, statements);
     if (r->op == STORE_LOAD || r->op == STORE_PURGE) {

@@ -94,6 +94,13 @@ static void add_run(const struct pg_store *s, const struct store_save *save, str
     pg_add_int8(p, save->generation);
 }
 
+void pg_add_own_fence(const struct pg_store *s, const struct store_save *save, struct pg_params *p)
+{
+    add_run(s, save, p);
+    pg_add_int8(p, s->held->takeovers);
+    pg_add_int8(p, s->restored.tables);
+}
+
 /* Returns the row's `dedup` column as it is stored. */
 static inline struct troupe_bytes dedup_of(const struct store_save *save,
                                            const struct store_row *row, struct pg_params *p)
@@ -106,7 +113,7 @@ static inline struct troupe_bytes dedup_of(const struct store_save *save,
 }
 
 /* A row that is left out keeps its place, with version -1. */
-static void add_rows(const struct store_save *save, struct pg_params *p)
+void pg_add_rows(const struct store_save *save, struct pg_params *p)
 {
     size_t n = save->rows_n, kinds = 0, ids = 0, states = 0, dedups = 0;
     for (size_t i = 0; i < n; i++) {
@@ -140,7 +147,7 @@ void pg_save_params(const struct pg_store *s, const struct store_request *r, str
 {
     add_run(s, &r->u.save, p);
     add_fence(&r->u.save, p);
-    add_rows(&r->u.save, p);
+    pg_add_rows(&r->u.save, p);
 }
 
 /* Once somebody has kept the lock from a save, the next ones only try it, until one gets it. */
@@ -180,7 +187,7 @@ void pg_save_rows_params(const struct store_save *save, struct pg_params *p)
     struct pg_array stored = pg_add_array(p, PG_BOOL_ARRAY, PG_BOOL, save->rows_n, save->rows_n);
     for (size_t i = 0; i < save->rows_n; i++)
         pg_put_bool(&stored, save->rows[i].stored);
-    add_rows(save, p);
+    pg_add_rows(save, p);
     add_plans(save, pg_save_has_plans(save) ? save->rows_n : 0, p);
 }
 
@@ -188,9 +195,7 @@ void pg_save_own_params(const struct pg_store *s, const struct store_request *r,
                         struct pg_params *p)
 {
     const struct store_save *save = &r->u.save;
-    add_run(s, save, p);
-    pg_add_int8(p, s->held->takeovers);
-    pg_add_int8(p, s->restored.tables);
+    pg_add_own_fence(s, save, p);
     pg_save_rows_params(save, p);
 }
 
@@ -198,9 +203,7 @@ void pg_save_one_params(const struct pg_store *s, const struct store_request *r,
                         struct pg_params *p)
 {
     const struct store_row *row = &r->u.save.rows[0];
-    add_run(s, &r->u.save, p);
-    pg_add_int8(p, s->held->takeovers);
-    pg_add_int8(p, s->restored.tables);
+    pg_add_own_fence(s, &r->u.save, p);
     pg_add_int4(p, row->key.pid);
     pg_add_bytes(p, PG_TEXT, row->key.kind);
     pg_add_bytes(p, PG_BYTEA, row->key.id);

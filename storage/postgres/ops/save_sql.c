@@ -1,4 +1,6 @@
 /* The statements of a save. Which of them are sent, and what they answer, is in save.c. */
+#include "storage/postgres/ops/save_sql.h"
+
 #include "storage/postgres/ops/entries.h"
 
 /* The fence holds the partition rows FOR SHARE until the commit: a claim waits for us, or we
@@ -115,19 +117,10 @@
     " UNION ALL SELECT 1 << 30, l.ord, 0, coalesce(o.who, '')"                                     \
     " FROM locked l LEFT JOIN holder o ON o.by = l.by ORDER BY 1, 2"
 
-/* The fence of save_own (functions_saves.sql) in one statement. The snapshot is older than the
- * lock, so a takeover may have committed in between. But xmax does not depend on the snapshot: if
- * it is still 0 once the lock is held, nobody has changed the lease's row, and a new snapshot would
- * show the same. CASE ensures that order. */
 #define SAVE_ONE(plans)                                                                            \
     "UPDATE troupe.entity e SET epoch = $9, version = $10, deleted = $11, state = $12,"            \
     " dedup = $13, plans = " plans ", saved_at = now()"                                            \
-    " WHERE e.cluster_id = (SELECT CASE WHEN"                                                      \
-    " pg_try_advisory_xact_lock_shared(hashtext('troupe.run'), troupe.run_key($1, $2, $3)) THEN"   \
-    " (SELECT l.cluster_id FROM troupe.node_lease l WHERE l.cluster_id = (SELECT c.id"             \
-    " FROM troupe.cluster_meta c WHERE c.name = $1 AND $5 IN (0, c.tableoid::int8))"               \
-    " AND l.name = $2 AND l.generation = $3 AND l.state = 0 AND l.takeovers = $4"                  \
-    " AND l.xmax = '0') END) AND e.pid = $6 AND e.kind = $7 AND e.id = $8"                         \
+    " WHERE e.cluster_id = " PG_OWN_CLUSTER " AND e.pid = $6 AND e.kind = $7 AND e.id = $8"        \
     " AND (e.epoch, e.version) <= ($9, $10)"
 
 /* Adding 0 rules out the primary key: see functions_entries_save.sql. */

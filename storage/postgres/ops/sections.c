@@ -151,7 +151,7 @@ void pg_add_collections(const struct store_save *save, struct pg_params *p)
     }
 }
 
-static void add_keys(const struct store_save *save, struct pg_params *p)
+void pg_add_sections(const struct store_save *save, struct pg_params *p)
 {
     size_t n = 0, kinds = 0, ids = 0;
     for (size_t i = 0; i < save->rows_n; i++) {
@@ -173,6 +173,7 @@ static void add_keys(const struct store_save *save, struct pg_params *p)
         pg_put_bytes(&kind, save->rows[i].key.kind);
         pg_put_bytes(&id, save->rows[i].key.id);
     }
+    pg_add_collections(save, p);
 }
 
 void pg_sections_params(const struct pg_store *s, const struct store_request *r,
@@ -182,8 +183,7 @@ void pg_sections_params(const struct pg_store *s, const struct store_request *r,
     pg_add_text(p, s->cluster);
     pg_add_bool(p, r->u.save.rescue);
     pg_add_bool(p, t->around || r->u.save.around);
-    add_keys(&r->u.save, p);
-    pg_add_collections(&r->u.save, p);
+    pg_add_sections(&r->u.save, p);
 }
 
 /* ---- rows that must be left out ---- */

@@ -41,8 +41,10 @@ extern const struct pg_op PG_OP_KEEPER;
 /* ---- tables_out.c ---- */
 extern const struct pg_op PG_OP_TABLES_OPEN, PG_OP_TABLES_LIMIT, PG_OP_TABLES, PG_OP_TABLES_WRITE,
     PG_OP_CONFLICTS, PG_OP_ENTRY_KEYS, PG_OP_BEHIND;
-/* Returns whether a SAVE or a TABLES_WRITE has anything for tables. */
+/* Returns whether a SAVE, TRANSACT or TABLES_WRITE has anything for tables. */
 bool pg_tables_are_written(const struct store_request *r);
+/* Adds p_search_ms and p_lock_ms of troupe.write_tables. */
+void pg_add_tables_limits(const struct store_request *r, struct pg_params *p);
 /* Says which statements write the tables for a SAVE or a TABLES_WRITE. Returns how many. */
 unsigned pg_tables_statements(const struct store_request *r, unsigned *statements);
 /* Returns whether the error at the request's present step is the time limit of writing tables. */

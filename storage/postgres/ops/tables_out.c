@@ -24,6 +24,8 @@ static struct store_tables_write rows_of(const struct store_request *r)
 {
     if (r->op == STORE_TABLES_WRITE)
         return r->u.tables_write;
+    if (r->op == STORE_TRANSACT)
+        return (struct store_tables_write){r->u.transact.rows, r->u.transact.rows_n};
     return (struct store_tables_write){r->u.save.rows, r->u.save.rows_n};
 }
 
@@ -60,9 +62,9 @@ bool pg_tables_timed_out(const struct store_request *r, const char *sqlstate)
     if (t->note_only || t->at >= t->steps_n || strcmp(sqlstate, "57014") != 0)
         return false;
     unsigned statement = t->steps[t->at].statement;
-    return statement == PG_TABLES || statement == STORE_TABLES_WRITE ||
-           statement == PG_ENTRY_KEYS || statement == PG_CONFLICTS ||
-           statement == PG_BEHIND_REASONS;
+    return (statement == STORE_TRANSACT && pg_tables_are_written(r)) || statement == PG_TABLES ||
+           statement == STORE_TABLES_WRITE || statement == PG_ENTRY_KEYS ||
+           statement == PG_CONFLICTS || statement == PG_BEHIND_REASONS;
 }
 
 static void limit_params(const struct pg_store *s, const struct store_request *r,
@@ -106,14 +108,19 @@ static void add_rows(struct pg_params *p, struct store_tables_write all)
     }
 }
 
-static void write_params(const struct pg_store *s, const struct store_request *r,
-                         struct pg_params *p)
+void pg_add_tables_limits(const struct store_request *r, struct pg_params *p)
 {
     const struct pg_task *t = r->impl;
     bool alone = r->op == STORE_TABLES_WRITE;
-    pg_add_text(p, s->cluster);
     pg_add_int4(p, t->note_only ? 0 : alone ? ALONE_SEARCH_MS : SEARCH_MS);
     pg_add_int4(p, alone ? ALONE_LOCK_MS : PG_SAVE_LOCK_MS);
+}
+
+static void write_params(const struct pg_store *s, const struct store_request *r,
+                         struct pg_params *p)
+{
+    pg_add_text(p, s->cluster);
+    pg_add_tables_limits(r, p);
     add_rows(p, rows_of(r));
 }
 

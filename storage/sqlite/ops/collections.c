@@ -72,7 +72,7 @@ static int apply(struct sqlite_connection *c, struct store_request *r, const str
 }
 
 int sqlite__save_collections(struct sqlite_connection *c, struct store_request *r,
-                             struct store_row *row)
+                             struct store_row *row, bool only_checks)
 {
     struct section s;
     uint64_t applied[2 * COLLECTIONS_MAX] = {0};
@@ -82,7 +82,7 @@ int sqlite__save_collections(struct sqlite_connection *c, struct store_request *
         rc = sqlite__find_applied(c, r, row->key.pid, s.all[i].number, &applied[i]);
         row->gap |= rc == 0 && (applied[i] < s.all[i].base || applied[i] > s.all[i].head);
     }
-    if (row->gap || r->u.save.rescue)
+    if (row->gap || only_checks)
         return rc;
     for (size_t i = 0; rc == 0 && i < s.n; i++)
         rc = apply(c, r, &row->key, &s.all[i], applied[i]);

@@ -83,7 +83,7 @@ static enum sqlite_outcome refuse(struct sqlite_refusal *refusal, const char *ta
 {
     snprintf(refusal->table, sizeof refusal->table, "%s", table);
     snprintf(refusal->why, sizeof refusal->why, "%s", why);
-    refusal->foreign_key = refusal->overdue = false;
+    refusal->foreign_key = refusal->duplicate = refusal->overdue = false;
     return SQLITE_MAP_REFUSED;
 }
 
@@ -94,6 +94,8 @@ static enum sqlite_outcome judge(const struct sqlite_map *map, const char *table
     int code = sqlite3_extended_errcode(map->db);
     refuse(refusal, table, sqlite3_errmsg(map->db));
     refusal->foreign_key = code == SQLITE_CONSTRAINT_FOREIGNKEY;
+    refusal->duplicate = code == SQLITE_CONSTRAINT_UNIQUE || code == SQLITE_CONSTRAINT_PRIMARYKEY ||
+                         code == SQLITE_CONSTRAINT_ROWID;
     if (map->guard->denied[0] != '\0')
         snprintf(refusal->why, sizeof refusal->why,
                  "%s is a table of the store, which a map may not use", map->guard->denied);
@@ -200,8 +202,7 @@ enum sqlite_outcome sqlite_map_prepare_out(struct sqlite_map *map, const char *s
     return outcome;
 }
 
-/* Returns whether COMMIT would fail for a deferred foreign key. */
-static bool has_open_keys(sqlite3 *db)
+bool sqlite_has_open_keys(sqlite3 *db)
 {
     int open = 0, most = 0;
     sqlite3_db_status(db, SQLITE_DBSTATUS_DEFERRED_FKS, &open, &most, 0);
@@ -236,9 +237,9 @@ enum sqlite_outcome sqlite_map_write_checked(struct sqlite_map *map, struct trou
                                           : SQLITE_MAP_DONE;
         if (outcome != SQLITE_MAP_DONE)
             return outcome;
-        open = !has_open_keys(map->db) ? NULL : open != NULL ? open : out->table;
+        open = !sqlite_has_open_keys(map->db) ? NULL : open != NULL ? open : out->table;
     }
-    if (open == NULL)
+    if (open == NULL || map->guard->defers_keys)
         return SQLITE_MAP_DONE;
     refuse(refusal, open, "FOREIGN KEY constraint failed (a deferred one)");
     refusal->foreign_key = true;

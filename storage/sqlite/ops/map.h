@@ -21,12 +21,14 @@ struct sqlite_refusal {
     char table[SQLITE_TABLE_BYTES]; /* "": not known */
     char why[SQLITE_WHY_BYTES];
     bool foreign_key; /* the rows of another entity may put it right */
+    bool duplicate;   /* by a unique constraint */
     bool overdue;
 };
 
 /* The state of the authorizer and the progress handler of a connection. */
 struct sqlite_guard {
     bool on;
+    bool defers_keys; /* a write may leave deferred foreign keys broken */
     uint64_t until_ns;
     uint32_t looks;
     char table[SQLITE_TABLE_BYTES];  /* the first one that the statement changes */
@@ -76,6 +78,9 @@ enum sqlite_outcome sqlite_map_read(struct sqlite_map *map, struct troupe_bytes 
  * sqlite3_get_autocommit tells: by OR ROLLBACK, RAISE(ROLLBACK), or as the time was over. */
 enum sqlite_outcome sqlite_map_write(struct sqlite_map *map, struct troupe_bytes id,
                                      struct troupe_bytes json, struct sqlite_refusal *refusal);
+
+/* Returns whether COMMIT would fail for a deferred foreign key. */
+bool sqlite_has_open_keys(sqlite3 *db);
 
 /* Gets the table of each statement that has changed rows. Any outcome but DONE ends the write. */
 typedef enum sqlite_outcome (*sqlite_map_after)(void *data, const char *table);

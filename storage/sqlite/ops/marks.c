@@ -17,10 +17,10 @@ int sqlite__leave_mark(struct sqlite_connection *c, struct store_request *r)
         SQLITE_VALUES(VALUE(hash), VALUE(purge->epoch), VALUE(version), VALUE(now_ms)), NULL);
 }
 
-int sqlite__is_marked(struct sqlite_connection *c, struct store_request *r,
+int sqlite__is_marked(struct sqlite_connection *c, struct store_request *r, uint64_t secret,
                       const struct store_row *row, bool *marked)
 {
-    uint64_t hash = store_mark_hash(r->u.save.mark_secret, &row->key);
+    uint64_t hash = store_mark_hash(secret, &row->key);
     return sqlite__run(c, r, SQL_MARK_COVERS,
                        SQLITE_VALUES(VALUE(hash), VALUE(sqlite__now_ms() - STORE_MARK_MS),
                                      VALUE(row->epoch), VALUE(row->version)),

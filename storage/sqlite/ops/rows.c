@@ -158,7 +158,7 @@ static int save_entity(struct sqlite_connection *c, struct store_request *r, sql
     if (rc != 0 ||
         (saved.epoch != row->epoch ? saved.epoch > row->epoch : saved.version > row->version))
         return rc;
-    rc = sqlite__save_collections(c, r, row);
+    rc = sqlite__save_collections(c, r, row, save->rescue);
     save->gaps_n += row->gap;
     if (rc != 0 || row->gap)
         return rc;
@@ -177,7 +177,7 @@ static int rescue_row(struct sqlite_connection *c, struct store_request *r, sqli
     struct sqlite_version saved = {0};
     bool marked = false, ours = true;
     size_t applied = r->u.save.applied;
-    int rc = sqlite__is_marked(c, r, row, &marked);
+    int rc = sqlite__is_marked(c, r, r->u.save.mark_secret, row, &marked);
     if (rc == 0)
         rc = sqlite__find_map(c, r, row->key.kind, &used);
     bool reads = used != NULL && used->in_sql != NULL,
@@ -245,5 +245,5 @@ int sqlite__save(struct sqlite_connection *c, struct store_request *r)
     sqlite__bind_string(fence, 3, save->name);
     sqlite__bind_u64(fence, 4, save->generation);
     rc = save_all(c, r, fence, put);
-    return rc == 0 ? sqlite__write_rows(c, r, save->rows, save->rows_n) : rc;
+    return rc == 0 ? sqlite__write_rows(c, r, save->rows, save->rows_n, NULL) : rc;
 }

@@ -67,12 +67,32 @@ int sqlite__changes_drop(struct sqlite_connection *c, struct store_request *r);
 int sqlite__behind(struct sqlite_connection *c, struct store_request *r);
 int sqlite__keeper(struct sqlite_connection *c, struct store_request *r);
 
-/* Parts of SAVE and of PURGE, after their own work. */
+/* Parts of SAVE and of PURGE, after their own work. `only` selects rows; NULL: all. */
 int sqlite__write_rows(struct sqlite_connection *c, struct store_request *r, struct store_row *rows,
-                       size_t n);
+                       size_t n, const bool *only);
 int sqlite__note_purged(struct sqlite_connection *c, struct store_request *r);
 
-/* Fills in store_row.behind for a LOAD, SAVE or TABLES_WRITE. */
+/* ---- the steps of sqlite__write_rows; each function returns 0 or the request's error ---- */
+
+enum sqlite_out_plan {
+    SQLITE_OUT_NOTHING,
+    SQLITE_OUT_HELD, /* a restored entity that has not been compared yet */
+    SQLITE_OUT_WRITE,
+};
+
+/* Starts the clock, and lets writes pass the triggers until SQL_WRITES_END. */
+int sqlite__begin_out(struct sqlite_connection *c, struct store_request *r);
+/* Checks a row's version and keeper, and says whether `out` of *used must run. */
+int sqlite__plan_out(struct sqlite_connection *c, struct store_request *r,
+                     const struct store_row *row, struct sqlite_used **used,
+                     enum sqlite_out_plan *plan);
+/* After `out` has succeeded: reads the entry keys, and records that the entity is not behind. */
+int sqlite__finish_out(struct sqlite_connection *c, struct store_request *r,
+                       const struct sqlite_used *used, struct store_row *row);
+/* Releases the last savepoint, after going back to it unless `keeps`. */
+int sqlite__end_savepoint(struct sqlite_connection *c, struct store_request *r, bool keeps);
+
+/* Fills in store_row.behind for a LOAD, SAVE, TRANSACT or TABLES_WRITE. */
 int sqlite__report_behind(struct sqlite_connection *c, struct store_request *r);
 
 /* ---- storage/conflicts.h; each function returns 0 or the request's error ---- */

@@ -81,6 +81,22 @@ static int settle(struct sqlite_connection *c, struct store_request *r,
     return sqlite__run(c, r, SQL_DROP_KEEPER, SQLITE_VALUES(KEY(&row->key)), NULL);
 }
 
+int sqlite__finish_out(struct sqlite_connection *c, struct store_request *r,
+                       const struct sqlite_used *used, struct store_row *row)
+{
+    if (sqlite_entry_keys_read(c->db, used->out_sql, r->arena, row) != SQLITE_OK)
+        return sqlite__fail(c, r);
+    return settle(c, r, used, row);
+}
+
+int sqlite__end_savepoint(struct sqlite_connection *c, struct store_request *r, bool keeps)
+{
+    if ((!keeps && sqlite__exec(c, SQL_SAVEPOINT_UNDO) != SQLITE_OK) ||
+        sqlite__exec(c, SQL_SAVEPOINT_RELEASE) != SQLITE_OK)
+        return sqlite__fail(c, r);
+    return 0;
+}
+
 /* Runs `out`. Returns 0, also after a refusal, or the request's error. */
 static int try_out(struct sqlite_connection *c, struct store_request *r, struct sqlite_used *used,
                    const struct store_row *row, struct sqlite_refusal *refusal, bool *written)
@@ -100,10 +116,7 @@ static int try_out(struct sqlite_connection *c, struct store_request *r, struct 
     if (sqlite3_get_autocommit(c->db) != 0)
         return note_rollback(c, r, row, refusal);
     *written = outcome == SQLITE_MAP_DONE;
-    if ((!*written && sqlite__exec(c, SQL_SAVEPOINT_UNDO) != SQLITE_OK) ||
-        sqlite__exec(c, SQL_SAVEPOINT_RELEASE) != SQLITE_OK)
-        return sqlite__fail(c, r);
-    return 0;
+    return sqlite__end_savepoint(c, r, *written);
 }
 
 int sqlite__try_out(struct sqlite_connection *c, struct store_request *r, struct sqlite_used *used,
@@ -140,10 +153,8 @@ static int write_entity(struct sqlite_connection *c, struct store_request *r,
     int rc = try_out(c, r, used, row, &refusal, &written);
     if (rc != 0)
         return rc;
-    if (written && sqlite_entry_keys_read(c->db, used->out_sql, r->arena, row) != SQLITE_OK)
-        return sqlite__fail(c, r);
     if (written)
-        return settle(c, r, used, row);
+        return sqlite__finish_out(c, r, used, row);
     if (later == NULL || !refusal.foreign_key)
         return note_refused(c, r, row, refusal.table, troupe_bytes_of(refusal.why));
     *later = true;
@@ -162,17 +173,18 @@ static int is_current(struct sqlite_connection *c, struct store_request *r,
     return sqlite__run(c, r, SQL_IS_BEHIND, SQLITE_VALUES(KEY(&row->key)), current);
 }
 
-static int write_row(struct sqlite_connection *c, struct store_request *r, struct store_row *row,
-                     bool *later)
+int sqlite__plan_out(struct sqlite_connection *c, struct store_request *r,
+                     const struct store_row *row, struct sqlite_used **found,
+                     enum sqlite_out_plan *plan)
 {
-    struct sqlite_used *used;
     bool current = false, held = false;
-    row->entry_keys = NULL;
-    int rc = sqlite__find_map(c, r, row->key.kind, &used);
+    int rc = sqlite__find_map(c, r, row->key.kind, found);
+    struct sqlite_used *used = *found;
     if (used != NULL)
         rc = is_current(c, r, row, &current);
     if (rc == 0 && used != NULL && used->in_sql != NULL && used->out_sql != NULL)
         rc = sqlite__check_restored(c, r, used, row, current, &held);
+    *plan = held ? SQLITE_OUT_HELD : SQLITE_OUT_NOTHING;
     if (rc != 0 || !current || held)
         return rc;
     /* The rows of a deleted name are the application's if Troupe has not kept it under this map
@@ -184,28 +196,47 @@ static int write_row(struct sqlite_connection *c, struct store_request *r, struc
         rc = sqlite__run(c, r, SQL_IS_GIVEN_BACK, SQLITE_VALUES(KEY(&row->key)), &given_back);
     if (rc != 0 || used->out_sql == NULL)
         return rc;
-    return ours && !given_back ? write_entity(c, r, used, row, later) : settle(c, r, used, row);
+    if (!ours || given_back)
+        return settle(c, r, used, row);
+    *plan = SQLITE_OUT_WRITE;
+    return 0;
+}
+
+static int write_row(struct sqlite_connection *c, struct store_request *r, struct store_row *row,
+                     bool *later)
+{
+    struct sqlite_used *used;
+    enum sqlite_out_plan plan;
+    row->entry_keys = NULL;
+    int rc = sqlite__plan_out(c, r, row, &used, &plan);
+    return rc == 0 && plan == SQLITE_OUT_WRITE ? write_entity(c, r, used, row, later) : rc;
 }
 
 /* ---- a request ---- */
 
-int sqlite__write_rows(struct sqlite_connection *c, struct store_request *r, struct store_row *rows,
-                       size_t n)
+int sqlite__begin_out(struct sqlite_connection *c, struct store_request *r)
 {
     struct sqlite_rollbacks *b = &c->tables.rollbacks;
+    if (b->first_ns == 0)
+        b->first_ns = uv_hrtime();
+    if (b->until_ns == 0)
+        b->until_ns = uv_hrtime() + WRITE_NS;
+    return sqlite__run(c, r, SQL_WRITES_BEGIN, NULL, 0, NULL);
+}
+
+int sqlite__write_rows(struct sqlite_connection *c, struct store_request *r, struct store_row *rows,
+                       size_t n, const bool *only)
+{
     size_t first = 0;
     while (first < n && rows[first].tables == STORE_TABLES_NOTHING)
         first++;
     if (first == n)
         return 0;
-    if (b->first_ns == 0)
-        b->first_ns = uv_hrtime();
-    if (b->until_ns == 0)
-        b->until_ns = uv_hrtime() + WRITE_NS;
     bool later[STORE_ROWS_MAX] = {false};
-    int rc = sqlite__run(c, r, SQL_WRITES_BEGIN, NULL, 0, NULL);
+    int rc = sqlite__begin_out(c, r);
     for (size_t i = first; rc == 0 && i < n; i++)
-        if (rows[i].tables != STORE_TABLES_NOTHING && !(r->op == STORE_SAVE && rows[i].gap))
+        if (rows[i].tables != STORE_TABLES_NOTHING && !(r->op == STORE_SAVE && rows[i].gap) &&
+            (only == NULL || only[i]))
             rc = write_row(c, r, &rows[i], &later[i]);
     for (size_t i = first; rc == 0 && i < n; i++)
         if (later[i])
@@ -218,8 +249,9 @@ int sqlite__write_rows(struct sqlite_connection *c, struct store_request *r, str
 int sqlite__tables_write(struct sqlite_connection *c, struct store_request *r)
 {
     int rc = sqlite__find_cluster(c, r);
-    return rc == 0 ? sqlite__write_rows(c, r, r->u.tables_write.rows, r->u.tables_write.rows_n)
-                   : rc;
+    return rc == 0
+               ? sqlite__write_rows(c, r, r->u.tables_write.rows, r->u.tables_write.rows_n, NULL)
+               : rc;
 }
 
 int sqlite__note_purged(struct sqlite_connection *c, struct store_request *r)

@@ -1,5 +1,5 @@
 troupe_test(test_store_postgres LABELS integration SOURCES test_store_postgres.c LIBS test_pg store_contract)
-foreach(name test_store_saves test_store_server test_tables_postgres)
+foreach(name test_store_saves test_store_server test_store_transactions test_tables_postgres)
   troupe_test(${name} LABELS integration SOURCES ${name}.c LIBS test_pg store_contract)
 endforeach()
 troupe_test(test_store_postgres_doubt LABELS integration SOURCES test_store_postgres_doubt.c ../fixtures/pooler_fixture.c
@@ -29,7 +29,7 @@ target_compile_definitions(test_restore PRIVATE TEST_NEWER_POSTGRES="${CMAKE_SOU
 
 # The same on a newer PostgreSQL than Debian's, if there is one: its catalogs and messages may differ.
 troupe_test_cases(newer_restore PROGRAM test_restore CASES a_newer_server LABELS integration)
-foreach(name store_server store_entries migrate server_settings cli_verdict)
+foreach(name store_server store_entries store_transactions migrate server_settings cli_verdict)
   add_test(NAME newer_${name} COMMAND test_${name})
   add_custom_target(newer_${name} DEPENDS test_${name})
   set_tests_properties(newer_${name} PROPERTIES LABELS integration

@@ -149,14 +149,14 @@ static void a_single_append_is_checked_without_a_function(void **state)
 {
     (void)state;
     begin("single", NULL);
-    sql("ALTER FUNCTION troupe.save_entries RENAME TO away");
+    sql("ALTER FUNCTION troupe.save_entries_later RENAME TO away");
     struct store_row row = append("7", 2, 2);
     row.plans = troupe_bytes_of("plans");
     assert_int_equal(save(&row, 1, false).applied, 1);
     assert_string_equal(sql("SELECT plans = 'plans' FROM troupe.entity WHERE id = '7'"), "t");
     assert_string_equal(sql(LOGS), "7:2 8:1");
     assert_int_equal(reap().removed_n, 1);
-    sql("ALTER FUNCTION troupe.away RENAME TO save_entries");
+    sql("ALTER FUNCTION troupe.away RENAME TO save_entries_later");
     row = append("7", 4, 2);
     assert_int_equal(save(&row, 1, false).gaps_n, 1);
 

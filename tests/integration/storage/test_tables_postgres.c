@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "tests/integration/fixtures/pg_fixture.h"
+#include "tests/unit/storage/contract/constraints.h"
 #include "tests/unit/storage/contract/parts.h"
 #include "tests/unit/storage/contract/tables.h"
 
@@ -54,13 +55,14 @@ static void destroy(const struct store_fixture *fixture, const char *url)
 {
     (void)fixture;
     (void)url;
-    pg_fixture_sql(
-        &server, "postgres",
-        "SET client_min_messages = warning; DROP SCHEMA public CASCADE;"
-        "CREATE SCHEMA public; DROP FUNCTION IF EXISTS troupe.map_in_1, troupe.map_out_1;"
-        "TRUNCATE troupe.cluster_meta, troupe.entity, troupe.keeper, troupe.changed, "
-        "troupe.conflict,"
-        " troupe.behind, troupe.wrote, troupe.wake, troupe.purge_mark RESTART IDENTITY CASCADE");
+    pg_fixture_sql(&server, "postgres",
+                   "SET client_min_messages = warning; DROP SCHEMA public CASCADE;"
+                   "CREATE SCHEMA public; DROP FUNCTION IF EXISTS troupe.map_in_1, "
+                   "troupe.map_out_1, troupe.map_out_2;"
+                   "TRUNCATE troupe.cluster_meta, troupe.entity, troupe.keeper, troupe.changed, "
+                   "troupe.conflict,"
+                   " troupe.entry_key, troupe.behind, troupe.wrote, troupe.wake, troupe.purge_mark "
+                   "RESTART IDENTITY CASCADE");
 }
 
 static void use_map(const struct store_fixture *fixture, const char *url, bool reads)
@@ -120,6 +122,43 @@ static int get(const struct store_fixture *fixture, const char *url, const char 
     return n;
 }
 
+static void use_constrained_maps(const char *url)
+{
+    (void)url;
+    pg_fixture_sql(
+        &server, "postgres",
+        CONSTRAINTS_TABLES
+        "CREATE SEQUENCE line;"
+        "CREATE FUNCTION bar() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'is barred';"
+        " END $$; CREATE TRIGGER bar BEFORE INSERT ON child FOR EACH ROW"
+        " WHEN (NEW.id = 'barred') EXECUTE FUNCTION bar();"
+        "CREATE FUNCTION troupe.map_out_1(ids text[], states jsonb[], gone text[]) RETURNS void"
+        " LANGUAGE plpgsql AS $$ BEGIN"
+        " PERFORM troupe.assign_keys('k', id, '[\"lines\"]', 'public.line',"
+        " state, '[\"id\"]', 'number') FROM unnest(ids, states) s (id, state);"
+        " INSERT INTO public.child SELECT id, state->>'email', (state->>'n')::int,"
+        " state->>'parent', state->>'friend' FROM unnest(ids, states) s (id, state)"
+        " ON CONFLICT (id) DO UPDATE SET email = excluded.email; END $$;"
+        "CREATE FUNCTION troupe.map_out_2(ids text[], states jsonb[], gone text[]) RETURNS void"
+        " LANGUAGE sql AS $$ INSERT INTO public.parent SELECT unnest(ids)"
+        " ON CONFLICT DO NOTHING $$;"
+        "INSERT INTO troupe.map (cluster_id, kind, revision, source, reads, writes)"
+        " VALUES (1, 'k', 1, '', false, true), (1, 'p', 1, '', false, true)");
+}
+
+static long count_children(const char *url, const char *condition)
+{
+    char sql[512];
+    snprintf(sql, sizeof sql, "SELECT FROM child WHERE %s", condition);
+    PGconn *pg = PQconnectdb(url);
+    PGresult *result = PQexec(pg, sql);
+    assert_int_equal(PQresultStatus(result), PGRES_TUPLES_OK);
+    long n = PQntuples(result);
+    PQclear(result);
+    PQfinish(pg);
+    return n;
+}
+
 int main(void)
 {
     static const struct store_fixture store = {
@@ -133,6 +172,8 @@ int main(void)
                                                                  .get = get,
                                                                  .use_taking_map = use_taking_map,
                                                                  .hold = hold});
+    failed += store_contract_constraints_run(&(struct store_constraints_fixture){
+        &store, use_constrained_maps, count_children, "one_email", "has_parent", "has_friend"});
     pg_fixture_close(&server);
     return failed;
 }

@@ -208,5 +208,5 @@ int store_contract_tables_run(const struct store_tables_fixture *tables)
     };
     rig.tables = tables;
     int failed = cmocka_run_group_tests_name("tables", tests, NULL, NULL);
-    return failed + store_contract_keeper_run();
+    return failed + store_contract_keeper_run() + store_contract_transactions_tables_run();
 }

@@ -39,7 +39,8 @@ void rig_drop(const uint64_t *numbers, size_t n);
 void rig_drop_all(void);
 const struct store_behind *rig_behind(const store_pid *pids, size_t n);
 
-/* Runs the tests of KEEPER. Returns the number of those that failed. */
+/* Run the tests of KEEPER and of TRANSACT. Return the number of those that failed. */
 int store_contract_keeper_run(void);
+int store_contract_transactions_tables_run(void);
 
 #endif

@@ -4,7 +4,7 @@
 #include <time.h>
 
 #include "storage/memory/memory.h"
-#include "tests/unit/storage/contract/parts.h"
+#include "tests/unit/storage/contract/transactions_rig.h"
 
 /* ---- the fixtures ---- */
 
@@ -338,6 +338,27 @@ static void hundred_thousand_rows(void **state)
     contract_close(&s);
 }
 
+static void a_locked_row_stops_its_transaction(void **state)
+{
+    const struct store_fixture fixture = {.name = "memory"};
+    struct contract_store s;
+    struct commit c = {0};
+    (void)state;
+    contract_open(&s, &fixture, "memory:", "c", CONTRACT_PARTITIONS);
+    contract_must_register(&s, "a", 1);
+    uint64_t epoch = contract_must_claim(&s, "a", 1, 5);
+    store_memory_lock(s.store, "locked");
+    commit_add(&c, 0, RUN_A, contract_row(5, "beside", epoch, 1, ""));
+    commit_add(&c, 0, RUN_A, contract_row(5, "locked", epoch, 1, ""));
+    commit_add(&c, 1, RUN_A, contract_row(5, "other", epoch, 1, ""));
+    commit_run(&s, &c);
+    commit_expect(&c, 0, STORE_GROUP_LOCKED, "locked");
+    commit_expect(&c, 1, STORE_GROUP_WRITTEN, NULL);
+    assert_int_equal(commit_stored_version(&s, commit_row(&c, "beside")->key), 0);
+    commit_reset(&c);
+    contract_close(&s);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -346,6 +367,7 @@ int main(void)
         cmocka_unit_test(a_lease_is_told_by_one_look_at_the_clock),
         cmocka_unit_test(a_failover_repeats_nothing),
         cmocka_unit_test(a_failover_ends_row_locks),
+        cmocka_unit_test(a_locked_row_stops_its_transaction),
         cmocka_unit_test(a_failover_loses_plans_and_wake_together),
         cmocka_unit_test(faults_before_and_after_applying),
         cmocka_unit_test(polls_run_in_order_and_no_more_than_asked),
