@@ -44,6 +44,7 @@ struct store_row {
      * write. A wrong hint costs only time. */
     bool stored;
     bool gap;            /* output of SAVE: the row was not written; see store_entries.h */
+    uint8_t tables;      /* enum store_tables_what */
     uint16_t group, run; /* TRANSACT only: indexes in its `groups` and `runs` */
     struct troupe_bytes state;
     struct troupe_bytes dedup; /* state version, collections, request ids: common/base/section.h */
@@ -58,8 +59,7 @@ struct store_row {
      * NULL: the entity is not behind (store_tables.h). Otherwise "TABLE: REASON" or "REASON" of the
      * last refusal, or "" if no table has refused its rows. */
     const char *behind;
-    /* Data for the application's tables; see store_tables.h. Not set by LOAD. */
-    uint8_t tables; /* enum store_tables_what */
+    /* With `tables`: data for the application's tables; see store_tables.h. Not set by LOAD. */
     struct troupe_bytes json;
     /* Output of SAVE and TABLES_WRITE, in the arena: the keys that `out` has assigned to entries of
      * `json`, or NULL. Each JSON record has the path of a list or dictionary, the path of the key

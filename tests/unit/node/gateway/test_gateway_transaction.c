@@ -122,7 +122,7 @@ static void a_key_is_scoped_to_all_entities_and_methods(void **state)
     (void)state;
 #define WITH(id, method, rest)                                                                     \
     "{\"calls\":[" BUY ",{\"kind\":\"shop\",\"id\":\"" id "\",\"method\":\"" method "\"" rest "}]" \
-                                                                                              "}"
+    "}"
     uint64_t first = client_of(WITH("2", "buy", ""), "k");
     assert_true(client_of(WITH("2", "buy", ",\"request\":{}"), "k") == first);
     assert_true(client_of(WITH("2", "buy", ""), "other") != first);

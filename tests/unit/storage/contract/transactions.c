@@ -325,11 +325,11 @@ static void the_largest_request_is_written(void **state)
     static char ids[STORE_ROWS_MAX / 2][8];
     start(state);
     save(THEIRS, "7", 5);
-    for (uint16_t i = 0; i < STORE_ROWS_MAX; i++) {
+    for (int i = 0; i < STORE_ROWS_MAX; i++) {
         snprintf(ids[i / 2], sizeof ids[0], "%d", i / 2);
         rows[i] = row(i % 2 == 0 ? OURS : THEIRS, ids[i / 2], 1);
-        rows[i].group = i / 2;
-        rows[i].run = i % 2;
+        rows[i].group = (uint16_t)(i / 2);
+        rows[i].run = (uint16_t)(i % 2);
     }
     store_sort_rows(rows, STORE_ROWS_MAX);
     begin(STORE_TRANSACT)->u.transact = (struct store_transact){.runs = runs,
