@@ -158,6 +158,8 @@ size_t rpc_request_size(const struct rpc_request *request);
  */
 bool rpc_trace_is_valid(struct troupe_bytes traceparent);
 
+/* Replaces the call's bytes by copies in the arena. Returns false if out of memory. */
+bool rpc_call_copy(struct arena *arena, struct rpc_call *call);
 /* Returns how many of the bytes are this call's. What is not any call's is
  * RPC_REQUEST_HEAD_BYTES_MAX at most. */
 size_t rpc_call_size(const struct rpc_call *call);

@@ -267,3 +267,17 @@ bool rpc_trace_is_valid(struct troupe_bytes t)
     }
     return trace && parent;
 }
+
+bool rpc_call_copy(struct arena *arena, struct rpc_call *call)
+{
+    struct troupe_bytes *parts[] = {&call->kind, &call->id, &call->method, &call->payload};
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
+        *parts[i] = arena_copy(arena, *parts[i]);
+        if (parts[i]->data == NULL)
+            return false;
+    }
+    if (call->behalf.len == 0)
+        return true;
+    call->behalf = arena_copy(arena, call->behalf);
+    return call->behalf.data != NULL;
+}

@@ -31,6 +31,11 @@ struct troupe_bytes message_relayed_behalf(const struct message *m)
     return behalf_checked(r->rpc->calls[m->index].behalf);
 }
 
+bool message_is_on_behalf(const struct message *m)
+{
+    return (m->transaction & MESSAGE_DIRECT) == 0 && message_relayed_behalf(m).len > 0;
+}
+
 bool message_has_caller(const struct message *m)
 {
     return (m->type == MESSAGE_REQUEST && behalf_has_caller(m->request->rpc)) ||
@@ -126,11 +131,15 @@ struct troupe_bytes message_admit_start(struct troupe_bytes text, char room[MESS
     return copy;
 }
 
-struct letter *letter_reply(struct calls *calls, const struct letter *call,
-                            enum troupe_status status, struct troupe_bytes payload)
+struct letter *letter_reply(struct calls *calls, struct letter *call, enum troupe_status status,
+                            struct troupe_bytes payload)
 {
     INVARIANT(call->m.type == MESSAGE_CALL);
     char room[MESSAGE_TEXT_BYTES];
+    if (call->owner != NULL) {
+        call->owner->ended(call, status, payload);
+        return NULL;
+    }
     if (status != TROUPE_OK && call->m.starts_n > 0)
         payload = message_admit_start(payload, room);
     struct letter *l = letter_new(calls, MESSAGE_REPLY, call->caller_kind, 0, call->caller_hash,
@@ -266,7 +275,11 @@ static uint64_t size_of(const struct letter *l)
 
 void letter_free(struct letter *l)
 {
-    if (l != NULL && l->room != NULL)
+    if (l == NULL)
+        return;
+    if (l->owner != NULL)
+        l->owner->ended(l, TROUPE_OK, troupe_bytes(NULL, 0));
+    if (l->room != NULL)
         *l->room -= size_of(l);
     free(l);
 }

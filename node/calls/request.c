@@ -215,8 +215,9 @@ static bool is_stranded(const struct runtime_request *r, bool parked_too)
 {
     for (size_t i = 0; i < r->reply.results_n; i++) {
         const struct message *m = &r->calls[i];
-        bool deferred = m->waiter != NULL && m->waiter->what == KEPT_FOR_ENTITY;
-        if (m->gated || m->mailbox_n != NULL || deferred || (m->waiting && parked_too))
+        bool kept = m->waiter != NULL &&
+                    (m->waiter->what == KEPT_FOR_ENTITY || m->waiter->what == KEPT_FOR_COMMIT);
+        if (m->gated || m->mailbox_n != NULL || kept || (m->waiting && parked_too))
             return true;
     }
     return false;

@@ -342,6 +342,9 @@ struct entities {
     struct tasks *tasks; /* see tasks/tasks.h */
     bool uses_tasks;     /* until this is set, the runtime skips tasks in each collect */
 
+    struct locks *locks; /* see locks/locks.h; belongs to node/transactions */
+    uint32_t locks_n;    /* entities that are locked */
+
     struct entries *entries; /* see persist/entries.h; NULL until collections are used */
 
     struct load_batch *loads; /* array of loads_in_flight_max batches */

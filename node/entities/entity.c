@@ -29,6 +29,7 @@
 #include "node/entities/copies/trail.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/entities_impl.h"
+#include "node/entities/locks/locks_impl.h"
 #include "node/entities/persist/entries.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/tables_in.h"
@@ -74,6 +75,8 @@ void entity__set_bytes(struct entities *es, struct entity *e, size_t bytes)
 /* Drops what the entity has in memory, as if it had never been loaded. */
 void entity__forget_state(struct entities *es, struct entity *e, enum troupe_stop_reason reason)
 {
+    if (e->in_transaction)
+        lock__lose(es, e);
     /* The other reasons are deliberate, as a purge is, or leave the changes in the trail. */
     if (e->acked && !entity__is_clean(e) &&
         (reason == TROUPE_STOP_MOVED || reason == TROUPE_STOP_CRASH))

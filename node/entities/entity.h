@@ -81,6 +81,7 @@ struct outcall {
     uint16_t method;
     uint8_t kind, id_len; /* the callee */
     bool reads;           /* a read of entries; `id` is the collection's name, with its NUL */
+    bool timed_out;       /* the timeout waits in the mailbox of a locked entity */
     uint16_t behalf_len;  /* length of the on-behalf-of identity, which follows the id */
     uint8_t id[];
 };
@@ -89,6 +90,14 @@ static inline struct troupe_bytes outcall_behalf(const struct outcall *call)
 {
     return troupe_bytes(call->id + call->id_len, call->behalf_len);
 }
+
+/* Work that waits for the end of an entity's lock. */
+enum after_lock {
+    AFTER_LOCK_STOP = 1,
+    AFTER_LOCK_RECORD = 2, /* trail__renew */
+    AFTER_LOCK_RESAVE = 4, /* save__resave */
+    AFTER_LOCK_CHECK = 8,  /* save__check */
+};
 
 /* Fields that few entities need. entity__extra allocates them on first use. */
 struct entity_extra {
@@ -122,7 +131,9 @@ struct entity_extra {
     struct tombstone *tombstone; /* see tables/tables_in.h; NULL: the store has none */
     /* Rows read for a waiting message that will take the entity (tables/keeper.h), or NULL. */
     struct fresh_rows *fresh;
-    uint8_t move_attempts; /* consecutive failed attempts to change the keeper */
+    struct entity_lock *lock; /* set while entity.in_transaction: see locks/locks.h */
+    uint8_t after_lock;       /* bits of enum after_lock */
+    uint8_t move_attempts;    /* consecutive failed attempts to change the keeper */
     char crash_text[160];
 };
 
@@ -152,6 +163,8 @@ struct entity {
     /* acked: a reply has reported a change that neither the store nor a backup has. acked_late: the
      * save in flight does not include that change. */
     bool acked : 1, acked_late : 1;
+    bool in_transaction : 1; /* a transaction has locked the entity */
+    bool undecided : 1;      /* memory has a change that the transaction may roll back */
     uint16_t mailbox_n;
 
     struct list mailbox; /* messages that wait for the entity to start or to get a turn */
@@ -235,6 +248,14 @@ static inline struct entity *entity__pop(struct list *list)
 static inline bool entity__is_clean(const struct entity *e)
 {
     return e->version == e->saved;
+}
+
+/* Returns whether the work has to wait for a transaction's outcome, and notes it if so. */
+static inline bool entity__postpones(struct entity *e, enum after_lock work)
+{
+    if (e->undecided)
+        e->extra->after_lock |= (uint8_t)work;
+    return e->undecided;
 }
 
 /* Returns whether nothing was ever written to the entity, or not since it was purged. */

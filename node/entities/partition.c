@@ -42,7 +42,9 @@ void partition_set_aside(struct entities *es, uint32_t pid)
             trail_get(&es->trailing->trail, e->slot, &record).len == 0 ||
             (record.version == e->version && record.epoch == es->ownership->entries[pid].epoch))
             continue;
-        trail__keep(es, e, trail__record(es, e, &bytes) == 0 ? bytes : troupe_bytes(NULL, 0));
+        bool recorded =
+            !entity__postpones(e, AFTER_LOCK_RECORD) && trail__record(es, e, &bytes) == 0;
+        trail__keep(es, e, recorded ? bytes : troupe_bytes(NULL, 0));
     }
 }
 

@@ -96,11 +96,12 @@ struct kind {
         uint64_t last_ns; /* in the second before this one */
         bool many;        /* entities of this kind go through the run queue */
     } slow;
-    struct list dirty;        /* entities with changes, oldest change first */
-    uint64_t newer_told_ns;   /* the log told then of an entity of a newer version; 0: never */
-    uint64_t large_told_ns;   /* the same of an entity with a large state */
-    uint64_t refusal_told_ns; /* the same of a function that has refused an entity */
-    bool advised;             /* the log has suggested collections for a large state */
+    struct list dirty;           /* entities with changes, oldest change first */
+    uint64_t newer_told_ns;      /* the log told then of an entity of a newer version; 0: never */
+    uint64_t large_told_ns;      /* the same of an entity with a large state */
+    uint64_t refusal_told_ns;    /* the same of a function that has refused an entity */
+    bool uses_also[METHODS_MAX]; /* by method: a worker has returned `also` for it */
+    bool advised;                /* the log has suggested collections for a large state */
 
     /* Of this part. */
     bool closed_told; /* the log has told that nodes lack it */
@@ -201,6 +202,8 @@ bool kinds_refuses(const struct kinds *kinds, struct troupe_bytes name, char why
 enum row_feature {
     FEATURE_TASKS,   /* "$tasks": tasks and calendar schedules */
     FEATURE_ENTRIES, /* "$entries": collections */
+    /* Never opened, since rows do not change: transactions only need all nodes to know them. */
+    FEATURE_TRANSACTIONS,
     ROW_FEATURES_N,
 };
 

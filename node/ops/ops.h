@@ -14,6 +14,7 @@
 #include "node/replicas/held.h"
 #include "node/replicas/replicas.h"
 #include "node/routing/routing.h"
+#include "node/transactions/transactions.h"
 
 enum {
     NODE_ASKS_MAX = 16,  /* operators' questions at the store */
@@ -48,6 +49,7 @@ struct ops {
     struct entities *entities;
     struct ownership_part *ownership_part;
     struct router *router;
+    struct transactions *transactions;
     struct handoffs *handoffs;
     struct reminders *reminders;
     struct topics *topics;

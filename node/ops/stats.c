@@ -70,6 +70,7 @@ void ops_stats(const struct ops *ops, struct runtime_time now, struct runtime_st
     stats->slow_calls = ops->kinds->slow.calls_n;
     calls_stats(ops->calls, stats);
     entities_stats(ops->entities, stats);
+    transactions_stats(ops->transactions, &stats->transactions);
     stats->entries.reaped += ops->reaped_n;
     reminders_stats(ops->reminders, stats);
     replicas_stats(ops->replicas, stats);

@@ -33,7 +33,8 @@ static const struct kind *unserved(const struct router *router, const struct mes
 /* Why a call that has waited until its deadline was not done. */
 static void expire_call(struct router *router, struct message *m)
 {
-    bool gated = m->gated, parked = m->waiting;
+    bool gated = m->gated || (m->waiter != NULL && m->waiter->what == KEPT_FOR_COMMIT);
+    bool parked = m->waiting;
     bool away = m->waiter != NULL && m->waiter->what == KEPT_FOR_PEER;
     bool asking = m->waiter != NULL && m->waiter->what == KEPT_FOR_STORE;
     bool owed = m->waiter != NULL && m->waiter->what == KEPT_FOR_ENTITY;

@@ -56,6 +56,11 @@ uint32_t forward__target(const struct router *router, uint32_t pid)
     return guess && forward__can_take(router, proposed) ? proposed : NODE_NONE;
 }
 
+uint32_t route_owner(const struct router *router, uint32_t pid)
+{
+    return forward__target(router, pid);
+}
+
 /* By what other nodes tell. */
 static uint32_t successor(const struct router *router, uint32_t pid)
 {
@@ -182,21 +187,6 @@ static struct forward *lone(struct router *router, uint32_t node, struct message
     return f;
 }
 
-/* Everything is copied: the caller may go before the answer comes. */
-static bool copy_all(struct arena *a, struct rpc_call *call)
-{
-    struct troupe_bytes *parts[] = {&call->kind, &call->id, &call->method, &call->payload};
-    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
-        *parts[i] = arena_copy(a, *parts[i]);
-        if (parts[i]->data == NULL)
-            return false;
-    }
-    if (call->behalf.len == 0)
-        return true;
-    call->behalf = arena_copy(a, call->behalf);
-    return call->behalf.data != NULL;
-}
-
 static bool pack_cast(struct arena *a, struct rpc_call *call)
 {
     Troupe__Peer__Cast cast = TROUPE__PEER__CAST__INIT;
@@ -276,13 +266,13 @@ static struct rpc_call call_of(const struct router *router, const struct message
     return call;
 }
 
-/* Whatever it points to is the batch's then. */
+/* Copies the call into the batch: the caller may go before the answer comes. */
 static bool fill_in(struct forward *f, const struct message *m, struct rpc_call *call)
 {
     if (m->type == MESSAGE_CAST)
         return pack_cast(&f->arena, call);
     return (!method_has(m->method, BUILT_IN_CONTINUES) || follow__pack(&f->arena, m, call)) &&
-           copy_all(&f->arena, call);
+           rpc_call_copy(&f->arena, call);
 }
 
 /* A call that fits a frame may not fit with what forwarding adds. */

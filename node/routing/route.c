@@ -130,6 +130,10 @@ static bool refuse_when_stopping(struct router *router, struct message *m)
 /* A node without gossip cannot forward: it tells the caller who owns the partition by the store. */
 void route__elsewhere(struct router *router, struct message *m, bool ready)
 {
+    if ((m->transaction & MESSAGE_PARTICIPATES) != 0) { /* its transaction begins again */
+        letter_free(letter_of(m));
+        return;
+    }
     uint32_t state = router->ownership->entries[m->pid].state;
     /* An entity may wait for the reply before its partition can move. */
     if (state == OWNERSHIP_FROZEN && m->type == MESSAGE_REPLY &&

@@ -107,6 +107,20 @@ static struct peer_answer take_release(struct runtime *rt, struct asked *asked,
     return (struct peer_answer){TROUPE_OK, ""};
 }
 
+static struct peer_answer take_validate(struct runtime *rt, struct asked *asked,
+                                        const ProtobufCMessage *message)
+{
+    return transactions_validate(&rt->transactions,
+                                 (const Troupe__Peer__Validate *)(const void *)message);
+}
+
+static struct peer_answer take_finish(struct runtime *rt, struct asked *asked,
+                                      const ProtobufCMessage *message)
+{
+    return transactions_finish(&rt->transactions,
+                               (const Troupe__Peer__Finish *)(const void *)message);
+}
+
 static struct peer_answer take_probe(struct runtime *rt, struct asked *asked,
                                      const ProtobufCMessage *message)
 {
@@ -199,6 +213,8 @@ static const struct {
     {"promise", &troupe__peer__promise__descriptor, take_promise, from_promise},
     {"copy", &troupe__peer__copy__descriptor, take_copy, from_copy},
     {"release", &troupe__peer__release__descriptor, take_release, from_release},
+    {"validate", &troupe__peer__validate__descriptor, take_validate, NULL},
+    {"finish", &troupe__peer__finish__descriptor, take_finish, NULL},
 };
 
 static struct peer_answer take(struct runtime *rt, const struct message *m, size_t method,
@@ -219,7 +235,8 @@ static struct peer_answer dispatch(struct runtime *rt, const struct message *m, 
         struct arena arena; /* not the request's: it goes when the payload has been read */
         ProtobufCMessage *message;
         struct peer_answer answer = {TROUPE_INVALID_ARGUMENT, "the payload cannot be read"};
-        arena_init(&arena, 128 << 10, 4 * (size_t)RPC_FRAME_BYTES_MAX);
+        arena_init(&arena, call->payload.len < 1024 ? 0 : 128 << 10,
+                   4 * (size_t)RPC_FRAME_BYTES_MAX);
         if (unpack_message(&arena, methods[i].descriptor, call->payload, &message) == 0)
             answer = take(rt, m, i, asked, message);
         arena_close(&arena);
@@ -240,6 +257,10 @@ static void call(void *owner, struct message *m)
     const struct rpc_call *c = &m->request->rpc->calls[m->index];
     if (troupe_bytes_equal(c->method, troupe_bytes_of("relay"))) {
         relay_serve(&rt->members, m);
+        return;
+    }
+    if (troupe_bytes_equal(c->method, troupe_bytes_of("prepare"))) {
+        transactions_prepare(&rt->transactions, m); /* answers when the handler has run */
         return;
     }
     /* A relayed listen has a session of its own, and cannot disturb the node that it names. */

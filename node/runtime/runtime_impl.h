@@ -48,6 +48,7 @@ struct runtime {
     struct ownership_part ownership_part;
     struct topics topics;
     struct router router;
+    struct transactions transactions;
     struct handoffs handoffs;
     struct reminders reminders;
     struct replicas replicas;

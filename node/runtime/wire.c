@@ -103,6 +103,7 @@ static void wire_above(struct runtime *rt)
     rt->ops.entities = &rt->entities;
     rt->ops.ownership_part = &rt->ownership_part;
     rt->ops.router = &rt->router;
+    rt->ops.transactions = &rt->transactions;
     rt->ops.handoffs = &rt->handoffs;
     rt->ops.reminders = &rt->reminders;
     rt->ops.topics = &rt->topics;
@@ -131,9 +132,22 @@ static void wire_replicas(struct runtime *rt)
     rt->held.lease = &rt->lease;
 }
 
+static void wire_transactions(struct runtime *rt)
+{
+    rt->transactions.self = &rt->self;
+    rt->transactions.fx = &rt->fx;
+    rt->transactions.calls = &rt->calls;
+    rt->transactions.kinds = &rt->kinds;
+    rt->transactions.members = &rt->members;
+    rt->transactions.entities = &rt->entities;
+    rt->transactions.router = &rt->router;
+    rt->transactions.ownership = &rt->ownership;
+}
+
 void wire(struct runtime *rt)
 {
     wire_below(rt);
     wire_replicas(rt);
+    wire_transactions(rt);
     wire_above(rt);
 }

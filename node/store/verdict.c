@@ -5,7 +5,8 @@
 
 static bool is_for_a_row(const struct store_request *request)
 {
-    return request->refused && request->op == STORE_SAVE && request->u.save.rows_n > 1;
+    return request->refused && ((request->op == STORE_SAVE && request->u.save.rows_n > 1) ||
+                                request->op == STORE_TRANSACT);
 }
 
 enum store_verdict store__verdict(const struct store_request *request)
@@ -23,7 +24,7 @@ enum store_verdict store__verdict(const struct store_request *request)
         return request->op == STORE_REGISTER ? STORE_WORKS : STORE_REFUSES;
     case TROUPE_EREJECTED: /* a row; the save finds out which */
     case TROUPE_EINVAL:
-        return request->op == STORE_SAVE ? STORE_WORKS : STORE_REFUSES;
+        return store_op_saves(request->op) ? STORE_WORKS : STORE_REFUSES;
     case TROUPE_EVERSION:
     case TROUPE_ENOMEM:
     case TROUPE_ELIMIT:

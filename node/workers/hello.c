@@ -97,6 +97,14 @@ static const ProtobufCMessageDescriptor *type(struct reader *r, const json_t *ob
 
 /* ---- methods ---- */
 
+static bool read_switch(struct reader *r, const json_t *from, const char *key, bool otherwise)
+{
+    const json_t *value = json_object_get(from, key);
+    if (value != NULL && !json_is_boolean(value))
+        fail(r, key, "expected true or false");
+    return json_is_boolean(value) ? json_is_true(value) : otherwise;
+}
+
 static unsigned read_flags(struct reader *r, const json_t *from)
 {
     static const struct {
@@ -108,16 +116,12 @@ static unsigned read_flags(struct reader *r, const json_t *from)
                  {"read", TROUPE_METHOD_READ},
                  {"delete", TROUPE_METHOD_DURABLE}};
     const char *keep = text(r, from, "keep", "durable");
-    const json_t *ids = json_object_get(from, "ids");
-    unsigned forget = json_is_false(ids) ? TROUPE_METHOD_NO_IDS : 0;
-    if (ids != NULL && !json_is_boolean(ids))
-        fail(r, "ids", "expected true or false");
-    const json_t *internal = json_object_get(from, "internal");
-    if (internal != NULL && !json_is_boolean(internal))
-        fail(r, "internal", "expected true or false");
+    unsigned flags = read_switch(r, from, "ids", true) ? 0 : TROUPE_METHOD_NO_IDS;
+    flags |= read_switch(r, from, "internal", false) ? TROUPE_METHOD_INTERNAL : 0;
+    flags |= read_switch(r, from, "transaction", false) ? TROUPE_METHOD_TRANSACTION : 0;
     for (size_t i = 0; i < sizeof keeps / sizeof keeps[0]; i++) {
         if (strcmp(keep, keeps[i].name) == 0)
-            return keeps[i].flags | forget | (json_is_true(internal) ? TROUPE_METHOD_INTERNAL : 0);
+            return keeps[i].flags | flags;
     }
     fail(r, "keep", "expected durable, soon, volatile, read or delete");
     return 0;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "node/entities/deferred/deferred.h"
+#include "node/entities/locks/locks_impl.h"
 
 /* ---- owing ---- */
 
@@ -79,6 +80,11 @@ uint64_t troupe_reply_later(struct troupe_ctx *ctx)
 {
     if (ctx->m == NULL || !ctx->callable)
         return 0;
+    if (ctx->participant != NULL) {
+        troupe_fail(ctx, TROUPE_FAILED_PRECONDITION, "a transaction cannot defer its reply");
+        locks__spoil(ctx, ctx->status, ctx->text);
+        return 0;
+    }
     if (ctx->m->type != MESSAGE_CAST && !calls_may_wait(ctx->es->calls)) {
         troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED,
                     "too many calls are already waiting (calls-waiting-max): retry later");
@@ -98,9 +104,13 @@ uint64_t troupe_reply_later(struct troupe_ctx *ctx)
 /* ---- answering ---- */
 
 /* The answer by that number, if it is still owed. *now: it is that to the call under way. */
-static struct deferred *owed(const struct troupe_ctx *ctx, uint64_t number, bool *now)
+static struct deferred *owed(struct troupe_ctx *ctx, uint64_t number, bool *now)
 {
     struct deferred *l = ctx->callable ? deferred__find(ctx->e, number) : NULL;
+    if (l != NULL && ctx->participant != NULL) {
+        locks__spoil(ctx, TROUPE_FAILED_PRECONDITION, "a transaction cannot give a deferred reply");
+        l = NULL;
+    }
     *now = l != NULL && l->phase == DEFERRED_NEW && ctx->status == (enum troupe_status)DEDUP_OWED;
     return l != NULL && (l->phase == DEFERRED_OWED || *now) ? l : NULL;
 }

@@ -29,7 +29,7 @@ enum fallback copies__obstacle(const struct entities *es, const struct entity *e
     if (e->large || (e->has_copy && e->copy->unfit))
         return FALLBACK_LARGE;
     bool rests = !ownership_is_owned(es->ownership, pid) || es->fx->now.mono_ns < p->paused_ns;
-    return rests || e->tabled || e->moving ? FALLBACK_UNPAIRED : FALLBACKS;
+    return rests || e->tabled || e->moving || e->undecided ? FALLBACK_UNPAIRED : FALLBACKS;
 }
 
 void copies__queue(struct entities *es, struct copy *c)

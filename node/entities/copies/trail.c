@@ -151,7 +151,8 @@ bool trail__changed(struct entities *es, struct entity *e)
 
 void trail__renew(struct entities *es, struct entity *e)
 {
-    if (es->trailing == NULL || (e->phase != ENTITY_ACTIVE && e->phase != ENTITY_STOPPING))
+    if (es->trailing == NULL || (e->phase != ENTITY_ACTIVE && e->phase != ENTITY_STOPPING) ||
+        entity__postpones(e, AFTER_LOCK_RECORD))
         return;
     if (!trail__changed(es, e))
         set_missing(es->trailing, e, true);
@@ -248,6 +249,15 @@ static inline void write_record(struct entities *es, struct trailing *t, struct 
         give_up(es, e, false);
     else if (e->missing)
         set_missing(t, e, false);
+}
+
+void trail__write_now(struct entities *es, struct entity *e)
+{
+    struct trailing *t = es->trailing;
+    t->changed[e->changed_at - 1] = NULL;
+    e->changed_at = 0;
+    begin_trail(es, t);
+    write_record(es, t, e);
 }
 
 /* Returns how long the record took, if its kind is slow; else 0. The lesser of two counts, since

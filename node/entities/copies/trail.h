@@ -30,6 +30,8 @@ bool trail__changed(struct entities *es, struct entity *e);
 void trail__renew(struct entities *es, struct entity *e);
 /* Writes the booked records. Requires a trail. Runs the kinds' callbacks, but frees no entity. */
 void trail__flush(struct entities *es);
+/* Writes the entity's booked record ahead of the others. */
+void trail__write_now(struct entities *es, struct entity *e);
 /* Frees the entity's record if the store has its version. Call after e->saved has grown. */
 void trail__saved(struct entities *es, struct entity *e);
 /* Cancels the booking of an entity whose state is dropped. Frees its record unless keeps_record. */

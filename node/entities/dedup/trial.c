@@ -3,15 +3,12 @@
 
 #include <stdlib.h>
 
-bool dedup_trial__begin(struct entity *e, struct dedup **original)
+bool dedup_trial__copy(const struct dedup *window, struct dedup **copy)
 {
-    *original = e->dedup;
-    if (e->dedup == NULL)
-        return true;
-    struct dedup *copy = malloc(dedup_memory(e->dedup));
-    if (copy != NULL)
-        e->dedup = memcpy(copy, e->dedup, dedup_memory(e->dedup));
-    return copy != NULL;
+    *copy = window == NULL ? NULL : malloc(dedup_memory(window));
+    if (*copy != NULL)
+        memcpy(*copy, window, dedup_memory(window));
+    return window == NULL || *copy != NULL;
 }
 
 bool dedup_trial__add(const struct troupe_ctx *ctx, struct troupe_bytes reply)

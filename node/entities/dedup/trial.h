@@ -6,11 +6,11 @@
 
 #include "node/entities/entities_impl.h"
 
-/* Replaces the entity's window by a copy. Returns false if out of memory. */
-bool dedup_trial__begin(struct entity *e, struct dedup **original);
-/* Records a successful call in the copy. Returns false if the call would not run. */
+/* Copies a window, which may be NULL. Returns false if out of memory. */
+bool dedup_trial__copy(const struct dedup *window, struct dedup **copy);
+/* Records a successful call in the entity's window. Returns false if the call would not run. */
 bool dedup_trial__add(const struct troupe_ctx *ctx, struct troupe_bytes reply);
-/* Restores the window. */
+/* Replaces the entity's window by the copy from before the trial. */
 void dedup_trial__end(struct entity *e, struct dedup *original);
 
 #endif

@@ -52,6 +52,10 @@ static bool run_next(struct entities *es, struct worker_entity *a,
     struct entity *e = a->e;
     if (errands__is_offering(a))
         return errands__note_offer(a, result);
+    if (errands__must_hold(a, result)) {
+        errands__hold(a, result);
+        return false;
+    }
     uint32_t i = a->taken_n++;
     a->result = result;
     a->undone = false;
@@ -73,9 +77,27 @@ static bool run_next(struct entities *es, struct worker_entity *a,
         a->random = m->random;
         if (m->detached)
             errands__attach_retry(a, m);
-        runqueue__run(es, e, mailbox__pop(es, e), INPUT_RESULT);
+        m = mailbox__pop(es, e);
+        errands__note_also(a, m, result);
+        runqueue__run(es, e, m, INPUT_RESULT);
     }
-    return es->worker_entity == a && a->result == NULL && !a->undone && e->phase == ENTITY_ACTIVE;
+    return es->worker_entity == a && a->result == NULL && !a->undone && e->phase == ENTITY_ACTIVE &&
+           !e->in_transaction;
+}
+
+bool errands__run_held(struct entities *es, struct worker_entity *a)
+{
+    struct errand_result *held = a->held;
+    bool runs = entity__stops(es, a->e, INPUT_RESULT) == 0;
+    if (runs && errands__must_hold(a, held))
+        return false;
+    a->held = NULL;
+    if (runs)
+        run_next(es, a, held);
+    if (es->worker_entity == a)
+        a->result = NULL;
+    free(held);
+    return true;
 }
 
 /* Applies the batch that begins the n results. Returns its length, or 0 as run_next returns false.

@@ -135,6 +135,17 @@ static bool take_behalf(struct entities *es, struct question *q, struct json_sca
     return q->call.behalf.data != NULL;
 }
 
+/* False: the asking call is in a transaction, and the question has been answered. */
+static bool is_allowed(struct entities *es, struct question *q)
+{
+    const struct worker_entity *a = q->worker_entity;
+    if (a->transaction_call == 0 ||
+        (a->errand.calls_n > 1 && q->asking_call != a->transaction_call))
+        return true;
+    answer(es, q, TROUPE_FAILED_PRECONDITION, troupe_bytes_of("not executed: " ERRAND_NO_ASK));
+    return false;
+}
+
 /* Returns whether its errand is over: nobody waits for the answer any more. */
 static bool is_over(const struct question *q)
 {
@@ -207,7 +218,7 @@ bool errands__asks(void *entities, struct errand *r, uint64_t number, struct jso
     q->version = a->e->durable;
     q->copied = copies__wanted(a->e);
     bool good = read_question(q, a->e->hash, s);
-    if (!good || !take_behalf(es, q, s) || !convert(es, q)) {
+    if (!good || !take_behalf(es, q, s) || !is_allowed(es, q) || !convert(es, q)) {
         free_question(es, q);
         return good;
     }

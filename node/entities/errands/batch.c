@@ -122,7 +122,7 @@ static bool are_sends_new(const struct batch *b)
 static bool try_calls(const struct batch *b, struct troupe_ctx *ctx)
 {
     struct dedup *window;
-    if (!dedup_trial__begin(ctx->e, &window))
+    if (!dedup_trial__copy(ctx->e->dedup, &window))
         return false;
     bool works = true;
     for (uint32_t i = 0; works && i < b->n; i++) {

@@ -35,12 +35,6 @@ static bool is_deduplicated(const struct entities *es, const struct message *m)
     return !has_flag(es, m, TROUPE_METHOD_READ | (m->sent ? 0 : TROUPE_METHOD_NO_IDS));
 }
 
-/* Returns whether the message is in the errand written last. Such messages head the mailbox. */
-static bool is_in_errand(const struct worker_entity *a, const struct message *m)
-{
-    return m->errand != 0 && m->errand / ERRAND_CALLS_MAX == a->asked;
-}
-
 /* ---- attempts of the same call ---- */
 
 const struct message *errands__earlier_attempt(const struct worker_entity *a,
@@ -50,7 +44,7 @@ const struct message *errands__earlier_attempt(const struct worker_entity *a,
     if (mailbox->next == &m->link || !is_deduplicated(a->es, m))
         return NULL;
     uint64_t identity = errands__identity(m);
-    for (struct list *l = mailbox->next; l != &m->link && is_in_errand(a, message_at(l));
+    for (struct list *l = mailbox->next; l != &m->link && errands__is_in_errand(a, message_at(l));
          l = l->next) {
         if (message_at(l)->random == identity && message_at(l)->method == m->method)
             return message_at(l);
@@ -66,7 +60,7 @@ static struct message *find_retry(const struct worker_entity *a, const struct me
     for (struct list *l = copy->link.next; l != &a->e->mailbox; l = l->next) {
         struct message *m = message_at(l);
         if ((m->type == MESSAGE_REQUEST || m->type == MESSAGE_CALL) && m->method == copy->method &&
-            !is_in_errand(a, m) && errands__identity(m) == copy->random)
+            !errands__is_in_errand(a, m) && errands__identity(m) == copy->random)
             return m;
     }
     return NULL;
@@ -170,7 +164,7 @@ static void cancel_unwanted(struct worker_entity *a)
     const struct list *mailbox = &a->e->mailbox;
     if (a->todo != 0 && a->errand.again)
         return;
-    for (struct list *l = mailbox->next; l != mailbox && is_in_errand(a, message_at(l));
+    for (struct list *l = mailbox->next; l != mailbox && errands__is_in_errand(a, message_at(l));
          l = l->next) {
         if (!message_at(l)->detached || !has_flag(a->es, message_at(l), TROUPE_METHOD_READ))
             return;
@@ -219,7 +213,8 @@ bool entities_expire_started(struct entities *es, struct message *m)
     if (e == NULL || e->phase != ENTITY_ACTIVE)
         return false;
     struct worker_entity *a = e->state;
-    const struct message *started = is_in_errand(a, m) ? m : errands__earlier_attempt(a, m);
+    const struct message *started =
+        errands__is_in_errand(a, m) ? m : errands__earlier_attempt(a, m);
     if (started == NULL)
         return answer_finished(es, e, m);
     inherit_start(m, started);

@@ -5,6 +5,7 @@
 
 #include "node/entities/errands/entries.h"
 #include "node/entities/errands/errand.h"
+#include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/plans/schedule.h"
 #include "node/entities/tasks/tasks_impl.h"
@@ -145,6 +146,23 @@ static int run_cast(struct reader *r)
     if (rc != 0)
         errands__why_not_cast(r->ctx, &MESSAGE(kind, id, method, payload), rc, r->why);
     return rc;
+}
+
+static int run_also(struct reader *r)
+{
+    const char *kind = text(r), *id = text(r), *method = text(r);
+    struct troupe_bytes payload = value(r);
+    if (r->ctx->participant == NULL) {
+        snprintf(r->why, WORKER_WHY_BYTES,
+                 "`also` works only in methods and reminders, and must be the first effect");
+        return TROUPE_EINVAL;
+    }
+    int rc = r->s.failed ? 0 : convert(r, kind, method, &payload);
+    if (rc != 0 || r->s.failed)
+        return rc;
+    if (errands__has_asked(r->a))
+        locks__spoil(r->ctx, TROUPE_FAILED_PRECONDITION, ERRAND_NO_ASK);
+    return troupe_also(r->ctx, kind, troupe_bytes_of(id), method, payload);
 }
 
 /* ---- time ---- */
@@ -359,6 +377,7 @@ static int run_one(struct reader *r, const char *name)
     } all[] = {
         {"send", run_send, BAR_SEND, true},
         {"cast", run_cast, BAR_CAST, true},
+        {"also", run_also, 0, false},
         {"remind", run_remind, BAR_REMIND, true},
         {"schedule", run_schedule, BAR_REMIND, true},
         {"forget", run_forget, 0, true},

@@ -79,6 +79,7 @@ static void stop(struct troupe_ctx *ctx, void *state, enum troupe_stop_reason re
     free((void *)(uintptr_t)a->state.data);
     errands__forget_offers(a);
     letter_free(a->batch_view);
+    errands__drop_held(a);
     free(a->reread);
     free(a->keys);
     free(a->info);

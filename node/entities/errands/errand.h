@@ -46,6 +46,10 @@ struct worker_entity {
     struct ask_made *asks; /* all such calls that have left (failure.c); or NULL */
     struct detached_call *detached; /* copies of the expired calls (detach.c); or NULL */
 
+    /* Transactions (transactions.c). */
+    uint64_t transaction_call;  /* the `random` of the errand's call that may not ask; 0: none */
+    struct errand_result *held; /* a result that waits for a commit; heap-allocated, or NULL */
+
     /* Batches (batch.c). */
     uint64_t joins;       /* bit i: call i of the errand written last may join the previous call */
     uint32_t unbatched_n; /* results to go until the entity gets batches again */
@@ -64,6 +68,12 @@ struct worker_entity {
 static inline uint64_t errands__mark(const struct worker_entity *a, uint32_t i)
 {
     return a->asked * ERRAND_CALLS_MAX + i;
+}
+
+/* Returns whether the message is in the errand written last. Such messages head the mailbox. */
+static inline bool errands__is_in_errand(const struct worker_entity *a, const struct message *m)
+{
+    return m->errand != 0 && m->errand / ERRAND_CALLS_MAX == a->asked;
 }
 
 /* Returns whether the callback is a timer or reminder, which waits outside the mailbox. */
@@ -118,6 +128,8 @@ void errands__give_up(struct entities *es, struct entity *e);
 
 void errands__answered(void *entities, struct errand *r, struct errand_result *results, uint32_t n);
 void errands__failed(void *entities, struct errand *r, enum errand_failure why);
+/* Applies or drops a->held. Returns false if the result has to wait longer. */
+bool errands__run_held(struct entities *es, struct worker_entity *a);
 void errands__says(void *entities, struct errand *r, enum runtime_log_level level,
                    struct troupe_bytes line);
 
@@ -152,12 +164,36 @@ static inline void errands__forget_detached(struct worker_entity *a)
     a->detached = NULL;
 }
 
+/* ---- transactions.c ---- */
+
+/* Returns whether the result's first effect is `also`. r may be NULL. */
+bool errands__result_has_also(const struct errand_result *r);
+/* Returns whether the entity runs in a worker, and no handler has run for its current callback. */
+bool errands__lacks_result(const struct entities *es, const struct entity *e);
+/* Makes the call a transaction if its result has `also`. */
+void errands__note_also(struct worker_entity *a, struct message *m, const struct errand_result *r);
+/* Returns whether the result for the first message has to wait for the end of the entity's lock. */
+bool errands__must_hold(const struct worker_entity *a, const struct errand_result *r);
+void errands__hold(struct worker_entity *a, const struct errand_result *r);
+void errands__drop_held(struct worker_entity *a);
+/* Returns whether the entity has other work to do before its next message, such as `upgrade`. */
+bool errands__has_chores(const struct entities *es, const struct entity *e);
+/* Returns whether a worker's result is expected for this message of the mailbox. */
+bool errands__has_sent(const struct entities *es, const struct entity *e, const struct message *m);
+/* Returns the link of the first message for which that is false, or the end of the mailbox. */
+struct list *errands__first_unsent(const struct entities *es, struct entity *e);
+/* Replaces the state, and recalls the errand. Returns 0 or TROUPE_ENOMEM. */
+int errands__restore(struct entities *es, struct entity *e, struct troupe_bytes state,
+                     uint32_t version);
+
 /* ---- failure.c ---- */
 
 enum { ERRAND_ROLLBACK_BYTES = 288 };
 /* Records a question that is being sent. `call` is the asking call's `random`, or 0 if unknown. */
 void errands__note_ask(struct worker_entity *a, uint64_t call, const struct rpc_call *ask);
 void errands__forget_asks(struct worker_entity *a);
+/* Returns whether the running call has asked another entity. */
+bool errands__has_asked(const struct worker_entity *a);
 /* Writes the end of the running call's error text: what was rolled back, and what was not. */
 void errands__describe_rollback(const struct worker_entity *a, char text[ERRAND_ROLLBACK_BYTES]);
 
@@ -203,7 +239,8 @@ static inline uint64_t errands__identity(const struct message *m)
 {
     if (m->type != MESSAGE_REQUEST) {
         const struct letter *l = (const struct letter *)(const void *)m;
-        return m->sent ? errands__mix(l->caller_hash, l->call_id, m->hash) : 0;
+        bool is_known = m->sent || (m->transaction & MESSAGE_PARTICIPATES) != 0;
+        return is_known ? errands__mix(l->caller_hash, l->call_id, m->hash) : 0;
     }
     const struct rpc_request *rpc = m->request->rpc;
     const struct rpc_call *call = &rpc->calls[m->index];
@@ -212,6 +249,19 @@ static inline uint64_t errands__identity(const struct message *m)
     if (rpc_id_is_key(rpc->client, call->sequence))
         return errands__mix(rpc->client, 0, m->hash);
     return message_bears_id(m) ? errands__mix(rpc->client, call->sequence, m->hash) : 0;
+}
+
+/* Returns whether a handler may have run for another attempt of the call. A run that failed or was
+ * lost leaves no record of its key, so every call with a key counts. */
+static inline bool errands__may_be_repeat(const struct message *m)
+{
+    if (m->unsure)
+        return true;
+    if (m->type != MESSAGE_REQUEST)
+        return m->retried || ((const struct letter *)(const void *)m)->again;
+    const struct rpc_request *rpc = m->request->rpc;
+    const struct rpc_call *call = &rpc->calls[m->index];
+    return call->again || call->retried || rpc_client_is_key(rpc->client);
 }
 
 /* ---- caller.c ---- */
@@ -236,6 +286,9 @@ enum troupe_outcome errands__apply(struct troupe_ctx *ctx, struct worker_entity 
                                    const struct errand_result *r);
 
 /* ---- ask.c: a *question* is a call from a worker's handler to another entity ---- */
+
+#define ERRAND_NO_ASK                                                                              \
+    "a transaction cannot ask other entities: use `also`, or ask beforehand in another call"
 
 /* Starts a question; `s` is positioned at its key. Returns false if the question is malformed. */
 bool errands__asks(void *entities, struct errand *r, uint64_t number, struct json_scan *s);

@@ -77,6 +77,12 @@ static bool list_asks(const struct worker_entity *a, char names[NAMES_BYTES])
     return n == 0 && (a->asks == NULL || a->asks->count <= ASKS_MAX);
 }
 
+bool errands__has_asked(const struct worker_entity *a)
+{
+    char names[NAMES_BYTES];
+    return a->asks != NULL && (!list_asks(a, names) || names[0] != '\0');
+}
+
 void errands__describe_rollback(const struct worker_entity *a, char text[ERRAND_ROLLBACK_BYTES])
 {
     char names[NAMES_BYTES];

@@ -1,6 +1,7 @@
 /* An entity whose callbacks run in a worker finds out what is next, and asks for it. */
 #include "node/entities/admin/replace.h"
 #include "node/entities/errands/errand.h"
+#include "node/entities/locks/locks_impl.h"
 #include "node/entities/tables/entry_keys.h"
 
 /* An import does not wait for `start`, as it may be all that the entity is there for. */
@@ -11,12 +12,27 @@ static bool next_goes_before_start(const struct entity *e)
                       BUILT_IN_BEFORE_START);
 }
 
+/* The lock wakes the entity again when it ends, or when its batch can take more. */
+static bool join_batch(struct entities *es, struct entity *e)
+{
+    if (partition__waits(es, entity__pid(es, e)) != 0)
+        mailbox__return(es, e);
+    if (!locks__admits_next(es, e))
+        return false;
+    runqueue__run(es, e, mailbox__pop(es, e), INPUT_JOIN);
+    return true;
+}
+
 /* Does the next thing, or finds that it is for the worker. The entity may be gone then. False:
  * there is nothing to do. */
 static bool go_one_step(struct entities *es, struct worker_entity *a)
 {
     struct entity *e = a->e;
     errands__end_offering(a);
+    if (a->held != NULL)
+        return errands__run_held(es, a);
+    if (e->in_transaction)
+        return join_batch(es, e);
     if (!entity__admits(es, e, INPUT_MESSAGE)) {
         mailbox__return(es, e); /* messages find out where the entity goes */
         if (es->kinds->all[e->kind].removed && entity__stops(es, e, INPUT_STOP) == 0)

@@ -3,6 +3,7 @@
 #include "common/base/utf8.h"
 #include "node/entities/errands/entries.h"
 #include "node/entities/errands/errand.h"
+#include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/tables_in.h"
 #include "node/entities/tasks/record.h"
@@ -45,18 +46,6 @@ uint64_t errands__number(const struct worker_entity *a)
 }
 
 /* ---- whether a handler may have run before; in doubt, it has ---- */
-
-/* A run that failed or was lost leaves no record of its key, so every call with a key counts. */
-static inline bool is_message_again(const struct message *m)
-{
-    if (m->starts_n > 0 || m->unsure)
-        return true;
-    if (m->type != MESSAGE_REQUEST)
-        return m->retried || ((const struct letter *)(const void *)m)->again;
-    const struct rpc_request *rpc = m->request->rpc;
-    const struct rpc_call *call = &rpc->calls[m->index];
-    return call->again || call->retried || rpc_client_is_key(rpc->client);
-}
 
 /* The previous owner's clock may have been ahead by PLAN_CLOCK_STEP_MS. */
 static bool is_reminder_again(const struct worker_entity *a)
@@ -273,7 +262,7 @@ static void put_caller(struct writer *w, const struct message *m)
     struct troupe_bytes behalf = message_behalf(m, room);
     if (behalf.len == 0)
         return;
-    errands__put_caller(w->t, behalf, message_relayed_behalf(m).len > 0);
+    errands__put_caller(w->t, behalf, message_is_on_behalf(m));
     w->told = m;
     w->told_at = w->n - 1;
 }
@@ -306,7 +295,8 @@ static void put_messages(struct writer *w)
         if (!is_for_worker(m) || (w->a->e->tabled && !tables_in__lets_run(w->es, w->a->e, m)) ||
             is_duplicate(w, m) || !errands__may_run(w->es, m) || !joins_chain(w, m))
             return;
-        bool joins = l->prev != mailbox &&
+        bool is_last = w->a->e->in_transaction || locks__may_be_transaction(w->es, m);
+        bool joins = l->prev != mailbox && !is_last &&
                      errands__may_batch(w->a, LIST_ENTRY(l->prev, struct message, link), m);
         if (!has_room(w, payload.len, joins))
             return;
@@ -314,7 +304,7 @@ static void put_messages(struct writer *w)
             m->errand = ERRAND_STRANGE;
             return;
         }
-        bool again = is_message_again(m);
+        bool again = m->starts_n > 0 || errands__may_be_repeat(m);
         if (again && errands__earlier_attempt(w->a, m) != NULL)
             return; /* the result of that attempt may make this one a duplicate */
         mark(w, m);
@@ -326,10 +316,16 @@ static void put_messages(struct writer *w)
             w->a->joins |= UINT64_C(1) << (w->n - 1);
             put_flag(w->t, "\"joins\":true");
         }
+        if (is_last && locks__is_transaction(w->es, m)) {
+            w->a->transaction_call = m->random;
+            put_flag(w->t, "\"transaction\":true");
+        }
         end_extra(w->t, again);
         if (message_has_caller(m))
             put_caller(w, m);
         end_call(w->t);
+        if (is_last) /* later calls would build on a state that may be rolled back */
+            return;
     }
 }
 
@@ -414,13 +410,13 @@ bool errands__write(void *entities, struct errand *r, struct json_text *t, uint6
     errands__forget_detached(a);
     if (a->asks != NULL) /* a repeated handler asks again */
         errands__forget_asks(a);
-    if (a->revision != w.k->revision ||
-        w.k->paused) { /* the code has changed since it was queued */
+    if (a->revision != w.k->revision || w.k->paused ||
+        (a->e->in_transaction && !locks__admits_next(es, a->e))) { /* since it was queued */
         errands__want(es, a->e);
         return false;
     }
     a->asked = ++es->errands_written;
-    a->chain = a->joins = 0;
+    a->chain = a->joins = a->transaction_call = 0;
     a->taken_n = 0;
     if (errands__is_offering(a))
         put_offer(&w);

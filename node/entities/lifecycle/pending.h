@@ -24,18 +24,19 @@ enum entity_pending {
     PENDING_SUBSCRIPTION = 1 << 12, /* the entity subscribes to topics */
     PENDING_EXTRA = 1 << 13,        /* `extra` exists, which may hold the history of crashes */
     PENDING_START = 1 << 14,        /* a load without a message is due: to warm it, or for plans */
+    PENDING_LOCK = 1 << 15,         /* a transaction has locked the entity */
 
     /* A handoff sends the entity to its next owner, with unsaved changes, timers and deferred
        replies. */
     PENDING_FOR_HANDOFF = PENDING_PHASE | PENDING_SAVE | PENDING_DURABLE | PENDING_GATE |
-                          PENDING_MAILBOX | PENDING_CALLS,
+                          PENDING_MAILBOX | PENDING_CALLS | PENDING_LOCK,
     /* A handoff leaves the entity behind, and the next owner loads it from the store. */
     PENDING_FOR_LEAVING = PENDING_CHANGE | PENDING_DEFERRED | PENDING_TRANSIENT | PENDING_TIMERS |
                           PENDING_SUBSCRIPTION,
     /* The entity stops. Waiting messages start it again. */
-    PENDING_FOR_STOP = PENDING_SAVE | PENDING_CHANGE | PENDING_GATE,
+    PENDING_FOR_STOP = PENDING_SAVE | PENDING_CHANGE | PENDING_GATE | PENDING_LOCK,
     /* The entity is chosen for eviction. It is saved before it stops. */
-    PENDING_FOR_EVICTION = PENDING_PHASE | PENDING_GATE | PENDING_MAILBOX,
+    PENDING_FOR_EVICTION = PENDING_PHASE | PENDING_GATE | PENDING_MAILBOX | PENDING_LOCK,
     /* An entity that is not loaded yet is freed instead. */
     PENDING_FOR_ABANDON = PENDING_SAVE | PENDING_MAILBOX | PENDING_EXTRA | PENDING_START,
     /* A purge drops all that is in memory, but must not race with the store. */
@@ -56,6 +57,7 @@ static inline unsigned entity__pending(const struct entity *e, unsigned mask)
     bits |= e->durable > e->saved ? PENDING_DURABLE : 0;
     bits |= !list_is_empty(&e->gate) ? PENDING_GATE : 0;
     bits |= !list_is_empty(&e->mailbox) ? PENDING_MAILBOX : 0;
+    bits |= e->in_transaction ? PENDING_LOCK : 0;
     bits |= e->owes ? PENDING_DEFERRED : 0;
     bits |= e->transient ? PENDING_TRANSIENT : 0;
     bits |= e->warm || e->woken ? PENDING_START : 0;

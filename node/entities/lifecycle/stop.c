@@ -38,6 +38,10 @@ void entity__stop_soon(struct entities *es, struct entity *e)
 {
     if (e->phase != ENTITY_ACTIVE)
         return;
+    if (e->in_transaction) {
+        e->extra->after_lock |= AFTER_LOCK_STOP;
+        return;
+    }
     entity__move(es, e, ENTITY_STOPPING);
     if (!entity__is_clean(e)) {
         save__want_soon(es, e);

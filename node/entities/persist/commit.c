@@ -88,6 +88,28 @@ static void row_applied(struct entities *es, struct store_row *row)
     settle(es, e);
 }
 
+/* Applies a row that the store has written whole. */
+static void row_written(struct entities *es, struct store_row *row)
+{
+    if (entity__entries(row->data) != NULL)
+        entries__applied(es, row->data, row);
+    row_applied(es, row);
+}
+
+void save__committed(struct entities *es, struct entity *e, const struct store_row *committed)
+{
+    struct store_row row = *committed;
+    INVARIANT(e->saving == 0 && e->version == row.version && !e->stop_idle);
+    entity__dequeue(e);
+    e->saving = row.version;
+    e->late = false;
+    row.data = e;
+    if (row.tables != STORE_TABLES_NOTHING)
+        rows_warning__update(e, NULL);
+    es->rows_saved_n++;
+    row_written(es, &row);
+}
+
 /* Discards the entity's memory, which cannot be saved. The next call loads the stored version. */
 static void row_lost(struct entities *es, struct store_row *row)
 {
@@ -188,12 +210,17 @@ static void finish_batch(struct entities *es, struct save_batch *b)
     arena_reset(&b->outputs);
 }
 
+void save__count_commit(struct entities *es, uint64_t sent_ns)
+{
+    es->committed_ns = sent_ns;
+    es->commit_us = (es->fx->now.mono_ns - sent_ns + 1) / 1000;
+    histogram_add(&es->commits, es->commit_us);
+}
+
 static void note_speed(struct entities *es, const struct save_batch *b, uint32_t rows)
 {
     uint64_t took_ns = es->fx->now.mono_ns - b->sent_ns + 1;
-    es->committed_ns = b->sent_ns;
-    es->commit_us = took_ns / 1000;
-    histogram_add(&es->commits, es->commit_us);
+    save__count_commit(es, b->sent_ns);
     es->rows_saved_n += rows;
     if (rows >= SAVE_ROWS_PER_FLIGHT) {
         uint64_t rate = rows * NS_PER_S / took_ns;
@@ -264,17 +291,15 @@ static void rows_applied(struct entities *es, struct save_batch *b)
         } else if (save->skipped > 0) {
             row_superseded(es, &rows[i]);
         } else {
-            if (entity__entries(rows[i].data) != NULL)
-                entries__applied(es, rows[i].data, &rows[i]);
-            row_applied(es, &rows[i]);
+            row_written(es, &rows[i]);
         }
     }
     if (save->fenced_n > 0)
         rows_fenced(es, b, rows, b->part_n);
 }
 
-/* Halves the part after a failure that a single row may have caused. Rows that must share a commit
- * would have to stay in the same half. Returns false if the part has only one row. */
+/* Halves the part after a failure that a single row may have caused. Returns false if the part has
+ * only one row. */
 static bool part_cut(struct entities *es, struct save_batch *b)
 {
     return batch_size__cut(es, &b->part_n, b->sent_ns, &es->save_batch_size);

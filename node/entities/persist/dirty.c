@@ -14,7 +14,7 @@ uint32_t dirty__low_ms(const struct entities *es)
 void save__enqueue(struct entities *es, struct entity *e)
 {
     INVARIANT(!entity__is_clean(e));
-    if (e->saving != 0)
+    if (e->saving != 0 || e->undecided)
         return;
     e->waiting_ms = dirty__low_ms(es);
     if (e->locked)
@@ -45,7 +45,7 @@ void save__changed(struct entities *es, struct entity *e, bool durable)
         versions__skip(es, e);
     e->version++;
     if (!durable && es->trailing != NULL)
-        durable = !trail__changed(es, e);
+        durable = e->undecided || !trail__changed(es, e);
     if (was_clean)
         es->dirty_n++;
     if (is_oldest)

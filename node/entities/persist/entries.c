@@ -104,6 +104,16 @@ void entries__undo(struct troupe_ctx *ctx)
         entries__forget(ctx->es, ctx->e);
 }
 
+void entries__roll_back(struct entities *es, struct entity *e, bool marked)
+{
+    if (!marked) {
+        entries__forget(es, e);
+        return;
+    }
+    collections_roll_back(entity__collections(e), es->entries->clock_s);
+    tidy(es, entity__entries(e), 0);
+}
+
 int entries__conclude(struct troupe_ctx *ctx, int outcome)
 {
     struct entity_entries *own = entity__entries(ctx->e);

@@ -71,6 +71,8 @@ struct collections *entries__stage(struct troupe_ctx *ctx);
  * collections. Returns the outcome to use (enum troupe_outcome without TROUPE_STOP). */
 int entries__conclude(struct troupe_ctx *ctx, int outcome);
 void entries__undo(struct troupe_ctx *ctx);
+/* Rolls the collections back to their newest mark. `marked` is false if the entity had none. */
+void entries__roll_back(struct entities *es, struct entity *e, bool marked);
 
 /* ---- the row ---- */
 

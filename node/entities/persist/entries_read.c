@@ -216,6 +216,11 @@ static bool merge(struct entities *es, const struct entity *e, struct read *r,
     return true;
 }
 
+static enum entity_input input_of(const struct entities *es, const struct entity *e)
+{
+    return es->kinds->all[e->kind].worker == NULL ? INPUT_ENTRIES : INPUT_ANSWER;
+}
+
 static void try_read(struct entities *es, struct read *r)
 {
     struct entry_reads *all = es->entries->reads;
@@ -223,7 +228,7 @@ static void try_read(struct entities *es, struct read *r)
     struct page_result result = {0};
     if (e == NULL) {
         drop_read(es, all, r);
-    } else if (entity__stops(es, e, INPUT_ENTRIES) != 0) {
+    } else if (entity__stops(es, e, input_of(es, e)) != 0) {
         pause_read(es, r);
     } else if (r->status == TROUPE_OK && !merge(es, e, r, &result)) {
         ask_store(es, e, find_collection(e, r), r);
@@ -262,6 +267,20 @@ void entries__run_reads(struct entities *es)
             continue;
         b->slot.request.u.entries = (struct store_entries){.ranges = b->ranges, .ranges_n = b->n};
         slot_submit(es->fx, &b->slot, STORE_ENTRIES);
+    }
+}
+
+void entries__resume_reads(struct entities *es, const struct entity *e)
+{
+    struct entry_reads *all = es->entries->reads;
+    if (all == NULL)
+        return;
+    for (struct list *l = all->paused.next, *next; l != &all->paused; l = next) {
+        next = l->next;
+        if (find_entity(es, read_at(l)) != e)
+            continue;
+        list_remove(l);
+        list_push(&all->ready, l);
     }
 }
 

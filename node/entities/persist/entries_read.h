@@ -52,6 +52,8 @@ int entries__check_key(struct troupe_bytes key, bool is_log, const char **why);
 
 /* Answers the reads that are ready, and sends the others to the store. */
 void entries__run_reads(struct entities *es);
+/* Makes the reads ready that have waited for the entity's lock. */
+void entries__resume_reads(struct entities *es, const struct entity *e);
 uint64_t entries__reads_next_ns(const struct entities *es);
 bool entries__reads_are_out(const struct entities *es);
 void entries__close_reads(struct entities *es);

@@ -151,6 +151,10 @@ bool save__is_at_risk(const struct entity *e);
 
 /* Handles the store's answer to a save. `owner` is the struct entities. */
 void save__done(void *owner, struct store_request *request);
+/* Applies a row that a transaction has committed, as the end of a save does. Never frees `e`. */
+void save__committed(struct entities *es, struct entity *e, const struct store_row *committed);
+/* Adds a successful commit to the statistics. */
+void save__count_commit(struct entities *es, uint64_t sent_ns);
 /* Sets b->part_n for the next request: the unsettled rows, up to es->save_batch_size. */
 void save__next_part(const struct entities *es, struct save_batch *b);
 
@@ -177,6 +181,8 @@ bool locked__is_due(const struct entities *es);
 /* Returns whether the last failover may have lost a commit made at committed_ns. failed_over: there
  * was a failover that the committing node did not know of. */
 bool save__may_be_lost(const struct entities *es, uint64_t committed_ns, bool failed_over);
+/* Saves the entity again, as its row may have gone back in time. */
+void save__resave(struct entities *es, struct entity *e);
 /* Clears e->resave, so that the node no longer waits for this entity before it serves. */
 void save__end_resave(struct entities *es, struct entity *e);
 /* Saves the entity again, so that the store checks its keeper (storage/conflicts.h) and its

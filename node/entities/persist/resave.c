@@ -25,10 +25,23 @@ static bool doubt_entries(const struct entity *e)
     return own != NULL;
 }
 
-/* Writes the entity again, as its row may have gone back in time. To write the same version twice
- * does no harm. */
-static void resave(struct entities *es, struct entity *e)
+/* Makes the node wait for the entity's save. In a lost partition, the entity is written when the
+ * partition is ours again, if that ever comes. */
+static void await_resave(struct entities *es, struct entity *e)
 {
+    if (e->resave || !ownership_is_held(es->ownership, entity__pid(es, e)))
+        return;
+    e->resave = true;
+    es->resave_n++;
+}
+
+/* To write the same version twice does no harm. */
+void save__resave(struct entities *es, struct entity *e)
+{
+    if (entity__postpones(e, AFTER_LOCK_RESAVE)) {
+        await_resave(es, e);
+        return;
+    }
     uint64_t now = es->fx->now.mono_ns;
     bool recent = !entity__is_clean(e) || is_recent(e->dirty_ns, now);
     bool has_entries = doubt_entries(e);
@@ -40,10 +53,8 @@ static void resave(struct entities *es, struct entity *e)
         e->dirty_ns = now;
         es->dirty_n++;
     }
-    if (recent && !e->resave && ownership_is_held(es->ownership, entity__pid(es, e))) {
-        e->resave = true; /* else it is written when its partition is ours, if that ever comes */
-        es->resave_n++;
-    }
+    if (recent)
+        await_resave(es, e);
     losses__acked(e, e->version); /* the new server may lack an acknowledged commit */
     planning__unsave(e);
     e->durable = e->version; /* who sees it now waits until it is safe again */
@@ -55,7 +66,8 @@ static void resave(struct entities *es, struct entity *e)
 
 void save__check(struct entities *es, struct entity *e)
 {
-    if (e->phase != ENTITY_ACTIVE || e->io != IO_NONE || e->version == 0)
+    if (e->phase != ENTITY_ACTIVE || e->io != IO_NONE || e->version == 0 ||
+        entity__postpones(e, AFTER_LOCK_CHECK))
         return;
     e->given = 0;
     if (entity__is_clean(e)) {
@@ -86,7 +98,7 @@ void entities_resave(struct entities *es)
             /* An entity on its way to the tables is saved if it stays: see tables/keeper.h. */
             if (e != NULL && e->io == IO_NONE &&
                 (e->phase == ENTITY_ACTIVE || e->phase == ENTITY_STOPPING))
-                resave(es, e);
+                save__resave(es, e);
         }
     }
 }

@@ -107,6 +107,8 @@ static void save_fill(struct entities *es, struct save_batch *b)
            !takes_long(es, b, began_ns) && (e = next_entity(es, b)) != NULL) {
         INVARIANT(e->saving == 0 && !entity__is_clean(e));
         uint32_t pid = entity__pid(es, e);
+        if (e->undecided)
+            continue; /* the transaction writes the row, or queues the entity again */
         if (!ownership_is_held(es->ownership, pid) || es->ownership->entries[pid].going)
             continue; /* waits, in no queue, for its partition to be won again or dropped */
         char why[160];

@@ -91,6 +91,9 @@ void planning__free(struct entity *e);
 /* Resumes the plans of an entity that has become active. Counts a failure for the plan whose
  * callback crashed the entity. */
 void planning__started(struct entities *es, struct entity *e);
+/* Delays a reminder whose transaction was rolled back: briefly, or with a backoff if it has failed.
+ */
+void planning__retry(struct entities *es, struct entity *e, uint64_t plan, bool failed);
 /* Runs sending__settle and sending__flush after a save of the entity has committed. */
 void planning__saved(struct entities *es, struct entity *e);
 /* Sends due messages and runs one due reminder. Returns true if a reminder was due; the entity may

@@ -3,9 +3,12 @@
  */
 #include <stdlib.h>
 
+#include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/plans/schedule.h"
 #include "node/entities/tasks/tasks_impl.h"
+
+enum { CONFLICT_PAUSE_MS = 10 }; /* lets the older transaction pass */
 
 /* ---- waking ---- */
 
@@ -67,6 +70,21 @@ static void count_failure(struct entities *es, struct entity *e, uint64_t key)
     }
 }
 
+void planning__retry(struct entities *es, struct entity *e, uint64_t plan, bool failed)
+{
+    struct plans *p = entity__plans(e);
+    for (struct list *l = p->reminders.next; l != &p->reminders; l = l->next) {
+        struct plan_reminder *r = LIST_ENTRY(l, struct plan_reminder, link);
+        if (key_of(r) == plan && !failed)
+            r->not_before_ms = es->fx->now.wall_ms + CONFLICT_PAUSE_MS;
+    }
+    if (failed) {
+        count_failure(es, e, plan);
+        save__changed(es, e, false);
+    }
+    timers__rearm(es, e);
+}
+
 void planning__started(struct entities *es, struct entity *e)
 {
     struct plans *p = planning__on_clock(es, entity__plans(e));
@@ -92,7 +110,7 @@ void planning__saved(struct entities *es, struct entity *e)
     if (e->saved >= g->tried_version && g->tried_version != 0)
         g->trying = g->tried_version = 0;
     tasks__saved(es, e);
-    if (e->phase != ENTITY_ACTIVE)
+    if (e->phase != ENTITY_ACTIVE || e->undecided) /* the end of the lock wakes the entity */
         return;
     sending__settle(es, e);
     sending__flush(es, e);
@@ -127,6 +145,8 @@ static void take_turn(struct entities *es, struct entity *e, struct plan_reminde
     info->missed = turn.missed;
     if (turn.call && !errands__may_tell(es, e, info, r->behalf))
         return;
+    if (turn.call && !locks__begin_reminder(es, e, key_of(r), turn.due_ms))
+        return;
     bool done = plans_take_turn(p, r, &turn);
     if (!turn.call) {
         save__changed(es, e, false);
@@ -136,7 +156,10 @@ static void take_turn(struct entities *es, struct entity *e, struct plan_reminde
     planning__try(e, key_of(r));
     es->reminded_n += r->task == NULL;
     e->extra->planning->delivering = r->task == NULL ? NULL : r;
-    if (!handler__info(es, e, info, r->behalf, INPUT_TIMER)) {
+    bool transacts = e->in_transaction; /* then a rollback returns the turn */
+    if (transacts)
+        locks__run_reminder(es, e, info, r->behalf);
+    if (!transacts && !handler__info(es, e, info, r->behalf, INPUT_TIMER)) {
         plans_return_turn(p, r, &turn, done, es->fx->now.wall_ms);
         save__changed(es, e, false);
         timers__rearm(es, e);

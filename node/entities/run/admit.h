@@ -25,9 +25,12 @@ enum entity_wait {
     WAIT_WORKER = 1 << 4,
     /* The workers' code lacks the kind, or would write states that other nodes cannot read. */
     WAIT_CODE = 1 << 5,
+    /* A transaction has locked the entity (locks/locks.h). */
+    WAIT_LOCK = 1 << 6,
 
     /* The reasons that runqueue__wait ends, by giving the entity a turn. */
-    WAITS_TURN = WAIT_RUNQUEUE | WAIT_WORKER,
+    WAITS_TURN = WAIT_RUNQUEUE | WAIT_WORKER | WAIT_LOCK,
+    WAITS_ALL = WAIT_PHASE | WAIT_LEASE | WAIT_FROZEN | WAITS_TURN | WAIT_CODE,
 };
 
 enum entity_input {
@@ -42,41 +45,47 @@ enum entity_input {
     INPUT_PURGE,   /* an operator purges the entity */
     INPUT_TASK,    /* a task is granted an attempt, reports, or is read */
     INPUT_ENTRIES, /* a read of the entity's entries has its result */
+    INPUT_ANSWER,  /* the same, if a handler in a worker waits for the read */
+    INPUT_JOIN,    /* a message runs on top of a transaction batch */
     INPUTS_N,
 };
 
 /* Each row that lacks a reason says why that is safe. */
 static const uint8_t input_stopped_by[INPUTS_N] = {
-    [INPUT_MESSAGE] =
-        WAIT_PHASE | WAIT_LEASE | WAIT_FROZEN | WAIT_RUNQUEUE | WAIT_WORKER | WAIT_CODE,
-    [INPUT_EVENT] = WAIT_PHASE | WAIT_LEASE | WAIT_FROZEN | WAIT_RUNQUEUE | WAIT_WORKER | WAIT_CODE,
-    [INPUT_TIMER] = WAIT_PHASE | WAIT_LEASE | WAIT_FROZEN | WAIT_RUNQUEUE | WAIT_WORKER | WAIT_CODE,
+    [INPUT_MESSAGE] = WAITS_ALL,
+    [INPUT_EVENT] = WAITS_ALL,
+    [INPUT_TIMER] = WAITS_ALL,
+    /* Lock: locks__admits_next decides. */
+    [INPUT_JOIN] = WAITS_ALL & ~WAIT_LOCK,
     /* Frozen: the handoff waits for open calls, so their replies must run. An event is not
      * forwarded, so it runs here or is missed. Run queue: it would return both to routing, and
      * neither has an order relative to calls; entities_hear keeps the order among events. */
-    [INPUT_FROZEN] = WAIT_PHASE | WAIT_LEASE | WAIT_WORKER | WAIT_CODE,
+    [INPUT_FROZEN] = WAIT_PHASE | WAIT_LEASE | WAIT_WORKER | WAIT_CODE | WAIT_LOCK,
     /* Frozen: the handoff ends open calls by timing them out. Run queue: there is at most one
      * timeout per call, and it has no order relative to messages. */
-    [INPUT_TIMEOUT] = WAIT_PHASE | WAIT_LEASE | WAIT_WORKER | WAIT_CODE,
+    [INPUT_TIMEOUT] = WAIT_PHASE | WAIT_LEASE | WAIT_WORKER | WAIT_CODE | WAIT_LOCK,
     /* Run queue: the reader of the tables limits its own time per turn, and waiting messages are to
      * see the new rows. */
-    [INPUT_ROWS] = WAIT_PHASE | WAIT_LEASE | WAIT_FROZEN | WAIT_WORKER | WAIT_CODE,
+    [INPUT_ROWS] = WAIT_PHASE | WAIT_LEASE | WAIT_FROZEN | WAIT_WORKER | WAIT_CODE | WAIT_LOCK,
     /* Frozen: the handoff waits for the mailbox, which the results empty. Run queue: the slow part
-     * has run in the worker. Code: the result comes from the code that was allowed to run. */
+     * has run in the worker. Code: the result comes from the code that was allowed to run. Lock:
+     * errands__must_hold decides. */
     [INPUT_RESULT] = WAIT_PHASE | WAIT_LEASE | WAIT_WORKER,
     /* No handler runs. Frozen: the handoff waits until the entity is saved and gone. Run queue,
      * worker: waiting messages stay in the mailbox for the next start, and an errand is recalled.
-     */
+     * Lock: entity__stop_soon waits for its end. */
     [INPUT_STOP] = WAIT_PHASE | WAIT_LEASE,
     /* No handler runs. Phase: a purge needs no state; it waits for loads and saves by
      * PENDING_FOR_PURGE. Run queue, worker: as for INPUT_STOP. */
-    [INPUT_PURGE] = WAIT_LEASE | WAIT_FROZEN,
+    [INPUT_PURGE] = WAIT_LEASE | WAIT_FROZEN | WAIT_LOCK,
     /* No handler runs. Run queue, worker: only the task's record changes, which handlers cannot
        read. */
-    [INPUT_TASK] = WAIT_PHASE | WAIT_LEASE | WAIT_FROZEN | WAIT_CODE,
+    [INPUT_TASK] = WAIT_PHASE | WAIT_LEASE | WAIT_FROZEN | WAIT_CODE | WAIT_LOCK,
     /* Frozen: the handoff waits for reads. Run queue: the result is only current now. Worker, code:
-     * the result goes to a handler that is already running. */
-    [INPUT_ENTRIES] = WAIT_PHASE | WAIT_LEASE,
+     * only kinds in C get this input. */
+    [INPUT_ENTRIES] = WAIT_PHASE | WAIT_LEASE | WAIT_LOCK,
+    /* The result goes to a handler that is already running. A rollback recalls that handler. */
+    [INPUT_ANSWER] = WAIT_PHASE | WAIT_LEASE,
 };
 
 /* Returns the reasons that hold for all entities of a partition: WAIT_LEASE and WAIT_FROZEN. */
@@ -90,17 +99,17 @@ static inline unsigned partition__waits(const struct entities *es, uint32_t pid)
     return (frozen ? WAIT_FROZEN : 0) | (serves && frozen && !entry->going ? 0 : WAIT_LEASE);
 }
 
-/* Returns the reasons that lie in the entity and forbid a callback: WAIT_PHASE, WAIT_WORKER and
- * WAIT_CODE. */
+/* Returns the reasons that lie in the entity and forbid a callback: WAIT_PHASE, WAIT_WORKER,
+ * WAIT_CODE and WAIT_LOCK. */
 static inline unsigned entity__callback_waits(const struct entities *es, const struct entity *e)
 {
     bool in_worker = es->kinds->all[e->kind].worker != NULL;
-    if (__builtin_expect(e->phase == ENTITY_ACTIVE && !in_worker, 1))
+    if (__builtin_expect(e->phase == ENTITY_ACTIVE && !in_worker && !e->in_transaction, 1))
         return 0;
     bool runs_now = e->state != NULL && e->state == es->worker_entity;
     return (e->phase != ENTITY_ACTIVE ? WAIT_PHASE : 0) |
            (in_worker && !runs_now ? WAIT_WORKER : 0) |
-           (es->kinds->all[e->kind].paused ? WAIT_CODE : 0);
+           (es->kinds->all[e->kind].paused ? WAIT_CODE : 0) | (e->in_transaction ? WAIT_LOCK : 0);
 }
 
 /* Returns all reasons but those of the partition. */

@@ -77,7 +77,8 @@ struct troupe_ctx {
     struct arena *replies; /* arena for the reply's payload */
     struct list letters;   /* sent by this callback; held back until it ends */
     uint32_t letters_n;
-    struct letter *view; /* the view that this callback has set; NULL: none */
+    struct participant *participant; /* set if the callback runs in a transaction */
+    struct letter *view;             /* the view that this callback has set; NULL: none */
     enum troupe_status status;
     struct troupe_bytes payload;
     const char *text;
@@ -184,6 +185,14 @@ static inline void handler__run_traced(struct entities *es, struct entity *e, st
 /* Applies a callback's outcome: records the change and passes the outputs to the gate, or crashes
  * the entity. Closes the context. */
 void handler__conclude(struct troupe_ctx *ctx, int outcome);
+/* The steps of handler__conclude that a transaction needs. `what` is an outcome without
+ * TROUPE_STOP. */
+static inline bool outcome_is_valid(int outcome)
+{
+    return outcome >= 0 && (outcome & ~TROUPE_STOP) <= TROUPE_TRANSIENT;
+}
+void handler__record(struct troupe_ctx *ctx, int what);
+void handler__send_letters(struct troupe_ctx *ctx);
 /* Calls the kind's `info`, which must exist, and returns the outcome. */
 int handler__call_info(struct troupe_ctx *ctx, struct troupe_info *info);
 /* Runs `info` on an active entity, if the kind has that callback, and applies the outcome. The
@@ -198,7 +207,8 @@ static inline bool message_is_of_entity(const struct message *m)
 {
     const struct runtime_request *r = m->request;
     if (m->type != MESSAGE_REQUEST)
-        return m->type == MESSAGE_CALL || (m->type == MESSAGE_CAST && !m->sent);
+        return (m->type == MESSAGE_CALL && (m->transaction & MESSAGE_DIRECT) == 0) ||
+               (m->type == MESSAGE_CAST && !m->sent);
     return m->sent || r->from_entity || (r->from_peer && (r->rpc->letters || r->rpc->chain != 0));
 }
 
@@ -354,6 +364,7 @@ int limit__run(struct troupe_ctx *ctx, struct message *m, struct troupe_bytes pa
 /* A snapshot of an entity before a callback. The pointers lead into the caller's arena. */
 struct undo {
     struct troupe_bytes state;
+    uint32_t state_version;
     bool is_new;
     struct undo__timer *timers;
     const char **topics; /* subscribed topics */
@@ -370,5 +381,9 @@ int undo__all(const struct undo *u, struct troupe_ctx *ctx);
 /* Work like undo__begin and undo__all, but leave the state alone. */
 int undo__begin_effects(struct undo *u, struct troupe_ctx *ctx, struct arena *arena);
 int undo__effects(const struct undo *u, struct troupe_ctx *ctx);
+/* Works like undo__all, but only restarts the state. */
+int undo__state(const struct undo *u, struct troupe_ctx *ctx);
+/* Returns whether the entity's timers or subscriptions have changed, or it waits for a new call. */
+bool undo__has_effects(const struct undo *u, const struct entity *e);
 
 #endif

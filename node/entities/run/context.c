@@ -15,6 +15,7 @@ void context__open(struct troupe_ctx *ctx, struct entities *es, struct entity *e
     ctx->replies = m != NULL && m->type == MESSAGE_REQUEST ? m->request->arena : &es->scratch;
     list_init(&ctx->letters);
     ctx->letters_n = 0;
+    ctx->participant = NULL;
     ctx->view = NULL;
     ctx->status = TROUPE_OK;
     ctx->payload = troupe_bytes(NULL, 0);

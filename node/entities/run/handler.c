@@ -9,6 +9,7 @@
 #include "node/entities/admin/purge.h"
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/deferred/deferred.h"
+#include "node/entities/locks/locks_impl.h"
 #include "node/entities/persist/entries.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/run/dangling.h"
@@ -51,7 +52,7 @@ static void answer(struct troupe_ctx *ctx)
 }
 
 /* The view first: see api/publish.c. */
-static void send_letters(struct troupe_ctx *ctx)
+__attribute__((always_inline)) static inline void send_letters(struct troupe_ctx *ctx)
 {
     struct list *node;
     if (ctx->view != NULL)
@@ -76,12 +77,6 @@ static void crash(struct troupe_ctx *ctx)
     entity__crash(es, e, text);
 }
 
-static inline bool is_valid(int outcome)
-{
-    return outcome >= 0 && (outcome & ~(OUTCOME_MASK | TROUPE_STOP)) == 0 &&
-           (outcome & OUTCOME_MASK) <= TROUPE_TRANSIENT;
-}
-
 /* Ends a callback that has no valid outcome: its message waits for a worker, or the entity
  * crashes. */
 __attribute__((noinline)) static void break_off(struct troupe_ctx *ctx, int outcome)
@@ -100,7 +95,7 @@ __attribute__((noinline)) static void break_off(struct troupe_ctx *ctx, int outc
 /* Returns whether the callback has run to its end. If not, the context has been closed. */
 static inline bool outcome_check(struct troupe_ctx *ctx, int outcome)
 {
-    if (is_valid(outcome))
+    if (outcome_is_valid(outcome))
         return true;
     break_off(ctx, outcome);
     return false;
@@ -109,7 +104,7 @@ static inline bool outcome_check(struct troupe_ctx *ctx, int outcome)
 /* Records the change in the entity: its version, request id, plans, and when it is to be saved.
  * Nothing leaves the entity yet. Returns the outcome that was recorded, which tables and plans may
  * have changed. */
-static inline int outcome_record(struct troupe_ctx *ctx, int what)
+__attribute__((always_inline)) static inline int outcome_record(struct troupe_ctx *ctx, int what)
 {
     struct entities *es = ctx->es;
     struct entity *e = ctx->e;
@@ -167,6 +162,16 @@ void handler__conclude(struct troupe_ctx *ctx, int outcome)
     conclude(ctx, outcome);
 }
 
+void handler__record(struct troupe_ctx *ctx, int what)
+{
+    outcome_record(ctx, what);
+}
+
+void handler__send_letters(struct troupe_ctx *ctx)
+{
+    send_letters(ctx);
+}
+
 /* ---- running ---- */
 
 /* Opens the context for a handler; every path to a handler starts here. The assertion catches any
@@ -180,7 +185,7 @@ __attribute__((always_inline)) static inline void begin(struct troupe_ctx *ctx, 
 }
 
 /* $get: the state as it is, of an entity that has one. */
-static void run_get(struct troupe_ctx *ctx)
+static int get_state(struct troupe_ctx *ctx, struct message *m, struct troupe_bytes payload)
 {
     struct entity *e = ctx->e;
     struct troupe_bytes state;
@@ -192,12 +197,16 @@ static void run_get(struct troupe_ctx *ctx)
             arena_printf(ctx->replies, "%s does not exist: %s", entity__name(ctx->es, e),
                          entity__is_blank(e) ? "nothing was ever written to it" : "it was deleted");
     } else if (context__capture(ctx->es, e, arena, &state, ctx->crash, sizeof ctx->crash) != 0) {
-        conclude(ctx, TROUPE_CRASH);
-        return;
+        return TROUPE_CRASH;
     } else {
         troupe_reply(ctx, state);
     }
-    conclude(ctx, TROUPE_UNCHANGED);
+    return TROUPE_UNCHANGED;
+}
+
+static void run_get(struct troupe_ctx *ctx)
+{
+    conclude(ctx, get_state(ctx, ctx->m, troupe_bytes(NULL, 0)));
 }
 
 static void run_reply(struct entities *es, struct entity *e, struct message *m,
@@ -279,17 +288,20 @@ static void run_built_in(struct entities *es, struct entity *e, struct message *
         run = run_lost;
         break;
     case METHOD_TRANSACTION:
-        message_refuse(es->calls, m, TROUPE_UNIMPLEMENTED, "not executed: no transactions yet");
-        return;
+        break;
     case METHOD_KEEPER: /* keeper__meets has run it */
         break;
     }
-    INVARIANT(run != NULL);
+    bool transacts = m->method == METHOD_TRANSACTION || m->transaction != 0;
+    INVARIANT(run != NULL || transacts);
     if (e->owes && deferred__joins(es, e, m))
         return;
     struct troupe_ctx ctx;
     begin(&ctx, es, e, m, input);
-    run(&ctx);
+    if (transacts)
+        locks__run(&ctx, m->method == METHOD_GET ? get_state : NULL, input);
+    else
+        run(&ctx);
 }
 
 /* As callback_begin, with the method and the request's id. */
@@ -369,17 +381,24 @@ void handler__run(struct entities *es, struct entity *e, struct message *m, enum
     struct troupe_ctx ctx;
     begin(&ctx, es, e, m, input);
     const struct troupe_kind *def = ctx.kind->def;
-    bool read = (def->methods[m->method].flags & TROUPE_METHOD_READ) != 0;
+    unsigned flags = def->methods[m->method].flags;
+    bool read = (flags & TROUPE_METHOD_READ) != 0;
     bool has_id = dedup_call__has_id(&ctx, TROUPE_METHOD_READ | TROUPE_METHOD_NO_IDS);
     if (has_id && dedup_call__answer(&ctx)) {
         conclude(&ctx, TROUPE_UNCHANGED);
+        return;
+    }
+    if (__builtin_expect((flags & TROUPE_METHOD_TRANSACTION) != 0 || m->transaction != 0 ||
+                             e->in_transaction,
+                         0)) {
+        locks__run(&ctx, run_callback, input);
         return;
     }
     struct troupe_bytes payload = message_payload(m);
     int outcome = !read && limit__is_near(es, e, payload.len)
                       ? limit__run(&ctx, m, payload, run_callback)
                       : run_callback(&ctx, m, payload);
-    if (ctx.kind->breaker.tripped && is_valid(outcome))
+    if (ctx.kind->breaker.tripped && outcome_is_valid(outcome))
         breaker__worked(es, e);
     if (has_id && has_rejected(&ctx, outcome))
         dedup_call__remember(&ctx, TROUPE_UNCHANGED);

@@ -5,6 +5,7 @@
 
 #include "node/entities/admin/purge.h"
 #include "node/entities/errands/errand.h"
+#include "node/entities/locks/locks_impl.h"
 #include "node/entities/tables/tables_in.h"
 
 static struct entity *entity_for(struct entities *es, struct message *m)
@@ -98,6 +99,8 @@ static void enqueue(struct entities *es, struct entity *e, struct message *m)
     if (!mailbox__push(es, e, m))
         return;
     note_crowd(es, e);
+    if (e->in_transaction || m->transaction != 0)
+        locks__queued(es, e, m);
     if (e->phase != ENTITY_ACTIVE)
         return;
     entity__use(es, e);

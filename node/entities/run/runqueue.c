@@ -19,6 +19,7 @@
 
 #include "node/entities/admin/hot.h"
 #include "node/entities/entities_impl.h"
+#include "node/entities/locks/locks_impl.h"
 
 enum {
     CALLBACK_SLOW_US = 1000,
@@ -127,13 +128,28 @@ void runqueue__run(struct entities *es, struct entity *e, struct message *m,
         handler__run_traced(es, e, m, input);
 }
 
+static bool is_free(const struct entity *e)
+{
+    return e->phase == ENTITY_ACTIVE && !e->in_transaction;
+}
+
 bool runqueue__catch_up(struct entities *es, struct entity *e)
 {
     if (es->kinds->all[e->kind].slow.many)
         return false;
-    for (int i = 0; i < 2 && e->phase == ENTITY_ACTIVE && !list_is_empty(&e->mailbox); i++)
+    for (int i = 0; i < 2 && is_free(e) && !list_is_empty(&e->mailbox); i++)
         runqueue__run(es, e, mailbox__pop(es, e), INPUT_MESSAGE);
-    return e->phase == ENTITY_ACTIVE && list_is_empty(&e->mailbox);
+    return is_free(e) && list_is_empty(&e->mailbox);
+}
+
+/* The lock gives the entity another turn when it ends, or when its batch can take more. */
+static void take_locked(struct entities *es, struct entity *e)
+{
+    e->queued = false;
+    if (partition__waits(es, entity__pid(es, e)) != 0)
+        mailbox__return(es, e);
+    else if (locks__admits_next(es, e))
+        runqueue__run(es, e, mailbox__pop(es, e), INPUT_JOIN);
 }
 
 static void take(struct entities *es, struct entity *e)
@@ -163,7 +179,9 @@ void runqueue__go_on(struct entities *es)
 {
     while (es->runqueue.first != es->runqueue.end && turn_has_time(&es->fx->turn, TURN_SLOW, 1)) {
         struct entity *e = es->runqueue.ring[es->runqueue.first++ & es->runqueue.mask];
-        if (e != NULL)
+        if (e != NULL && e->in_transaction)
+            take_locked(es, e);
+        else if (e != NULL)
             take(es, e);
     }
 }

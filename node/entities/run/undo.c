@@ -56,15 +56,25 @@ int undo__begin(struct undo *u, struct troupe_ctx *ctx, struct arena *arena)
     int rc = undo__begin_effects(u, ctx, arena);
     if (rc != 0)
         return rc;
+    u->state_version = ctx->kind->write_version;
     return context__capture(ctx->es, ctx->e, arena, &u->state, ctx->crash, sizeof ctx->crash);
+}
+
+/* Returns the entity's last call or read, if that began after the snapshot. */
+static struct outcall *newer_outcall(const struct undo *u, const struct entity *e)
+{
+    if (e->extra == NULL || list_is_empty(&e->extra->outcalls))
+        return NULL;
+    struct outcall *last = LIST_ENTRY(e->extra->outcalls.prev, struct outcall, link);
+    return last->call_id > u->call_id ? last : NULL;
 }
 
 /* Takes back what the callback has sent, and the calls and reads that it waits for. */
 static void drop_letters(const struct undo *u, struct troupe_ctx *ctx)
 {
     struct list *node;
-    for (uint64_t id = u->call_id; id != ctx->es->next_call_id;)
-        free(timers__take_outcall(ctx->es, ctx->e, ++id));
+    for (struct outcall *call; (call = newer_outcall(u, ctx->e)) != NULL;)
+        free(timers__take_outcall(ctx->es, ctx->e, call->call_id));
     while ((node = list_pop(&ctx->letters)) != NULL)
         letter_free(letter_of(LIST_ENTRY(node, struct message, link)));
     ctx->letters_n = 0;
@@ -125,21 +135,51 @@ int undo__effects(const struct undo *u, struct troupe_ctx *ctx)
     return rc == 0 ? put_topics_back(u, ctx) : rc;
 }
 
-int undo__all(const struct undo *u, struct troupe_ctx *ctx)
+int undo__state(const struct undo *u, struct troupe_ctx *ctx)
 {
     struct entity *e = ctx->e;
     struct troupe_bytes before = u->state;
     struct message *m = ctx->m;
-    int rc = undo__effects(u, ctx);
     ctx->m = NULL; /* `start` is nobody's call */
     entity__end_state(ctx->es, e, TROUPE_STOP_CRASH);
-    if (rc == 0 && !u->is_new)
-        rc = state_version__upgrade(ctx, ctx->kind->write_version, &before);
+    int rc = u->is_new ? 0 : state_version__upgrade(ctx, u->state_version, &before);
     if (rc == 0)
         rc = entity__run_start(ctx, u->is_new ? troupe_bytes(NULL, 0) : before, u->is_new);
     if (rc != 0)
         e->state = NULL;
     ctx->m = m;
+    return rc;
+}
+
+int undo__all(const struct undo *u, struct troupe_ctx *ctx)
+{
+    int rc = undo__effects(u, ctx);
+    if (rc == 0)
+        rc = undo__state(u, ctx);
     ctx->payload = troupe_bytes(NULL, 0);
     return rc;
+}
+
+static bool is_same_timer(const struct undo__timer *before, const struct entity_timer *now)
+{
+    if (before->timer.due_ns != now->due_ns || before->timer.tag != now->tag)
+        return false;
+    if (now->label == NULL)
+        return before->name.data == NULL;
+    return troupe_bytes_equal(before->name, troupe_bytes_of(now->label->name)) &&
+           troupe_bytes_equal(before->payload, now->label->payload);
+}
+
+bool undo__has_effects(const struct undo *u, const struct entity *e)
+{
+    const struct entity_extra *x = e->extra;
+    if (x == NULL)
+        return false;
+    bool differs = x->timers_n != u->timers_n || x->subscriptions_n != u->topics_n ||
+                   newer_outcall(u, e) != NULL;
+    for (uint32_t i = 0; !differs && i < x->timers_n; i++)
+        differs = !is_same_timer(&u->timers[i], &x->timers[i]);
+    for (const struct subscription *s = x->subscriptions; !differs && s != NULL; s = s->next)
+        differs = !had(u, s->topic);
+    return differs;
 }

@@ -6,6 +6,8 @@
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/keeper.h"
 
+#define TIMED_OUT "timed out waiting for the reply"
+
 /* Fires one timer at a time, as its handler may do anything to the entity. The others, if due, fire
  * at the next tick. */
 static void fire_timers(struct entities *es, struct entity *e)
@@ -83,20 +85,39 @@ void entity__wake_in_turn(struct entities *es, struct entity *e)
         entity__wake(es, e);
 }
 
+/* Puts the timeout into the mailbox as a reply, since a hot entity is hardly ever unlocked. */
+static void queue_timeout(struct entities *es, struct outcall *call)
+{
+    const struct entity *e = call->caller;
+    struct letter *l = call->timed_out
+                           ? NULL
+                           : letter_new(es->calls, MESSAGE_REPLY, e->kind, 0, e->hash,
+                                        troupe_bytes(e->id, e->id_len), troupe_bytes_of(TIMED_OUT),
+                                        troupe_bytes(NULL, 0));
+    if (l == NULL)
+        return;
+    l->status = TROUPE_DEADLINE_EXCEEDED;
+    l->call_id = call->call_id;
+    call->timed_out = true;
+    calls_post(es->calls, &l->m);
+}
+
 /* Only an active entity has calls out. While its partition is in doubt, its handlers must not run.
  */
 void entity__outcall_expired(struct entities *es, struct outcall *call)
 {
     struct entity *e = call->caller;
     unsigned stops = entity__stops(es, e, INPUT_TIMEOUT);
+    if (stops == WAIT_LOCK && !call->reads)
+        queue_timeout(es, call);
     if (stops != 0 && (stops & WAIT_PHASE) == 0) {
         wheel_set(&es->fx->wheel, &call->timer, es->fx->now.mono_ns + 100 * NS_PER_MS);
         return;
     }
     INVARIANT(timers__take_outcall(es, e, call->call_id) == call);
     if (stops == 0) {
-        struct troupe_info info = timers__reply_info(
-            es, call, TROUPE_DEADLINE_EXCEEDED, troupe_bytes_of("timed out waiting for the reply"));
+        struct troupe_info info =
+            timers__reply_info(es, call, TROUPE_DEADLINE_EXCEEDED, troupe_bytes_of(TIMED_OUT));
         handler__info(es, e, &info, outcall_behalf(call), INPUT_TIMEOUT);
     }
     free(call);

@@ -47,6 +47,7 @@ static void set_ready(struct plan_task *t, bool ready)
     ts->ready_n = ts->ready_n - t->ready + ready;
     ts->has_work |= ready;
     t->ready = ready;
+    t->blocked = false;
     list_remove(&t->link);
     list_push(ready ? &q->ready : &q->others, &t->link);
     wheel_cancel(&q->es->fx->wheel, &t->timer);
@@ -57,6 +58,7 @@ static void wake_in(struct plan_task *t, uint64_t ms)
     struct effects *fx = t->queue->es->fx;
     if (t->ready)
         set_ready(t, false);
+    t->blocked = false;
     wheel_set(&fx->wheel, &t->timer, fx->now.mono_ns + ms * NS_PER_MS);
 }
 
@@ -161,6 +163,7 @@ void tasks__wake(struct plan_task *t)
     if (entity__stops(t->queue->es, t->e, INPUT_TASK) != 0) {
         /* Reports cannot arrive either, so the lease begins again. */
         wake_in(t, t->phase == TASK_RUNNING && !has_dead_runner(t) ? TASK_LEASE_MS : RECHECK_MS);
+        t->blocked = entity__stops(t->queue->es, t->e, INPUT_TASK) == WAIT_LOCK;
     } else if (t->phase == TASK_RUNNING) {
         expire_lease(t);
     } else if (is_full(t->queue)) {
@@ -220,8 +223,10 @@ static bool serve(struct task_queue *q)
     if (declared->concurrency != 0 && q->running_n >= declared->concurrency)
         return false;
     struct plan_task *t = LIST_ENTRY(q->ready.next, struct plan_task, link);
-    if (!grant(t, tw, declared))
-        wake_in(t, RECHECK_MS);
+    if (grant(t, tw, declared))
+        return true;
+    wake_in(t, RECHECK_MS);
+    t->blocked = t->e->in_transaction;
     return true;
 }
 
@@ -234,4 +239,17 @@ void tasks__grant(struct entities *es)
         idle_n = serve(ts->queues[ts->turn]) ? 0 : idle_n + 1;
         ts->turn = (ts->turn + 1) % ts->queues_n;
     }
+}
+
+void tasks__unlocked(struct entities *es, struct entity *e)
+{
+    const struct plans *p = entity__plans(e);
+    for (struct plan_task *t = task_first(p); t != NULL; t = task_next(p, t)) {
+        if (!t->blocked)
+            continue;
+        set_ready(t, false);
+        tasks__wake(t);
+    }
+    if (task_first(p) != NULL)
+        tasks__grant(es);
 }

@@ -69,6 +69,8 @@ void tasks__schedule(struct plan_task *t);
 void tasks__wake(struct plan_task *t);
 /* Grants attempts while slots are free. */
 void tasks__grant(struct entities *es);
+/* Does for the entity's tasks what had to wait for the end of its lock. */
+void tasks__unlocked(struct entities *es, struct entity *e);
 
 /* ---- outcome.c ---- */
 

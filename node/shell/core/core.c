@@ -162,13 +162,15 @@ enum loop_work {
 
 static bool is_small_save(const struct store_request *r)
 {
-    if (r->next != NULL || r->op != STORE_SAVE || r->u.save.rows_n > BRIEF_ROWS_MAX)
+    bool saves = r->op == STORE_SAVE;
+    if (r->next != NULL || !store_op_saves(r->op))
         return false;
-    size_t bytes = 0;
-    for (size_t i = 0; i < r->u.save.rows_n; i++) {
-        const struct store_row *row = &r->u.save.rows[i];
-        bytes += row->state.len + row->dedup.len + row->plans.len;
-    }
+    const struct store_row *rows = saves ? r->u.save.rows : r->u.transact.rows;
+    size_t rows_n = saves ? r->u.save.rows_n : r->u.transact.rows_n, bytes = 0;
+    if (rows_n > BRIEF_ROWS_MAX)
+        return false;
+    for (size_t i = 0; i < rows_n; i++)
+        bytes += rows[i].state.len + rows[i].dedup.len + rows[i].plans.len;
     return bytes <= BRIEF_BYTES_MAX;
 }
 

@@ -1,0 +1,211 @@
+/* The entities' side of transactions. node/transactions decides, and its README has the protocol.
+ *
+ * A *participant* is one callback of one entity in a transaction. It locks the entity, takes a
+ * savepoint, and runs as any callback does. Its change is *undecided*: no save, trail record or
+ * backup gets it, and its outputs wait in the gate. The lock ends with a commit or a rollback.
+ *
+ * A participant can hand its lock over to a transaction batch. The next participant then runs on
+ * top of the undecided state, so a lock has up to two savepoints: the batch's and its holder's.
+ *
+ * Participants and locks outlive their entity, so that higher layers can keep pointers to them. */
+#ifndef TROUPE_NODE_ENTITIES_LOCKS_LOCKS_H
+#define TROUPE_NODE_ENTITIES_LOCKS_LOCKS_H
+
+#include "node/entities/entities.h"
+
+struct entity_lock;
+struct transaction_batch;
+
+#define TRANSACTION_TOO_LARGE "a transaction is limited to 16 entities"
+
+enum participant_state {
+    PARTICIPANT_NEW,
+    PARTICIPANT_WAITING, /* its call is in the mailbox, or at a worker */
+    PARTICIPANT_AGREED,
+    PARTICIPANT_REFUSED,     /* `status` and `text` say why; its change is rolled back */
+    PARTICIPANT_UNAVAILABLE, /* this node cannot run the entity now */
+};
+
+/* Allocated by node/transactions, which fills in the first part. */
+struct participant {
+    struct arena *arena;     /* for the results */
+    const char *coordinator; /* the name of the transaction's first entity */
+    bool is_first;           /* the entity remembers the request id */
+    bool is_direct;          /* a client has named the call, not an entity */
+    bool again;              /* the handler may have run before */
+    bool alone;              /* must not run on top of a batch */
+    bool in_batch;           /* another participant of the transaction runs on top of a batch */
+    uint64_t identity;       /* the same in all attempts of the transaction */
+
+    /* Results. The participant is in locks.news when they have changed. */
+    uint8_t state; /* enum participant_state */
+    enum troupe_status status;
+    struct troupe_bytes text, reply;
+    struct rpc_call *added; /* by troupe_also */
+    uint32_t added_n;
+    uint64_t version;         /* of the entity, after the callback */
+    struct entity_lock *lock; /* NULL: the participant holds none */
+    uint64_t locked_ns;
+
+    /* Private to node/entities. */
+    struct list news;
+    struct letter *letter; /* while WAITING */
+    struct letter_owner owner;
+    struct locks *locks;
+};
+
+/* What a batch allows on the entities that it has locked. */
+enum lock_access {
+    LOCK_OPEN,   /* transactions may run on top */
+    LOCK_CLOSED, /* only those that run on top of a batch already */
+    LOCK_SEALED, /* the rows are taken */
+};
+
+struct entity_lock {
+    /* Written by node/transactions. */
+    struct transaction_batch *batch; /* NULL: the entity has no changes of earlier transactions */
+    struct list batch_link;
+    uint8_t access;   /* enum lock_access, with `batch` */
+    bool in_doubt;    /* for operators */
+    bool wants_check; /* the entity is saved again when the lock ends */
+
+    /* Read-only for node/transactions. */
+    struct participant *holder; /* NULL: only the batch holds the lock */
+    uint32_t pid;
+    uint64_t since_ns;
+    uint64_t given_epoch, given_version; /* of the row that locks_take_row has returned, or 0 */
+
+    /* Private to node/entities. */
+    struct list link; /* in locks.all */
+    struct entity *e; /* NULL: the entity has crashed or was dropped */
+    struct savepoint *base, *top;
+    bool gave_old_row; /* the store may have the row of lock_take_old_row */
+    bool stops;        /* a callback has asked to stop the entity */
+    uint64_t losses_n, timeline_ns, counted_ns;
+    uint32_t maps_changes_n;
+    char coordinator[96]; /* of the latest holder; may be cut */
+};
+
+/* How a transaction begins. These functions run inside the entity's turn, and must not touch any
+ * entity. Each returns the first participant. */
+struct lock_owner {
+    void *data;
+    /* A method of the kind. The transaction keeps the message. Returns NULL if out of memory. */
+    struct participant *(*begin_call)(void *data, struct message *m, const char *entity);
+    /* A reminder. Returns NULL if out of memory. */
+    struct participant *(*begin_reminder)(void *data, const struct store_key *entity, uint64_t plan,
+                                          uint64_t due_ms, const char *name);
+    /* A call of $transaction; *first is its first call. Returns NULL if the call was refused. */
+    struct participant *(*begin_request)(void *data, struct message *m, const char *entity,
+                                         struct rpc_call *first);
+};
+
+/* The node's state (es->locks). */
+struct locks {
+    struct lock_owner owner;
+    struct list all;  /* oldest first */
+    struct list news; /* participants whose state has changed */
+    uint64_t waits_n, wait_ns;
+};
+
+/* ---- participants ---- */
+
+void participant_init(struct participant *p, struct entities *es, struct arena *arena);
+/* Delivers the participant's call to its entity, whose partition this node must own. The payload
+ * must be in the method's own format, and the method must exist. */
+void participant_call(struct entities *es, struct participant *p, const struct rpc_call *call);
+/* Sets the participant's state, and adds it to the news. */
+void participant_tell(struct participant *p, enum participant_state state);
+/* Does the same for a failure. The text is copied. */
+void participant_fail(struct participant *p, enum participant_state state,
+                      enum troupe_status status, struct troupe_bytes text);
+/* Removes and returns the next participant with news, or NULL. */
+struct participant *participant_take_news(struct entities *es);
+/* Returns the lock for which the participant's call waits, or NULL. */
+const struct entity_lock *participant_blocker(const struct entities *es,
+                                              const struct participant *p);
+/* Returns whether the participant has an undecided change. */
+bool participant_has_written(const struct participant *p);
+/* Returns whether the state that a participant without a change has read is as safe as the entity's
+ * replies require; with `durable`, whether it is saved. If not, hurries the save. */
+bool participant_has_safe_state(struct entities *es, const struct participant *p, bool durable);
+/* Makes the first participant remember the reply under the request id of m, as an undecided change.
+ * Returns 0, TROUPE_EBUSY if another attempt was executed meanwhile, TROUPE_EINVAL if the entity is
+ * table-backed, or TROUPE_ENOMEM. */
+int participant_remember(struct entities *es, struct participant *p, struct message *m,
+                         struct troupe_bytes reply);
+/* Rolls back the participant's change. The participant keeps its lock. */
+void participant_undo(struct entities *es, struct participant *p);
+/* Withdraws the participant's call, or rolls back its change and gives up its lock. */
+void participant_release(struct entities *es, struct participant *p);
+/* Ends the participant, and returns its lock, which the caller must give to a batch. */
+struct entity_lock *participant_hand_over(struct entities *es, struct participant *p);
+
+/* ---- locks ---- */
+
+/* Returns whether this node still has the entity as it was locked, and may serve it. */
+bool lock_is_intact(const struct entities *es, const struct entity_lock *lock);
+bool lock_has_entity(const struct entity_lock *lock);
+/* Returns whether the entity has an undecided change, and so needs a row in the commit. */
+bool lock_has_change(const struct entity_lock *lock);
+/* Returns whether an earlier save of the entity is in flight. No row can be taken meanwhile. */
+bool lock_awaits_save(const struct entity_lock *lock);
+/* Returns the estimated size of the entity's row. */
+size_t lock_row_bytes(const struct entity_lock *lock);
+/* Returns whether the entity's next message is about to join the lock's batch. */
+bool lock_expects_more(const struct entities *es, const struct entity_lock *lock);
+/* Lets the entity's next message run, if the lock's `access` allows that. */
+void lock_offer(struct entities *es, const struct entity_lock *lock);
+/* Builds the row with the undecided change in the arena; row->data is the lock. Returns TROUPE_OK,
+ * or the status of the failure with its reason in `why`. */
+enum troupe_status lock_take_row(struct entities *es, struct entity_lock *lock, struct arena *arena,
+                                 struct store_row *row, char *why, size_t why_bytes);
+/* Builds the row without the undecided changes, under a version above given_version. Returns false
+ * if out of memory. */
+bool lock_take_old_row(struct entities *es, struct entity_lock *lock, struct arena *arena,
+                       struct store_row *row);
+
+/* Each of these ends and frees a lock that has no holder. */
+
+/* `row` is that of lock_take_row, or NULL if the entity has no change. */
+void lock_commit(struct entities *es, struct entity_lock *lock, struct store_row *row);
+void lock_roll_back(struct entities *es, struct entity_lock *lock);
+
+/* ---- the message or reminder that began a transaction, after its locks have ended ---- */
+
+/* Returns a number that all attempts of the message share, or 0 if it has no request id. */
+uint64_t locks_identity(const struct message *m);
+/* Returns whether an earlier attempt of the message may have run. */
+bool locks_is_repeat(const struct message *m);
+/* Answers with OK. `saved`: the store has `version`. */
+void locks_answer(struct entities *es, struct message *m, struct troupe_bytes reply,
+                  uint64_t version, bool saved);
+/* Answers with a refusal, which the entity remembers as that of any call. */
+void locks_refuse(struct entities *es, struct message *m, enum troupe_status status,
+                  const char *text);
+/* Returns the message to the front of its mailbox, behind the calls of other transactions. */
+void locks_restart(struct entities *es, struct message *m);
+/* Lets the reminder run again: at once, or with a backoff if `why` it has failed is not NULL. */
+void locks_retry_reminder(struct entities *es, const struct store_key *entity, uint64_t plan,
+                          const char *why);
+
+/* ---- the node ---- */
+
+/* Runs the next messages of workers' entities that need no worker, ahead of entities_collect. */
+void locks_advance_workers(struct entities *es);
+/* Gives waiting entities their turns. */
+void locks_advance_turns(struct entities *es);
+/* Counts the end of a commit that was sent at sent_ns, among those of saves. */
+void locks_count_commit(struct entities *es, uint64_t sent_ns, bool worked);
+/* Fills in waits, wait_us, locked, lock_ms and waiting. */
+void locks_stats(const struct entities *es, struct transaction_figures *figures);
+
+struct lock_description {
+    const char *phase, *coordinator; /* valid until the next step */
+    uint64_t since_ns;
+};
+
+/* Returns false if the entity is not locked. */
+bool locks_describe(const struct entity *e, struct lock_description *d);
+
+#endif

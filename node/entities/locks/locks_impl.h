@@ -1,0 +1,98 @@
+/* What the rest of node/entities needs of transactions, and what this folder's files share. See
+ * locks.h. */
+#ifndef TROUPE_NODE_ENTITIES_LOCKS_LOCKS_IMPL_H
+#define TROUPE_NODE_ENTITIES_LOCKS_LOCKS_IMPL_H
+
+#include "node/entities/entities_impl.h"
+#include "node/entities/locks/locks.h"
+
+static inline struct entity_lock *entity__lock(const struct entity *e)
+{
+    return e->in_transaction ? e->extra->lock : NULL;
+}
+
+/* Returns the participant whose call this is, or NULL. */
+static inline struct participant *message_participant(const struct message *m)
+{
+    if ((m->transaction & MESSAGE_PARTICIPATES) == 0)
+        return NULL;
+    return LIST_ENTRY(((const struct letter *)(const void *)m)->owner, struct participant, owner);
+}
+
+/* ---- lock.c ---- */
+
+/* Makes the participant the holder of the entity's lock. Returns false if out of memory. */
+bool lock__acquire(struct entities *es, struct entity *e, struct participant *p);
+/* Queues the entity's earlier changes for a save, once it has no undecided change any more. */
+void lock__queue_save(struct entities *es, struct entity *e);
+/* Detaches the lock of an entity that loses its state. */
+void lock__lose(struct entities *es, struct entity *e);
+/* Adds the time since the last call, for each message in the mailbox, to the node's statistics. */
+void lock__count_waits(struct entities *es, struct entity_lock *lock, uint32_t waiting_n);
+
+/* ---- mailbox.c ---- */
+
+/* Returns whether the message always runs as a transaction. */
+bool locks__is_transaction(const struct entities *es, const struct message *m);
+/* Returns whether the message may well run as a transaction; a worker decides that. */
+bool locks__may_be_transaction(const struct entities *es, const struct message *m);
+/* Returns whether the first message of a locked entity may run on top of its batch now. */
+bool locks__admits_next(const struct entities *es, const struct entity *e);
+/* Counts a message that has entered the mailbox of a locked entity, and moves a participant's call
+ * forward. */
+void locks__queued(struct entities *es, struct entity *e, struct message *m);
+
+/* ---- participant.c ---- */
+
+/* Returns the letter with the participant's call, or NULL if the participant has failed. */
+struct letter *participant__letter(struct entities *es, struct participant *p,
+                                   const struct rpc_call *call);
+/* Frees the letter, if the participant has one. */
+void participant__drop_letter(struct entities *es, struct participant *p);
+
+/* ---- run.c ---- */
+
+/* Runs the context's message as a participant, or begins the transaction of $transaction if `run`
+ * is NULL. Closes the context. */
+void locks__run(struct troupe_ctx *ctx, limit_run_cb run, enum entity_input input);
+/* Locks the entity if the due reminder is to run as a transaction. Returns false if out of memory.
+ */
+bool locks__begin_reminder(struct entities *es, struct entity *e, uint64_t plan, uint64_t due_ms);
+/* Runs `info` for the reminder that has locked the entity. */
+void locks__run_reminder(struct entities *es, struct entity *e, struct troupe_info *info,
+                         struct troupe_bytes behalf);
+/* Makes the running participant refuse, whatever its callback returns. `why` is copied. */
+void locks__spoil(struct troupe_ctx *ctx, enum troupe_status status, const char *why);
+
+/* ---- savepoint.c ---- */
+
+/* An entity as it was before an undecided change. */
+struct savepoint {
+    struct arena arena;
+    struct undo undo; /* state, timers and subscriptions */
+    uint32_t state_version;
+    uint64_t version, saved, durable, dirty_ns;
+    uint32_t state_bytes;
+    bool absent, tombstone, transient, skips, stops;
+    struct dedup *window; /* a copy, with has_window; NULL: the window was empty */
+    bool has_window;
+    struct troupe_bytes plans, section;
+    struct store_wake wake;
+    uint64_t trying, tried_version; /* see struct planning */
+    bool planned;                   /* the plans may have changed since */
+};
+
+/* Sets lock->top. With `window`, the request ids can change too. Returns false on failure;
+ * ctx->crash may then hold the reason. */
+bool savepoint__take(struct entity_lock *lock, struct troupe_ctx *ctx, bool window);
+/* Restores and frees *at, which is lock->top or else lock->base. If the state cannot be restored,
+ * the entity crashes. */
+void savepoint__restore(struct entities *es, struct entity_lock *lock, struct savepoint **at);
+/* Frees *at, and keeps the changes since. */
+void savepoint__drop(struct entity_lock *lock, struct savepoint **at);
+/* Makes lock->base cover the changes since lock->top. */
+void savepoint__merge(struct entity_lock *lock);
+/* Frees a savepoint without touching its entity. Accepts NULL. */
+void savepoint__free(struct savepoint *s);
+
+#endif

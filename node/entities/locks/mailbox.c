@@ -1,0 +1,149 @@
+/* The mailbox of an entity that takes part in transactions: which messages may run on top of a
+ * batch, and where the calls of transactions wait. */
+#include "node/entities/errands/errand.h"
+#include "node/entities/locks/locks_impl.h"
+#include "node/entities/plans/planning.h"
+
+static struct message *message_at(const struct list *link)
+{
+    return LIST_ENTRY((uintptr_t)link, struct message, link);
+}
+
+/* Returns whether a handler of the kind would get the message as a call. */
+static bool is_own_call(const struct message *m)
+{
+    return !method_is_built_in(m->method) &&
+           (m->type == MESSAGE_REQUEST || m->type == MESSAGE_CALL ||
+            (m->type == MESSAGE_CAST && !m->sent));
+}
+
+static unsigned flags_of(const struct entities *es, const struct message *m)
+{
+    return is_own_call(m) ? es->kinds->all[m->kind].def->methods[m->method].flags : 0;
+}
+
+bool locks__is_transaction(const struct entities *es, const struct message *m)
+{
+    return m->transaction != 0 || (flags_of(es, m) & TROUPE_METHOD_TRANSACTION) != 0 ||
+           (m->type == MESSAGE_REQUEST && m->method == METHOD_TRANSACTION);
+}
+
+bool locks__may_be_transaction(const struct entities *es, const struct message *m)
+{
+    return locks__is_transaction(es, m) ||
+           (is_own_call(m) && es->kinds->all[m->kind].uses_also[m->method]);
+}
+
+/* ---- joining a batch ---- */
+
+/* A duplicate waits for the commit: its answer would depend on an undecided change. */
+static bool is_duplicate(const struct entities *es, const struct entity *e, const struct message *m)
+{
+    if (m->sent)
+        return receiving__has_answer(es, entity__plans(e), m);
+    if (m->type != MESSAGE_REQUEST || !message_bears_id(m))
+        return false;
+    return method_is_built_in(m->method) ? dedup_call__knows(es, e, e->dedup, m)
+                                         : dedup_call__has_answer(es, e, m);
+}
+
+static bool may_join(const struct entities *es, const struct entity_lock *lock,
+                     const struct message *m)
+{
+    const struct participant *p = message_participant(m);
+    if (p != NULL)
+        return !p->alone && (lock->access == LOCK_OPEN || p->in_batch);
+    /* A worker's result shows whether a read can be rolled back. A handler in C might defer. */
+    bool reads =
+        es->kinds->all[m->kind].worker != NULL && (flags_of(es, m) & TROUPE_METHOD_READ) != 0;
+    return lock->access == LOCK_OPEN && (m->transaction & MESSAGE_ALONE) == 0 &&
+           (reads || locks__may_be_transaction(es, m)) && !is_duplicate(es, lock->e, m);
+}
+
+/* A map's constraints must see the rows of each transaction, not only those of the last one. */
+bool locks__admits_next(const struct entities *es, const struct entity *e)
+{
+    const struct entity_lock *lock = entity__lock(e);
+    if (lock == NULL || lock->holder != NULL || lock->batch == NULL ||
+        lock->access == LOCK_SEALED || list_is_empty(&e->mailbox))
+        return false;
+    if (lock->stops || e->extra->after_lock != 0 || e->due || e->owes ||
+        es->kinds->all[e->kind].map != 0 || errands__has_chores(es, e) ||
+        (entity__stops(es, e, INPUT_JOIN) & ~WAITS_TURN) != 0)
+        return false;
+    return may_join(es, lock, message_at(e->mailbox.next));
+}
+
+/* ---- order ---- */
+
+/* Returns the link behind the messages that must stay first: those at a worker, and the calls of
+ * participants. Sets *participants to whether there is such a call. */
+static struct list *behind_participants(const struct entities *es, struct entity *e,
+                                        const struct message *except, bool *participants)
+{
+    struct list *at = errands__first_unsent(es, e);
+    for (struct list *l = e->mailbox.next; l != &e->mailbox; l = l->next) {
+        if (l == &except->link || message_participant(message_at(l)) == NULL)
+            continue;
+        *participants = true;
+        if (!errands__has_sent(es, e, message_at(l)))
+            at = l->next;
+    }
+    return at;
+}
+
+static void move_before(struct message *m, struct list *at)
+{
+    if (at == &m->link)
+        return;
+    list_remove(&m->link);
+    list_push(at, &m->link);
+}
+
+/* A participant's call overtakes other messages, because its transaction holds locks elsewhere.
+ * Between two such calls one other message runs, so that those cannot starve. */
+void locks__queued(struct entities *es, struct entity *e, struct message *m)
+{
+    struct entity_lock *lock = entity__lock(e);
+    if (lock != NULL) {
+        es->locks->waits_n++;
+        lock__count_waits(es, lock, e->mailbox_n - 1U);
+    }
+    if (message_participant(m) == NULL || e->phase != ENTITY_ACTIVE || e->tabled)
+        return;
+    bool follows = lock != NULL && (lock->holder == NULL || !lock->holder->is_first);
+    struct list *at = behind_participants(es, e, m, &follows);
+    if (follows && at != &m->link && at != &e->mailbox)
+        at = at->next;
+    if (at != &e->mailbox)
+        move_before(m, at);
+}
+
+/* Moves the calls of participants that no worker has seen in front of `m`. */
+static void let_participants_pass(struct entity *e, struct message *m)
+{
+    for (struct list *l = m->link.next, *next; l != &e->mailbox; l = next) {
+        next = l->next;
+        if (message_participant(message_at(l)) != NULL)
+            move_before(message_at(l), &m->link);
+    }
+}
+
+void locks_restart(struct entities *es, struct message *m)
+{
+    struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
+    if (e == NULL || e->phase != ENTITY_ACTIVE || partition__waits(es, m->pid) != 0 ||
+        es->self->phase != RUNTIME_SERVING) {
+        calls_park(es->calls, m);
+        calls_retry_now(es->calls);
+        return;
+    }
+    struct list *first = errands__first_unsent(es, e);
+    if (!mailbox__push(es, e, m))
+        return;
+    if (first != &e->mailbox)
+        move_before(m, first);
+    let_participants_pass(e, m);
+    if (!runqueue__wait(es, e))
+        mailbox__return(es, e);
+}

@@ -1,0 +1,191 @@
+/* Participants, before and after their callback. See locks.h. */
+#include <stdio.h>
+
+#include "node/entities/copies/copies_impl.h"
+#include "node/entities/locks/locks_impl.h"
+
+/* ---- news ---- */
+
+void participant_init(struct participant *p, struct entities *es, struct arena *arena)
+{
+    p->arena = arena;
+    p->locks = es->locks;
+    list_init(&p->news);
+}
+
+void participant_tell(struct participant *p, enum participant_state state)
+{
+    p->state = (uint8_t)state;
+    list_remove(&p->news);
+    list_push(&p->locks->news, &p->news);
+}
+
+struct participant *participant_take_news(struct entities *es)
+{
+    struct list *node = list_pop(&es->locks->news);
+    return node == NULL ? NULL : LIST_ENTRY(node, struct participant, news);
+}
+
+void participant_fail(struct participant *p, enum participant_state state,
+                      enum troupe_status status, struct troupe_bytes text)
+{
+    p->status = status;
+    p->text = arena_copy(p->arena, text);
+    if (p->text.data == NULL)
+        p->text = troupe_bytes_of("the node is out of memory");
+    participant_tell(p, state);
+}
+
+/* ---- the call ---- */
+
+/* The node has refused or dropped the letter before the handler ran. */
+static void letter_ended(struct letter *l, enum troupe_status status, struct troupe_bytes text)
+{
+    struct participant *p = LIST_ENTRY(l->owner, struct participant, owner);
+    l->owner = NULL;
+    p->letter = NULL;
+    bool is_refusal = status != TROUPE_OK && status != TROUPE_UNKNOWN;
+    participant_fail(p, is_refusal ? PARTICIPANT_REFUSED : PARTICIPANT_UNAVAILABLE, status, text);
+}
+
+struct letter *participant__letter(struct entities *es, struct participant *p,
+                                   const struct rpc_call *call)
+{
+    const struct kind *k = kinds_named(es->kinds, call->kind);
+    struct letter *l =
+        letter_new_for(es->calls, MESSAGE_CALL, (uint8_t)(k - es->kinds->all),
+                       (uint16_t)kind_method(k, call->method), name_hash(call->kind, call->id),
+                       call->id, call->payload, troupe_bytes(NULL, 0), call->behalf);
+    if (l == NULL) {
+        participant_fail(p, PARTICIPANT_REFUSED, TROUPE_RESOURCE_EXHAUSTED,
+                         troupe_bytes_of("the node is out of memory"));
+        return NULL;
+    }
+    l->m.transaction = MESSAGE_PARTICIPATES | (p->is_direct ? MESSAGE_DIRECT : 0);
+    l->caller_hash = p->identity;
+    l->again = p->again;
+    l->owner = &p->owner;
+    p->owner.ended = letter_ended;
+    p->letter = l;
+    p->state = PARTICIPANT_WAITING;
+    return l;
+}
+
+void participant_call(struct entities *es, struct participant *p, const struct rpc_call *call)
+{
+    struct letter *l = participant__letter(es, p, call);
+    if (l != NULL)
+        entities_deliver(es, &l->m);
+}
+
+void participant__drop_letter(struct entities *es, struct participant *p)
+{
+    if (p->letter == NULL)
+        return;
+    message_unlink(es->calls, &p->letter->m);
+    p->letter->owner = NULL;
+    letter_free(p->letter);
+    p->letter = NULL;
+}
+
+static struct entity *target(const struct entities *es, const struct participant *p)
+{
+    const struct letter *l = p->letter;
+    if (l == NULL || l->m.mailbox_n == NULL)
+        return NULL;
+    return LIST_ENTRY(l->m.mailbox_n, struct entity, mailbox_n);
+}
+
+const struct entity_lock *participant_blocker(const struct entities *es,
+                                              const struct participant *p)
+{
+    const struct entity *e = target(es, p);
+    if (e == NULL || (e->mailbox.next == &p->letter->m.link && locks__admits_next(es, e)))
+        return NULL;
+    return entity__lock(e);
+}
+
+/* ---- after the callback ---- */
+
+bool participant_has_written(const struct participant *p)
+{
+    return p->lock != NULL && p->lock->top != NULL;
+}
+
+bool participant_has_safe_state(struct entities *es, const struct participant *p, bool durable)
+{
+    struct entity *e = p->lock->e;
+    if (e == NULL || e->undecided) /* the commit of its batch has the state */
+        return true;
+    uint64_t needed = durable ? p->version : e->durable < p->version ? e->durable : p->version;
+    uint64_t wanted = copies__wanted(e);
+    if (needed <= e->saved && copies__is_safe(e, wanted < p->version ? wanted : p->version))
+        return true;
+    if (needed > e->saved && (e->durable < needed || e->late)) {
+        e->late = false;
+        e->durable = e->version;
+        save__enqueue(es, e);
+    }
+    return false;
+}
+
+int participant_remember(struct entities *es, struct participant *p, struct message *m,
+                         struct troupe_bytes reply)
+{
+    struct entity_lock *lock = p->lock;
+    struct entity *e = lock->e;
+    struct troupe_ctx ctx;
+    if (e->tabled)
+        return TROUPE_EINVAL;
+    if (message_bears_id(m) && dedup_call__knows(es, e, e->dedup, m))
+        return TROUPE_EBUSY;
+    context__open(&ctx, es, e, m);
+    bool changed = lock->top != NULL, ready = changed || savepoint__take(lock, &ctx, true);
+    ctx.payload = reply;
+    if (ready && message_bears_id(m))
+        dedup_call__remember(&ctx, TROUPE_DURABLE);
+    if (ready && !changed)
+        save__changed(es, e, true);
+    p->version = e->version;
+    context__close(&ctx);
+    return ready ? 0 : TROUPE_ENOMEM;
+}
+
+void participant_undo(struct entities *es, struct participant *p)
+{
+    struct entity_lock *lock = p->lock;
+    if (lock == NULL || lock->top == NULL)
+        return;
+    savepoint__restore(es, lock, &lock->top);
+    if (lock->e == NULL)
+        return;
+    p->version = lock->e->version;
+    lock__queue_save(es, lock->e);
+}
+
+struct entity_lock *participant_hand_over(struct entities *es, struct participant *p)
+{
+    struct entity_lock *lock = p->lock;
+    INVARIANT(p->letter == NULL && lock->holder == p);
+    if (lock->top != NULL)
+        savepoint__merge(lock);
+    list_remove(&p->news);
+    lock->holder = NULL;
+    p->lock = NULL;
+    return lock;
+}
+
+void participant_release(struct entities *es, struct participant *p)
+{
+    struct entity *waited_for = target(es, p);
+    participant__drop_letter(es, p);
+    if (waited_for != NULL && waited_for->in_transaction)
+        lock_offer(es, waited_for->extra->lock);
+    if (p->lock != NULL && p->lock->batch == NULL) {
+        lock_roll_back(es, participant_hand_over(es, p));
+    } else if (p->lock != NULL) {
+        participant_undo(es, p);
+        lock_offer(es, participant_hand_over(es, p));
+    }
+    list_remove(&p->news);
+}

@@ -1,0 +1,98 @@
+/* Ends the message or the reminder that began a transaction, once the locks are gone. */
+#include "node/entities/errands/errand.h"
+#include "node/entities/locks/locks_impl.h"
+#include "node/entities/plans/planning.h"
+
+static struct entity *entity_of(const struct entities *es, const struct message *m)
+{
+    return table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
+}
+
+uint64_t locks_identity(const struct message *m)
+{
+    return errands__identity(m);
+}
+
+bool locks_is_repeat(const struct message *m)
+{
+    return m->starts_n > 1 || errands__may_be_repeat(m);
+}
+
+/* The reply passes no gate: the transaction has waited for everything that it could reveal. */
+void locks_answer(struct entities *es, struct message *m, struct troupe_bytes reply,
+                  uint64_t version, bool saved)
+{
+    struct entity *e = entity_of(es, m);
+    if (m->type != MESSAGE_REQUEST) {
+        struct letter *l = letter_of(m);
+        struct letter *out =
+            m->type == MESSAGE_CALL ? letter_reply(es->calls, l, TROUPE_OK, reply) : NULL;
+        if (out != NULL && e != NULL)
+            gate__post(es, e, &out->m);
+        else if (out != NULL)
+            calls_post(es->calls, &out->m);
+        letter_free(l);
+        return;
+    }
+    struct rpc_result *result = &m->request->reply.results[m->index];
+    saved |= e != NULL && version <= e->saved;
+    result->version = version;
+    result->ack = saved ? TROUPE_ACK_DURABLE : TROUPE_ACK_MEMORY;
+    m->losses_n = es->ownership->losses_n;
+    m->executed = m->request->executed = true;
+    reply = arena_copy(m->request->arena, reply);
+    if (reply.data == NULL)
+        request_fail(es->calls, m, TROUPE_RESOURCE_EXHAUSTED,
+                     "executed, but there is no memory for the reply (rpc-memory-max)");
+    else
+        request_finish(es->calls, m, TROUPE_OK, reply, troupe_bytes(NULL, 0));
+}
+
+/* Sets the reply if another attempt of the call has been executed. */
+static bool is_answered(struct troupe_ctx *ctx, bool has_id)
+{
+    return ctx->m->sent ? receiving__knows(ctx) : has_id && dedup_call__answer(ctx);
+}
+
+void locks_refuse(struct entities *es, struct message *m, enum troupe_status status,
+                  const char *text)
+{
+    struct entity *e = entity_of(es, m);
+    if (e == NULL || e->phase != ENTITY_ACTIVE || e->in_transaction ||
+        (partition__waits(es, m->pid) & WAIT_LEASE) != 0) {
+        m->transaction |= MESSAGE_ALONE;
+        if (status == TROUPE_INTERNAL) /* the entity itself has crashed */
+            message_refuse(es->calls, m, status, "%s", text);
+        else /* only the entity can remember a refusal */
+            locks_restart(es, m);
+        return;
+    }
+    struct troupe_ctx ctx;
+    context__open(&ctx, es, e, m);
+    bool has_id = method_is_built_in(m->method)
+                      ? message_bears_id(m)
+                      : dedup_call__has_id(&ctx, TROUPE_METHOD_READ | TROUPE_METHOD_NO_IDS);
+    if (m->type == MESSAGE_CAST)
+        log_add(es->fx, RUNTIME_WARN, "the transaction of a cast failed", "entity",
+                entity__name(es, e), "why", text, NULL);
+    if (!is_answered(&ctx, has_id)) {
+        troupe_fail(&ctx, status, "%s", text);
+        if (has_id && !e->tabled)
+            dedup_call__remember(&ctx, TROUPE_UNCHANGED);
+    }
+    handler__conclude(&ctx, TROUPE_UNCHANGED);
+}
+
+void locks_retry_reminder(struct entities *es, const struct store_key *entity, uint64_t plan,
+                          const char *why)
+{
+    const struct kind *k = kinds_named(es->kinds, entity->kind);
+    struct entity *e = table_find(&es->partitions[entity->pid], name_hash(entity->kind, entity->id),
+                                  (uint8_t)(k - es->kinds->all), entity->id);
+    if (e == NULL || e->phase != ENTITY_ACTIVE || e->in_transaction || entity__plans(e) == NULL)
+        return;
+    if (why != NULL)
+        log_add(es->fx, RUNTIME_WARN, "the transaction of a reminder failed; it will run again",
+                "entity", entity__name(es, e), "why", why, NULL);
+    planning__retry(es, e, plan, why != NULL);
+}

@@ -1,0 +1,84 @@
+/* The rows that a locked entity gives to a commit, and to the resolution of a doubt. */
+#include <stdio.h>
+
+#include "common/base/section.h"
+#include "node/entities/locks/locks_impl.h"
+#include "node/entities/tables/tables_out.h"
+
+/* The key outlives the entity, which may be dropped while the row is in flight. */
+static bool own_key(struct entity_lock *lock, struct arena *arena, struct store_row *row)
+{
+    row->data = lock;
+    row->key.id = arena_copy(arena, row->key.id);
+    return row->key.id.data != NULL;
+}
+
+enum troupe_status lock_take_row(struct entities *es, struct entity_lock *lock, struct arena *arena,
+                                 struct store_row *row, char *why, size_t why_bytes)
+{
+    struct entity *e = lock->e;
+    const struct kind *k = &es->kinds->all[e->kind];
+    INVARIANT(e->undecided && e->saving == 0 && lock->given_version == 0);
+    if (k->map != 0) /* taking the row removes the mark of a provisional entity */
+        (lock->top != NULL ? lock->top : lock->base)->planned = true;
+    int rc = save__capture(es, e, arena, row, why, why_bytes);
+    if (rc != 0)
+        return rc == TROUPE_ELIMIT || rc == TROUPE_ENOMEM ? TROUPE_RESOURCE_EXHAUSTED
+                                                          : TROUPE_INTERNAL;
+    if (k->map != 0 && tables_out__say(es, k, e, arena, row) != 0) {
+        snprintf(why, why_bytes, "its state cannot be written to its tables: %.*s",
+                 (int)row->json.len, (const char *)row->json.data);
+        return TROUPE_FAILED_PRECONDITION;
+    }
+    if (!own_key(lock, arena, row)) {
+        snprintf(why, why_bytes, "the node is out of memory");
+        return TROUPE_RESOURCE_EXHAUSTED;
+    }
+    es->tables_given_n += k->map != 0;
+    lock->maps_changes_n = es->kinds->maps_changes_n;
+    lock->given_epoch = row->epoch;
+    lock->given_version = row->version;
+    return TROUPE_OK;
+}
+
+static struct troupe_bytes old_envelope(const struct entity *e, const struct savepoint *s,
+                                        bool deleted, struct arena *arena)
+{
+    struct envelope parts = {.version = deleted ? 0 : s->state_version,
+                             .section = s->section,
+                             .window = dedup_write(s->has_window ? s->window : e->dedup, arena)};
+    return envelope_write(&parts, arena);
+}
+
+bool lock_take_old_row(struct entities *es, struct entity_lock *lock, struct arena *arena,
+                       struct store_row *row)
+{
+    const struct entity *e = lock->e;
+    const struct savepoint *s = lock->base;
+    const struct kind *k = &es->kinds->all[e->kind];
+    const struct ownership_entry *partition = &es->ownership->entries[lock->pid];
+    INVARIANT(lock->holder == NULL && lock->given_version != 0 && lock->in_doubt);
+    *row = (struct store_row){.key = {.pid = lock->pid, .kind = k->name, .id = {e->id, e->id_len}},
+                              .epoch = partition->epoch,
+                              .version = lock->given_version + 1,
+                              .stored = e->saved > 0,
+                              .deleted = s->absent,
+                              .plans = arena_copy(arena, s->plans),
+                              .wake = s->wake};
+    row->wake.changed = true;
+    if (!row->deleted)
+        row->state = arena_copy(arena, s->undo.state);
+    row->dedup = old_envelope(e, s, row->deleted, arena);
+    struct troupe_bytes envelope = row->dedup;
+    if (envelope.data != NULL) /* it may point into the savepoint */
+        row->dedup = arena_copy(arena, envelope);
+    if (!own_key(lock, arena, row) || row->plans.data == NULL ||
+        (!row->deleted && row->state.data == NULL) || (row->dedup.data == NULL && envelope.len > 0))
+        return false;
+    if (k->map != 0 && s->version > s->saved)
+        tables_out__say(es, k, lock->e, arena, row);
+    lock->gave_old_row = true;
+    versions__lose(es, lock->pid, partition->kept, row->version);
+    es->doubt_ns = es->fx->now.mono_ns;
+    return true;
+}

@@ -1,0 +1,229 @@
+/* Runs a callback as a participant. The callback is concluded as any other, except that its message
+ * stays unanswered. See locks.h. */
+#include <stdio.h>
+
+#include "node/entities/errands/errand.h"
+#include "node/entities/locks/locks_impl.h"
+#include "node/entities/persist/entries.h"
+#include "node/entities/plans/planning.h"
+
+#define OUT_OF_MEMORY "not executed: the node is out of memory: retry later"
+
+/* ---- refusals ---- */
+
+void locks__spoil(struct troupe_ctx *ctx, enum troupe_status status, const char *why)
+{
+    struct participant *p = ctx->participant;
+    if (p->state != PARTICIPANT_REFUSED)
+        participant_fail(p, PARTICIPANT_REFUSED, status, troupe_bytes_of(why));
+}
+
+static void crash(struct troupe_ctx *ctx, int outcome)
+{
+    char text[MESSAGE_TEXT_BYTES];
+    snprintf(text, sizeof text, "%s crashed: %s. It starts again from its last persisted state",
+             entity__name(ctx->es, ctx->e),
+             ctx->crash[0] == '\0' ? "its handler returned a crash" : ctx->crash);
+    participant_fail(ctx->participant, PARTICIPANT_REFUSED, TROUPE_INTERNAL, troupe_bytes_of(text));
+    participant__drop_letter(ctx->es, ctx->participant);
+    ctx->m = NULL;
+    handler__conclude(ctx, outcome);
+}
+
+static void refuse(struct troupe_ctx *ctx)
+{
+    struct participant *p = ctx->participant;
+    struct entities *es = ctx->es;
+    locks__spoil(ctx, ctx->status, ctx->text == NULL ? "" : ctx->text);
+    entries__undo(ctx);
+    if (ctx->m == NULL) /* the reminder has taken its turn */
+        p->lock->top->planned = true;
+    else if (ctx->planned && entity__plans(ctx->e) != NULL)
+        plans_undo(entity__plans(ctx->e));
+    context__close(ctx);
+    participant__drop_letter(es, p);
+    participant_undo(es, p);
+}
+
+/* Lets the test kit fail a participant that has succeeded. Returns the outcome to use. */
+static int ask_watch(struct troupe_ctx *ctx, int outcome)
+{
+    const struct entities_watch *watch = ctx->es->watch;
+    if (watch == NULL || watch->participates == NULL)
+        return outcome;
+    const char *method = ctx->m == NULL ? "" : kind_method_name(ctx->kind, ctx->m->method);
+    enum troupe_status status =
+        watch->participates(watch->data, entity__name(ctx->es, ctx->e), method);
+    if (status == TROUPE_INTERNAL)
+        return troupe_crash(ctx, "the test has made it crash");
+    if (status != TROUPE_OK)
+        locks__spoil(ctx, status, "the test has made it refuse");
+    return outcome;
+}
+
+/* ---- agreeing ---- */
+
+/* Returns whether a callback that has left its state alone has done more than to reply. */
+static bool has_effects(const struct troupe_ctx *ctx)
+{
+    const struct participant *p = ctx->participant;
+    return ctx->letters_n > 0 || ctx->view != NULL || (p->is_first && p->added_n > 0) ||
+           undo__has_effects(&p->lock->top->undo, ctx->e);
+}
+
+static void agree(struct troupe_ctx *ctx, int outcome)
+{
+    struct entities *es = ctx->es;
+    struct entity *e = ctx->e;
+    struct participant *p = ctx->participant;
+    struct entity_lock *lock = p->lock;
+    int what = outcome & ~TROUPE_STOP;
+    lock->top->planned |= ctx->planned || what == TROUPE_DELETE;
+    lock->stops |= outcome != what || what == TROUPE_DELETE;
+    handler__record(ctx, what == TROUPE_DIRTY || what == TROUPE_TRANSIENT ? TROUPE_DURABLE : what);
+    if (e->version == lock->top->version && !e->tabled && (has_effects(ctx) || outcome != what)) {
+        if (dedup_call__has_id(ctx, TROUPE_METHOD_READ | TROUPE_METHOD_NO_IDS))
+            dedup_call__remember(ctx, TROUPE_DURABLE);
+        save__changed(es, e, true); /* the effects wait for this version */
+    }
+    if (e->version == lock->top->version) {
+        savepoint__drop(lock, &lock->top);
+        lock__queue_save(es, e);
+    }
+    p->version = e->version;
+    handler__send_letters(ctx);
+    context__close(ctx);
+    participant__drop_letter(es, p);
+    participant_tell(p, PARTICIPANT_AGREED);
+}
+
+static void conclude(struct troupe_ctx *ctx, int outcome)
+{
+    struct participant *p = ctx->participant;
+    bool succeeded = ctx->status == TROUPE_OK && p->state != PARTICIPANT_REFUSED;
+    if (succeeded && outcome_is_valid(outcome))
+        outcome = ask_watch(ctx, outcome);
+    if (!outcome_is_valid(outcome)) {
+        crash(ctx, outcome);
+        return;
+    }
+    p->reply = arena_copy(p->arena, ctx->payload);
+    if (p->reply.data == NULL)
+        locks__spoil(ctx, TROUPE_RESOURCE_EXHAUSTED, OUT_OF_MEMORY);
+    if (succeeded && ctx->e->tabled && ctx->letters_n > 0)
+        locks__spoil(ctx, TROUPE_FAILED_PRECONDITION,
+                     "an entity that its tables keep cannot send or publish in a transaction");
+    if (ctx->status != TROUPE_OK || p->state == PARTICIPANT_REFUSED)
+        refuse(ctx);
+    else
+        agree(ctx, outcome);
+}
+
+/* ---- beginning ---- */
+
+/* Locks the entity and takes the savepoint. On failure, ends the participant and closes the
+ * context.
+ */
+static bool enter(struct troupe_ctx *ctx, struct participant *p)
+{
+    ctx->participant = p;
+    if (lock__acquire(ctx->es, ctx->e, p) && savepoint__take(p->lock, ctx, p->is_first))
+        return true;
+    if (ctx->crash[0] != '\0') {
+        crash(ctx, TROUPE_CRASH);
+        return false;
+    }
+    locks__spoil(ctx, TROUPE_RESOURCE_EXHAUSTED, OUT_OF_MEMORY);
+    participant__drop_letter(ctx->es, p);
+    context__close(ctx);
+    return false;
+}
+
+/* The first call takes the place of $transaction, ahead of any retry in the mailbox. */
+static void run_request(struct troupe_ctx *ctx, enum entity_input input)
+{
+    struct entities *es = ctx->es;
+    struct entity *e = ctx->e;
+    struct message *m = ctx->m;
+    const struct lock_owner *owner = &es->locks->owner;
+    struct rpc_call call;
+    if (m->type != MESSAGE_REQUEST)
+        troupe_fail(ctx, TROUPE_INVALID_ARGUMENT, "an entity must use `also`, not $transaction");
+    if (m->type != MESSAGE_REQUEST || (message_bears_id(m) && dedup_call__answer(ctx))) {
+        handler__conclude(ctx, TROUPE_UNCHANGED);
+        return;
+    }
+    context__close(ctx);
+    struct participant *p = owner->begin_request(owner->data, m, entity__name(es, e), &call);
+    struct letter *l =
+        p == NULL || p->state != PARTICIPANT_NEW ? NULL : participant__letter(es, p, &call);
+    if (l == NULL)
+        return;
+    p->in_batch = e->in_transaction;
+    participant_tell(p, PARTICIPANT_WAITING);
+    handler__run_traced(es, e, &l->m, input);
+}
+
+void locks__run(struct troupe_ctx *ctx, limit_run_cb run, enum entity_input input)
+{
+    struct entities *es = ctx->es;
+    struct message *m = ctx->m;
+    const struct lock_owner *owner = &es->locks->owner;
+    if (run == NULL) {
+        run_request(ctx, input);
+        return;
+    }
+    if (!method_is_built_in(m->method) && errands__lacks_result(es, ctx->e)) {
+        handler__conclude(ctx, run(ctx, m, message_payload(m))); /* asks the worker, or refuses */
+        return;
+    }
+    struct participant *p = message_participant(m);
+    if (p == NULL)
+        p = owner->begin_call(owner->data, m, entity__name(es, ctx->e));
+    if (p == NULL) {
+        handler__conclude(ctx, troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, OUT_OF_MEMORY));
+        return;
+    }
+    if (!enter(ctx, p))
+        return;
+    int outcome = run(ctx, m, message_payload(m));
+    if (ctx->kind->breaker.tripped && outcome_is_valid(outcome))
+        breaker__worked(es, ctx->e);
+    conclude(ctx, outcome);
+}
+
+/* ---- reminders ---- */
+
+bool locks__begin_reminder(struct entities *es, struct entity *e, uint64_t plan, uint64_t due_ms)
+{
+    const struct kind *k = &es->kinds->all[e->kind];
+    const struct lock_owner *owner = &es->locks->owner;
+    if (k->worker != NULL ? !errands__result_has_also(errands__worker_entity(es, e)->result)
+                          : !k->def->reminders_are_transactions || k->def->info == NULL)
+        return true;
+    const struct store_key key = {
+        .pid = entity__pid(es, e), .kind = k->name, .id = {e->id, e->id_len}};
+    struct participant *p =
+        owner->begin_reminder(owner->data, &key, plan, due_ms, entity__name(es, e));
+    if (p == NULL) {
+        timers__rearm(es, e);
+        return false;
+    }
+    struct troupe_ctx ctx;
+    context__open(&ctx, es, e, NULL);
+    if (!enter(&ctx, p))
+        return false;
+    context__close(&ctx);
+    return true;
+}
+
+void locks__run_reminder(struct entities *es, struct entity *e, struct troupe_info *info,
+                         struct troupe_bytes behalf)
+{
+    struct troupe_ctx ctx;
+    context__open(&ctx, es, e, NULL);
+    ctx.participant = e->extra->lock->holder;
+    ctx.behalf = behalf;
+    ctx.planned = true;
+    conclude(&ctx, handler__call_info(&ctx, info));
+}

@@ -1,0 +1,105 @@
+/* Prevents deadlocks by wait-die (Rosenkrantz, Stearns and Lewis, 1978): an older transaction waits
+ * for a younger one, and a younger one gives way and begins again with its old age.
+ *
+ * Most waits are no deadlock, and a restart repeats handlers. So the younger transaction gives way
+ * only if the holder may itself be waiting for a lock, and only after a while, unless the two wait
+ * for each other. A cycle has at least one such wait, and the oldest transaction never gives way.
+ */
+#include <stdio.h>
+
+#include "node/transactions/transactions_impl.h"
+
+enum { PATIENCE_DOUBLINGS_MAX = 5 };
+
+static bool is_older(const struct transaction *a, const struct transaction *b)
+{
+    int32_t difference = (int32_t)(a->born_ms - b->born_ms);
+    return difference != 0 ? difference < 0 : a->rank <= b->rank;
+}
+
+static const struct entity_lock *blocker_of(const struct part *part)
+{
+    if (part->place != PART_LOCAL || part->p.state != PARTICIPANT_WAITING)
+        return NULL;
+    return participant_blocker(part->t->ts->entities, &part->p);
+}
+
+static const struct transaction *holder_of(const struct entity_lock *lock)
+{
+    return lock == NULL || lock->holder == NULL ? NULL : part_of(lock->holder)->t;
+}
+
+bool conflicts__is_blocked(const struct transaction *t)
+{
+    for (uint32_t i = 0; i < t->parts_n; i++) {
+        if (blocker_of(t->parts[i]) != NULL)
+            return true;
+    }
+    return false;
+}
+
+static bool may_be_blocked(const struct transaction *t)
+{
+    if (t->origin == FROM_PEER)
+        return !t->last;
+    for (uint32_t i = 0; i < t->parts_n; i++) {
+        if (t->parts[i]->place == PART_ASKED)
+            return true;
+    }
+    return conflicts__is_blocked(t);
+}
+
+static bool waits_for(const struct transaction *t, const struct transaction *other)
+{
+    for (uint32_t i = 0; i < t->parts_n; i++) {
+        const struct transaction *holder = holder_of(blocker_of(t->parts[i]));
+        if (holder != NULL && holder->rank == other->rank) /* it may be a FROM_PEER of `other` */
+            return true;
+    }
+    return false;
+}
+
+/* Returns when the part has waited long enough for the holder of its entity. */
+static uint64_t patience_ends_ns(const struct part *part, const struct participant *holder)
+{
+    uint32_t restarts_n = part->t->restarts_n;
+    uint64_t ms = (uint64_t)PATIENCE_MS
+                  << (restarts_n < PATIENCE_DOUBLINGS_MAX ? restarts_n : PATIENCE_DOUBLINGS_MAX);
+    uint64_t since_ns = holder->locked_ns > part->sent_ns ? holder->locked_ns : part->sent_ns;
+    return since_ns + ms * NS_PER_MS;
+}
+
+const struct part *conflicts__find(struct transaction *t)
+{
+    for (uint32_t i = 0; i < t->parts_n; i++) {
+        const struct entity_lock *lock = blocker_of(t->parts[i]);
+        const struct transaction *holder = holder_of(lock);
+        if (holder == NULL || !is_older(holder, t) || !may_be_blocked(holder))
+            continue;
+        uint64_t until_ns = patience_ends_ns(t->parts[i], lock->holder);
+        if (now_ns(t->ts) >= until_ns || waits_for(holder, t))
+            return t->parts[i];
+        wake_at(t->ts, until_ns);
+    }
+    return NULL;
+}
+
+void conflicts__note(struct transactions *ts, const struct part *part)
+{
+    ts->contended_ns = now_ns(ts);
+    snprintf(ts->contended, sizeof ts->contended, "%s", part__name(part));
+}
+
+void conflicts__give_way(struct transaction *t, const struct part *part)
+{
+    int32_t age_ms = (int32_t)((uint32_t)t->ts->fx->now.wall_ms - t->born_ms);
+    conflicts__note(t->ts, part);
+    if (t->origin == FROM_PEER)
+        served__decline(t, TROUPE__PEER__PREPARED__OUTCOME__CONFLICT);
+    else if (t->m == NULL || t->m->type != MESSAGE_REQUEST || age_ms < AGREE_MS)
+        ending__restart(t, RESTART_NOW);
+    else
+        ending__abort(t, TROUPE_ABORTED,
+                      "not executed: older transactions have kept %s locked for 1 s. Retry",
+                      part__name(part));
+}

@@ -1,0 +1,340 @@
+/* Takes a transaction from its first participant to its batch. The calls that participants add are
+ * sent at once, all in parallel. The transaction is complete when all have agreed or one has
+ * refused, and what the participants without a change have read is safe. */
+#include "node/transactions/transactions_impl.h"
+
+/* ---- beginning ---- */
+
+struct transaction *coordinator__begin(struct transactions *ts, enum transaction_origin origin,
+                                       struct message *m, const char *entity)
+{
+    struct transaction *t = transaction__new(ts, origin, m, troupe_bytes_of(entity));
+    if (t == NULL)
+        return NULL;
+    uint64_t identity = locks_identity(m);
+    if (identity != 0)
+        t->identity = t->rank = identity;
+    t->again = m->restarts_n > 0 || locks_is_repeat(m);
+    return t;
+}
+
+static struct participant *add_first(struct transaction *t, struct troupe_bytes kind,
+                                     struct troupe_bytes id)
+{
+    const struct rpc_call call = {.kind = kind, .id = arena_copy(&t->arena, id)};
+    struct part *part = call.id.data == NULL ? NULL : transaction__add(t, &call, false);
+    if (part == NULL) {
+        transaction__take_message(t);
+        transaction__free(t);
+        return NULL;
+    }
+    part->place = PART_LOCAL;
+    return &part->p;
+}
+
+struct participant *coordinator__begin_call(void *data, struct message *m, const char *entity)
+{
+    struct transactions *ts = data;
+    struct transaction *t = coordinator__begin(ts, FROM_CALL, m, entity);
+    return t == NULL ? NULL : add_first(t, ts->kinds->all[m->kind].name, message_id(m));
+}
+
+struct participant *coordinator__begin_reminder(void *data, const struct store_key *entity,
+                                                uint64_t plan, uint64_t due_ms, const char *name)
+{
+    struct transaction *t = transaction__new(data, FROM_REMINDER, NULL, troupe_bytes_of(name));
+    if (t == NULL)
+        return NULL;
+    const uint64_t key[] = {name_hash(entity->kind, entity->id), plan, due_ms};
+    t->plan = plan;
+    t->identity = t->rank = name_text_hash(troupe_bytes(key, sizeof key));
+    t->again = true; /* an earlier attempt leaves no trace */
+    if (t->ts->fx->now.wall_ms - due_ms < INT32_MAX / 2)
+        t->born_ms = (uint32_t)due_ms;
+    return add_first(t, entity->kind, entity->id);
+}
+
+/* ---- the participants ---- */
+
+static bool has_agreed(const struct part *part)
+{
+    if (part->place == PART_LOCAL)
+        return part->p.state == PARTICIPANT_AGREED;
+    return part->place != PART_UNSENT && part->place != PART_ASKED &&
+           part->p.state == PARTICIPANT_AGREED;
+}
+
+static const struct transaction_batch *batch_under(const struct part *part)
+{
+    return part->p.lock == NULL ? NULL : part->p.lock->batch;
+}
+
+static bool is_on_batch(const struct transaction *t)
+{
+    for (uint32_t i = 0; i < t->parts_n; i++) {
+        if (batch_under(t->parts[i]) != NULL || t->parts[i]->p.in_batch)
+            return true;
+    }
+    return false;
+}
+
+/* Makes parts of the calls that participants have added. Returns false after a refusal. */
+static bool expand(struct transaction *t)
+{
+    for (uint32_t i = 0; i < t->parts_n; i++) {
+        struct part *part = t->parts[i];
+        if (part->expanded || !has_agreed(part))
+            continue;
+        part->expanded = true;
+        if (!part__convert_reply(part))
+            return true;
+        if (part->p.added_n > 0 && !kinds_allow_feature(t->ts->kinds, FEATURE_TRANSACTIONS)) {
+            t->status = TROUPE_UNAVAILABLE;
+            t->text = TRANSACTION_OLD_NODES;
+            return false;
+        }
+        for (uint32_t k = 0; k < part->p.added_n; k++) {
+            if (transaction__add(t, &part->p.added[k], false) == NULL)
+                return false;
+        }
+    }
+    return true;
+}
+
+/* The other node holds that entity until the batch is committed, and the batch would wait for us.
+ */
+static bool awaits_own_batch(const struct transaction *t, const struct part *part)
+{
+    for (uint32_t i = 0; i < t->parts_n; i++) {
+        const struct transaction_batch *b = batch_under(t->parts[i]);
+        if (b != NULL && batch__has_remote(b, part))
+            return true;
+    }
+    return false;
+}
+
+static bool is_last(const struct transaction *t, const struct part *part)
+{
+    for (uint32_t i = 0; i < t->parts_n; i++) {
+        const struct part *other = t->parts[i];
+        if (other != part && (!has_agreed(other) || (!other->expanded && other->p.added_n > 0)))
+            return false;
+    }
+    return true;
+}
+
+static uint32_t pid_of(const struct part *part)
+{
+    return name_partition(part->hash, part->t->ts->self->partition_bits);
+}
+
+static void send_local(struct transaction *t)
+{
+    for (uint32_t i = 0; i < t->parts_n; i++) {
+        struct part *part = t->parts[i];
+        part->p.in_batch = is_on_batch(t);
+        if (part->place == PART_UNSENT && ownership_is_held(t->ts->ownership, pid_of(part)))
+            part__run_here(part);
+    }
+}
+
+/* Returns false if the transaction has ended. */
+static bool send_remote(struct transaction *t)
+{
+    for (uint32_t i = 0; i < t->parts_n; i++) {
+        struct part *part = t->parts[i];
+        if (part->place != PART_UNSENT)
+            continue;
+        uint32_t node = route_owner(t->ts->router, pid_of(part));
+        if (node == NODE_NONE || t->ts->self->phase != RUNTIME_SERVING) {
+            ending__postpone(t, part);
+            return false;
+        }
+        if (awaits_own_batch(t, part)) {
+            ending__restart(t, RESTART_ALONE);
+            return false;
+        }
+        remote__prepare(part, node, is_last(t, part));
+    }
+    return true;
+}
+
+static struct part *find_state(const struct transaction *t, enum participant_state state)
+{
+    for (uint32_t i = 0; i < t->parts_n; i++) {
+        if (t->parts[i]->p.state == state)
+            return t->parts[i];
+    }
+    return NULL;
+}
+
+/* ---- refusals ---- */
+
+/* A refusal tells of the states that it has seen, so the locks on batches stay until it is given.
+ */
+static void begin_refusal(struct transaction *t, struct part *refuser)
+{
+    if (t->status == TROUPE_OK)
+        ending__note_refusal(t, refuser, refuser->p.status, refuser->p.text);
+    t->refuser = refuser;
+    for (uint32_t i = 0; i < t->parts_n; i++) {
+        struct part *part = t->parts[i];
+        bool stays = part == refuser || i == 0 || batch_under(part) != NULL;
+        if (stays && part->p.lock != NULL)
+            participant_undo(t->ts->entities, &part->p);
+        else
+            participant_release(t->ts->entities, &part->p);
+        remote__finish(part, false);
+    }
+}
+
+static void conclude_refusal(struct transaction *t)
+{
+    const struct participant *p = &t->refuser->p;
+    bool on_batch = false;
+    if (p->lock != NULL && !participant_has_safe_state(t->ts->entities, p, false))
+        return;
+    for (uint32_t i = 0; i < t->parts_n; i++)
+        on_batch |= batch_under(t->parts[i]) != NULL;
+    if (on_batch) {
+        batch__join(t);
+        return;
+    }
+    if (p->lock != NULL && p->status != TROUPE_INTERNAL &&
+        !lock_is_intact(t->ts->entities, p->lock)) {
+        ending__postpone(t, t->refuser);
+        return;
+    }
+    ending__release(t);
+    ending__answer(t);
+}
+
+/* ---- completion ---- */
+
+static bool has_written(const struct transaction *t)
+{
+    for (uint32_t i = 0; i < t->parts_n; i++) {
+        if (t->parts[i]->place == PART_WRITTEN || participant_has_written(&t->parts[i]->p))
+            return true;
+    }
+    return false;
+}
+
+/* A participant without a change has no row in the commit, and so no fence. Its read counts if it
+ * still has its lock now that all others have theirs. Returns whether all reads are confirmed. */
+static bool confirm_reads(struct transaction *t, bool writes)
+{
+    bool confirmed = true;
+    for (uint32_t i = 0; i < t->parts_n; i++) {
+        struct part *part = t->parts[i];
+        if (part->place == PART_READ)
+            remote__validate(part);
+        if (part->place == PART_VALIDATING)
+            confirmed = false;
+        if (part->place == PART_LOCAL && !participant_has_written(&part->p) && !(i == 0 && writes))
+            confirmed &= participant_has_safe_state(t->ts->entities, &part->p, writes);
+    }
+    return confirmed;
+}
+
+static const struct part *find_broken(const struct transaction *t)
+{
+    for (uint32_t i = 0; i < t->parts_n; i++) {
+        const struct entity_lock *lock = t->parts[i]->p.lock;
+        if (lock != NULL && !lock_is_intact(t->ts->entities, lock))
+            return t->parts[i];
+    }
+    return NULL;
+}
+
+/* Sets the reply of a client's transaction, and stores it with the request id. Returns false if the
+ * transaction has ended or was refused. */
+static bool finish_request(struct transaction *t, bool writes)
+{
+    int rc = request__make_reply(t) ? 0 : TROUPE_ENOMEM;
+    if (rc == 0 && writes)
+        rc = participant_remember(t->ts->entities, &t->parts[0]->p, t->m, t->reply);
+    if (rc == TROUPE_EBUSY)
+        ending__restart(t, RESTART_ALONE);
+    else if (rc == TROUPE_EINVAL)
+        ending__abort(t, TROUPE_FAILED_PRECONDITION,
+                      "not executed: %s is kept by its tables, so it cannot remember the "
+                      "transaction. Begin with a call that writes",
+                      t->coordinator);
+    else if (rc != 0)
+        ending__abort(t, TROUPE_RESOURCE_EXHAUSTED, "not executed: " TRANSACTION_NO_MEMORY);
+    return rc == 0;
+}
+
+static void complete(struct transaction *t)
+{
+    bool writes = has_written(t), on_batch = false;
+    const struct part *broken = find_broken(t);
+    if (broken != NULL) {
+        ending__postpone(t, broken);
+        return;
+    }
+    if (!confirm_reads(t, writes))
+        return;
+    t->wrote = writes;
+    t->reply = t->parts[0]->p.reply;
+    if (t->origin == FROM_CLIENT && !finish_request(t, writes))
+        return;
+    for (uint32_t i = 0; i < t->parts_n; i++)
+        on_batch |= batch_under(t->parts[i]) != NULL;
+    if (writes || on_batch) {
+        batch__join(t);
+        return;
+    }
+    ending__release(t);
+    ending__answer(t);
+}
+
+void coordinator__advance(struct transaction *t)
+{
+    struct part *part;
+    if (t->origin == FROM_CLIENT && t->m == NULL) { /* its request id is gone */
+        ending__abort(t, TROUPE_ABORTED, "not executed");
+        return;
+    }
+    if (t->refuser == NULL && (part = find_state(t, PARTICIPANT_REFUSED)) != NULL)
+        begin_refusal(t, part);
+    else if (t->refuser == NULL && !expand(t))
+        begin_refusal(t, t->parts[0]);
+    if (t->refuser != NULL) {
+        conclude_refusal(t);
+        return;
+    }
+    if ((part = find_state(t, PARTICIPANT_UNAVAILABLE)) != NULL) {
+        ending__postpone(t, part);
+        return;
+    }
+    send_local(t);
+    if (find_state(t, PARTICIPANT_REFUSED) != NULL || !send_remote(t))
+        return; /* a refusal is in the news */
+    for (uint32_t i = 0; i < t->parts_n; i++) {
+        if (!has_agreed(t->parts[i]) || !t->parts[i]->expanded)
+            return;
+    }
+    complete(t);
+}
+
+void coordinator__time_out(struct transaction *t)
+{
+    const struct part *late = NULL;
+    for (uint32_t i = t->parts_n; t->refuser == NULL && i-- > 0;)
+        late =
+            !has_agreed(t->parts[i]) || t->parts[i]->place == PART_VALIDATING ? t->parts[i] : late;
+    if (late == NULL) {
+        ending__abort(t, TROUPE_UNAVAILABLE,
+                      "not executed: the transaction has read changes that the store has not saved "
+                      "within 1 s. Retry later");
+        return;
+    }
+    conflicts__note(t->ts, late);
+    ending__abort(
+        t, TROUPE_ABORTED,
+        "not executed: %s did not agree to the transaction within 1 s; it is busy, or its "
+        "method is slow. Retry",
+        part__name(late));
+}

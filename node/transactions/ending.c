@@ -1,0 +1,132 @@
+/* The ends of an attempt: an answer, a restart, or an abort. */
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "node/transactions/transactions_impl.h"
+
+void ending__note_refusal(struct transaction *t, const struct part *part, enum troupe_status status,
+                          struct troupe_bytes why)
+{
+    bool is_own = part == t->parts[0] && t->origin != FROM_CLIENT && part->p.status == status;
+    t->status = status;
+    if (is_own)
+        t->text = (const char *)arena_copy(&t->arena, why).data;
+    else
+        t->text = arena_printf(&t->arena, "%s refused the transaction: %.*s", part__name(part),
+                               (int)why.len, (const char *)why.data);
+    if (t->text == NULL)
+        t->text = TRANSACTION_NO_MEMORY;
+}
+
+/* In reverse, so that the first entity's next call finds the others free. */
+void ending__release(struct transaction *t)
+{
+    for (uint32_t i = t->parts_n; i-- > 0;) {
+        participant_release(t->ts->entities, &t->parts[i]->p);
+        remote__finish(t->parts[i], false);
+    }
+}
+
+static void retry_reminder(const struct transaction *t, const char *why)
+{
+    const struct part *first = t->parts[0];
+    const struct store_key key = {.pid = name_partition(first->hash, t->ts->self->partition_bits),
+                                  .kind = first->call.kind,
+                                  .id = first->call.id};
+    if (t->origin == FROM_REMINDER)
+        locks_retry_reminder(t->ts->entities, &key, t->plan, why);
+}
+
+/* Returns the message, without what an attempt has left in its result. */
+static struct message *take_message(struct transaction *t)
+{
+    struct message *m = transaction__take_message(t);
+    if (m != NULL && m->type == MESSAGE_REQUEST)
+        m->request->reply.results[m->index].sequence_from = 0;
+    return m;
+}
+
+void ending__answer(struct transaction *t)
+{
+    struct transactions *ts = t->ts;
+    if (t->status == TROUPE_OK) {
+        struct message *m = transaction__take_message(t);
+        ts->figures.committed++;
+        if (m != NULL)
+            locks_answer(ts->entities, m, t->reply, t->parts[0]->p.version, t->wrote);
+    } else {
+        struct message *m = take_message(t);
+        ts->figures.refused++;
+        if (m != NULL)
+            locks_refuse(ts->entities, m, t->status, t->text);
+        retry_reminder(t, t->text);
+    }
+    transaction__free(t);
+}
+
+void ending__restart(struct transaction *t, enum restart how)
+{
+    ending__release(t);
+    struct message *m = take_message(t);
+    t->ts->figures.conflicts++;
+    if (m != NULL) {
+        m->restarts_n += m->restarts_n < UINT8_MAX;
+        m->transaction |=
+            (how != RESTART_NOW ? MESSAGE_ALONE : 0) | (how == RESTART_APART ? MESSAGE_APART : 0);
+        locks_restart(t->ts->entities, m);
+    }
+    retry_reminder(t, NULL);
+    transaction__free(t);
+}
+
+void ending__abort(struct transaction *t, enum troupe_status status, const char *format, ...)
+{
+    struct transactions *ts = t->ts;
+    char text[MESSAGE_TEXT_BYTES];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    ending__release(t);
+    struct message *m = take_message(t);
+    ts->figures.aborted++;
+    if (m != NULL && m->type == MESSAGE_CAST)
+        log_add(ts->fx, RUNTIME_WARN, "the transaction of a cast failed", "entity", t->coordinator,
+                "why", text, NULL);
+    /* A worker may have seen the call, but it cannot have asked another entity. */
+    if (m != NULL && m->type == MESSAGE_REQUEST && !m->unsure && !m->sent)
+        request_fail(ts->calls, m, status, "%s", text);
+    else if (m != NULL)
+        message_refuse(ts->calls, m, status, "%s", text);
+    retry_reminder(t, text);
+    transaction__free(t);
+}
+
+static bool has_time_left(const struct transaction *t)
+{
+    uint64_t next_ns = now_ns(t->ts) + 2 * UNAVAILABLE_MS * NS_PER_MS;
+    if (t->m == NULL)
+        return false;
+    if (t->m->type == MESSAGE_REQUEST)
+        return next_ns < t->m->request->deadline_ns;
+    return !letter_has_waited(letter_of(t->m), now_ns(t->ts));
+}
+
+/* The call waits outside of the mailbox, so that its entity serves others meanwhile. */
+void ending__postpone(struct transaction *t, const struct part *part)
+{
+    struct transactions *ts = t->ts;
+    if (!has_time_left(t)) {
+        ending__abort(t, TROUPE_UNAVAILABLE,
+                      "not executed: %s cannot take part in the transaction now: its node is "
+                      "unreachable, or it is moving. Retry later",
+                      part == NULL ? "an entity" : part__name(part));
+        return;
+    }
+    ending__release(t);
+    struct message *m = take_message(t);
+    m->restarts_n += m->restarts_n == 0;
+    calls_park(ts->calls, m);
+    calls_retry_at(ts->calls, now_ns(ts) + UNAVAILABLE_MS * NS_PER_MS);
+    transaction__free(t);
+}

@@ -1,0 +1,323 @@
+/* The coordinator's side of participants on other nodes: proto/peer.proto has the messages.
+ *
+ * A Prepare or Validate without an answer ends the attempt. A lost Finish is not repeated: the
+ * participant then asks the store. */
+#include <stdlib.h>
+
+#include "node/membership/links.h"
+#include "node/transactions/transactions_impl.h"
+#include "proto/unpack.h"
+
+#define OUTCOME(name) TROUPE__PEER__PREPARED__OUTCOME__##name
+
+enum { ANSWER_MARGIN_MS = 100, FINISH_TIMEOUT_MS = 1000, VERDICTS_MAX = 256 };
+
+struct part_request {
+    struct peer_call call; /* first: see peer_call_new */
+    struct part *part;     /* NULL: the transaction has ended */
+    uint32_t node;
+    uint64_t number;
+};
+
+/* The outcomes for one node. */
+struct verdicts {
+    struct list link;
+    uint32_t node;
+    Troupe__Peer__Finish finish;
+    uint64_t committed[VERDICTS_MAX], aborted[VERDICTS_MAX], checks[VERDICTS_MAX];
+};
+
+static void send(struct transactions *ts, struct peer_call *c, uint32_t node, uint32_t timeout_ms,
+                 void (*done)(void *owner, struct runtime_peer_request *peer))
+{
+    const struct node_info *n = members_node(ts->members, node);
+    node_is_asked(n, &c->peer);
+    peer_call_prepare(c, now_ns(ts), timeout_ms, ts, done);
+    if (ts->fx->trace[0] != '\0')
+        c->peer.rpc.traceparent = arena_copy(&c->arena, troupe_bytes_of(ts->fx->trace));
+    if (c->peer.rpc.traceparent.data == NULL)
+        c->peer.rpc.traceparent.len = 0;
+    relay_ask(ts->members, n->link.via, &c->peer);
+}
+
+/* ---- Finish ---- */
+
+static struct verdicts *verdicts_for(struct transactions *ts, uint32_t node)
+{
+    for (struct list *l = ts->verdicts.next; l != &ts->verdicts; l = l->next) {
+        struct verdicts *v = LIST_ENTRY(l, struct verdicts, link);
+        if (v->node == node && v->finish.n_committed + v->finish.n_aborted < VERDICTS_MAX &&
+            v->finish.timeline == ts->self->timeline)
+            return v;
+    }
+    struct verdicts *v = malloc(sizeof *v);
+    if (v == NULL)
+        return NULL;
+    troupe__peer__finish__init(&v->finish);
+    v->node = node;
+    v->finish.committed = v->committed;
+    v->finish.aborted = v->aborted;
+    v->finish.checks = v->checks;
+    v->finish.timeline = ts->self->timeline;
+    list_init(&v->link);
+    list_push(&ts->verdicts, &v->link);
+    return v;
+}
+
+static void tell(struct transactions *ts, uint32_t node, uint64_t number, bool committed,
+                 bool check)
+{
+    struct verdicts *v = verdicts_for(ts, node);
+    if (v == NULL)
+        return;
+    if (committed)
+        v->committed[v->finish.n_committed++] = number;
+    else
+        v->aborted[v->finish.n_aborted++] = number;
+    if (check)
+        v->checks[v->finish.n_checks++] = number;
+}
+
+void remote__forget(struct part *part)
+{
+    if (part->request != NULL)
+        part->request->part = NULL;
+    part->request = NULL;
+    if (part->place > PART_LOCAL)
+        part->place = PART_RELEASED;
+}
+
+void remote__finish(struct part *part, bool committed)
+{
+    if (part->place > PART_LOCAL && part->place != PART_RELEASED)
+        tell(part->t->ts, part->node, part->number, committed, part->wants_check);
+    remote__forget(part);
+}
+
+static void finished(void *owner, struct runtime_peer_request *peer)
+{
+    peer_call_free(peer);
+}
+
+void remote__flush(struct transactions *ts)
+{
+    for (struct list *l; (l = list_pop(&ts->verdicts)) != NULL;) {
+        struct verdicts *v = LIST_ENTRY(l, struct verdicts, link);
+        struct peer_call *c = members_node(ts->members, v->node) == NULL
+                                  ? NULL
+                                  : peer_call_new(sizeof *c, "finish", &v->finish.base);
+        if (c != NULL)
+            send(ts, c, v->node, FINISH_TIMEOUT_MS, finished);
+        free(v);
+    }
+}
+
+void remote__close(struct transactions *ts)
+{
+    for (struct list *l; (l = list_pop(&ts->verdicts)) != NULL;)
+        free(LIST_ENTRY(l, struct verdicts, link));
+}
+
+/* ---- requests for a part ---- */
+
+/* Returns the part that still waits for the request, or NULL. */
+static struct part *take_part(struct runtime_peer_request *peer)
+{
+    struct part *part = ((struct part_request *)(void *)peer)->part;
+    if (part != NULL)
+        part->request = NULL;
+    return part;
+}
+
+static void drop(struct runtime_peer_request *peer)
+{
+    take_part(peer);
+    peer_call_free(peer);
+}
+
+static uint32_t left_ms(const struct transaction *t)
+{
+    return t->until_ns > now_ns(t->ts) ? (uint32_t)((t->until_ns - now_ns(t->ts)) / NS_PER_MS) : 0;
+}
+
+static void unavailable(struct part *part)
+{
+    participant_fail(&part->p, PARTICIPANT_UNAVAILABLE, TROUPE_OK, troupe_bytes_of(""));
+}
+
+static void ask(struct part *part, const char *method, const ProtobufCMessage *message,
+                void (*done)(void *owner, struct runtime_peer_request *peer))
+{
+    struct transactions *ts = part->t->ts;
+    struct part_request *r = members_node(ts->members, part->node) == NULL
+                                 ? NULL
+                                 : peer_call_new(sizeof *r, method, message);
+    if (r == NULL) {
+        unavailable(part);
+        return;
+    }
+    r->call.peer.drop = drop;
+    r->part = part;
+    r->node = part->node;
+    r->number = part->number;
+    part->request = r;
+    send(ts, &r->call, part->node, left_ms(part->t) + ANSWER_MARGIN_MS, done);
+}
+
+/* ---- Prepare ---- */
+
+static struct troupe_bytes bytes_of(ProtobufCBinaryData data)
+{
+    return troupe_bytes(data.data == NULL ? (const void *)"" : data.data, data.len);
+}
+
+static bool read_row(struct part *part, const Troupe__Peer__Row *from, const char *node)
+{
+    const struct transactions *ts = part->t->ts;
+    if (from == NULL)
+        return false;
+    part->run = (struct store_run){
+        .name = (const char *)arena_copy(&part->t->arena, troupe_bytes_of(node)).data,
+        .generation = from->generation};
+    part->row = (struct store_row){
+        .data = part,
+        .key = {.pid = name_partition(part->hash, ts->self->partition_bits),
+                .kind = part->call.kind,
+                .id = part->call.id},
+        .epoch = from->epoch,
+        .version = from->version,
+        .deleted = from->deleted,
+        .stored = from->stored,
+        .state = bytes_of(from->state),
+        .dedup = bytes_of(from->dedup),
+        .plans = bytes_of(from->plans),
+        .wake = {.changed = from->wake_changed,
+                 .due_ms = from->wake_due_ms,
+                 .reminders_n = from->reminders,
+                 .sends_n = from->sends,
+                 .parked_n = from->parked},
+        .tables = from->mapped ? STORE_TABLES_STATE : STORE_TABLES_NOTHING,
+        .json = bytes_of(from->json),
+    };
+    return part->run.name != NULL;
+}
+
+static bool read_added(struct part *part, struct troupe_bytes encoded)
+{
+    struct rpc_request added = {0};
+    const char *why;
+    if (encoded.len > 0 && rpc_request_decode(&part->t->arena, encoded, &added, &why) != 0)
+        return false;
+    for (size_t i = 0; i < added.calls_n; i++)
+        added.calls[i].behalf = behalf_checked(added.calls[i].behalf);
+    part->p.added = added.calls;
+    part->p.added_n = (uint32_t)added.calls_n;
+    return true;
+}
+
+static void take_agreement(struct part *part, const Troupe__Peer__Prepared *answer,
+                           const char *node)
+{
+    bool written = answer->outcome == OUTCOME(WRITTEN);
+    if (!read_added(part, bytes_of(answer->added)) ||
+        (written && !read_row(part, answer->row, node))) {
+        unavailable(part);
+        return;
+    }
+    part->place = written                            ? PART_WRITTEN
+                  : answer->outcome == OUTCOME(READ) ? PART_READ
+                                                     : PART_RELEASED;
+    part->p.reply = bytes_of(answer->reply);
+    participant_tell(&part->p, PARTICIPANT_AGREED);
+}
+
+static void take_answer(struct part *part, const Troupe__Peer__Prepared *answer, const char *node)
+{
+    Troupe__Peer__Prepared__Outcome outcome = answer->outcome;
+    if (outcome == OUTCOME(READ) || outcome == OUTCOME(RELEASED) || outcome == OUTCOME(WRITTEN)) {
+        take_agreement(part, answer, node);
+        return;
+    }
+    if (outcome == OUTCOME(TIMED_OUT)) {
+        coordinator__time_out(part->t);
+        return;
+    }
+    part->place = PART_RELEASED;
+    if (outcome == OUTCOME(CONFLICT))
+        conflicts__give_way(part->t, part);
+    else if (outcome == OUTCOME(REFUSED) && answer->status > 0 &&
+             answer->status < TROUPE_STATUS_COUNT)
+        participant_fail(&part->p, PARTICIPANT_REFUSED, (enum troupe_status)answer->status,
+                         bytes_of(answer->reply));
+    else
+        unavailable(part);
+}
+
+static void prepared(void *owner, struct runtime_peer_request *peer)
+{
+    const struct part_request *r = (const struct part_request *)(const void *)peer;
+    struct part *part = take_part(peer);
+    ProtobufCMessage *answer;
+    if (part == NULL && peer_is_ok(peer)) /* the Finish may have overtaken the Prepare */
+        tell(owner, r->node, r->number, false, false);
+    else if (part != NULL && peer_is_ok(peer) &&
+             unpack_message(&part->t->arena, &troupe__peer__prepared__descriptor,
+                            peer->reply.results[0].payload, &answer) == 0)
+        take_answer(part, (const Troupe__Peer__Prepared *)(const void *)answer, peer->node);
+    else if (part != NULL)
+        unavailable(part);
+    peer_call_free(peer);
+}
+
+void remote__prepare(struct part *part, uint32_t node, bool last)
+{
+    struct transaction *t = part->t;
+    const uint64_t unique[] = {effects_random(t->ts->fx), t->ts->self->config.incarnation,
+                               part->hash};
+    Troupe__Peer__Prepare prepare = TROUPE__PEER__PREPARE__INIT;
+    struct troupe_bytes call = calls__encode(&t->arena, &part->call, 1);
+    if (call.data == NULL || call.len > RPC_FRAME_BYTES_MAX - 2 * RPC_REQUEST_HEAD_BYTES_MAX) {
+        part->place = PART_RELEASED;
+        participant_fail(&part->p, PARTICIPANT_REFUSED, TROUPE_RESOURCE_EXHAUSTED,
+                         troupe_bytes_of("its request is too large to be sent to its node"));
+        return;
+    }
+    part->place = PART_ASKED;
+    part->node = node;
+    prepare.number = part->number = name_text_hash(troupe_bytes(unique, sizeof unique));
+    prepare.call = pack_binary(call);
+    prepare.coordinator = pack_binary(troupe_bytes_of(t->coordinator));
+    prepare.born_ms = t->born_ms;
+    prepare.rank = t->rank;
+    prepare.restarts = t->restarts_n;
+    prepare.identity = t->identity;
+    prepare.left_ms = left_ms(t);
+    prepare.last = last;
+    prepare.reads_only = t->reads_only;
+    prepare.direct = part->p.is_direct;
+    prepare.again = t->again;
+    prepare.wants_reply = part->is_named;
+    ask(part, "prepare", &prepare.base, prepared);
+}
+
+/* ---- Validate ---- */
+
+static void validated(void *owner, struct runtime_peer_request *peer)
+{
+    struct part *part = take_part(peer);
+    if (part != NULL && peer_is_ok(peer)) {
+        part->place = PART_RELEASED;
+        participant_tell(&part->p, PARTICIPANT_AGREED);
+    } else if (part != NULL) {
+        unavailable(part);
+    }
+    peer_call_free(peer);
+}
+
+void remote__validate(struct part *part)
+{
+    Troupe__Peer__Validate validate = TROUPE__PEER__VALIDATE__INIT;
+    validate.number = part->number;
+    part->place = PART_VALIDATING;
+    ask(part, "validate", &validate.base, validated);
+}
