@@ -107,7 +107,7 @@ void world_fail_participant(struct world *w, size_t n, enum world_failure how)
 enum troupe_status transactions__participates(void *data, const char *entity, const char *method)
 {
     struct world_private *p = ((const struct witness *)data)->w->p;
-    struct participant **at = &p->participants;
+    struct seen_participant **at = &p->participants;
     size_t place = 1;
     for (; *at != NULL; at = &(*at)->next, place++) {
         if (strcmp((*at)->shown.entity, entity) == 0)
@@ -126,7 +126,7 @@ enum troupe_status transactions__participates(void *data, const char *entity, co
 
 const struct world_participant *world_participant(struct world *w, size_t i)
 {
-    const struct participant *at = w->p->participants;
+    const struct seen_participant *at = w->p->participants;
     for (; at != NULL && i > 0; i--)
         at = at->next;
     return at == NULL ? NULL : &at->shown;

@@ -98,8 +98,8 @@ struct unchecked_tries {
     uint32_t n;
 };
 
-struct participant {
-    struct participant *next;
+struct seen_participant {
+    struct seen_participant *next;
     struct world_participant shown;
 };
 
@@ -162,8 +162,8 @@ struct world_private {
     struct line *lines;
     struct rule *rules; /* in the order in which they were made */
     struct late_letter *held;
-    struct participant *participants; /* in `record` */
-    size_t failing_participant;       /* a place in `participants`, from 1; 0: none */
+    struct seen_participant *participants; /* in `record` */
+    size_t failing_participant;            /* a place in `participants`, from 1; 0: none */
     enum world_failure participant_failure;
 
     struct arena lasting; /* holds declarations and watchers until the world closes */
