@@ -225,6 +225,7 @@ static bool has_written(const struct transaction *t)
 static bool confirm_reads(struct transaction *t, bool writes)
 {
     bool confirmed = true;
+    bool durable = writes || (t->m != NULL && t->m->ack != TROUPE_ACK_MEMORY);
     for (uint32_t i = 0; i < t->parts_n; i++) {
         struct part *part = t->parts[i];
         if (part->place == PART_READ)
@@ -232,7 +233,7 @@ static bool confirm_reads(struct transaction *t, bool writes)
         if (part->place == PART_VALIDATING)
             confirmed = false;
         if (part->place == PART_LOCAL && !participant_has_written(&part->p) && !(i == 0 && writes))
-            confirmed &= participant_has_safe_state(t->ts->entities, &part->p, writes);
+            confirmed &= participant_has_safe_state(t->ts->entities, &part->p, durable);
     }
     return confirmed;
 }

@@ -53,7 +53,8 @@ void ending__answer(struct transaction *t)
         struct message *m = transaction__take_message(t);
         ts->figures.committed++;
         if (m != NULL)
-            locks_answer(ts->entities, m, t->reply, t->parts[0]->p.version, t->wrote);
+            locks_answer(ts->entities, m, t->reply, t->parts[0]->p.version,
+                         t->wrote || m->ack != TROUPE_ACK_MEMORY);
     } else {
         struct message *m = take_message(t);
         ts->figures.refused++;

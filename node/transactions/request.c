@@ -27,7 +27,7 @@ static bool add_calls(struct transaction *t)
         t->text = why != NULL ? why : TRANSACTION_NO_MEMORY;
         return false;
     }
-    t->reads_only = true;
+    t->reads_only = m->ack == TROUPE_ACK_MEMORY; /* otherwise the reads wait for saves */
     for (size_t i = 0; i < inner.calls_n; i++) {
         const struct rpc_call *from = &inner.calls[i];
         const struct rpc_call call = {.kind = from->kind,

@@ -125,6 +125,13 @@ def the_command_commits_all_or_nothing() -> None:
     expect(read("a", "b c"), ["3", "5"])
 
 
+def reads_wait_for_the_requested_ack() -> None:
+    troupe("call", "counter/unsaved", "incr")
+    shown = json.loads(troupe("transaction", "counter/unsaved read", "counter/a read", "--ack", "durable", "--json"))
+    expect((shown["ack"], values(shown["reply"])), ("durable", ["1", "3"]))
+    expect("unsaved" in troupe("list", "counter"), True)
+
+
 def a_load_keeps_the_order_of_each_entity() -> None:
     def line(id: int) -> dict[str, str]:
         return {"entity": f"counter/load-{id % 5}", "method": "incr"}
@@ -193,6 +200,7 @@ def main() -> None:
         wait("n1 knows n2", lambda: re.search(r"n2 .*active", troupe("members", code=None)))
         troupe("drain", "n1")
         the_command_commits_all_or_nothing()
+        reads_wait_for_the_requested_ack()
         a_load_keeps_the_order_of_each_entity()
         http_and_websockets_commit_once()
         one_denied_call_refuses_all()
