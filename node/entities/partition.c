@@ -29,25 +29,6 @@ void partition_resume(struct entities *es, uint32_t pid)
     }
 }
 
-/* A durable change makes no record, so one that an entity has may be older than a commit whose
- * answer has not come. These few are written at once: a booking might be refused. */
-void partition_set_aside(struct entities *es, uint32_t pid)
-{
-    const struct table *t = &es->partitions[pid];
-    for (uint32_t i = 0; es->trailing != NULL && i < table_slots(t); i++) {
-        struct entity *e = t->slots[i];
-        struct record record;
-        struct troupe_bytes bytes;
-        if (e == NULL || (e->phase != ENTITY_ACTIVE && e->phase != ENTITY_STOPPING) ||
-            trail_get(&es->trailing->trail, e->slot, &record).len == 0 ||
-            (record.version == e->version && record.epoch == es->ownership->entries[pid].epoch))
-            continue;
-        bool recorded =
-            !entity__postpones(e, AFTER_LOCK_RECORD) && trail__record(es, e, &bytes) == 0;
-        trail__keep(es, e, recorded ? bytes : troupe_bytes(NULL, 0));
-    }
-}
-
 bool partition__stood(const struct entities *es, uint32_t pid, uint64_t epoch, uint64_t sent_ns)
 {
     bool older = es->self->timeline_ns != 0 && sent_ns <= es->self->timeline_ns;

@@ -130,7 +130,7 @@ static bool refuse_when_stopping(struct router *router, struct message *m)
 /* A node without gossip cannot forward: it tells the caller who owns the partition by the store. */
 void route__elsewhere(struct router *router, struct message *m, bool ready)
 {
-    if ((m->transaction & MESSAGE_PARTICIPATES) != 0) { /* its transaction begins again */
+    if ((m->transaction & MESSAGE_PARTICIPATES) != 0) { /* the transaction begins again */
         letter_free(letter_of(m));
         return;
     }

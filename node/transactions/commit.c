@@ -112,7 +112,7 @@ static void take_outputs(struct transaction_batch *b, const struct store_row *wr
 {
     if (written->entry_keys == NULL)
         return;
-    if (written->run != 0) { /* its own save gets the keys again */
+    if (written->run != 0) { /* a save by the owner gets the keys again */
         commit__want_check(written);
         return;
     }

@@ -53,7 +53,7 @@ static bool waits_for(const struct transaction *t, const struct transaction *oth
 {
     for (uint32_t i = 0; i < t->parts_n; i++) {
         const struct transaction *holder = holder_of(blocker_of(t->parts[i]));
-        if (holder != NULL && holder->rank == other->rank) /* it may be a FROM_PEER of `other` */
+        if (holder != NULL && holder->rank == other->rank) /* the holder may be FROM_PEER */
             return true;
     }
     return false;

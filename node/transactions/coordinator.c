@@ -294,7 +294,7 @@ static void complete(struct transaction *t)
 void coordinator__advance(struct transaction *t)
 {
     struct part *part;
-    if (t->origin == FROM_CLIENT && t->m == NULL) { /* its request id is gone */
+    if (t->origin == FROM_CLIENT && t->m == NULL) { /* the request id is gone */
         ending__abort(t, TROUPE_ABORTED, "not executed");
         return;
     }

@@ -29,10 +29,10 @@ enum part_place {
     PART_UNSENT,
     PART_LOCAL,      /* `p` has the state */
     PART_ASKED,      /* another node has got a Prepare */
-    PART_READ,       /* and holds the lock, without a change */
-    PART_VALIDATING, /* and has got a Validate */
-    PART_WRITTEN,    /* and holds the lock; `row` has the change */
-    PART_RELEASED,   /* and holds nothing */
+    PART_READ,       /* the other node holds the lock, without a change */
+    PART_VALIDATING, /* the other node has got a Validate */
+    PART_WRITTEN,    /* the other node holds the lock; `row` has the change */
+    PART_RELEASED,   /* the other node holds nothing */
 };
 
 /* A transaction's call to one entity. Lives in the transaction's arena. */

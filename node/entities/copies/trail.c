@@ -173,10 +173,23 @@ void trail__keep(struct entities *es, struct entity *e, struct troupe_bytes reco
     set_missing(t, e, !kept);
 }
 
-int trail__record(struct entities *es, struct entity *e, struct troupe_bytes *bytes)
+/* A durable change makes no record, so one that an entity has may be older than a commit whose
+ * answer has not come. These few are written at once: a booking might be refused. */
+void partition_set_aside(struct entities *es, uint32_t pid)
 {
-    struct record record;
-    return trail__copy(es, e, NULL, &record, bytes);
+    const struct table *t = &es->partitions[pid];
+    for (uint32_t i = 0; es->trailing != NULL && i < table_slots(t); i++) {
+        struct entity *e = t->slots[i];
+        struct record record;
+        struct troupe_bytes bytes;
+        if (e == NULL || (e->phase != ENTITY_ACTIVE && e->phase != ENTITY_STOPPING) ||
+            trail_get(&es->trailing->trail, e->slot, &record).len == 0 ||
+            (record.version == e->version && record.epoch == es->ownership->entries[pid].epoch))
+            continue;
+        bool recorded = !entity__postpones(e, AFTER_LOCK_RECORD) &&
+                        trail__copy(es, e, NULL, &record, &bytes) == 0;
+        trail__keep(es, e, recorded ? bytes : troupe_bytes(NULL, 0));
+    }
 }
 
 void trail__forget(struct entities *es, struct entity *e, bool keeps_record)

@@ -38,8 +38,6 @@ void trail__saved(struct entities *es, struct entity *e);
 void trail__forget(struct entities *es, struct entity *e, bool keeps_record);
 /* Replaces the entity's record with `record`, which is not logged, even if that is older. */
 void trail__keep(struct entities *es, struct entity *e, struct troupe_bytes record);
-/* Returns in *bytes the entity's current record with the whole window, as trail__copy does. */
-int trail__record(struct entities *es, struct entity *e, struct troupe_bytes *bytes);
 
 /* ---- trail_record.c ---- */
 

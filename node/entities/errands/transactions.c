@@ -113,7 +113,7 @@ int errands__restore(struct entities *es, struct entity *e, struct troupe_bytes 
 {
     struct worker_entity *a = errands__worker_entity(es, e);
     errands__drop_held(a);
-    if (errand_is_asked(&a->errand)) { /* it has the state that is rolled back */
+    if (errand_is_asked(&a->errand)) { /* the worker has the undecided state */
         errand_recall(es->workers, &a->errand);
         errands__forget_detached(a);
         errands__want(es, e);

@@ -129,7 +129,7 @@ void lock__queue_save(struct entities *es, struct entity *e)
         (e->queue != QUEUE_NONE && (!is_urgent || e->queue == QUEUE_DURABLE)))
         return;
     save__enqueue(es, e);
-    save__want_soon(es, e); /* its turn has come while it was locked */
+    save__want_soon(es, e); /* a save has skipped the entity */
 }
 
 /* Does what had to wait for the transaction's outcome. */
@@ -172,7 +172,7 @@ static void end(struct entities *es, struct entity_lock *lock, struct store_row 
     e->extra->after_lock = 0;
     if (committed != NULL)
         save__committed(es, e, committed);
-    if (e->phase != ENTITY_ACTIVE) /* it has crashed on the keys that its tables assigned */
+    if (e->phase != ENTITY_ACTIVE) /* the keys that its tables assigned have crashed it */
         return;
     catch_up_store(es, e, after);
     if ((after & AFTER_LOCK_STOP) != 0)

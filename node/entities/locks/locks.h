@@ -20,7 +20,7 @@ struct transaction_batch;
 
 enum participant_state {
     PARTICIPANT_NEW,
-    PARTICIPANT_WAITING, /* its call is in the mailbox, or at a worker */
+    PARTICIPANT_WAITING, /* the call is in the mailbox, or at a worker */
     PARTICIPANT_AGREED,
     PARTICIPANT_REFUSED,     /* `status` and `text` say why; its change is rolled back */
     PARTICIPANT_UNAVAILABLE, /* this node cannot run the entity now */
@@ -54,7 +54,7 @@ struct participant {
     struct locks *locks;
 };
 
-/* What a batch allows on the entities that it has locked. */
+/* The access that a batch allows to the entities that it has locked. */
 enum lock_access {
     LOCK_OPEN,   /* transactions may run on top */
     LOCK_CLOSED, /* only those that run on top of a batch already */

@@ -1,4 +1,4 @@
-/* What the rest of node/entities needs of transactions, and what this folder's files share. See
+/* The interface of transactions to the rest of node/entities, and this folder's internals. See
  * locks.h. */
 #ifndef TROUPE_NODE_ENTITIES_LOCKS_LOCKS_IMPL_H
 #define TROUPE_NODE_ENTITIES_LOCKS_LOCKS_IMPL_H

@@ -70,7 +70,7 @@ bool lock_take_old_row(struct entities *es, struct entity_lock *lock, struct are
         row->state = arena_copy(arena, s->undo.state);
     row->dedup = old_envelope(e, s, row->deleted, arena);
     struct troupe_bytes envelope = row->dedup;
-    if (envelope.data != NULL) /* it may point into the savepoint */
+    if (envelope.data != NULL) /* the envelope may point into the savepoint */
         row->dedup = arena_copy(arena, envelope);
     if (!own_key(lock, arena, row) || row->plans.data == NULL ||
         (!row->deleted && row->state.data == NULL) || (row->dedup.data == NULL && envelope.len > 0))

@@ -142,6 +142,12 @@ void parking__conclude(const struct troupe_ctx *ctx);
 /* Runs a call of $plans, $task or $output, answers it, and closes the context. */
 void plans_call__run(struct troupe_ctx *ctx);
 
+/* ---- intercept.c ---- */
+
+/* Consumes a message with `sent`, unless it is a new durable send. Returns whether it has. */
+bool planning__intercept(struct entities *es, struct entity *e, struct message *m,
+                         enum entity_input input);
+
 /* ---- receiving.c ---- */
 
 /* Checks the incoming durable send against the receipts. Returns true if the send must not be

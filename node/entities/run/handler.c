@@ -223,35 +223,6 @@ static void run_reply(struct entities *es, struct entity *e, struct message *m,
     letter_free(l);
 }
 
-/* A durable send, or what nodes tell each other of one. Whether no handler is to run for it. */
-static bool run_sent(struct entities *es, struct entity *e, struct message *m,
-                     enum entity_input input)
-{
-    struct given_up g;
-    if (m->type == MESSAGE_REQUEST || m->type == MESSAGE_CALL) {
-        struct troupe_ctx ctx;
-        begin(&ctx, es, e, m, input);
-        if (!receiving__knows(&ctx)) {
-            context__close(&ctx);
-            return false;
-        }
-        breaker__not_tried(es, e);
-        conclude(&ctx, TROUPE_UNCHANGED);
-        return true;
-    }
-    if (m->type == MESSAGE_CAST) {
-        receiving__settled(es, e, letter_of(m));
-    } else if (sending__gives_up(es, e, letter_of(m), &g) &&
-               !errands__may_tell(es, e, &g.info, g.behalf)) {
-        errands__keep(es, e, m);
-        return true;
-    } else if (sending__answered(es, e, letter_of(m), &g)) {
-        handler__info(es, e, &g.info, g.behalf, input);
-    }
-    letter_free(letter_of(m));
-    return true;
-}
-
 /* Answers a $later for a reply that the entity does not owe. */
 static void run_lost(struct troupe_ctx *ctx)
 {
@@ -364,7 +335,7 @@ static inline bool has_rejected(const struct troupe_ctx *ctx, int outcome)
 void handler__run(struct entities *es, struct entity *e, struct message *m, enum entity_input input)
 {
     INVARIANT(!m->waiting && !m->gated);
-    if (m->sent && run_sent(es, e, m, input))
+    if (m->sent && planning__intercept(es, e, m, input))
         return;
     m->ran_at = message_ticks(es->fx->now.mono_ns);
     if (method_is_built_in(m->method) && m->type != MESSAGE_REPLY) {

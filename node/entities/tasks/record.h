@@ -71,7 +71,7 @@ struct plan_task {
     struct entity *e;
     struct list link; /* in queue->ready if `ready` is set, else in queue->others */
     bool ready;
-    bool blocked; /* its timer has fired, or its turn has come, while the entity was locked */
+    bool blocked; /* the task was due while the entity was locked */
     uint64_t queued_ns;
     struct timer timer;      /* the end of the backoff, or of the attempt's lease */
     struct attempt *granted; /* the attempt, if this copy of the entity has granted it */
