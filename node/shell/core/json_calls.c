@@ -22,8 +22,9 @@ void json_calls_in(const struct runtime *rt, struct runtime_request *request,
         char why[JSON_WHY_BYTES];
         if (request->calls[i].finished || call->format != RPC_JSON ||
             !runtime_method(rt, call->kind, call->method, &in, &out))
-            continue;                        /* what does not exist is refused by the runtime */
-        if (rpc_call_is_transaction(call)) { /* JSON is allowed only for the calls inside */
+            continue; /* the runtime refuses unknown kinds and methods */
+        if (rpc_call_is_transaction(call)) {
+            /* JSON is allowed only for the calls inside, so opening it gives the refusal. */
             struct rpc_transaction unused;
             refuse(request, i, "%s", rpc_transaction_open(call, &unused));
             continue;
