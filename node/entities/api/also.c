@@ -42,6 +42,13 @@ int troupe_also(struct troupe_ctx *ctx, const char *kind, struct troupe_bytes id
     const struct kind *k = kinds_named(ctx->es->kinds, call.kind);
     int number = k == NULL ? -1 : kind_method(k, call.method);
     const char *why;
+    const struct entities_watch *watch = ctx->es->watch;
+    int rc = watch == NULL ? 0 : watch->sends(watch->data, call.kind, id, call.method, number >= 0);
+    if (rc != 0) {
+        if (ctx->participant != NULL)
+            locks__spoil(ctx, TROUPE_RESOURCE_EXHAUSTED, "the test has made troupe_also fail");
+        return rc;
+    }
     if (!may_add(ctx))
         return refuse(ctx, TROUPE_EINVAL,
                       ctx->kind->worker != NULL

@@ -34,7 +34,11 @@ static void refuse(struct troupe_ctx *ctx)
 {
     struct participant *p = ctx->participant;
     struct entities *es = ctx->es;
-    locks__spoil(ctx, ctx->status, ctx->text == NULL ? "" : ctx->text);
+    const char *why = ctx->text == NULL ? "" : ctx->text;
+    if (ctx->status != TROUPE_OK && ctx->kind->worker == NULL) /* even after a failed troupe_also */
+        participant_fail(p, PARTICIPANT_REFUSED, ctx->status, troupe_bytes_of(why));
+    else
+        locks__spoil(ctx, ctx->status, why);
     entries__undo(ctx);
     if (ctx->m == NULL) /* the reminder has taken its turn */
         p->lock->top->planned = true;
