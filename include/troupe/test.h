@@ -133,7 +133,8 @@ struct world_step {
 
 /* Like world_call, but runs n calls as one transaction, as a client does:
  *
- *     const struct world_step steps[] = {{"bank/ann", "take", &nine}, {"bank/bob", "add", &nine}};
+ *     const struct world_step steps[] = {{.entity = "bank/ann", .method = "take", .request = &r},
+ *                                        {.entity = "bank/bob", .method = "add", .request = &r}};
  *     assert(world_transaction(w, steps, 2) == TROUPE_OK); */
 TROUPE_API enum troupe_status world_transaction(struct world *w, const struct world_step *steps,
                                                 size_t n);
@@ -341,7 +342,8 @@ TROUPE_API void world_delay(struct world *w, const char *to, size_t n, uint64_t 
 /* Fails the next n calls between entities with this status and text, without delivering them. */
 TROUPE_API void world_refuse(struct world *w, const char *to, size_t n, enum troupe_status status,
                              const char *text);
-/* Makes the next n uses of troupe_cast, troupe_call or troupe_send return this error. */
+/* Makes the next n uses of troupe_cast, troupe_call, troupe_send or troupe_also return this error.
+ */
 TROUPE_API void world_fail_sends(struct world *w, const char *to, size_t n, int error);
 
 /* Fails the next n commits, including those of transactions. The node reacts as usual. */

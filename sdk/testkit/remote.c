@@ -245,6 +245,16 @@ uint64_t remote__next_ns(const struct world *w)
                                      : now->mono_ns + (r->due_ms - now->wall_ms) * TESTCLUSTER_MS;
 }
 
+bool remote__has_errands(const struct world *w)
+{
+    const struct remote *r = w->p->remote;
+    for (size_t i = 0; r != NULL && i < r->out_n; i++) {
+        if (!world__is_task_worker(r->out[i].worker))
+            return true;
+    }
+    return false;
+}
+
 /* Opens the errands of a `do`, or the attempts of a `run`. */
 static void note_errands(struct remote *r, uint64_t worker, struct troupe_bytes all)
 {

@@ -27,15 +27,26 @@ static bool is_work(const struct testcluster_event *e)
     return e->what != TESTCLUSTER_FRAME && e->what != TESTCLUSTER_CLOSE_DEAD;
 }
 
-/* Returns whether something goes on that has begun; late messages and timers have not. */
-static bool is_busy(const struct testcluster *t)
+/* Returns whether a transaction is unfinished that waits for neither the test nor the store's
+ * recovery. A conflict or a transaction batch can delay it by some milliseconds. */
+static bool has_transactions(const struct world *w, const struct runtime *rt)
 {
+    return transactions_are_busy(&rt->transactions) && w->p->t.saves_fail == 0 &&
+           !remote__has_errands(w);
+}
+
+/* Returns whether something goes on that has begun; late messages and timers have not. */
+static bool is_busy(const struct world *w)
+{
+    const struct testcluster *t = &w->p->t;
     for (const struct testcluster_event *e = t->events; e != NULL; e = e->next) {
         if (is_work(e))
             return true;
     }
     for (uint32_t n = 0; n < TESTCLUSTER_NODES_MAX; n++) {
-        if (t->nodes[n].rt != NULL && t->nodes[n].wake_ns <= t->now.mono_ns + AT_ONCE_NS)
+        const struct runtime *rt = t->nodes[n].rt;
+        if (rt != NULL &&
+            (t->nodes[n].wake_ns <= t->now.mono_ns + AT_ONCE_NS || has_transactions(w, rt)))
             return true;
     }
     return false;
@@ -45,7 +56,7 @@ void calm__rest(struct world *w)
 {
     const struct testcluster *t = &w->p->t;
     uint64_t until_ns = t->now.mono_ns + REST_MS * TESTCLUSTER_MS;
-    while (is_busy(t)) {
+    while (is_busy(w)) {
         if (world__once(w, until_ns))
             continue;
         world__mistake(
@@ -100,8 +111,8 @@ static bool is_calm(const struct world *w)
     return t->events == NULL && nodes_n == 1 && rt != NULL &&
            t->now.mono_ns >= w->p->watched_until_ns && rt->self.phase == RUNTIME_SERVING &&
            rt->entities.dirty_n == 0 && rt->entities.sends_out_n == 0 && rt->calls.waiting_n == 0 &&
-           rt->calls.gated_n == 0 && messages__next_ns(w) == UINT64_MAX &&
-           remote__next_ns(w) == UINT64_MAX;
+           rt->calls.gated_n == 0 && !transactions_are_busy(&rt->transactions) &&
+           messages__next_ns(w) == UINT64_MAX && remote__next_ns(w) == UINT64_MAX;
 }
 
 void calm__leap(struct world *w, uint64_t until_ns)
