@@ -1,4 +1,4 @@
-foreach(name counter limiter chat saga tables)
+foreach(name counter limiter chat checkout saga tables)
   troupe_test(test_${name} LABELS unit SOURCES test_${name}.c LIBS ${name}_kind troupe_test_kit)
 endforeach()
 

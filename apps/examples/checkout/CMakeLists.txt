@@ -1,0 +1,1 @@
+troupe_plugin(checkout PROTO checkout.proto SOURCES checkout.c)
