@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/entities/admin/inspect.h"
 #include "node/ops/ops_impl.h"
 
 enum { DAY_S = 86400, CERTIFICATE_TOLD_DAYS = 30 };
@@ -160,11 +161,15 @@ static void diagnose_entities(const Troupe__Rpc__NodeStatus *s, struct troubles 
 static void diagnose_transactions(const struct ops *ops, const Troupe__Rpc__NodeTransactions *t,
                                   struct troubles *list)
 {
-    if (t->lock_ms >= STUCK_LOCK_MS && health_is_well(ops->view)) /* else the store is the cause */
+    if (t->lock_ms < STUCK_LOCK_MS || !health_is_well(ops->view)) /* the store is then the cause */
+        return;
+    const char *entity = entities_longest_locked(ops->entities, list->arena);
+    list->failed |= entity == NULL;
+    if (entity != NULL)
         troubles_add(list, CAUSE_TRANSACTION_STUCK, "",
-                     "a transaction has held a lock for %s; locked entities: %" PRIu64
+                     "a transaction has kept %s locked for %s; locked entities: %" PRIu64
                      ", transactions in doubt: %" PRIu64,
-                     span(t->lock_ms).text, t->locked, t->in_doubt);
+                     entity, span(t->lock_ms).text, t->locked, t->in_doubt);
 }
 
 static void diagnose_parked(const struct ops *ops, struct troubles *list)

@@ -339,6 +339,7 @@ static void fill_transactions(const struct ops *ops, const struct transaction_fi
     out->lock_ms = figures->lock_ms;
     out->waiting = figures->waiting;
     out->in_doubt = figures->in_doubt;
+    out->contended = pack_text(transactions_contended(ops->transactions));
 }
 
 /* Fills in the figures, and adds to the list what follows from them. */

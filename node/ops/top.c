@@ -184,6 +184,7 @@ static bool fill_transactions(const struct ops *ops, Troupe__Rpc__TopTransaction
     }
     out->wait_ms = out->waits_per_s > 0 ? waited_ms / out->waits_per_s : 0;
     out->locked = (uint32_t)f->locked;
+    out->contended = pack_text(transactions_contended(ops->transactions));
     return f->committed + f->refused + f->aborted + f->conflicts + f->waits + f->locked > 0;
 }
 

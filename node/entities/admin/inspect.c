@@ -4,6 +4,7 @@
 #include "node/entities/admin/form.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/entities_impl.h"
+#include "node/entities/locks/locks.h"
 #include "node/entities/persist/entries.h"
 #include "node/entities/plans/planning.h"
 
@@ -54,6 +55,19 @@ static void look_at_quarantine(const struct entity *e, struct entity_look *out)
         out->held = blame__why(x->blame, &out->held_until_ns);
 }
 
+static bool look_at_lock(const struct entity *e, struct arena *arena, struct entity_look *out)
+{
+    char coordinator[4 * NAME_ID_BYTES_MAX + 1];
+    struct lock_description lock;
+    if (!locks_describe(e, &lock))
+        return true;
+    name_escape(troupe_bytes_of(lock.coordinator), coordinator, sizeof coordinator);
+    out->lock_phase = lock.phase;
+    out->locked_ns = lock.since_ns;
+    out->lock_coordinator = arena_printf(arena, "%s", coordinator);
+    return out->lock_coordinator != NULL;
+}
+
 static bool look_at_extra(const struct entity *e, struct arena *arena, struct entity_look *out)
 {
     const struct entity_extra *x = e->extra;
@@ -88,7 +102,20 @@ bool entities_look(const struct entities *es, struct troupe_bytes kind, struct t
         .bytes = (uint32_t)entity__memory(e),
         .state_bytes = e->state_bytes,
     };
-    return look_at_extra(e, arena, out);
+    return look_at_lock(e, arena, out) && look_at_extra(e, arena, out);
+}
+
+const char *entities_longest_locked(const struct entities *es, struct arena *arena)
+{
+    char id[4 * NAME_ID_BYTES_MAX + 1];
+    for (struct list *l = es->locks->all.next; l != &es->locks->all; l = l->next) {
+        const struct entity_lock *lock = LIST_ENTRY(l, struct entity_lock, link);
+        if (lock->e == NULL || !ownership_is_held(es->ownership, lock->pid))
+            continue;
+        name_escape(troupe_bytes(lock->e->id, lock->e->id_len), id, sizeof id);
+        return arena_printf(arena, "%s/%s", es->kinds->all[lock->e->kind].def->name, id);
+    }
+    return "";
 }
 
 bool entities_save_one(struct entities *es, struct troupe_bytes kind, struct troupe_bytes id)

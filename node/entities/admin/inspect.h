@@ -31,6 +31,10 @@ struct entity_look {
 bool entities_look(const struct entities *es, struct troupe_bytes kind, struct troupe_bytes id,
                    struct arena *arena, struct entity_look *out);
 
+/* Returns the entity with the oldest lock of a transaction, with control characters escaped, or "".
+ * Returns NULL if out of memory. */
+const char *entities_longest_locked(const struct entities *es, struct arena *arena);
+
 /* Schedules the entity's changes for the next commit. Returns false if the entity is not active on
  * this node or has no unsaved changes. */
 bool entities_save_one(struct entities *es, struct troupe_bytes kind, struct troupe_bytes id);

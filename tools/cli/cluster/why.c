@@ -11,7 +11,7 @@ static const char about[] =
     "Shows an entity's partition, its owner and backup, and the last 8 ownership changes\n"
     "with their causes. If a transaction has locked the entity, shows for how long, its\n"
     "phase and coordinator, and how many calls wait. The entity does not have to exist. The\n"
-    "store must be available.\n"
+    "store must be available, except to show a lock.\n"
     "\n"
     "Examples:\n"
     "  troupe why venue/42\n"
@@ -58,27 +58,32 @@ static int show(const struct asked *a, struct troupe_client *client, const struc
     if (request.partition >= n)
         return usage_error("why", "there is no partition %u: expected 0 to %u", request.partition,
                            n == 0 ? 0 : n - 1);
+    ProtobufCMessage *owners_view = ask_owner(a, client, view->ring, request.partition);
+    const Troupe__Rpc__Inspect *inspect = (const void *)owners_view;
     ProtobufCMessage *message =
         view_call(client, "history", &request.base, &troupe__rpc__history__descriptor,
                   a->common.timeout_ms, &failed);
-    if (message == NULL)
+    if (message == NULL) {
+        if (!a->common.json) /* locks last longest while the store is away */
+            why_layout_lock(stdout, inspect);
+        protobuf_c_message_free_unpacked(owners_view, NULL);
         return view_show_error(&failed, a->common.json, stdout, stderr);
+    }
     view_ask(client, VIEW_OWNERS, a->common.timeout_ms, &failed);
-    ProtobufCMessage *inspect = ask_owner(a, client, view->ring, request.partition);
     struct why why = {.owners = failed.code == TROUPE_OK ? failed.owners : NULL,
                       .entity = a->entity,
                       .partition = request.partition,
                       .asked = view->status->name,
                       .ring = view->ring,
                       .history = (const Troupe__Rpc__History *)(const void *)message,
-                      .inspect = (const Troupe__Rpc__Inspect *)(const void *)inspect,
+                      .inspect = inspect,
                       .now_ms = wall_ms()};
     if (a->common.json)
         view_print_json(stdout, why_json(&why));
     else
         why_layout(stdout, &why);
     view_close(&failed);
-    protobuf_c_message_free_unpacked(inspect, NULL);
+    protobuf_c_message_free_unpacked(owners_view, NULL);
     protobuf_c_message_free_unpacked(message, NULL);
     return EXIT_OK;
 }

@@ -163,9 +163,9 @@ static void print_entity(FILE *out, const char *entity)
     fprintf(out, "entity       %s\n", text);
 }
 
-static const Troupe__Rpc__InspectLock *lock_of(const struct why *w)
+static const Troupe__Rpc__InspectLock *lock_of(const Troupe__Rpc__Inspect *inspect)
 {
-    return w->inspect == NULL ? NULL : w->inspect->lock;
+    return inspect == NULL ? NULL : inspect->lock;
 }
 
 static uint64_t lock_age_ms(const Troupe__Rpc__InspectLock *lock)
@@ -173,17 +173,17 @@ static uint64_t lock_age_ms(const Troupe__Rpc__InspectLock *lock)
     return lock->age_ms > 0 && lock->age_ms < 1e15 ? (uint64_t)lock->age_ms : 0;
 }
 
-static void print_lock(FILE *out, const struct why *w)
+void why_layout_lock(FILE *out, const Troupe__Rpc__Inspect *inspect)
 {
     char text[ENTITY_BYTES], age[DURATION_TEXT_BYTES];
-    const Troupe__Rpc__InspectLock *lock = lock_of(w);
+    const Troupe__Rpc__InspectLock *lock = lock_of(inspect);
     if (lock == NULL)
         return;
     snprintf(text, sizeof text,
              "by a transaction for %s; phase: %.80s; coordinator: %.1500s; %" PRIu32
              " call%s waiting",
              duration_text(lock_age_ms(lock), age), lock->phase, lock->coordinator,
-             w->inspect->mailbox, output_s(w->inspect->mailbox));
+             inspect->mailbox, output_s(inspect->mailbox));
     terminal_clean(text);
     fprintf(out, "locked       %s\n", text);
 }
@@ -199,7 +199,7 @@ void why_layout(FILE *out, const struct why *w)
             output_number(w->ring->n_owner, all));
     print_owner(out, w);
     print_backup(out, w);
-    print_lock(out, w);
+    why_layout_lock(out, w->inspect);
     for (size_t i = 0; i < h->n_changes; i++) {
         change_text(h->changes[i], text);
         fprintf(out, "%-13s%s  epoch %" PRIu64 "  %s\n", i == 0 ? "history" : "",
@@ -210,7 +210,7 @@ void why_layout(FILE *out, const struct why *w)
 
 static json_t *lock_json(const struct why *w)
 {
-    const Troupe__Rpc__InspectLock *lock = lock_of(w);
+    const Troupe__Rpc__InspectLock *lock = lock_of(w->inspect);
     if (lock == NULL)
         return json_null();
     return json_pack("{s:o, s:I, s:o, s:I}", "phase", view_text_json(lock->phase), "age_ms",

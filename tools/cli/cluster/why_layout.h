@@ -20,6 +20,8 @@ struct why {
 };
 
 void why_layout(FILE *out, const struct why *why);
+/* Prints only the line about a transaction's lock, if there is one. `inspect` may be NULL. */
+void why_layout_lock(FILE *out, const Troupe__Rpc__Inspect *inspect);
 json_t *why_json(const struct why *why);
 
 #endif
