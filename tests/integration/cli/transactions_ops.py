@@ -24,8 +24,9 @@ class Bank(Entity):
         await asyncio.sleep(1.2)
 class Order(Entity):
     @durable
-    def place(self) -> None:
+    def place(self) -> str:
         self.also(Bank, "ann").add()
+        return "placed"
     @durable
     def stall(self) -> None:
         self.also(Bank, "ann").stall()
@@ -44,8 +45,8 @@ def troupe(node: Node, *words: str) -> str:
 
 def outcomes(node: Node) -> None:
     assert "transactions" not in troupe(node, "status")
-    wait("an order is placed", lambda: node.call("order/1", "place") is not None or "1 committed" in troupe(node, "status"))
-    assert "\ntransactions 1 committed, 0 refused" in troupe(node, "status")
+    wait("an order is placed", lambda: node.call("order/1", "place", key="once") is not None)
+    wait("status counts it", lambda: "\ntransactions 1 committed, 0 refused" in troupe(node, "status"))
     assert json.loads(troupe(node, "why", "order/1", "--json"))["lock"] is None
 
 
@@ -60,7 +61,7 @@ def locks(node: Node) -> None:
         return False
 
     wait("why shows the lock", is_shown)
-    assert "contended: bank/ann" in troupe(node, "status")
+    wait("status names the slow participant", lambda: "contended: bank/ann" in troupe(node, "status"))
     row = troupe(node, "top").partition("TRANSACTIONS")[2].splitlines()[1]
     assert row.endswith(" bank/ann"), row
 

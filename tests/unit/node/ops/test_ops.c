@@ -12,6 +12,7 @@ static struct handoffs handoffs;
 static struct reminders reminders;
 static struct replicas replicas;
 static struct held held;
+static struct transactions transactions;
 static struct ops ops;
 
 static int open_story(void **state)
@@ -24,6 +25,8 @@ static int open_story(void **state)
     handoff_init(&handoffs);
     replicas = (struct replicas){.self = &parts->self, .entities = &node_all.entities};
     held = (struct held){.self = &parts->self};
+    transactions = (struct transactions){.fx = &parts->fx, .entities = &node_all.entities};
+    transactions_init(&transactions);
     ops = (struct ops){
         .self = &parts->self,
         .fx = &parts->fx,
@@ -39,6 +42,7 @@ static int open_story(void **state)
         .reminders = &reminders,
         .replicas = &replicas,
         .held = &held,
+        .transactions = &transactions,
         .topics = &node_all.topics,
         .ownership = &parts->ownership,
         .lease = &parts->lease,
