@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { World } from "troupe/test";
 import { Balance, Order } from "../examples/saga.ts";
 import "../examples/assistant/app.test.ts";
+import "../examples/purchase/app.test.ts";
 import { Show } from "../examples/seats/app.ts";
 import { Venue } from "../examples/venue.ts";
 import { needs } from "./node.ts";
