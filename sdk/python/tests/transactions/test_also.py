@@ -166,7 +166,7 @@ class Effects(unittest.TestCase):
         self.assertFalse(any("transaction" in m for m in Kind(Shop, Entity).describe()["methods"]))
 
     def test_a_standalone_instance_discards_its_participants(self) -> None:
-        shop = Shop()
+        shop = Shop(runs=0)
         shop.run(TAKE)
         shop.run(TAKE)
         self.assertEqual(2, shop.runs)

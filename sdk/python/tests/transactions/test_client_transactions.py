@@ -60,6 +60,7 @@ class Transactions(unittest.IsolatedAsyncioTestCase):
             left = t.call("wallet/ann", "take", {"cents": 9})
             hall = t.get(Venue, "hall")
         self.assertEqual((Ticket(7), 91, {3}), (t.result(ticket), await left, t.result(hall).sold))
+        self.assertIs(t.result(hall), t.result(hall))
 
         (call,) = self.asked
         self.assertEqual(("venue", "42", "$transaction"), (call.kind, call.id, call.method))

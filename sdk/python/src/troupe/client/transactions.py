@@ -54,6 +54,7 @@ class _Collector:
         self._phase: Literal["new", "open", "closed"] = "new"
         self._parts: list[Part] = []
         self._replies: list[Any] | None = None
+        self._results: dict[int, Any] = {}
 
     def __call__(self, kind: type[E], id: str) -> type[E]:
         """Return a proxy whose calls are added: ``t(Wallet, "ann").take(cents=9)``."""
@@ -90,7 +91,10 @@ class _Collector:
             )
         if self._replies is None:
             raise RuntimeError("the transaction did not succeed, so its calls have no results")
-        return own.read(self._replies[own.index])
+        if own.index not in self._results:  # reading a reply consumes its JSON value
+            self._results[own.index] = own.read(self._replies[own.index])
+        result: T = self._results[own.index]
+        return result
 
     def _add(self, part: Part, read: Callable[[Any], T]) -> Reply[T]:
         if self._phase != "open":
