@@ -1,6 +1,6 @@
 # Which tests are left to `tools/test --slow`, what they need first, and in which order all tests start.
 
-set(old_release_tests entries_old_node kubernetes_versions test_cluster_versions test_earlier_mains)
+set(old_release_tests entries_old_node kubernetes_versions test_cluster_versions test_earlier_mains transaction_old_node)
 set(extra_program_tests kubernetes_chart kubernetes_database kubernetes_pods kubernetes_server kubernetes_settings
   kubernetes_releases kubernetes_versions newer_cli_verdict newer_migrate newer_node_22 newer_node_24 newer_restore
   newer_map_schema newer_server_settings newer_store_entries newer_store_server typescript_deno_bun)
@@ -19,7 +19,7 @@ set_property(TEST ${extra_program_tests} APPEND PROPERTY FIXTURES_REQUIRED extra
 set_property(TEST ${release_tests} APPEND PROPERTY LABELS release)
 set(slow_tests old_releases extra_programs ${old_release_tests} ${extra_program_tests} ${release_tests}
   chaos_command chaos_cuts chaos_links chaos_locks chaos_matrix chaos_planted chaos_workers # chaos
-  task_chaos task_deploys_reloads
+  task_chaos task_deploys_reloads transaction_chaos
   all_places ports_fuzz_soak test_cluster_saga                      # soak
   twenty_releases_python twenty_releases_typescript dev_debugpy test_web_react_project
   map_property_soak_postgres map_property_soak_sqlite map_property_sweep_postgres map_property_sweep_sqlite
@@ -39,11 +39,11 @@ cmake_host_system_information(RESULT processors QUERY NUMBER_OF_LOGICAL_CORES)
 math(EXPR two_per_processor "2 * ${processors}")
 # Clusters under load that must meet deadlines never run beside each other.
 set_property(TEST chaos_cuts chaos_links chaos_locks chaos_matrix chaos_planted chaos_workers test_cluster test_cluster_contain
-  test_cluster_crash test_cluster_net test_cluster_outage APPEND PROPERTY RESOURCE_LOCK clusters)
+  test_cluster_crash test_cluster_net test_cluster_outage transaction_chaos APPEND PROPERTY RESOURCE_LOCK clusters)
 set_tests_properties(test_cluster test_cluster_contain test_cluster_crash test_cluster_net test_cluster_outage
   PROPERTIES PROCESSORS 2 COST 1000)
 set_tests_properties(chaos_cuts chaos_links chaos_locks chaos_matrix chaos_planted chaos_workers fuzz image kubernetes_pods
-  kubernetes_releases kubernetes_versions old_releases packages server_packages test_cluster_sim_soak
+  kubernetes_releases kubernetes_versions old_releases packages server_packages test_cluster_sim_soak transaction_chaos
   PROPERTIES PROCESSORS ${two_per_processor} COST 1000)
 # `troupe dev` prefers port 7700, so one test could reach the node of another.
 set_property(TEST dev dev_typescript test_web_dev APPEND PROPERTY RESOURCE_LOCK default_port)

@@ -1,0 +1,10 @@
+# Transactions on real nodes, with kinds and clients in Python.
+foreach(store postgres sqlite)
+  troupe_script_test(transaction_tables_${store} SCRIPT transaction_tables.py ${CMAKE_BINARY_DIR} ${store})
+endforeach()
+troupe_script_test(transaction_effects SCRIPT transaction_effects.py ${CMAKE_BINARY_DIR})
+troupe_script_test(transaction_chaos TIMEOUT 900 SCRIPT transaction_chaos.py ${CMAKE_BINARY_DIR})
+troupe_script_test(transaction_old_node
+  SCRIPT transaction_old_node.py ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR}/build/old-release/0.2/build/release)
+set_property(TEST transaction_tables_postgres transaction_tables_sqlite transaction_effects transaction_chaos
+  transaction_old_node PROPERTY ENVIRONMENT_MODIFICATION PYTHONPATH=path_list_append:${CMAKE_SOURCE_DIR}/sdk/python/src)
