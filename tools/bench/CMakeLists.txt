@@ -10,6 +10,12 @@ set_source_files_properties(${gen}/gigbook.pb-c.c PROPERTIES COMPILE_OPTIONS "-w
 add_library(bench_rpc_client OBJECT peers/rpc_client.c)
 target_link_libraries(bench_rpc_client PRIVATE troupe_client)
 
+# The plugin of the benchmark `transactions`. It is not installed.
+add_library(ledger MODULE kinds/ledger.c)
+target_include_directories(ledger PRIVATE ${CMAKE_SOURCE_DIR}/include)
+target_link_libraries(ledger PRIVATE saga_messages)
+set_target_properties(ledger PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
+
 file(GLOB sources CONFIGURE_DEPENDS *.c cases/*.c)
 add_executable(troupe-bench ${sources} ${gen}/gigbook.pb-c.c)
 target_include_directories(troupe-bench SYSTEM PRIVATE ${gen})
@@ -19,10 +25,10 @@ target_compile_definitions(troupe-bench PRIVATE
   BENCH_PLACES="${CMAKE_SOURCE_DIR}/apps/gigbook/data/places.tsv"
   BENCH_WORKERS="${CMAKE_CURRENT_SOURCE_DIR}/workers" BENCH_PYTHON="${CMAKE_SOURCE_DIR}/sdk/python/src"
   BENCH_TYPESCRIPT="${CMAKE_BINARY_DIR}/share/troupe/typescript/dist/worker/main.js")
-add_dependencies(troupe-bench bench_rpc_client troupe_cli typescript)
+add_dependencies(troupe-bench bench_rpc_client ledger saga troupe_cli typescript)
 target_link_libraries(troupe-bench PRIVATE
   troupe_os troupe_children counter_kind troupe_runtime troupe_client troupe_tls troupe_acl troupe_jwt troupe_proto
-  nng::nng PkgConfig::JANSSON PkgConfig::PQ PkgConfig::SQLITE Threads::Threads m)
+  saga_messages nng::nng PkgConfig::JANSSON PkgConfig::PQ PkgConfig::SQLITE Threads::Threads m)
 if(mimalloc_FOUND AND NOT TROUPE_SANITIZE) # as troupe-node, so that memory compares
   target_link_libraries(troupe-bench PRIVATE mimalloc)
 endif()

@@ -59,6 +59,7 @@ int bench_remember(struct bench *b);
 int bench_http(struct bench *b);
 int bench_workers(struct bench *b);
 int bench_reload(struct bench *b);
+int bench_transactions(struct bench *b);
 /* The part of `replica` that has the runtime alone: the processor time of a record. */
 int bench_runtime_trail(struct bench *b);
 

@@ -107,12 +107,13 @@ static void on_answer(struct troupe_batch *batch, void *data)
     struct slot *slot = data;
     struct load *l = slot->load;
     size_t n = troupe_batch_count(batch), ok = 0;
-    if (l->options.latencies != NULL)
-        latencies_add(l->options.latencies, now_s() - slot->sent_s);
+    double took_s = l->options.latencies != NULL ? now_s() - slot->sent_s : 0;
     for (size_t i = 0; i < n; i++)
         ok += troupe_batch_result(batch, i)->status == TROUPE_OK;
     atomic_fetch_add_explicit(&l->done, ok, memory_order_relaxed);
     pthread_mutex_lock(&l->lock);
+    if (l->options.latencies != NULL)
+        latencies_add(l->options.latencies, took_s);
     for (size_t i = 0; i < n && ok < n; i++) {
         const struct troupe_call_result *r = troupe_batch_result(batch, i);
         if (r->status != TROUPE_OK)

@@ -40,7 +40,7 @@ struct load_options {
     unsigned in_flight;
     load_fill_cb fill;
     void *data;
-    struct latencies *latencies;  /* NULL: not wanted; otherwise in_flight must be 1 */
+    struct latencies *latencies;  /* NULL: not wanted */
     struct load_answers *answers; /* NULL: not wanted */
     uint32_t timeout_ms;          /* 0 = 30,000 */
 };

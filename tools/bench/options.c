@@ -30,6 +30,7 @@ const struct benchmark BENCHMARKS[BENCHMARKS_N] = {
     {"http", bench_http, "calls over HTTP, against RPC and nginx; event streams"},
     {"workers", bench_workers, "kinds in Python, TypeScript and C, against bare workers"},
     {"reload", bench_reload, "latency while `troupe reload` changes methods, against no reload"},
+    {"transactions", bench_transactions, "orders and transfers, against sagas and durable calls"},
 };
 
 static void print_help(void)
@@ -39,15 +40,17 @@ static void print_help(void)
            "database.\n\n"
            "Benchmarks (default: all):\n");
     for (size_t i = 0; i < BENCHMARKS_N; i++)
-        printf("  %-8s  %s\n", BENCHMARKS[i].name, BENCHMARKS[i].what);
+        printf("  %-12s  %s\n", BENCHMARKS[i].name, BENCHMARKS[i].what);
     printf(
         "\nOptions:\n"
         "  --rounds N       repeat each measurement N times, 1 to %d (default: 5)\n"
         "  --seconds S      length of one measurement (default: 2)\n"
         "  --entities N     entities that calls are spread over (default: 100000)\n"
-        "  --clients N      clients for `batch`, `replica` and `ids`, 1 to %d (default: 1)\n"
+        "  --clients N      clients for `batch`, `replica`, `ids` and `transactions`, 1 to %d\n"
+        "                   (default: 1)\n"
         "  --resident N     entities for `memory`, `join` and `warm` (default: 1000000)\n"
         "  --places FILE    TSV of places for `cold`, plain or .gz (default: gigbook's sample)\n"
+        "  --rows TEXT      only the rows of `transactions` whose names contain TEXT\n"
         "  --store URL      the node's store (default: a new SQLite file; `durable` also uses\n"
         "                   a private Postgres). The benchmark's data is not removed\n"
         "  --dir DIR        directory for temporary data (default: $TMPDIR or /tmp)\n"
@@ -100,6 +103,7 @@ static void fill_defaults(struct options *o)
     *o = (struct options){
         .places = BENCH_PLACES,
         .dir = tmp != NULL && tmp[0] != '\0' ? tmp : "/tmp",
+        .rows = "",
         .rounds = 5,
         .seconds = 2,
         .entities = 100000,
@@ -130,6 +134,9 @@ static bool take_option(struct options *o, int option, const char *value)
         return parse_count(value, 100000000, &o->resident);
     case 'p':
         o->places = value;
+        return true;
+    case 'w':
+        o->rows = value;
         return true;
     case 'u':
         o->store = value;
@@ -169,13 +176,21 @@ static enum options_result select_benchmarks(struct options *o, char **names)
 enum options_result options_read(struct options *o, int argc, char **argv)
 {
     static const struct option options[] = {
-        {"rounds", required_argument, NULL, 'r'},   {"seconds", required_argument, NULL, 's'},
-        {"entities", required_argument, NULL, 'e'}, {"clients", required_argument, NULL, 'c'},
-        {"resident", required_argument, NULL, 'm'}, {"places", required_argument, NULL, 'p'},
-        {"store", required_argument, NULL, 'u'},    {"dir", required_argument, NULL, 'd'},
-        {"node", required_argument, NULL, 'n'},     {"kinds-dir", required_argument, NULL, 'k'},
-        {"json", no_argument, NULL, 'j'},           {"anyway", no_argument, NULL, 'a'},
-        {"help", no_argument, NULL, 'h'},           {NULL, 0, NULL, 0},
+        {"rounds", required_argument, NULL, 'r'},
+        {"seconds", required_argument, NULL, 's'},
+        {"entities", required_argument, NULL, 'e'},
+        {"clients", required_argument, NULL, 'c'},
+        {"resident", required_argument, NULL, 'm'},
+        {"places", required_argument, NULL, 'p'},
+        {"store", required_argument, NULL, 'u'},
+        {"dir", required_argument, NULL, 'd'},
+        {"node", required_argument, NULL, 'n'},
+        {"kinds-dir", required_argument, NULL, 'k'},
+        {"json", no_argument, NULL, 'j'},
+        {"anyway", no_argument, NULL, 'a'},
+        {"rows", required_argument, NULL, 'w'},
+        {"help", no_argument, NULL, 'h'},
+        {NULL, 0, NULL, 0},
     };
     fill_defaults(o);
     int c, at = 0;

@@ -14,7 +14,7 @@ struct benchmark {
     const char *what;
 };
 
-enum { BENCHMARKS_N = 20, CLIENTS_MAX = 256 };
+enum { BENCHMARKS_N = 21, CLIENTS_MAX = 256 };
 extern const struct benchmark BENCHMARKS[BENCHMARKS_N];
 
 struct options {
@@ -23,6 +23,7 @@ struct options {
     const char *places;       /* TSV, perhaps gzipped */
     const char *dir;          /* where temporary data go */
     const char *store;        /* NULL: files and servers of our own */
+    const char *rows;         /* selects the rows of `transactions` whose names contain it */
     uint32_t rounds;
     double seconds;    /* of one window of measuring */
     uint32_t entities; /* that calls are spread over */

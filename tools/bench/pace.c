@@ -82,7 +82,10 @@ static bool send_one(struct pace *p, double due_s)
     }
     slot->due_s = due_s;
     troupe_batch_reset(slot->batch);
-    random_calls_fill(&call, slot->batch);
+    if (p->options.fill != NULL)
+        p->options.fill(p->options.data, slot->batch);
+    else
+        random_calls_fill(&call, slot->batch);
     p->random = call.random;
     int rc = troupe_batch_send(slot->batch, p->options.timeout_ms, on_answer, slot);
     if (rc == 0)

@@ -13,6 +13,8 @@ struct pace_options {
     unsigned clients_n;
     uint32_t calls_per_s, entities;
     const char *kind, *method; /* of a worker; the request is empty. NULL: `set` on counters */
+    load_fill_cb fill;         /* if not NULL, adds each call instead */
+    void *data;
     uint32_t timeout_ms;
     struct latencies *latencies; /* to begin with */
 };

@@ -8,7 +8,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-enum { SERIES_MAX = 64, FIGURES_MAX = 192, FIGURE_TEXT_BYTES = 96 };
+enum { SERIES_MAX = 64, FIGURES_MAX = 208, FIGURE_TEXT_BYTES = 96 };
 
 struct series {
     double values[SERIES_MAX];

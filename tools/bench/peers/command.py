@@ -1,4 +1,4 @@
-"""The options and signal handling that run and run-collections share."""
+"""The options and signal handling that the run scripts share."""
 
 import argparse
 import signal

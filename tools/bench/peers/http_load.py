@@ -126,7 +126,7 @@ class HttpSystem:
                 f"{self.name}, {workload.title}: {result['errors']} errors "
                 f"and {result['replies']} replies in {seconds} s"
             )
-        if workload.method == "add":
+        if workload.method in ("add", "transfer"):
             self.tallies[group].add(result["sent"], result["replies"])
         # The read waits behind the calls that wrk left in flight.
         post(self.port, [f"{group.prefix}0/count"])

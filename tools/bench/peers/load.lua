@@ -3,7 +3,8 @@
 --   wrk -t1 --script=load.lua URL -- PREFIX ENTITIES ITEMS SERIAL METHOD
 --
 -- If ITEMS is not 0, each call also replaces a random item with 100 new bytes. If SERIAL is 1, the script times each
--- call, because wrk's own percentiles include samples for calls that it never made.
+-- call, because wrk's own percentiles include samples for calls that it never made. The method `transfer`
+-- pays a cent to another random entity.
 local ffi = require("ffi")
 ffi.cdef("struct timespec { long s, ns; }; int clock_gettime(int, struct timespec *);")
 local CLOCK_MONOTONIC = 1
@@ -36,10 +37,14 @@ end
 function request()
   sent = sent + 1
   local body = "{}"
-  if items > 0 then
+  local entity = math.random(entities) - 1
+  if method == "transfer" then
+    local payee = (entity + math.random(entities - 1)) % entities
+    body = string.format('{"to":"%s%d","cents":1}', prefix:match("/(.*)"), payee)
+  elseif items > 0 then
     body = string.format('{"at":%d,"text":"%050d%050d"}', math.random(items) - 1, sent, math.random(1e9))
   end
-  local text = wrk.format("POST", string.format("/v1/call/%s%d/%s", prefix, math.random(entities) - 1, method), nil, body)
+  local text = wrk.format("POST", string.format("/v1/call/%s%d/%s", prefix, entity, method), nil, body)
   began_ms = now_ms()
   return text
 end

@@ -66,7 +66,7 @@ def troupe(box: Sandbox, *options: str, ready: Callable[[], object]) -> None:
     )
 
 
-def troupe_typescript(box: Sandbox, store: str) -> int:
+def troupe_typescript(box: Sandbox, store: str, *options: str) -> int:
     """Start a node with the TypeScript kinds, and return its HTTP port."""
     box.record_version("Node.js", "node")
     port = free_port()
@@ -77,6 +77,7 @@ def troupe_typescript(box: Sandbox, store: str) -> int:
         f"--store={store}",
         f"--listen={HOST}:0",
         f"--http-listen={HOST}:{port}",
+        *options,
         ready=lambda: probe(port),
     )
     return port

@@ -1,6 +1,6 @@
 // The workloads on Troupe.
-import { Entity, log, table } from "troupe";
-import type { Change, Fill } from "./requests.ts";
+import { Entity, failedPrecondition, log, table } from "troupe";
+import type { Change, Fill, Transfer } from "./requests.ts";
 
 export class Counter extends Entity {
   static override calls = { add: "durable", count: "read" } as const;
@@ -79,5 +79,41 @@ export class Chat extends Entity {
 
   count() {
     return this.messages.next - 1;
+  }
+}
+
+/** The account of run-transactions. */
+export class Account extends Entity {
+  static override calls = {
+    open: "durable",
+    add: "durable",
+    transfer: "durable",
+    balance: "read",
+    count: "read",
+  } as const;
+  cents = 0;
+  transfers = 0;
+
+  open({ cents }: { cents: number }) {
+    return (this.cents = cents);
+  }
+
+  add({ cents }: { cents: number }) {
+    this.cents += cents;
+  }
+
+  transfer({ to, cents }: Transfer): number {
+    if (cents > this.cents) throw failedPrecondition("not enough money");
+    this.cents -= cents;
+    this.also(Account, to).add({ cents });
+    return ++this.transfers;
+  }
+
+  balance() {
+    return this.cents;
+  }
+
+  count() {
+    return this.transfers;
   }
 }

@@ -11,3 +11,9 @@ export interface Change {
   at: number;
   text: string;
 }
+
+/** Moves money from the called account to another one. */
+export interface Transfer {
+  to: string;
+  cents: number;
+}
