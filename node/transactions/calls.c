@@ -217,6 +217,10 @@ bool part__resolve(struct part *part, struct rpc_call *call)
                  k->def->name);
         return fail(part, TROUPE_PERMISSION_DENIED, why);
     }
+    if (part->p.must_read && !method_is_built_in(method) &&
+        (k->def->methods[method].flags & TROUPE_METHOD_READ) == 0)
+        return fail(part, TROUPE_PERMISSION_DENIED,
+                    "the method writes, and the ACL allows the caller only to read");
     return call->format != RPC_JSON || convert_request(part, call);
 }
 

@@ -278,6 +278,7 @@ static void complete(struct transaction *t)
     if (!confirm_reads(t, writes))
         return;
     t->wrote = writes;
+    t->is_saved = t->parts_n == 1 && participant_is_saved(&t->parts[0]->p);
     t->reply = t->parts[0]->p.reply;
     if (t->origin == FROM_CLIENT && !finish_request(t, writes))
         return;

@@ -54,7 +54,7 @@ void ending__answer(struct transaction *t)
         ts->figures.committed++;
         if (m != NULL)
             locks_answer(ts->entities, m, t->reply, t->parts[0]->p.version,
-                         t->wrote || m->ack != TROUPE_ACK_MEMORY);
+                         t->wrote || t->is_saved || m->ack != TROUPE_ACK_MEMORY);
     } else {
         struct message *m = take_message(t);
         ts->figures.refused++;

@@ -295,6 +295,7 @@ void remote__prepare(struct part *part, uint32_t node, bool last)
     prepare.last = last;
     prepare.reads_only = t->reads_only;
     prepare.direct = part->p.is_direct;
+    prepare.must_read = part->p.must_read;
     prepare.again = t->again;
     prepare.wants_reply = part->is_named;
     ask(part, "prepare", &prepare.base, prepared);

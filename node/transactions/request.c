@@ -3,6 +3,8 @@
 #include "node/transactions/transactions_impl.h"
 #include "proto/transaction.h"
 
+_Static_assert(RPC_TRANSACTION_CALLS_MAX <= 16, "message.must_read has a bit for each call");
+
 static bool is_read(const struct kinds *kinds, const struct rpc_call *call)
 {
     const struct kind *k = kinds_named(kinds, call->kind);
@@ -40,6 +42,7 @@ static bool add_calls(struct transaction *t)
         if (part == NULL)
             return false;
         part->is_named = true;
+        part->p.must_read = (m->must_read >> i & 1) != 0;
         t->reads_only &= is_read(t->ts->kinds, &call);
     }
     return true;

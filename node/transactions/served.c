@@ -189,6 +189,7 @@ void transactions_prepare(struct transactions *ts, struct message *m)
         return;
     }
     part->number = prepare->number;
+    part->p.must_read = prepare->must_read;
     participant_tell(&part->p, PARTICIPANT_NEW); /* routing has a message in hand */
 }
 

@@ -32,6 +32,7 @@ struct participant {
     const char *coordinator; /* the name of the transaction's first entity */
     bool is_first;           /* the entity remembers the request id */
     bool is_direct;          /* a client has named the call, not an entity */
+    bool must_read;          /* the ACL allows the call only if its method reads */
     bool again;              /* the handler may have run before */
     bool alone;              /* must not run on top of a batch */
     bool in_batch;           /* another participant of the transaction runs on top of a batch */
@@ -126,6 +127,8 @@ const struct entity_lock *participant_blocker(const struct entities *es,
                                               const struct participant *p);
 /* Returns whether the participant has an undecided change. */
 bool participant_has_written(const struct participant *p);
+/* Returns whether the store has the entity as the participant has left it. */
+bool participant_is_saved(const struct participant *p);
 /* Returns whether the state that a participant without a change has read is as safe as the entity's
  * replies require; with `durable`, whether it is saved. If not, hurries the save. */
 bool participant_has_safe_state(struct entities *es, const struct participant *p, bool durable);
@@ -177,7 +180,7 @@ void lock_roll_back(struct entities *es, struct entity_lock *lock);
 uint64_t locks_identity(const struct message *m);
 /* Returns whether an earlier attempt of the message may have run. */
 bool locks_is_repeat(const struct message *m);
-/* Answers with OK. `saved`: the store has `version`. */
+/* Answers with OK. `saved`: the store has all that the transaction has written and read. */
 void locks_answer(struct entities *es, struct message *m, struct troupe_bytes reply,
                   uint64_t version, bool saved);
 /* Answers with a refusal, which the entity remembers as that of any call. */

@@ -62,6 +62,7 @@ struct letter *participant__letter(struct entities *es, struct participant *p,
         return NULL;
     }
     l->m.transaction = MESSAGE_PARTICIPATES | (p->is_direct ? MESSAGE_DIRECT : 0);
+    l->m.denied_if_write = p->must_read; /* a reload can change the method meanwhile */
     l->caller_hash = p->identity;
     l->again = p->again;
     l->owner = &p->owner;
@@ -110,6 +111,11 @@ const struct entity_lock *participant_blocker(const struct entities *es,
 bool participant_has_written(const struct participant *p)
 {
     return p->lock != NULL && p->lock->top != NULL;
+}
+
+bool participant_is_saved(const struct participant *p)
+{
+    return p->lock != NULL && p->lock->e != NULL && p->version <= p->lock->e->saved;
 }
 
 bool participant_has_safe_state(struct entities *es, const struct participant *p, bool durable)

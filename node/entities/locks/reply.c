@@ -35,7 +35,6 @@ void locks_answer(struct entities *es, struct message *m, struct troupe_bytes re
         return;
     }
     struct rpc_result *result = &m->request->reply.results[m->index];
-    saved |= e != NULL && version <= e->saved;
     result->version = version;
     result->ack = saved ? TROUPE_ACK_DURABLE : TROUPE_ACK_MEMORY;
     m->losses_n = es->ownership->losses_n;

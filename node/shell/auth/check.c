@@ -210,8 +210,8 @@ static bool has_method(const struct troupe_kind *kind, struct troupe_bytes name)
     return false;
 }
 
-/* Decides about a call inside a transaction. Such a call carries no verdicts to its entity, so a
- * method that this node does not know must be allowed whether or not it reads. */
+/* Decides about a call inside a transaction. A method that this node does not know must be allowed
+ * whether or not it reads. */
 static bool may_participate(const struct auth *g, const struct auth_session *s,
                             const struct acl_call *call, bool outdated)
 {
@@ -243,6 +243,9 @@ static void authorize_transaction(const struct auth *g, const struct auth_sessio
             refuse(s, r, i, &call);
             return;
         }
+        if (!is_exempt(s->caller, &call) && built_in_named(call.method) < 0 &&
+            !allows_if(s, &call, false))
+            r->calls[i].must_read |= (uint16_t)(1u << k);
     }
 }
 

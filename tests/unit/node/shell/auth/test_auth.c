@@ -346,6 +346,16 @@ static void a_transaction_needs_the_right_to_each_call(void **state)
                      TROUPE_UNAUTHENTICATED);
 }
 
+static void calls_that_may_only_read_are_marked(void **state)
+{
+    (void)state;
+    use_rules("allow user * ${sub} *\nallow user * @read\nbind user bob\nbind write alice\n");
+    assert_int_equal(transact(as_bob, "venue/1/seats venue/bob/seats venue/2/seats"), TROUPE_OK);
+    assert_int_equal(checked.must_read, 1 | 4);
+    assert_int_equal(transact(as_alice, "venue/1/seats venue/2/book"), TROUPE_OK);
+    assert_int_equal(checked.must_read, 0);
+}
+
 static void rules_for_the_transaction_method_have_no_effect(void **state)
 {
     (void)state;
@@ -399,6 +409,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_token_that_has_gone_is_remembered, set_up, tear_down),
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
         TEST(a_transaction_needs_the_right_to_each_call),
+        TEST(calls_that_may_only_read_are_marked),
         TEST(rules_for_the_transaction_method_have_no_effect),
         TEST(a_malformed_transaction_is_refused),
         TEST(a_transaction_follows_new_code_before_the_rules_do),
