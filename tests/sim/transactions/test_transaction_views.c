@@ -1,4 +1,4 @@
-/* What operators see of transactions: status, metrics, top, locks and the health condition. */
+/* Transactions as operators see them: status, metrics, top, locks and the health condition. */
 #include "proto/transaction.h"
 #include "proto/unpack.h"
 #include "telemetry.pb-c.h"
