@@ -38,6 +38,7 @@ nav:
       - guides/state.md
       - guides/methods.md
       - guides/messages.md
+      - guides/transactions.md
       - guides/reminders.md
       - guides/collections.md
       - guides/tasks.md
