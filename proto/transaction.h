@@ -15,8 +15,9 @@ struct rpc_transaction {
 bool rpc_call_is_transaction(const struct rpc_call *call);
 
 /* Reads the calls inside `call`, without allocating: they point into its payload. Returns NULL, or
- * a static text for an INVALID_ARGUMENT. Checks the count, that `call` addresses the first entity,
- * and that no call is nested or addresses the node's own kinds. The runtime checks the rest. */
+ * a static text for an INVALID_ARGUMENT, which starts with "not executed: ". Checks the count, that
+ * `call` addresses the first entity, and that no call is nested or addresses the node's own kinds.
+ * The runtime checks the rest. */
 const char *rpc_transaction_open(const struct rpc_call *call, struct rpc_transaction *transaction);
 
 /* Sets the kind, id, method, format and payload of `call` so that it carries these calls. calls_n

@@ -107,12 +107,12 @@ void collections_undo(struct collections *cs);
  * Marks are nested savepoints. While one exists, collections_applied and collections_rewind accept
  * only sections that were taken before the oldest mark. */
 
-/* Pushes a mark; there must be fewer than COLLECTIONS_MARKS_MAX. Always returns 0. */
-int collections_mark(struct collections *cs);
+/* Pushes a mark; there must be fewer than COLLECTIONS_MARKS_MAX. */
+void collections_mark(struct collections *cs);
 /* Undoes everything that was kept since the newest mark, and pops it. This can bring back applied
  * changes, so collections_forget may have work again. They keep the time at which they were
- * applied, whatever now_s is. */
-void collections_roll_back(struct collections *cs, uint32_t now_s);
+ * applied. */
+void collections_roll_back(struct collections *cs);
 /* Pops the newest mark and keeps the changes. An older mark can still roll them back. */
 void collections_unmark(struct collections *cs);
 

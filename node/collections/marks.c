@@ -4,7 +4,7 @@
 #include "common/base/invariant.h"
 #include "node/collections/collections.h"
 
-int collections_mark(struct collections *cs)
+void collections_mark(struct collections *cs)
 {
     INVARIANT(cs->marks_n < COLLECTIONS_MARKS_MAX && list_is_empty(&cs->dropped));
     for (struct list *l = cs->all.next; l != &cs->all; l = l->next) {
@@ -13,7 +13,6 @@ int collections_mark(struct collections *cs)
         c->marks[cs->marks_n].point = c->kept;
     }
     cs->marks_n++;
-    return 0;
 }
 
 /* Removes the collection's part of the mark that was just popped, and returns it. */
@@ -39,9 +38,8 @@ static void stage_again(const struct collections *cs, struct collection *c)
     }
 }
 
-void collections_roll_back(struct collections *cs, uint32_t now_s)
+void collections_roll_back(struct collections *cs)
 {
-    (void)now_s;
     INVARIANT(cs->marks_n > 0 && list_is_empty(&cs->dropped));
     list_splice(&cs->all, &cs->retired[--cs->marks_n]);
     for (struct list *l = cs->all.next; l != &cs->all; l = l->next)

@@ -342,8 +342,8 @@ struct entities {
     struct tasks *tasks; /* see tasks/tasks.h */
     bool uses_tasks;     /* until this is set, the runtime skips tasks in each collect */
 
-    struct locks *locks; /* see locks/locks.h; belongs to node/transactions */
     uint32_t locks_n;    /* entities that are locked */
+    struct locks *locks; /* see locks/locks.h; belongs to node/transactions */
 
     struct entries *entries; /* see persist/entries.h; NULL until collections are used */
 

@@ -1,7 +1,11 @@
 /* A client's transaction: the built-in method $transaction of its first entity. The payload is an
  * encoded request with the calls, and the reply an encoded reply with their results. */
+#include <string.h>
+
 #include "node/transactions/transactions_impl.h"
 #include "proto/transaction.h"
+
+#define NOT_EXECUTED "not executed: "
 
 _Static_assert(RPC_TRANSACTION_CALLS_MAX <= 16, "message.must_read has a bit for each call");
 
@@ -26,7 +30,7 @@ static bool add_calls(struct transaction *t)
     const char *why = copied ? rpc_transaction_open(&outer, &inner) : NULL;
     if (why != NULL || !copied) {
         t->status = why != NULL ? TROUPE_INVALID_ARGUMENT : TROUPE_RESOURCE_EXHAUSTED;
-        t->text = why != NULL ? why : TRANSACTION_NO_MEMORY;
+        t->text = why != NULL ? why + strlen(NOT_EXECUTED) : TRANSACTION_NO_MEMORY;
         return false;
     }
     t->reads_only = m->ack == TROUPE_ACK_MEMORY; /* otherwise the reads wait for saves */
@@ -62,7 +66,7 @@ struct participant *request__begin(void *data, struct message *m, const char *en
         return NULL;
     }
     if (!add_calls(t)) {
-        message_refuse(ts->calls, transaction__take_message(t), t->status, "not executed: %s",
+        message_refuse(ts->calls, transaction__take_message(t), t->status, NOT_EXECUTED "%s",
                        t->text);
         transaction__free(t);
         return NULL;

@@ -48,7 +48,10 @@ static bool keep_entries(struct savepoint *s, const struct entity *e)
     if (cs == NULL)
         return true;
     s->section = collections_section(cs, false, &s->arena);
-    return !is_lost(s->section) && collections_mark(cs) == 0;
+    if (is_lost(s->section))
+        return false;
+    collections_mark(cs);
+    return true;
 }
 
 bool savepoint__take(struct entity_lock *lock, struct troupe_ctx *ctx, bool window)

@@ -110,7 +110,7 @@ void entries__roll_back(struct entities *es, struct entity *e, bool marked)
         entries__forget(es, e);
         return;
     }
-    collections_roll_back(entity__collections(e), es->entries->clock_s);
+    collections_roll_back(entity__collections(e));
     tidy(es, entity__entries(e), 0);
 }
 

@@ -141,13 +141,13 @@ static void count_cases(void)
 static void mark(void)
 {
     copy_all(&w.copies[w.cs.marks_n]);
-    assert_int_equal(collections_mark(&w.cs), 0);
+    collections_mark(&w.cs);
 }
 
 static void roll_back(void)
 {
     count_cases();
-    collections_roll_back(&w.cs, w.now_s);
+    collections_roll_back(&w.cs);
     assert_same(&w.copies[w.cs.marks_n]);
     collections_close(&w.copies[w.cs.marks_n]);
 }
