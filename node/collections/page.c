@@ -198,11 +198,14 @@ struct store_range page_wanted(struct page *p, const struct collection *c)
     };
 }
 
-/* A change after `applied` replaces the stored entry, and stays as long as the answer fits. */
+/* A change after `applied` replaces the stored entry, and stays as long as the answer fits. One
+ * that a mark can still roll back does not count. */
 static bool is_outdated(const struct collection *c, const struct store_range *answer, size_t i)
 {
     const struct entry_change *change = collection_change(c, answer->entries[i].key);
-    return change != NULL && change->number > answer->applied;
+    uint64_t marked = c->marks[0].point.head;
+    return change != NULL && change->number > answer->applied &&
+           (marked == 0 || change->number <= marked);
 }
 
 static bool copy_entries(struct page *p, const struct collection *c,

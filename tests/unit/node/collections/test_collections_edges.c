@@ -138,6 +138,22 @@ static void a_page_is_read_again_when_its_oldest_answer_is_outdated(void **state
     assert_int_equal(page_merge(&page, table, &arena, &result), TROUPE_EBUSY);
 }
 
+static void a_rollback_uncovers_the_stored_entry_of_an_earlier_answer(void **state)
+{
+    struct page_result result;
+    (void)state;
+    assert_false(collections_forget(&cs, 11));
+    collections_mark(&cs);
+    assert_int_equal(put(table, 'a', 1), 0);
+    collections_keep(&cs);
+    assert_int_equal(answer("a", table->base), 0);
+    assert_int_equal(answer("b", table->base), 0);
+    collections_roll_back(&cs);
+    assert_int_equal(page_merge(&page, table, &arena, &result), 0);
+    assert_true(troupe_bytes_equal(result.entries[0].key, troupe_bytes_of("a")));
+    assert_int_equal(result.entries[0].value.len, sizeof zeros);
+}
+
 static void damaged_changes_are_refused(void **state)
 {
     struct section_change change;
@@ -161,6 +177,7 @@ int main(void)
         TEST(a_gap_in_a_dropped_collection_allows_another_save),
         TEST(an_answer_from_a_longer_history_is_refused),
         TEST(a_page_is_read_again_when_its_oldest_answer_is_outdated),
+        TEST(a_rollback_uncovers_the_stored_entry_of_an_earlier_answer),
         TEST(damaged_changes_are_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
