@@ -11,6 +11,7 @@ const struct excuse_info excuse_infos[EXCUSES] = {
     [EXCUSE_BOTH] = {"backup gone", "backup node also fails"},
     [EXCUSE_COMMITS] = {"commits lost", "the owner has died or unloaded the entity"},
     [EXCUSE_MESSAGES] = {"messages rolled back", "the owner has died or unloaded the entity"},
+    [EXCUSE_TRANSACTIONS] = {"transactions rolled back", "Half of a transaction can come back"},
     [EXCUSE_OLD_OWNER] = {"owner rolled back", "ownership is rolled back"},
     [EXCUSE_CLONE] = {"cloned machine", "Cloned machines share"},
     [EXCUSE_TAKEOVER] = {"takeover in a history", "The machine fails"},

@@ -15,6 +15,7 @@
 #include "tools/sim/journals/journals.h"
 #include "tools/sim/peek.h"
 #include "tools/sim/tasks/tasks.h"
+#include "tools/sim/wallets/wallets.h"
 #include "tools/sim/workers/processes.h"
 #include "tools/sim/workers/script.h"
 #include "tools/sim/workloads/callers.h"
@@ -227,17 +228,19 @@ static void transferred(struct world *w, const struct store_transfer *t)
 
 /* ---- rows ---- */
 
-/* What the rows of a save were before it. */
-static void load_rows(struct world *w, const struct store_save *save, struct judge_rows *rows)
+/* Reads what the store has in place of the request's rows. */
+static void load_rows(struct world *w, const struct store_request *r, struct judge_rows *rows)
 {
+    size_t n;
+    const struct store_row *sent = disk_rows(r, &n);
     arena_reset(&rows->arena);
-    struct store_key *keys = arena_alloc(&rows->arena, save->rows_n * sizeof *keys);
+    struct store_key *keys = arena_alloc(&rows->arena, n * sizeof *keys);
     INVARIANT(keys != NULL);
-    for (size_t i = 0; i < save->rows_n; i++)
-        keys[i] = save->rows[i].key;
+    for (size_t i = 0; i < n; i++)
+        keys[i] = sent[i].key;
     rows->load = (struct store_request){.op = STORE_LOAD, .arena = &rows->arena};
     rows->load.u.load.keys = keys;
-    rows->load.u.load.keys_n = save->rows_n;
+    rows->load.u.load.keys_n = n;
     disk_run(w, &rows->load);
     INVARIANT(rows->load.error == 0);
 }
@@ -299,7 +302,6 @@ static uint64_t last_token(struct troupe_bytes state)
 static void saved(struct world *w, const struct run *run, const struct store_save *save)
 {
     struct judge_rows *before = &w->judge->before, *after = &w->judge->after;
-    load_rows(w, save, after);
     for (size_t i = 0; w->trace_all && i < save->rows_n; i++) {
         const struct store_row *row = &after->load.u.load.rows[i];
         world_trace(w,
@@ -331,6 +333,67 @@ static void saved(struct world *w, const struct run *run, const struct store_sav
         failover_fenced(w, run, save->fenced[i]);
 }
 
+/* ---- groups of rows ---- */
+
+static bool has_numbers_of(const struct store_load *load, size_t i, const struct store_row *row)
+{
+    return load->found[i] && load->rows[i].epoch == row->epoch &&
+           load->rows[i].version == row->version;
+}
+
+/* A row may be in another run's name, which must own the partition. No failover excuses this. */
+static void judge_grouped_row(struct world *w, const struct run *run,
+                              const struct store_transact *t, size_t i)
+{
+    const struct store_load *before = &w->judge->before.load.u.load;
+    const struct store_load *after = &w->judge->after.load.u.load;
+    const struct store_row *row = &t->rows[i];
+    const struct store_run *named = &t->runs[row->run];
+    const struct owner *owner = &w->owners[row->key.pid];
+    bool written = t->groups[row->group].outcome == STORE_GROUP_WRITTEN;
+    bool is_there = has_numbers_of(after, i, row);
+    const char *flaw = NULL;
+    if (w->trace_all)
+        world_trace(
+            w, "%s %s %.*s version %" PRIu64 " of epoch %" PRIu64 " for %s in group %u: outcome %u",
+            run->node->client, t->resolves ? "resolves" : "commits", (int)row->key.id.len,
+            (const char *)row->key.id.data, row->version, row->epoch, named->name, row->group,
+            t->groups[row->group].outcome);
+    if (written ? !is_there : is_there && !has_numbers_of(before, i, row))
+        flaw = "does not share the outcome of its group";
+    else if (written && (owner->epoch != row->epoch || owner->generation != named->generation ||
+                         strcmp(w->nodes[owner->node].name, named->name) != 0))
+        flaw = "is written in the name of a run that does not own it";
+    if (flaw != NULL)
+        world_fail(w, "%.*s/%.*s %s", (int)row->key.kind.len, (const char *)row->key.kind.data,
+                   (int)row->key.id.len, (const char *)row->key.id.data, flaw);
+    if (before->found[i])
+        judge_row(w, run, &row->key, &before->rows[i], &after->rows[i]);
+}
+
+const struct store_row *judge_own_fenced_row(const struct store_transact *t, size_t group)
+{
+    const struct store_group *g = &t->groups[group];
+    bool own = g->outcome == STORE_GROUP_FENCED && t->rows[g->culprit].run == 0;
+    return own ? &t->rows[g->culprit] : NULL;
+}
+
+static void transacted(struct world *w, const struct run *run, const struct store_transact *t)
+{
+    for (size_t i = 0; i < t->rows_n; i++) {
+        judge_grouped_row(w, run, t, i);
+        if (w->callers != NULL)
+            known_saved(w, &t->rows[i].key, &w->judge->after.load.u.load.rows[i]);
+    }
+    for (size_t i = 0; i < t->groups_n; i++) {
+        const struct store_row *fenced = judge_own_fenced_row(t, i);
+        if (fenced != NULL)
+            failover_fenced(w, run, fenced->key.pid);
+        w->stats.resolved += t->resolves;
+        w->stats.found += t->groups[i].outcome == STORE_GROUP_FOUND;
+    }
+}
+
 /* ---- */
 
 void judge_open(struct world *w)
@@ -351,10 +414,10 @@ void judge_close(struct world *w)
 void judge_before(struct world *w, struct run *run, const struct store_request *r)
 {
     (void)run;
-    if (r->op != STORE_SAVE)
-        return;
-    load_rows(w, &r->u.save, &w->judge->before);
-    journals_saving(w, &r->u.save);
+    if (r->op == STORE_SAVE || r->op == STORE_TRANSACT)
+        load_rows(w, r, &w->judge->before);
+    if (r->op == STORE_SAVE)
+        journals_saving(w, &r->u.save);
 }
 
 void judge_after(struct world *w, struct run *run, const struct store_request *r)
@@ -382,7 +445,12 @@ void judge_after(struct world *w, struct run *run, const struct store_request *r
         claimed(w, run, &r->u.claim);
         break;
     case STORE_SAVE:
+        load_rows(w, r, &w->judge->after);
         saved(w, run, &r->u.save);
+        break;
+    case STORE_TRANSACT:
+        load_rows(w, r, &w->judge->after);
+        transacted(w, run, &r->u.transact);
         break;
     case STORE_EVICT:
         failover_acted(w, run, r->u.evict.generation);
@@ -405,6 +473,7 @@ void judge_after(struct world *w, struct run *run, const struct store_request *r
     promises_committed(w, r);
     projects_committed(w, r);
     journals_committed(w, r);
+    wallets_committed(w, r);
     trails_committed(run, r);
 }
 

@@ -295,6 +295,12 @@ static void print_story(const struct world *w, uint64_t seed)
                " rows rescued, %" PRIu64 " entries reaped\n",
                s->journal_writes, s->entry_reads, s->store_reads, s->resends, s->reverts,
                s->rescued_sections, s->reaped);
+    if (group_is_on(w, GROUP_TRANSACTIONS))
+        printf("           transactions: %" PRIu64 " committed, %" PRIu64
+               " of them by reminders and sends; %" PRIu64 " refused, %" PRIu64 " aborted, %" PRIu64
+               " joint reads; %" PRIu64 " in doubt, %" PRIu64 " of them committed\n",
+               s->transactions, s->sequels, s->transactions_refused, s->transactions_aborted,
+               s->audits, s->resolved, s->found);
     if (group_is_on(w, GROUP_KEEPERS))
         printf("           shelves: %" PRIu64 " writes by SQL, %" PRIu64 " by calls; %" PRIu64
                " taken, %" PRIu64 " given back; %" PRIu64 " lost takes repeated, %" PRIu64

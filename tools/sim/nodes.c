@@ -15,6 +15,7 @@
 #include "tools/sim/mutants/product.h"
 #include "tools/sim/peek.h"
 #include "tools/sim/tasks/tasks.h"
+#include "tools/sim/wallets/wallets.h"
 #include "tools/sim/workers/processes.h"
 #include "tools/sim/workloads/callers.h"
 #include "tools/sim/world.h"
@@ -185,6 +186,7 @@ static void start(struct node *n)
     config.kinds_n += group_is_on(w, GROUP_KEEPERS);
     projects_configure(w, &config);
     journals_configure(w, &config);
+    wallets_configure(w, &config);
     processes_start(run, &config);
     trails_make(run, &config);
     if (group_is_on(w, GROUP_REPLICAS) && dice_below(&w->dice, 5) == 0)
@@ -362,7 +364,8 @@ static void perform(struct run *run)
     struct world *w = n->w;
     bool saves = false, renews = false, forwards = run->fx.peers != NULL, answers = false;
     for (const struct store_request *r = run->fx.store; r != NULL; r = r->next) {
-        saves |= r->op == STORE_SAVE || r->op == STORE_TRANSFER || r->op == STORE_KEEPER;
+        saves |= r->op == STORE_SAVE || r->op == STORE_TRANSFER || r->op == STORE_KEEPER ||
+                 r->op == STORE_TRANSACT;
         renews |= r->op == STORE_RENEW;
     }
     for (const struct runtime_request *r = run->fx.replies; r != NULL; r = r->next)

@@ -13,6 +13,7 @@ enum {
     LATE_MS_MAX = 2000,
     RESET_MS_MAX = 50,
     TWICE_PER_MILLE = 60, /* of Copies */
+    TRANSACTION_PER_MILLE = 10,
     TWICE_SOON_MS_MAX = 500,
     STRAY_MS_MAX = 8000,
     SETTLE_S = 3600,
@@ -347,10 +348,24 @@ static uint64_t in_order(struct world *w, const struct run *from, uint32_t to, u
     return link->last_ns;
 }
 
+static bool is_peer_call(const struct rpc_request *rpc, const char *method)
+{
+    return rpc->calls_n > 0 && troupe_bytes_equal(rpc->calls[0].kind, troupe_bytes_of("$peer")) &&
+           troupe_bytes_equal(rpc->calls[0].method, troupe_bytes_of(method));
+}
+
 bool ports_is_copy(const struct rpc_request *rpc)
 {
-    return rpc->calls_n == 1 && troupe_bytes_equal(rpc->calls[0].kind, troupe_bytes_of("$peer")) &&
-           troupe_bytes_equal(rpc->calls[0].method, troupe_bytes_of("copy"));
+    return rpc->calls_n == 1 && is_peer_call(rpc, "copy");
+}
+
+/* The messages of transactions also fail while the rest of the network is well. */
+static bool breaks_transaction(struct world *w, const struct rpc_request *rpc)
+{
+    bool belongs = is_peer_call(rpc, "prepare") || is_peer_call(rpc, "validate") ||
+                   is_peer_call(rpc, "finish");
+    return belongs && !w->quiet && group_is_on(w, GROUP_LINK_BREAKS) &&
+           world_chance(w, TRANSACTION_PER_MILLE);
 }
 
 /* The protocol lets a Copy arrive twice, and after later ones. Nobody waits for the second. */
@@ -382,7 +397,7 @@ void ports_send_peers(struct run *from, struct runtime_peer_request *peers)
         if (ports_is_copy(&p->rpc) && group_is_on(w, GROUP_LINK_BREAKS) && !w->quiet &&
             world_chance(w, TWICE_PER_MILLE))
             send_twice(from, to->index, &p->rpc);
-        if (world_chance(w, w->break_per_mille))
+        if (world_chance(w, w->break_per_mille) || breaks_transaction(w, &p->rpc))
             break_link(x, &at);
         else if (w->now_ns < from->node->copies_late_until_ns && ports_is_copy(&p->rpc))
             at += from->node->copies_late_ns;

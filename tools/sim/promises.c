@@ -48,7 +48,8 @@ static bool is_kind(const struct store_key *key, const char *kind)
 struct noted *promises_note(struct world *w, const struct store_key *key)
 {
     if (w->copies == NULL || w->callers != NULL ||
-        !(is_kind(key, "ledger") || is_kind(key, "slate") || is_kind(key, "journal")))
+        !(is_kind(key, "ledger") || is_kind(key, "slate") || is_kind(key, "journal") ||
+          is_kind(key, "wallet")))
         return NULL;
     struct noted **first = &w->copies->partitions[key->pid], *e = *first;
     while (e != NULL && !troupe_bytes_equal(e->key.id, key->id)) /* the kinds' ids differ */
@@ -208,7 +209,7 @@ void promises_made(struct run *run, const struct store_key *key, const struct rp
     if (w->trace_all)
         world_trace(w, "%s acknowledges %s/%s version %" PRIu64 " at level %u", run->node->client,
                     e->kind, e->id, result->version, result->ack);
-    bool may_crash = e->id[0] == 's'; /* such slates and journals restart from less */
+    bool may_crash = e->id[0] == 's'; /* such slates, journals and wallets restart from less */
     if (!may_crash && result->version > e->memory)
         e->memory = result->version;
     if (result->ack != TROUPE_ACK_REPLICA || result->version <= e->replica)

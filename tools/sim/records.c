@@ -17,6 +17,7 @@
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/faults/trails.h"
 #include "tools/sim/peek.h"
+#include "tools/sim/wallets/wallets.h"
 
 static struct run *the_run; /* inside a step or a collect */
 static bool is_putting;
@@ -54,13 +55,15 @@ static void sight(struct world *w, const struct store_key *key, uint64_t epoch, 
         e->top = now;
 }
 
-/* The kinds that are watched need no context to save, so the run notices nothing of this. */
+/* The kinds that are watched need no context to save, so the run notices nothing of this. The
+ * output of an undecided change does not leave before its row does. */
 void records_told(const struct entities *es, const struct entity *e)
 {
     const struct kind *k = &es->kinds->all[e->kind];
     const struct store_key key = {entity__pid(es, e), k->name, troupe_bytes(e->id, e->id_len)};
     struct world *w = the_run == NULL ? NULL : the_run->node->w;
-    if (w == NULL || e->state == NULL || e->version == 0 || promises_note(w, &key) == NULL)
+    if (w == NULL || e->state == NULL || e->undecided || e->version == 0 ||
+        promises_note(w, &key) == NULL)
         return;
     struct arena arena;
     arena_init(&arena, 1 << 10, 0);
@@ -205,6 +208,10 @@ bool __wrap_trail_put(struct trail *t, trail_slot *slot, const struct record *re
     if (the_run != NULL && the_run->node->w->mutant == MUTANT_FREED_FIRST &&
         record_earlier_len(record) == 0)
         trail_drop(t, slot);
+    if (the_run != NULL) {
+        struct store_key key = key_of(record);
+        wallets_recorded(the_run->node->w, &key, record->state);
+    }
     is_putting = true;
     bool put = __real_trail_put(t, slot, record);
     is_putting = false;
@@ -234,10 +241,10 @@ static void asked(struct run *run, const struct store_request *r)
     struct world *w = run->node->w;
     if (r->op == STORE_BACKUP && r->u.backup.what == STORE_BACKUP_RELEASE)
         note_release(run, &r->u.backup);
-    for (size_t i = 0; r->op == STORE_SAVE && i < r->u.save.rows_n; i++) {
-        const struct store_row *row = &r->u.save.rows[i];
-        sight(w, &row->key, row->epoch, row->version, row->state);
-    }
+    size_t rows_n;
+    const struct store_row *rows = disk_rows(r, &rows_n);
+    for (size_t i = 0; i < rows_n; i++)
+        sight(w, &rows[i].key, rows[i].epoch, rows[i].version, rows[i].state);
     struct noted *e = r->op == STORE_PURGE ? promises_note(w, &r->u.purge.key) : NULL;
     if (e != NULL) {
         promises_void(e);
@@ -310,6 +317,7 @@ static void sent(struct world *w, const struct rpc_request *rpc)
     for (size_t at = 0; next_record(copy, &at, &r);) {
         struct store_key key = key_of(&r);
         sight(w, &key, r.epoch, r.version, r.state);
+        wallets_recorded(w, &key, r.state);
     }
     troupe__peer__copy__free_unpacked(copy, NULL);
 }

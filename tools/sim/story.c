@@ -9,6 +9,7 @@
 #include "tools/sim/journals/journals.h"
 #include "tools/sim/peek.h"
 #include "tools/sim/tasks/tasks.h"
+#include "tools/sim/wallets/wallets.h"
 #include "tools/sim/workloads/accounts.h"
 #include "tools/sim/workloads/keepers/keepers.h"
 #include "tools/sim/workloads/meters.h"
@@ -177,6 +178,7 @@ bool story_tell(struct world *w, const struct world_options *options)
     }
     w->ledgers_rest = true;
     tickets_settle(w);
+    wallets_settle(w);
     watchers_settle(w);
     accounts_settle(w);
     planners_settle(w);

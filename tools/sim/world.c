@@ -11,6 +11,7 @@
 #include "tools/sim/faults/fatal_callbacks.h"
 #include "tools/sim/journals/journals.h"
 #include "tools/sim/tasks/tasks.h"
+#include "tools/sim/wallets/wallets.h"
 #include "tools/sim/workers/processes.h"
 #include "tools/sim/workloads/accounts.h"
 #include "tools/sim/workloads/batches.h"
@@ -148,6 +149,7 @@ void world_open(struct world *w, const struct world_options *options)
     listeners_open(w);
     projects_open(w, options->seed);
     journals_open(w);
+    wallets_open(w);
 }
 
 void world_close(struct world *w)
@@ -156,6 +158,7 @@ void world_close(struct world *w)
     processes_close(w);
     projects_close(w);
     journals_close(w);
+    wallets_close(w);
     releases_close(w);
     meters_close(w);
     tickets_close(w);

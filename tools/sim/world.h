@@ -37,6 +37,7 @@
  *   - never may both the tables and Troupe change an entity, and no write of either is lost
  *     (keepers.h);
  *   - a process that is killed loses nothing, and a machine nothing at level replica (copies.h);
+ *   - a transaction takes effect in all of its entities or in none (wallets/README.md);
  *   - no slot is booked twice, no booking that was acknowledged is gone;
  *   - what a failover has lost, and a node has in memory and may write, it writes again before it
  *     tells anybody of it (failover.c);
@@ -121,6 +122,7 @@ struct run {
     uint64_t renewed_ns;       /* of the lease, in the store */
     bool robbed;               /* silent, its name was taken on a wrong proof */
     uint64_t stepped_ns;       /* when it was stepped first since the last collect */
+    uint64_t troubled_ns;      /* the store last failed it, or was slow */
     uint32_t flights;          /* store requests under way */
     uint64_t timeline;         /* of the store, as its driver was told last */
     uint8_t misled;            /* bits of its connections: they lead to a deposed server … */
@@ -304,7 +306,10 @@ struct world_stats {
     uint64_t tasks, task_attempts, task_resumes, task_results, task_calls, task_items;
     uint64_t schedule_turns, presence_lists;
     uint64_t journal_writes, entry_reads, store_reads, resends, reverts, rescued_sections, reaped;
-    uint64_t tickets; /* deferred replies */
+    uint64_t transactions, transactions_refused, transactions_aborted;
+    uint64_t sequels, audits; /* transactions of reminders and durable sends; joint reads */
+    uint64_t resolved, found; /* rows in doubt that the store has decided; … as committed */
+    uint64_t tickets;         /* deferred replies */
     uint64_t heard,
         gaps; /* events that listeners were asked about; those that follow missed ones */
     uint64_t counted_gaps; /* gaps whose number of missed events is known */
@@ -379,6 +384,7 @@ struct world {
     struct processes *processes; /* NULL: the story has no workers */
     struct projects *projects;   /* NULL: the story has no tasks */
     struct journals *journals;   /* NULL: the story has no collections */
+    struct wallets *wallets;     /* NULL: the story has no transactions */
     struct tickets *tickets;
     struct releases *releases;
     struct meters *meters;
@@ -504,6 +510,8 @@ void judge_ended(struct world *w, const char *name, uint64_t generation);
 void judge_executed(struct run *run, const struct runtime_request *request, uint64_t since_ns);
 void judge_before(struct world *w, struct run *run, const struct store_request *request);
 void judge_after(struct world *w, struct run *run, const struct store_request *request);
+/* Returns the caller's own row by which the group was fenced, or NULL. */
+const struct store_row *judge_own_fenced_row(const struct store_transact *t, size_t group);
 void judge_key(struct world *w, struct key *key);
 
 /* ---- failover.c ---- */

@@ -12,6 +12,7 @@
 #include "tools/sim/faults/store_faults.h"
 #include "tools/sim/faults/trails.h"
 #include "tools/sim/journals/journals.h"
+#include "tools/sim/mutants/groups.h"
 #include "tools/sim/mutants/pairs.h"
 #include "tools/sim/workloads/keepers/keepers.h"
 
@@ -22,6 +23,7 @@ enum {
     ZOMBIE_MS_MAX = 9000,
     DEPOSED_MS_MAX = 20000, /* a server that is deposed dies by then */
     WRONG_MS = 1200,
+    PROMPT_MS = 20,
 };
 
 struct flight {
@@ -96,6 +98,16 @@ bool disk_load(struct world *w, const struct store_key *key, struct arena *a, st
     return load.u.load.found[0];
 }
 
+struct store_row *disk_rows(const struct store_request *r, size_t *rows_n)
+{
+    if (r->op == STORE_TRANSACT) {
+        *rows_n = r->u.transact.rows_n;
+        return r->u.transact.rows;
+    }
+    *rows_n = r->op == STORE_SAVE ? r->u.save.rows_n : 0;
+    return r->op == STORE_SAVE ? r->u.save.rows : NULL;
+}
+
 /* ---- copies ---- */
 
 static const char *copy_text(struct arena *a, const char *text)
@@ -149,6 +161,16 @@ static void copy_keeper(struct arena *a, struct store_keeper *keeper)
     }
 }
 
+static void copy_transact(struct arena *a, struct store_transact *t)
+{
+    struct store_run *runs = copy_array(a, t->runs, t->runs_n * sizeof *runs);
+    for (size_t i = 0; i < t->runs_n; i++)
+        runs[i].name = copy_text(a, runs[i].name);
+    t->runs = runs;
+    t->rows = copy_rows(a, t->rows, t->rows_n);
+    t->groups = copy_array(a, t->groups, t->groups_n * sizeof *t->groups);
+}
+
 void disk_copy_request(struct arena *a, struct store_request *to, const struct store_request *from)
 {
     *to = *from;
@@ -157,6 +179,9 @@ void disk_copy_request(struct arena *a, struct store_request *to, const struct s
     case STORE_SAVE:
         to->u.save.name = copy_text(a, from->u.save.name);
         to->u.save.rows = copy_rows(a, from->u.save.rows, from->u.save.rows_n);
+        break;
+    case STORE_TRANSACT:
+        copy_transact(a, &to->u.transact);
         break;
     case STORE_KEEPER:
         copy_keeper(a, &to->u.keeper);
@@ -224,7 +249,7 @@ static bool can_be_copied(const struct store_request *r)
            r->op == STORE_RENEW || r->op == STORE_LEAVE || r->op == STORE_CLAIM ||
            r->op == STORE_EVICT || r->op == STORE_TRANSFER || r->op == STORE_KEEPER ||
            r->op == STORE_TABLES_WRITE || r->op == STORE_CHANGES_DROP || r->op == STORE_BACKUP ||
-           r->op == STORE_REAP;
+           r->op == STORE_REAP || r->op == STORE_TRANSACT;
 }
 
 /* Returns the error of a request that has got no answer. A purge is never copied, as the product
@@ -357,11 +382,38 @@ static void judge_runs(struct world *w, struct store_request *r)
     }
 }
 
+static bool is_slow(const struct flight *f)
+{
+    return f->w->now_ns - f->sent_ns > PROMPT_MS * WORLD_MS;
+}
+
+static bool has_met_lock(const struct store_request *r)
+{
+    bool locked = false;
+    for (size_t i = 0; r->op == STORE_SAVE && i < r->u.save.rows_n; i++)
+        locked |= r->u.save.rows[i].locked_by != NULL;
+    for (size_t i = 0; r->op == STORE_TRANSACT && i < r->u.transact.groups_n; i++)
+        locked |= r->u.transact.groups[i].outcome == STORE_GROUP_LOCKED;
+    return locked;
+}
+
+uint64_t disk_prompt_since(const struct run *run)
+{
+    const struct world *w = run->node->w;
+    for (const struct flight *f = w->flights; f != NULL; f = f->next) {
+        if (f->run == run && f->answers && is_slow(f))
+            return w->now_ns;
+    }
+    return run->troubled_ns;
+}
+
 /* Gives the answer to the run that has asked. */
 static void hear(struct flight *f, struct store_request *r)
 {
     struct world *w = f->w;
     struct run *run = f->run;
+    if (r->error != 0 || f->strays || is_slow(f) || has_met_lock(r))
+        run->troubled_ns = w->now_ns;
     if (r->timeline > run->timeline) {
         failover_heard(w, run);
         run->timeline = r->timeline;
@@ -382,6 +434,7 @@ static void hear(struct flight *f, struct store_request *r)
     if (w->mutant == MUTANT_OLD_RENEWAL && r->error == 0)
         mutant_believes(run, r);
     mutant_pairs_believes(run, r, f->early);
+    mutant_groups_believes(r);
     judge_runs(w, r);
     traps_told(run, r);
     f->request = NULL;

@@ -15,6 +15,10 @@ void disk_set_clock(struct world *w, struct store *store);
 /* Reads one row, into the arena; false: there is none. */
 bool disk_load(struct world *w, const struct store_key *key, struct arena *a,
                struct store_row *row);
+/* Returns the rows of a SAVE or TRANSACT. Other requests have none. */
+struct store_row *disk_rows(const struct store_request *request, size_t *rows_n);
+/* Returns since when the store has answered the run promptly, without errors or locked rows. */
+uint64_t disk_prompt_since(const struct run *run);
 /* Copies everything a request points to, into the arena; outputs are not copied. */
 void disk_copy_request(struct arena *a, struct store_request *to, const struct store_request *from);
 

@@ -477,6 +477,13 @@ void failover_stray(struct world *w, struct run *run, const struct store_request
         for (size_t i = 0; i < r->u.save.fenced_n; i++)
             stray_fenced(w, run, r->u.save.fenced[i]);
         break;
+    case STORE_TRANSACT:
+        for (size_t i = 0; i < r->u.transact.groups_n; i++) {
+            const struct store_row *row = judge_own_fenced_row(&r->u.transact, i);
+            if (row != NULL)
+                stray_fenced(w, run, row->key.pid);
+        }
+        break;
     case STORE_LOAD:
         stray_loaded(w, run, &r->u.load);
         break;

@@ -24,6 +24,7 @@ const struct group_info group_infos[GROUPS] = {
     [GROUP_RELEASES] = {"releases", "rolling releases and rollbacks of the workers' code"},
     [GROUP_TASKS] = {"tasks", "tasks, calendar schedules and presence"},
     [GROUP_COLLECTIONS] = {"collections", "entities with tables and logs"},
+    [GROUP_TRANSACTIONS] = {"transactions", "money that moves in transactions"},
     [GROUP_DEPOSED] = {"deposed-servers", "old primaries that keep running after a store failover"},
     [GROUP_UNTOLD] = {"untold-nodes", "nodes that stay connected to such a primary"},
 };

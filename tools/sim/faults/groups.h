@@ -29,6 +29,7 @@ enum group {
     GROUP_RELEASES,     /* the workers' code changes: see workers/releases.h */
     GROUP_TASKS,        /* entities start tasks: see tasks/README.md */
     GROUP_COLLECTIONS,  /* entities with tables and logs: see journals/README.md */
+    GROUP_TRANSACTIONS, /* money moves in transactions: see wallets/README.md */
     GROUPS,
 };
 
@@ -44,7 +45,7 @@ struct group_info {
      GROUP_BIT(GROUP_KINDS) | GROUP_BIT(GROUP_STOPS) | GROUP_BIT(GROUP_WIPES) |                    \
      GROUP_BIT(GROUP_TRAPS) | GROUP_BIT(GROUP_PLANS) | GROUP_BIT(GROUP_TOPICS) |                   \
      GROUP_BIT(GROUP_KEEPERS) | GROUP_BIT(GROUP_REPLICAS) | GROUP_BIT(GROUP_WORKERS) |             \
-     GROUP_BIT(GROUP_TASKS) | GROUP_BIT(GROUP_COLLECTIONS))
+     GROUP_BIT(GROUP_TASKS) | GROUP_BIT(GROUP_COLLECTIONS) | GROUP_BIT(GROUP_TRANSACTIONS))
 
 /* Groups that a story has only if they are asked for. A map has every node look for changes ten
  * times a second, which makes stories slower. */
@@ -53,7 +54,7 @@ struct group_info {
 /* Groups that half of the stories have, not three in four: kinds in C need their share, too. */
 #define GROUPS_IN_HALF                                                                             \
     (GROUP_BIT(GROUP_WORKERS) | GROUP_BIT(GROUP_LASTING_CUTS) | GROUP_BIT(GROUP_RELEASES) |        \
-     GROUP_BIT(GROUP_TASKS) | GROUP_BIT(GROUP_COLLECTIONS))
+     GROUP_BIT(GROUP_TASKS) | GROUP_BIT(GROUP_COLLECTIONS) | GROUP_BIT(GROUP_TRANSACTIONS))
 
 /* Groups that make calls fail even in the quiet phase. A run without faults lacks them. */
 #define GROUPS_NEVER_QUIET (GROUP_BIT(GROUP_EVICTIONS) | GROUP_BIT(GROUP_LASTING_CUTS))

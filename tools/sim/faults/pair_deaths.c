@@ -3,6 +3,7 @@
 
 #include "storage/memory/memory.h"
 #include "tools/sim/copies.h"
+#include "tools/sim/wallets/wallets.h"
 
 enum {
     FIRST_MS_MIN = 2000,
@@ -130,10 +131,10 @@ static void unlock_rows(struct world *w, void *data)
 }
 
 /* Locks one entity's row, or all rows, and then kills the entity's owner. */
-static void lock_rows(struct world *w, const struct key *key)
+static void lock_rows(struct world *w, uint32_t pid, const char *id)
 {
-    struct node *owner = &w->nodes[w->owners[key->pid].node];
-    const char *prefix = dice_below(&w->dice, 4) == 0 ? "" : key->id;
+    struct node *owner = &w->nodes[w->owners[pid].node];
+    const char *prefix = dice_below(&w->dice, 4) == 0 ? "" : id;
     uint64_t ns = dice_below(&w->dice, STUCK_MS * WORLD_MS);
     world_trace(w, "rows '%s*' are locked for %.3f s", prefix, (double)ns / 1e9);
     store_memory_lock(w->store, prefix);
@@ -147,10 +148,14 @@ static void strike(struct world *w, void *data)
     if (w->quiet)
         return;
     const struct key *key = w->keys[dice_below(&w->dice, KEYS_N)];
+    uint32_t pid = key->pid;
+    const char *id = key->id;
+    if (w->wallets != NULL && world_chance(w, 500))
+        id = wallets_draw_target(w, &pid);
     if (!w->copies->rows_locked && dice_below(&w->dice, 6) == 0)
-        lock_rows(w, key);
+        lock_rows(w, pid, id);
     else
-        strikes_aim(w, key->pid);
+        strikes_aim(w, pid);
     uint64_t most_ms = w->stats.crashes == 0 ? FIRST_MS_MIN / 4 : w->strike_every_ms;
     world_at(w, w->now_ns + 1 + dice_below(&w->dice, most_ms * WORLD_MS), strike, data);
 }

@@ -8,8 +8,9 @@ enum {
     DOUBTS_MS_MAX = 10000,
     LATE_MS_MAX = 15000, /* the lease, an eviction, and the next claim fit in */
     LATE_PER_MILLE = 40,
-    OVERTAKEN_MS_MAX = 1500, /* a backup may write a later record meanwhile */
+    OVERTAKEN_MS_MAX = 1500, /* a backup or a participant may write a later row meanwhile */
     BACKUP_PER_MILLE = 100,
+    TRANSACT_PER_MILLE = 10,
     STRANDED_PER_MILLE = 60,
 };
 
@@ -43,7 +44,11 @@ bool doubts_about(struct world *w, enum store_op op)
 {
     if (op == STORE_BACKUP) /* too rare to wait for a time of doubts */
         return !w->quiet && group_is_on(w, GROUP_STORE_DOUBTS) && world_chance(w, BACKUP_PER_MILLE);
-    if (op == STORE_KEEPER || op == STORE_REAP) /* are in doubt together with saves */
+    if (op == STORE_TRANSACT && !w->quiet && group_is_on(w, GROUP_STORE_DOUBTS) &&
+        world_chance(w, TRANSACT_PER_MILLE))
+        return true;
+    /* Other writes are in doubt together with saves. */
+    if (op == STORE_KEEPER || op == STORE_REAP || op == STORE_TRANSACT)
         op = STORE_SAVE;
     if (op == STORE_ENTRIES)
         op = STORE_LOAD;
@@ -52,8 +57,10 @@ bool doubts_about(struct world *w, enum store_op op)
 
 uint64_t doubts_delay_ns(struct world *w, enum store_op op)
 {
-    if (op == STORE_SAVE && !w->quiet && group_is_on(w, GROUP_COLLECTIONS) &&
-        group_is_on(w, GROUP_STORE_DOUBTS) && world_chance(w, LATE_PER_MILLE))
+    bool overtaken =
+        op == STORE_TRANSACT || (op == STORE_SAVE && group_is_on(w, GROUP_COLLECTIONS));
+    if (overtaken && !w->quiet && group_is_on(w, GROUP_STORE_DOUBTS) &&
+        world_chance(w, op == STORE_SAVE ? LATE_PER_MILLE : TRANSACT_PER_MILLE))
         return world_while(w, OVERTAKEN_MS_MAX * WORLD_MS);
     bool reads = op == STORE_LOAD || op == STORE_OWNERS || op == STORE_RECENT ||
                  op == STORE_WAKES || op == STORE_TABLES_READ || op == STORE_ENTRIES;

@@ -104,6 +104,28 @@ enum mutant {
     MUTANT_IMAGE_PENDING,      /* a handoff omits the applied changes */
     MUTANT_REFUSAL_WRITES,     /* the writes of a refused call stay */
     MUTANT_CLEAR_NUMBER,       /* a cleared table keeps its number */
+    /* Mutants of transactions. */
+    MUTANT_OWN_FENCE,      /* a commit fences only the coordinator's own rows */
+    MUTANT_OUTDATED_ALONE, /* an outdated row is skipped, and the rest of its group is written */
+    MUTANT_FENCED_ALONE,   /* a fenced row is skipped, and the rest of its group is written */
+    MUTANT_GROUP_CUT,      /* a group is split around a locked row */
+    MUTANT_LOCK_EXPIRES, /* a participant that hears nothing rolls back without asking the store */
+    MUTANT_DOUBT_IS_NO,  /* a commit with an unknown outcome counts as not executed */
+    MUTANT_RESOLVE_OVERWRITES,   /* resolving a doubt writes the old state even after the commit */
+    MUTANT_RESOLVE_LOOKS,        /* resolving a doubt only reads the row */
+    MUTANT_RESOLVE_SAME_VERSION, /* resolving a doubt writes under the transaction's version */
+    MUTANT_RESOLVE_FINDS_OWN,    /* a repeated resolution takes its own row for the commit */
+    MUTANT_RESOLVE_NEW_EPOCH,  /* resolving a doubt looks for the commit under the present epoch */
+    MUTANT_VERSION_REUSED,     /* the version of a row that was rolled back is used again */
+    MUTANT_ANSWER_EARLY,       /* the caller is answered before the commit */
+    MUTANT_YOUNGER_WAITS,      /* the younger transaction never gives way */
+    MUTANT_BATCH_WAITS,        /* a batch waits for the transactions that run on top of it */
+    MUTANT_READ_UNLOCKED,      /* a participant that only reads keeps no lock */
+    MUTANT_ROLLBACK_KEEPS_IDS, /* a rollback leaves the request ids */
+    MUTANT_ROLLBACK_KEEPS_TIMERS, /* a rollback leaves the timers */
+    MUTANT_BATCH_FORGETS_BASE,    /* a batch is rolled back only to its last savepoint */
+    MUTANT_TIMER_IN_BATCH,        /* a timer fires on top of a batch */
+    MUTANT_TRAIL_UNDECIDED,       /* the trail gets an undecided version */
     /* Mutants of the scripted worker, which then sees what a broken node would send. */
     MUTANT_ERRAND_KEPT,   /* an errand that was not answered has taken effect */
     MUTANT_ASK_NO_KEY,    /* a question that is asked again counts as a new one */

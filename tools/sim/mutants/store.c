@@ -8,9 +8,11 @@
 #include "tools/sim/faults/fatal_callbacks.h"
 #include "tools/sim/mutants/copies.h"
 #include "tools/sim/mutants/entries.h"
+#include "tools/sim/mutants/groups.h"
 #include "tools/sim/mutants/keeper.h"
 #include "tools/sim/mutants/pairs.h"
 #include "tools/sim/mutants/product.h"
+#include "tools/sim/mutants/transactions.h"
 #include "tools/sim/peek.h"
 
 enum {
@@ -46,6 +48,8 @@ void mutant_open(struct world *w)
     mutant_product_open(w->mutant);
     mutant_copies_open(w->mutant);
     mutant_entries_open(w->mutant);
+    mutant_groups_open(w->mutant);
+    mutant_transactions_open(w->mutant);
     if (w->mutant == MUTANT_NONE)
         return;
     if (w->mutant == MUTANT_EPOCH)
@@ -365,6 +369,8 @@ static void save_apart(struct world *w, struct store_request *r)
 
 bool mutant_executes(struct world *w, struct run *run, struct store_request *r)
 {
+    if (r->op == STORE_TRANSACT)
+        return mutant_groups_executes(w, r);
     switch (w->mutant) {
     case MUTANT_WIPED_WINDOW:
         for (size_t i = 0; r->op == STORE_SAVE && i < r->u.save.rows_n; i++) {

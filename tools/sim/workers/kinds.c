@@ -9,6 +9,7 @@
 #include "tools/chaos/clients/ledger.h"
 #include "tools/sim/journals/journals.h"
 #include "tools/sim/tasks/tasks.h"
+#include "tools/sim/wallets/wallets.h"
 #include "tools/sim/workers/script.h"
 #include "tools/sim/workloads/account.h"
 #include "tools/sim/workloads/listeners.h"
@@ -474,4 +475,8 @@ const struct script_kind script_kinds[SCRIPT_KINDS] = {
     {&listener_kind, 1U << WORKER_START | 1U << WORKER_EVENT, false, run_listener},
     {&project_kind, 1U << WORKER_REMINDER | 1U << WORKER_WATCHERS, false, project_script},
     {&journal_kind, 0, false, journal_script},
+    {&wallet_script_kind,
+     1U << WORKER_START | 1U << WORKER_TIMER | 1U << WORKER_REMINDER | 1U << WORKER_SENT |
+         1U << WORKER_EVENT,
+     false, wallet_script},
 };

@@ -11,6 +11,7 @@
 #include "tools/sim/journals/journals.h"
 #include "tools/sim/kinds.h"
 #include "tools/sim/tasks/tasks.h"
+#include "tools/sim/wallets/wallets.h"
 #include "tools/sim/workers/script.h"
 #include "tools/sim/world.h"
 
@@ -187,6 +188,7 @@ static struct troupe_bytes write_hello(struct world *w, const struct release *re
                       (strcmp(name, "shelf") == 0 && !group_is_on(w, GROUP_KEEPERS));
         if ((unused && release->number != 0) ||
             (strcmp(name, "journal") == 0 && !group_is_on(w, GROUP_COLLECTIONS)) ||
+            (strcmp(name, "wallet") == 0 && !group_is_on(w, GROUP_TRANSACTIONS)) ||
             (strcmp(name, "project") == 0 && !group_is_on(w, GROUP_TASKS)))
             omitted |= 1U << i;
     }
@@ -262,7 +264,8 @@ static bool exists_in_c(const char *name)
         if (strcmp(sim_kinds[i]->name, name) == 0)
             return true;
     }
-    return strcmp(project_kind.name, name) == 0 || strcmp(journal_kind.name, name) == 0;
+    return strcmp(project_kind.name, name) == 0 || strcmp(journal_kind.name, name) == 0 ||
+           strcmp(wallet_kind.name, name) == 0;
 }
 
 void processes_start(struct run *run, struct runtime_config *config)

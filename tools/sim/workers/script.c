@@ -95,6 +95,13 @@ void script_effect(struct script_call *c, const char *format, ...)
     va_end(args);
 }
 
+void script_also(struct script_call *c, const char *kind, const char *id, const char *method,
+                 const char *request_json)
+{
+    c->has_also = true;
+    script_effect(c, "[\"also\",\"%s\",\"%s\",\"%s\",%s]", kind, id, method, request_json);
+}
+
 const char *script_json(struct script_call *c, const void *data, size_t bytes)
 {
     return (const char *)script_encode(c->arena, troupe_bytes(data, bytes)).data;
@@ -164,11 +171,13 @@ static void put_kind(struct json_text *t, const struct script_kind *k, size_t fi
                            : (flags & TROUPE_METHOD_DURABLE) != 0 ? "durable"
                                                                   : "soon";
         json_text_put_literal(
-            t, arena_printf(t->arena,
-                            "%s{\"name\":\"%s\",\"keep\":\"%s\",\"timeout_ms\":%d,"
-                            "\"batch_bytes\":1%s}",
-                            i == 0 ? "" : ",", method->name, keep, METHOD_TIMEOUT_MS,
-                            (flags & TROUPE_METHOD_INTERNAL) != 0 ? ",\"internal\":true" : ""));
+            t,
+            arena_printf(t->arena,
+                         "%s{\"name\":\"%s\",\"keep\":\"%s\",\"timeout_ms\":%d,"
+                         "\"batch_bytes\":1%s%s}",
+                         i == 0 ? "" : ",", method->name, keep, METHOD_TIMEOUT_MS,
+                         (flags & TROUPE_METHOD_INTERNAL) != 0 ? ",\"internal\":true" : "",
+                         (flags & TROUPE_METHOD_TRANSACTION) != 0 ? ",\"transaction\":true" : ""));
     }
     json_text_put_literal(t, "]}");
 }
@@ -419,6 +428,10 @@ enum script_message script_run(struct world *w, const struct release *release,
         if (again && w->mutant == MUTANT_ERRAND_KEPT && r.kind->def == script_kinds[0].def)
             r.kind->run(&c); /* the run that was not answered has left its change */
         enum script_outcome outcome = r.kind->run(&c);
+        if (c.has_also) {
+            ran_all = !more;
+            more = r.next_joins = false;
+        }
         if (outcome != SCRIPT_WAITS) {
             put_result(&r, &c, outcome, more ? SCRIPT_WELL : fault);
         } else if (r.results.len > 0 && !reads) {

@@ -61,6 +61,7 @@ struct script_call {
 
     /* For script.c. */
     const char *complaint;
+    bool has_also;
     struct json_text effects, question;
     const struct script_answer *answer; /* NULL: the question has not been asked yet */
     struct json_scan *reads;            /* the answers that no read has taken yet */
@@ -73,7 +74,7 @@ struct script_kind {
     enum script_outcome (*run)(struct script_call *c);
 };
 
-enum { SCRIPT_KINDS = 11 };
+enum { SCRIPT_KINDS = 12 };
 extern const struct script_kind script_kinds[SCRIPT_KINDS];
 
 /* ---- for handlers ---- */
@@ -84,6 +85,9 @@ void script_reply(struct script_call *c, const void *reply, size_t bytes);
 /* Adds an effect, given as JSON. */
 void script_effect(struct script_call *c, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+/* Adds a call to the transaction, before any other effect. The errand then ends with this call. */
+void script_also(struct script_call *c, const char *kind, const char *id, const char *method,
+                 const char *request_json);
 /* Returns the bytes as a JSON string, for script_effect. */
 const char *script_json(struct script_call *c, const void *data, size_t bytes);
 /* Calls another entity. Returns false at first: the handler returns SCRIPT_WAITS, and is run again

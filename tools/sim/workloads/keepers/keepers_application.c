@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "tools/sim/faults/disk.h"
+#include "tools/sim/wallets/wallets.h"
 #include "tools/sim/workloads/keepers/keepers_impl.h"
 
 enum {
@@ -104,6 +105,16 @@ static void refuse_no_more(struct world *w, void *data)
     store_memory_refuse(w->store, NULL);
 }
 
+static const char *draw_refused(struct world *w)
+{
+    const char *wallet = wallets_draw_refused(w);
+    if (wallet != NULL)
+        return wallet;
+    struct record *r = keepers__draw(w);
+    r->was_unreadable = true;
+    return r->id;
+}
+
 static void upkeep(struct world *w, void *data)
 {
     if (w->quiet)
@@ -111,10 +122,9 @@ static void upkeep(struct world *w, void *data)
     if (is_up(w) && dice_below(&w->dice, 3) == 0) {
         use_map(w);
     } else {
-        struct record *r = keepers__draw(w);
-        r->was_unreadable = true;
-        world_trace(w, "the tables refuse shelf/%s", r->id);
-        store_memory_refuse(w->store, r->id);
+        const char *id = draw_refused(w);
+        world_trace(w, "the tables refuse the rows of %s", id);
+        store_memory_refuse(w->store, id);
         world_at(w, w->now_ns + world_while(w, REFUSAL_MS_MAX * WORLD_MS), refuse_no_more, NULL);
     }
     world_at(w, w->now_ns + 1 + world_while(w, UPKEEP_MS_MAX * WORLD_MS), upkeep, data);
