@@ -1,0 +1,136 @@
+/* Transactions that want the same entities: no deadlock, and nobody starves. */
+#include "tests/sim/transactions/wallet_stories.h"
+
+enum { ROUNDS = 10, CLIENTS = 8 };
+
+static const char *const wallets[] = {ann, bob, cat};
+
+/* Begins a transaction on the node of the i-th wallet. */
+static struct testcluster_peer *begin_at(uint32_t i, const char *script)
+{
+    return begin(is_down(&t, i) ? 0 : i, wallets[i], script);
+}
+
+static void finish_all(struct testcluster_peer **calls, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        struct result r = finish(calls[i]);
+        if (r.status != TROUPE_OK)
+            fail_msg("call %zu: %s", i, reply_of(r));
+    }
+}
+
+static void opposite_orders_do_not_deadlock(void **state)
+{
+    uint64_t began_ns = t.now.mono_ns;
+    struct testcluster_peer *calls[] = {begin_at(0, pay(1, bob)), begin_at(1, pay(10, ann))};
+    finish_all(calls, 2);
+    assert_in_range(t.now.mono_ns - began_ns, 0, 50 * TESTCLUSTER_MS);
+    assert_string_equal(balances(0), "109 91 100");
+}
+
+static void a_cycle_of_three_does_not_deadlock(void **state)
+{
+    struct testcluster_peer *calls[3 * ROUNDS];
+    for (uint32_t i = 0; i < 3 * ROUNDS; i++)
+        calls[i] = begin_at(i % 3, pay((int)(i % 3) + 1, wallets[(i + 1) % 3]));
+    finish_all(calls, 3 * ROUNDS);
+    assert_string_equal(balances(0), "120 90 90");
+}
+
+static void nested_calls_in_all_orders_do_not_deadlock(void **state)
+{
+    struct testcluster_peer *calls[6];
+    for (uint32_t i = 0; i < 6; i++) {
+        uint32_t first = i % 3, step = 1 + i / 3;
+        calls[i] =
+            begin_at(first, TEXT("add 1; also %s (add 1; also %s (add 1))",
+                                 wallets[(first + step) % 3], wallets[(first + 2 * step) % 3]));
+    }
+    finish_all(calls, 6);
+    assert_string_equal(balances(0), "106 106 106");
+}
+
+/* Keeps ann busy until the call is answered. Returns how many ms that took. */
+static uint64_t wait_under_load(struct testcluster_peer *(*begin_call)(void), const char *reply)
+{
+    struct testcluster_peer *load[CLIENTS], *call = NULL;
+    uint64_t ms = 0;
+    t.save_ns = 3 * TESTCLUSTER_MS;
+    for (size_t i = 0; i < CLIENTS; i++)
+        load[i] = begin(0, ann, TEXT("also %s (add 1)", cat));
+    for (; call == NULL || testcluster_answered(call) == NULL; ms++) {
+        testcluster_run(&t, 1);
+        if (ms == 20)
+            call = begin_call();
+        for (size_t i = 0; i < CLIENTS; i++) {
+            if (testcluster_answered(load[i]) == NULL)
+                continue;
+            finish_all(&load[i], 1);
+            load[i] = begin(0, ann, TEXT("also %s (add 1)", cat));
+        }
+    }
+    assert_reply(finish(call), reply);
+    finish_all(load, CLIENTS);
+    return ms - 20;
+}
+
+static struct testcluster_peer *begin_read(void)
+{
+    return begin_as(0, 0, ann, "balance", "");
+}
+
+static struct testcluster_peer *begin_entries(void)
+{
+    return begin_as(0, 0, ann, "entries", "");
+}
+
+static struct testcluster_peer *begin_rival(void)
+{
+    return begin_at(1, TEXT("also %s (add 0); also %s (add 0)", cat, ann));
+}
+
+static void a_hot_entity_serves_others(void **state)
+{
+    assert_reply(run(ann, "log 1"), "100");
+    assert_in_range(wait_under_load(begin_read, "100"), 0, 100);
+    assert_in_range(wait_under_load(begin_entries, "1"), 0, 100);
+    assert_in_range(wait_under_load(begin_rival, "100"), 0, 200);
+}
+
+static void a_timer_waits_for_the_lock(void **state)
+{
+    assert_reply(call(0, bob, "plain", "timer 100 (add 1)"), "100");
+    testcluster_lock(&t, bob);
+    assert_fails(run(ann, pay(10, bob)), TROUPE_UNAVAILABLE, "not executed");
+    testcluster_run(&t, 10);
+    assert_string_equal(balances(0), "100 101 100");
+}
+
+static void a_participant_that_stays_locked_aborts_the_transaction(void **state)
+{
+    t.fault.op = STORE_TRANSACT;
+    t.fault.n = 1;
+    t.fault.fate.back_ns = 1500 * TESTCLUSTER_MS;
+    struct testcluster_peer *slow = begin_at(1, "add 1");
+    testcluster_run(&t, 10);
+    uint64_t began_ns = t.now.mono_ns;
+    assert_fails(run(ann, pay(10, bob)), TROUPE_ABORTED, TEXT("wallet/%s did not agree", bob));
+    assert_in_range(t.now.mono_ns - began_ns, 990 * TESTCLUSTER_MS, 1010 * TESTCLUSTER_MS);
+    assert_reply(finish(slow), "101");
+    assert_string_equal(balances(0), "100 101 100");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        ON_1_AND_3_NODES(opposite_orders_do_not_deadlock),
+        ON_1_AND_3_NODES(a_cycle_of_three_does_not_deadlock),
+        ON_NODES(2, a_cycle_of_three_does_not_deadlock),
+        ON_1_AND_3_NODES(nested_calls_in_all_orders_do_not_deadlock),
+        ON_1_AND_3_NODES(a_hot_entity_serves_others),
+        ON_1_AND_3_NODES(a_timer_waits_for_the_lock),
+        ON_1_AND_3_NODES(a_participant_that_stays_locked_aborts_the_transaction),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
