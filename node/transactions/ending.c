@@ -52,7 +52,7 @@ void ending__answer(struct transaction *t)
     if (t->status == TROUPE_OK) {
         struct message *m = transaction__take_message(t);
         ts->figures.committed++;
-        if (m != NULL)
+        if (m != NULL && (t->wrote || t->calls_read || locks_remember(ts->entities, m, t->reply)))
             locks_answer(ts->entities, m, t->reply, t->parts[0]->p.version,
                          t->wrote || t->is_saved || m->ack != TROUPE_ACK_MEMORY);
     } else {

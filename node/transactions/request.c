@@ -33,7 +33,7 @@ static bool add_calls(struct transaction *t)
         t->text = why != NULL ? why + strlen(NOT_EXECUTED) : TRANSACTION_NO_MEMORY;
         return false;
     }
-    t->reads_only = m->ack == TROUPE_ACK_MEMORY; /* otherwise the reads wait for saves */
+    t->calls_read = true;
     for (size_t i = 0; i < inner.calls_n; i++) {
         const struct rpc_call *from = &inner.calls[i];
         const struct rpc_call call = {.kind = from->kind,
@@ -47,8 +47,9 @@ static bool add_calls(struct transaction *t)
             return false;
         part->is_named = true;
         part->p.must_read = (m->must_read >> i & 1) != 0;
-        t->reads_only &= is_read(t->ts->kinds, &call);
+        t->calls_read &= is_read(t->ts->kinds, &call);
     }
+    t->reads_only = t->calls_read && m->ack == TROUPE_ACK_MEMORY; /* or else they wait for saves */
     return true;
 }
 

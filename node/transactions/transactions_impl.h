@@ -82,7 +82,8 @@ struct transaction {
     bool alone; /* does not run on top of a batch */
     bool apart; /* no transaction runs on top of this one */
     bool again, reads_only, wrote;
-    bool is_saved; /* of a transaction with one participant: the store has what that has read */
+    bool calls_read; /* FROM_CLIENT: all calls are of methods that read */
+    bool is_saved;   /* of a transaction with one participant: the store has what that has read */
     /* FROM_PEER. last: the transaction waits for no other lock. */
     bool last, wants_reply, answered;
 

@@ -183,6 +183,10 @@ bool locks_is_repeat(const struct message *m);
 /* Answers with OK. `saved`: the store has all that the transaction has written and read. */
 void locks_answer(struct entities *es, struct message *m, struct troupe_bytes reply,
                   uint64_t version, bool saved);
+/* Makes the entity remember the reply of a transaction that could have written, but has not, so
+ * that a late duplicate has no effect either. Returns false if another attempt was executed
+ * meanwhile; the message has then got that attempt's reply. */
+bool locks_remember(struct entities *es, struct message *m, struct troupe_bytes reply);
 /* Answers with a refusal, which the entity remembers as that of any call. */
 void locks_refuse(struct entities *es, struct message *m, enum troupe_status status,
                   const char *text);

@@ -53,12 +53,46 @@ static bool is_answered(struct troupe_ctx *ctx, bool has_id)
     return ctx->m->sent ? receiving__knows(ctx) : has_id && dedup_call__answer(ctx);
 }
 
+/* Returns the message's entity, if that can remember a request id now. */
+static struct entity *free_entity_of(const struct entities *es, const struct message *m)
+{
+    struct entity *e = entity_of(es, m);
+    bool is_free = e != NULL && e->phase == ENTITY_ACTIVE && !e->in_transaction &&
+                   (partition__waits(es, m->pid) & WAIT_LEASE) == 0;
+    return is_free ? e : NULL;
+}
+
+static bool has_request_id(const struct troupe_ctx *ctx)
+{
+    return method_is_built_in(ctx->m->method)
+               ? message_bears_id(ctx->m)
+               : dedup_call__has_id(ctx, TROUPE_METHOD_READ | TROUPE_METHOD_NO_IDS);
+}
+
+bool locks_remember(struct entities *es, struct message *m, struct troupe_bytes reply)
+{
+    struct entity *e = free_entity_of(es, m);
+    struct troupe_ctx ctx;
+    if (e == NULL || e->tabled)
+        return true;
+    context__open(&ctx, es, e, m);
+    bool has_id = has_request_id(&ctx);
+    if (is_answered(&ctx, has_id)) {
+        handler__conclude(&ctx, TROUPE_UNCHANGED);
+        return false;
+    }
+    ctx.payload = reply;
+    if (has_id)
+        dedup_call__remember(&ctx, TROUPE_UNCHANGED);
+    context__close(&ctx);
+    return true;
+}
+
 void locks_refuse(struct entities *es, struct message *m, enum troupe_status status,
                   const char *text)
 {
-    struct entity *e = entity_of(es, m);
-    if (e == NULL || e->phase != ENTITY_ACTIVE || e->in_transaction ||
-        (partition__waits(es, m->pid) & WAIT_LEASE) != 0) {
+    struct entity *e = free_entity_of(es, m);
+    if (e == NULL) {
         m->transaction |= MESSAGE_ALONE;
         if (status == TROUPE_INTERNAL) /* the entity itself has crashed */
             message_refuse(es->calls, m, status, "%s", text);
@@ -68,9 +102,7 @@ void locks_refuse(struct entities *es, struct message *m, enum troupe_status sta
     }
     struct troupe_ctx ctx;
     context__open(&ctx, es, e, m);
-    bool has_id = method_is_built_in(m->method)
-                      ? message_bears_id(m)
-                      : dedup_call__has_id(&ctx, TROUPE_METHOD_READ | TROUPE_METHOD_NO_IDS);
+    bool has_id = has_request_id(&ctx);
     if (m->type == MESSAGE_CAST)
         log_add(es->fx, RUNTIME_WARN, "the transaction of a cast failed", "entity",
                 entity__name(es, e), "why", text, NULL);

@@ -89,6 +89,17 @@ static void a_duplicate_in_a_batch_applies_once(void **state)
     assert_string_equal(balances(0), "98 102 100");
 }
 
+static void all_attempts_in_a_batch_get_the_same_reply(void **state)
+{
+    begin_burst();
+    add("add 1");
+    add("try -150");
+    uint64_t id = last_sequence;
+    add("add 100");
+    burst[burst_n++] = begin_as(id, 0, ann, "run", "try -150");
+    assert_string_equal(finish_burst(), "101 51 201 51");
+}
+
 static void a_failed_commit_rolls_the_whole_batch_back(void **state)
 {
     begin_burst();
@@ -131,6 +142,7 @@ int main(void)
         ON_NODES(1, a_batch_is_limited),
         ON_1_AND_3_NODES(a_refusal_leaves_the_others_intact),
         ON_1_AND_3_NODES(a_duplicate_in_a_batch_applies_once),
+        ON_NODES(1, all_attempts_in_a_batch_get_the_same_reply),
         ON_NODES(1, a_failed_commit_rolls_the_whole_batch_back),
         ON_1_AND_3_NODES(an_ordinary_call_keeps_its_place),
         ON_1_AND_3_NODES(a_deletion_ends_a_batch),

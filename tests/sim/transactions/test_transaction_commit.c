@@ -96,6 +96,19 @@ static void a_late_duplicate_of_a_refused_transaction_is_refused(void **state)
     assert_string_equal(balances(0), "100 500 100");
 }
 
+static void a_late_duplicate_of_a_transaction_without_a_change_has_no_effect(void **state)
+{
+    uint64_t id = ++last_sequence;
+    struct rpc_call whole = STEPS({ann, "balance", ""}, {bob, "run", "try -150"});
+    assert_reply(finish(begin_as(id, 0, ann, "run", "try -150")), "no");
+    assert_reply(transact(whole), "100 no");
+    assert_int_equal(commits_n, 0);
+    assert_reply(run(ann, TEXT("add 100; also %s (add 100)", bob)), "200");
+    assert_reply(finish(begin_as(id, 0, ann, "run", "try -150")), "no");
+    assert_reply(transact(whole), "100 no");
+    assert_string_equal(balances(0), "200 200 100");
+}
+
 /* ---- limits ---- */
 
 static const char *add_wallets(const char *prefix, int n)
@@ -167,6 +180,7 @@ int main(void)
         ON_1_AND_3_NODES(a_retry_applies_once),
         ON_1_AND_3_NODES(a_coordinator_without_a_state_remembers_the_request),
         ON_1_AND_3_NODES(a_late_duplicate_of_a_refused_transaction_is_refused),
+        ON_1_AND_3_NODES(a_late_duplicate_of_a_transaction_without_a_change_has_no_effect),
         ON_1_AND_3_NODES(a_transaction_has_at_most_16_entities),
         ON_NODES(1, a_client_names_at_most_16_entities),
         ON_1_AND_3_NODES(an_entity_takes_part_once),
