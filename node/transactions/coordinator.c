@@ -196,7 +196,9 @@ static void conclude_refusal(struct transaction *t)
         return;
     for (uint32_t i = 0; i < t->parts_n; i++)
         on_batch |= batch_under(t->parts[i]) != NULL;
-    if (on_batch) {
+    /* A crash breaks the entity's batch, whose members all run again. */
+    bool crashed = p->lock != NULL && p->status == TROUPE_INTERNAL && !lock_has_entity(p->lock);
+    if (on_batch && !crashed) {
         batch__join(t);
         return;
     }

@@ -123,6 +123,19 @@ static void an_ordinary_call_keeps_its_place(void **state)
     assert_string_equal(finish_burst(), "99 109 108");
 }
 
+static void a_crash_in_a_batch_fails_only_its_own_transaction(void **state)
+{
+    begin_burst();
+    add(pay(1, bob));
+    add(pay(1, bob));
+    add("add 1; crash");
+    add(pay(1, bob));
+    const char *results = finish_burst();
+    assert_non_null(strstr(results, " INTERNAL 9"));
+    assert_int_equal(stats_of(0).crashes, 1);
+    assert_string_equal(balances(0), "97 103 100");
+}
+
 static void a_deletion_ends_a_batch(void **state)
 {
     begin_burst();
@@ -145,6 +158,7 @@ int main(void)
         ON_NODES(1, all_attempts_in_a_batch_get_the_same_reply),
         ON_NODES(1, a_failed_commit_rolls_the_whole_batch_back),
         ON_1_AND_3_NODES(an_ordinary_call_keeps_its_place),
+        ON_NODES(1, a_crash_in_a_batch_fails_only_its_own_transaction),
         ON_1_AND_3_NODES(a_deletion_ends_a_batch),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
