@@ -133,11 +133,14 @@ static bool enter(struct troupe_ctx *ctx, struct participant *p)
     ctx->participant = p;
     if (lock__acquire(ctx->es, ctx->e, p) && savepoint__take(p->lock, ctx, p->is_first))
         return true;
-    if (ctx->crash[0] != '\0') {
+    if (ctx->crash[0] == '\0') {
+        locks__spoil(ctx, TROUPE_RESOURCE_EXHAUSTED, OUT_OF_MEMORY);
+    } else if (ctx->e->undecided) { /* the batch will be refused, since its state cannot be saved */
+        participant_tell(p, PARTICIPANT_UNAVAILABLE);
+    } else {
         crash(ctx, TROUPE_CRASH);
         return false;
     }
-    locks__spoil(ctx, TROUPE_RESOURCE_EXHAUSTED, OUT_OF_MEMORY);
     participant__drop_letter(ctx->es, p);
     context__close(ctx);
     return false;

@@ -136,6 +136,18 @@ static void a_crash_in_a_batch_fails_only_its_own_transaction(void **state)
     assert_string_equal(balances(0), "97 103 100");
 }
 
+static void a_state_that_becomes_too_large_fails_only_its_own_transaction(void **state)
+{
+    assert_reply(call(0, bob, "plain", "add 1"), "101");
+    begin_burst();
+    add(pay(1, bob));
+    add(TEXT("also %s (grow 5000000)", bob));
+    add(pay(1, bob));
+    assert_string_equal(finish_burst(), "99 RESOURCE_EXHAUSTED 98");
+    assert_int_equal(stats_of(0).crashes, 0);
+    assert_string_equal(balances(0), "98 103 100");
+}
+
 static void a_deletion_ends_a_batch(void **state)
 {
     begin_burst();
@@ -159,6 +171,7 @@ int main(void)
         ON_NODES(1, a_failed_commit_rolls_the_whole_batch_back),
         ON_1_AND_3_NODES(an_ordinary_call_keeps_its_place),
         ON_NODES(1, a_crash_in_a_batch_fails_only_its_own_transaction),
+        ON_NODES(1, a_state_that_becomes_too_large_fails_only_its_own_transaction),
         ON_1_AND_3_NODES(a_deletion_ends_a_batch),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
