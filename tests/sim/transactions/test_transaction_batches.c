@@ -105,13 +105,14 @@ static void a_failed_commit_rolls_the_whole_batch_back(void **state)
     begin_burst();
     add(TEXT("log x; cast %s (add 1); %s", cat, pay(1, bob)));
     add(TEXT("log y; timer 100 (add 1); %s", pay(2, bob)));
+    uint64_t id = last_sequence;
     testcluster_lock(&t, bob);
     assert_string_equal(finish_burst(), "UNAVAILABLE UNAVAILABLE");
     testcluster_lock(&t, NULL);
     testcluster_run(&t, 1000);
     assert_string_equal(balances(0), "100 100 100");
     assert_reply(call(0, ann, "entries", ""), "");
-    assert_reply(finish(begin_as(last_sequence - 4, 0, ann, "run", pay(2, bob))), "98");
+    assert_reply(finish(begin_as(id, 0, ann, "run", pay(2, bob))), "98");
 }
 
 static void an_ordinary_call_keeps_its_place(void **state)

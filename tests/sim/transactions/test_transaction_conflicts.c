@@ -52,7 +52,7 @@ static void nested_calls_in_all_orders_do_not_deadlock(void **state)
 }
 
 /* Keeps ann busy until the call is answered. Returns how many ms that took. */
-static uint64_t wait_under_load(struct testcluster_peer *(*begin_call)(void), const char *reply)
+static uint64_t wait_under_load(struct testcluster_peer *(*begin_other)(void), const char *reply)
 {
     struct testcluster_peer *load[CLIENTS], *call = NULL;
     uint64_t ms = 0;
@@ -62,7 +62,7 @@ static uint64_t wait_under_load(struct testcluster_peer *(*begin_call)(void), co
     for (; call == NULL || testcluster_answered(call) == NULL; ms++) {
         testcluster_run(&t, 1);
         if (ms == 20)
-            call = begin_call();
+            call = begin_other();
         for (size_t i = 0; i < CLIENTS; i++) {
             if (testcluster_answered(load[i]) == NULL)
                 continue;

@@ -114,8 +114,8 @@ static enum troupe_outcome run_script(struct troupe_ctx *ctx, struct wallet *w,
 
 /* ---- callbacks ---- */
 
-static enum troupe_outcome wallet_call(struct troupe_ctx *ctx, void *state, size_t method,
-                                       struct troupe_bytes payload)
+static enum troupe_outcome on_call(struct troupe_ctx *ctx, void *state, size_t method,
+                                   struct troupe_bytes payload)
 {
     if (method == RUN || method == PLAIN)
         return run_script(ctx, state, payload);
@@ -129,8 +129,8 @@ static enum troupe_outcome wallet_call(struct troupe_ctx *ctx, void *state, size
     return TROUPE_UNCHANGED;
 }
 
-static enum troupe_outcome wallet_info(struct troupe_ctx *ctx, void *state,
-                                       const struct troupe_info *info)
+static enum troupe_outcome on_info(struct troupe_ctx *ctx, void *state,
+                                   const struct troupe_info *info)
 {
     char text[TEXT_BYTES] = "";
     if (info->type == TROUPE_INFO_REMINDER || info->type == TROUPE_INFO_TIMER)
@@ -189,8 +189,8 @@ const struct troupe_kind wallet_kind = {
     .methods = methods,
     .methods_n = sizeof methods / sizeof methods[0],
     .start = wallet_start,
-    .call = wallet_call,
-    .info = wallet_info,
+    .call = on_call,
+    .info = on_info,
     .save = wallet_save,
     .stop = wallet_stop,
     .collections = collections,

@@ -27,21 +27,33 @@ struct result {
 
 /* ---- calls ---- */
 
+/* Returns a call with a new request id. */
+static inline struct rpc_call wallet_call(const char *id, const char *method, const char *script)
+{
+    return (struct rpc_call){.kind = troupe_bytes_of("wallet"),
+                             .id = troupe_bytes_of(id),
+                             .method = troupe_bytes_of(method),
+                             .payload = troupe_bytes_of(script),
+                             .sequence = ++last_sequence};
+}
+
+static inline struct testcluster_peer *begin_call(uint32_t n, struct rpc_call call)
+{
+    return testcluster_begin(&t, n, &call, 1, CALL_MS);
+}
+
 /* Calls with the given request id. */
 static inline struct testcluster_peer *begin_as(uint64_t sequence, uint32_t n, const char *id,
                                                 const char *method, const char *script)
 {
-    struct rpc_call call = {.kind = troupe_bytes_of("wallet"),
-                            .id = troupe_bytes_of(id),
-                            .method = troupe_bytes_of(method),
-                            .payload = troupe_bytes_of(script),
-                            .sequence = sequence};
-    return testcluster_begin(&t, n, &call, 1, CALL_MS);
+    struct rpc_call call = wallet_call(id, method, script);
+    call.sequence = sequence;
+    return begin_call(n, call);
 }
 
 static inline struct testcluster_peer *begin(uint32_t n, const char *id, const char *script)
 {
-    return begin_as(++last_sequence, n, id, "run", script);
+    return begin_call(n, wallet_call(id, "run", script));
 }
 
 static inline struct result finish(struct testcluster_peer *call)
@@ -61,7 +73,7 @@ static inline struct result finish(struct testcluster_peer *call)
 
 static inline struct result call(uint32_t n, const char *id, const char *method, const char *script)
 {
-    return finish(begin_as(++last_sequence, n, id, method, script));
+    return finish(begin_call(n, wallet_call(id, method, script)));
 }
 
 static inline struct result run(const char *id, const char *script)
@@ -84,10 +96,7 @@ static inline struct rpc_call pack_steps(const struct step *steps, size_t n)
 {
     struct rpc_call *calls = arena_calloc(&arena, n, sizeof *calls), whole = {0};
     for (size_t i = 0; i < n; i++)
-        calls[i] = (struct rpc_call){.kind = troupe_bytes_of("wallet"),
-                                     .id = troupe_bytes_of(steps[i].id),
-                                     .method = troupe_bytes_of(steps[i].method),
-                                     .payload = troupe_bytes_of(steps[i].script)};
+        calls[i] = wallet_call(steps[i].id, steps[i].method, steps[i].script);
     assert_int_equal(rpc_transaction_pack(&arena, calls, n, &whole), 0);
     whole.sequence = ++last_sequence;
     return whole;
@@ -97,11 +106,6 @@ static inline struct rpc_call pack_steps(const struct step *steps, size_t n)
 #define STEPS(...)                                                                                 \
     pack_steps((const struct step[]){__VA_ARGS__},                                                 \
                sizeof((const struct step[]){__VA_ARGS__}) / sizeof(struct step))
-
-static inline struct testcluster_peer *begin_steps(uint32_t n, struct rpc_call whole)
-{
-    return testcluster_begin(&t, n, &whole, 1, CALL_MS);
-}
 
 /* Like finish. The text of a success is the replies, separated by spaces. */
 static inline struct result finish_steps(struct testcluster_peer *call)
@@ -123,7 +127,7 @@ static inline struct result finish_steps(struct testcluster_peer *call)
 
 static inline struct result transact(struct rpc_call whole)
 {
-    return finish_steps(begin_steps(0, whole));
+    return finish_steps(begin_call(0, whole));
 }
 
 /* ---- checks ---- */

@@ -1,0 +1,170 @@
+/* The trail and backups keep what was acknowledged before a transaction, and never get its
+ * undecided change. */
+#include "node/rescue/redo.h"
+#include "tests/sim/transactions/wallet_stories.h"
+
+enum { NODES = 3, TRAIL_BYTES = 1 << 20 };
+
+static uint64_t trails[NODES][TRAIL_BYTES / 8];
+
+/* Begins a payment whose commit is refused for 1 s, and so keeps ann and bob locked. */
+static struct testcluster_peer *begin_stuck(void)
+{
+    testcluster_lock(&t, cat);
+    return begin(0, ann, TEXT("log x; add -10; also %s (log x; add 5); also %s (add 5)", bob, cat));
+}
+
+/* ---- the trail ---- */
+
+static void give_trail(struct testcluster *tc, uint32_t n, struct runtime_config *config)
+{
+    config->trail = memset(trails[n], 0, sizeof trails[n]);
+    config->trail_bytes = TRAIL_BYTES;
+}
+
+static void done(struct store_request *request)
+{
+}
+
+/* Kills the node, and writes its trail to the store, as its guardian would. */
+static void kill_process(uint32_t n)
+{
+    testcluster_crash(&t, n);
+    struct redo *redo = redo_open(&(struct redo_options){
+        .name = t.nodes[n].name, .trail = trails[n], .trail_bytes = TRAIL_BYTES});
+    for (struct store_request *r; (r = redo_next(redo, t.now.mono_ns)) != NULL;) {
+        r->done = done;
+        store_submit(t.store, r);
+        assert_int_equal(store_memory_poll(t.store, SIZE_MAX), 1);
+        redo_answer(redo, r, t.now.mono_ns);
+    }
+    redo_close(redo);
+}
+
+static void kill_all(void)
+{
+    testcluster_lock(&t, NULL);
+    for (uint32_t n = 0; n < NODES; n++)
+        kill_process(n);
+    restart_from_store();
+}
+
+static void start_with_trails(void)
+{
+    t.tune = give_trail;
+    start_wallets(NODES);
+    assert_reply(call(0, ann, "plain", "log 1; add 1"), "101");
+    assert_reply(call(0, bob, "plain", "log 1; add 1"), "101");
+}
+
+static void the_trail_has_the_state_from_before_the_lock(void **state)
+{
+    start_with_trails();
+    begin_stuck();
+    testcluster_run(&t, 300);
+    kill_all();
+    assert_string_equal(balances(0), "101 101 100");
+    assert_reply(call(0, bob, "entries", ""), "1");
+}
+
+static void the_trail_has_a_change_of_the_same_turn(void **state)
+{
+    start_with_trails();
+    struct rpc_call calls[] = {wallet_call(ann, "plain", "add 1"),
+                               wallet_call(ann, "run", pay(10, bob))};
+    testcluster_begin(&t, 0, calls, 2, CALL_MS);
+    kill_all();
+    assert_string_equal(balances(0), "102 101 100");
+}
+
+static void the_trail_goes_on_after_a_rollback(void **state)
+{
+    start_with_trails();
+    assert_int_equal(finish(begin_stuck()).status, TROUPE_UNAVAILABLE);
+    assert_reply(call(0, bob, "plain", "log 2; add 1"), "102");
+    kill_all();
+    assert_string_equal(balances(0), "101 102 100");
+    assert_reply(call(0, bob, "entries", ""), "12");
+}
+
+static void the_trail_does_not_undo_a_commit(void **state)
+{
+    start_with_trails();
+    t.save_ns = 500 * TESTCLUSTER_MS;
+    begin(0, ann, TEXT("add -10; also %s (log 2; add 10)", bob));
+    testcluster_run(&t, 300);
+    t.save_ns = 0;
+    kill_all();
+    assert_string_equal(balances(0), "91 111 100");
+    assert_reply(call(0, bob, "entries", ""), "12");
+}
+
+/* ---- backups ---- */
+
+static struct rpc_call replicated(const char *id, const char *script)
+{
+    struct rpc_call call = wallet_call(id, "plain", script);
+    call.ack = TROUPE_ACK_REPLICA;
+    return call;
+}
+
+static void start_with_backups(void)
+{
+    start_wallets(NODES);
+    for (int i = 0; i < 2; i++) { /* the first calls make the nodes look for backups */
+        testcluster_run(&t, 3000);
+        assert_reply(finish(begin_call(0, replicated(ann, "add 1"))), TEXT("%d", 101 + i));
+        assert_int_equal(finish(begin_call(0, replicated(bob, "add 1"))).ack,
+                         i == 0 ? TROUPE_ACK_DURABLE : TROUPE_ACK_REPLICA);
+    }
+}
+
+static void a_backup_has_the_state_from_before_the_lock(void **state)
+{
+    start_with_backups();
+    begin_stuck();
+    testcluster_run(&t, 300);
+    testcluster_crash(&t, 0);
+    assert_true(testcluster_until(&t, has_no_locks, 1, 2000));
+    testcluster_lock(&t, NULL);
+    assert_string_equal(balances(1), "102 102 100");
+}
+
+static void a_reply_that_waits_for_a_backup_survives_a_rollback(void **state)
+{
+    start_with_backups();
+    struct rpc_call calls[] = {replicated(ann, "add 1"), wallet_call(ann, "run", pay(-500, bob))};
+    uint64_t began_ns = t.now.mono_ns;
+    struct result r = finish(testcluster_begin(&t, 0, calls, 2, CALL_MS));
+    assert_reply(r, "103");
+    assert_int_not_equal(r.ack, TROUPE_ACK_MEMORY);
+    assert_in_range(t.now.mono_ns - began_ns, 0, 50 * TESTCLUSTER_MS);
+    testcluster_crash(&t, 0);
+    assert_string_equal(balances(1), "103 102 100");
+}
+
+static void a_backup_does_not_undo_a_commit(void **state)
+{
+    start_with_backups();
+    t.save_ns = 500 * TESTCLUSTER_MS;
+    struct testcluster_peer *payment = begin(0, ann, pay(10, bob));
+    testcluster_run(&t, 300);
+    t.save_ns = 0;
+    testcluster_crash(&t, 1);
+    assert_reply(finish(payment), "92");
+    assert_string_equal(balances(0), "92 112 100");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        WALLETS(the_trail_has_the_state_from_before_the_lock),
+        WALLETS(the_trail_has_a_change_of_the_same_turn),
+        WALLETS(the_trail_goes_on_after_a_rollback),
+        WALLETS(the_trail_does_not_undo_a_commit),
+        WALLETS(a_backup_has_the_state_from_before_the_lock),
+        WALLETS(a_reply_that_waits_for_a_backup_survives_a_rollback),
+        WALLETS(a_backup_does_not_undo_a_commit),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

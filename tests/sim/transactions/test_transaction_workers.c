@@ -1,0 +1,201 @@
+/* Transactions whose handlers run in a worker, which answers when the test says so. */
+#include "tests/sim/workers/manual_worker.h"
+
+#include "proto/transaction.h"
+
+#define ALSO(id)     "['also','till','" id "','pay',null]"
+#define PAYS(n, ...) "['durable'," #n ",{'paid':" #n "},[" __VA_ARGS__ "]]"
+#define REFUSES      "['refused','FAILED_PRECONDITION','closed']"
+
+static uint64_t sequence;
+
+static struct testcluster_peer *begin_payment(void)
+{
+    return begin(0, "pay", ++sequence, LONG_MS);
+}
+
+/* Works like finish, but lets hardly any time pass. */
+static void answer(struct invocation i, const char *results)
+{
+    say(i.node, i.worker, "{'done':[[%lld,[%s]]]}", i.number, results);
+}
+
+static void expect_paid(const char *id, int paid)
+{
+    char state[32];
+    struct rpc_call call = till_call(id, "$get", 0);
+    snprintf(state, sizeof state, "{\"paid\":%d}", paid);
+    expect(testcluster_begin(&t, 0, &call, 1, LONG_MS), TROUPE_OK, state);
+}
+
+/* Each story begins after a transaction of till/a and till/b. */
+static int set_up(void **state)
+{
+    open_cluster(NULL);
+    struct testcluster_peer *p = begin_payment();
+    answer(next_invocation(), PAYS(1, ALSO("b")));
+    answer(next_invocation(), PAYS(1));
+    expect(p, TROUPE_OK, "1");
+    return 0;
+}
+
+static void a_refusal_restores_the_state(void **state)
+{
+    struct testcluster_peer *p = begin_payment();
+    answer(next_invocation(), PAYS(2, ALSO("b") ",['timer','t',10,null]"));
+    answer(next_invocation(), REFUSES);
+    expect(p, TROUPE_FAILED_PRECONDITION, "till/b refused the transaction: closed");
+    expect_paid("a", 1);
+    expect_paid("b", 1);
+    expect_no_invocation();
+}
+
+static void a_participant_cannot_ask(void **state)
+{
+    struct testcluster_peer *p = begin_payment();
+    answer(next_invocation(), PAYS(2, ALSO("b")));
+    struct invocation participant = next_invocation();
+    ask(participant, "till", "c", "get");
+    testcluster_run(&t, 10);
+    assert_non_null(strstr(manual.answer, "FAILED_PRECONDITION"));
+    answer(participant, PAYS(2));
+    expect(p, TROUPE_OK, "2");
+}
+
+static void the_late_result_of_a_participant_is_dropped(void **state)
+{
+    struct testcluster_peer *p = begin_payment();
+    answer(next_invocation(), PAYS(2, ALSO("b")));
+    struct invocation participant = next_invocation();
+    expect(p, TROUPE_ABORTED, "not finished: till/b did not agree");
+    finish(participant, PAYS(2));
+    expect_paid("a", 1);
+    expect_paid("b", 1);
+    expect_no_invocation();
+}
+
+static void a_transaction_outlives_its_caller(void **state)
+{
+    struct testcluster_peer *p = begin(0, "pay", ++sequence, 100);
+    answer(next_invocation(), PAYS(2, ALSO("b")));
+    struct invocation participant = next_invocation();
+    expect(p, TROUPE_UNAVAILABLE, "may still commit");
+    finish(participant, PAYS(2));
+    expect(begin(0, "pay", sequence, LONG_MS), TROUPE_OK, "2");
+    expect_paid("b", 2);
+}
+
+static void a_result_with_also_outlives_its_caller(void **state)
+{
+    struct testcluster_peer *p = begin(0, "pay", ++sequence, 100);
+    struct invocation first = next_invocation();
+    expect(p, TROUPE_UNKNOWN, "");
+    answer(first, PAYS(2, ALSO("b")));
+    struct invocation participant = next_invocation();
+    p = begin(0, "pay", sequence, LONG_MS);
+    finish(participant, PAYS(2));
+    expect(p, TROUPE_OK, "2");
+    expect_paid("b", 2);
+    expect_no_invocation();
+}
+
+/* Begins two payments. Returns the invocation of the second, which runs on top of the first one's
+ * batch, once the commit of that batch is in flight. */
+static struct invocation begin_on_batch(struct testcluster_peer *p[2], struct testcluster_fate fate)
+{
+    t.fault.op = STORE_TRANSACT;
+    t.fault.n = 1;
+    t.fault.fate = fate;
+    p[0] = begin_payment();
+    answer(next_invocation(), PAYS(2, ALSO("b")));
+    struct invocation participant = next_invocation();
+    p[1] = begin_payment();
+    answer(participant, PAYS(2));
+    struct invocation second = next_invocation();
+    testcluster_run(&t, 10);
+    assert_true(t.fault.n == 0 && testcluster_answered(p[0]) == NULL);
+    return second;
+}
+
+static void a_result_on_top_of_a_batch_waits_for_the_commit(void **state)
+{
+    struct testcluster_peer *p[2];
+    finish(begin_on_batch(p, (struct testcluster_fate){.back_ns = 100 * TESTCLUSTER_MS}),
+           PAYS(3, ALSO("b")));
+    expect(p[0], TROUPE_OK, "2");
+    answer(next_invocation(), PAYS(30));
+    expect(p[1], TROUPE_OK, "3");
+    expect_paid("a", 3);
+    expect_paid("b", 30);
+}
+
+static void a_rollback_drops_the_results_on_top_of_the_batch(void **state)
+{
+    const struct testcluster_fate lost = {
+        .lost = true, .error = TROUPE_EOUTCOME, .back_ns = 100 * TESTCLUSTER_MS};
+    for (int is_late = 0; is_late < 2; is_late++) {
+        struct testcluster_peer *p[2];
+        struct invocation second = begin_on_batch(p, lost);
+        if (!is_late)
+            finish(second, PAYS(3));
+        testcluster_run(&t, 200);
+        if (is_late)
+            finish(second, PAYS(3));
+        answer(next_invocation(), REFUSES);
+        expect(p[0], TROUPE_FAILED_PRECONDITION, "closed");
+        answer(next_invocation(), REFUSES);
+        expect(p[1], TROUPE_FAILED_PRECONDITION, "closed");
+        expect_paid("a", 1);
+        expect_paid("b", 1);
+    }
+}
+
+/* Begins a client's transaction that has the one call of till/a. */
+static struct testcluster_peer *begin_transaction(uint32_t timeout_ms)
+{
+    struct rpc_call inner = till_call("a", "pay", 0), whole = {0};
+    assert_int_equal(rpc_transaction_pack(&manual.arena, &inner, 1, &whole), 0);
+    whole.sequence = sequence;
+    return testcluster_begin(&t, 0, &whole, 1, timeout_ms);
+}
+
+static void a_retry_waits_for_a_clients_transaction(void **state)
+{
+    sequence++;
+    struct testcluster_peer *p = begin_transaction(LONG_MS);
+    struct invocation first = next_invocation();
+    struct testcluster_peer *retry = begin_transaction(LONG_MS);
+    finish(first, PAYS(2));
+    expect(p, TROUPE_OK, "2");
+    expect(retry, TROUPE_OK, "2");
+    expect_no_invocation();
+}
+
+static void a_clients_transaction_ends_with_its_caller(void **state)
+{
+    sequence++;
+    struct testcluster_peer *p = begin_transaction(100);
+    struct invocation first = next_invocation();
+    expect(p, TROUPE_UNAVAILABLE, "");
+    finish(first, PAYS(2));
+    expect_paid("a", 1);
+    p = begin_transaction(LONG_MS);
+    answer(next_invocation(), PAYS(3));
+    expect(p, TROUPE_OK, "3");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_refusal_restores_the_state),
+        TEST(a_participant_cannot_ask),
+        TEST(the_late_result_of_a_participant_is_dropped),
+        TEST(a_transaction_outlives_its_caller),
+        TEST(a_result_with_also_outlives_its_caller),
+        TEST(a_result_on_top_of_a_batch_waits_for_the_commit),
+        TEST(a_rollback_drops_the_results_on_top_of_the_batch),
+        TEST(a_retry_waits_for_a_clients_transaction),
+        TEST(a_clients_transaction_ends_with_its_caller),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
