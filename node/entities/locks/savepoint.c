@@ -163,7 +163,7 @@ static int restore_plans(struct entities *es, struct entity *e, const struct sav
         return rc;
     e->extra->planning->trying = s->trying;
     e->extra->planning->tried_version = s->tried_version;
-    planning__unsave(e);
+    planning__hold_sends(e, e->durable); /* every send was made by a durable change */
     return rc;
 }
 

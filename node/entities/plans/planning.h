@@ -73,6 +73,8 @@ struct stray *planning__stray(struct entities *es, uint32_t pid);
 
 /* Fills in row->plans and row->wake. Returns 0 or TROUPE_ENOMEM. */
 int planning__write(struct entity *e, struct arena *arena, struct store_row *row);
+/* Makes all sends wait until this version is saved. */
+void planning__hold_sends(struct entity *e, uint64_t version);
 /* Makes all sends wait until the current version is saved, as earlier commits may be lost. */
 void planning__unsave(struct entity *e);
 /* Clears e->woken once no plan is due, so that an entity loaded only for its plans can stop. */

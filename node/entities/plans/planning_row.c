@@ -31,16 +31,21 @@ int planning__write(struct entity *e, struct arena *arena, struct store_row *row
     return row->plans.data == NULL && row->plans.len > 0 ? TROUPE_ENOMEM : 0;
 }
 
-void planning__unsave(struct entity *e)
+void planning__hold_sends(struct entity *e, uint64_t version)
 {
     struct plans *p = entity__plans(e);
     if (p == NULL)
         return;
     e->extra->planning->sure = false;
     for (struct list *l = p->sends.next; l != &p->sends; l = l->next)
-        LIST_ENTRY(l, struct plan_send, link)->version = e->version;
+        LIST_ENTRY(l, struct plan_send, link)->version = version;
     for (struct list *l = p->settled.next; l != &p->settled; l = l->next)
-        LIST_ENTRY(l, struct plan_send, link)->version = e->version;
+        LIST_ENTRY(l, struct plan_send, link)->version = version;
+}
+
+void planning__unsave(struct entity *e)
+{
+    planning__hold_sends(e, e->version);
 }
 
 /* ---- in memory, and leaving it ---- */

@@ -114,6 +114,16 @@ static void sends_and_casts_are_undone(void **state)
     assert_string_equal(balance(0, cat), "144");
 }
 
+static void earlier_sends_are_not_delayed(void **state)
+{
+    t.save_ns = 50 * TESTCLUSTER_MS;
+    commit("send x (add 1); send x (add 1); send x (add 1)");
+    run_in_both("add 1"); /* a change that can stay unsaved for 30 s */
+    roll_back("send x (add 100)");
+    testcluster_run(&t, 2000);
+    assert_string_equal(balance(0, "x"), "6");
+}
+
 static void events_and_views_are_undone(void **state)
 {
     struct watcher w = watcher_of(TEXT("wallet:%s", bob));
@@ -154,6 +164,7 @@ int main(void)
         ON_1_AND_3_NODES(a_deletion_is_undone),
         ON_1_AND_3_NODES(reminders_and_timers_are_undone),
         ON_1_AND_3_NODES(sends_and_casts_are_undone),
+        ON_1_AND_3_NODES(earlier_sends_are_not_delayed),
         ON_1_AND_3_NODES(events_and_views_are_undone),
         ON_1_AND_3_NODES(outputs_wait_for_the_commit),
     };
