@@ -96,7 +96,8 @@ void view__withdraw(struct entities *es, struct entity *e)
 
 void view__aborted(const struct entity *e, const struct message *m)
 {
-    if (e->extra != NULL && message_is_view(m) && &e->extra->gated_view->m == m)
+    const struct letter *newest = e->extra == NULL ? NULL : e->extra->gated_view;
+    if (newest != NULL && &newest->m == m)
         e->extra->gated_view = NULL;
 }
 
