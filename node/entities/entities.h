@@ -239,6 +239,9 @@ uint64_t entities_locked_ms(const struct entities *es);
 /* Returns the holder of the last row lock found if the row of the message's entity is locked;
  * otherwise NULL. The text is valid until the next step. */
 const char *entities_why_locked(const struct entities *es, const struct message *m);
+/* Returns the coordinator of the transaction that has locked the entity in whose mailbox the
+ * message waits, or NULL. The text is valid until the next step. */
+const char *entities_lock_holder(const struct message *m);
 /* Returns how much longer a purge of unknown outcome may still delete the message's entity, or 0 if
  * there is no such purge. */
 uint32_t entities_purge_left_ms(const struct entities *es, const struct message *m);

@@ -33,19 +33,27 @@ static const struct kind *unserved(const struct router *router, const struct mes
 /* Why a call that has waited until its deadline was not done. */
 static void expire_call(struct router *router, struct message *m)
 {
-    bool gated = m->gated || (m->waiter != NULL && m->waiter->what == KEPT_FOR_COMMIT);
+    bool in_transaction = m->waiter != NULL && m->waiter->what == KEPT_FOR_COMMIT;
+    const char *late = in_transaction ? m->waiter->late_entity(m) : NULL;
+    bool gated = m->gated || in_transaction;
     bool parked = m->waiting;
     bool away = m->waiter != NULL && m->waiter->what == KEPT_FOR_PEER;
     bool asking = m->waiter != NULL && m->waiter->what == KEPT_FOR_STORE;
     bool owed = m->waiter != NULL && m->waiter->what == KEPT_FOR_ENTITY;
     bool homeless = parked && m->mailbox_n == NULL && !ownership_is_held(router->ownership, m->pid);
     const struct kind *helpless = unserved(router, m);
+    const char *coordinator = entities_lock_holder(m);
     char waits[512];
     message_unlink(router->calls, m);
     const char *store = health_is_ok(router->view) ? "it is slow" : health_error(router->view);
     const char *locked_by = gated ? entities_why_locked(router->entities, m) : NULL;
     uint32_t purge_ms = parked ? entities_purge_left_ms(router->entities, m) : 0;
-    if (locked_by != NULL) {
+    if (late != NULL) {
+        request_fail(router->calls, m, TROUPE_UNAVAILABLE,
+                     "%s did not agree to the transaction in time; it is busy, or its method is "
+                     "slow. The transaction may still commit. Retry with the same request id",
+                     late);
+    } else if (locked_by != NULL) {
         request_fail(router->calls, m, TROUPE_UNAVAILABLE,
                      "executed, but not committed in time: another database session has locked the "
                      "entity's row (%s); it may still commit. Retry with the same request id",
@@ -74,6 +82,11 @@ static void expire_call(struct router *router, struct message *m)
             "not executed: a purge of the entity has an unknown outcome and may still be "
             "applied. Retry in %u s",
             purge_ms / 1000 + 1);
+    } else if (coordinator != NULL) {
+        message_refuse(router->calls, m, TROUPE_UNAVAILABLE,
+                       "not executed: a transaction of %s has locked the entity%s%s. Retry later",
+                       coordinator, health_is_ok(router->view) ? "" : ", and the store fails: ",
+                       health_error(router->view));
     } else if (helpless != NULL) {
         message_refuse(router->calls, m, TROUPE_UNAVAILABLE,
                        "not executed: kind %s has no worker on node %s; see the node's log for the "

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/routing/routing_impl.h"
+#include "proto/transaction.h"
 
 enum { RETRY_MS = 50 /* what could not be sent is tried again after that */ };
 
@@ -100,7 +101,8 @@ static void answer(struct router *router, const struct forward *f, struct messag
         message_refuse(router->calls, m, TROUPE_UNKNOWN,
                        "the call was executed, but the reply was lost when the entity moved to a "
                        "node of an older version. Read the state before trying again");
-    } else if (result->status == TROUPE_UNIMPLEMENTED && b != NULL && b->too_old != NULL) {
+    } else if (result->status == TROUPE_UNIMPLEMENTED && b != NULL && b->too_old != NULL &&
+               rpc_transaction_refused_by(result->message).len == 0) {
         message_refuse(router->calls, m, TROUPE_UNIMPLEMENTED,
                        "not executed: the entity's node is too old to %s", b->too_old);
     } else if ((m->unsure || m->starts_n > 0) && rpc_result_is_refusal(result)) {

@@ -18,7 +18,19 @@ static void let_go(struct message *m)
     m->waiter = NULL;
 }
 
-static const struct waiter waiter = {.let_go = let_go, .what = KEPT_FOR_COMMIT};
+static const char *late_entity(const struct message *m)
+{
+    const struct transaction *t = m->kept_in;
+    for (uint32_t i = 0; t->refuser == NULL && i < t->parts_n; i++) {
+        const struct part *part = t->parts[i];
+        if (part->place == PART_ASKED || part->p.state == PARTICIPANT_WAITING)
+            return part__name(part);
+    }
+    return NULL;
+}
+
+static const struct waiter waiter = {
+    .let_go = let_go, .what = KEPT_FOR_COMMIT, .late_entity = late_entity};
 
 static void keep_message(struct transaction *t, struct message *m)
 {

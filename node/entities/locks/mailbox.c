@@ -147,3 +147,12 @@ void locks_restart(struct entities *es, struct message *m)
     if (!runqueue__wait(es, e))
         mailbox__return(es, e);
 }
+
+const char *entities_lock_holder(const struct message *m)
+{
+    if (m->mailbox_n == NULL)
+        return NULL;
+    const struct entity_lock *lock =
+        entity__lock(LIST_ENTRY(m->mailbox_n, struct entity, mailbox_n));
+    return lock == NULL ? NULL : lock->coordinator;
+}
