@@ -154,6 +154,26 @@ static void outputs_wait_for_the_commit(void **state)
     watch_end(&w);
 }
 
+/* Each transaction locks the entity in the turn in which the one before is rolled back. */
+static void constant_refusals_do_not_delay_a_save(void **state)
+{
+    enum { CALLS = 200 };
+    struct testcluster_peer *calls[CALLS];
+    const char *refused = TEXT("add 1; also %s (refuse)", bob);
+    struct testcluster_peer *first = begin(0, ann, refused);
+    struct testcluster_peer *durable =
+        begin_as(++last_sequence, 0, ann, "plain", TEXT("add 5; send %s (add 0)", cat));
+    for (int i = 0; i < CALLS; i++)
+        calls[i] = begin(0, ann, refused);
+    finish(first);
+    testcluster_run(&t, 50);
+    assert_non_null(testcluster_answered(durable));
+    assert_true(has_locks(&t, 0)); /* the refusals continue */
+    assert_reply(finish(durable), "105");
+    for (int i = 0; i < CALLS; i++)
+        assert_int_equal(finish(calls[i]).status, TROUPE_FAILED_PRECONDITION);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -165,6 +185,7 @@ int main(void)
         ON_1_AND_3_NODES(reminders_and_timers_are_undone),
         ON_1_AND_3_NODES(sends_and_casts_are_undone),
         ON_1_AND_3_NODES(earlier_sends_are_not_delayed),
+        ON_NODES(3, constant_refusals_do_not_delay_a_save),
         ON_1_AND_3_NODES(events_and_views_are_undone),
         ON_1_AND_3_NODES(outputs_wait_for_the_commit),
     };
