@@ -50,7 +50,7 @@ struct participant *coordinator__begin_reminder(void *data, const struct store_k
     t->identity = t->rank = name_text_hash(troupe_bytes(key, sizeof key));
     t->again = true; /* an earlier attempt leaves no trace */
     if (t->ts->fx->now.wall_ms - due_ms < INT32_MAX / 2)
-        t->born_ms = (uint32_t)due_ms;
+        t->born_ms = (uint32_t)due_ms + t->ts->clock_lead_ms;
     return add_first(t, entity->kind, entity->id);
 }
 

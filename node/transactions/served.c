@@ -144,6 +144,7 @@ void served__advance(struct transaction *t)
 
 static void adopt(struct transaction *t, const Troupe__Peer__Prepare *prepare)
 {
+    conflicts__meet_clock(t->ts, prepare->born_ms);
     t->born_ms = prepare->born_ms;
     t->rank = prepare->rank;
     t->identity = prepare->identity;

@@ -226,6 +226,11 @@ void ending__note_refusal(struct transaction *t, const struct part *part, enum t
 
 /* ---- conflicts.c ---- */
 
+/* Returns the clock for born_ms: the wall clock, advanced to the fastest clock that this node has
+ * met. Otherwise a node whose clock is ahead would always have the youngest transactions. */
+uint32_t conflicts__clock_ms(const struct transactions *ts);
+/* Advances that clock to the born_ms of another node's transaction. */
+void conflicts__meet_clock(struct transactions *ts, uint32_t born_ms);
 /* Returns whether one of the transaction's calls on this node waits for a lock. */
 bool conflicts__is_blocked(const struct transaction *t);
 /* Returns the part with which the transaction has to give way to an older one, or NULL. */
