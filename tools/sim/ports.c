@@ -332,6 +332,7 @@ static void break_link(struct exchange *x, uint64_t *at)
         break;
     case 1:
         *at += world_while(w, STRAY_MS_MAX * WORLD_MS);
+        w->stray_request_ns = *at > w->stray_request_ns ? *at : w->stray_request_ns;
         break;
     default:
         break;

@@ -36,11 +36,12 @@ struct flight {
     int fault;                  /* what to answer, whatever happened; 0: the truth */
     uint32_t refs;
     uint64_t sent_ns;
-    uint64_t due_ns;        /* takes effect then, at the earliest */
-    bool executes, answers; /* still to come */
-    bool strays;            /* to a server that is deposed */
-    bool recovers;          /* of the crash recovery of its run */
-    bool early;             /* answered as done before it is: a mutant */
+    uint64_t due_ns;                 /* takes effect then, at the earliest */
+    const struct store_row *awaited; /* takes effect once this row is fenced; or NULL */
+    bool executes, answers;          /* still to come */
+    bool strays;                     /* to a server that is deposed */
+    bool recovers;                   /* of the crash recovery of its run */
+    bool early;                      /* answered as done before it is: a mutant */
 };
 
 static uint64_t store_clock(void *data)
@@ -317,11 +318,21 @@ static void landed(struct flight *f)
     }
 }
 
+static bool awaits_claim(const struct flight *f)
+{
+    return f->awaited != NULL && f->w->owners[f->awaited->key.pid].epoch == f->awaited->epoch &&
+           f->w->now_ns < f->sent_ns + ZOMBIE_MS_MAX * WORLD_MS;
+}
+
 static void takes_effect(struct world *w, void *data)
 {
     struct flight *f = data;
     if (f->executes && w->now_ns < f->due_ns) {
         world_at(w, f->due_ns, takes_effect, f);
+        return;
+    }
+    if (f->executes && awaits_claim(f)) {
+        world_at(w, w->now_ns + WORLD_MS, takes_effect, f);
         return;
     }
     if (f->executes)
@@ -552,6 +563,7 @@ static void take_off(struct run *run, struct store_request *request, bool recove
         execute_ns += late_ns * dice_below(&w->dice, 2); /* or the answer alone is late */
         answer_ns += late_ns;
         execute_ns += doubts_strand_ns(run, request);
+        f->awaited = doubts_await_claim(w, request);
     }
     world_at(w, execute_ns, reaches_store, f);
     world_at(w, answer_ns, answer, f);

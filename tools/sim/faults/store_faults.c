@@ -11,6 +11,7 @@ enum {
     OVERTAKEN_MS_MAX = 1500, /* a backup or a participant may write a later row meanwhile */
     BACKUP_PER_MILLE = 100,
     TRANSACT_PER_MILLE = 10,
+    HELD_PER_MILLE = 1,
     STRANDED_PER_MILLE = 60,
 };
 
@@ -78,4 +79,24 @@ uint64_t doubts_strand_ns(struct run *run, const struct store_request *request)
     node_interrupt(run->node, STAGE_AFTER_SAVE, UINT64_MAX);
     keepers_retire(w, &request->u.keeper.rows[0].key);
     return (LATE_MS_MAX / 2 + dice_below(&w->dice, LATE_MS_MAX / 2)) * WORLD_MS;
+}
+
+static void kill_node(struct world *w, void *data)
+{
+    struct node *n = data;
+    if (!w->quiet && n->run != NULL)
+        node_kill(n);
+}
+
+const struct store_row *doubts_await_claim(struct world *w, const struct store_request *request)
+{
+    const struct store_transact *t = &request->u.transact;
+    if (request->op != STORE_TRANSACT || t->runs_n < 2 || w->quiet ||
+        !group_is_on(w, GROUP_STORE_DOUBTS) || !world_chance(w, HELD_PER_MILLE))
+        return NULL;
+    const struct store_row *row = t->rows;
+    while (row->run == 0)
+        row++;
+    world_at(w, w->now_ns, kill_node, &w->nodes[w->owners[row->key.pid].node]);
+    return row;
 }

@@ -16,5 +16,8 @@ uint64_t doubts_delay_ns(struct world *w, enum store_op op);
 /* Now and then has a run die as it sends a change of keepers. Returns how much later that takes
  * effect: the partition may have another owner by then. */
 uint64_t doubts_strand_ns(struct run *run, const struct store_request *request);
+/* Now and then kills the node of another run's row in a TRANSACT, and returns that row. The request
+ * is to take effect just after the next claim of the row's partition. */
+const struct store_row *doubts_await_claim(struct world *w, const struct store_request *request);
 
 #endif

@@ -59,7 +59,7 @@ WRAP(enum troupe_status, lock_take_row,
      (struct entities * es, struct entity_lock *lock, struct arena *arena, struct store_row *row,
       char *why, size_t why_bytes))
 {
-    if (is == MUTANT_TRAIL_UNDECIDED) {
+    if (is == MUTANT_TRAIL_UNDECIDED && es->trailing != NULL && trail__changed(es, lock->e)) {
         lock->e->undecided = false;
         trail__write_now(es, lock->e);
         lock->e->undecided = true;

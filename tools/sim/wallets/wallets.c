@@ -10,8 +10,9 @@
 
 enum {
     THINK_MS_MIN = 30,
-    QUIESCE_MS = 3000, /* after an upheaval, before the cluster counts as steady */
-    CALM_MS = 5000,
+    QUIESCE_MS = 2500, /* after an upheaval, before the cluster counts as steady */
+    STEADY_MS = 1500,
+    CALM_MS_MAX = 12000,
     SETTLE_S = 90, /* failed sends and reminders are retried with growing delays */
     LOOK_MS = 100,
 };
@@ -100,17 +101,25 @@ bool wallets__excuses_wallet(struct world *w, const struct wallet *wallet)
     return excuse_if(w, EXCUSE_TRANSACTIONS, wallet->bank->era != w->timeline);
 }
 
+/* Returns whether an earlier fault still has effects, or had them since the last look. */
+static bool is_troubled(const struct world *w)
+{
+    uint64_t since_ns = w->now_ns - LOOK_MS * WORLD_MS;
+    for (const struct node *n = w->nodes; n < w->nodes + w->nodes_n; n++) {
+        if (!n->is_twin &&
+            (n->run == NULL || n->run->stopping || n->requests_held_until_ns >= since_ns ||
+             disk_prompt_since(n->run) >= since_ns))
+            return true;
+    }
+    return w->stray_request_ns >= since_ns || (w->copies != NULL && w->copies->rows_locked);
+}
+
 bool wallets__is_steady(struct world *w, uint64_t since_ns)
 {
     struct wallets *ws = w->wallets;
     const struct world_stats *s = &w->stats;
     uint64_t upheavals = s->starts + s->crashes + s->claims + s->transfers;
-    bool troubled = false;
-    for (const struct node *n = w->nodes; n < w->nodes + w->nodes_n; n++)
-        troubled |= !n->is_twin && (n->run == NULL || n->run->stopping ||
-                                    disk_prompt_since(n->run) + LOOK_MS * WORLD_MS >= w->now_ns);
-    if (upheavals != ws->upheavals || troubled || ws->calm_ns == 0 ||
-        (w->copies != NULL && w->copies->rows_locked))
+    if (ws->calm_ns == 0 || upheavals != ws->upheavals || is_troubled(w))
         ws->steady_ns = w->now_ns + QUIESCE_MS * WORLD_MS;
     ws->upheavals = upheavals;
     return ws->steady_ns <= since_ns;
@@ -172,7 +181,8 @@ void wallets_settle(struct world *w)
         return;
     wallets__is_steady(w, w->now_ns);
     ws->calm_ns = w->now_ns;
-    while (!w->failed && w->now_ns < ws->calm_ns + CALM_MS * WORLD_MS)
+    while (!w->failed && w->now_ns < ws->calm_ns + CALM_MS_MAX * WORLD_MS &&
+           w->now_ns < ws->steady_ns + STEADY_MS * WORLD_MS)
         pass_time(w);
     ws->rest = true;
     await_rest(w);
