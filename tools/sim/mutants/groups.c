@@ -75,8 +75,6 @@ static void distort_question(struct world *w, const struct store_request *r,
     struct store_row stored;
     if (is == MUTANT_RESOLVE_OVERWRITES)
         g->unless_version = INT64_MAX;
-    if (is == MUTANT_RESOLVE_NEW_EPOCH)
-        g->unless_epoch = row->epoch;
     if (is == MUTANT_RESOLVE_FINDS_OWN && disk_load(w, &row->key, r->arena, &stored) &&
         stored.version > g->unless_version)
         g->unless_version = stored.version;

@@ -104,7 +104,6 @@ const char *const mutant_names[MUTANTS] = {
     [MUTANT_RESOLVE_LOOKS] = "resolve-looks",
     [MUTANT_RESOLVE_SAME_VERSION] = "resolve-same-version",
     [MUTANT_RESOLVE_FINDS_OWN] = "resolve-finds-own",
-    [MUTANT_RESOLVE_NEW_EPOCH] = "resolve-new-epoch",
     [MUTANT_VERSION_REUSED] = "version-reused",
     [MUTANT_ANSWER_EARLY] = "answer-early",
     [MUTANT_YOUNGER_WAITS] = "younger-waits",

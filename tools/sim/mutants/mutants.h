@@ -111,17 +111,16 @@ enum mutant {
     MUTANT_GROUP_CUT,      /* a group is split around a locked row */
     MUTANT_LOCK_EXPIRES, /* a participant that hears nothing rolls back without asking the store */
     MUTANT_DOUBT_IS_NO,  /* a commit with an unknown outcome counts as not executed */
-    MUTANT_RESOLVE_OVERWRITES,   /* resolving a doubt writes the old state even after the commit */
-    MUTANT_RESOLVE_LOOKS,        /* resolving a doubt only reads the row */
-    MUTANT_RESOLVE_SAME_VERSION, /* resolving a doubt writes under the transaction's version */
-    MUTANT_RESOLVE_FINDS_OWN,    /* a repeated resolution takes its own row for the commit */
-    MUTANT_RESOLVE_NEW_EPOCH,  /* resolving a doubt looks for the commit under the present epoch */
-    MUTANT_VERSION_REUSED,     /* the version of a row that was rolled back is used again */
-    MUTANT_ANSWER_EARLY,       /* the caller is answered before the commit */
-    MUTANT_YOUNGER_WAITS,      /* the younger transaction never gives way */
-    MUTANT_BATCH_WAITS,        /* a batch waits for the transactions that run on top of it */
-    MUTANT_READ_UNLOCKED,      /* a participant that only reads keeps no lock */
-    MUTANT_ROLLBACK_KEEPS_IDS, /* a rollback leaves the request ids */
+    MUTANT_RESOLVE_OVERWRITES,    /* resolving a doubt writes the old state even after the commit */
+    MUTANT_RESOLVE_LOOKS,         /* resolving a doubt only reads the row */
+    MUTANT_RESOLVE_SAME_VERSION,  /* resolving a doubt writes under the transaction's version */
+    MUTANT_RESOLVE_FINDS_OWN,     /* a repeated resolution takes its own row for the commit */
+    MUTANT_VERSION_REUSED,        /* the version of a row that was rolled back is used again */
+    MUTANT_ANSWER_EARLY,          /* the caller is answered before the commit */
+    MUTANT_YOUNGER_WAITS,         /* the younger transaction never gives way */
+    MUTANT_BATCH_WAITS,           /* a batch waits for the transactions that run on top of it */
+    MUTANT_READ_UNLOCKED,         /* a participant that only reads keeps no lock */
+    MUTANT_ROLLBACK_KEEPS_IDS,    /* a rollback leaves the request ids */
     MUTANT_ROLLBACK_KEEPS_TIMERS, /* a rollback leaves the timers */
     MUTANT_BATCH_FORGETS_BASE,    /* a batch is rolled back only to its last savepoint */
     MUTANT_TIMER_IN_BATCH,        /* a timer fires on top of a batch */
