@@ -347,7 +347,7 @@ struct world {
     uint32_t break_per_mille;   /* of requests between nodes */
     uint32_t loss_per_mille, twice_per_mille, late_per_mille;
     struct link links[NODES_MAX][NODES_MAX];
-    uint64_t network_bad_ns;   /* it was, until then */
+    uint64_t network_bad_ns;   /* the network was bad until then */
     uint64_t stray_request_ns; /* when the last request of a broken link arrives */
     uint64_t poisoned_ns;      /* somebody was told of wrong owners then */
     uint64_t latency_ns, jitter_ns;
