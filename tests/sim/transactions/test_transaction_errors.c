@@ -5,7 +5,7 @@ static void a_mistyped_method_is_named_through_any_node(void **state)
 {
     for (uint32_t n = 0; n < 3; n++) {
         struct rpc_call whole = STEPS({ann, "balance", ""}, {bob, "balanse", ""});
-        assert_fails(finish_steps(begin_steps(n, whole)), TROUPE_UNIMPLEMENTED, "balanse");
+        assert_fails(finish_steps(begin_call(n, whole)), TROUPE_UNIMPLEMENTED, "balanse");
     }
 }
 

@@ -5,7 +5,7 @@ import { isMethodName, newHandle } from "../handle.ts";
 import { kindName, snake } from "../names.ts";
 import type { Watch, WatchOptions } from "../news.ts";
 import { allowProxies, Opaque } from "../opaque.ts";
-import { partsOfTransaction } from "../transaction.ts";
+import { type Part, partsOfTransaction } from "../transaction.ts";
 import type {
   AnyKinds,
   CallOptions,
@@ -151,7 +151,7 @@ export class Client<Kinds = AnyKinds> extends Opaque {
     options: ClientCallOptions,
   ): Promise<unknown> {
     const parts = partsOfTransaction(build);
-    const call = await this.#make(...encodeTransaction(parts), options);
+    const call = await this.#make(...encodeTransaction(parts), options, parts);
     try {
       return repliesOf(call, parts.length, options);
     } catch (error) {
@@ -195,7 +195,12 @@ export class Client<Kinds = AnyKinds> extends Opaque {
     return this.close();
   }
 
-  #make(target: Call["target"], body: Buffer, { timeout: given, key, signal }: CallOptions): Promise<Call> {
+  #make(
+    target: Call["target"],
+    body: Buffer,
+    { timeout: given, key, signal }: CallOptions,
+    parts?: readonly Part[],
+  ): Promise<Call> {
     const timeout = given === undefined ? (this.#settings.timeout ?? defaultTimeout()) : checkTimeout(given);
     this.#checkOpen();
     signal?.throwIfAborted();
@@ -209,7 +214,7 @@ export class Client<Kinds = AnyKinds> extends Opaque {
         resolve(call);
       });
       call.user = this.#user;
-      if (key !== undefined) Object.assign(call, idOfKey(target.method, key, this.#user));
+      if (key !== undefined) Object.assign(call, idOfKey(target.method, key, this.#user, parts));
       signal?.addEventListener("abort", giveUp, { once: true });
       this.#core.put(call);
     });

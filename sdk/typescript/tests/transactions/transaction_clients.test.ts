@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { idOfKey } from "../../src/client/idempotency.ts";
+import { partsOfTransaction } from "../../src/transaction.ts";
 import { Client } from "../../src/client/index.ts";
 import { Code } from "../../src/client/rpc.ts";
 import { Writer } from "../../src/client/wire.ts";
@@ -33,7 +34,7 @@ test("a transaction is one call to its first entity, with the key and the user",
   assert.deepEqual(results, [new Date("2030-01-01"), undefined]);
   const { kind, id, method, user, client, payload } = node.asked[0]!;
   assert.deepEqual([kind, id, method, user], ["venue", "42", "$transaction", "ann"]);
-  assert.equal(client, idOfKey("$transaction", "order 7").span.client);
+  assert.equal(client, idOfKey("$transaction", "order 7", "", partsOfTransaction(purchase)).span.client);
   assert.ok(node.messages[0]!.timeoutMs <= 20_000);
   assert.deepEqual(
     readMessage(payload).calls.map(({ kind, id, method, request }) => [kind, id, method, request !== undefined]),

@@ -139,6 +139,20 @@ describe("on one node", { skip: lacksNodes }, () => {
     assert.equal(await troupe.get(Account, "hot").balance(), 4);
   });
 
+  test("a key means the same transaction over RPC and HTTP, and no other one", async () => {
+    const take = (ids: string[]) =>
+      troupe.transaction((t) => ids.map((id) => t(Account, id).take({ cents: 1 })), { key: "both ways" });
+    assert.deepEqual(await take(["w1", "w/2"]), [99, 99]);
+    const calls = ["w1", "w/2"].map((id) => ({ kind: "account", id, method: "take", request: { cents: 1 } }));
+    const response = await fetch(`http://${http}/v1/transaction`, {
+      method: "POST",
+      headers: { "Content-Type": "application/json", "Idempotency-Key": "both ways" },
+      body: JSON.stringify({ calls }),
+    });
+    assert.deepEqual(await response.json(), { results: [99, 99] });
+    assert.deepEqual(await take(["w1", "w3"]), [98, 99]);
+  });
+
   test("the browser client runs transactions over HTTP and over a WebSocket", async (t) => {
     const page = new BrowserClient<{ account: typeof Account }>(`http://${http}`, { timeout: DEADLINE_MS });
     const { WebSocket } = globalThis;
