@@ -115,6 +115,33 @@ static void a_failed_commit_rolls_the_whole_batch_back(void **state)
     assert_reply(finish(begin_as(id, 0, ann, "run", pay(2, bob))), "98");
 }
 
+static void a_failed_commit_undoes_the_reminder_of_a_later_transaction(void **state)
+{
+    begin_burst();
+    add(pay(1, bob));
+    add("remind 3000 (add 50)");
+    testcluster_lock(&t, bob);
+    assert_string_equal(finish_burst(), "UNAVAILABLE UNAVAILABLE");
+    testcluster_lock(&t, NULL);
+    testcluster_run(&t, 5000);
+    assert_string_equal(balances(0), "100 100 100");
+}
+
+/* ann enters the batch as a participant, and only then coordinates a transaction. */
+static void a_failed_commit_forgets_the_request_id_of_a_later_transaction(void **state)
+{
+    begin_burst();
+    burst[burst_n++] = begin(0, bob, pay(1, ann));
+    testcluster_run(&t, 2);
+    add(pay(2, cat));
+    uint64_t id = last_sequence;
+    testcluster_lock(&t, bob);
+    assert_string_equal(finish_burst(), "UNAVAILABLE UNAVAILABLE");
+    testcluster_lock(&t, NULL);
+    assert_reply(finish(begin_as(id, 0, ann, "run", pay(2, cat))), "98");
+    assert_string_equal(balances(0), "98 100 102");
+}
+
 static void an_ordinary_call_keeps_its_place(void **state)
 {
     begin_burst();
@@ -174,6 +201,8 @@ int main(void)
         ON_NODES(1, a_crash_in_a_batch_fails_only_its_own_transaction),
         ON_NODES(1, a_state_that_becomes_too_large_fails_only_its_own_transaction),
         ON_1_AND_3_NODES(a_deletion_ends_a_batch),
+        ON_NODES(1, a_failed_commit_undoes_the_reminder_of_a_later_transaction),
+        ON_NODES(1, a_failed_commit_forgets_the_request_id_of_a_later_transaction),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

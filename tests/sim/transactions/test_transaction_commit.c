@@ -167,6 +167,45 @@ static void a_participant_cannot_defer_its_reply(void **state)
     assert_string_equal(balances(0), "100 100 100");
 }
 
+/* The script ignores the error of troupe_also, and returns its change. */
+static void also_in_an_undeclared_method_fails_the_transaction(void **state)
+{
+    assert_fails(transact(STEPS({ann, "run", "add 1"}, {bob, "plain", pay(5, cat)})),
+                 TROUPE_INTERNAL, "needs TROUPE_METHOD_TRANSACTION");
+    assert_string_equal(balances(0), "100 100 100");
+}
+
+static void a_participant_cannot_run_a_built_in_method(void **state)
+{
+    assert_fails(transact(STEPS({ann, "run", "add 1"}, {bob, "$purge", ""})),
+                 TROUPE_INVALID_ARGUMENT, "only a kind's own methods");
+    assert_string_equal(balances(0), "100 100 100");
+}
+
+static void only_an_entity_can_add_an_internal_method(void **state)
+{
+    static const struct troupe_method methods[] = {
+        {.name = "run", .flags = TROUPE_METHOD_TRANSACTION | TROUPE_METHOD_INTERNAL},
+        {.name = "plain", .flags = TROUPE_METHOD_TRANSACTION},
+        {.name = "balance", .flags = TROUPE_METHOD_READ},
+    };
+    static struct troupe_kind kind;
+    static const struct troupe_kind *const kinds[] = {&kind};
+    kind = wallet_kind;
+    kind.methods = methods;
+    kind.methods_n = sizeof methods / sizeof methods[0];
+    t.kinds = kinds;
+    start_known(2);
+    find_wallet(ann, "ann", 0);
+    for (uint32_t n = 0; n < 2; n++) {
+        find_wallet(bob, "bob", n);
+        assert_fails(transact(STEPS({ann, "plain", "add 1"}, {bob, "run", "add 1"})),
+                     TROUPE_PERMISSION_DENIED, "is internal");
+        assert_reply(transact(STEPS({ann, "plain", TEXT("also %s (add 2)", bob)})), "0");
+        assert_string_equal(balance(0, bob), "2");
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -186,6 +225,9 @@ int main(void)
         ON_1_AND_3_NODES(an_entity_takes_part_once),
         ON_1_AND_3_NODES(a_state_that_becomes_too_large_is_refused),
         ON_1_AND_3_NODES(a_participant_cannot_defer_its_reply),
+        ON_1_AND_3_NODES(also_in_an_undeclared_method_fails_the_transaction),
+        ON_1_AND_3_NODES(a_participant_cannot_run_a_built_in_method),
+        WALLETS(only_an_entity_can_add_an_internal_method),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

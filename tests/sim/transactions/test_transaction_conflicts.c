@@ -29,6 +29,22 @@ static void opposite_orders_do_not_deadlock(void **state)
     assert_string_equal(balances(0), "109 91 100");
 }
 
+/* The older transaction waits for cat's commit before it asks for bob. */
+static void the_younger_transaction_gives_way(void **state)
+{
+    t.fault.op = STORE_TRANSACT;
+    t.fault.n = 1;
+    t.fault.fate.back_ns = 50 * TESTCLUSTER_MS;
+    struct testcluster_peer *slow = begin_at(2, "add 1");
+    testcluster_run(&t, 10);
+    struct testcluster_peer *older =
+        begin_at(0, TEXT("log old; also %s (also %s (log old))", cat, bob));
+    testcluster_run(&t, 10);
+    struct testcluster_peer *younger = begin_at(1, TEXT("log young; also %s (log young)", ann));
+    finish_all((struct testcluster_peer *[]){slow, older, younger}, 3);
+    assert_reply(call(0, bob, "entries", ""), "oldyoung");
+}
+
 static void a_cycle_of_three_does_not_deadlock(void **state)
 {
     struct testcluster_peer *calls[3 * ROUNDS];
@@ -131,6 +147,7 @@ int main(void)
         ON_1_AND_3_NODES(a_hot_entity_serves_others),
         ON_1_AND_3_NODES(a_timer_waits_for_the_lock),
         ON_1_AND_3_NODES(a_participant_that_stays_locked_aborts_the_transaction),
+        ON_1_AND_3_NODES(the_younger_transaction_gives_way),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -150,6 +150,20 @@ static void a_commit_is_lost_without_notice(void **state)
     assert_paid_once(0);
 }
 
+/* The node dies when the store has only the row that resolved the doubt. */
+static void a_witness_keeps_its_reminder(void **state)
+{
+    assert_reply(run(ann, "remind 5000 (add 7)"), "100");
+    commits_n = 0;
+    send_commit((struct testcluster_fate){.lost = true, .error = TROUPE_EOUTCOME});
+    uint64_t until_ns = t.now.mono_ns + 1000 * TESTCLUSTER_MS;
+    while (commits_n == 1)
+        assert_true(testcluster_once(&t, until_ns));
+    restart_from_store();
+    testcluster_run(&t, 30000);
+    assert_string_equal(balances(0), "107 100 100");
+}
+
 static void a_doubt_outlasts_an_outage(void **state)
 {
     struct testcluster_peer *call =
@@ -288,6 +302,7 @@ int main(void)
         ON_NODES(3, a_participant_drains_before_a_commit),
         ON_NODES(3, a_participant_drains_before_a_rollback),
         ON_NODES(1, transactions_go_on_while_nodes_join),
+        ON_NODES(1, a_witness_keeps_its_reminder),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -37,6 +37,16 @@ static void a_reminder_applies_once_if_the_answer_to_its_commit_is_lost(void **s
     assert_string_equal(balances(0), "90 110 100");
 }
 
+/* Only the store can wake bob: no call reaches it after the restart. */
+static void the_reminder_of_a_participant_survives_a_restart(void **state)
+{
+    assert_reply(run(ann, TEXT("also %s (remind 5000 (%s))", bob, pay(5, cat))), "100");
+    t.warm_off = true; /* or else the node would load bob at its start */
+    restart_from_store();
+    testcluster_run(&t, 30000);
+    assert_string_equal(balance(0, cat), "105");
+}
+
 static void reminders_in_opposite_orders_both_run(void **state)
 {
     assert_reply(run(ann, TEXT("remind 101 (%s); also %s (remind 100 (%s))", pay(1, bob), bob,
@@ -101,6 +111,7 @@ int main(void)
         ON_1_AND_3_NODES(a_durable_send_begins_a_transaction),
         ON_1_AND_3_NODES(a_durable_send_is_repeated_after_an_abort),
         ON_1_AND_3_NODES(casts_begin_transactions_in_order),
+        ON_1_AND_3_NODES(the_reminder_of_a_participant_survives_a_restart),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -37,6 +37,29 @@ static void a_read_does_not_see_a_change_that_is_rolled_back(void **state)
     assert_int_equal(finish(payment).status, TROUPE_UNAVAILABLE);
 }
 
+/* bob's node restarts while the transaction waits for ann, and so loses bob's lock. */
+static void a_read_whose_lock_is_lost_runs_again(void **state)
+{
+    char first[ID_BYTES];
+    find_wallet(first, "first", 0);
+    t.fault.op = STORE_TRANSACT;
+    t.fault.n = 1;
+    t.fault.fate.back_ns = 800 * TESTCLUSTER_MS;
+    struct testcluster_peer *slow = begin(0, ann, "add 1");
+    testcluster_run(&t, 10);
+    struct testcluster_peer *read =
+        begin_call(0, STEPS({first, "balance", ""}, {bob, "balance", ""}, {ann, "balance", ""}));
+    testcluster_run(&t, 10);
+    assert_true(has_locks(&t, 1));
+    testcluster_crash(&t, 1);
+    t.nodes[1].believes = STORE_FATE_BURIED;
+    start_node(1);
+    assert_reply(call(1, bob, "run", "add 5"), "105");
+    assert_null(testcluster_answered(slow));
+    assert_reply(finish(slow), "101");
+    assert_reply(finish_steps(read), "0 105 101");
+}
+
 static void unsaved_changes_are_read_from_memory(void **state)
 {
     assert_reply(call(0, bob, "plain", "add 1"), "101");
@@ -106,6 +129,7 @@ int main(void)
         ON_1_AND_3_NODES(a_commit_saves_what_it_has_read),
         ON_1_AND_3_NODES(a_repeated_read_is_fresh),
         ON_1_AND_3_NODES(a_caller_who_may_only_read_cannot_write),
+        ON_NODES(2, a_read_whose_lock_is_lost_runs_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -85,6 +85,15 @@ static void a_deletion_is_undone(void **state)
     assert_fails(call(0, bob, "$get", ""), TROUPE_NOT_FOUND, "deleted");
 }
 
+static void a_save_after_an_undone_deletion_keeps_the_state(void **state)
+{
+    run_in_both("add 1");
+    roll_back("delete");
+    testcluster_run(&t, 31000);
+    restart_from_store();
+    assert_string_equal(balances(0), "101 101 100");
+}
+
 static void reminders_and_timers_are_undone(void **state)
 {
     roll_back("remind 100 (add 1); timer 100 (add 2)");
@@ -188,6 +197,7 @@ int main(void)
         ON_NODES(3, constant_refusals_do_not_delay_a_save),
         ON_1_AND_3_NODES(events_and_views_are_undone),
         ON_1_AND_3_NODES(outputs_wait_for_the_commit),
+        ON_1_AND_3_NODES(a_save_after_an_undone_deletion_keeps_the_state),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
