@@ -7,6 +7,7 @@
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/kinds.h"
 #include "tools/sim/wallets/wallets_impl.h"
+#include "tools/sim/workers/processes.h"
 
 enum {
     THINK_MS_MIN = 30,
@@ -111,7 +112,8 @@ static bool is_troubled(const struct world *w)
              disk_prompt_since(n->run) >= since_ns))
             return true;
     }
-    return w->stray_request_ns >= since_ns || (w->copies != NULL && w->copies->rows_locked);
+    return processes_withhold_an_answer(w) || w->stray_request_ns >= since_ns ||
+           (w->copies != NULL && w->copies->rows_locked);
 }
 
 bool wallets__is_steady(struct world *w, uint64_t since_ns)

@@ -17,6 +17,7 @@
 
 enum {
     PROCESSES_MAX = 4,
+    WITHHELD_MAX = 16,
     WORKER_SILENT_MS = 2000, /* the setting worker-timeout */
     RESTART_MS = 100,
     LEAVE_MS_MAX = 500,
@@ -35,6 +36,10 @@ struct process {
     struct release release;
     struct task_script *tasks; /* set when a task process has connected */
     bool for_tasks, gone, hangs, leaves;
+    struct {
+        uint64_t number, until_ns;
+    } withheld[WITHHELD_MAX]; /* the latest errands that it answers late or never */
+    uint32_t withheld_n;
     bool extra;         /* is not started again: it has been replaced, or was started to help */
     struct list asking; /* errands that wait for the answer to a question */
 };
@@ -335,6 +340,36 @@ static uint64_t draw_handler_ns(const struct process *p)
     return world_while(w, slow ? SLOW_MS_MAX * WORLD_MS : w->processes->handler_ns);
 }
 
+static void withhold(struct process *p, struct troupe_bytes errand, uint64_t until_ns)
+{
+    uint32_t at = p->withheld_n++ % WITHHELD_MAX;
+    p->withheld[at].number = strtoull((const char *)errand.data + 1, NULL, 10);
+    p->withheld[at].until_ns = until_ns;
+}
+
+static void note_cancels(struct process *p, struct troupe_bytes list)
+{
+    struct json_scan s = json_scan(list);
+    struct troupe_bytes item;
+    for (json_scan_enter(&s, '['); json_scan_next(&s, ']') && json_scan_value(&s, &item);) {
+        for (size_t i = 0; i < WITHHELD_MAX; i++) {
+            if (p->withheld[i].number == strtoull((const char *)item.data, NULL, 10))
+                p->withheld[i].until_ns = 0;
+        }
+    }
+}
+
+bool processes_withhold_an_answer(const struct world *w)
+{
+    for (struct process *p = w->processes == NULL ? NULL : w->processes->all; p; p = p->next) {
+        for (size_t i = 0; i < WITHHELD_MAX; i++) {
+            if (p->withheld[i].until_ns > w->now_ns && lives(p))
+                return true;
+        }
+    }
+    return false;
+}
+
 static void run_errand(struct process *p, struct troupe_bytes errand,
                        const struct script_answer *answer)
 {
@@ -357,6 +392,8 @@ static void run_errand(struct process *p, struct troupe_bytes errand,
         kept->number = strtoull((const char *)errand.data + 1, NULL, 10);
         kept->reads = sends == SCRIPT_SENDS_READ;
     }
+    if (misdeed == MISDEED_LATE || misdeed == MISDEED_NEVER)
+        withhold(p, errand, misdeed == MISDEED_LATE ? w->now_ns + in_ns : UINT64_MAX);
     if (misdeed == MISDEED_DIES)
         end_process(p, in_ns);
     else if (misdeed != MISDEED_NEVER)
@@ -387,7 +424,7 @@ static void take_answer(struct process *p, struct troupe_bytes json)
     }
 }
 
-/* `cancel` is ignored, which the protocol allows: the node has to drop those answers. */
+/* `cancel` stops no answer, which the protocol allows: the node has to drop those answers. */
 static void read_frame(struct process *p, struct troupe_bytes frame)
 {
     struct world *w = p->run->node->w;
@@ -403,6 +440,8 @@ static void read_frame(struct process *p, struct troupe_bytes frame)
             else
                 take_answer(p, item);
         }
+    } else if (worker_frame_is(frame, "cancel", &list)) {
+        note_cancels(p, list);
     } else if (worker_frame_is(frame, "ping", &list)) {
         say(p, WORKER_FRAME, troupe_bytes_of("{\"pong\":[]}"), 0);
     } else if (worker_frame_is(frame, "leave", &list)) {

@@ -25,6 +25,9 @@ void processes_reload(struct run *run);
 /* Delivers the frames of a run's effects, and frees them. run NULL: only frees them. */
 void processes_send(struct run *run, struct worker_frame *frames);
 
+/* Returns whether a faulty worker owes an answer for which its node still waits. */
+bool processes_withhold_an_answer(const struct world *w);
+
 /* ---- for the code of a task process ---- */
 
 struct process;
