@@ -60,7 +60,7 @@ struct entities_watch check__watch(struct witness *by)
                                    .takes = messages__takes,
                                    .refuses = unchecked__refuses,
                                    .unheard = unheard,
-                                   .participates = transactions__participates};
+                                   .participates = participants__record};
 }
 
 /* ---- the mirror ---- */

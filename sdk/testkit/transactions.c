@@ -1,10 +1,6 @@
-/* Transactions in a test: those of a client, and the record and failure of participants. */
-#include <string.h>
-
+/* A client's transaction in a test. */
 #include "proto/transaction.h"
 #include "sdk/testkit/world_impl.h"
-
-/* ---- a client's transaction ---- */
 
 /* Sets *out to the kind's own method of this name, or to `$get`. Returns false if there is none. */
 static bool find_method(const struct troupe_kind *kind, struct troupe_bytes name,
@@ -92,42 +88,4 @@ const void *world_step_reply(struct world *w, size_t i)
         !find_method(look__kind(w, asked.calls[i].kind), asked.calls[i].method, &method))
         return NULL;
     return look__message(&w->p->shown, method.response, reply.results[i].payload);
-}
-
-/* ---- participants ---- */
-
-void world_fail_participant(struct world *w, size_t n, enum world_failure how)
-{
-    w->p->participants = NULL;
-    w->p->failing_participant = n;
-    w->p->participant_failure = how;
-}
-
-/* An entity counts only once, because a conflict runs a transaction's callbacks again. */
-enum troupe_status transactions__participates(void *data, const char *entity, const char *method)
-{
-    struct world_private *p = ((const struct witness *)data)->w->p;
-    struct seen_participant **at = &p->participants;
-    size_t place = 1;
-    for (; *at != NULL; at = &(*at)->next, place++) {
-        if (strcmp((*at)->shown.entity, entity) == 0)
-            return TROUPE_OK;
-    }
-    if ((*at = arena_calloc(&p->record, 1, sizeof **at)) == NULL)
-        world__misuse("out of memory");
-    (*at)->shown = (struct world_participant){.entity = world__print(&p->record, "%s", entity),
-                                              .method = world__print(&p->record, "%s", method),
-                                              .failed = place == p->failing_participant};
-    if (!(*at)->shown.failed)
-        return TROUPE_OK;
-    p->failing_participant = 0;
-    return p->participant_failure == WORLD_CRASHES ? TROUPE_INTERNAL : TROUPE_FAILED_PRECONDITION;
-}
-
-const struct world_participant *world_participant(struct world *w, size_t i)
-{
-    const struct seen_participant *at = w->p->participants;
-    for (; at != NULL && i > 0; i--)
-        at = at->next;
-    return at == NULL ? NULL : &at->shown;
 }

@@ -342,8 +342,11 @@ struct troupe_bytes transactions__pack(struct world *w, struct arena *arena,
                                        const struct world_step *steps, size_t n);
 /* Decodes the last reply into w->p->shown. Has no results unless it is a transaction's OK. */
 struct rpc_reply transactions__replies(struct world *w);
+
+/* ---- participants.c ---- */
+
 /* Implements entities_watch.participates. */
-enum troupe_status transactions__participates(void *data, const char *entity, const char *method);
+enum troupe_status participants__record(void *data, const char *entity, const char *method);
 
 /* ---- settle.c ---- */
 

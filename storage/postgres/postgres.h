@@ -311,13 +311,19 @@ struct pg_op {
     /* 0, or store__fail. NULL: the result says nothing. */
     int (*result)(const struct pg_store *s, struct store_request *r, const PGresult *result);
 };
+
+/* Implements pg_op.params for a statement without parameters. */
+static inline void pg_no_params(const struct pg_store *s, const struct store_request *r,
+                                struct pg_params *p)
+{
+}
+
 /* By an enum store_op, or what pg_statements says. */
 const struct pg_op *pg_op(unsigned statement);
 /* Says with which statements the request is sent, in one transaction: nearly always with that of
  * its operation alone. Returns how many they are. */
 unsigned pg_statements(const struct pg_store *s, const struct store_request *r,
                        unsigned statements[PG_REQUEST_STATEMENTS_MAX]);
-void pg_no_params(const struct pg_store *s, const struct store_request *r, struct pg_params *p);
 /* Memory for what a write answers; 0, or store__fail. */
 int pg_op_reserve(struct store_request *r);
 /* Sets the request's error from what the server's answer means, its SQLSTATE (or NULL) and text. */

@@ -35,13 +35,6 @@ _Static_assert(STORE_MARK_DAYS == 30, "below");
     " WHERE q.cluster_id = (SELECT id FROM c) AND q.pid = $5 AND q.kind = $6 AND q.id = $7"        \
     " AND EXISTS (SELECT FROM fence)"
 
-void pg_no_params(const struct pg_store *s, const struct store_request *r, struct pg_params *p)
-{
-    (void)s;
-    (void)r;
-    (void)p;
-}
-
 static const struct pg_op OPS[PG_OPS] = {
     /* Names the newest that loads and saves need: on an older schema, or without the right to a new
      * table, a node shall fail here and say so, before it takes partitions. */

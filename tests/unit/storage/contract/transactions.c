@@ -322,7 +322,7 @@ static void the_largest_request_is_written(void **state)
     static const struct store_run runs[] = {{"a", 1}, {"b", 1}};
     static struct store_row rows[STORE_ROWS_MAX];
     static struct store_group groups[STORE_ROWS_MAX / 2];
-    static char ids[STORE_ROWS_MAX / 2][8];
+    static char ids[STORE_ROWS_MAX / 2][12];
     start(state);
     save(THEIRS, "7", 5);
     for (int i = 0; i < STORE_ROWS_MAX; i++) {
