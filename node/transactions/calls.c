@@ -66,7 +66,7 @@ struct transaction *transaction__new(struct transactions *ts, enum transaction_o
     }
     t->ts = ts;
     t->origin = (uint8_t)origin;
-    t->born_ms = conflicts__clock_ms(ts) | 1;
+    t->born_ms = age_clock_ms(ts) | 1;
     t->identity = t->rank = effects_random(ts->fx);
     t->began_ns = now_ns(ts);
     t->until_ns = t->began_ns + AGREE_MS * NS_PER_MS;

@@ -11,15 +11,10 @@
 
 enum { PATIENCE_DOUBLINGS_MAX = 5 };
 
-uint32_t conflicts__clock_ms(const struct transactions *ts)
-{
-    return (uint32_t)ts->fx->now.wall_ms + ts->clock_lead_ms;
-}
-
 /* born_ms is rounded up to an odd number, which must not push the clocks on. */
 void conflicts__meet_clock(struct transactions *ts, uint32_t born_ms)
 {
-    int32_t behind_ms = (int32_t)(born_ms - 1 - conflicts__clock_ms(ts));
+    int32_t behind_ms = (int32_t)(born_ms - 1 - age_clock_ms(ts));
     if (behind_ms > 0)
         ts->clock_lead_ms += (uint32_t)behind_ms;
 }
@@ -105,11 +100,9 @@ void conflicts__note(struct transactions *ts, const struct part *part)
 
 void conflicts__give_way(struct transaction *t, const struct part *part)
 {
-    int32_t age_ms = (int32_t)(conflicts__clock_ms(t->ts) - t->born_ms);
+    int32_t age_ms = (int32_t)(age_clock_ms(t->ts) - t->born_ms);
     conflicts__note(t->ts, part);
-    if (t->origin == FROM_PEER)
-        served__decline(t, TROUPE__PEER__PREPARED__OUTCOME__CONFLICT);
-    else if (t->m == NULL || t->m->type != MESSAGE_REQUEST || age_ms < AGREE_MS)
+    if (t->m == NULL || t->m->type != MESSAGE_REQUEST || age_ms < AGREE_MS)
         ending__restart(t, RESTART_NOW);
     else
         ending__abort(t, TROUPE_ABORTED,

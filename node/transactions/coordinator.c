@@ -271,6 +271,7 @@ static bool finish_request(struct transaction *t, bool writes)
 
 static void complete(struct transaction *t)
 {
+    INVARIANT(t->parts_n > 0);
     bool writes = has_written(t), on_batch = false;
     const struct part *broken = find_broken(t);
     if (broken != NULL) {
@@ -294,6 +295,17 @@ static void complete(struct transaction *t)
     ending__answer(t);
 }
 
+/* Ends an attempt in which the part has neither agreed nor refused. */
+static void end_attempt(struct transaction *t, const struct part *part)
+{
+    if (part->outcome == TROUPE__PEER__PREPARED__OUTCOME__CONFLICT)
+        conflicts__give_way(t, part);
+    else if (part->outcome == TROUPE__PEER__PREPARED__OUTCOME__TIMED_OUT)
+        coordinator__time_out(t);
+    else
+        ending__postpone(t, part);
+}
+
 void coordinator__advance(struct transaction *t)
 {
     struct part *part;
@@ -310,7 +322,7 @@ void coordinator__advance(struct transaction *t)
         return;
     }
     if ((part = find_state(t, PARTICIPANT_UNAVAILABLE)) != NULL) {
-        ending__postpone(t, part);
+        end_attempt(t, part);
         return;
     }
     send_local(t);

@@ -233,20 +233,13 @@ static void take_agreement(struct part *part, const Troupe__Peer__Prepared *answ
 
 static void take_answer(struct part *part, const Troupe__Peer__Prepared *answer, const char *node)
 {
-    Troupe__Peer__Prepared__Outcome outcome = answer->outcome;
+    Troupe__Peer__Prepared__Outcome outcome = part->outcome = answer->outcome;
     if (outcome == OUTCOME(READ) || outcome == OUTCOME(RELEASED) || outcome == OUTCOME(WRITTEN)) {
         take_agreement(part, answer, node);
         return;
     }
-    if (outcome == OUTCOME(TIMED_OUT)) {
-        coordinator__time_out(part->t);
-        return;
-    }
     part->place = PART_RELEASED;
-    if (outcome == OUTCOME(CONFLICT))
-        conflicts__give_way(part->t, part);
-    else if (outcome == OUTCOME(REFUSED) && answer->status > 0 &&
-             answer->status < TROUPE_STATUS_COUNT)
+    if (outcome == OUTCOME(REFUSED) && answer->status > 0 && answer->status < TROUPE_STATUS_COUNT)
         participant_fail(&part->p, PARTICIPANT_REFUSED, (enum troupe_status)answer->status,
                          bytes_of(answer->reply));
     else

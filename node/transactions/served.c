@@ -33,7 +33,7 @@ static void end(struct transaction *t)
     transaction__free(t);
 }
 
-void served__decline(struct transaction *t, Troupe__Peer__Prepared__Outcome outcome)
+static void decline(struct transaction *t, Troupe__Peer__Prepared__Outcome outcome)
 {
     Troupe__Peer__Prepared prepared = TROUPE__PEER__PREPARED__INIT;
     const struct participant *p = &t->parts[0]->p;
@@ -44,6 +44,12 @@ void served__decline(struct transaction *t, Troupe__Peer__Prepared__Outcome outc
     }
     answer(t, &prepared);
     end(t);
+}
+
+void served__give_way(struct transaction *t)
+{
+    conflicts__note(t->ts, t->parts[0]);
+    decline(t, OUTCOME(CONFLICT));
 }
 
 static void write_row(const struct transactions *ts, const struct store_row *from,
@@ -131,11 +137,11 @@ void served__advance(struct transaction *t)
     bool is_broken = p->lock != NULL && p->status != TROUPE_INTERNAL &&
                      !lock_is_intact(t->ts->entities, p->lock);
     if (t->m == NULL || p->state == PARTICIPANT_UNAVAILABLE || is_broken)
-        served__decline(t, OUTCOME(UNAVAILABLE));
+        decline(t, OUTCOME(UNAVAILABLE));
     else if (p->state == PARTICIPANT_NEW)
         part__run_here(t->parts[0]);
     else if (p->state == PARTICIPANT_REFUSED && may_answer(t))
-        served__decline(t, OUTCOME(REFUSED));
+        decline(t, OUTCOME(REFUSED));
     else if (p->state == PARTICIPANT_AGREED && may_answer(t))
         agree(t, participant_has_written(p));
 }
@@ -241,7 +247,7 @@ struct peer_answer transactions_finish(struct transactions *ts, const Troupe__Pe
     }
     for (size_t i = 0; i < finish->n_aborted; i++) {
         if ((t = find(ts, finish->aborted[i])) != NULL)
-            served__decline(t, OUTCOME(UNAVAILABLE));
+            decline(t, OUTCOME(UNAVAILABLE));
     }
     return (struct peer_answer){TROUPE_OK, ""};
 }
@@ -266,7 +272,7 @@ static bool begin_doubt(struct transaction *t)
 void served__time_out(struct transaction *t)
 {
     if (!t->answered || !has_given_row(t))
-        served__decline(t, OUTCOME(TIMED_OUT));
+        decline(t, OUTCOME(TIMED_OUT));
     else if (!begin_doubt(t))
         t->until_ns += VERDICT_MS * NS_PER_MS;
 }

@@ -108,7 +108,9 @@ static void review(struct transaction *t)
         coordinator__time_out(t);
     else if (awaits_store(t))
         advance(t);
-    else if ((conflict = conflicts__find(t)) != NULL)
+    else if ((conflict = conflicts__find(t)) != NULL && served)
+        served__give_way(t);
+    else if (conflict != NULL)
         conflicts__give_way(t, conflict);
 }
 

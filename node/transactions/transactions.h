@@ -36,7 +36,7 @@ struct transactions {
     struct list verdicts; /* for other nodes' participants, to be sent with the next collect */
     struct transaction_flight flights[TRANSACTION_FLIGHTS];
     uint64_t next_ns;
-    uint32_t clock_lead_ms; /* see conflicts__clock_ms */
+    uint32_t clock_lead_ms; /* see age_clock_ms */
     struct transaction_figures figures;
     uint64_t contended_ns;
     char contended[NAME_KIND_BYTES_MAX + 2 + NAME_ID_BYTES_MAX];

@@ -53,7 +53,8 @@ struct part {
     struct part_request *request; /* the Prepare or Validate in flight, or NULL */
     struct store_run run;
     struct store_row row;
-    bool wants_check; /* the participant is to save its entity again */
+    bool wants_check;                        /* the participant is to save its entity again */
+    Troupe__Peer__Prepared__Outcome outcome; /* the answer to the Prepare, or 0 */
 };
 
 enum transaction_origin {
@@ -127,6 +128,13 @@ struct transaction_batch {
 static inline uint64_t now_ns(const struct transactions *ts)
 {
     return ts->fx->now.mono_ns;
+}
+
+/* Returns the clock for born_ms: the wall clock, advanced to the fastest clock that this node has
+ * met. Otherwise a node whose clock is ahead would always have the youngest transactions. */
+static inline uint32_t age_clock_ms(const struct transactions *ts)
+{
+    return (uint32_t)ts->fx->now.wall_ms + ts->clock_lead_ms;
 }
 
 static inline void wake_at(struct transactions *ts, uint64_t ns)
@@ -226,10 +234,7 @@ void ending__note_refusal(struct transaction *t, const struct part *part, enum t
 
 /* ---- conflicts.c ---- */
 
-/* Returns the clock for born_ms: the wall clock, advanced to the fastest clock that this node has
- * met. Otherwise a node whose clock is ahead would always have the youngest transactions. */
-uint32_t conflicts__clock_ms(const struct transactions *ts);
-/* Advances that clock to the born_ms of another node's transaction. */
+/* Advances age_clock_ms to the born_ms of another node's transaction. */
 void conflicts__meet_clock(struct transactions *ts, uint32_t born_ms);
 /* Returns whether one of the transaction's calls on this node waits for a lock. */
 bool conflicts__is_blocked(const struct transaction *t);
@@ -241,6 +246,7 @@ void conflicts__note(struct transactions *ts, const struct part *part);
 
 /* ---- remote.c: the coordinator's side of participants on other nodes ---- */
 
+/* These two ask the part's node. The answer arrives as news of the participant. */
 void remote__prepare(struct part *part, uint32_t node, bool last);
 void remote__validate(struct part *part);
 /* Ends the part. Tells its node the outcome, if that may hold a lock. */
@@ -254,8 +260,8 @@ void remote__close(struct transactions *ts);
 /* ---- served.c: this node's participants in other nodes' transactions ---- */
 
 void served__advance(struct transaction *t);
-/* Answers the Prepare with an outcome that leaves no lock, and frees the transaction. */
-void served__decline(struct transaction *t, Troupe__Peer__Prepared__Outcome outcome);
+/* Tells the coordinator of a conflict with an older transaction, and frees this one. */
+void served__give_way(struct transaction *t);
 void served__time_out(struct transaction *t);
 
 /* ---- batch.c ---- */
