@@ -117,6 +117,23 @@ static struct invocation begin_on_batch(struct testcluster_peer *p[2], struct te
     return second;
 }
 
+static void a_hot_entity_shares_a_commit(void **state)
+{
+    t.fault.op = STORE_TRANSACT;
+    t.fault.n = 3; /* counts the commits down */
+    struct testcluster_peer *p[] = {begin_payment(), begin_payment(), begin_payment()};
+    answer(next_invocation(), PAYS(2, ALSO("b")));
+    answer(next_invocation(), PAYS(2));
+    answer(next_invocation(), PAYS(3, ALSO("b")));
+    answer(next_invocation(), PAYS(3));
+    answer(next_invocation(), PAYS(4, ALSO("b")));
+    answer(next_invocation(), PAYS(4));
+    expect(p[0], TROUPE_OK, "2");
+    expect(p[1], TROUPE_OK, "3");
+    expect(p[2], TROUPE_OK, "4");
+    assert_int_equal(t.fault.n, 2);
+}
+
 static void a_result_on_top_of_a_batch_waits_for_the_commit(void **state)
 {
     struct testcluster_peer *p[2];
@@ -192,6 +209,7 @@ int main(void)
         TEST(the_late_result_of_a_participant_is_dropped),
         TEST(a_transaction_outlives_its_caller),
         TEST(a_result_with_also_outlives_its_caller),
+        TEST(a_hot_entity_shares_a_commit),
         TEST(a_result_on_top_of_a_batch_waits_for_the_commit),
         TEST(a_rollback_drops_the_results_on_top_of_the_batch),
         TEST(a_retry_waits_for_a_clients_transaction),

@@ -129,14 +129,16 @@ describe("on one node", { skip: lacksNodes }, () => {
     return Number(new RegExp(`^${name} (\\S+)`, "m").exec(text)![1]);
   };
 
-  test("the transactions of a hot entity share commits", async () => {
+  // How many of them share a commit depends on the machine's speed, so test_transaction_workers.c checks that.
+  test("each transaction of a hot entity sees the one before it", async () => {
     const payees = idsOf("h", 96);
-    await Promise.all(["hot", ...payees].map((id) => troupe.get(Account, id).balance()));
     const commits = await metric("troupe_transaction_batches_total");
-    await Promise.all(payees.map((to) => troupe.get(Account, "hot").transfer({ to, cents: 1 })));
-    const used = (await metric("troupe_transaction_batches_total")) - commits;
-    assert.ok(used >= 1 && used <= payees.length / 2, `${used} commits`);
+    const left = await Promise.all(payees.map((to) => troupe.get(Account, "hot").transfer({ to, cents: 1 })));
+    assert.deepEqual(new Set(left), new Set(payees.map((_, i) => 99 - i)));
+    const paid = await Promise.all(payees.map((id) => troupe.get(Account, id).balance()));
+    assert.deepEqual(new Set(paid), new Set([101]));
     assert.equal(await troupe.get(Account, "hot").balance(), 4);
+    assert.ok((await metric("troupe_transaction_batches_total")) > commits);
   });
 
   test("a key means the same transaction over RPC and HTTP, and no other one", async () => {
