@@ -33,10 +33,15 @@ static bool is_in_doubt(const struct store_view *view)
            view->fx->now.mono_ns - d->heard_ns <= FRESH_MS * NS_PER_MS;
 }
 
+bool stale_primary_is_behind(const struct store_view *view, uint64_t timeline)
+{
+    return timeline > view->self->timeline && view->self->timeline_known && view->self->server != 0;
+}
+
 void stale_primary_hear(struct store_view *view, uint64_t timeline)
 {
     struct stale_primary *d = &view->doubt;
-    if (timeline <= view->self->timeline || !view->self->timeline_known || view->self->server == 0)
+    if (!stale_primary_is_behind(view, timeline))
         return;
     if (d->heard_ns == 0 || view->fx->now.mono_ns - d->heard_ns > CALM_MS * NS_PER_MS)
         *d = (struct stale_primary){.wait_ms = REDIAL_MS_MIN, .redials_n = d->redials_n};

@@ -88,6 +88,8 @@ void stale_primary_settled(struct store_view *view);
 
 /* ---- stale primary: decisions ---- */
 
+/* Returns whether the timeline is of a later server than the one that answers this node. */
+bool stale_primary_is_behind(const struct store_view *view, uint64_t timeline);
 /* Returns whether it is time to look where new connections lead. */
 bool stale_primary_is_due(const struct store_view *view);
 /* Returns when to check where new connections lead; UINT64_MAX if no stale primary is suspected. */

@@ -131,6 +131,27 @@ static void a_node_that_nothing_breaks_hears_of_it(void **state)
     assert_tokens(0, BAGS, 3);
 }
 
+static bool owns_all(struct testcluster *tc, uint32_t n)
+{
+    return serves(tc, n) && owned(n) == 256;
+}
+
+/* n1 would load the entities of those partitions from the old server. */
+static void a_node_on_the_old_server_takes_no_partitions(void **state)
+{
+    (void)state;
+    depose_for_the_other();
+    assert_true(testcluster_until(&t, has_redialed, 1, 3000));
+    assert_true(testcluster_until(&t, serves, 0, 3000));
+    uint32_t had = owned(1);
+    ask_node(0, "drain");
+    testcluster_run(&t, 300);
+    assert_int_equal(owned(1), had);
+    t.nodes[1].redials_lead = true;
+    assert_true(testcluster_until(&t, owns_all, 1, 20000));
+    assert_tokens(1, BAGS, 1);
+}
+
 /* The other node is a new run, which only the new server has registered. */
 static void a_node_hears_of_it_from_new_runs(void **state)
 {
@@ -221,6 +242,7 @@ int main(void)
         STORY(nothing_that_it_says_counts),
         STORY(its_lease_is_none),
         STORY(a_node_that_nothing_breaks_hears_of_it),
+        STORY(a_node_on_the_old_server_takes_no_partitions),
         STORY(a_node_hears_of_it_from_new_runs),
         STORY(what_leads_nowhere_is_looked_at_less_and_less),
         STORY(each_failover_is_looked_into_anew),
