@@ -3,7 +3,8 @@
 set(old_release_tests entries_old_node kubernetes_versions test_cluster_versions test_earlier_mains transaction_old_node)
 set(extra_program_tests kubernetes_chart kubernetes_database kubernetes_pods kubernetes_server kubernetes_settings
   kubernetes_releases kubernetes_versions newer_cli_verdict newer_migrate newer_node_22 newer_node_24 newer_restore
-  newer_map_schema newer_server_settings newer_store_entries newer_store_server typescript_deno_bun)
+  newer_map_schema newer_server_settings newer_store_entries newer_store_server newer_store_transactions
+  typescript_deno_bun)
 # These need a build without sanitizers, or make their own builds.
 set(release_tests fresh_debian_12 fresh_debian_13 fuzz image kubernetes_pods kubernetes_versions packages
   kubernetes_releases server_packages static_analysis test_cluster_sim_soak)
