@@ -259,7 +259,6 @@ static void run_built_in(struct entities *es, struct entity *e, struct message *
         run = run_lost;
         break;
     case METHOD_TRANSACTION:
-        break;
     case METHOD_KEEPER: /* keeper__meets has run it */
         break;
     }

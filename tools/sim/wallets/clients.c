@@ -129,8 +129,10 @@ static void check_audit(struct world *w, const struct step *const steps[WALLETS_
 {
     uint64_t last_ns = 0;
     w->stats.audits++;
-    for (size_t i = 0; i < WALLETS_N; i++)
+    for (size_t i = 0; i < WALLETS_N; i++) {
+        INVARIANT(steps[i] != NULL);
         last_ns = steps[i]->ran_ns > last_ns ? steps[i]->ran_ns : last_ns;
+    }
     for (size_t i = 0; i < WALLETS_N; i++) {
         if (!wallets__is_fresh(w, steps[i], last_ns))
             world_fail(w, "wallet/%s has changed during the joint read %u",
@@ -145,7 +147,7 @@ static void check_audit(struct world *w, const struct step *const steps[WALLETS_
 static void check_list(struct wallet_client *c, struct troupe_bytes payload)
 {
     struct arena *arena = &c->w->wallets->scratch;
-    const struct step *steps[WALLETS_N];
+    const struct step *steps[WALLETS_N] = {0};
     struct wallet_reply reply;
     struct rpc_reply replies;
     const char *why;
