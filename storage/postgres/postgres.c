@@ -211,7 +211,7 @@ static void on_tick_closed(uv_handle_t *handle)
     void (*closed)(void *) = s->closed;
     void *data = s->closed_data;
     arena_close(&s->params);
-    free(s->held);
+    pg_held_free(s->held);
     free(s->conns);
     free(s->url);
     free(s->cluster);
@@ -306,7 +306,7 @@ int store_postgres_open(struct store **store, const struct store_options *option
     s->held = pg_held_new(s->partitions);
     if (s->url == NULL || s->cluster == NULL || s->held == NULL || s->conns == NULL ||
         uv_timer_init(s->loop, &s->tick) != 0) {
-        free(s->held);
+        pg_held_free(s->held);
         free(s->conns);
         free(s->url);
         free(s->cluster);

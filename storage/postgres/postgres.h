@@ -82,8 +82,9 @@ enum {
     PG_SECTIONS,               /* applies the sections, after the rows */
     PG_GENERIC_BY_KEY,         /* before PG_SAVE_ONE_PUTS */
     PG_SAVE_RESCUE,            /* a save with `rescue` */
-    PG_BY_PLACE,               /* before PG_TRANSACT_OWN */
+    PG_BY_PLACE,               /* before the next two */
     PG_TRANSACT_OWN,           /* a TRANSACT as one UPDATE: see ops/transact.c */
+    PG_TRANSACT_ACROSS,        /* the same with rows of other nodes */
     PG_BEFORE_PURGE,           /* waits for rescues */
     PG_FORGET,                 /* an eviction that forgets the name */
     PG_BY_KEY,                 /* before a load or PG_SAVE_ONE: see ops/ops.c */
@@ -123,7 +124,7 @@ struct pg_task {
     unsigned steps_n, at;
     bool around;    /* a save that has met a locked row: the next attempt goes around it */
     bool blocked;   /* this attempt has met one */
-    bool tried_one; /* PG_SAVE_ONE or PG_TRANSACT_OWN has declined */
+    bool tried_one; /* PG_SAVE_ONE, or a TRANSACT as one UPDATE, has declined */
     bool fences;    /* a save that PG_SAVE_OWN has declined: further attempts lock partitions */
     bool declined;  /* by this attempt */
     bool left_out;  /* this attempt has failed for rows that the next one leaves out */
@@ -152,6 +153,7 @@ struct pg_restored {
 
 /* See ops/held.c. */
 struct pg_held {
+    struct pg_held *next; /* the first is of this node's run, the rest of other nodes' runs */
     char name[STORE_NAME_BYTES_MAX + 1];
     uint64_t generation, takeovers; /* takeovers 0: nothing is known */
     /* The session that has kept the run's lock from the last save; "": none. */
@@ -404,12 +406,19 @@ void pg_save_rescue_params(const struct pg_store *s, const struct store_request 
                            struct pg_params *p);
 
 /* ---- ops/held.c ---- */
-/* To be freed; NULL: out of memory. */
+/* Returns NULL if out of memory. */
 struct pg_held *pg_held_new(uint32_t partitions);
+void pg_held_free(struct pg_held *held);
 /* Whether all rows are of partitions that the run had, at their epochs, at held->takeovers. */
 bool pg_held_covers(const struct pg_store *s, const struct store_save *save);
 /* Notes the partitions that were not fenced. takeovers: of the same moment; 0: the run is over. */
 void pg_held_learn(const struct pg_store *s, const struct store_save *save, uint64_t takeovers);
+/* Returns the takeovers at which the run had the row's partition at the row's epoch, or 0. */
+uint64_t pg_held_takeovers(const struct pg_store *s, const struct store_run *run,
+                           const struct store_row *row);
+/* Works like pg_held_learn, for a row that this node has written for another node. */
+void pg_held_learn_other(const struct pg_store *s, const struct store_run *run,
+                         const struct store_row *row, uint64_t takeovers);
 
 /* ---- send.c ---- */
 /* Makes the parameters of the request's statements, and plans its steps. False: out of memory. */

@@ -120,7 +120,7 @@ END $$;
 -- are empty unless the request resolves. p_tables (enum store_tables_what) and p_json are empty if no row is for the
 -- application's tables. The arrays from r_places on are those of save_entries.
 --
--- Returns first a row with place -1: which tables these are, the caller's takeovers, and whether the runs' locks were
+-- Returns first a row with place -1 for each run: which tables these are, the run's takeovers, and whether the runs' locks were
 -- taken. Then come the rows that have stopped their groups, with places from 0.
 CREATE OR REPLACE FUNCTION troupe.transact(
     p_cluster text, p_names text[], p_generations bigint[], p_takeovers bigint, p_waits boolean, p_around boolean,
@@ -228,9 +228,11 @@ BEGIN
         v_checks := true;
     END LOOP;
     -- Now that the partitions of the written rows cannot change hands, so that the number stands for them.
-    o_takeovers := troupe.run_takeovers(v_cluster, p_names[1], p_generations[1]);
     o_place := -1;
-    RETURN NEXT;
+    FOR i IN 1 .. cardinality(p_names) LOOP
+        o_takeovers := troupe.run_takeovers(v_cluster, p_names[i], p_generations[i]);
+        RETURN NEXT;
+    END LOOP;
     IF v_places <> '{}' THEN
         RETURN QUERY SELECT s.place - 1, s.outcome, s.why, 0::bigint, 0::bigint, false
                      FROM unnest(v_places, v_outcomes, v_whys) s (place, outcome, why);

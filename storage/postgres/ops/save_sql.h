@@ -7,12 +7,13 @@
  * committed in between. But xmax does not depend on the snapshot: if it is still 0 once the lock is
  * held, nobody has changed the lease's row, and a new snapshot would show the same. CASE ensures
  * that order. */
-#define PG_OWN_CLUSTER                                                                             \
-    "(SELECT CASE WHEN"                                                                            \
-    " pg_try_advisory_xact_lock_shared(hashtext('troupe.run'), troupe.run_key($1, $2, $3)) THEN"   \
+#define PG_RUN_CLUSTER(name, generation, takeovers)                                                \
+    "(SELECT CASE WHEN pg_try_advisory_xact_lock_shared(hashtext('troupe.run'),"                   \
+    " troupe.run_key($1, " name ", " generation ")) THEN"                                          \
     " (SELECT l.cluster_id FROM troupe.node_lease l WHERE l.cluster_id = (SELECT c.id"             \
     " FROM troupe.cluster_meta c WHERE c.name = $1 AND $5 IN (0, c.tableoid::int8))"               \
-    " AND l.name = $2 AND l.generation = $3 AND l.state = 0 AND l.takeovers = $4"                  \
-    " AND l.xmax = '0') END)"
+    " AND l.name = " name " AND l.generation = " generation " AND l.state = 0"                     \
+    " AND l.takeovers = " takeovers " AND l.xmax = '0') END)"
+#define PG_OWN_CLUSTER PG_RUN_CLUSTER("$2", "$3", "$4")
 
 #endif

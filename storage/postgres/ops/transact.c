@@ -1,7 +1,7 @@
 /* A commit of transactions, in one of two forms:
  *
- *   own      a plain UPDATE under the fence of PG_SAVE_ONE, for stored rows of partitions that are
- *            known to be ours (held.c). It writes all rows or none, and then the next form follows
+ *   update   a plain UPDATE under each run's fence of PG_SAVE_ONE, for stored rows of partitions
+ *            whose runs are known (held.c). It writes all rows, or none and the next form follows
  *   general  troupe.transact (functions_transactions.sql), which decides each group
  *
  * Either form is one statement, so no lock is taken before all data have reached the server. */
@@ -30,15 +30,20 @@ static struct store_save as_save(const struct store_transact *transact)
                                .rows_n = transact->rows_n};
 }
 
-/* Returns whether all rows are the caller's own, in partitions that it is known to own. */
-static bool are_held(const struct pg_store *s, const struct store_transact *transact)
+static bool are_own(const struct store_transact *transact)
 {
-    struct store_save save = as_save(transact);
     for (size_t i = 0; i < transact->rows_n; i++) {
         if (transact->rows[i].run != 0)
             return false;
     }
-    return pg_held_covers(s, &save);
+    return true;
+}
+
+/* Returns whether all rows are the caller's own, in partitions that it is known to own. */
+static bool are_held(const struct pg_store *s, const struct store_transact *transact)
+{
+    struct store_save save = as_save(transact);
+    return are_own(transact) && pg_held_covers(s, &save);
 }
 
 static bool is_one_update(const struct pg_store *s, const struct store_request *r)
@@ -51,10 +56,11 @@ static bool is_one_update(const struct pg_store *s, const struct store_request *
     for (size_t i = 0; i < transact->rows_n; i++) {
         const struct store_row *row = &transact->rows[i];
         if (!row->stored || row->wake.changed || row->tables != STORE_TABLES_NOTHING ||
-            envelope_has_section(row->dedup))
+            envelope_has_section(row->dedup) ||
+            pg_held_takeovers(s, &transact->runs[row->run], row) == 0)
             return false;
     }
-    return are_held(s, transact);
+    return !are_own(transact) || are_held(s, transact);
 }
 
 unsigned pg_transact_statements(const struct pg_store *s, const struct store_request *r,
@@ -64,7 +70,7 @@ unsigned pg_transact_statements(const struct pg_store *s, const struct store_req
     unsigned n = 0;
     if (is_one_update(s, r)) {
         statements[n++] = PG_BY_PLACE;
-        statements[n++] = PG_TRANSACT_OWN;
+        statements[n++] = are_own(&r->u.transact) ? PG_TRANSACT_OWN : PG_TRANSACT_ACROSS;
         return n;
     }
     bool tables = pg_tables_are_written(r);
@@ -86,37 +92,86 @@ uint32_t pg_transact_extra_ms(const struct store_transact *transact)
     return pg_sections_extra_ms(&save);
 }
 
-/* ---- the own form ---- */
+/* ---- the update ---- */
 
 /* The rows are updated in the order of the arrays. A row that another session has changed since the
  * snapshot has another ctid, and is not counted. */
-#define TRANSACT_OWN                                                                               \
+#define TRANSACT_UPDATE(cluster)                                                                   \
     "WITH written AS (UPDATE troupe.entity e SET epoch = r.epoch, version = r.version,"            \
     " deleted = r.deleted, state = r.state, dedup = r.dedup, plans = r.plans, saved_at = now()"    \
     " FROM (SELECT unnest($6), unnest($7), unnest($8), unnest($9), unnest($10), unnest($11),"      \
     " unnest($12), unnest($13), unnest($14))"                                                      \
     " r (pid, kind, id, epoch, version, deleted, state, dedup, plans)"                             \
     " CROSS JOIN LATERAL (SELECT q.ctid, q.tableoid FROM troupe.entity q"                          \
-    " WHERE q.cluster_id = " PG_OWN_CLUSTER " AND q.pid = r.pid AND q.kind = r.kind"               \
+    " WHERE q.cluster_id = " cluster " AND q.pid = r.pid AND q.kind = r.kind"                      \
     " AND q.id = r.id OFFSET 0) t (place, heap) WHERE e.ctid = t.place AND e.tableoid = t.heap"    \
     " AND (e.epoch, e.version) <= (r.epoch, r.version) RETURNING 1)"                               \
     " SELECT CASE count(*) WHEN 0 THEN false WHEN cardinality($6) THEN true"                       \
     " ELSE troupe.transact_abort() END FROM written"
 
+/* The cluster's id if all runs pass their fences, or NULL. $2 to $4 are arrays. */
+#define RUN_CLUSTER PG_RUN_CLUSTER("n.name", "n.generation", "n.takeovers")
+#define RUNS_CLUSTER                                                                               \
+    "(SELECT min(f.id) FROM (SELECT " RUN_CLUSTER " FROM (SELECT unnest($2), unnest($3),"          \
+    " unnest($4)) n (name, generation, takeovers) OFFSET 0) f (id) HAVING count(f.id) = count(*))"
+
+static void add_update_rows(const struct store_save *save, struct pg_params *p)
+{
+    size_t bytes = 0;
+    pg_add_rows(save, p);
+    for (size_t i = 0; i < save->rows_n; i++)
+        bytes += save->rows[i].plans.len;
+    struct pg_array plans = pg_add_array(p, PG_BYTEA_ARRAY, PG_BYTEA, save->rows_n, bytes);
+    for (size_t i = 0; i < save->rows_n; i++)
+        pg_put_bytes(&plans, save->rows[i].plans);
+}
+
 static void own_params(const struct pg_store *s, const struct store_request *r, struct pg_params *p)
 {
     struct store_save save = as_save(&r->u.transact);
-    size_t bytes = 0;
     pg_add_own_fence(s, &save, p);
-    pg_add_rows(&save, p);
-    for (size_t i = 0; i < save.rows_n; i++)
-        bytes += save.rows[i].plans.len;
-    struct pg_array plans = pg_add_array(p, PG_BYTEA_ARRAY, PG_BYTEA, save.rows_n, bytes);
-    for (size_t i = 0; i < save.rows_n; i++)
-        pg_put_bytes(&plans, save.rows[i].plans);
+    add_update_rows(&save, p);
 }
 
-static int own_result(const struct pg_store *s, struct store_request *r, const PGresult *result)
+/* Returns the run's first row, or NULL. */
+static const struct store_row *row_of_run(const struct store_transact *transact, size_t run)
+{
+    for (size_t i = 0; i < transact->rows_n; i++) {
+        if (transact->rows[i].run == run)
+            return &transact->rows[i];
+    }
+    return NULL;
+}
+
+/* A run without rows needs no fence. */
+static void across_params(const struct pg_store *s, const struct store_request *r,
+                          struct pg_params *p)
+{
+    const struct store_transact *transact = &r->u.transact;
+    struct store_save save = as_save(transact);
+    size_t n = 0, bytes = 0;
+    for (size_t i = 0; i < transact->runs_n; i++) {
+        bool has_rows = row_of_run(transact, i) != NULL;
+        n += has_rows;
+        bytes += has_rows ? strlen(transact->runs[i].name) : 0;
+    }
+    pg_add_text(p, s->cluster);
+    struct pg_array names = pg_add_array(p, PG_TEXT_ARRAY, PG_TEXT, n, bytes);
+    struct pg_array generations = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
+    struct pg_array takeovers = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
+    for (size_t i = 0; i < transact->runs_n; i++) {
+        const struct store_row *row = row_of_run(transact, i);
+        if (row == NULL)
+            continue;
+        pg_put_bytes(&names, troupe_bytes_of(transact->runs[i].name));
+        pg_put_int8(&generations, transact->runs[i].generation);
+        pg_put_int8(&takeovers, pg_held_takeovers(s, &transact->runs[i], row));
+    }
+    pg_add_int8(p, s->restored.tables);
+    add_update_rows(&save, p);
+}
+
+static int update_result(const struct pg_store *s, struct store_request *r, const PGresult *result)
 {
     struct pg_task *t = r->impl;
     (void)s;
@@ -129,7 +184,8 @@ static int own_result(const struct pg_store *s, struct store_request *r, const P
 bool pg_transact_declined(struct store_request *r, const char *sqlstate)
 {
     struct pg_task *t = r->impl;
-    if (t->at >= t->steps_n || t->steps[t->at].statement != PG_TRANSACT_OWN)
+    if (t->at >= t->steps_n || (t->steps[t->at].statement != PG_TRANSACT_OWN &&
+                                t->steps[t->at].statement != PG_TRANSACT_ACROSS))
         return false;
     t->around = strcmp(sqlstate, "55P03") == 0;
     t->tried_one = t->around || strcmp(sqlstate, "TM201") == 0;
@@ -208,29 +264,34 @@ static void general_params(const struct pg_store *s, const struct store_request 
     pg_add_sections(&save, p);
 }
 
-/* Notes the partitions in which rows of the caller's run were written. */
+/* Notes the partitions in which rows were written. The result begins with a row for each run. */
 static void learn(const struct pg_store *s, const struct store_transact *transact,
-                  uint64_t takeovers)
+                  const PGresult *result)
 {
     struct store_save save = as_save(transact);
     save.rows_n = 1;
     for (size_t i = 0; i < transact->rows_n; i++) {
-        save.rows = &transact->rows[i];
-        if (save.rows->run == 0 &&
-            transact->groups[save.rows->group].outcome == STORE_GROUP_WRITTEN)
+        const struct store_row *row = save.rows = &transact->rows[i];
+        if (transact->groups[row->group].outcome != STORE_GROUP_WRITTEN)
+            continue;
+        uint64_t takeovers = pg_get_int(result, row->run, 4);
+        if (row->run == 0)
             pg_held_learn(s, &save, takeovers);
+        else
+            pg_held_learn_other(s, &transact->runs[row->run], row, takeovers);
     }
 }
 
 static int general_result(const struct pg_store *s, struct store_request *r, const PGresult *result)
 {
     const struct store_transact *transact = &r->u.transact;
-    if (PQntuples(result) < 1 || (int32_t)pg_get_int(result, 0, 0) != -1)
+    int runs_n = (int)transact->runs_n;
+    if (PQntuples(result) < runs_n || (int32_t)pg_get_int(result, runs_n - 1, 0) != -1)
         return store__fail(r, TROUPE_EVERSION, "unexpected result from a commit");
     if (pg_restored_check(s, r, pg_get_int(result, 0, 3)) != 0)
         return r->error;
     store__reset_groups(r);
-    for (int i = 1; i < PQntuples(result); i++) {
+    for (int i = runs_n; i < PQntuples(result); i++) {
         uint64_t place = pg_get_int(result, i, 0), outcome = pg_get_int(result, i, 1);
         if (place >= transact->rows_n || outcome == 0 || outcome > STORE_GROUP_FOUND)
             return store__fail(r, TROUPE_EVERSION, "unexpected result from a commit");
@@ -238,7 +299,7 @@ static int general_result(const struct pg_store *s, struct store_request *r, con
                           (const char *)arena_copy(r->arena, pg_get_bytes(result, i, 2)).data);
     }
     s->held->runs_locked = !pg_get_bool(result, 0, 5);
-    learn(s, transact, pg_get_int(result, 0, 4));
+    learn(s, transact, result);
     return 0;
 }
 
@@ -253,9 +314,13 @@ const struct pg_op *pg_transact_op(unsigned statement)
         .params = general_params,
         .result = general_result};
     static const struct pg_op own = {.name = "troupe_transact_own",
-                                     .sql = TRANSACT_OWN,
+                                     .sql = TRANSACT_UPDATE(PG_OWN_CLUSTER),
                                      .params = own_params,
-                                     .result = own_result};
+                                     .result = update_result};
+    static const struct pg_op across = {.name = "troupe_transact_across",
+                                        .sql = TRANSACT_UPDATE(RUNS_CLUSTER),
+                                        .params = across_params,
+                                        .result = update_result};
     /* The settings of troupe.save_rows. */
     static const struct pg_op by_place = {
         .name = "troupe_by_place",
@@ -268,5 +333,7 @@ const struct pg_op *pg_transact_op(unsigned statement)
         .params = pg_no_params};
     if (statement == STORE_TRANSACT)
         return &general;
+    if (statement == PG_TRANSACT_ACROSS)
+        return &across;
     return statement == PG_TRANSACT_OWN ? &own : statement == PG_BY_PLACE ? &by_place : NULL;
 }

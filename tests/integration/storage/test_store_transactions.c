@@ -159,16 +159,28 @@ static void submit_takeover(struct contract_request *q, bool claims, store_pid p
     contract_submit(&w.c, q);
 }
 
+/* Rewrites "x" and "y", after which "a" commits them with one UPDATE. */
+static void learn_partitions(void)
+{
+    commit_add(&w.first, 0, RUN_A, row(OURS, "x", 1, ""));
+    commit_add(&w.first, 0, RUN_B, row(THEIRS, "y", 1, ""));
+    commit_run(&w.a, &w.first);
+    commit_reset(&w.first);
+    contract_must_renew(&w.b, "b", 1, CONTRACT_TTL_MS);
+}
+
 /* The second commit could share the locks of the first, but must not pass the takeover. */
 static void a_takeover_waits_for_a_commit_and_is_not_passed(void **state)
 {
     (void)state;
-    for (int round = 0; round < 4; round++) {
+    for (int round = 0; round < 6; round++) {
         struct contract_request q;
         store_pid pid = round < 2 ? OURS : THEIRS;
         uint16_t run = pid == OURS ? RUN_A : RUN_B;
         const char *id = pid == OURS ? "z" : "y";
         begin(CONTRACT_DEADLINE_MS);
+        if (round >= 4)
+            learn_partitions();
         commit_add(&w.first, 0, RUN_A, row(OURS, "x", 2, "pause"));
         commit_add(&w.first, 0, run, row(pid, id, 2, ""));
         submit_paused(&w.a, &w.first);
@@ -183,6 +195,28 @@ static void a_takeover_waits_for_a_commit_and_is_not_passed(void **state)
         assert_true(version_of(OURS, "x") == 2 && version_of(pid, id) == 2);
         finish(&w.a, &w.first, STORE_GROUP_WRITTEN);
         finish(&w.b, &w.second, STORE_GROUP_FENCED);
+        contract_free(&q);
+        end();
+    }
+}
+
+/* The renewals clear the takeover's xmax, so that only `state` or `takeovers` can tell. */
+static void a_known_partition_is_fenced_after_a_takeover(void **state)
+{
+    (void)state;
+    for (int round = 0; round < 4; round++) {
+        struct contract_request q;
+        store_pid pid = round < 2 ? OURS : THEIRS;
+        begin(CONTRACT_DEADLINE_MS);
+        learn_partitions();
+        submit_takeover(&q, round % 2 == 0, pid);
+        assert_int_equal(contract_wait(&w.c, &q), 0);
+        sql("UPDATE troupe.node_lease SET renewed_at = now()");
+        commit_add(&w.first, 0, RUN_A, row(OURS, "x", 2, ""));
+        commit_add(&w.first, 0, RUN_B, row(THEIRS, "y", 2, ""));
+        commit_run(&w.a, &w.first);
+        commit_expect(&w.first, 0, STORE_GROUP_FENCED, pid == OURS ? "x" : "y");
+        assert_true(version_of(OURS, "x") == 1 && version_of(THEIRS, "y") == 1);
         contract_free(&q);
         end();
     }
@@ -205,17 +239,20 @@ static void a_commit_sees_a_takeover_that_it_has_waited_for(void **state)
     end();
 }
 
-/* The entity in question is another run's, new, or the caller's own, which is one UPDATE. */
+/* The entity in question is another run's, new, the caller's own, or another run's in a known
+ * partition. The last two are one UPDATE. */
 static void a_resolve_and_a_late_commit_agree(void **state)
 {
     (void)state;
-    static const char *const ids[] = {"y", "new", "z"};
-    for (int round = 0; round < 6; round++) {
+    static const char *const ids[] = {"y", "new", "z", "y"};
+    for (int round = 0; round < 8; round++) {
         bool commits = round % 2 == 0;
         const char *id = ids[round / 2];
-        store_pid pid = round < 4 ? THEIRS : OURS;
+        store_pid pid = round / 2 == 2 ? OURS : THEIRS;
         uint16_t run = pid == OURS ? RUN_A : RUN_B;
         begin(CONTRACT_DEADLINE_MS);
+        if (round >= 6)
+            learn_partitions();
         commit_add(&w.first, 0, RUN_A, row(OURS, "x", 2, ""));
         commit_add(&w.first, 0, run, row(pid, id, 2, commits ? "pause" : ""));
         commit_add_resolve(&w.second, run, row(pid, id, 3, commits ? "" : "pause"), 2);
@@ -321,6 +358,7 @@ static void commits_go_on_while_a_session_keeps_a_runs_lock(void **state)
 {
     (void)state;
     begin(SHORT_MS);
+    learn_partitions();
     sql("SELECT pg_advisory_lock(hashtext('troupe.run'), troupe.run_key(name, 'b', 1))"
         " FROM troupe.cluster_meta");
     for (uint64_t version = 2; version <= 3; version++) {
@@ -349,6 +387,22 @@ static void own_stored_rows_need_no_function(void **state)
                          : "ALTER FUNCTION troupe.away RENAME TO transact");
     }
     assert_true(version_of(OURS, "x") == 3 && version_of(7, "w") == 3);
+    end();
+}
+
+static void known_rows_of_another_run_need_no_function(void **state)
+{
+    (void)state;
+    begin(CONTRACT_DEADLINE_MS);
+    learn_partitions();
+    sql("ALTER FUNCTION troupe.transact RENAME TO away");
+    commit_add(&w.first, 0, RUN_A, row(OURS, "x", 2, ""));
+    commit_add(&w.first, 0, RUN_B, row(THEIRS, "y", 2, ""));
+    commit_submit(&w.a, &w.first);
+    int rc = contract_wait(&w.a, &w.first.q);
+    sql("ALTER FUNCTION troupe.away RENAME TO transact");
+    assert_int_equal(rc, 0);
+    assert_true(version_of(OURS, "x") == 2 && version_of(THEIRS, "y") == 2);
     end();
 }
 
@@ -484,6 +538,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_takeover_waits_for_a_commit_and_is_not_passed),
+        cmocka_unit_test(a_known_partition_is_fenced_after_a_takeover),
         cmocka_unit_test(a_commit_sees_a_takeover_that_it_has_waited_for),
         cmocka_unit_test(a_resolve_and_a_late_commit_agree),
         cmocka_unit_test(a_commit_sees_a_purge_that_it_has_waited_for),
@@ -491,6 +546,7 @@ int main(void)
         cmocka_unit_test(own_rows_and_resolves_meet_a_locked_row),
         cmocka_unit_test(commits_go_on_while_a_session_keeps_a_runs_lock),
         cmocka_unit_test(own_stored_rows_need_no_function),
+        cmocka_unit_test(known_rows_of_another_run_need_no_function),
         cmocka_unit_test(a_locked_or_slow_table_stops_its_group),
         cmocka_unit_test(a_restored_entity_waits_for_its_comparison),
         cmocka_unit_test(a_broken_connection_leaves_a_commit_in_doubt),
