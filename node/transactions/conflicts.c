@@ -57,11 +57,19 @@ static bool may_be_blocked(const struct transaction *t)
     return conflicts__is_blocked(t);
 }
 
+/* Each part of another node's transaction is a struct of its own. A retry has the rank of its first
+ * attempt, whose parts may have outlived their coordinator, but not its age. */
+static bool is_same(const struct transaction *a, const struct transaction *b)
+{
+    return a == b || (a->origin == FROM_PEER && b->origin == FROM_PEER && a->rank == b->rank &&
+                      a->born_ms == b->born_ms);
+}
+
 static bool waits_for(const struct transaction *t, const struct transaction *other)
 {
     for (uint32_t i = 0; i < t->parts_n; i++) {
         const struct transaction *holder = holder_of(blocker_of(t->parts[i]));
-        if (holder != NULL && holder->rank == other->rank) /* the holder may be FROM_PEER */
+        if (holder != NULL && is_same(holder, other))
             return true;
     }
     return false;

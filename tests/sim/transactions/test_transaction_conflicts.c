@@ -137,6 +137,36 @@ static void a_participant_that_stays_locked_aborts_the_transaction(void **state)
     assert_string_equal(balances(0), "100 101 100");
 }
 
+static bool owns_all(struct testcluster *tc, uint32_t n)
+{
+    return owned(n) == 256;
+}
+
+/* bob is still locked for the first attempt, whose coordinator has died. The older transaction
+ * waits for that lock and not for the retry, so the retry must not give way at once. */
+static void a_retry_is_not_taken_for_its_first_attempt(void **state)
+{
+    char dan[ID_BYTES];
+    find_wallet(dan, "dan", 0);
+    const char *script = TEXT("also %s (add 1); also %s (add 1)", bob, dan);
+    uint64_t id = ++last_sequence;
+    t.fault.op = STORE_TRANSACT;
+    t.fault.n = 1;
+    t.fault.fate = (struct testcluster_fate){.to_ns = NS_PER_S, .orphan_ns = TESTCLUSTER_NEVER};
+    begin_as(id, 0, ann, "run", script);
+    testcluster_run(&t, 10);
+    testcluster_crash(&t, 0);
+    assert_true(store_memory_evict(t.store, t.nodes[0].name));
+    assert_true(testcluster_until(&t, owns_all, 1, 1200) && has_locks(&t, 1));
+    struct testcluster_peer *older = begin(1, dan, TEXT("also %s (add 10)", bob));
+    testcluster_run(&t, 10);
+    struct testcluster_peer *retry = begin_as(id, 1, ann, "run", script);
+    testcluster_run(&t, 100);
+    assert_in_range(stats_of(1).transactions.conflicts, 1, 10);
+    finish_all((struct testcluster_peer *[]){older, retry}, 2);
+    assert_string_equal(balance(1, bob), "111");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -148,6 +178,7 @@ int main(void)
         ON_1_AND_3_NODES(a_timer_waits_for_the_lock),
         ON_1_AND_3_NODES(a_participant_that_stays_locked_aborts_the_transaction),
         ON_1_AND_3_NODES(the_younger_transaction_gives_way),
+        ON_NODES(2, a_retry_is_not_taken_for_its_first_attempt),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
