@@ -137,11 +137,6 @@ static void a_participant_that_stays_locked_aborts_the_transaction(void **state)
     assert_string_equal(balances(0), "100 101 100");
 }
 
-static bool owns_all(struct testcluster *tc, uint32_t n)
-{
-    return owned(n) == 256;
-}
-
 /* bob is still locked for the first attempt, whose coordinator has died. The older transaction
  * waits for that lock and not for the retry, so the retry must not give way at once. */
 static void a_retry_is_not_taken_for_its_first_attempt(void **state)
@@ -157,7 +152,8 @@ static void a_retry_is_not_taken_for_its_first_attempt(void **state)
     testcluster_run(&t, 10);
     testcluster_crash(&t, 0);
     assert_true(store_memory_evict(t.store, t.nodes[0].name));
-    assert_true(testcluster_until(&t, owns_all, 1, 1200) && has_locks(&t, 1));
+    testcluster_run(&t, 1000); /* the lock has 0.4 s left */
+    assert_true(owned(1) == 256 && has_locks(&t, 1));
     struct testcluster_peer *older = begin(1, dan, TEXT("also %s (add 10)", bob));
     testcluster_run(&t, 10);
     struct testcluster_peer *retry = begin_as(id, 1, ann, "run", script);
