@@ -96,7 +96,7 @@ uint64_t pg_held_takeovers(const struct pg_store *s, const struct store_run *run
     return 0;
 }
 
-/* The node moves to the front, so that a full list reuses the entry that was needed longest ago. */
+/* Moves the run's entry to the front, so that a full list reuses the entry learned longest ago. */
 void pg_held_learn_other(const struct pg_store *s, const struct store_run *run,
                          const struct store_row *row, uint64_t takeovers)
 {

@@ -1,0 +1,1 @@
+-- Only the functions change: troupe.transact returns the takeovers of every run.
