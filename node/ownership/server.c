@@ -60,6 +60,10 @@ void ownership_part_judge_answer(struct ownership_part *st, struct store_request
     bool of_one = request->server != 0 || request->error == 0;
     if (word && of_one && request->server < st->self->server)
         disbelieve(st, request);
+    /* A failed registration does not tell how many restores count towards the timeline. */
+    if (request->error == 0 && request->server == st->self->server &&
+        request->timeline > st->self->timeline)
+        st->self->timeline = request->timeline;
     if (request->server <= st->self->server && (!word || st->self->timeline_known))
         return;
     bool other = st->self->timeline_known;

@@ -21,7 +21,7 @@ enum {
     REDIAL_MS_MIN = 1000,
     REDIAL_MS_MAX = 60000,
     LOOK_HELD_MS = 2000, /* between two looks while the node waits to serve */
-    HOLD_MS = 60000,     /* a node does not begin to serve for so long at most */
+    HOLD_MS = 60000,     /* limits the wait to begin serving, or to take partitions */
     FRESH_MS = 60000,    /* what was said longer ago is no reason to look */
     CALM_MS = 600000,    /* after so long without a word, the next one is looked into at once */
 };
@@ -33,20 +33,16 @@ static bool is_in_doubt(const struct store_view *view)
            view->fx->now.mono_ns - d->heard_ns <= FRESH_MS * NS_PER_MS;
 }
 
-bool stale_primary_is_behind(const struct store_view *view, uint64_t timeline)
-{
-    return timeline > view->self->timeline && view->self->timeline_known && view->self->server != 0;
-}
-
 void stale_primary_hear(struct store_view *view, uint64_t timeline)
 {
     struct stale_primary *d = &view->doubt;
-    if (!stale_primary_is_behind(view, timeline))
+    if (timeline <= view->self->timeline || !view->self->timeline_known || view->self->server == 0)
         return;
     if (d->heard_ns == 0 || view->fx->now.mono_ns - d->heard_ns > CALM_MS * NS_PER_MS)
         *d = (struct stale_primary){.wait_ms = REDIAL_MS_MIN, .redials_n = d->redials_n};
     if (timeline > d->timeline) { /* another failover: looked into as the first one */
         d->timeline = timeline;
+        d->since_ns = view->fx->now.mono_ns;
         d->wait_ms = REDIAL_MS_MIN;
         d->next_ns = 0;
     }
@@ -61,6 +57,12 @@ void stale_primary_hear_epoch(struct store_view *view, uint64_t epoch)
 void stale_primary_settled(struct store_view *view)
 {
     view->doubt = (struct stale_primary){.redials_n = view->doubt.redials_n};
+}
+
+bool stale_primary_is_behind(const struct store_view *view, uint64_t timeline)
+{
+    return timeline > view->self->timeline && is_in_doubt(view) &&
+           view->fx->now.mono_ns - view->doubt.since_ns <= HOLD_MS * NS_PER_MS;
 }
 
 bool stale_primary_is_due(const struct store_view *view)

@@ -88,7 +88,8 @@ void stale_primary_settled(struct store_view *view);
 
 /* ---- stale primary: decisions ---- */
 
-/* Returns whether the timeline is of a later server than the one that answers this node. */
+/* Returns whether the timeline, which this node has heard of, is of a later server than its own.
+ * Other nodes can be wrong, so this ends a minute after the first report. */
 bool stale_primary_is_behind(const struct store_view *view, uint64_t timeline);
 /* Returns whether it is time to look where new connections lead. */
 bool stale_primary_is_due(const struct store_view *view);
@@ -139,6 +140,7 @@ struct store_health {
 
 struct stale_primary {
     uint64_t timeline, heard_ns; /* the latest one that others told of; 0: none */
+    uint64_t since_ns;           /* when that timeline was first heard of */
     uint64_t next_ns;            /* no look before that time */
     uint32_t wait_ms;            /* between the next look and the one after it */
     bool redial;                 /* the driver is to look, with the next effects */

@@ -231,6 +231,20 @@ static void an_answer_of_a_server_that_was_succeeded_counts_for_nothing(void **s
     assert_int_equal(parts->heard.claim_unsure, 1);
 }
 
+static void a_success_completes_the_timeline_of_a_failure(void **state)
+{
+    (void)state;
+    node_all_open(&node_all, false);
+    struct store_request r = {
+        .op = STORE_REGISTER, .error = TROUPE_EUNAVAILABLE, .server = 1, .timeline = 1};
+    ownership_part_judge_answer(st, &r);
+    r.error = 0;
+    r.timeline = 3;
+    ownership_part_judge_answer(st, &r);
+    assert_int_equal(parts->self.timeline, 3);
+    assert_int_equal(parts->heard.failed_over, 0);
+}
+
 /* The answer comes from a server that has succeeded the one before. */
 static void judge_as_of_a_later_server(struct store_request *r)
 {
@@ -485,6 +499,7 @@ int main(void)
         STORY(a_fenced_partition_is_claimed_anew),
         STORY(an_answer_of_a_server_that_was_succeeded_counts_for_nothing),
         STORY(what_was_claimed_before_a_failover_is_claimed_again),
+        STORY(a_success_completes_the_timeline_of_a_failure),
         STORY(who_has_a_partition_that_was_not_won_tells_the_map),
         STORY(a_recheck_confirms_what_is_ours_and_drops_what_is_not),
         STORY(a_recheck_drops_what_is_ours_by_another_epoch),

@@ -111,6 +111,20 @@ static void a_node_in_doubt_waits_a_minute_to_serve(void **state)
     node_parts_close(&a.p);
 }
 
+static void a_node_is_behind_for_a_minute_at_most(void **state)
+{
+    (void)state;
+    struct alone a;
+    open_alone(&a);
+    for (int s = 0; s <= 90; s += 30) {
+        stale_primary_hear(&a.p.view, 4);
+        assert_int_equal(stale_primary_is_behind(&a.p.view, 4), s <= 60);
+        assert_false(stale_primary_is_behind(&a.p.view, 3));
+        node_parts_pass(&a.p, 30000);
+    }
+    node_parts_close(&a.p);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -119,6 +133,7 @@ int main(void)
         cmocka_unit_test(the_driver_looks_once_and_later_each_time),
         cmocka_unit_test(what_nobody_repeats_is_forgotten),
         cmocka_unit_test(a_node_in_doubt_waits_a_minute_to_serve),
+        cmocka_unit_test(a_node_is_behind_for_a_minute_at_most),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
