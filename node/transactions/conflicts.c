@@ -57,8 +57,8 @@ static bool may_be_blocked(const struct transaction *t)
     return conflicts__is_blocked(t);
 }
 
-/* Each part of another node's transaction is a struct of its own. A retry has the rank of its first
- * attempt, whose parts may have outlived their coordinator, but not its age. */
+/* Each part of another node's transaction is a struct of its own. A client's retry has the rank of
+ * the first attempt, whose parts may have outlived their coordinator, but a new age. */
 static bool is_same(const struct transaction *a, const struct transaction *b)
 {
     return a == b || (a->origin == FROM_PEER && b->origin == FROM_PEER && a->rank == b->rank &&
