@@ -620,16 +620,16 @@ static bool undoes(const struct cluster *c, uint64_t now_ms, const struct store_
 struct stored_row *cluster_prepare_row(struct cluster *c, uint64_t now_ms, struct arena *arena,
                                        struct store_row *row, bool rescue)
 {
+    bool has_section = envelope_has_section(row->dedup);
+    if (has_section && (!stored_entries_save(&c->entries, row, rescue) || row->gap))
+        return NULL;
     const struct stored_row *was = rows_find(&c->rows, &row->key);
     struct store_row stored = *row;
     if (!row->wake.changed)
         stored.wake = was == NULL ? (struct store_wake){0} : was->wake;
-    if (!envelope_has_section(row->dedup))
+    if (!has_section || rescue)
         return rows_copy(&stored, now_ms);
-    if (!stored_entries_save(&c->entries, row, rescue) || row->gap)
-        return NULL;
-    if (!rescue)
-        stored.dedup = section_strip(row->dedup, arena);
+    stored.dedup = section_strip(row->dedup, arena);
     return stored.dedup.data == NULL ? NULL : rows_copy(&stored, now_ms);
 }
 
