@@ -8,7 +8,7 @@ troupe_library(troupe_shell
 
 # Plug-ins find troupe_reply and its like in the executable.
 add_executable(troupe-node main.c)
-target_link_libraries(troupe-node PRIVATE troupe_os troupe_revision troupe_shell -Wl,--whole-archive troupe_node_entities -Wl,--no-whole-archive)
+target_link_libraries(troupe-node PRIVATE troupe_os troupe_revision troupe_shell PkgConfig::OPENSSL -Wl,--whole-archive troupe_node_entities -Wl,--no-whole-archive)
 set_target_properties(troupe-node PROPERTIES ENABLE_EXPORTS ON)
 target_compile_definitions(troupe_shell PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 if(mimalloc_FOUND AND NOT TROUPE_SANITIZE)
