@@ -138,7 +138,7 @@ struct peer_answer incoming_take(struct handoffs *hs, const Troupe__Peer__Take *
     if (hs->self->phase != RUNTIME_SERVING || hs->members->isolated || hs->self->draining ||
         hs->self->drain_asked || kinds_lacks(hs->kinds) || !hs->self->timeline_known)
         return ANSWER(TROUPE_UNAVAILABLE, "the node is not accepting partitions");
-    /* This node could load old states from the former primary, and save them over newer ones. */
+    /* A receiver on the former primary could load old states, and save them over newer ones. */
     if (stale_primary_is_behind(hs->view, take->timeline))
         return ANSWER(TROUPE_UNAVAILABLE, "the node has not reached the new database server yet");
     struct incoming *in = incoming__find(hs, take->transfer);

@@ -246,7 +246,7 @@ void conflicts__note(struct transactions *ts, const struct part *part);
 
 /* ---- remote.c: the coordinator's side of participants on other nodes ---- */
 
-/* These two ask the part's node. The answer arrives as news of the participant. */
+/* Both functions ask the part's node. Its answer changes the participant's state. */
 void remote__prepare(struct part *part, uint32_t node, bool last);
 void remote__validate(struct part *part);
 /* Ends the part. Tells its node the outcome, if that may hold a lock. */
