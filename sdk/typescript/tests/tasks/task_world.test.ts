@@ -1,6 +1,6 @@
 /** Tasks, internal methods, schedules and presence in virtual time. */
 import assert from "node:assert/strict";
-import { suite, test } from "node:test";
+import { describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Calls, type Client, Entity, failedPrecondition, type Outcome, type Task, task } from "troupe";
 import { World } from "troupe/test";
@@ -66,7 +66,7 @@ function start() {
   return { world, desk: world.get(Desk, "1", { caller: "ann" }), expect };
 }
 
-suite("a world", needs("troupe-world"), () => {
+describe("a world", needs("troupe-world"), () => {
   scenario("a task outlasts a move, and resumes after a loss", async ({ world, desk, expect }) => {
     await desk.begin(4n);
     await assert.rejects(desk.begin(1n), { status: "ALREADY_EXISTS" });
