@@ -10,6 +10,7 @@ include(TroupeOptions)
 include(TroupeDependencies)
 include(TroupeLlhttp)
 include(TroupeTargets)
+include(TroupeTests)
 enable_testing()
 
 # In the order of their dependencies: common, proto, cluster, storage, node, sdk, apps, tools.

@@ -1,5 +1,5 @@
 # Every area of tests lists its programs in a file of its own, beside them: unit/proto/proto.cmake …
-# tools/test selects tests by their labels, which CONTRIBUTING.md explains.
+# tools/test selects tests by their labels, as suites.txt says.
 add_library(test_case_filter OBJECT support/case_filter.c)
 target_link_libraries(test_case_filter PRIVATE PkgConfig::CMOCKA)
 troupe_library(test_ports SOURCES support/ports.c)
@@ -23,4 +23,14 @@ add_custom_target(python_packages VERBATIM COMMAND
   ${CMAKE_COMMAND} -E env PYTHON=${TROUPE_PYTHON3} sh -c "\"$0\" || true" ${CMAKE_SOURCE_DIR}/tools/dev/python-packages)
 add_dependencies(test_helpers python_packages product mistake memo blab faulty faulty_kind troupe-membership-sim)
 
-include(TroupeTestTiers)
+# Every test has a time limit, and can import the shared Python modules.
+get_directory_property(all_tests TESTS)
+foreach(name ${all_tests})
+  get_test_property(${name} TIMEOUT timeout)
+  if(NOT timeout)
+    set_tests_properties(${name} PROPERTIES TIMEOUT ${TROUPE_TEST_TIMEOUT})
+  endif()
+endforeach()
+set_property(TEST ${all_tests} APPEND PROPERTY ENVIRONMENT_MODIFICATION
+  PYTHONPATH=path_list_append:${CMAKE_CURRENT_SOURCE_DIR}/support
+  PYTHONPATH=path_list_append:${CMAKE_CURRENT_SOURCE_DIR}/integration/fixtures)

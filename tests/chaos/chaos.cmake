@@ -36,3 +36,6 @@ add_custom_target(chaos_matrix DEPENDS troupe-chaos)
 add_custom_target(chaos_workers DEPENDS troupe-chaos)
 add_custom_target(chaos_cuts DEPENDS troupe-chaos)
 add_custom_target(chaos_command DEPENDS troupe-chaos faulty_kind)
+troupe_test_options(chaos_planted chaos_matrix chaos_workers chaos_cuts chaos_links chaos_locks
+  GROUP chaos LOCKS clusters SLOTS HALF COST 1000)
+troupe_test_options(chaos_command GROUP chaos COST 100)

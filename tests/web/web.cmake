@@ -13,6 +13,7 @@ function(troupe_web_test name file)
   add_test(NAME ${name} COMMAND ${TROUPE_WEB_TESTS}/run ${file})
   set_tests_properties(${name} PROPERTIES LABELS web TIMEOUT ${ARG_TIMEOUT} SKIP_RETURN_CODE 77
     ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR};TROUPE_PICTURES=${CMAKE_BINARY_DIR}/pictures")
+  troupe_test_options(${name} SLOTS 2 COST 500)
 endfunction()
 
 troupe_web_test(test_web_harness test_harness.mjs)

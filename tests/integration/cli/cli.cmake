@@ -14,6 +14,8 @@ troupe_test(test_cli_cluster LABELS integration
 foreach(name node tls acl verdict ops store cluster)
   troupe_test_paths(test_cli_${name} TEST_CLI troupe_cli)
 endforeach()
+troupe_test_options(test_cli_node LABELS sanitized)
+troupe_test_options(test_cli_ops test_cli_store COST 100)
 
 troupe_script_test(support SCRIPT support.py $<TARGET_FILE:blab> ${CMAKE_BINARY_DIR})
 troupe_script_test(export_all SCRIPT export_all.py ${CMAKE_BINARY_DIR})
@@ -33,6 +35,7 @@ foreach(store postgres sqlite)
 endforeach()
 troupe_script_test(all_places SCRIPT all_places.py $<TARGET_FILE:troupe-node> $<TARGET_FILE:gigbook>
   $<TARGET_FILE:troupe_cli> ${CMAKE_SOURCE_DIR}/apps/gigbook/data/places-to-calls ${CMAKE_SOURCE_DIR}/tests/data/places.tsv.gz)
+troupe_test_options(all_places GROUP soak SLOTS 2 COST 500)
 
 # What others build against an installed Troupe.
 troupe_script_test(installed SCRIPT installed.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR} ${sanitizer_option})

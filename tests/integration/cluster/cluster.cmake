@@ -12,6 +12,10 @@ troupe_test_paths(test_cluster_deferred TEST_CLERK clerk)
 troupe_test_paths(test_cluster_versions TEST_NODE troupe-node)
 target_compile_definitions(test_cluster_versions PRIVATE
   TEST_OLD_RELEASE="${CMAKE_SOURCE_DIR}/build/old-release/0.2/build/release")
+troupe_test_options(test_cluster test_cluster_contain test_cluster_crash test_cluster_outage
+  LOCKS clusters SLOTS 2 COST 1000)
+troupe_test_options(test_cluster_versions GROUP versions NEEDS old_releases)
+troupe_test_options(test_cluster_kill COST 100)
 
 troupe_test(test_cluster_failover LABELS integration SOURCES test_cluster_failover.c ../fixtures/tcp_switch.c
   LIBS test_cluster_fixture)
@@ -24,6 +28,9 @@ troupe_test(test_cluster_saga LABELS integration SOURCES test_cluster_saga.c
   LIBS test_cluster_fixture saga_messages)
 troupe_test_paths(test_cluster_saga TEST_SAGA saga)
 troupe_test(test_new_clusters LABELS integration SOURCES test_new_clusters.c LIBS test_documented)
+troupe_test_options(test_cluster_failover GROUP failover)
+troupe_test_options(test_cluster_pooler GROUP failover COST 100)
+troupe_test_options(test_cluster_saga GROUP soak COST 100)
 
 # Peers that are not what they claim to be.
 troupe_test(test_cluster_tls LABELS integration SOURCES test_cluster_tls.c
@@ -34,6 +41,8 @@ troupe_test(test_cluster_forgers LABELS integration SOURCES test_cluster_forgers
   LIBS test_cluster_fixture troupe_cluster)
 troupe_test(test_cluster_strangers LABELS integration SOURCES test_cluster_strangers.c ../fixtures/sp.c
   LIBS test_cluster_fixture)
+troupe_test_options(test_cluster_tls LABELS sanitized COST 100)
+troupe_test_options(test_cluster_strangers COST 100)
 
 # Topics, watched while nodes stop, die and cannot be reached.
 troupe_test(test_cluster_watch LABELS integration SOURCES test_cluster_watch.c ../fixtures/watchers.c
@@ -42,12 +51,15 @@ troupe_test_paths(test_cluster_watch TEST_BOARD board)
 troupe_test(test_cluster_net LABELS integration SOURCES test_cluster_net.c ../fixtures/watchers.c
   LIBS test_cluster_fixture)
 troupe_test_paths(test_cluster_net TEST_BOARD board TROUPE_COUNTER counter)
+troupe_test_options(test_cluster_watch LABELS sanitized COST 100)
+troupe_test_options(test_cluster_net LOCKS clusters SLOTS 2 COST 1000)
 
 foreach(store postgres sqlite)
   troupe_script_test(crash_recovery_${store} SCRIPT crash_recovery.py ${CMAKE_BINARY_DIR} ${store})
 endforeach()
 troupe_script_test(joins_and_leaves SCRIPT joins_and_leaves.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
 troupe_script_test(operations_doc SCRIPT operations_doc.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
+troupe_test_options(operations_doc COST 100)
 
 add_test(NAME replica_clients COMMAND ${TROUPE_PYTHON3} ${CMAKE_SOURCE_DIR}/sdk/python/tests/reporter.py replica_clients)
 set_tests_properties(replica_clients PROPERTIES LABELS integration
@@ -55,3 +67,4 @@ set_tests_properties(replica_clients PROPERTIES LABELS integration
   ENVIRONMENT_MODIFICATION PATH=path_list_prepend:${CMAKE_BINARY_DIR}/bin)
 
 troupe_script_test(lease_end SCRIPT lease_end.py ${CMAKE_BINARY_DIR})
+troupe_test_options(lease_end GROUP failover)

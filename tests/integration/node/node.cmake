@@ -5,6 +5,9 @@ foreach(name test_node_life test_node_hardship)
   troupe_test(${name} LABELS integration SOURCES ${name}.c LIBS test_node_proc PkgConfig::SQLITE)
 endforeach()
 troupe_test_paths(test_node_hardship TEST_FAULTY faulty)
+troupe_test_options(test_node LABELS threads sanitized COST 100)
+troupe_test_options(test_kill COST 100)
+troupe_test_options(test_node_life test_node_hardship LABELS threads)
 
 # The fixtures themselves: they start on any machine, or say why not.
 troupe_test(test_fixtures LABELS integration SOURCES test_fixtures.c LIBS test_pg)
@@ -55,3 +58,4 @@ troupe_test_paths(test_earlier_mains TEST_OLD_PROGRAM_0 old_program_0 TEST_OLD_P
 add_dependencies(test_earlier_mains troupe_cli troupe_shared_0)
 target_compile_definitions(test_earlier_mains PRIVATE
   TEST_LIBRARIES="$<TARGET_FILE_DIR:troupe_shared>" TEST_OLD_RELEASES="${PROJECT_SOURCE_DIR}/build/old-release")
+troupe_test_options(test_earlier_mains GROUP versions NEEDS old_releases)

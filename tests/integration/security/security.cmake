@@ -18,3 +18,5 @@ target_compile_definitions(test_ports_fuzz PRIVATE TEST_CORPUS="${CMAKE_SOURCE_D
 add_test(NAME ports_fuzz_soak COMMAND test_ports_fuzz)
 add_custom_target(ports_fuzz_soak DEPENDS test_ports_fuzz)
 set_tests_properties(ports_fuzz_soak PROPERTIES LABELS integration ENVIRONMENT FUZZ_PORTS_SECONDS=60)
+troupe_test_options(test_ports_fuzz LABELS sanitized COST 100)
+troupe_test_options(ports_fuzz_soak GROUP soak COST 100)

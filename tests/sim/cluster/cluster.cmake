@@ -3,6 +3,8 @@ troupe_test(test_cluster_judge LABELS sim SOURCES test_cluster_judge.c LIBS clus
 troupe_test(test_cluster_sim LABELS sim TIMEOUT 900 SOURCES test_cluster_sim.c LIBS cluster_sim)
 target_compile_definitions(test_cluster_sim PRIVATE FEW_STORIES)
 troupe_test(test_cluster_sim_soak TIMEOUT 1800 SOURCES test_cluster_sim.c LIBS cluster_sim)
+troupe_test_options(test_cluster_sim SLOTS 2 COST 500)
+troupe_test_options(test_cluster_sim_soak GROUP soak LABELS release SLOTS HALF COST 1000)
 
 add_test(NAME cluster_sim_command COMMAND troupe-sim --seeds 1..3 --nodes 3)
 set_tests_properties(cluster_sim_command PROPERTIES LABELS sim
@@ -18,3 +20,4 @@ add_test(NAME sim_kinds_command
   COMMAND ${TROUPE_PYTHON3} ${CMAKE_CURRENT_LIST_DIR}/kinds_command.py ${CMAKE_SOURCE_DIR}
     $<TARGET_FILE:troupe-sim> $<TARGET_FILE:counter> $<TARGET_FILE:faulty_kind>)
 set_tests_properties(sim_kinds_command PROPERTIES LABELS sim)
+troupe_test_options(sim_kinds_command LABELS expensive COST 100)

@@ -38,6 +38,7 @@ troupe_test(test_membership_mutants LABELS sim SOURCES ${membership_rules}
 foreach(name test_swim test_membership_sim test_membership_checkers)
   troupe_test(${name} LABELS sim SOURCES ${name}.c LIBS membership_sim)
 endforeach()
+troupe_test_options(test_membership_sim LABELS expensive COST 100)
 
 add_test(NAME membership_sim_command
   COMMAND troupe-membership-sim --experiment crash --nodes 8 --seeds 1..3 --markdown)

@@ -3,3 +3,4 @@ foreach(name test_deposed test_drain test_failover test_forward test_lost test_l
     test_lease_end test_cuts)
   troupe_test(${name} LABELS sim SOURCES ${name}.c LIBS sim_nodes)
 endforeach()
+troupe_test_options(test_store_unavailable LABELS threads)

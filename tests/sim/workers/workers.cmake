@@ -4,3 +4,4 @@ foreach(name test_workers test_workers_unavailable test_workers_life test_worker
 endforeach()
 troupe_test(test_workers_deploys LABELS sim SOURCES test_workers_deploys.c LIBS sim_releases)
 troupe_test(test_workers_programs LABELS sim SOURCES test_workers_programs.c LIBS sim_releases)
+troupe_test_options(test_workers_random LABELS expensive)

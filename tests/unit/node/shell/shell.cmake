@@ -8,6 +8,7 @@ troupe_test(test_node_expiry LABELS unit SOURCES test_node_expiry.c LIBS shell_f
 troupe_test(test_shell_cluster LABELS unit SOURCES test_shell_cluster.c LIBS gossip_link_fixture)
 troupe_test(test_scope LABELS unit SOURCES test_scope.c LIBS shell_libraries troupe_client)
 target_link_options(test_scope PRIVATE LINKER:--wrap=if_nametoindex)
+troupe_test_options(test_node_expiry test_shell_cluster LABELS threads)
 
 # Plug-ins of older interfaces are taken.
 foreach(abi 1 2 3)

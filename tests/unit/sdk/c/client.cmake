@@ -19,3 +19,6 @@ troupe_test(test_client_watch LABELS unit SOURCES test_client_watch.c fake_node.
 target_link_options(test_client_watch PRIVATE -Wl,--wrap=pthread_cond_wait -Wl,--wrap=free)
 troupe_test(test_reach LABELS unit SOURCES test_reach.c LIBS troupe_client)
 target_link_options(test_reach PRIVATE LINKER:--wrap=getaddrinfo,--wrap=freeaddrinfo)
+troupe_test_options(test_client_parts test_client test_client_faults test_client_ids test_client_people
+  test_client_transaction test_client_ring test_client_call test_client_watch LABELS threads)
+troupe_test_options(test_client_routes LABELS threads COST 100)

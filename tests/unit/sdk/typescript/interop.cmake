@@ -9,3 +9,4 @@ set_tests_properties(typescript_interop PROPERTIES LABELS sdk)
 set_tests_properties(typescript_deno_bun PROPERTIES LABELS integration)
 set_property(TEST typescript_deno_bun APPEND PROPERTY
   ENVIRONMENT_MODIFICATION PATH=path_list_prepend:${PROJECT_SOURCE_DIR}/build/deno-bun/bin)
+troupe_test_options(typescript_deno_bun GROUP versions NEEDS extra_programs)
