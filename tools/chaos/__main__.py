@@ -55,6 +55,7 @@ def parse(argv):
     add("--kills", type=int, default=None, metavar="N",
         help="run only the scene `kills`, until N processes and machines have been killed")
     add("--faults", default="", help="only faults whose name contains this text")
+    add("--without", action="append", default=[], metavar="NAME", help="leave out the fault with this name; repeatable")
     add("--loads", default="", help="client workloads (default: " + ",".join(LOADS) + "; own with --calls; "
         "counters,acks in the scenes `kills` and `cuts`)")
     add("--cluster", default=None, metavar="HOST:PORT,…", help="use this existing cluster instead of starting one")
@@ -128,6 +129,7 @@ class Run:
         for name in ("cluster", "hook", "kinds", "calls", "loads", "faults", "old"):
             if getattr(self.options, name):
                 words += ["--" + name, "'%s'" % getattr(self.options, name)]
+        words += ["--without '%s'" % name for name in self.options.without]
         if scene.kills:
             words += ["--kills", str(self.kills(scene))]
         elif self.options.hours and not self.options.cluster:
@@ -177,7 +179,7 @@ class Run:
     def choose(self, scene, cluster):
         """Of a cluster that runs: its faults name its nodes."""
         possible = scene.choose(cluster, self.options)
-        chosen = [f for f in possible if self.options.faults in f.name]
+        chosen = [f for f in possible if self.options.faults in f.name and f.name not in self.options.without]
         if self.options.faults and not chosen:
             self.say("no fault has '%s' in its name; available: %s\n" % (
                 self.options.faults, ", ".join(f.name for f in possible)))
