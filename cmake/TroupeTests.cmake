@@ -94,7 +94,8 @@ endfunction()
 #   NEEDS names...   tests that prepare something for them: old_releases, extra_programs
 #   LOCKS names...   two tests with the same lock never run together. Loaded clusters that must meet deadlines take
 #                    `clusters`. Tests of `troupe dev`, which prefers port 7700, take `default_port`
-#   SLOTS n|HALF     for tests that keep processors busy. tools/test has four slots per processor, and a test takes one
+#   SLOTS n|BUSY     for tests that keep processors busy. A test takes one slot. tools/test has four per processor, or
+#                    two with sanitizers. BUSY takes two per processor
 #   COST n           tests with a higher cost start first, so that no long test runs alone at the end
 function(troupe_test_options)
   cmake_parse_arguments(ARG "" "GROUP;SLOTS;COST" "LABELS;NEEDS;LOCKS" ${ARGN})
@@ -102,7 +103,7 @@ function(troupe_test_options)
   if(ARG_GROUP)
     list(APPEND ARG_LABELS slow ${ARG_GROUP})
   endif()
-  if(ARG_SLOTS STREQUAL HALF)
+  if(ARG_SLOTS STREQUAL BUSY)
     cmake_host_system_information(RESULT processors QUERY NUMBER_OF_LOGICAL_CORES)
     math(EXPR ARG_SLOTS "2 * ${processors}")
   endif()
@@ -114,5 +115,23 @@ function(troupe_test_options)
   endif()
   if(ARG_COST)
     set_property(TEST ${tests} PROPERTY COST ${ARG_COST})
+  endif()
+endfunction()
+
+# troupe_check_group(test): refuses a slow test that no row of tests/suites.txt selects, because it would never run.
+function(troupe_check_group test)
+  get_test_property(${test} LABELS labels)
+  get_test_property(${test} FIXTURES_SETUP prepares)
+  if(prepares OR NOT slow IN_LIST labels)
+    return()
+  endif()
+  set(condition -release)
+  if(release IN_LIST labels)
+    set(condition release)
+  endif()
+  list(JOIN labels "|" names)
+  file(STRINGS ${CMAKE_SOURCE_DIR}/tests/suites.txt rows REGEX "^[a-z].* (${names}) ${condition}$")
+  if(NOT rows)
+    message(FATAL_ERROR "The slow test ${test} would never run: correct its GROUP, or add a row to tests/suites.txt")
   endif()
 endfunction()

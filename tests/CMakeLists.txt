@@ -23,9 +23,10 @@ add_custom_target(python_packages VERBATIM COMMAND
   ${CMAKE_COMMAND} -E env PYTHON=${TROUPE_PYTHON3} sh -c "\"$0\" || true" ${CMAKE_SOURCE_DIR}/tools/dev/python-packages)
 add_dependencies(test_helpers python_packages product mistake memo blab faulty faulty_kind troupe-membership-sim)
 
-# Every test has a time limit, and can import the shared Python modules.
+# Every test is in a suite, has a time limit, and can import the shared Python modules.
 get_directory_property(all_tests TESTS)
 foreach(name ${all_tests})
+  troupe_check_group(${name})
   get_test_property(${name} TIMEOUT timeout)
   if(NOT timeout)
     set_tests_properties(${name} PROPERTIES TIMEOUT ${TROUPE_TEST_TIMEOUT})

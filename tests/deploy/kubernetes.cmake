@@ -23,8 +23,8 @@ set_tests_properties(kubernetes_versions PROPERTIES
   ENVIRONMENT OLD_RELEASE=${CMAKE_SOURCE_DIR}/build/old-release/0.2/build/release)
 troupe_test_options(kubernetes_settings kubernetes_chart kubernetes_database kubernetes_server
   GROUP kubernetes NEEDS extra_programs)
-troupe_test_options(image GROUP packages LABELS release LOCKS build/image SLOTS HALF COST 1000)
+troupe_test_options(image GROUP packages LABELS release LOCKS build/image SLOTS BUSY COST 1000)
 troupe_test_options(kubernetes_pods kubernetes_releases
-  GROUP kubernetes LABELS release NEEDS extra_programs LOCKS build/image clusters SLOTS HALF COST 1000)
+  GROUP kubernetes LABELS release NEEDS extra_programs LOCKS build/image clusters SLOTS BUSY COST 1000)
 troupe_test_options(kubernetes_versions
-  GROUP kubernetes LABELS release NEEDS extra_programs old_releases LOCKS build/image clusters SLOTS HALF COST 1000)
+  GROUP kubernetes LABELS release NEEDS extra_programs old_releases LOCKS build/image clusters SLOTS BUSY COST 1000)

@@ -49,7 +49,7 @@ troupe_test_options(fresh_debian_12 GROUP fresh-12 LABELS release)
 troupe_test_options(fresh_debian_13 GROUP fresh-13 LABELS release)
 
 # CI gives only the latest changes to the static analyzer; this gives it every file.
-add_test(NAME static_analysis COMMAND nice -n 19 ${CMAKE_SOURCE_DIR}/tools/dev/check-lint)
+add_test(NAME static_analysis COMMAND ${CMAKE_SOURCE_DIR}/tools/dev/check-lint)
 set_tests_properties(static_analysis PROPERTIES TIMEOUT 3600)
 add_custom_target(static_analysis)
 troupe_test_options(static_analysis GROUP analysis LABELS release COST 2000)

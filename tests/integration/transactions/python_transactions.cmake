@@ -8,5 +8,5 @@ troupe_script_test(transaction_old_node
   SCRIPT transaction_old_node.py ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR}/build/old-release/0.2/build/release)
 set_property(TEST transaction_tables_postgres transaction_tables_sqlite transaction_effects transaction_chaos
   transaction_old_node PROPERTY ENVIRONMENT_MODIFICATION PYTHONPATH=path_list_append:${CMAKE_SOURCE_DIR}/sdk/python/src)
-troupe_test_options(transaction_chaos GROUP chaos LOCKS clusters SLOTS HALF COST 1000)
+troupe_test_options(transaction_chaos GROUP chaos LOCKS clusters SLOTS BUSY COST 1000)
 troupe_test_options(transaction_old_node GROUP versions NEEDS old_releases)

@@ -4,7 +4,7 @@ troupe_test(test_cluster_sim LABELS sim TIMEOUT 900 SOURCES test_cluster_sim.c L
 target_compile_definitions(test_cluster_sim PRIVATE FEW_STORIES)
 troupe_test(test_cluster_sim_soak TIMEOUT 1800 SOURCES test_cluster_sim.c LIBS cluster_sim)
 troupe_test_options(test_cluster_sim SLOTS 2 COST 500)
-troupe_test_options(test_cluster_sim_soak GROUP soak LABELS release SLOTS HALF COST 1000)
+troupe_test_options(test_cluster_sim_soak GROUP soak LABELS release SLOTS BUSY COST 1000)
 
 add_test(NAME cluster_sim_command COMMAND troupe-sim --seeds 1..3 --nodes 3)
 set_tests_properties(cluster_sim_command PROPERTIES LABELS sim

@@ -1,0 +1,94 @@
+"""Tests .ci/run and tools/check, with mocks of what they run."""
+
+import unittest
+
+from sample_project import ProjectTest
+
+STEPS = [
+    "setup --for ci",
+    "check --no-setup",
+    "check-fresh --release 12 --as root --compiler-cache",
+    "test --ci --no-default --no-setup",
+]
+
+
+class Ci(ProjectTest):
+    def setUp(self):
+        super().setUp()
+        self.copy(".ci/run", "tools/dev/stage.sh")
+        for name in "setup", "check", "quickstart", "dev/extra-programs":
+            self.mock(f"tools/{name}")
+        self.mock("tools/dev/check-fresh", "echo 5 passed, 0 failed, 0 skipped")
+        self.mock("tools/test", 'echo "CI=$CI $(node) $*"; echo 2 passed, 0 failed, 0 skipped')
+        self.node("bin", 20)
+
+    def node(self, folder, version):
+        self.write(f"{folder}/node", f"#!/bin/sh\necho v{version}.20.0\n").chmod(0o755)
+
+    def ci(self, expect=0):
+        return self.run_script("bash", ".ci/run", expect=expect)
+
+    def test_the_summary_has_all_times_and_counts(self):
+        lines = self.ci()
+        self.assertEqual(self.calls, STEPS)
+        *stages, counts = lines[lines.index("Summary") + 1 :]
+        self.assertEqual((len(stages), counts), (5, "7 passed, 0 failed, 0 skipped"))
+        for line in stages:
+            self.assertRegex(line, r" ok +\d+ s wall +\d+ s CPU$")
+
+    def test_a_failed_step_ends_the_run(self):
+        for number, step in reversed(list(enumerate(STEPS, 1))):
+            self.exits(step.split()[0], 1)
+            self.assertIn(", 1 failed", self.ci(expect=1)[-1])
+            self.assertEqual(self.calls, STEPS[:number])
+
+    def test_without_a_bare_system_the_host_runs_both_commands_with_node_18(self):
+        self.exits("check-fresh", 3)
+        self.node("build/node-18/bin", 18)
+        lines = self.ci()
+        self.assertEqual(self.calls[3:], ["extra-programs node-18", "quickstart --once", "test", STEPS[3]])
+        self.assertIn("CI=true v18.20.0 ", lines)
+        self.assertIn("NOT TESTED ON A BARE DEBIAN", lines[-2])
+        for name in "test", "quickstart":
+            self.exits(name, 1)
+            self.ci(expect=1)
+            self.assertNotIn(STEPS[3], self.calls)
+            self.exits(name, 0)
+
+    def test_a_newer_node_is_no_substitute(self):
+        self.exits("check-fresh", 3)
+        self.assertIn("Node.js 18 is missing", self.ci(expect=1)[-2])
+
+
+class Check(ProjectTest):
+    def setUp(self):
+        super().setUp()
+        self.copy("tools/check", "tools/dev/stage.sh")
+        names = ["comments", "prose", "format", "python", "typescript", "purity", "arrows", "lint"]
+        self.checks = [f"tools/dev/check-{name}" for name in names]
+        self.checks += ["tools/dev/messages", "tools/dev/docs", "tests/tools/links.py", "bin/shellcheck"]
+        for path in [*self.checks, "tools/setup", "bin/cmake", "bin/ninja"]:
+            self.mock(path, f"echo output of {path} >&2")
+
+    def test_each_finding_is_shown_and_the_other_checks_still_run(self):
+        self.run_script("tools/check")
+        everything = self.calls
+        for path in self.checks:
+            name = path.split("/")[-1]
+            self.exits(name, 1)
+            self.assertIn(f"output of {path}", self.run_script("tools/check", expect=1))
+            self.assertCountEqual(self.calls, everything)
+            self.exits(name, 0)
+
+    def test_both_compilers_can_fail_it(self):
+        self.mock("bin/cmake", '[ "$1" != --build ] || exit 1')
+        lines = self.run_script("tools/check", expect=1)
+        self.assertEqual(lines[-2:], ["check: FAILED: gcc -Werror", "check: FAILED: clang -Werror"])
+
+    def test_killed_checks_have_not_passed(self):
+        self.mock("tools/dev/check-prose", "kill -KILL 0")
+        self.assertIn("killed", self.run_script("setsid", "--wait", "tools/check", expect=1)[-1])
+
+
+if __name__ == "__main__":
+    unittest.main()

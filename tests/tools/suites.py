@@ -1,0 +1,121 @@
+"""Tests how tools/test selects tests and records the slow groups, with the real CMake on a sample project."""
+
+import itertools
+import unittest
+
+from sample_project import ProjectTest
+
+PROJECT = """cmake_minimum_required(VERSION 3.25)
+project(sample NONE)
+enable_testing()
+include(cmake/TroupeTests.cmake)
+add_custom_target(test_helpers)
+function(sample name)
+  add_test(NAME ${name} COMMAND ${CMAKE_SOURCE_DIR}/sample ${name})
+  set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77)
+  troupe_test_options(${name} ${ARGN})
+  troupe_check_group(${name})
+endfunction()
+"""
+
+
+class SuitesTest(ProjectTest):
+    def setUp(self):
+        super().setUp()
+        self.copy("tools/test", "cmake/TroupeTests.cmake", "CMakePresets.json", "tests/suites.txt")
+        self.copy("tools/dev/stage.sh", "tools/dev/slow-groups.sh", "tools/dev/test-report")
+        self.mock("sample", 'eval "$DURING_TEST"', name="$1")
+
+    def define(self, tests):
+        self.write("CMakeLists.txt", PROJECT + "".join(f"sample({test})\n" for test in tests))
+
+    def tools_test(self, *words, **options):
+        return self.run_script("tools/test", "--no-setup", *words, **options)
+
+
+class Selection(SuitesTest):
+    def test_every_test_runs_once_on_each_build_that_applies(self):
+        kinds = ["unit", "sim", "fuzz", "sdk", "smoke", "integration", "web", "unknown"]
+        pairs = list(itertools.product(kinds, ["plain", "expensive", "threads"])) + [("integration", "sanitized")]
+        tests = [f"{kind}_{label} LABELS {kind} {label}" for kind, label in pairs]
+        self.define([*tests, "soak GROUP soak LABELS sim", "image GROUP packages LABELS integration release"])
+        release = [f"build/release: {kind}_{label}" for kind, label in pairs]
+        sanitized = [f"build/ci: {kind}_{label}" for kind, label in pairs]
+        sanitized += [f"build/tsan: {kind}_threads" for kind in kinds]
+        slow = ["build/ci: soak", "build/release: image"]
+        self.assertCountEqual(self.tools_test("--all", "--list"), release + sanitized + slow)
+
+        default, ci = self.tools_test("--list"), self.tools_test("--ci", "--no-default", "--list")
+        self.assertCountEqual(default, release[:15])
+        self.assertCountEqual([line for line in ci if "release" in line], release[15:])
+        for line in "ci: unit_plain", "ci: sim_plain", "ci: integration_sanitized", "tsan: unit_threads":
+            self.assertIn(f"build/{line}", ci)
+
+    def test_a_slow_test_that_no_suite_selects_is_refused(self):
+        for options in "GROUP caos", "LABELS slow", "GROUP analysis":
+            self.define([f"lost {options}"])
+            self.assertIn("lost would never run", "".join(self.tools_test("--list", expect=1)))
+
+
+class Groups(SuitesTest):
+    def setUp(self):
+        super().setUp()
+        self.write("tests/suites.txt", "one ci one -release\none release one release\ntwo-b ci two-b -release\n")
+        self.define(["a GROUP one", "b GROUP one LABELS release", "c GROUP two-b"])
+        self.head = self.commit()
+
+    def slow(self, *words, **options):
+        """Return the names of the tests that ran."""
+        self.tools_test("--slow", *words, **options)
+        return "".join(call.split()[1] for call in self.calls)
+
+    def status(self):
+        return [" ".join(line.split(",")[0].split()) for line in self.tools_test("--slow", "--status")[1:3]]
+
+    def test_a_run_resumes_until_the_commit_changes(self):
+        self.assertEqual(self.slow("one"), "ab")
+        self.assertEqual(self.status(), ["two-b not run never", f"one passed {self.head}"])
+        self.assertEqual([self.slow(), self.slow(), self.slow("Two_B,one")], ["c", "", "cab"])
+        self.commit()
+        self.assertIn(f"one not run {self.head}", self.status())
+        self.assertCountEqual(self.slow(), "abc")
+
+    def test_a_failure_concerns_only_its_group(self):
+        self.exits("a", 1)
+        self.assertEqual(self.slow(expect=1), "abc")
+        self.assertEqual(self.status(), ["one failed never", f"two-b passed {self.head}"])
+
+    def test_the_latest_result_counts(self):
+        self.slow()
+        self.exits("c", 1)
+        self.slow("two-b", expect=1)
+        self.assertIn(f"two-b failed {self.head}", self.status())
+        self.exits("c", 0)
+        self.assertEqual([self.slow(), self.slow()], ["c", ""])
+
+    def test_an_incomplete_run_is_no_pass(self):
+        self.slow("one", "--list")
+        self.slow("one", TEST_CASES="some*")
+        self.slow("one", DURING_TEST="[ $1 != a ] || exit 77")
+        self.assertEqual(self.status()[0], "one not run never")
+
+    def test_only_the_files_of_a_commit_can_pass(self):
+        self.slow("two-b")
+        self.slow("one", DURING_TEST="touch ../../new")
+        self.assertEqual(self.status(), ["one not run never", f"two-b not run {self.head}"])
+        self.slow("one")
+        self.slow("one", DURING_TEST="rm -f ../../new")
+        self.assertEqual(self.status(), ["one not run never", f"two-b passed {self.head}"])
+
+    def test_wrong_usage_is_refused(self):
+        for words, message in [
+            ("--slow one three", "no slow group 'three'; the groups are: one two-b"),
+            ("one", "name a group with --slow"),
+            ("--ci --status", "--slow --status"),
+            ("--no-default", "requires --ci or --all"),
+        ]:
+            self.assertIn(message, self.tools_test(*words.split(), expect=2)[-1])
+
+
+if __name__ == "__main__":
+    unittest.main()

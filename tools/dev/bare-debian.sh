@@ -1,0 +1,68 @@
+# shellcheck shell=bash disable=SC2154
+# Makes and caches the base system of tools/dev/check-fresh, which sources this file and sets its variables.
+# The base has none of the packages that tools/setup installs, and no package lists, like a container image.
+
+# Prints "URI SUITE" for the chosen release, on the mirrors that the host uses for its own Debian release.
+host_sources() {
+    # shellcheck disable=SC2016  # the variables are apt's
+    { apt-get indextargets --format '$(REPO_URI) $(RELEASE) $(COMPONENT)' 'Created-By: Packages' \
+        2>/dev/null || true; } |
+        sed -nE "s/^([^ ]+) (bookworm|trixie)(-updates|-security)? main$/\1 $release\3/p" | sort -u
+}
+
+# How this machine reaches its mirror: proxies, certificates, retries, and what it puts up with.
+host_settings() {
+    local variable
+    apt-config dump | grep -E '^(Acquire::(http|https|ftp|Retries|ForceIPv4|Check|proxy|Queue)|Dir::Etc::netrc)' || true
+    for variable in http_proxy https_proxy; do
+        [ -z "${!variable-}" ] || echo "Acquire::${variable%_proxy}::Proxy \"${!variable}\";"
+    done
+}
+
+# Keys, passwords and authorities that the machine's sources may need.
+copy_trust() { # copy_trust ROOT
+    local file
+    for file in /etc/apt/trusted.gpg.d /etc/apt/auth.conf /etc/apt/auth.conf.d \
+        /usr/local/share/ca-certificates; do
+        [ ! -e "$file" ] || cp --parents -rL "$file" "$1"
+    done
+    # shellcheck disable=SC2013  # paths without spaces
+    for file in $(grep -rhoiE 'signed-by[:=] ?/[^] ]+' /etc/apt/sources.list* | sed 's/[^/]*//'); do
+        [ ! -f "$file" ] || cp -L "$file" "$1/etc/apt/trusted.gpg.d/"
+    done
+    chroot "$1" update-ca-certificates >/dev/null
+}
+
+make_base() {
+    local uri=$mirror stamp root=$work/base
+    stamp=$( (host_sources; host_settings; echo "$mirror"; cat tools/dev/bare-debian.sh) | sha256sum)
+    if [ "$new" = no ] && [ -n "$(find "$base" -mtime -7 2>/dev/null)" ] &&
+        [ "$(cat "$cache/stamp" 2>/dev/null)" = "$stamp" ]; then
+        say "the base system is the one of $(date -r "$base" '+%F %H:%M')"
+        return
+    fi
+    [ -n "$uri" ] || uri=$(host_sources | awk -v release="$release" '$2 == release { print $1; exit }')
+    say "making the base system: debootstrap of $release"
+    away --debootstrap "$archives" "$release" "$root" ${uri:+"$uri"} >"$work/debootstrap.log" 2>&1 || {
+        tail -n 30 "$work/debootstrap.log" >&2
+        cannot "debootstrap failed; its whole output is in $work/debootstrap.log"
+    }
+    chroot "$root" dpkg --purge tzdata >>"$work/debootstrap.log"
+    find "$root/var/lib/apt/lists" "$root/var/cache/apt" -type f -delete
+    [ -n "$mirror" ] || host_sources | sed 's/.*/deb & main/' >"$work/sources.list"
+    [ ! -s "$work/sources.list" ] || mv "$work/sources.list" "$root/etc/apt/sources.list"
+    host_settings >"$root/etc/apt/apt.conf.d/90machine"
+    copy_trust "$root"
+    cp -L /etc/resolv.conf "$root/etc/resolv.conf"
+    echo "127.0.0.1 localhost" >"$root/etc/hosts"
+    echo "127.0.1.1 $(cat "$root/etc/hostname")" >>"$root/etc/hosts"
+    tar -C "$root" -cf "$base.new" .
+    mv "$base.new" "$base"
+    echo "$stamp" >"$cache/stamp"
+    rm -rf --one-file-system "$root"
+}
+
+# Prints the packages of tools/setup that a system has.
+preinstalled() { # preinstalled ROOT
+    dpkg-query --admindir "$1/var/lib/dpkg" -W -f '${Package}\n' | grep -xF "$(tools/setup --for all --list)" || true
+}
