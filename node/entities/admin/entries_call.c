@@ -1,7 +1,8 @@
 /* $entries, a method of every entity: lists its collections, or reads one page of entries. See
  * docs/reference/wire-protocol.md. */
+#include "node/entities/admin/entries_call.h"
+
 #include "common/base/utf8.h"
-#include "node/entities/admin/call.h"
 #include "node/entities/admin/entry_form.h"
 #include "node/entities/admin/held_call.h"
 #include "node/entities/api/entries.h"
@@ -164,6 +165,7 @@ static void read_page(struct troupe_ctx *ctx, const struct request *r)
 
 void entries_call__run(struct troupe_ctx *ctx)
 {
+    INVARIANT(ctx->m->type == MESSAGE_REQUEST); /* node/routing has refused letters */
     struct request r = {.limit = DEFAULT_LIMIT};
     if (!read_request(message_payload(ctx->m), &ctx->es->scratch, &r))
         troupe_fail(ctx, TROUPE_INVALID_ARGUMENT,

@@ -7,8 +7,9 @@
  *
  * An entity that was loaded for an import has the flag `stop_idle` (run/inbox.c). An import does
  * not count as a use and leaves the flag set, so the entity stops after its commit. */
+#include "node/entities/admin/import.h"
+
 #include "inventory.pb-c.h"
-#include "node/entities/admin/call.h"
 #include "node/entities/admin/form.h"
 #include "node/entities/admin/import_entries.h"
 #include "node/entities/admin/replace.h"
@@ -257,6 +258,7 @@ static int run(struct import *im)
 
 void import__run(struct troupe_ctx *ctx)
 {
+    INVARIANT(ctx->m->type == MESSAGE_REQUEST); /* node/routing has refused letters */
     struct entity *e = ctx->e;
     struct import im = {.ctx = ctx, .reply = TROUPE__RPC__IMPORT__INIT};
     int outcome = run(&im);

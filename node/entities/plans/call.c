@@ -189,10 +189,5 @@ static int run_plans(struct troupe_ctx *ctx)
 
 void plans_call__run(struct troupe_ctx *ctx)
 {
-    if (ctx->m->method == METHOD_TASK)
-        tasks__receive_report(ctx);
-    else if (ctx->m->method == METHOD_OUTPUT)
-        handler__conclude(ctx, tasks__read_output(ctx));
-    else
-        handler__conclude(ctx, run_plans(ctx));
+    handler__conclude(ctx, run_plans(ctx));
 }

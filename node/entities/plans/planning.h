@@ -141,7 +141,7 @@ void parking__conclude(const struct troupe_ctx *ctx);
 
 /* ---- call.c ---- */
 
-/* Runs a call of $plans, $task or $output, answers it, and closes the context. */
+/* Runs a $plans call, answers it, and closes the context. */
 void plans_call__run(struct troupe_ctx *ctx);
 
 /* ---- intercept.c ---- */

@@ -4,8 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/entities/admin/call.h"
+#include "node/entities/admin/entries_call.h"
 #include "node/entities/admin/hot.h"
+#include "node/entities/admin/import.h"
 #include "node/entities/admin/purge.h"
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/deferred/deferred.h"
@@ -14,6 +15,7 @@
 #include "node/entities/plans/planning.h"
 #include "node/entities/run/dangling.h"
 #include "node/entities/tables/tables_in.h"
+#include "node/entities/tasks/tasks_impl.h"
 
 enum { OUTCOME_MASK = 15 };
 
@@ -238,8 +240,10 @@ static void run_built_in(struct entities *es, struct entity *e, struct message *
         entity__use(es, e);
     switch ((enum built_in_method)m->method) {
     case METHOD_IMPORT:
+        run = import__run;
+        break;
     case METHOD_ENTRIES:
-        run = admin__run;
+        run = entries_call__run;
         break;
     case METHOD_VIEW:
         view__answer(es, e, m);
@@ -251,9 +255,13 @@ static void run_built_in(struct entities *es, struct entity *e, struct message *
         run = run_get;
         break;
     case METHOD_PLANS:
-    case METHOD_TASK:
-    case METHOD_OUTPUT:
         run = plans_call__run;
+        break;
+    case METHOD_TASK:
+        run = tasks__receive_report;
+        break;
+    case METHOD_OUTPUT:
+        run = tasks__read_output;
         break;
     case METHOD_LATER:
         run = run_lost;

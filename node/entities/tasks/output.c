@@ -134,7 +134,7 @@ void tasks__publish_end(const struct plan_task *t, struct troupe_ctx *ctx)
 
 /* ---- $output ---- */
 
-int tasks__read_output(struct troupe_ctx *ctx)
+void tasks__read_output(struct troupe_ctx *ctx)
 {
     const struct plans *p = entity__plans(ctx->e);
     struct json_text json = {.arena = &ctx->es->scratch};
@@ -150,7 +150,8 @@ int tasks__read_output(struct troupe_ctx *ctx)
     }
     json_text_put_literal(&json, "]}");
     if (json.is_full)
-        return troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "no memory for the reply: retry");
-    troupe_reply(ctx, troupe_bytes(json.data, json.len));
-    return TROUPE_UNCHANGED;
+        troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "no memory for the reply: retry");
+    else
+        troupe_reply(ctx, troupe_bytes(json.data, json.len));
+    handler__conclude(ctx, TROUPE_UNCHANGED);
 }

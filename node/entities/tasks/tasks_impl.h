@@ -114,8 +114,8 @@ const char *tasks__outcome_name(const struct plan_task *t);
 void tasks__publish(const struct plan_task *t, uint32_t from, struct troupe_bytes items);
 /* Publishes the end of a task that has emitted, after the other events of `ctx` if that is set. */
 void tasks__publish_end(const struct plan_task *t, struct troupe_ctx *ctx);
-/* Runs an $output call. Returns the callback's outcome. */
-int tasks__read_output(struct troupe_ctx *ctx);
+/* Runs an $output call, answers it, and closes the context. */
+void tasks__read_output(struct troupe_ctx *ctx);
 
 /* ---- operate.c ---- */
 
