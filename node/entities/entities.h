@@ -348,7 +348,7 @@ struct entities {
     uint32_t locks_n;    /* entities that are locked */
     struct locks *locks; /* see locks/locks.h; belongs to node/transactions */
 
-    struct entries *entries; /* see persist/entries.h; NULL until collections are used */
+    struct entries *entries; /* see collections/entries.h; NULL until collections are used */
 
     struct load_batch *loads; /* array of loads_in_flight_max batches */
     uint32_t loads_came_n;    /* batches with `came` set */

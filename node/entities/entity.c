@@ -25,12 +25,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/entities/collections/entries.h"
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/copies/trail.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/entities_impl.h"
 #include "node/entities/locks/locks_impl.h"
-#include "node/entities/persist/entries.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/tables_in.h"
 

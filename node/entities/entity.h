@@ -124,7 +124,7 @@ struct entity_extra {
     uint64_t purged_version;
     struct blame *blame;            /* set if quarantined for killing a node's process */
     struct planning *planning;      /* reminders and durable sends: see plans/planning.h */
-    struct entity_entries *entries; /* collections: see persist/entries.h */
+    struct entity_entries *entries; /* collections: see collections/entries.h */
     /* Why the entity's rows in the application's tables yield no state. Heap-allocated, or NULL. */
     char *rows_error;
     char *rows_warning;          /* see tables/rows_warning.h; heap-allocated, or NULL */

@@ -1,8 +1,8 @@
 /* An entity on its way between nodes: all of it that is in memory, as a message. */
 #include <stdlib.h>
 
+#include "node/entities/collections/entries.h"
 #include "node/entities/deferred/deferred.h"
-#include "node/entities/persist/entries.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/rows_warning.h"
 #include "node/entities/tables/tables_in.h"

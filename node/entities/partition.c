@@ -1,10 +1,10 @@
 /* The entities of one partition, together: they go on, come to rest before they move, or are lost.
  */
+#include "node/entities/collections/entries.h"
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/copies/trail.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/errands/errand.h"
-#include "node/entities/persist/entries.h"
 
 /* Entities that were set aside while the partition was in doubt go on. */
 void partition_resume(struct entities *es, uint32_t pid)

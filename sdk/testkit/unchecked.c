@@ -11,8 +11,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "node/entities/collections/entries.h"
 #include "node/entities/deferred/deferred.h"
-#include "node/entities/persist/entries.h"
 #include "node/entities/plans/planning.h"
 #include "sdk/testkit/world_impl.h"
 

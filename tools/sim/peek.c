@@ -2,7 +2,7 @@
 #include "tools/sim/peek.h"
 
 #include "common/base/name.h"
-#include "node/entities/persist/entries.h"
+#include "node/entities/collections/entries.h"
 #include "node/entities/tasks/tasks.h"
 #include "node/replicas/held_impl.h"
 #include "node/runtime/runtime_impl.h"

@@ -9,7 +9,7 @@
 
 #include "common/base/invariant.h"
 #include "common/base/trail.h"
-#include "node/entities/persist/entries.h"
+#include "node/entities/collections/entries.h"
 #include "node/rescue/rescue.h"
 #include "node/rescue/window.h"
 #include "peer.pb-c.h"

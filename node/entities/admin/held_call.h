@@ -3,7 +3,7 @@
 #ifndef TROUPE_NODE_ENTITIES_ADMIN_HELD_CALL_H
 #define TROUPE_NODE_ENTITIES_ADMIN_HELD_CALL_H
 
-#include "node/entities/persist/entries_read.h"
+#include "node/entities/collections/entries_read.h"
 
 /* Replies to the call in ctx, or starts its next read. */
 typedef void (*held_call_cb)(struct troupe_ctx *ctx, const struct entry_query *q,

@@ -2,10 +2,10 @@
 
 #include "node/entities/admin/entry_form.h"
 #include "node/entities/admin/form.h"
+#include "node/entities/collections/entries.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/entities_impl.h"
 #include "node/entities/locks/locks.h"
-#include "node/entities/persist/entries.h"
 #include "node/entities/plans/planning.h"
 
 static struct entity *find(const struct entities *es, struct troupe_bytes kind,

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "inventory.pb-c.h"
+#include "node/entities/collections/entries.h"
 #include "node/entities/copies/copies_impl.h"
-#include "node/entities/persist/entries.h"
 
 enum {
     PURGES_MAX = 8, /* under way */

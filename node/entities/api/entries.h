@@ -2,7 +2,7 @@
 #ifndef TROUPE_NODE_ENTITIES_API_ENTRIES_H
 #define TROUPE_NODE_ENTITIES_API_ENTRIES_H
 
-#include "node/entities/persist/entries_read.h"
+#include "node/entities/collections/entries_read.h"
 
 enum entry_op {
     ENTRY_PUT,

@@ -1,9 +1,9 @@
 /* Records leave for a backup, and its answer comes: see copies.h. */
 #include "common/base/prefetch.h"
 #include "common/base/record.h"
+#include "node/entities/collections/entries.h"
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/copies/trail.h"
-#include "node/entities/persist/entries.h"
 
 /* Returns the log that the next record may continue, or NULL if it needs the whole window. */
 static const struct record_log *log_at_backup(const struct copy_queue *queue, const struct copy *c)

@@ -3,8 +3,8 @@
 
 #include <stdlib.h>
 
+#include "node/entities/collections/entries.h"
 #include "node/entities/dedup/log.h"
-#include "node/entities/persist/entries.h"
 
 enum {
     CHANGED_FIRST = 256,

@@ -1,7 +1,7 @@
 /* An entity as a record: see trail.h. */
+#include "node/entities/collections/entries.h"
 #include "node/entities/copies/trail.h"
 #include "node/entities/dedup/log.h"
-#include "node/entities/persist/entries.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/keeper.h"
 

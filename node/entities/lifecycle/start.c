@@ -1,7 +1,7 @@
 /* An entity starts: from its row in the store, as new, or from what another node had in memory. */
 #include <stdio.h>
 
-#include "node/entities/persist/entries.h"
+#include "node/entities/collections/entries.h"
 #include "node/entities/plans/planning.h"
 
 enum { NEWER_TOLD_S = 60 }; /* of each kind, that long at least between two lines in the log */

@@ -2,11 +2,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/entities/collections/entries_read.h"
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/copies/trail.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
-#include "node/entities/persist/entries_read.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tasks/tasks_impl.h"
 

@@ -2,9 +2,9 @@
  * stays unanswered. See locks.h. */
 #include <stdio.h>
 
+#include "node/entities/collections/entries.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
-#include "node/entities/persist/entries.h"
 #include "node/entities/plans/planning.h"
 
 #define OUT_OF_MEMORY "not executed: the node is out of memory: retry later"

@@ -4,11 +4,11 @@
  * form, as after a move, and collections have marks of their own. */
 #include <stdlib.h>
 
+#include "node/entities/collections/entries.h"
 #include "node/entities/copies/trail.h"
 #include "node/entities/dedup/trial.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
-#include "node/entities/persist/entries.h"
 #include "node/entities/plans/planning.h"
 
 enum { CHUNK_BYTES = 512 };

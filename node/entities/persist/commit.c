@@ -17,9 +17,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/entities/collections/entries.h"
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/copies/trail.h"
-#include "node/entities/persist/entries.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/rows_warning.h"
 #include "node/entities/tables/tables_out.h"

@@ -1,8 +1,8 @@
 /* Entities with changes that are not persisted yet, and when it is their turn: those that somebody
  * waits for, those whose change is old enough, and, oldest first, the others. */
+#include "node/entities/collections/entries.h"
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/copies/trail.h"
-#include "node/entities/persist/entries.h"
 
 uint32_t dirty__low_ms(const struct entities *es)
 {

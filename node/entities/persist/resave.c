@@ -3,9 +3,9 @@
  * be of any age: then all that is in memory is written again. The node goes on as soon as it has
  * written what is recent. The rest is written when nobody waits for anything else, or when somebody
  * asks for it, who is answered after its commit. */
+#include "node/entities/collections/entries.h"
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/copies/trail.h"
-#include "node/entities/persist/entries.h"
 #include "node/entities/plans/planning.h"
 
 enum { RESAVE_S = 60 }; /* a failover may lose the commits of this many seconds */

@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/entities/collections/entries.h"
 #include "node/entities/copies/copies_impl.h"
-#include "node/entities/persist/entries.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/keeper.h"
 #include "node/entities/tables/tables_out.h"

@@ -3,8 +3,8 @@
  * plans, entries, timers and subscriptions have changed at once, and are put back. */
 #include <stdlib.h>
 
+#include "node/entities/collections/entries.h"
 #include "node/entities/deferred/deferred.h"
-#include "node/entities/persist/entries.h"
 #include "node/entities/plans/planning.h"
 
 struct undo__timer {

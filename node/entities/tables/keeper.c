@@ -3,7 +3,7 @@
 #include "node/entities/tables/keeper.h"
 
 #include "node/entities/admin/purge.h"
-#include "node/entities/persist/entries.h"
+#include "node/entities/collections/entries.h"
 #include "node/entities/tables/tables_in.h"
 
 enum {

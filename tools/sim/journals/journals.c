@@ -1,5 +1,5 @@
 /* Sets the workload up, and injects its own faults. See README.md. */
-#include "node/entities/persist/entries.h"
+#include "node/entities/collections/entries.h"
 #include "tools/sim/faults/pair_deaths.h"
 #include "tools/sim/journals/journals_impl.h"
 #include "tools/sim/kinds.h"

@@ -2,7 +2,7 @@
 #include "tools/sim/mutants/entries.h"
 
 #include "node/collections/page.h"
-#include "node/entities/persist/entries.h"
+#include "node/entities/collections/entries.h"
 #include "storage/memory/database.h"
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/wrap.h"

@@ -2,11 +2,11 @@
  *
  * A read holds no pointer to its entity. It looks the entity up at each step, and ends if the
  * entity is gone or its reader has lost interest. */
-#ifndef TROUPE_NODE_ENTITIES_PERSIST_ENTRIES_READ_H
-#define TROUPE_NODE_ENTITIES_PERSIST_ENTRIES_READ_H
+#ifndef TROUPE_NODE_ENTITIES_COLLECTIONS_ENTRIES_READ_H
+#define TROUPE_NODE_ENTITIES_COLLECTIONS_ENTRIES_READ_H
 
 #include "node/collections/page.h"
-#include "node/entities/persist/entries.h"
+#include "node/entities/collections/entries.h"
 
 enum {
     ENTRY_READS_MAX = 65536,    /* in progress on a node */

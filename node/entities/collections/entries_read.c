@@ -1,6 +1,6 @@
 /* See entries_read.h. A read is in one of four places: `ready` to be tried, `queued` for a free
  * batch, in a batch at the store, or `paused` after a failure. */
-#include "node/entities/persist/entries_read.h"
+#include "node/entities/collections/entries_read.h"
 
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
 /* See entries.h. */
-#include "node/entities/persist/entries.h"
+#include "node/entities/collections/entries.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* An entity's collections as a part of its row: loaded, saved and checked with it. See
  * node/collections/README.md. */
-#ifndef TROUPE_NODE_ENTITIES_PERSIST_ENTRIES_H
-#define TROUPE_NODE_ENTITIES_PERSIST_ENTRIES_H
+#ifndef TROUPE_NODE_ENTITIES_COLLECTIONS_ENTRIES_H
+#define TROUPE_NODE_ENTITIES_COLLECTIONS_ENTRIES_H
 
 #include "node/collections/collections.h"
 #include "node/entities/entities_impl.h"
