@@ -359,7 +359,6 @@ void members_outdate_ring(struct members *m);
 /* Returns whether the ring that stands is that of the present members. True for a cluster by
  * itself. */
 bool members_ring_is_settled(const struct members *m);
-bool members_ring_is_empty(const struct members *m);
 /* Returns which node should own the partition, and which one should follow it; NODE_NONE: none. */
 uint32_t members_owner(const struct members *m, uint32_t pid);
 uint32_t members_backup(const struct members *m, uint32_t pid);

@@ -95,11 +95,6 @@ uint64_t members_ring_hash(const struct members *m)
     return ring_hash(&m->ring);
 }
 
-bool members_ring_is_empty(const struct members *m)
-{
-    return ring_members(&m->ring) == 0;
-}
-
 uint32_t members_owner(const struct members *m, uint32_t pid)
 {
     uint32_t at = ring_owner(&m->ring, pid);

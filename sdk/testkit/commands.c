@@ -840,8 +840,3 @@ bool commands_run(struct commands *c, struct troupe_bytes frame)
     arena_close(&r.arena);
     return true;
 }
-
-void commands_close(struct commands *c)
-{
-    free(c->begun);
-}

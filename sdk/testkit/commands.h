@@ -44,6 +44,5 @@ struct commands {
 
 /* Does what a message `test` says, and answers it. False: it is no such message. */
 bool commands_run(struct commands *c, struct troupe_bytes frame);
-void commands_close(struct commands *c);
 
 #endif

@@ -18,12 +18,6 @@ __attribute__((noreturn)) static void fail(const char *what)
     exit(EXIT_FAILURE);
 }
 
-void frames_close(struct frames *f)
-{
-    free(f->bytes);
-    *f = (struct frames){.in = -1, .out = -1};
-}
-
 /* ---- in ---- */
 
 /* Has room for `size` bytes from `at` on. */

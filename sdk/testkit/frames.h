@@ -12,7 +12,6 @@ struct frames {
     size_t at, len, room;
 };
 
-void frames_close(struct frames *f);
 /* Waits for the next frame, which is valid until the one after it. When the other side has gone,
  * there is nobody to test for: then the program ends here. */
 struct troupe_bytes frames_receive(struct frames *f);

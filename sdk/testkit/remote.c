@@ -485,11 +485,3 @@ int remote_open(struct remote *r, struct frames *frames, struct troupe_bytes hel
     *w = world__open(program, &more);
     return 0;
 }
-
-void remote_close(struct remote *r)
-{
-    while (r->out_n > 0)
-        note_back(r, &r->out[r->out_n - 1]);
-    arena_close(&r->arena);
-    free(r->out);
-}

@@ -63,7 +63,6 @@ struct remote {
  * remote lives until the world is closed. */
 int remote_open(struct remote *r, struct frames *frames, struct troupe_bytes hello,
                 const struct world_start *start, struct world **w, char why[WORKER_WHY_BYTES]);
-void remote_close(struct remote *r);
 /* Handles a `task` frame. Returns false for any other frame. */
 bool remote_take_task_frame(struct world *w, struct troupe_bytes frame);
 /* Tells open attempts the time. Returns whether task frames have arrived since the last call. */
