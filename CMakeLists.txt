@@ -2,7 +2,12 @@ cmake_minimum_required(VERSION 3.25)
 if(NOT CMAKE_CURRENT_SOURCE_DIR STREQUAL CMAKE_SOURCE_DIR) # by add_subdirectory or FetchContent
   message(FATAL_ERROR "Troupe is no subproject: install it, and use find_package(Troupe REQUIRED)")
 endif()
-project(troupe VERSION 0.3.0 LANGUAGES C DESCRIPTION "A clustered-actor node")
+
+# The version that programs report. Between releases it is the next release's, followed by -dev.
+# tests/tools/version.py lists the files that repeat it. PROJECT_VERSION has only the numbers.
+set(TROUPE_VERSION 0.4.0-dev CACHE INTERNAL "Troupe's version")
+string(REGEX REPLACE "-dev$" "" version_numbers ${TROUPE_VERSION})
+project(troupe VERSION ${version_numbers} LANGUAGES C DESCRIPTION "A clustered-actor node")
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
 include(GNUInstallDirs)

@@ -41,3 +41,8 @@ function(troupe_plugin name)
   set_target_properties(${name} PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
   install(TARGETS ${name} LIBRARY DESTINATION lib/troupe COMPONENT runtime) # where a node looks for it
 endfunction()
+
+# troupe_define_version(sources...): defines TROUPE_VERSION for these sources, so that a new version recompiles no others.
+function(troupe_define_version)
+  set_property(SOURCE ${ARGN} APPEND PROPERTY COMPILE_DEFINITIONS TROUPE_VERSION="${TROUPE_VERSION}")
+endfunction()

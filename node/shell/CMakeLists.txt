@@ -10,7 +10,7 @@ troupe_library(troupe_shell
 add_executable(troupe-node main.c)
 target_link_libraries(troupe-node PRIVATE troupe_os troupe_revision troupe_shell PkgConfig::OPENSSL -Wl,--whole-archive troupe_node_entities -Wl,--no-whole-archive)
 set_target_properties(troupe-node PROPERTIES ENABLE_EXPORTS ON)
-target_compile_definitions(troupe_shell PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
+troupe_define_version(node.c guardian/regions.c)
 if(mimalloc_FOUND AND NOT TROUPE_SANITIZE)
   target_link_libraries(troupe-node PRIVATE mimalloc)
 endif()

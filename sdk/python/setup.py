@@ -8,7 +8,7 @@ from setuptools import setup
 HERE = Path(__file__).resolve().parent
 PLACES = (
     (HERE / "PKG-INFO", r"^Version: (\S+)$"),
-    (HERE.parent.parent / "CMakeLists.txt", r"^project\(troupe VERSION (\S+)"),
+    (HERE.parent.parent / "CMakeLists.txt", r"^set\(TROUPE_VERSION (\S+)"),
 )
 
 found = (
@@ -16,4 +16,5 @@ found = (
     for file, pattern in PLACES
     if file.is_file()
 )
-setup(version=next(match[1] for match in found if match), license="Apache-2.0")
+version = next(match[1] for match in found if match)
+setup(version=version.replace("-dev", ".dev0"), license="Apache-2.0")

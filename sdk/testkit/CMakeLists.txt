@@ -24,6 +24,6 @@ install(TARGETS troupe_test_kit EXPORT Troupe LIBRARY DESTINATION ${CMAKE_INSTAL
 # The same for tests in other languages: a program.
 add_executable(troupe_world main.c commands.c)
 target_link_libraries(troupe_world PRIVATE troupe_kit troupe_os)
-target_compile_definitions(troupe_world PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
+troupe_define_version(main.c)
 set_target_properties(troupe_world PROPERTIES OUTPUT_NAME troupe-world)
 install(TARGETS troupe_world RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT runtime)

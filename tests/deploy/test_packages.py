@@ -26,17 +26,6 @@ LEFT = ("/var/lib/troupe", "/run/troupe-node*", "/etc/troupe",
         "/etc/systemd/system/multi-user.target.wants/troupe-node.service", "/usr/bin/troupe-node")
 
 
-def check_versions():
-    found = {}
-    for name, pattern in (("CMakeLists.txt", r"^project\(troupe VERSION (\S+)"), ("debian/changelog", r"^troupe \((\S+)\)"),
-                          ("sdk/typescript/package.json", r'^  "version": "(\S+)"'),
-                          ("deploy/helm/troupe/Chart.yaml", r"^version: (\S+)\nappVersion: \1$")):
-        with open(os.path.join(ROOT, name), encoding="utf-8") as file:
-            found[name] = re.search(pattern, file.read(), re.M).group(1)
-    if len(set(found.values())) > 1:
-        sys.exit("the versions differ: %s" % found)
-
-
 def look_around():
     """It compiles everything anew, for minutes: once, and not beside the tests that the sanitizers make slow."""
     with open(os.path.join(BUILD, "CMakeCache.txt"), encoding="utf-8") as file:
@@ -120,7 +109,6 @@ def test(machine):
 
 
 def main():
-    check_versions()
     look_around()
     build()
     booted.make_base()

@@ -32,7 +32,7 @@ def main(build: Path, out: Path) -> None:
         if llhttp := settings.get("LLHTTP_SOURCE_DIR"):
             third_party["llhttp (linked statically)"] = Path(llhttp, "llhttp.c").resolve()
         notices.write(root, Path(settings["CMAKE_HOME_DIRECTORY"]), third_party)
-        bundle = formats.Bundle(root, settings["CMAKE_PROJECT_VERSION"], tree.glibc_needed(root))
+        bundle = formats.Bundle(root, settings["TROUPE_VERSION"], tree.glibc_needed(root))
         formats.write_tarball(bundle, out)
         formats.write_wheel(bundle, out)
         if not (root / "share/troupe/typescript").is_dir():

@@ -78,11 +78,12 @@ def write_npm_package(bundle: Bundle, out: Path) -> None:
 
 
 def write_wheel(bundle: Bundle, out: Path) -> None:
+    version = bundle.version.replace("-dev", ".dev0")  # PEP 440
     metadata = {
         "METADATA": [
             "Metadata-Version: 2.1",
             "Name: troupe-server",
-            f"Version: {bundle.version}",
+            f"Version: {version}",
             f"Summary: {SUMMARY}",
             f"License: Apache-2.0; for bundled libraries, see troupe_server/{NOTICES}",
             "Requires-Python: >=3.10",
@@ -102,7 +103,7 @@ def write_wheel(bundle: Bundle, out: Path) -> None:
         package = Path(work, "troupe_server")  # as in sdk/python/src/troupe/test/program.py
         shutil.copytree(bundle.tree, package)
         shutil.copyfile(Path(__file__).with_name("launcher.py"), package / "__init__.py")
-        info = Path(work, f"troupe_server-{bundle.version}.dist-info")
+        info = Path(work, f"troupe_server-{version}.dist-info")
         shutil.copytree(bundle.tree / notices.FOLDER, info / "licenses")
         for name, lines in metadata.items():
             (info / name).write_text("\n".join(lines) + "\n", "utf-8")

@@ -3,7 +3,7 @@ list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.c)
 troupe_library(troupe_cli_parts
   SOURCES ${sources}
   PUBLIC troupe_os troupe_client troupe_tls troupe_acl troupe_jwt troupe_proto PkgConfig::JANSSON Threads::Threads)
-target_compile_definitions(troupe_cli_parts PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
+troupe_define_version(admin/report.c cluster/view.c main.c)
 
 # Files of a folder that the command has compiled in, as the list `name` of embedded.h.
 function(embed name folder)
@@ -27,6 +27,5 @@ embed(embedded_former_messages tools/cli/admin former_messages.tsv)
 
 add_executable(troupe_cli main.c)
 target_link_libraries(troupe_cli PRIVATE troupe_os troupe_revision troupe_cli_parts)
-target_compile_definitions(troupe_cli PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 set_target_properties(troupe_cli PROPERTIES OUTPUT_NAME troupe)
 install(TARGETS troupe_cli RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT runtime)

@@ -9,5 +9,5 @@ troupe_library(troupe_map_parts
 
 add_executable(troupe-map main.c)
 target_link_libraries(troupe-map PRIVATE troupe_revision troupe_map_parts)
-target_compile_definitions(troupe-map PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
+troupe_define_version(main.c)
 install(TARGETS troupe-map RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT runtime)

@@ -34,7 +34,7 @@ troupe_script_test(several_nodes SCRIPT several_nodes.py ${CMAKE_BINARY_DIR})
 # Request ids against a real node: with a kind that can be deleted, and a command whose clock is a day ahead.
 add_executable(troupe_tomorrow ${CMAKE_SOURCE_DIR}/tools/cli/main.c ${CMAKE_CURRENT_LIST_DIR}/../fixtures/tomorrow.c)
 target_link_libraries(troupe_tomorrow PRIVATE troupe_os troupe_revision troupe_cli_parts)
-target_compile_definitions(troupe_tomorrow PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
+target_compile_definitions(troupe_tomorrow PRIVATE TROUPE_VERSION="${TROUPE_VERSION}")
 target_link_options(troupe_tomorrow PRIVATE -Wl,--wrap=clock_gettime)
 set_target_properties(troupe_tomorrow PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 troupe_test(test_ids LABELS integration SOURCES test_ids.c LIBS test_node_proc)

@@ -198,13 +198,21 @@ void view_close(struct view *view)
 
 /* ---- nodes that are too old ---- */
 
+int view_compare_versions(const char *a, const char *b)
+{
+    size_t n = strcspn(a, "-");
+    if (n == strcspn(b, "-") && memcmp(a, b, n) == 0)
+        return (a[n] == '\0') - (b[n] == '\0');
+    return strverscmp(a, b);
+}
+
 /* The method that it lacks came at the latest with the version that this command is of. Builds of
  * one version differ, too, until it is released. */
 static void describe_too_old(const Troupe__Rpc__NodeStatus *s, char text[VIEW_MESSAGE_BYTES])
 {
     const char *name = s == NULL ? "the node" : s->name;
     const char *version = s == NULL ? "unknown" : s->version;
-    int order = s == NULL ? -1 : strverscmp(version, TROUPE_VERSION);
+    int order = s == NULL ? -1 : view_compare_versions(version, TROUPE_VERSION);
     if (order > 0)
         snprintf(text, VIEW_MESSAGE_BYTES,
                  "%.80s runs version %.40s, which no longer supports this request: use the troupe "

@@ -83,4 +83,7 @@ json_t *view_text_json(const char *text);
 /* Prints it on one line, and frees it. */
 void view_print_json(FILE *out, json_t *json);
 
+/* Orders two versions of Troupe, with a result like strcmp's: 0.4.0 < 0.5.0-dev < 0.5.0. */
+int view_compare_versions(const char *a, const char *b);
+
 #endif

@@ -8,7 +8,7 @@ foreach(file IN LISTS completions)
 endforeach()
 add_custom_command(OUTPUT ${manual_files}
   COMMAND ${CMAKE_COMMAND} -E env PYTHONDONTWRITEBYTECODE=1 ${TROUPE_PYTHON3}
-          ${CMAKE_CURRENT_SOURCE_DIR}/make $<TARGET_FILE_DIR:troupe_cli> ${PROJECT_VERSION} ${manual_dir}
+          ${CMAKE_CURRENT_SOURCE_DIR}/make $<TARGET_FILE_DIR:troupe_cli> ${TROUPE_VERSION} ${manual_dir}
   DEPENDS troupe_cli troupe-map troupe-node troupe-sim make helptext.py roff.py shells.py ${CMAKE_SOURCE_DIR}/tools/chaos/__main__.py VERBATIM)
 add_custom_target(manual ALL DEPENDS ${manual_files})
 

@@ -16,6 +16,7 @@
 #include "status.pb-c.h"
 #include "tests/support/ports.h"
 #include "tests/unit/sdk/c/fake_node.h"
+#include "tools/cli/cluster/view.h"
 #include "tools/cli/common/cli.h"
 #include "tools/cli/common/duration.h"
 #include "tools/cli/common/near.h"
@@ -625,6 +626,20 @@ static void an_old_node_is_told_from_a_new_one(void **state)
     assert_non_null(strstr(f->out, "note         node-1: version 0.0.9 does not report"));
 }
 
+static void a_development_version_precedes_its_release(void **state)
+{
+    static const char *const versions[] = {"0.4.0", "0.5.0-dev",  "0.5.0",      "0.5.1-dev",
+                                           "0.5.1", "0.5.10-dev", "0.10.0-dev", "1.0.0"};
+    enum { N = sizeof versions / sizeof versions[0] };
+    for (int i = 0; i < N; i++) {
+        for (int j = 0; j < N; j++) {
+            int order = view_compare_versions(versions[i], versions[j]);
+            assert_int_equal(order < 0, i < j);
+            assert_int_equal(order > 0, i > j);
+        }
+    }
+}
+
 /* ---- load ---- */
 
 static void write_file(char *path, const char *text)
@@ -943,6 +958,7 @@ int main(void)
         WITH_NODE(an_owner_is_worth_a_try_only_if_it_has_not_answered),
         WITH_NODE(status_tells_how_the_node_is),
         WITH_NODE(an_old_node_is_told_from_a_new_one),
+        cmocka_unit_test(a_development_version_precedes_its_release),
         WITH_NODE(what_is_held_back_is_shown_and_released),
         WITH_NODE(load_makes_every_call_in_order),
         WITH_NODE(load_repeats_what_found_no_room_in_order),
