@@ -59,7 +59,7 @@ const globals = `AbortSignal Buffer Event EventSource MutationObserver Request R
   clearTimeout console document fetch getComputedStyle localStorage performance process setInterval setTimeout window`;
 
 export default defineConfig(
-  { ignores: ["**/node_modules/", "**/dist/", "**/*.d.ts"] },
+  { ignores: ["**/node_modules/", "**/dist/", "**/.compiled/", "**/*.d.ts"] },
   { linterOptions: { reportUnusedDisableDirectives: "error" } },
   {
     files: ["**/*.ts", "**/*.tsx"],

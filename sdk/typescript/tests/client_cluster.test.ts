@@ -77,10 +77,10 @@ describe("one node", { skip: lacksNodes }, () => {
 
   test("a process with nothing else to do ends", async () => {
     const cluster = await startCluster(1);
-    const index = new URL("../src/client/index.js", import.meta.url).href;
+    const index = new URL("../dist/client/index.js", import.meta.url).href;
     const program = `import { Client } from "${index}"; const troupe = new Client("${cluster.address}");
       const news = troupe.watch("counter:a"); troupe.call("counter/a", "incr").then(console.log);`;
-    const words = [...process.execArgv, "--input-type=module", "--eval", program];
+    const words = ["--input-type=module", "--eval", program];
     const { stdout } = await promisify(execFile)(process.execPath, words, { timeout: DEADLINE_MS });
     assert.equal(stdout, "{ value: '1' }\n");
   });

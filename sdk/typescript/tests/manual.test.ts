@@ -21,7 +21,7 @@ import { World } from "troupe/test";
 import { DEADLINE_MS } from "./children.ts";
 import { Cluster, freeAddress } from "./client_cluster.ts";
 import { Cart, Club, Desk, Guest, Hall, Limiter, payments, Room, Wallet } from "./kinds/manual.ts";
-import { kinds, needs } from "./node.ts";
+import { kindsSource, needs } from "./node.ts";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const guides = ["state", "methods", "messages", "reminders", "events", "clients", "testing", "recipes"];
@@ -33,7 +33,7 @@ const unindent = (text: string) => text.replace(/^ +/gm, "");
 
 describe("the pieces", needs("troupe-world"), () => {
   test("they are in kinds/manual.ts", () => {
-    const source = unindent(readFileSync(kinds("manual.ts"), "utf8"));
+    const source = unindent(readFileSync(kindsSource("manual.ts"), "utf8"));
     const pieces = blocks.filter(({ language, file }) => language === "ts" && file === undefined);
     assert.ok(pieces.length > 0);
     for (const { text } of pieces) assert.ok(source.includes(unindent(text)), text);
@@ -209,7 +209,7 @@ describe("the programs", needs("troupe-node"), () => {
     web = await freeAddress();
     const worker = `#!/bin/sh\nexec node node_modules/troupe/dist/worker/main.js app.ts room.ts\n`;
     writeFileSync(join(folder, "worker"), worker, { mode: 0o755 });
-    writeFileSync(join(folder, "room.ts"), `export { Room } from ${JSON.stringify(kinds("manual.ts"))};\n`);
+    writeFileSync(join(folder, "room.ts"), `export { Room } from ${JSON.stringify(kindsSource("manual.ts"))};\n`);
     cluster = await Cluster.start(1, ["--kinds", "", "--worker", "./worker", "--http-listen", web].join(" "), folder);
     const said = run(readFileSync(join(folder, "calls"), "utf8").replace("127.0.0.1:7780", web));
     assert.match(said, /\[1,2,3,4,5,6,9,10,/);

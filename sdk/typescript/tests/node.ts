@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { need, release, soon } from "./children.ts";
+import { compiled } from "./support/compiled.ts";
 
 const MAIN = fileURLToPath(new URL("../dist/worker/main.js", import.meta.url));
 
@@ -18,8 +19,13 @@ export function needs(program: string): { skip: string | false } {
   return { skip: spawnSync(program, ["--version"]).status === 0 ? false : `${program} is not on the PATH` };
 }
 
-/** Returns the path of a file of kinds beside this one. */
+/** Returns the path of the compiled form of a file in kinds/. */
 export function kinds(file: string): string {
+  return compiled(new URL(`kinds/${file}`, import.meta.url));
+}
+
+/** Returns the path of a file in kinds/. A worker loads it with tsx, which is slow. */
+export function kindsSource(file: string): string {
   return fileURLToPath(new URL(`kinds/${file}`, import.meta.url));
 }
 

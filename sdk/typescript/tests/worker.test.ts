@@ -10,11 +10,13 @@ import { read, write } from "../src/values.ts";
 import { hintFor } from "../src/worker/hints.ts";
 import { jsonSchemaLike, jsonSchemaOf } from "../src/worker/jsonschema.ts";
 import { until } from "./children.ts";
-import { kinds, Node } from "./node.ts";
+import { kinds, kindsSource, Node } from "./node.ts";
 import { values } from "./random.ts";
 
 const HERE = fileURLToPath(new URL(".", import.meta.url));
-const TROUBLE = kinds("trouble.ts");
+/** The tests of loading and of error positions start workers from the source, as authors do. */
+const TROUBLE = kindsSource("trouble.ts");
+const COMPILED = kinds("trouble.ts");
 
 /** Returns an expression for a line of that file, by what is in it. */
 function at(code: string): string {
@@ -360,8 +362,8 @@ test("large answers", async () => {
 
 describe("how workers begin and end", () => {
   /** Runs a test with a worker of its own. */
-  async function alone(run: (node: Node) => Promise<void>, ...words: string[]): Promise<void> {
-    const node = await Node.start(TROUBLE, ...words);
+  async function alone(run: (node: Node) => Promise<void>, file = COMPILED, ...words: string[]): Promise<void> {
+    const node = await Node.start(file, ...words);
     try {
       await run(node);
     } finally {
@@ -463,21 +465,25 @@ describe("how workers begin and end", () => {
     }));
 
   test("it connects again", () =>
-    alone(async (node) => {
-      node.hangUp();
-      await node.accept();
-      assert.equal((await node.call("plain/a", "add"))[1], 1);
-      node.process.kill("SIGTERM");
-      await node.receive("leave");
-      assert.equal(await node.exit(), 0);
-    }, "--reconnect"));
+    alone(
+      async (node) => {
+        node.hangUp();
+        await node.accept();
+        assert.equal((await node.call("plain/a", "add"))[1], 1);
+        node.process.kill("SIGTERM");
+        await node.receive("leave");
+        assert.equal(await node.exit(), 0);
+      },
+      COMPILED,
+      "--reconnect",
+    ));
 
   test("a rejection that nobody catches ends it, as does what acts too late", () =>
     alone(async (node) => {
       await node.call("plain/a", "reject");
       assert.equal(await node.exit(), 1);
       assert.match(node.printed, /^Error: nobody catches this\n( +at .*trouble\.ts:\d+.*\n)+$/);
-    }).then(() =>
+    }, TROUBLE).then(() =>
       alone(async (node) => {
         await node.call("slow/a", "forgets");
         assert.equal(await node.exit(), 1);
@@ -497,7 +503,7 @@ describe("how workers begin and end", () => {
       assert.deepEqual(await node.receive("busy"), [2]);
       assert.equal(await node.exit(), "SIGKILL");
       assert.match(node.logs[0]![2], /^Plain\.hang does not return\n +at hang \(.*trouble\.ts:\d+\)$/);
-      node.launch([TROUBLE]);
+      node.launch([COMPILED]);
       await node.accept();
       hanging[5] = true;
       node.send({ do: [hanging] });
@@ -505,7 +511,7 @@ describe("how workers begin and end", () => {
         [2, [["refused", "DEADLINE_EXCEEDED", "Plain.hang timed out after 1.5 s"]]],
       ]);
       assert.equal((await node.call("plain/b", "add"))[1], 1);
-    }));
+    }, TROUBLE));
 
   test("the node is told which handler holds up others, and when it does no more", () =>
     alone(async (node) => {
@@ -523,7 +529,7 @@ describe("how workers begin and end", () => {
     node.makeProject();
     const tsc = join(HERE, "../node_modules/.bin/tsc");
     const options = "--sourceMap --noCheck --module nodenext --target es2022 --ignoreConfig".split(" ");
-    execFileSync(tsc, ["--rootDir", kinds(""), "--outDir", node.folder, ...options, TROUBLE]);
+    execFileSync(tsc, ["--rootDir", kindsSource(""), "--outDir", node.folder, ...options, TROUBLE]);
     await node.listen();
     node.launch([join(node.folder, "trouble.js")]);
     t.after(() => node.close());
@@ -535,7 +541,7 @@ describe("how workers begin and end", () => {
   test("over TCP", async () => {
     const node = new Node();
     await node.listen({ tcp: true });
-    node.launch([TROUBLE]);
+    node.launch([COMPILED]);
     await node.accept();
     assert.equal((await node.call("plain/a", "add"))[1], 1);
     await node.close();

@@ -5,17 +5,17 @@ import { writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { Client, Refused } from "troupe";
 import { Client as BrowserClient } from "troupe/browser";
 import "../browser/globals.ts";
 import { DEADLINE_MS, until } from "../children.ts";
 import { Cluster, freeAddress, lacksNodes, newFolder } from "../client_cluster.ts";
+import { compiled } from "../support/compiled.ts";
 import { Account } from "./bank.ts";
 
 const ACCOUNTS = 8;
-const pathOf = (file: string) => fileURLToPath(new URL(file, import.meta.url));
+const pathOf = (file: string) => compiled(new URL(file, import.meta.url));
 const idsOf = (prefix: string, length = ACCOUNTS) => Array.from({ length }, (_, i) => `${prefix}${i}`);
 const sum = (values: number[]) => values.reduce((a, b) => a + b, 0);
 
