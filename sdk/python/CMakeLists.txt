@@ -16,4 +16,15 @@ foreach(test ${tests})
     ENVIRONMENT "PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}/src:${folder};PYTHONDONTWRITEBYTECODE=1"
     ENVIRONMENT_MODIFICATION PATH=path_list_prepend:${CMAKE_BINARY_DIR}/bin)
 endforeach()
-set_tests_properties(python_client_cluster python_worker PROPERTIES COST 100) # see cmake/TroupeTestTiers.cmake
+troupe_test_options(python_client_cluster python_client_hosts python_command python_frames python_round_trip
+  python_worker COST 50)
+troupe_test_options(python_client python_task_worker python_worker_hangs COST 20)
+
+# The tests write no bytecode, so each of their processes would compile the package again. Python compares these files
+# with their sources by hash, and never runs a stale one.
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS src/*.py)
+add_custom_command(OUTPUT bytecode.stamp
+  COMMAND ${TROUPE_PYTHON3} -m compileall -q -f --invalidation-mode checked-hash ${CMAKE_CURRENT_SOURCE_DIR}/src
+  COMMAND ${CMAKE_COMMAND} -E touch bytecode.stamp
+  DEPENDS ${sources} COMMENT "Compiling the package for Python" VERBATIM)
+add_custom_target(python_bytecode DEPENDS bytecode.stamp)

@@ -19,7 +19,17 @@ foreach(test ${tests})
   set_tests_properties(typescript_${name} PROPERTIES LABELS sdk SKIP_RETURN_CODE 77
     ENVIRONMENT_MODIFICATION PATH=path_list_prepend:${CMAKE_BINARY_DIR}/bin)
 endforeach()
-set_tests_properties(typescript_worker PROPERTIES COST 100) # see cmake/TroupeTestTiers.cmake
+# These make whole projects with npm, tsx and the compiler, which takes too long for the default tier.
+set_tests_properties(typescript_manual typescript_package typescript_projects PROPERTIES LABELS integration)
+troupe_test_options(typescript_projects typescript_worker COST 100)
+troupe_test_options(typescript_client_cluster typescript_manual typescript_package typescript_real COST 40)
+troupe_test_options(typescript_client typescript_frames typescript_reload typescript_round_trip typescript_task_worker
+  typescript_transaction_node typescript_watchdog COST 20)
+
+# Compiles what the tests of both SDKs load. Without Node.js or its packages, the tests report a skip.
+add_custom_target(sdk_tests COMMAND sh -c "\"$0\" || [ $? = 77 ]" ${CMAKE_CURRENT_SOURCE_DIR}/tests/support/prepare
+  COMMENT "Compiling the tests for TypeScript" VERBATIM)
+add_dependencies(sdk_tests python_bytecode)
 
 # Not every user may create namespaces, so this test is not in the default tier.
 add_test(NAME typescript_pid1 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tests/run
