@@ -58,7 +58,9 @@ class Checks(unittest.TestCase):
             ("b.tsx", "<p>Start anew</p>\n", 'b.tsx:1: "anew"'),
             ("README.md", "word " * 900, ""),
             ("README.md", "word " * 901, "901 words"),
-            (f"{DOCS}/operations/b.md", "word " * 42_000, "the budget is 42000"),
+            (f"{DOCS}/guides/b.md", "word " * 2_500, ""),
+            (f"{DOCS}/guides/b.md", "word " * 2_501, "guides/b.md: 2501 words, but the budget is 2500"),
+            (f"{DOCS}/reference/b.md", "word " * 2_501, ""),
         ])
 
     def test_prose_of_unchanged_pages(self):
