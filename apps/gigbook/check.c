@@ -121,7 +121,7 @@ bool check_own(struct troupe_ctx *ctx, const char *field, const char *user)
         caller->proof == TROUPE_PROOF_JWT || caller->proof == TROUPE_PROOF_IMPERSONATED;
     if (!is_person || strcmp(caller->name, user) == 0)
         return true;
-    troupe_fail(ctx, TROUPE_PERMISSION_DENIED, "%s: you are %s, and may name nobody else", field,
+    troupe_fail(ctx, TROUPE_PERMISSION_DENIED, "%s: %s cannot act for another user", field,
                 caller->name);
     return false;
 }

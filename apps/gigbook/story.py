@@ -366,7 +366,7 @@ class Story:
 
     def sign_up(self):
         say()
-        say("6. People")
+        say("6. Login")
         browser = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor())
 
         def post(url, request, expected):
