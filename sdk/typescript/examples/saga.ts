@@ -2,7 +2,7 @@ import { alreadyExists, type Calls, Entity } from "troupe";
 
 /** A quantity of goods or money, such as balance/tea or balance/ann. */
 export class Balance extends Entity {
-  static override calls = { add: "durable", take: "durable" } satisfies Calls<Balance>;
+  static override calls = { add: "durable", take: { keep: "durable", internal: true } } satisfies Calls<Balance>;
   amount = 0;
 
   add({ amount }: { amount: number }) {
@@ -19,7 +19,7 @@ export class Balance extends Entity {
 type Step = { from: string; amount: number };
 
 export class Order extends Entity {
-  static override calls = { place: "durable", result: "durable" } satisfies Calls<Order>;
+  static override calls = { place: "durable", result: { keep: "durable", internal: true } } satisfies Calls<Order>;
   status: "new" | "open" | "confirmed" | "cancelled" = "new";
   todo: Step[] = [];
   done: Step[] = [];
