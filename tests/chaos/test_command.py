@@ -6,14 +6,13 @@
 import contextlib
 import os
 import re
-import signal
 import subprocess
 import sys
 import tempfile
-import time
+
+from node_launcher import Node
 
 CHAOS, PROGRAMS, KINDS, FAULTY = sys.argv[1:5]
-READY_S = 60
 WORK = tempfile.TemporaryDirectory()  # of runs that keep their logs
 os.chmod(WORK.name, 0o755)
 HOOK = """#!/bin/sh
@@ -39,31 +38,16 @@ def chaos(code, text, *options):
 @contextlib.contextmanager
 def two_nodes(folder):
     """On the loopback interface; their addresses."""
-    nodes, addresses = [], []
-    try:
+    kinds = ",".join(os.path.join(KINDS, kind) for kind in ("chaos.so", "gigbook.so"))
+    with contextlib.ExitStack() as stack:
+        addresses = []
         for name in ("1", "2"):
-            ready = os.path.join(folder, "ready" + name)
-            kinds = ",".join(os.path.join(KINDS, kind) for kind in ("chaos.so", "gigbook.so"))
-            with open(os.path.join(folder, "log" + name), "w", encoding="utf-8") as log:
-                nodes.append(subprocess.Popen([PROGRAMS + "/troupe-node", "--name", "n" + name, "--kinds", kinds,
-                                               "--listen", "127.0.0.1:0", "--peer-listen", "127.0.0.1:0",
-                                               "--gossip-listen", "127.0.0.1:0", "--store", "sqlite:%s/db" % folder,
-                                               "--ready-file", ready], stderr=log))
+            node = stack.enter_context(Node(PROGRAMS + "/troupe-node", "--kinds", kinds, "--store", "sqlite:db",
+                                            name="n" + name, folder=folder, own_group=True))
             with open(os.path.join(folder, "pid" + name), "w", encoding="ascii") as file:
-                file.write("%d\n" % nodes[-1].pid)
-            deadline = time.monotonic() + READY_S
-            while not os.path.exists(ready) or not os.path.getsize(ready):
-                if nodes[-1].poll() is not None or time.monotonic() > deadline:
-                    sys.exit("node %s does not start" % name)
-                time.sleep(0.02)
-            with open(ready, encoding="ascii") as file:
-                addresses.append(file.read().strip())
+                file.write("%d\n" % node.pid)
+            addresses.append(node.wait_ready())
         yield ",".join(addresses)
-    finally:
-        for node in nodes:
-            node.send_signal(signal.SIGTERM)
-        for node in nodes:
-            node.wait()
 
 
 def test_elsewhere():

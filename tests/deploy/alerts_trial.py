@@ -22,9 +22,10 @@ import threading
 import time
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(SOURCE / "tests/integration/fixtures"))
-from doc_cluster import Database  # noqa: E402
+sys.path.insert(0, str(SOURCE / "tests/support"))
+from node_launcher import Node  # noqa: E402
 from ports import free_ports  # noqa: E402
+from postgres_launcher import Postgres  # noqa: E402
 
 LIMIT_S = 60
 FAULT_S = 75  # so long at least, for a second page to show
@@ -84,12 +85,17 @@ class Process:
 class Cluster:
     def __init__(self, stack, build, work, name, store=None):
         self.name, self.ports, self.method = name, free_ports(3), "work"
-        self.nodes = [
-            Process(stack, work / f"{name}-{i}.log", build / "bin/troupe-node", "--name", f"n{i}", "--cluster", name,
-                    "--kinds", build / "lib/libmoody.so", "--store", store or f"sqlite:{work / name}.db",
-                    "--http-listen", f"127.0.0.1:{port}", "--listen", "127.0.0.1:0", "--peer-listen", "127.0.0.1:0",
-                    "--gossip-listen", "127.0.0.1:0")
-            for i, port in enumerate(self.ports, 1)]
+        self.stack, self.work, self.nodes = stack, work, {}
+        self.command = [build / "bin/troupe-node", "--cluster", name, "--kinds", f"{build}/lib/libmoody.so",
+                        "--store", store or f"sqlite:{work / name}.db"]
+        for i in range(len(self.ports)):
+            self.start(i)
+
+    def start(self, i):
+        stem = f"{self.name}-{i + 1}"
+        self.nodes[i] = Node(*self.command, "--http-listen", f"127.0.0.1:{self.ports[i]}", name=f"n{i + 1}", folder=self.work,
+                             log=f"{stem}.log", ready=f"{stem}.ready", own_group=True)
+        self.stack.callback(self.nodes[i].crash)
 
     def is_settled(self):
         answers = [request(port, "GET", "/metrics")[1] for port in self.ports]
@@ -168,14 +174,12 @@ def report(clusters, results):
 
 
 def trial(stack, build, work, quiet_s):
-    database = Database(str(work))
-    stack.callback(database.stop)
-    database.start()
+    database = stack.enter_context(Postgres(work))
     disk = work / "disk"
     disk.mkdir()
     subprocess.run(["mount", "-t", "tmpfs", "-o", "size=16m", "none", disk], check=True)
     stack.callback(subprocess.run, ["umount", "-l", disk], check=False)
-    stores = {"database": f"postgres://postgres:admin@127.0.0.1:{database.port}/postgres", "disk": f"sqlite:{disk}/troupe.db"}
+    stores = {"database": database.url(), "disk": f"sqlite:{disk}/troupe.db"}
     clusters = {name: Cluster(stack, build, work, name, stores.get(name)) for name in ("database", "node", "disk", "hot", "crash", "quiet")}
     stack.callback(over.set)
     for cluster in clusters.values():
@@ -197,7 +201,7 @@ def trial(stack, build, work, quiet_s):
 
     faults = {
         "database": (database.stop, database.start, "TroupeStoreFails", "cannot be reached"),
-        "node": (clusters["node"].nodes[2].kill, clusters["node"].nodes[2].start, "TroupeNodeDied", "n3"),
+        "node": (clusters["node"].nodes[2].crash, lambda: clusters["node"].start(2), "TroupeNodeDied", "n3"),
         "disk": (fill_disk, (disk / "ballast").unlink, "TroupeStoreFails", "full disk"),
         "hot": (heat, cooled.set, "TroupeKindBusy", "moody"),
         "crash": (lambda: setattr(clusters["crash"], "method", "crash"), lambda: setattr(clusters["crash"], "method", "work"),

@@ -2,7 +2,6 @@
 somebody who looks how far Kubernetes is."""
 import contextlib
 import os
-import pwd
 import random
 import subprocess
 import sys
@@ -10,9 +9,9 @@ import tempfile
 import threading
 import time
 
-from children import Child
 from control_plane import wait_for
 from machines import SUBNET
+from postgres_launcher import Postgres
 
 NAMESPACE, COUNTERS, SOON_S = "troupe", 50, 180
 
@@ -20,22 +19,12 @@ NAMESPACE, COUNTERS, SOON_S = "troupe", 50, 180
 @contextlib.contextmanager
 def postgres(port):
     """A server that the pods reach; it goes with everything it has."""
-    bin = subprocess.run(["pg_config", "--bindir"], stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
-    user = pwd.getpwnam("postgres")
     with tempfile.TemporaryDirectory() as folder:
-        os.chown(folder, user.pw_uid, user.pw_gid)
-        as_user = {"user": user.pw_uid, "group": user.pw_gid, "extra_groups": [], "cwd": folder, "stdout": subprocess.DEVNULL}
-        subprocess.run([bin + "/initdb", "-D", folder + "/data", "-A", "trust", "-N"], check=True, **as_user)
-        with open(folder + "/data/pg_hba.conf", "a", encoding="utf-8") as file:
-            file.write("host all all %s.0/24 trust\n" % SUBNET)
-        with open(folder + "/log", "wb") as log:
-            server = Child([bin + "/postgres", "-D", folder + "/data", "-p", str(port), "-h", SUBNET + ".1", "-k", folder,
-                            "-c", "fsync=off"], log.name, stderr=log, **as_user)
-        try:
-            yield "postgres://postgres@%s.1:%d/postgres" % (SUBNET, port)
-        finally:
-            server.send_signal(2)
-            server.wait()
+        server = Postgres(folder, host=SUBNET + ".1", port=port, trust=True)
+        server.configure("pg_hba.conf", "host all all %s.0/24 trust" % SUBNET)
+        server.configure("postgresql.conf", "fsync = off")
+        with server:
+            yield server.url()
 
 
 class Clients:

@@ -15,6 +15,7 @@ import urllib.request
 
 from control_plane import wait_for
 from manifests import environment, find_kubectl, overlay, page, pod_of, run
+from node_launcher import Node
 from ports import free_ports
 from tls_database import database_with_tls
 
@@ -56,29 +57,24 @@ def check_job(job, secrets, work):
         check(said is None, "the job fails: %s" % said)
 
 
-class Pod:
+class Pod(Node):
     """The node troupe-0, in a process group of its own."""
 
-    def __init__(self, found, env, log):
+    def __init__(self, found, env, folder):
         self.probes = pod_of(found)["containers"][0]
         self.calls, peers, gossip, self.address = ("127.0.0.1:%d" % port for port in free_ports(4))
         env = dict(env, TROUPE_KINDS=KINDS, TROUPE_LISTEN=self.calls, TROUPE_PEER_LISTEN=peers, TROUPE_GOSSIP_LISTEN=gossip,
                    TROUPE_PROBE_LISTEN=self.address, TROUPE_HTTP_LISTEN="", TROUPE_ADVERTISE="", TROUPE_JOIN="",
                    TROUPE_CLUSTER_SECRET_FILE="", TROUPE_RUN_FOLDER="")
-        self.process = subprocess.Popen([NODE, "--name", "troupe-0"], env=env, stderr=log, start_new_session=True)
+        super().__init__(NODE, name="troupe-0", folder=folder, env=env, any_ports=False, own_group=True)
 
     def passes(self, probe):
-        check(self.process.poll() is None, "the node has ended with %s" % self.process.returncode)
+        check(self.poll() is None, "the node has ended with %s" % self.returncode)
         try:
             with urllib.request.urlopen("http://" + self.address + self.probes[probe]["httpGet"]["path"], timeout=30):
                 return True
         except OSError:
             return False
-
-    def close(self):
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(self.process.pid, signal.SIGKILL)
-        self.process.wait()
 
 
 def check_node(pod, database):
@@ -89,13 +85,9 @@ def check_node(pod, database):
     check(rights.strip() == "1|f|f", "rows, and rights of the nodes' role: " + rights)
 
 
-def check_wait(pod, log):
+def check_wait(pod):
     """A node may wait for its name for longer than any probe does, so none that ends containers may fail meanwhile."""
-    def waits():
-        with open(log.name, encoding="utf-8") as file:
-            return "the name is held" in file.read()
-
-    wait_for("the node waits for its name", waits, SOON_S)
+    wait_for("the node waits for its name", lambda: "the name is held" in pod.read_log(), SOON_S)
     for probe in ("startupProbe", "livenessProbe"):
         wait_for(probe + " passes", lambda: pod.passes(probe), SOON_S)
     check(not pod.passes("readinessProbe"), "the node is ready without its name")
@@ -109,11 +101,11 @@ def main():
         check_job(overlay(kubectl, "migrate"), secrets, work)
         found = overlay(kubectl, "postgres")
         env = variables(found, "StatefulSet", {"troupe-store": secrets["troupe-store"]}, work + "/db-ca.pem")
-        first = stack.enter_context(contextlib.closing(Pod(found, env, None)))
+        first = stack.enter_context(Pod(found, env, work))
         check_node(first, database)
-        os.killpg(first.process.pid, signal.SIGSTOP)  # as silent as a machine that is gone
-        log = stack.enter_context(open(work + "/log", "w", encoding="utf-8"))
-        check_wait(stack.enter_context(contextlib.closing(Pod(found, dict(env, TROUPE_POD_UID="other"), log))), log)
+        os.killpg(first.pid, signal.SIGSTOP)  # as silent as a machine that is gone
+        os.mkdir(work + "/elsewhere")
+        check_wait(stack.enter_context(Pod(found, dict(env, TROUPE_POD_UID="other"), work + "/elsewhere")))
 
 
 main()

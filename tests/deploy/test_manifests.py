@@ -12,11 +12,12 @@ import ssl
 import subprocess
 import sys
 import tempfile
-import time
 import urllib.error
 import urllib.request
 
+from children import wait
 from manifests import CLUSTERS, environment, example, find_kubectl, objects, only, overlay, page, pod_of, render, run
+from node_launcher import Node
 from ports import free_ports
 
 SOURCE, NODE, TROUPE, KINDS = sys.argv[1:]
@@ -91,18 +92,12 @@ def running(env, node, folder):
     env = dict(env, TROUPE_STORE="sqlite:" + os.path.join(folder, "db"), TROUPE_KINDS=KINDS, TROUPE_LISTEN=calls,
                TROUPE_PEER_LISTEN=peers, TROUPE_GOSSIP_LISTEN=gossip, TROUPE_HTTP_LISTEN=http, TROUPE_PROBE_LISTEN=probes,
                TROUPE_ADVERTISE="", TROUPE_JOIN="", TROUPE_RUN_FOLDER="", TROUPE_LOG_LEVEL="warn")
-    with subprocess.Popen([NODE, "--name", "troupe-0"], env=env, cwd=folder) as process:
-        try:
-            for probe in ("startupProbe", "readinessProbe", "livenessProbe"):
-                url = "http://" + probes + node[probe]["httpGet"]["path"]
-                end = time.monotonic() + 60
-                while get(url) != 200:
-                    check(process.poll() is None and time.monotonic() < end, "no good answer from " + url)
-                    time.sleep(0.05)
-            yield calls, http
-        finally:
-            process.terminate()
-    check(process.returncode == 0, "the node ended with %d" % process.returncode)
+    with Node(NODE, name="troupe-0", folder=folder, env=env, any_ports=False) as process:
+        for probe in ("startupProbe", "readinessProbe", "livenessProbe"):
+            url = "http://" + probes + node[probe]["httpGet"]["path"]
+            wait(probe + " passes", lambda: get(url) == 200)
+        yield calls, http
+        process.stop()
 
 
 def check_access(found, env, node, folder):

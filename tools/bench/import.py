@@ -15,6 +15,7 @@ import time
 ROOT = os.path.normpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
 sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.join(ROOT, "tests", "integration", "fixtures"))
+sys.path.insert(0, os.path.join(ROOT, "tests", "support"))
 from tables_fixture import expect, tables  # noqa: E402
 
 
@@ -34,7 +35,7 @@ def processor_s(pid):
 
 def measure(t, what, rows, command, copy_s=None):
     def used():
-        return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]), processor_s(t.nodes["bench"].pid), processor_s(t.server.pid)
+        return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]), processor_s(t.nodes["bench"].pid), processor_s(t.server.process.pid)
 
     before, begun = used(), time.monotonic()
     with open("output", "wb") as output:

@@ -24,6 +24,7 @@ from multiprocessing.connection import Connection
 ROOT = os.path.normpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
 sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.join(ROOT, "tests", "integration", "fixtures"))
+sys.path.insert(0, os.path.join(ROOT, "tests", "support"))
 import booking_race as b  # noqa: E402
 from tables_fixture import Tables, expect, read, tables, wait, write  # noqa: E402
 

@@ -8,13 +8,13 @@ import shutil
 import signal
 import sqlite3
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from children import Child, wait
+from children import wait
+from node_launcher import Node, print_unstructured_lines
 from ports import free_address
 
 from troupe import Client, Entity, Refused, Unanswered, durable, read, soon
@@ -60,7 +60,7 @@ class Cluster:
         self.log = self.folder / "log"
         self.options = options
         self.addresses = [free_address() for _ in range(size)]
-        self.nodes: list[Child | None] = [None] * size
+        self.nodes: list[Node | None] = [None] * size
 
     @property
     def address(self) -> str:
@@ -75,28 +75,16 @@ class Cluster:
     def __exit__(self, *_: object) -> None:
         for i in range(len(self.nodes)):
             self.kill(i)
-        for line in self.log.read_text().splitlines():
-            if not line.startswith("{"):  # a sanitizer, for one
-                print(line, file=sys.stderr)
+        print_unstructured_lines(self.log)
         shutil.rmtree(self.folder)
 
     def start(self, i: int) -> None:
         """Start a node, and wait until it serves."""
-        name = f"n{i + 1}"
-        ready = self.folder / f"{name}.ready"
-        ready.unlink(missing_ok=True)
-        words = f"--name {name} --listen {self.addresses[i]} --ready-file {ready}"
-        words += " --peer-listen 127.0.0.1:0 --gossip-listen 127.0.0.1:0 --guardian off"
+        words = f"troupe-node --listen {self.addresses[i]} --guardian off"
         words += " --kinds counter.so,chat.so --store sqlite:store.db --log-level error"
-        with self.log.open("ab") as log:
-            node = Child(
-                ["troupe-node", *words.split(), *self.options],
-                self.log,
-                cwd=self.folder,
-                stderr=log,
-            )
+        node = Node(*words.split(), *self.options, name=f"n{i + 1}", folder=self.folder, log="log")
         self.nodes[i] = node
-        wait(f"{name} is ready", ready.exists)
+        node.wait_ready()
 
     def signal(self, i: int, number: signal.Signals) -> None:
         node = self.nodes[i]
@@ -119,10 +107,9 @@ class Cluster:
 
     def kill(self, i: int) -> None:
         """End a node without a warning."""
-        self.signal(i, signal.SIGKILL)
         node, self.nodes[i] = self.nodes[i], None
         if node is not None:
-            node.wait()
+            node.crash()
 
     def wait_shared(self) -> None:
         """Wait until each node has partitions."""

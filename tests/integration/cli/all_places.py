@@ -7,37 +7,14 @@ compared with the file: names with quotes, apostrophes and any script, through t
 import gzip
 import json
 import os
-import signal
 import subprocess
 import sys
 import tempfile
-import time
+
+from node_launcher import Node
 
 NODE, KINDS, TROUPE, TO_CALLS, PLACES = sys.argv[1:6]
-DEADLINE_S = 60
-
-
-def start(directory):
-    ready = os.path.join(directory, "ready")
-    if os.path.exists(ready):
-        os.unlink(ready)
-    node = subprocess.Popen([NODE, "--name", "all", "--kinds", KINDS, "--listen", "127.0.0.1:0", "--ready-file", ready,
-                             "--log-level", "warn"], cwd=directory)
-    end = time.monotonic() + DEADLINE_S
-    while not (os.path.exists(ready) and os.path.getsize(ready) > 0):
-        if node.poll() is not None or time.monotonic() > end:
-            node.kill()
-            sys.exit("the node does not start")
-        time.sleep(0.02)
-    with open(ready) as f:
-        return node, f.read().strip()
-
-
-def stop(node):
-    node.send_signal(signal.SIGTERM)
-    code = node.wait(120)
-    if code != 0:
-        sys.exit(f"the node ended with {code}")
+STOP_S = 120
 
 
 def load(address, directory, calls, replies=None):
@@ -53,11 +30,12 @@ def main():
         next(f)
         names = {row[0]: row[1] for row in (line.rstrip("\n").split("\t") for line in f)}
     with tempfile.TemporaryDirectory() as directory:
-        node, address = start(directory)
-        try:
+        with Node(NODE, "--kinds", KINDS, name="all", folder=directory) as node:
+            address = node.wait_ready()
             load(address, directory, subprocess.run([TO_CALLS, PLACES], check=True, stdout=subprocess.PIPE).stdout)
-            stop(node)
-            node, address = start(directory)
+            node.stop(STOP_S)
+        with Node(NODE, "--kinds", KINDS, name="all", folder=directory) as node:
+            address = node.wait_ready()
             ids = list(names)
             gets = "".join(json.dumps({"entity": f"venue/{i}", "method": "$get"}) + "\n" for i in ids)
             replies = os.path.join(directory, "replies")
@@ -73,12 +51,8 @@ def main():
                     seen += 1
             if seen != len(names):
                 sys.exit(f"{seen} of {len(names)} places are there")
-            stop(node)
+            node.stop(STOP_S)
             print(f"{seen} places, written, persisted, read back")
-        finally:
-            if node.poll() is None:
-                node.kill()
-                node.wait()
 
 
 main()

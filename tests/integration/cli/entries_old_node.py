@@ -13,10 +13,11 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from children import Child, wait
-from doc_cluster import Database
-from installed_tree import DEADLINE_S, wait_ready
+from children import wait
+from installed_tree import DEADLINE_S
+from node_launcher import Node
 from ports import free_address
+from postgres_launcher import Postgres
 
 NEW, OLD = sys.argv[1:3]
 COUNTER, CHAT = f"{OLD}/lib/counter.so", "counter=chat.so"
@@ -26,18 +27,12 @@ numbers = itertools.count()
 
 @contextlib.contextmanager
 def node(build: str, kinds: str, store: str) -> Iterator[str]:
-    with tempfile.TemporaryDirectory() as folder:
-        process = Child(
-            [f"{build}/bin/troupe-node", "--name", f"n{next(numbers)}", "--kinds", kinds, "--store", store,
-             "--listen", free_address(), "--gossip-listen", free_address(), "--peer-listen", free_address(),
-             "--partitions", "256", "--ready-file", "ready", "--log-level", "warn"], cwd=folder,
-        )
-        try:
-            yield wait_ready(process, f"{folder}/ready")
-        finally:
-            process.terminate()
-            code = process.wait(DEADLINE_S)
-        assert code == 0
+    with tempfile.TemporaryDirectory() as folder, Node(
+        f"{build}/bin/troupe-node", "--kinds", kinds, "--store", store, "--partitions", "256",
+        "--listen", free_address(), "--gossip-listen", free_address(), "--peer-listen", free_address(),
+        name=f"n{next(numbers)}", folder=folder, any_ports=False,
+    ).serving() as address:
+        yield address
 
 
 def troupe(address: str, *words: str, timeout_s: int = DEADLINE_S) -> str:
@@ -66,10 +61,5 @@ def check(store: str) -> None:
 if not Path(COUNTER).exists():
     print("skipped: run tools/dev/old-release first")
     sys.exit(77)
-with tempfile.TemporaryDirectory() as work:
-    database = Database(work)
-    try:
-        database.start()
-        check(f"postgres://postgres:admin@127.0.0.1:{database.port}/postgres")
-    finally:
-        database.stop()
+with tempfile.TemporaryDirectory() as work, Postgres(work) as database:
+    check(database.url())

@@ -15,7 +15,8 @@ import subprocess
 import sys
 import tempfile
 
-from installed_tree import DEADLINE_S, fail, wait_ready
+from installed_tree import DEADLINE_S, fail
+from node_launcher import Node
 from worker_node import BUILD, WORKER, wait
 
 PLUGIN = os.path.abspath(sys.argv[1])
@@ -48,21 +49,10 @@ def troupe(*words, who="olga", codes=(0,)):
     return done.stdout + done.stderr
 
 
-@contextlib.contextmanager
 def node(name, *options):
     """Start a node. Its lease outlasts whatever stalls a loaded machine."""
-    process = subprocess.Popen([NODE, "--name", name, "--listen", "127.0.0.1:0", "--ready-file", name + ".ready", "--acl", "acl",
-                                "--gossip-listen", "127.0.0.1:0", "--peer-listen", "127.0.0.1:0", "--audit-file", name + ".audit",
-                                "--log-file", name + ".log", "--lease-ttl", "30s", *options], start_new_session=True)
-    try:
-        yield process
-    except BaseException:
-        sys.stderr.write(read(name + ".log")[-4000:])
-        raise
-    finally:
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(process.pid, signal.SIGKILL)
-        process.wait()
+    return Node(NODE, "--acl", "acl", "--audit-file", name + ".audit", "--lease-ttl", "30s", *options,
+                name=name, use_log_file=True, own_group=True)
 
 
 def once_held(look):
@@ -156,7 +146,7 @@ def main():
             subprocess.run([TROUPE, "token", "create", "--role", role, "--for", who], stdout=subprocess.DEVNULL, check=True)
         for name in ("n2", "n1"):
             process = stack.enter_context(node(name, "--kinds", PLUGIN, "--store", "sqlite:db", "--cluster-secret-file", "secret"))
-            os.environ["TROUPE_NODE"] = wait_ready(process, name + ".ready")
+            os.environ["TROUPE_NODE"] = process.wait_ready()
         wait("n1 knows n2", lambda: re.search(r"n2 .*active", troupe("members", codes=(0, 1))))
         troupe("drain", "n1")  # all that follows asks n1, and happens on n2
         the_level_changes_on_all_nodes()

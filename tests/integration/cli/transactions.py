@@ -13,7 +13,6 @@ import http.client
 import json
 import os
 import re
-import signal
 import socket
 import subprocess
 import sys
@@ -22,8 +21,9 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from children import Child, wait
-from installed_tree import DEADLINE_S, fail, wait_ready
+from children import wait
+from installed_tree import DEADLINE_S, fail
+from node_launcher import Node
 from ports import free_address
 
 BUILD = Path(sys.argv[1]).absolute()
@@ -54,18 +54,11 @@ def troupe(*words: str, who: str = "olga", code: int | None = 0, says: str = "",
 def node(name: str, rules: str, *options: str) -> Iterator[str]:
     """Start a node with the rules, and yield its address."""
     Path(f"{name}.acl").write_text(Path("acl").read_text() + rules)
-    process = Child(
-        [str(BUILD / "bin" / "troupe-node"), "--name", name, "--kinds", "counter.so", "--store", "sqlite:db",
-         "--listen", "127.0.0.1:0", "--gossip-listen", "127.0.0.1:0", "--peer-listen", "127.0.0.1:0",
-         "--ready-file", f"{name}.ready", "--acl", f"{name}.acl", "--audit-file", f"{name}.audit", "--audit", "write",
-         "--log-file", f"{name}.log", "--lease-ttl", "30s", *options],
-        f"{name}.log", start_new_session=True,
-    )
-    try:
-        yield wait_ready(process, f"{name}.ready")
-    finally:
-        os.killpg(process.pid, signal.SIGKILL)
-        process.wait()
+    with Node(
+        BUILD / "bin" / "troupe-node", "--kinds", "counter.so", "--store", "sqlite:db", "--acl", f"{name}.acl",
+        "--audit-file", f"{name}.audit", "--audit", "write", "--lease-ttl", "30s", *options, name=name, own_group=True,
+    ) as process:
+        yield process.wait_ready()
 
 
 def values(reply: dict[str, Any]) -> list[str]:

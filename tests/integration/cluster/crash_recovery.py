@@ -100,9 +100,9 @@ class Stage:
     @contextlib.contextmanager
     def store_away(self) -> Iterator[None]:
         if self.t.postgres:
-            self.t.stop_server()
+            self.t.server.stop()
             yield
-            self.t.start_server()
+            self.t.server.start()
             return
         with contextlib.closing(sqlite3.connect(self.t.file, timeout=DEADLINE_S, isolation_level=None)) as db:
             db.execute("BEGIN IMMEDIATE")

@@ -15,7 +15,8 @@ import urllib.error
 import urllib.request
 
 BUILD = os.path.abspath(sys.argv[2])
-from children import Child, wait  # noqa: E402
+from children import wait  # noqa: E402
+from node_launcher import Node  # noqa: E402
 from ports import free_address  # noqa: E402
 from installed_tree import DEADLINE_S, fail  # noqa: E402
 
@@ -34,27 +35,13 @@ def get(address, path, body=None):
         return 0, ""
 
 
-class Node:
+class ProbedNode(Node):
     def __init__(self, stack, work, name, *options):
         self.probes = free_address()
-        self.ready = os.path.join(work, "ready-" + self.probes)
-        self.log = stack.enter_context(open(self.ready + ".log", "a+"))
-        stack.callback(lambda: print(self.said()))
-        self.process = Child(
-            [os.path.join(BUILD, "bin", "troupe-node"), "--name", name, "--kinds", "counter.so", "--listen", "127.0.0.1:0",
-             "--probe-listen", self.probes, "--ready-file", self.ready, "--lease-ttl", "30s", *options],
-            self.said, cwd=work, stderr=self.log)
-        stack.callback(self.process.wait)
-        stack.callback(self.process.kill)
-
-    def said(self):
-        self.log.seek(0)
-        return self.log.read()
-
-    def address(self):
-        wait("the node serves", lambda: os.path.exists(self.ready))
-        with open(self.ready) as file:
-            return file.read().split()[0]
+        stem = "%s-%s" % (name, self.probes)  # two nodes may have the same name
+        super().__init__(os.path.join(BUILD, "bin", "troupe-node"), "--kinds", "counter.so", "--probe-listen", self.probes,
+                         "--lease-ttl", "30s", *options, name=name, folder=work, log=stem + ".log", ready=stem + ".ready")
+        stack.enter_context(self)
 
     def metric(self, name):
         lines = get(self.probes, "/metrics")[1].splitlines()
@@ -64,8 +51,8 @@ class Node:
         return self.metric("troupe_partitions_owned")
 
     def wait_for_end(self):
-        if self.process.wait(DEADLINE_S) != 0:
-            fail("the node ended with %d" % self.process.returncode)
+        if self.wait(DEADLINE_S) != 0:
+            fail("the node ended with %d" % self.returncode)
 
 
 def wait_together(*nodes):
@@ -74,41 +61,41 @@ def wait_together(*nodes):
 
 def a_node_serves_on_after_sigterm(stack, work):
     http = free_address()
-    one = Node(stack, work, "n1", "--http-listen", http, "--stop-linger", "1h")
-    one.address()
-    two = Node(stack, work, "n2", "--stop-linger", "1h")
+    one = ProbedNode(stack, work, "n1", "--http-listen", http, "--stop-linger", "1h")
+    one.wait_ready()
+    two = ProbedNode(stack, work, "n2", "--stop-linger", "1h")
     wait_together(one, two)
     wait("ready", lambda: get(one.probes, "/readyz")[0] == 200)
-    one.process.send_signal(signal.SIGTERM)
+    one.send_signal(signal.SIGTERM)
     wait("not ready", lambda: get(one.probes, "/readyz")[0] == 503)
     end = time.monotonic() + 3  # some looks whether the time is over
     while time.monotonic() < end:
         status, text = get(http, "/v1/call/counter/%d/incr?timeout_ms=%d" % (time.monotonic_ns(), DEADLINE_S * 1000), b"{}")
         if status != 200 or get(one.probes, "/readyz")[0] != 503:
             fail("a call after SIGTERM: %d %s" % (status, text))
-    one.process.send_signal(signal.SIGINT)
+    one.send_signal(signal.SIGINT)
     one.wait_for_end()
 
     # The time has an end; and a node does not wait at all if nobody asks whether it is ready.
-    three = Node(stack, work, "n3", "--stop-linger", "1s")
+    three = ProbedNode(stack, work, "n3", "--stop-linger", "1s")
     wait_together(two, three)
     wait("ready", lambda: get(three.probes, "/readyz")[0] == 200)
-    four = Node(stack, work, "n4")
+    four = ProbedNode(stack, work, "n4")
     wait_together(two, three, four)
     for node in three, two:
-        node.process.send_signal(signal.SIGTERM)
+        node.send_signal(signal.SIGTERM)
         node.wait_for_end()
 
 
 def who_waits_for_its_name_has_started(stack, work):
-    one = Node(stack, work, "n1", "--guardian", "off")
-    one.address()
+    one = ProbedNode(stack, work, "n1", "--guardian", "off")
+    one.wait_ready()
     # A run that renews would have the second one give up. It is halted while it cannot have the store's lock.
     with contextlib.closing(sqlite3.connect(os.path.join(work, "troupe.db"), timeout=DEADLINE_S)) as store:
         store.execute("BEGIN IMMEDIATE")
-        one.process.send_signal(signal.SIGSTOP)
-        os.waitid(os.P_PID, one.process.pid, os.WSTOPPED)
-    two = Node(stack, work, "n1")
+        one.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, one.pid, os.WSTOPPED)
+    two = ProbedNode(stack, work, "n1")
     wait("started", lambda: get(two.probes, "/startupz")[0] == 200)
     if get(two.probes, "/livez")[0] != 200 or get(two.probes, "/readyz")[0] != 503:
         fail("a node that waits for its name is alive, and not ready")
@@ -130,14 +117,14 @@ def tls(name):
 
 def the_first_revocation_needs_no_restart(stack, work):
     certify(work, "n1")
-    node = Node(stack, work, "n1", *tls("n1"))
+    node = ProbedNode(stack, work, "n1", *tls("n1"))
 
     def may_call(user):
-        return troupe(work, "call", "counter/1", "incr", "--node", node.address(), *tls(user)).returncode == 0
+        return troupe(work, "call", "counter/1", "incr", "--node", node.wait_ready(), *tls(user)).returncode == 0
 
     wait("bob calls", lambda: may_call("bob"))
     troupe(work, "cert", "revoke", "bob")
-    node.process.send_signal(signal.SIGHUP)
+    node.send_signal(signal.SIGHUP)
     wait("bob is refused", lambda: not may_call("bob"))
     wait("ann calls", lambda: may_call("ann"))
 
@@ -153,22 +140,22 @@ def renew(work, name, seconds):
 
 def who_expires_gives_its_partitions_away(stack, work):
     certify(work, "n1", "n2")
-    one = Node(stack, work, "n1", *tls("n1"))
-    one.address()
-    two = Node(stack, work, "n2", *tls("n2"))
+    one = ProbedNode(stack, work, "n1", *tls("n1"))
+    one.wait_ready()
+    two = ProbedNode(stack, work, "n2", *tls("n2"))
     wait_together(one, two)
     seconds = 3
-    while "reloaded certificates" not in two.said():  # on a busy machine it may be over before it is read
-        refusals = two.said().count("cannot reload")
+    while "reloaded certificates" not in two.read_log():  # on a busy machine it may be over before it is read
+        refusals = two.read_log().count("cannot reload")
         renew(work, "n2", seconds)
-        two.process.send_signal(signal.SIGHUP)
-        wait("n2 reads", lambda: "reloaded certificates" in two.said() or two.said().count("cannot reload") > refusals)
+        two.send_signal(signal.SIGHUP)
+        wait("n2 reads", lambda: "reloaded certificates" in two.read_log() or two.read_log().count("cannot reload") > refusals)
         seconds *= 2
     wait("n1 has all partitions", lambda: one.owned() == 4096)
     wait("n2 tells of it", lambda: 0 < two.metric("troupe_certificate_end_timestamp_seconds") <= time.time())
     wait("n2 is not ready", lambda: get(two.probes, "/readyz")[0] == 503)
     renew(work, "n2", 86400)
-    two.process.send_signal(signal.SIGHUP)
+    two.send_signal(signal.SIGHUP)
     wait_together(one, two)
     wait("n2 is ready", lambda: get(two.probes, "/readyz")[0] == 200)
 

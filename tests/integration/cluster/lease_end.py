@@ -65,14 +65,14 @@ def keep_calling(t: Tables, entity: str, seconds: float) -> None:
 
 def restart_during_outage(t: Tables) -> None:
     entity = change_counter_of(t, "n1", "a")
-    t.stop_server()
+    t.server.stop()
     write("slow-start", "")
     os.kill(process("n3"), signal.SIGKILL)
     keep_calling(t, entity, 8)  # the worker takes longer than a lease to start
     os.remove("slow-start")
     keep_calling(t, entity, 15)  # three leases, and longer than store-wait
     expect("the restarted node waits for the database", "store-wait expired" not in read("n3.log"))
-    t.start_server()
+    t.server.start()
 
 
 def lose_database(t: Tables) -> None:

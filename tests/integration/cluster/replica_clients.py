@@ -16,8 +16,9 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from children import Child, wait
+from children import wait
 from client_cluster import Counter
+from node_launcher import Node
 from ports import free_address
 from troupe import AsyncClient, Client
 
@@ -31,25 +32,20 @@ process.exit(0);
 NAMES = ("n1", "n2", "n3")
 
 
-class Node:
+class Machine:
     """A node with its guardian, in a process group that stands for their machine."""
 
     def __init__(self, name: str, folder: Path) -> None:
         self.name, self.folder = name, folder
         self.address, self.web = free_address(), free_address()
         self.log = folder / f"{name}.log"
-        self.process: Child | None = None
+        self.process: Node | None = None
 
     def start(self) -> None:
-        ready = self.folder / f"{self.name}.ready"
-        ready.unlink(missing_ok=True)
-        words = f"troupe-node --name {self.name} --listen {self.address} --http-listen {self.web}"
-        words += " --peer-listen 127.0.0.1:0 --gossip-listen 127.0.0.1:0 --kinds counter.so"
-        words += f" --store sqlite:store.db --ready-file {ready.name}"
-        with self.log.open("ab") as log:
-            process = Child(words.split(), self.log, cwd=self.folder, stderr=log, process_group=0)
-        self.process = process
-        wait(f"{self.name} ready", ready.exists)
+        words = f"troupe-node --listen {self.address} --http-listen {self.web}"
+        words += " --kinds counter.so --store sqlite:store.db"
+        self.process = Node(*words.split(), name=self.name, folder=self.folder, own_group=True)
+        self.process.wait_ready()
 
     def signal(self, number: signal.Signals) -> None:
         if self.process is not None:
@@ -57,9 +53,8 @@ class Node:
             os.killpg(self.process.pid, number)
 
     def kill(self) -> None:
-        self.signal(signal.SIGKILL)
         if self.process is not None:
-            self.process.wait()
+            self.process.crash()
         self.process = None
 
     def troupe(self, *words: str, given: str = "") -> str:
@@ -77,7 +72,7 @@ class Node:
 class Replica(unittest.TestCase):
     def setUp(self) -> None:
         folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="troupe-")))
-        self.nodes = [Node(name, folder) for name in NAMES]
+        self.nodes = [Machine(name, folder) for name in NAMES]
         for node in self.nodes:
             self.addCleanup(node.kill)
             node.start()

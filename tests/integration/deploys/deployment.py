@@ -17,9 +17,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from children import Child, wait
-from doc_cluster import Database
+import node_launcher
+from children import wait
 from ports import free_address
+from postgres_launcher import Postgres
 from releases import write_release
 
 SDKS = Path(__file__).resolve().parents[3] / "sdk"
@@ -50,16 +51,13 @@ class Node:
         self.name, self.env, self.address, self.web = name, deployment.client_env, free_address(), free_address()
         folder = deployment.folder / name
         folder.mkdir()
-        self.link, self.log, self.ready = folder / "current", folder / "log", folder / "ready"
+        self.link = folder / "current"
         self.link.symlink_to(release)
-        command = [
-            "troupe-node", f"--name={name}", f"--store={store}", f"--listen={self.address}",
-            f"--http-listen={self.web}", "--peer-listen=127.0.0.1:0", "--gossip-listen=127.0.0.1:0",
-            f"--ready-file={self.ready}", f"--acl={deployment.folder}/acl", *PATIENCE,
-            f"--worker={deployment.worker}", f"--worker-directory={self.link}",
-        ]
-        with self.log.open("wb") as log:
-            self.process = Child(command, self.log, cwd=folder, stderr=log, env=deployment.env | {"TEST_NODE": name})
+        self.process = node_launcher.Node(
+            "troupe-node", f"--store={store}", f"--listen={self.address}", f"--http-listen={self.web}",
+            f"--acl={deployment.folder}/acl", *PATIENCE, f"--worker={deployment.worker}", f"--worker-directory={self.link}",
+            name=name, folder=folder, env=deployment.env | {"TEST_NODE": name},
+        )
 
     def move_link(self, release: Path) -> None:
         self.link.with_name("next").symlink_to(release)
@@ -144,26 +142,14 @@ def deployed(build: str, language: str, nodes: int, postgres: bool = False) -> I
     """Run the first release. The nodes must stop cleanly at the end."""
     with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
         deployment = Deployment(Path(build).resolve(), language, Path(folder))
-        store = f"sqlite:{folder}/db"
-        if postgres:
-            database = Database(folder)
-            stack.callback(database.stop)
-            database.start()
-            store = f"postgres://postgres:admin@127.0.0.1:{database.port}/postgres"
-        try:
-            for number in range(1, nodes + 1):
-                node = Node(deployment, f"n{number}", store, deployment.release())
-                deployment.nodes.append(node)
-                stack.callback(node.process.wait)
-                stack.callback(node.process.kill)
-                wait(f"{node.name} starts", node.ready.exists, TIMEOUT_S)
-            wait("all nodes own partitions", deployment.is_balanced, TIMEOUT_S)
-            yield deployment
-            for node in deployment.nodes:
-                node.process.terminate()
-            for node in deployment.nodes:
-                expect(node.process.wait(TIMEOUT_S), 0)
-        except BaseException:
-            for node in deployment.nodes:
-                print(f"---- {node.name}\n{node.log.read_text(errors='replace')[-6000:]}")
-            raise
+        store = stack.enter_context(Postgres(folder)).url() if postgres else f"sqlite:{folder}/db"
+        for number in range(1, nodes + 1):
+            node = Node(deployment, f"n{number}", store, deployment.release())
+            deployment.nodes.append(node)
+            stack.enter_context(node.process).wait_ready(TIMEOUT_S)
+        wait("all nodes own partitions", deployment.is_balanced, TIMEOUT_S)
+        yield deployment
+        for node in deployment.nodes:
+            node.process.terminate()
+        for node in deployment.nodes:
+            expect(node.process.wait(TIMEOUT_S), 0)

@@ -14,7 +14,7 @@ import time
 import urllib.request
 
 BUILD = os.path.abspath(sys.argv[2])
-from http_node import running_node  # noqa: E402
+from node_launcher import Node  # noqa: E402
 from ports import free_address  # noqa: E402
 from installed_tree import DEADLINE_S, fail  # noqa: E402
 
@@ -27,8 +27,8 @@ def member(work, name):
     """A node of the cluster; gives its address for HTTP."""
     address, folder = free_address(), os.path.join(work, name)
     os.mkdir(folder)
-    with running_node(BUILD, ["--name", name, "--store", "sqlite:" + os.path.join(work, "store.db"),
-                              "--kinds", "counter.so,chat.so", "--http-listen", address], folder):
+    with Node(BUILD + "/bin/troupe-node", "--store", "sqlite:" + os.path.join(work, "store.db"),
+              "--kinds", "counter.so,chat.so", "--http-listen", address, name=name, folder=folder).serving():
         yield address
 
 

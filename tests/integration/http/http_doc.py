@@ -11,7 +11,7 @@ import sys
 import tempfile
 
 SOURCE, BUILD = os.path.abspath(sys.argv[1]), os.path.abspath(sys.argv[2])
-from http_node import running_node
+from node_launcher import Node
 from ports import free_address
 from installed_tree import DEADLINE_S, fail
 
@@ -50,8 +50,8 @@ def main():
     if len(found) < COMMANDS_MIN:
         fail("found only %d examples in docs/reference/http.md" % len(found))
     start = next(line.strip() for line in page.splitlines() if line.startswith("troupe-node "))
-    with tempfile.TemporaryDirectory() as work, running_node(
-            BUILD, start.replace(PAGE_ADDRESS, address).split()[1:], work):
+    with tempfile.TemporaryDirectory() as work, Node(
+            BUILD + "/bin/troupe-node", *start.replace(PAGE_ADDRESS, address).split()[1:], folder=work).serving():
         for command, shown in found:
             check(command.replace(PAGE_ADDRESS, address), shown, env)
     print("%d examples" % len(found))

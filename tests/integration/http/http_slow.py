@@ -13,7 +13,7 @@ import time
 import urllib.request
 
 BUILD = os.path.abspath(sys.argv[2])
-from http_node import running_node  # noqa: E402
+from node_launcher import Node  # noqa: E402
 from ports import free_address  # noqa: E402
 from installed_tree import DEADLINE_S, fail  # noqa: E402
 
@@ -67,7 +67,7 @@ def wait_for_count(address, count):
 def main():
     address = free_address()
     options = ["--kinds", "counter.so,chat.so", "--store", "memory:", "--http-listen", address, "--rpc-memory-max", "64MiB"]
-    with tempfile.TemporaryDirectory() as work, running_node(BUILD, options, work):
+    with tempfile.TemporaryDirectory() as work, Node(BUILD + "/bin/troupe-node", *options, folder=work).serving():
         # As JSON, the room's state has 600 KB, and 63 of them have 38 MB.
         first, second = Socket(address), Socket(address)
         import_state(address, "chat/a", {"lines": [{"name": "ann", "text": "\1" * 1000}] * 100})

@@ -9,7 +9,7 @@ import sys
 import tempfile
 
 BUILD = os.path.abspath(sys.argv[2])
-from http_node import running_node  # noqa: E402
+from node_launcher import Node  # noqa: E402
 from ports import free_address  # noqa: E402
 from installed_tree import DEADLINE_S, fail  # noqa: E402
 
@@ -67,8 +67,8 @@ def ask(address, text, word):
 
 def main():
     address = free_address()
-    with tempfile.TemporaryDirectory() as work, running_node(
-            BUILD, ["--kinds", "counter.so", "--store", "memory:", "--http-listen", address], work):
+    with tempfile.TemporaryDirectory() as work, Node(
+            BUILD + "/bin/troupe-node", "--kinds", "counter.so", "--store", "memory:", "--http-listen", address, folder=work).serving():
         for text, begins, word in CASES:
             came = ask(address, text, word)
             if (came and not came.startswith(begins)) or (word is not None and word not in came):

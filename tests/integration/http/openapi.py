@@ -12,7 +12,7 @@ import tempfile
 import urllib.request
 
 SOURCE, BUILD = os.path.abspath(sys.argv[1]), os.path.abspath(sys.argv[2])
-from http_node import running_node  # noqa: E402
+from node_launcher import Node  # noqa: E402
 from ports import free_address  # noqa: E402
 from installed_tree import fail, run  # noqa: E402
 
@@ -39,7 +39,7 @@ def main():
         skip("Node.js or npm is missing")
     folder, address = validator(), free_address()
     with tempfile.TemporaryDirectory() as work:
-        with running_node(BUILD, ["--kinds", KINDS, "--http-listen", address], work):
+        with Node(BUILD + "/bin/troupe-node", "--kinds", KINDS, "--http-listen", address, folder=work).serving():
             with urllib.request.urlopen("http://%s/v1/openapi.json" % address) as answer:
                 document = answer.read()
         path = os.path.join(work, "openapi.json")

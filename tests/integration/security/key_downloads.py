@@ -17,8 +17,8 @@ import tempfile
 import threading
 from pathlib import Path
 
-from children import DEADLINE_S, Child, wait
-from installed_tree import wait_ready
+from children import DEADLINE_S, wait
+from node_launcher import Node
 from ports import free_address
 
 BIN = Path(sys.argv[1]).absolute() / "bin"
@@ -170,16 +170,11 @@ def main():
     plain_http_bypasses_the_proxy_and_times_out(provider)
     del provider.pages["/keys"]
     Path("acl").write_text("bind user *\nallow user counter ${sub} *\n")
-    node = Child([BIN / "troupe-node", "--store", "memory:", "--kinds", "counter.so", "--listen", "127.0.0.1:0", "--http-listen", web,
-                  "--ready-file", "ready", "--log-file", "log", "--lease-ttl", "30s", "--acl", "acl", "--jwt-keys", "discover", "--jwt-ca", "ca.pem",
-                  "--jwt-issuer", provider.url, "--jwt-audience", "troupe", "--jwt-require", "org=acme"], "log")
-    try:
-        os.environ["TROUPE_NODE"] = wait_ready(node, "ready")
+    with Node(BIN / "troupe-node", "--store", "memory:", "--kinds", "counter.so", "--http-listen", web, "--lease-ttl", "30s",
+              "--acl", "acl", "--jwt-keys", "discover", "--jwt-ca", "ca.pem", "--jwt-issuer", provider.url,
+              "--jwt-audience", "troupe", "--jwt-require", "org=acme", log="log") as node:
+        os.environ["TROUPE_NODE"] = node.wait_ready()
         a_node_follows_the_provider(provider, node, web)
-    finally:
-        node.kill()
-        node.wait()
-        print(Path("log").read_text())
 
 
 with tempfile.TemporaryDirectory() as work, contextlib.chdir(work):

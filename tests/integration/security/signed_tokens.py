@@ -18,9 +18,10 @@ import sys
 import tempfile
 import time
 
-from children import Child, wait
+from children import wait
+from node_launcher import Node
 from ports import free_address
-from installed_tree import DEADLINE_S, fail, wait_ready
+from installed_tree import DEADLINE_S, fail
 
 NODE, TROUPE = (os.path.join(os.path.abspath(sys.argv[1]), "bin", name) for name in ("troupe-node", "troupe"))
 OLGA, SHOP = "olga" * 8, "shop" * 8  # tokens of the ACL
@@ -93,16 +94,10 @@ def expect(what, condition):
 
 @contextlib.contextmanager
 def node(name, *options):
-    process = Child([NODE, "--name", name, "--listen", "127.0.0.1:0", "--ready-file", name + ".ready", "--kinds", "counter.so",
-                     "--gossip-listen", "127.0.0.1:0", "--peer-listen", "127.0.0.1:0", "--http-listen", WEB[name],
-                     "--log-file", name + ".log", "--log-level", "debug", "--lease-ttl", "30s", *options],
-                    name + ".log", start_new_session=True)
-    try:
-        os.environ["TROUPE_NODE"] = wait_ready(process, name + ".ready")
+    with Node(NODE, "--kinds", "counter.so", "--http-listen", WEB[name], "--log-level", "debug", "--lease-ttl", "30s", *options,
+              name=name, own_group=True) as process:
+        os.environ["TROUPE_NODE"] = process.wait_ready()
         yield process
-    finally:
-        os.killpg(process.pid, signal.SIGKILL)
-        process.wait()
 
 
 def begin(path, token, at="a", body=None, **headers):
@@ -299,7 +294,6 @@ def main():
             keys_are_rotated(a)
         expect("no token is recorded", not any("eyJ" in read(name) for name in ("a.log", "b.log", "a.audit")))
         settings_have_to_fit()
-        os.remove("a.ready")
         with node("a", "--store", "memory:"):
             expect("without an ACL", "no ACL" in incr(403, "ann", None, Troupe_User="ann"))
             ask(403, "/v1/watch?topic=counter:ann", None, Troupe_User="ann")

@@ -11,7 +11,7 @@ import tempfile
 from collections.abc import Iterator
 
 from children import wait
-from doc_cluster import Database
+from postgres_launcher import Postgres
 from worker_node import Load, Node, run_scenes
 
 APP = """
@@ -42,18 +42,15 @@ class Tally(Entity):
 
 
 @contextlib.contextmanager
-def servers() -> Iterator[tuple[Database, Database]]:
-    with contextlib.ExitStack() as stack:
-        primary = Database(stack.enter_context(tempfile.TemporaryDirectory()))
-        stack.callback(primary.stop)
-        primary.start()
-        standby = Database(stack.enter_context(tempfile.TemporaryDirectory()), primary)
-        stack.callback(standby.stop)
-        standby.start()
+def servers() -> Iterator[tuple[Postgres, Postgres]]:
+    with (
+        tempfile.TemporaryDirectory() as first, Postgres(first) as primary,
+        tempfile.TemporaryDirectory() as second, Postgres(second, primary=primary) as standby,
+    ):
         yield primary, standby
 
 
-def start(*databases: Database) -> Node:
+def start(*databases: Postgres) -> Node:
     hosts = ",".join(f"127.0.0.1:{one.port}" for one in databases)
     return Node(
         *("--store", f"postgres://postgres:admin@{hosts}/postgres", "--name", "a"),
@@ -62,7 +59,7 @@ def start(*databases: Database) -> Node:
     )
 
 
-def stored(database: Database, entity: str) -> list[int]:
+def stored(database: Postgres, entity: str) -> list[int]:
     """Return the entity's log, after comparing it with the state of the same snapshot."""
     state, log, keys = database.sql(f"""
         SELECT (SELECT convert_from(state, 'UTF8') FROM troupe.entity WHERE id = '{entity}'),
@@ -73,7 +70,7 @@ def stored(database: Database, entity: str) -> list[int]:
     return numbers
 
 
-def stop_replication(primary: Database, standby: Database) -> None:
+def stop_replication(primary: Postgres, standby: Postgres) -> None:
     """Let the standby catch up, and then receive nothing more."""
     lsn = primary.sql("SELECT pg_current_wal_flush_lsn()").strip()
     wait("replay", lambda: standby.sql(f"SELECT pg_last_wal_replay_lsn() >= '{lsn}'") == "t\n")
@@ -81,7 +78,7 @@ def stop_replication(primary: Database, standby: Database) -> None:
     wait("the receiver stops", lambda: not standby.sql("SELECT pid FROM pg_stat_wal_receiver"))
 
 
-def fail_over(primary: Database, standby: Database) -> None:
+def fail_over(primary: Postgres, standby: Postgres) -> None:
     primary.stop()
     standby.sql("SELECT pg_promote()")
 

@@ -12,7 +12,7 @@ import subprocess
 import sys
 import tempfile
 
-from doc_cluster import Database
+from postgres_launcher import Postgres
 
 SOURCE, NODE = os.path.abspath(sys.argv[1]), os.path.join(os.path.abspath(sys.argv[2]), "bin", "troupe-node")
 FIRST = "2dd2d89d9665f0c90e726f68e82c74361ba9d686"
@@ -99,7 +99,7 @@ class Databases:
     store = "postgres"
 
     def __init__(self, work):
-        self.server = Database(work)
+        self.server = Postgres(work)
         self.server.start()
 
     def make(self, name, steps, functions):
@@ -109,7 +109,7 @@ class Databases:
             self.server.sql("SET client_min_messages = warning; CREATE SCHEMA troupe; CREATE TABLE troupe.schema_version (version int "
                             "PRIMARY KEY, name text NOT NULL, applied_at timestamptz NOT NULL DEFAULT now());"
                             + "".join(sql + notes % (i + 1, step) for i, (step, sql) in enumerate(steps)) + functions, database=name)
-        return "postgres://postgres:admin@127.0.0.1:%d/%s" % (self.server.port, name)
+        return self.server.url(database=name)
 
     def schema(self, name):
         """The lines of a dump, as columns may stand in another order."""

@@ -148,11 +148,12 @@ def pooler(t):
     if not os.path.exists(POOLER):
         yield []
         return
-    config = write(t.folder + "/pooler.ini", f"[databases]\n* = host={t.folder} user=postgres\n[pgbouncer]\npool_mode = transaction\n"
-                   f"listen_addr =\nlisten_port = 6432\nunix_socket_dir = {t.folder}\nauth_type = any\ndefault_pool_size = 2\n")
-    with subprocess.Popen([POOLER, "-q", config], **t.user) as process:
+    folder = str(t.server.folder)
+    config = write(folder + "/pooler.ini", f"[databases]\n* = host={folder} user=postgres\n[pgbouncer]\npool_mode = transaction\n"
+                   f"listen_addr =\nlisten_port = 6432\nunix_socket_dir = {folder}\nauth_type = any\ndefault_pool_size = 2\n")
+    with subprocess.Popen([POOLER, "-q", config], **t.server.as_owner) as process:
         try:
-            wait("the pooler listens", lambda: os.path.exists(t.folder + "/.s.PGSQL.6432"))
+            wait("the pooler listens", lambda: os.path.exists(folder + "/.s.PGSQL.6432"))
             yield ["--store", t.url + "&port=6432", "--prepared-statements", "off"]
         finally:
             process.kill()

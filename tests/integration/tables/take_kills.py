@@ -123,9 +123,9 @@ def kill_old_transactions(s: Stage, _: subprocess.Popen[bytes]) -> None:
 
 
 def kill_database(s: Stage, _: subprocess.Popen[bytes]) -> None:
-    s.t.stop_server()
+    s.t.server.stop()
     s.sql.close()
-    s.t.start_server()
+    s.t.server.start()
 
 
 VICTIMS = [kill_command, kill_node, kill_connections, kill_old_transactions, kill_database]

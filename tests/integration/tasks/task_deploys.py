@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from children import Child, wait
+from node_launcher import Node
 from ports import free_address
 from tables_fixture import DEADLINE_S, Tables, read, tables, write
 
@@ -172,9 +173,9 @@ def a_c_kind_uses_an_external_worker(t: Tables) -> None:
 
 def a_program_in_the_wrong_role_is_refused(t: Tables) -> None:
     for option, role, text in (("--worker", "tasks", "start it with task-worker"), ("--task-worker", "kinds", "expected tasks")):
-        with running([f"{t.build}/bin/troupe-node", "--store", "memory:", "--listen", "127.0.0.1:0", option,
-                      f"TROUPE_WORKER_ROLE={role} {PYTHON}"]) as node:
-            assert node.wait(DEADLINE_S) == 6 and text in read("other.log")
+        with Node(f"{t.build}/bin/troupe-node", "--store", "memory:", option, f"TROUPE_WORKER_ROLE={role} {PYTHON}",
+                  name=role, own_group=True) as node:
+            assert node.wait(DEADLINE_S) == 6 and text in node.read_log()
 
 
 def external_worker(t: Tables, command: str) -> None:

@@ -6,9 +6,9 @@ to that release remains possible.
 import os
 import subprocess
 import sys
-from pathlib import Path
 
-from children import Child, wait
+from children import wait
+from node_launcher import Node
 from ports import free_address
 from python_nodes import PARTITIONS, connect, refusal
 from tables_fixture import DEADLINE_S, Tables, tables
@@ -21,14 +21,12 @@ COUNTERS = [f"counter/{i}" for i in range(16)]
 def start(t: Tables, name: str, build: str) -> None:
     """Start a node with only the options that release 0.2 has."""
     t.address[name] = free_address()
-    Path(f"{name}.ready").unlink(missing_ok=True)
-    with open(f"{name}.log", "ab") as log:
-        t.nodes[name] = Child(
-            [f"{build}/bin/troupe-node", "--name", name, "--store", t.url, "--kinds", f"{OLD}/lib/counter.so",
-             "--listen", t.address[name], "--gossip-listen", free_address(), "--peer-listen", free_address(),
-             "--partitions", str(PARTITIONS), "--ready-file", f"{name}.ready"], log.name, stderr=log, start_new_session=True,
-        )
-    wait(f"{name} starts", Path(f"{name}.ready").exists)
+    t.nodes[name] = Node(
+        f"{build}/bin/troupe-node", "--store", t.url, "--kinds", f"{OLD}/lib/counter.so", "--partitions", str(PARTITIONS),
+        "--listen", t.address[name], "--gossip-listen", free_address(), "--peer-listen", free_address(),
+        name=name, any_ports=False, own_group=True,
+    )
+    t.nodes[name].wait_ready()
 
 
 def increment(client: Client, counters: list[str]) -> None:

@@ -8,7 +8,7 @@ from urllib.parse import urlencode
 
 from dev_project import BUILD, ENV, READY, Case, Project, main
 from developing import DEADLINE_S, change
-from doc_cluster import Database
+from postgres_launcher import Postgres
 
 APP = """
 from troupe import Entity, durable
@@ -140,10 +140,8 @@ class Options(Case):
         dev.wait_for("box/1 has over 10 KB of state")
 
     def test_two_projects_share_postgres(self) -> None:
-        database = Database(self.folder())
-        self.addCleanup(database.stop)
-        database.start()
-        store = ("--store", f"postgres://postgres:admin@127.0.0.1:{database.port}/postgres")
+        database = self.enterContext(Postgres(self.folder()))
+        store = ("--store", database.url())
         apps = [self.app("app.py", APP) for _ in range(2)]
         devs = [self.start(app, *store) for app in apps]
         self.assertEqual([dev.troupe("call", "box/1", "add") for dev in devs], ["1", "1"])

@@ -3,7 +3,6 @@
 
     workers_doc.py SOURCE BUILD
 """
-import contextlib
 import os
 import re
 import signal
@@ -11,7 +10,8 @@ import subprocess
 import sys
 import tempfile
 
-from installed_tree import DEADLINE_S, fail, wait_ready
+from installed_tree import fail
+from node_launcher import Node
 
 SOURCE, BUILD = os.path.abspath(sys.argv[1]), os.path.abspath(sys.argv[2])
 BLOCK = re.compile(r"^```(\w+)(?: (\S+))?\n(.*?)^```$", re.M | re.S)
@@ -44,26 +44,10 @@ def run(command, address, expected=None):
     return done.stdout
 
 
-@contextlib.contextmanager
-def node(worker):
-    """A node with that worker; yields its address."""
-    ready = os.path.join(os.getcwd(), "ready")
-    process = subprocess.Popen(["troupe-node", "--store", "memory:", "--worker", worker, "--listen", "127.0.0.1:0",
-                                "--ready-file", ready, "--log-level", "warn"], env=ENV)
-    try:
-        yield wait_ready(process, ready)
-        process.send_signal(signal.SIGTERM)
-        if process.wait(DEADLINE_S) != 0:
-            fail("the node ended with %d" % process.returncode)
-    finally:
-        if process.poll() is None:
-            process.kill()
-            process.wait()
-
-
 def perl():
     blocks = read("reference/worker-protocol.md")
-    with node(re.search("--worker '(.*)'", blocks["node"]).group(1)) as address:
+    worker = re.search("--worker '(.*)'", blocks["node"]).group(1)
+    with Node("troupe-node", "--store", "memory:", "--worker", worker, env=ENV).serving() as address:
         run(blocks["run"], address, "2\n42\n42\n")
         run("""troupe call counter/a add '{"by": "x"}' || true""", address,
             "INVALID_ARGUMENT: by: expected an integer\n")

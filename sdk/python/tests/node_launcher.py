@@ -1,0 +1,1 @@
+../../../tests/support/node_launcher.py
