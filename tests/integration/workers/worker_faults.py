@@ -5,7 +5,6 @@ rows of the table "Failures" in docs/reference/worker-protocol.md, each with a r
     worker_faults.py SOURCE BUILD [NAME…]
 """
 import contextlib
-import datetime
 import json
 import os
 import pathlib
@@ -17,7 +16,6 @@ import threading
 from worker_node import BUILD, NO_WORKERS, Load, Node, Refused, fail, processes, run, run_scenes, wait, workers
 
 SOON = ("--worker-timeout", "1s")
-TRIES = 5
 
 
 def expect(what, found, wanted):
@@ -112,18 +110,8 @@ def is_halted():
         return longest(load)
 
 
-def start_s(node):
-    """How long the node's first worker has taken to start."""
-    def said(text):
-        time = re.search('"ts":"([^"]*)Z"[^\n]*"msg":"%s' % text, node.log()).group(1)
-        return datetime.datetime.fromisoformat(time).timestamp()
-
-    return said("workers run kinds") - said("starting")
-
-
 def hang_beside_others(node, entity, method, request):
-    """Have a handler never return, and tell how long others of its worker waited, and how long they may. It may yet answer: nobody
-    ends it meanwhile."""
+    """Make a handler hang, and check that other entities are served while its worker still lives. Returns their longest wait."""
     with node, Load(node) as load:
         load.wait_more(5)
         worker, load.longest_s = workers(node.folder)[0], 0
@@ -133,22 +121,22 @@ def hang_beside_others(node, entity, method, request):
         running = workers(node.folder)
         expect("workers", (worker in running, len(running)), (True, 2))
         load.wait_more()
-        return load.longest_s, max(1, 0.5 + 2 * start_s(node))
+        return load.longest_s
+
+
+def hang_silently():
+    return hang_beside_others(Node(), "a", "spoil", {"how": "spin", "n": 9})
+
+
+def hang_in_the_sdk():
+    return hang_beside_others(authors_node(HANGS), "tally/a", "spin", {})
 
 
 def holds_up_nobody():
-    """With the default settings others wait for less than a second, whether the worker tells of the handler or is silent; or for
-    longer if the machine is so busy that a worker takes long to start."""
-    notes = []
-    for what, hang in (("silent", lambda: hang_beside_others(Node(), "a", "spoil", {"how": "spin", "n": 9})),
-                       ("telling", lambda: hang_beside_others(authors_node(HANGS), "tally/a", "spin", {}))):
-        tries = [hang()]
-        while tries[-1][0] >= tries[-1][1]:
-            if len(tries) == TRIES:
-                fail("%s: others waited for too long: %s" % (what, tries))
-            tries.append(hang())
-        notes.append("%s: others waited for %.2f s at most" % (what, tries[-1][0]))
-    return "; ".join(notes)
+    """With the default settings, an extra worker serves the other entities, whether or not the worker reports its slow handler.
+    tools/bench/hung_handler.py measures how long they wait."""
+    hang_silently()
+    hang_in_the_sdk()
 
 
 def takes_all_memory():
@@ -401,5 +389,6 @@ def authors_new_code():
         wait("the new code", lambda: node.ask("shop/a", "sell", {"what": "pen"}) >= 1000)
 
 
-run_scenes([dies_in_a_batch, dies_of_a_call, never_returns, halts, is_halted, holds_up_nobody, takes_all_memory, waits_too_long, caller_gives_up, answers_twice,
-            state_too_large, breaks_the_protocol, refused_successor, away, authors_faults, authors_mistakes, authors_new_code])
+if __name__ == "__main__":
+    run_scenes([dies_in_a_batch, dies_of_a_call, never_returns, halts, is_halted, holds_up_nobody, takes_all_memory, waits_too_long, caller_gives_up, answers_twice,
+                state_too_large, breaks_the_protocol, refused_successor, away, authors_faults, authors_mistakes, authors_new_code])
