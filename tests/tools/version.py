@@ -1,0 +1,82 @@
+#!/usr/bin/env python3
+"""Checks that all programs and packages have one version, and that no message asks for a later one.
+
+version.py PROGRAM...
+"""
+
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+# The words before a version in messages, as in "tasks need version 0.4 on all nodes".
+PHRASES = (b"need version", b"needs version", b"Nodes older than", b"Troupe")
+# The files that say which release introduced a feature or a function.
+INTRODUCED = {
+    "sdk/python/src/troupe/features.py": r'"(\d+\.\d+)"',
+    "sdk/typescript/src/worker/features.ts": r'"(\d+\.\d+)"',
+    "debian/libtroupe1.symbols": r"@Base (\S+)",
+}
+
+
+def find(file: str, pattern: str) -> list[str]:
+    found = re.findall(pattern, (ROOT / file).read_text("utf-8"), re.MULTILINE)
+    assert found, f"{file}: nothing matches {pattern}"
+    return found
+
+
+def numbers(version: str) -> list[int]:
+    return [int(part) for part in version.removesuffix("-dev").split(".")]
+
+
+def check_packages(version: str) -> None:
+    for file, pattern, expected in (
+        ("debian/changelog", r"\Atroupe \((\S+)\)", version.replace("-", "~")),
+        ("deploy/helm/troupe/Chart.yaml", r"^(?:version|appVersion): (\S+)", version),
+        ("sdk/typescript/package.json", r'^  "version": "(\S+)"', version),
+        ("sdk/typescript/package-lock.json", r'"name": "troupe",\s+"version": "(\S+)"', version),
+    ):
+        found = find(file, pattern)
+        assert set(found) == {expected}, f"{file} has {found}; expected {expected}"
+
+
+def check_releases(version: str) -> None:
+    """Check the newest entries of the two lists of releases."""
+    for file, pattern in (
+        ("CHANGELOG.md", r"^## \[(\S+)\]"),
+        ("docs/reference/compatibility.md", r"^\| (Unreleased|\d+\.\d+\.\d+) \|"),
+    ):
+        newest, previous = find(file, pattern)[:2]
+        expected = "Unreleased" if version.endswith("-dev") else version
+        assert newest == expected, f"{file} begins with {newest}; expected {expected}"
+        assert numbers(previous) < numbers(version), f"{file}: {version} must follow {previous}"
+
+
+def mentioned_in(program: str) -> list[str]:
+    data = Path(program).read_bytes()
+    patterns = (phrase + rb" (\d+\.\d+)" for phrase in PHRASES)
+    return [found.decode() for pattern in patterns for found in re.findall(pattern, data)]
+
+
+def check_mentions(version: str, programs: list[str]) -> None:
+    mentions = {name: mentioned_in(name) for name in programs}
+    assert any(mentions.values()), "no program's message names a version; update PHRASES"
+    mentions |= {file: find(file, pattern) for file, pattern in INTRODUCED.items()}
+    for file, found in mentions.items():
+        later = [other for other in found if numbers(other) > numbers(version)]
+        assert not later, f"{file} asks for {later}, but the version is {version}"
+
+
+def main(programs: list[str]) -> None:
+    (version,) = find("CMakeLists.txt", r"^set\(TROUPE_VERSION (\d+\.\d+\.\d+(?:-dev)?) ")
+    for program in programs:
+        printed = subprocess.check_output([program, "--version"], text=True).split()[1]
+        assert printed == version, f"{program} prints {printed}; expected {version}"
+    check_packages(version)
+    check_releases(version)
+    check_mentions(version, programs)
+
+
+if __name__ == "__main__":
+    main(sys.argv[1:])
