@@ -11,7 +11,7 @@ troupe_test_paths(test_cluster_kinds NOTE_1 note_1 NOTE_2 note_2)
 troupe_test_paths(test_cluster_deferred TEST_CLERK clerk)
 troupe_test_paths(test_cluster_versions TEST_NODE troupe-node)
 target_compile_definitions(test_cluster_versions PRIVATE
-  TEST_OLD_RELEASE="${CMAKE_SOURCE_DIR}/build/old-release/0.2/build/release")
+  TEST_OLD_RELEASES="${CMAKE_SOURCE_DIR}/build/old-release")
 troupe_test_options(test_cluster test_cluster_contain test_cluster_crash test_cluster_outage
   LOCKS clusters SLOTS 2 COST 1000)
 troupe_test_options(test_cluster_versions GROUP versions NEEDS old_releases)

@@ -1,5 +1,5 @@
-/* Rolling upgrades: nodes of the last release become nodes of this version one after the other, and
- * go back again, under durable load. No call fails, and each counts once. The old programs are
+/* Rolling upgrades: nodes of an earlier release become nodes of this version one after the other,
+ * and go back again, under durable load. No call fails, and each counts once. The old programs are
  * those of tools/dev/old-release; without them there is nothing to do. */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -15,18 +15,28 @@
 
 enum { NODES = 3, COUNTERS = 300, CALL_MS = 30000, ACKS = 500, ACKS_MS = 60000 };
 
-#define OLD_NODE    TEST_OLD_RELEASE "/bin/troupe-node"
-#define OLD_COUNTER TEST_OLD_RELEASE "/lib/counter.so"
+struct release {
+    const char *node, *counter;
+};
 
+#define BUILT(version, file) TEST_OLD_RELEASES "/" version "/build/release/" file
+
+static struct release releases[] = {
+    {BUILT("0.2", "bin/troupe-node"), BUILT("0.2", "lib/counter.so")},
+    {BUILT("0.3", "bin/troupe-node"), BUILT("0.3", "lib/counter.so")},
+    {BUILT("0.4", "bin/troupe-node"), BUILT("0.4", "lib/counter.so")},
+};
+
+static const struct release *release;
 static struct cluster c;
 static struct load load;
 static struct pg_fixture pg;
 
 static bool has_old(void)
 {
-    bool has = access(OLD_NODE, X_OK) == 0;
+    bool has = access(release->node, X_OK) == 0;
     if (!has)
-        printf("skipped: there is no " OLD_NODE " (tools/dev/old-release)\n");
+        printf("skipped: there is no %s (tools/dev/old-release)\n", release->node);
     return has;
 }
 
@@ -42,8 +52,8 @@ static void migrate(const char *program)
 
 static void start(size_t i, bool old)
 {
-    c.nodes[i].program = old ? OLD_NODE : NULL;
-    c.nodes[i].kinds = old ? OLD_COUNTER : NULL;
+    c.nodes[i].program = old ? release->node : NULL;
+    c.nodes[i].kinds = old ? release->counter : NULL;
     cluster_start(&c, i);
 }
 
@@ -59,11 +69,11 @@ static void replace_all(bool old)
 
 static void there_and_back(void **state)
 {
-    (void)state;
+    release = *state;
     if (!has_old() || !pg_fixture_open(&pg))
         skip();
     cluster_open(&c, &pg, NODES, true);
-    migrate(OLD_NODE);
+    migrate(release->node);
     for (size_t i = 0; i < NODES; i++)
         start(i, true);
     cluster_wait_agreed(&c, CLUSTER_AGREE_MS);
@@ -91,6 +101,10 @@ static int tear_down(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test_teardown(there_and_back, tear_down)};
+    const struct CMUnitTest tests[] = {
+        {"there_and_back, 0.2", there_and_back, NULL, tear_down, &releases[0]},
+        {"there_and_back, 0.3", there_and_back, NULL, tear_down, &releases[1]},
+        {"there_and_back, 0.4", there_and_back, NULL, tear_down, &releases[2]},
+    };
     return cmocka_run_group_tests_name("versions", tests, NULL, NULL);
 }

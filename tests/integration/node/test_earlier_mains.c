@@ -21,7 +21,12 @@ struct version {
     const char *name, *program; /* old_program, as it was built then */
 };
 
-static const struct version versions[] = {{"0.1", TEST_OLD_PROGRAM_0}, {"0.2", TEST_OLD_PROGRAM_1}};
+static const struct version versions[] = {
+    {"0.1", TEST_OLD_PROGRAM_0},
+    {"0.2", TEST_OLD_PROGRAM_1},
+    {"0.3", TEST_OLD_PROGRAM_1},
+    {"0.4", TEST_OLD_PROGRAM_1},
+};
 enum { VERSIONS = sizeof versions / sizeof versions[0] };
 
 static char dir[64], address[NODE_ADDRESS_BYTES];
@@ -78,22 +83,23 @@ static void count(const struct version *version, const char *libraries, unsigned
 }
 
 /* Without the settings that tests give to today's nodes by the environment: old ones refuse what
- * they do not know. */
-static void start(const char *program, const char *kinds, const char *store)
+ * they do not know. `option` may be NULL. */
+static void start(const char *program, const char *kinds, const char *store, const char *option)
 {
-    proc_start(&node, &(struct proc_options){
-                          .argv = (const char *const[]){"env", "-u", "TROUPE_SLOW_CALL", "-u",
-                                                        "TROUPE_SLOW_COMMIT", program, "--listen",
-                                                        "127.0.0.1:0", "--kinds", kinds, "--store",
-                                                        store, "--log-format", "json", NULL},
-                          .dir = dir});
+    proc_start(&node,
+               &(struct proc_options){
+                   .argv = (const char *const[]){"env", "-u", "TROUPE_SLOW_CALL", "-u",
+                                                 "TROUPE_SLOW_COMMIT", program, "--listen",
+                                                 "127.0.0.1:0", "--kinds", kinds, "--store", store,
+                                                 "--log-format", "json", option, NULL},
+                   .dir = dir});
     node_wait_ready(&node, address);
 }
 
 static void old_programs_find_todays_client(void **state)
 {
     (void)state;
-    start(NODE_PROGRAM, NODE_COUNTER, "memory:");
+    start(NODE_PROGRAM, NODE_COUNTER, "memory:", NULL);
     for (size_t i = 0; i < VERSIONS; i++)
         count(&versions[i], TEST_LIBRARIES, 5 * ((unsigned)i + 1));
     node_stop(&node);
@@ -103,15 +109,32 @@ static void old_programs_find_todays_client(void **state)
 static void go_on(const struct version *version, const char *store)
 {
     const char *libraries = built(version, "lib"), *counter = built(version, "lib/counter.so");
-    start(built(version, "bin/troupe-node"), counter, store);
+    start(built(version, "bin/troupe-node"), counter, store, NULL);
     count(version, libraries, 5);
     node_stop(&node);
     run((const char *const[]){NODE_PROGRAM, "migrate", "--store", store, NULL}, "", "schema");
-    start(NODE_PROGRAM, counter, store);
+    start(NODE_PROGRAM, counter, store, NULL);
     count(version, libraries, 10);
     run((const char *const[]){built(version, "bin/troupe"), "call", "counter/old", "incr", NULL},
         libraries, "\"11\"");
     run((const char *const[]){built(version, "bin/troupe"), "status", NULL}, libraries, "");
+    node_stop(&node);
+}
+
+/* Kills an old node and its guardian while a change is only in the trail. */
+static void recover_trail(const struct version *version, const char *store)
+{
+    static char reply[NODE_REPLY_BYTES];
+    const char *counter = built(version, "lib/counter.so");
+    start(built(version, "bin/troupe-node"), counter, store, "--run-folder=run");
+    count(version, TEST_LIBRARIES, 5);
+    assert_int_equal(node_call_once(address, "counter/old", "incr", "", reply), TROUPE_OK);
+    proc_close(&node);
+    run((const char *const[]){"flock", "run", "echo", "unlocked", NULL}, "", "unlocked");
+    if (strncmp(store, "sqlite:", strlen("sqlite:")) != 0)
+        run((const char *const[]){NODE_PROGRAM, "migrate", "--store", store, NULL}, "", "schema");
+    start(NODE_PROGRAM, counter, store, "--run-folder=run");
+    count(version, TEST_LIBRARIES, 11);
     node_stop(&node);
 }
 
@@ -141,6 +164,22 @@ static void databases_go_on(void **state)
     go_on(version, url);
 }
 
+static void trails_reach_files(void **state)
+{
+    if (!is_built(*state))
+        skip();
+    recover_trail(*state, "sqlite:troupe.db");
+}
+
+static void trails_reach_databases(void **state)
+{
+    char url[256];
+    if (!is_built(*state) || !pg_fixture_open(&pg))
+        skip();
+    pg_fixture_url(&pg, "postgres", url, sizeof url);
+    recover_trail(*state, url);
+}
+
 #define OF_VERSION(test, i)                                                                        \
     {                                                                                              \
 #test ", " #i, test, set_up, tear_down, (void *)(uintptr_t)&versions[i]                    \
@@ -152,8 +191,16 @@ int main(void)
         cmocka_unit_test_setup_teardown(old_programs_find_todays_client, set_up, tear_down),
         OF_VERSION(files_go_on, 0),
         OF_VERSION(files_go_on, 1),
+        OF_VERSION(files_go_on, 2),
+        OF_VERSION(files_go_on, 3),
         OF_VERSION(databases_go_on, 0),
         OF_VERSION(databases_go_on, 1),
+        OF_VERSION(databases_go_on, 2),
+        OF_VERSION(databases_go_on, 3),
+        OF_VERSION(trails_reach_files, 2),
+        OF_VERSION(trails_reach_files, 3),
+        OF_VERSION(trails_reach_databases, 2),
+        OF_VERSION(trails_reach_databases, 3),
     };
     return cmocka_run_group_tests_name("earlier mains", tests, NULL, NULL);
 }
