@@ -289,6 +289,7 @@ int store_postgres_open(struct store **store, const struct store_options *option
         .create_never = options->create_never,
         .migrated = options->create_never, /* nor is the schema made */
         .timeout_ms = options->statement_timeout_ms == 0 ? 5000 : options->statement_timeout_ms,
+        .tables_limit_ms = PG_TABLES_LIMIT_MS,
         .lease_ttl_ms = UINT32_MAX,
         .prepare = options->prepared_statements,
         .timeline_none = options->timeline_none,

@@ -70,6 +70,8 @@ enum {
     PG_TICK_MS = 50,
     PG_SLACK_MS =
         1000, /* an answer this much later than statement_timeout: the connection is dead */
+    /* Time limit for writing mapped tables: below the second after which hang.c gives up. */
+    PG_TABLES_LIMIT_MS = 800,
     PG_CONNECTIONS_MAX = 64,
     PG_SAVE_LOCK_MS = 400,     /* for locked rows, before a save goes around them */
     PG_SAVE_PLANS = STORE_OPS, /* a save with anything planned: another statement … */
@@ -240,7 +242,8 @@ struct pg_store {
     char *url, *cluster;
     char settings[PG_SETTINGS_BYTES], settings_save[PG_SETTINGS_BYTES];
     uint32_t partitions, timeout_ms;
-    uint32_t lease_ttl_ms; /* as the last request for the lease says */
+    uint32_t tables_limit_ms; /* PG_TABLES_LIMIT_MS, unless a test raises it */
+    uint32_t lease_ttl_ms;    /* as the last request for the lease says */
     bool prepare;
     bool timeline_none;      /* servers are not asked who they are */
     bool create_never;       /* a cluster that is not there is an error */

@@ -12,7 +12,6 @@
 #include "storage/postgres/ops/tables.h"
 
 enum {
-    LIMIT_MS = 800,  /* of the statement: below the second after which hang.c gives up */
     SEARCH_MS = 600, /* no attempt begins later */
     /* TABLES_WRITE locks entities, for which saves wait PG_SAVE_LOCK_MS. */
     ALONE_SEARCH_MS = 200,
@@ -71,7 +70,7 @@ static void limit_params(const struct pg_store *s, const struct store_request *r
                          struct pg_params *p)
 {
     (void)r;
-    pg_add_int4(p, s->timeout_ms < LIMIT_MS ? s->timeout_ms : LIMIT_MS);
+    pg_add_int4(p, s->timeout_ms < s->tables_limit_ms ? s->timeout_ms : s->tables_limit_ms);
 }
 
 static void add_rows(struct pg_params *p, struct store_tables_write all)

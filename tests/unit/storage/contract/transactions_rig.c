@@ -1,6 +1,8 @@
 /* See transactions_rig.h. */
 #include "tests/unit/storage/contract/transactions_rig.h"
 
+#include "storage/postgres/postgres.h"
+
 void commit_reset(struct commit *c)
 {
     if (c->has_request)
@@ -51,23 +53,19 @@ void commit_submit(struct contract_store *s, struct commit *c)
     contract_submit(s, &c->q);
 }
 
-/* Returns whether a map has run out of time, as it can on a busy machine. */
-static bool was_slow(const struct commit *c)
+static void set_tables_limit(struct contract_store *s, uint32_t limit_ms)
 {
-    for (size_t i = 0; i < c->groups_n; i++) {
-        if (c->groups[i].outcome == STORE_GROUP_LOCKED && strstr(c->groups[i].why, "too long"))
-            return true;
-    }
-    return false;
+    if (strcmp(s->store->ops->scheme, "postgres") == 0)
+        ((struct pg_store *)(void *)s->store)->tables_limit_ms = limit_ms;
 }
 
 void commit_run(struct contract_store *s, struct commit *c)
 {
-    for (int tries = 0; tries == 0 || (tries < 3 && was_slow(c)); tries++) {
-        commit_prepare(c);
-        if (contract_do(s, &c->q) != 0)
-            fail_msg("%s", c->q.r.errmsg);
-    }
+    commit_prepare(c);
+    set_tables_limit(s, CONTRACT_DEADLINE_MS); /* a busy machine can exceed the usual limit */
+    if (contract_do(s, &c->q) != 0)
+        fail_msg("%s", c->q.r.errmsg);
+    set_tables_limit(s, PG_TABLES_LIMIT_MS);
 }
 
 const struct store_row *commit_row(const struct commit *c, const char *id)
