@@ -21,7 +21,7 @@ endforeach()
 add_custom_target(test_helpers)
 add_custom_target(python_packages VERBATIM COMMAND
   ${CMAKE_COMMAND} -E env PYTHON=${TROUPE_PYTHON3} sh -c "\"$0\" || true" ${CMAKE_SOURCE_DIR}/tools/dev/python-packages)
-add_dependencies(test_helpers python_packages product mistake memo blab faulty faulty_kind troupe-membership-sim)
+add_dependencies(test_helpers python_packages sdk_tests product mistake memo blab faulty faulty_kind troupe-membership-sim)
 
 # Every test is in a suite, has a time limit, and can import the shared Python modules.
 get_directory_property(all_tests TESTS)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import http.client
-import os
 import subprocess
 import sys
 import tempfile
@@ -12,7 +11,8 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
 
-from children import Child, wait
+from children import wait
+from node_launcher import Node
 from ports import free_port
 
 from troupe import Client, ResourceExhausted
@@ -73,20 +73,15 @@ class Shares(unittest.TestCase):
             "user-calls-max": 0 if "by_default" in self.id() else CALLS_MAX,
             "user-connections-max": CONNECTIONS_MAX,
             "user-unlimited": "jwt:shop",
-            "ready-file": "ready",
             "log-level": "error",
         }
         words = [f"--{name}={value}" for name, value in settings.items()]
-        self.node = Child(["troupe-node", *words], cwd=self.work)
-        self.addCleanup(self.stop)
+        self.node = Node("troupe-node", *words, folder=self.work)
+        self.addCleanup(self.node.stop)
         self.tokens = {
             name: self.command("token", "sign", "--for", name) for name in ("ann", "bob", "shop")
         }
-        wait("the node is ready", (self.work / "ready").exists)
-
-    def stop(self) -> None:
-        self.node.terminate()
-        self.assertEqual(self.node.wait(PATIENCE), os.EX_OK)
+        self.node.wait_ready()
 
     def command(self, *words: str) -> str:
         done = subprocess.run(["troupe", *words], cwd=self.work, capture_output=True, check=True)
