@@ -39,7 +39,9 @@ class Ci(ProjectTest):
     def test_a_failed_step_ends_the_run(self):
         for number, step in reversed(list(enumerate(STEPS, 1))):
             self.exits(step.split()[0], 1)
-            self.assertIn(", 1 failed", self.ci(expect=1)[-1])
+            lines = self.ci(expect=1)
+            self.assertRegex(lines[-3], rf"^stage: {number - 1}\. .* FAILED ")
+            self.assertIn(", 1 failed", lines[-1])
             self.assertEqual(self.calls, STEPS[:number])
 
     def test_without_a_bare_system_the_host_runs_both_commands_with_node_18(self):
@@ -84,6 +86,7 @@ class Check(ProjectTest):
         self.mock("bin/cmake", '[ "$1" != --build ] || exit 1')
         lines = self.run_script("tools/check", expect=1)
         self.assertEqual(lines[-2:], ["check: FAILED: gcc -Werror", "check: FAILED: clang -Werror"])
+        self.assertRegex("\n".join(self.calls), "--preset clang .*-DTROUPE_WERROR=ON")
 
     def test_killed_checks_have_not_passed(self):
         self.mock("tools/dev/check-prose", "kill -KILL 0")

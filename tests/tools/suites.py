@@ -26,8 +26,8 @@ class SuitesTest(ProjectTest):
         self.copy("tools/dev/stage.sh", "tools/dev/slow-groups.sh", "tools/dev/test-report")
         self.mock("sample", 'eval "$DURING_TEST"', name="$1")
 
-    def define(self, tests):
-        self.write("CMakeLists.txt", PROJECT + "".join(f"sample({test})\n" for test in tests))
+    def define(self, tests, more=""):
+        self.write("CMakeLists.txt", PROJECT + "".join(f"sample({test})\n" for test in tests) + more)
 
     def tools_test(self, *words, **options):
         return self.run_script("tools/test", "--no-setup", *words, **options)
@@ -95,7 +95,8 @@ class Groups(SuitesTest):
 
     def test_an_incomplete_run_is_no_pass(self):
         self.slow("one", "--list")
-        self.slow("one", TEST_CASES="some*")
+        for variable in "TEST_CASES", "TEST_CASES_EXCEPT", "TEST_EXAMPLES", "TEST_SEED":
+            self.slow("one", **{variable: "1"})
         self.slow("one", DURING_TEST="[ $1 != a ] || exit 77")
         self.assertEqual(self.status()[0], "one not run never")
 
@@ -106,6 +107,29 @@ class Groups(SuitesTest):
         self.slow("one")
         self.slow("one", DURING_TEST="rm -f ../../new")
         self.assertEqual(self.status(), ["one not run never", f"two-b passed {self.head}"])
+
+    def test_a_skip_fails_in_ci(self):
+        self.slow("one", DURING_TEST="[ $1 != a ] || exit 77", CI="true", expect=1)
+
+    def test_a_failed_build_runs_no_stale_program(self):
+        self.define(["c GROUP two-b"], "add_custom_target(c COMMAND false)\n")
+        self.assertEqual(self.slow("two-b", expect=1), "")
+
+    def test_a_row_matches_only_a_whole_label(self):
+        self.define(["a GROUP one LABELS two-bb not-two-b", "c GROUP two-b LABELS releases prerelease"])
+        self.assertEqual(self.slow("two-b"), "c")
+
+    def test_a_prerequisite_runs_first_and_can_fail_the_group(self):
+        self.define(["c GROUP two-b NEEDS p", "p"], "set_tests_properties(p PROPERTIES FIXTURES_SETUP p)\n")
+        self.assertEqual(self.slow("two-b"), "pc")
+        self.exits("p", 1)
+        self.assertEqual(self.slow("two-b", expect=1), "p")
+
+    def test_the_status_marks_a_group_over_its_budget(self):
+        for group, seconds in ("one", 1500), ("two-b", 1501):
+            self.write(f"build/troupe/slow-tests/{group}.passed", f"1 {self.head} {seconds}\n")
+        lines = self.tools_test("--slow", "--status", XDG_STATE_HOME=str(self.root / "build"))
+        self.assertEqual([line.split(", ")[-1] for line in lines[1:]], ["25 min", "26 min (over the budget of 25)"])
 
     def test_wrong_usage_is_refused(self):
         for words, message in [

@@ -1,0 +1,73 @@
+"""Tests tools/dev/check-fresh with mocks. Nothing is mounted or downloaded, and root is not needed."""
+
+import os
+import time
+import unittest
+
+from sample_project import ProjectTest
+
+# check-fresh runs debootstrap and every command of the bare system through setpriv.
+SETPRIV = """
+until [ "$1" = --debootstrap ] || [ "$1" = --enter ]; do shift; done
+if [ "$1" = --debootstrap ]; then
+    mkdir -p "$4/etc/apt/apt.conf.d" "$4/var/lib/apt/lists" "$4/var/cache/apt"
+    echo bare >"$4/etc/hostname"
+else
+    cd "$2/root/troupe" && eval "$INSIDE"
+fi
+"""
+
+
+class CheckFresh(ProjectTest):
+    def setUp(self):
+        super().setUp()
+        self.copy("tools/dev/check-fresh", "tools/dev/bare-debian.sh", "tools/dev/stage.sh")
+        # The script sets its own PATH, which would hide the mocks.
+        script = self.root / "tools/dev/check-fresh"
+        before, after = script.read_text().split("export PATH=$path_of_root ")
+        script.write_text(f"{before}export {after}")
+        for name in "debootstrap", "unshare", "chroot", "findmnt", "cp", "apt-get", "apt-config", "npm", "python3":
+            self.mock(f"bin/{name}")
+        self.mock("bin/id", "echo 0")
+        self.mock("bin/setpriv", SETPRIV)
+        self.mock("bin/dpkg-query", r"printf '%s\n' bash gcc-12-base $INSTALLED")
+        self.mock("tools/setup", "echo gcc; echo nodejs")
+        self.commit()
+
+    def check_fresh(self, **options):
+        return self.run_script("tools/dev/check-fresh", "--as", "root", **options)
+
+    def makes_base(self):
+        self.check_fresh()
+        return any("--debootstrap" in call for call in self.calls)
+
+    def test_both_commands_run_with_an_empty_environment(self):
+        self.check_fresh()
+        commands = [call.split(" && ")[-1] for call in self.calls if " env -i " in call]
+        self.assertEqual(commands, ["tools/quickstart --once", "tools/test --no-skips"])
+
+    def test_either_command_can_fail_it_even_with_the_exit_code_of_a_skip(self):
+        for command in "tools/quickstart", "tools/test":
+            lines = self.check_fresh(INSIDE=f"case $* in *{command}*) exit 3 ;; esac", expect=1)
+            self.assertIn(f"FAILED: root: {command}", lines[-1])
+
+    def test_uncommitted_files_are_tested_but_no_earlier_build(self):
+        self.write("new", "")
+        self.write("build/old", "")
+        self.check_fresh(INSIDE="[ -e new ] && [ ! -e build ] || exit 1")
+
+    def test_a_system_that_is_not_bare_is_refused(self):
+        self.assertIn("it has nodejs;", self.check_fresh(INSTALLED="nodejs", expect=1)[-1])
+
+    def test_a_complete_base_is_kept_for_a_week(self):
+        self.exits("setpriv", 1)
+        self.check_fresh(expect=3)
+        self.exits("setpriv", 0)
+        self.assertEqual([self.makes_base(), self.makes_base()], [True, False])
+        past = time.time() - 8 * 24 * 3600
+        os.utime(self.home / ".cache/troupe/fresh/bookworm/base.tar", (past, past))
+        self.assertTrue(self.makes_base())
+
+
+if __name__ == "__main__":
+    unittest.main()
