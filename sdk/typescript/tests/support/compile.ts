@@ -17,7 +17,7 @@ const RELATIVE_IMPORT = /^(import |(?:import|export|\}).* from )"(\.\.?\/[^"]+)"
 function redirectImports(code: string, source: URL): string {
   return code.replace(RELATIVE_IMPORT, (line: string, head: string, name: string) => {
     const target = new URL(name, source);
-    return existsSync(target) ? `${head}"${pathToFileURL(compiled(target))}";` : line;
+    return existsSync(target) ? `${head}"${pathToFileURL(compiled(target)).href}";` : line;
   });
 }
 
