@@ -85,6 +85,12 @@ class Groups(SuitesTest):
         self.assertEqual(self.slow(expect=1), "abc")
         self.assertEqual(self.status(), ["one failed never", f"two-b passed {self.head}"])
 
+    def test_a_failed_build_fails_only_its_group(self):
+        self.define(["a GROUP one", "b GROUP one LABELS release", "c GROUP two-b"], "add_custom_target(a COMMAND false)")
+        head = self.commit()
+        self.assertEqual(self.slow(expect=1), "bc")
+        self.assertEqual(self.status(), ["one failed never", f"two-b passed {head}"])
+
     def test_the_latest_result_counts(self):
         self.slow()
         self.exits("c", 1)
@@ -111,19 +117,18 @@ class Groups(SuitesTest):
     def test_a_skip_fails_in_ci(self):
         self.slow("one", DURING_TEST="[ $1 != a ] || exit 77", CI="true", expect=1)
 
-    def test_a_failed_build_runs_no_stale_program(self):
-        self.define(["c GROUP two-b"], "add_custom_target(c COMMAND false)\n")
-        self.assertEqual(self.slow("two-b", expect=1), "")
-
     def test_a_row_matches_only_a_whole_label(self):
         self.define(["a GROUP one LABELS two-bb not-two-b", "c GROUP two-b LABELS releases prerelease"])
         self.assertEqual(self.slow("two-b"), "c")
 
     def test_a_prerequisite_runs_first_and_can_fail_the_group(self):
-        self.define(["c GROUP two-b NEEDS p", "p"], "set_tests_properties(p PROPERTIES FIXTURES_SETUP p)\n")
+        fixture = "set_tests_properties(p PROPERTIES FIXTURES_SETUP old_releases)\n"
+        self.define(["c GROUP two-b NEEDS old_releases", "p"], fixture)
         self.assertEqual(self.slow("two-b"), "pc")
         self.exits("p", 1)
         self.assertEqual(self.slow("two-b", expect=1), "p")
+        self.define(["c GROUP two-b NEEDS old_release", "p"], fixture)
+        self.assertEqual(self.slow("two-b", expect=1), "")
 
     def test_the_status_marks_a_group_over_its_budget(self):
         for group, seconds in ("one", 1500), ("two-b", 1501):

@@ -33,6 +33,13 @@ copy_trust() { # copy_trust ROOT
     chroot "$1" update-ca-certificates >/dev/null
 }
 
+# The host's network can change while the base is cached, so each run copies these settings.
+copy_network_settings() { # copy_network_settings ROOT
+    copy_trust "$1"
+    cp -L /etc/resolv.conf "$1/etc/resolv.conf"
+    printf '%s\n' "127.0.0.1 localhost" "127.0.1.1 $HOSTNAME" >"$1/etc/hosts"
+}
+
 make_base() {
     local uri=$mirror stamp root=$work/base
     stamp=$( (host_sources; host_settings; echo "$mirror"; cat tools/dev/bare-debian.sh) | sha256sum)
@@ -52,17 +59,17 @@ make_base() {
     [ -n "$mirror" ] || host_sources | sed 's/.*/deb & main/' >"$work/sources.list"
     [ ! -s "$work/sources.list" ] || mv "$work/sources.list" "$root/etc/apt/sources.list"
     host_settings >"$root/etc/apt/apt.conf.d/90machine"
-    copy_trust "$root"
-    cp -L /etc/resolv.conf "$root/etc/resolv.conf"
-    echo "127.0.0.1 localhost" >"$root/etc/hosts"
-    echo "127.0.1.1 $(cat "$root/etc/hostname")" >>"$root/etc/hosts"
     tar -C "$root" -cf "$base.new" .
     mv "$base.new" "$base"
     echo "$stamp" >"$cache/stamp"
     rm -rf --one-file-system "$root"
 }
 
-# Prints the packages of tools/setup that a system has.
-preinstalled() { # preinstalled ROOT
-    dpkg-query --admindir "$1/var/lib/dpkg" -W -f '${Package}\n' | grep -xF "$(tools/setup --for all --list)" || true
+# Fails if a system has a package that tools/setup installs.
+expect_bare() { # expect_bare ROOT
+    local installed listed found
+    installed=$(dpkg-query --admindir "$1/var/lib/dpkg" -W -f '${Package}\n')
+    listed=$(tools/setup --for all --list)
+    found=$(grep -xF "$listed" <<<"$installed") || return 0
+    die "the system is not bare: it has $(xargs <<<"$found"); remove that in tools/dev/bare-debian.sh"
 }

@@ -6,6 +6,8 @@
 
 records=${XDG_STATE_HOME:-${HOME:-$PWD/build}/.local/state}/troupe/slow-tests
 group_seconds_max=1500
+# The variables that select cases or shorten a test.
+test_settings='TEST_(CASES|CASES_EXCEPT|EXAMPLES|SEED|YEARS)|TROUPE_(TEST_SEED|OUTAGE_S|LOCK_S)|FUZZ_PORTS_SECONDS'
 
 all_groups() {
     awk '/^[a-z]/ && $1 != "default" && $1 != "ci" && !seen[$1]++ { print $1 }' tests/suites.txt
@@ -51,12 +53,14 @@ pending_groups() {
 
 # record_group GROUP passed|failed COMMIT SECONDS. COMMIT is what clean_commit printed before the run.
 record_group() {
+    local setting
     if [ -z "$3" ] || [ "$3" != "$(clean_commit)" ]; then
         echo "test: $1 is not recorded: the files have to equal one commit during the whole run; see git status"
-    elif [ -n "${TEST_CASES:-}${TEST_CASES_EXCEPT:-}${TEST_EXAMPLES:-}${TEST_SEED:-}" ]; then
-        echo "test: $1 is not recorded: TEST_CASES, TEST_CASES_EXCEPT, TEST_EXAMPLES or TEST_SEED is set"
+    elif setting=$(env | grep -m 1 -E "^($test_settings)=."); then
+        echo "test: $1 is not recorded: ${setting%%=*} is set"
+    elif ! mkdir -p "$records"; then
+        echo "test: $1 is not recorded: set XDG_STATE_HOME to a writable folder"
     else
-        mkdir -p "$records"
         echo "$(date +%s) $3 $4" >"$records/$1.$$"
         mv "$records/$1.$$" "$records/$1.$2"
         [ "$2" = failed ] || rm -f "$records/$1.failed"
