@@ -33,8 +33,7 @@ function(troupe_chaos_test name group)
   add_custom_target(${name} DEPENDS troupe-chaos)
 endfunction()
 
-# Two faults cannot run under sanitizers, and have tests of their own: sanitizers do not survive a memory limit, and an
-# old release cannot load a plugin that was built with them.
+# Two faults have tests of their own: sanitizers do not survive a memory limit, and an old release has to be built first.
 set(no_memory "no memory left")
 set(other_release "node of another release")
 troupe_chaos_test(chaos_matrix chaos --without ${no_memory} --without ${other_release})

@@ -40,12 +40,18 @@ class Node:
             self.process = self.machine.spawn(
                 [os.path.join(self.old or self.programs, "troupe-node"), "--name", self.name, "--listen", self.address(),
                  "--insecure", "on", "--store", self.url, "--ready-file", "ready", "--log-format", "json",
-                 *(["--kinds", ",".join(self.kinds)] if self.kinds else []), *self.options], log="node", env=self.env)
+                 *(["--kinds", ",".join(map(self.plugin, self.kinds))] if self.kinds else []), *self.options], log="node", env=self.env)
             self.record.say("node", node=self.name, event="started", text="")
         if self.is_ready() != self.was_ready:
             self.was_ready = not self.was_ready
             self.record.say("node", node=self.name, event="ready" if self.was_ready else "gone", text="")
         self.read_log()
+
+    def plugin(self, path: str) -> str:
+        """Return the other release's copy of a plugin, if it runs and has one: a node refuses a later plugin ABI."""
+        folders = [os.path.join(self.old, folder) for folder in ("../lib", "../lib/troupe")] if self.old else []
+        copies = (os.path.join(folder, os.path.basename(path)) for folder in folders)
+        return next(filter(os.path.exists, copies), path)
 
     def is_ready(self):
         return self.process is not None and os.path.exists(os.path.join(self.machine.folder, "ready"))
