@@ -3,6 +3,8 @@ export default async function* report(events) {
   const lines = [];
   for await (const { type, data } of events) {
     if (type === "test:stdout" || type === "test:stderr") yield data.message;
+    // An exception after a test's end arrives only as a diagnostic. The others are counts, such as "pass 3".
+    if (type === "test:diagnostic" && !/^\w+ [\d.]+$/.test(data.message)) yield `${data.message}\n`;
     if (type !== "test:pass" && type !== "test:fail") continue;
     const { error } = data.details;
     const isSkipped = !error && [data.skip, data.todo].some((mark) => mark !== undefined && mark !== false);

@@ -28,7 +28,8 @@ def member(work, name):
     address, folder = free_address(), os.path.join(work, name)
     os.mkdir(folder)
     with Node(BUILD + "/bin/troupe-node", "--store", "sqlite:" + os.path.join(work, "store.db"),
-              "--kinds", "counter.so,chat.so", "--http-listen", address, name=name, folder=folder).serving():
+              "--kinds", "counter.so,chat.so", "--http-listen", address, "--listen=127.0.0.1:0",
+              name=name, folder=folder, any_ports=False).serving():
         yield address
 
 

@@ -51,7 +51,8 @@ def main():
         fail("found only %d examples in docs/reference/http.md" % len(found))
     start = next(line.strip() for line in page.splitlines() if line.startswith("troupe-node "))
     with tempfile.TemporaryDirectory() as work, Node(
-            BUILD + "/bin/troupe-node", *start.replace(PAGE_ADDRESS, address).split()[1:], folder=work).serving():
+            BUILD + "/bin/troupe-node", *start.replace(PAGE_ADDRESS, address).split()[1:], "--listen=127.0.0.1:0",
+            folder=work, any_ports=False).serving():
         for command, shown in found:
             check(command.replace(PAGE_ADDRESS, address), shown, env)
     print("%d examples" % len(found))
