@@ -44,7 +44,8 @@ class CheckFresh(ProjectTest):
     def test_both_commands_run_with_an_empty_environment(self):
         self.check_fresh()
         commands = [call.split(" && ")[-1] for call in self.calls if " env -i " in call]
-        self.assertEqual(commands, ["tools/quickstart --once", "tools/test --no-skips"])
+        test = "tools/test --no-skips"
+        self.assertEqual(commands, ["tools/quickstart --once", test, f"{test} --label projects"])
 
     def test_either_command_can_fail_it_even_with_the_exit_code_of_a_skip(self):
         for command in "tools/quickstart", "tools/test":
@@ -66,6 +67,9 @@ class CheckFresh(ProjectTest):
         self.assertEqual([self.makes_base(), self.makes_base()], [True, False])
         past = time.time() - 8 * 24 * 3600
         os.utime(self.home / ".cache/troupe/fresh/bookworm/base.tar", (past, past))
+        self.exits("setpriv", 1)
+        self.check_fresh(expect=1)
+        self.exits("setpriv", 0)
         self.assertTrue(self.makes_base())
 
 

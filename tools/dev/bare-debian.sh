@@ -52,6 +52,7 @@ make_base() {
     say "making the base system: debootstrap of $release"
     away --debootstrap "$archives" "$release" "$root" ${uri:+"$uri"} >"$work/debootstrap.log" 2>&1 || {
         tail -n 30 "$work/debootstrap.log" >&2
+        [ ! -e "$base" ] || die "debootstrap failed, although it has worked here before; see $work/debootstrap.log"
         cannot "debootstrap failed; its whole output is in $work/debootstrap.log"
     }
     chroot "$root" dpkg --purge tzdata >>"$work/debootstrap.log"

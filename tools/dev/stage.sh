@@ -19,7 +19,7 @@ stage() {
     ticks=$cpu_ticks
     "$@" || code=$? result=FAILED
     read_cpu_ticks
-    printf 'stage: %-44s %-6s %5d s wall %5d s CPU\n' "$name" $result $(($(date +%s) - start)) \
+    printf 'stage: %-54s %-6s %5d s wall %5d s CPU\n' "$name" $result $(($(date +%s) - start)) \
         $(((cpu_ticks - ticks) / 100))
     return $code
 }
