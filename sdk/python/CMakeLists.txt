@@ -19,6 +19,7 @@ endforeach()
 troupe_test_options(python_client_cluster python_client_hosts python_command python_frames python_round_trip
   python_worker COST 50)
 troupe_test_options(python_client python_task_worker python_worker_hangs COST 20)
+troupe_test_options(python_client_cluster python_client_hosts python_command LABELS extended)
 
 # The tests write no bytecode, so each of their processes would compile the package again. Python compares these files
 # with their sources by hash, and never runs a stale one.

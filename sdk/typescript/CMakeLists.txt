@@ -19,9 +19,9 @@ foreach(test ${tests})
   set_tests_properties(typescript_${name} PROPERTIES LABELS sdk SKIP_RETURN_CODE 77
     ENVIRONMENT_MODIFICATION PATH=path_list_prepend:${CMAKE_BINARY_DIR}/bin)
 endforeach()
-# These make whole projects with npm, tsx and the compiler, which takes too long for the default tier. They depend on
-# the version of Node.js, so CI also runs the label `projects` on the oldest one.
-set_tests_properties(typescript_manual typescript_package typescript_projects PROPERTIES LABELS "integration;projects")
+# These start many processes, or make whole projects with npm, tsx and the compiler.
+troupe_test_options(typescript_client_cluster typescript_manual typescript_package typescript_projects typescript_real
+  typescript_reload typescript_transaction_node typescript_watchdog typescript_worker LABELS extended)
 troupe_test_options(typescript_projects typescript_worker COST 100)
 troupe_test_options(typescript_client_cluster typescript_manual typescript_package typescript_real COST 40)
 troupe_test_options(typescript_client typescript_frames typescript_reload typescript_round_trip typescript_task_worker

@@ -45,7 +45,7 @@ class CheckFresh(ProjectTest):
         self.check_fresh()
         commands = [call.split(" && ")[-1] for call in self.calls if " env -i " in call]
         test = "tools/test --no-skips"
-        self.assertEqual(commands, ["tools/quickstart --once", test, f"{test} --label projects"])
+        self.assertEqual(commands, ["tools/quickstart --once", test, f"{test} --label extended"])
 
     def test_either_command_can_fail_it_even_with_the_exit_code_of_a_skip(self):
         for command in "tools/quickstart", "tools/test":

@@ -48,7 +48,7 @@ class Ci(ProjectTest):
         self.exits("check-fresh", 3)
         self.node("build/node-18/bin", 18)
         lines = self.ci()
-        on_host = ["extra-programs node-18", "quickstart --once", "test", "test --label projects"]
+        on_host = ["extra-programs node-18", "quickstart --once", "test", "test --label extended"]
         self.assertEqual(self.calls[3:], [*on_host, STEPS[3]])
         self.assertIn("CI=true v18.20.0 ", lines)
         self.assertIn("NOT TESTED ON A BARE DEBIAN", lines[-2])

@@ -10,7 +10,7 @@ group_seconds_max=1500
 test_settings='TEST_(CASES|CASES_EXCEPT|EXAMPLES|SEED|YEARS)|TROUPE_(TEST_SEED|OUTAGE_S|LOCK_S)|FUZZ_PORTS_SECONDS'
 
 all_groups() {
-    awk '/^[a-z]/ && $1 != "default" && $1 != "ci" && !seen[$1]++ { print $1 }' tests/suites.txt
+    awk '/^[a-z]/ && $1 !~ /^(default|extended|ci)$/ && !seen[$1]++ { print $1 }' tests/suites.txt
 }
 
 # Prints HEAD, or nothing if the files differ from it or this is not a git checkout.

@@ -20,4 +20,4 @@ add_test(NAME sim_kinds_command
   COMMAND ${TROUPE_PYTHON3} ${CMAKE_CURRENT_LIST_DIR}/kinds_command.py ${CMAKE_SOURCE_DIR}
     $<TARGET_FILE:troupe-sim> $<TARGET_FILE:counter> $<TARGET_FILE:faulty_kind>)
 set_tests_properties(sim_kinds_command PROPERTIES LABELS sim)
-troupe_test_options(sim_kinds_command LABELS expensive COST 100)
+troupe_test_options(sim_kinds_command LABELS expensive extended COST 100)

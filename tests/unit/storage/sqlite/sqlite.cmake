@@ -15,4 +15,4 @@ troupe_test_options(test_store_sqlite LABELS threads COST 100)
 troupe_test_options(test_store_sqlite_file test_store_sqlite_guest test_store_sqlite_names test_store_sqlite_entries
   test_store_sqlite_processes test_store_sqlite_restored test_store_sqlite_runs test_store_sqlite_mounts
   test_store_sqlite_log test_store_sqlite_note test_store_sqlite_maps test_store_sqlite_tables LABELS threads)
-troupe_test_options(test_store_sqlite_faults LABELS expensive threads COST 100)
+troupe_test_options(test_store_sqlite_faults LABELS expensive extended threads COST 100)
