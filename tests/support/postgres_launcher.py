@@ -99,7 +99,7 @@ class Postgres:
             self.process = Child(
                 command, self.log, cwd=folder, stdout=log, stderr=log, **self.as_owner
             )
-        probe = [f"{self.bin}/pg_isready", "-q", "-h", folder, "-p", port]
+        probe = [f"{self.bin}/pg_isready", "-q", "-U", "postgres", "-h", folder, "-p", port]
         try:
             wait("PostgreSQL is ready", lambda: subprocess.call(probe) == 0)
         except BaseException:

@@ -44,7 +44,7 @@ class Reader(contextlib.AbstractContextManager):
         path = [os.path.abspath("bin"), os.path.join(tables.build, "bin"), tables.bin, os.environ["PATH"]]
         env = {name: value for name, value in os.environ.items() if not name.startswith(("PG", "TROUPE_"))}
         # On a loaded machine a node must neither lose its lease nor call itself slow.
-        env.update(PATH=os.pathsep.join(path), SOURCE=SOURCE, PGHOST=tables.folder, PGUSER="postgres", PYTHONDONTWRITEBYTECODE="1",
+        env.update(PATH=os.pathsep.join(path), SOURCE=SOURCE, PGHOST=str(tables.server.folder), PGUSER="postgres", PYTHONDONTWRITEBYTECODE="1",
                    TROUPE_PEER_LISTEN="127.0.0.1:0", TROUPE_GOSSIP_LISTEN="127.0.0.1:0", TROUPE_LEASE_TTL="15s", TROUPE_SLOW_CALL="0",
                    TROUPE_SLOW_COMMIT="0")
         with open("shell.log", "ab") as log:
