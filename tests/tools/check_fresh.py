@@ -28,6 +28,8 @@ class CheckFresh(ProjectTest):
         script.write_text(f"{before}export {after}")
         for name in "debootstrap", "unshare", "chroot", "findmnt", "cp", "apt-get", "apt-config", "npm", "python3":
             self.mock(f"bin/{name}")
+        self.mock("bin/mknod")
+        self.mock("bin/wget")
         self.mock("bin/id", "echo 0")
         self.mock("bin/setpriv", SETPRIV)
         self.mock("bin/dpkg-query", r"printf '%s\n' bash gcc-12-base $INSTALLED")
@@ -60,7 +62,18 @@ class CheckFresh(ProjectTest):
     def test_a_system_that_is_not_bare_is_refused(self):
         self.assertIn("it has nodejs;", self.check_fresh(INSTALLED="nodejs", expect=1)[-1])
 
+    def test_only_a_limit_of_the_machine_is_a_skip(self):
+        for name in "unshare", "chroot", "mknod":
+            self.exits(name, 1)
+            self.check_fresh(expect=3)
+            self.exits(name, 0)
+        self.exits("setpriv", 1)
+        self.assertIn("debootstrap failed", self.check_fresh(expect=1)[-1])
+        self.exits("wget", 4)
+        self.assertIn("cannot be reached", self.check_fresh(expect=3)[-1])
+
     def test_a_complete_base_is_kept_for_a_week(self):
+        self.exits("wget", 4)
         self.exits("setpriv", 1)
         self.check_fresh(expect=3)
         self.exits("setpriv", 0)

@@ -21,6 +21,7 @@ class Ci(ProjectTest):
         self.mock("tools/dev/check-fresh", "echo 5 passed, 0 failed, 0 skipped")
         self.mock("tools/test", 'echo "CI=$CI $(node) $*"; echo 2 passed, 0 failed, 0 skipped')
         self.node("bin", 20)
+        self.commit()
 
     def node(self, folder, version):
         self.write(f"{folder}/node", f"#!/bin/sh\necho v{version}.20.0\n").chmod(0o755)
@@ -35,6 +36,10 @@ class Ci(ProjectTest):
         self.assertEqual((len(stages), counts), (5, "7 passed, 0 failed, 0 skipped"))
         for line in stages:
             self.assertRegex(line, r" ok +\d+ s wall +\d+ s CPU$")
+
+    def test_the_summary_warns_of_a_file_that_a_clone_would_lack(self):
+        self.write("forgotten.c", "")
+        self.assertIn("includes uncommitted files", self.ci()[-2])
 
     def test_a_failed_step_ends_the_run(self):
         for number, step in reversed(list(enumerate(STEPS, 1))):

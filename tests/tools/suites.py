@@ -102,7 +102,7 @@ class Groups(SuitesTest):
 
     def test_an_incomplete_run_is_no_pass(self):
         self.slow("one", "--list")
-        for variable in "TEST_CASES", "TEST_CASES_EXCEPT", "TEST_EXAMPLES", "TEST_SEED":
+        for variable in "TEST_CASES", "TEST_CASES_EXCEPT", "TEST_EXAMPLES", "TEST_SEED", "ASAN_OPTIONS":
             self.slow("one", **{variable: "1"})
         self.slow("one", DURING_TEST="[ $1 != a ] || exit 77")
         self.assertEqual(self.status()[0], "one not run never")

@@ -49,11 +49,15 @@ make_base() {
         return
     fi
     [ -n "$uri" ] || uri=$(host_sources | awk -v release="$release" '$2 == release { print $1; exit }')
+    uri=${uri:-http://deb.debian.org/debian}
     say "making the base system: debootstrap of $release"
-    away --debootstrap "$archives" "$release" "$root" ${uri:+"$uri"} >"$work/debootstrap.log" 2>&1 || {
+    away --debootstrap "$archives" "$release" "$root" "$uri" --variant=minbase --include=ca-certificates \
+        >"$work/debootstrap.log" 2>&1 || {
         tail -n 30 "$work/debootstrap.log" >&2
-        [ ! -e "$base" ] || die "debootstrap failed, although it has worked here before; see $work/debootstrap.log"
-        cannot "debootstrap failed; its whole output is in $work/debootstrap.log"
+        # Only a machine without a mirror may skip the bare system. Any other failure needs a fix.
+        [ -e "$base" ] || wget -q --spider --tries 2 --timeout 20 "${uri%/}/dists/$release/Release" ||
+            cannot "the mirror $uri cannot be reached"
+        die "debootstrap failed; its whole output is in $work/debootstrap.log"
     }
     chroot "$root" dpkg --purge tzdata >>"$work/debootstrap.log"
     find "$root/var/lib/apt/lists" "$root/var/cache/apt" -type f -delete

@@ -6,8 +6,9 @@
 
 records=${XDG_STATE_HOME:-${HOME:-$PWD/build}/.local/state}/troupe/slow-tests
 group_seconds_max=1500
-# The variables that select cases or shorten a test.
-test_settings='TEST_(CASES|CASES_EXCEPT|EXAMPLES|SEED|YEARS)|TROUPE_(TEST_SEED|OUTAGE_S|LOCK_S)|FUZZ_PORTS_SECONDS'
+# The first of the caller's variables that selects cases, shortens a test or can turn a sanitizer off.
+test_setting=$(env | grep -m 1 -E -e '^TEST_(CASES|CASES_EXCEPT|EXAMPLES|SEED|YEARS)=.' \
+    -e '^(TROUPE_(TEST_SEED|OUTAGE_S|LOCK_S)|FUZZ_PORTS_SECONDS|(A|L|T|UB)SAN_OPTIONS)=.' || true)
 
 all_groups() {
     awk '/^[a-z]/ && $1 !~ /^(default|extended|ci)$/ && !seen[$1]++ { print $1 }' tests/suites.txt
@@ -53,11 +54,10 @@ pending_groups() {
 
 # record_group GROUP passed|failed COMMIT SECONDS. COMMIT is what clean_commit printed before the run.
 record_group() {
-    local setting
     if [ -z "$3" ] || [ "$3" != "$(clean_commit)" ]; then
         echo "test: $1 is not recorded: the files have to equal one commit during the whole run; see git status"
-    elif setting=$(env | grep -m 1 -E "^($test_settings)=."); then
-        echo "test: $1 is not recorded: ${setting%%=*} is set"
+    elif [ -n "$test_setting" ]; then
+        echo "test: $1 is not recorded: ${test_setting%%=*} is set"
     elif ! mkdir -p "$records"; then
         echo "test: $1 is not recorded: set XDG_STATE_HOME to a writable folder"
     else
