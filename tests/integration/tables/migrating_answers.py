@@ -1,4 +1,4 @@
-"""Answers the ten questions of docs/guides/migrating.md from entities' states, without SQL."""
+"""Answers the queries of docs/guides/migrating.md and migrating_questions.sql from entities' states, without SQL."""
 from collections import Counter, defaultdict
 from datetime import datetime, timezone
 

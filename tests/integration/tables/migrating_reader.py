@@ -81,8 +81,10 @@ class Reader(contextlib.AbstractContextManager):
         return said
 
     def questions(self):
+        """Return the page's first two queries, the seven of migrating_questions.sql, and the page's last."""
         (text,) = (text for _, language, text in self.blocks if language == "sql")
-        return text.split("\n\n")
+        first, second, last = text.split("\n\n")
+        return [first, second, *read(SOURCE + "/tests/integration/tables/migrating_questions.sql").split("\n\n"), last]
 
 
 class Browser:
