@@ -1,6 +1,7 @@
 """Tests tools/dev/check-fresh with mocks. Nothing is mounted or downloaded, and root is not needed."""
 
 import os
+import signal
 import time
 import unittest
 
@@ -36,11 +37,11 @@ class CheckFresh(ProjectTest):
         self.mock("tools/setup", "echo gcc; echo nodejs")
         self.commit()
 
-    def check_fresh(self, **options):
-        return self.run_script("tools/dev/check-fresh", "--as", "root", **options)
+    def check_fresh(self, *words, **options):
+        return self.run_script("tools/dev/check-fresh", "--as", "root", *words, **options)
 
-    def makes_base(self):
-        self.check_fresh()
+    def makes_base(self, *words, **options):
+        self.check_fresh(*words, **options)
         return any("--debootstrap" in call for call in self.calls)
 
     def test_both_commands_run_with_an_empty_environment(self):
@@ -59,6 +60,34 @@ class CheckFresh(ProjectTest):
         self.write("build/old", "")
         self.check_fresh(INSIDE="[ -e new ] && [ ! -e build ] || exit 1")
 
+    def test_each_run_gets_the_network_settings_of_the_host(self):
+        self.check_fresh()
+        self.check_fresh(HOSTNAME="renamed", INSIDE="grep -q renamed ../../etc/hosts || exit 1")
+
+    def test_the_compiler_cache_is_mounted_and_used_only_on_request(self):
+        self.mock("bin/ccache", "echo ~/compiled")
+        self.mock("bin/ldd", "echo /lib/libc.so.6")
+        for words, count in ([], 0), (["--compiler-cache"], 3):
+            self.check_fresh(*words)
+            for text in f" {self.home}/compiled ", " CMAKE_C_COMPILER_LAUNCHER=/opt/ccache/launcher ":
+                self.assertEqual(sum(text in call for call in self.calls), count, text)
+
+    def test_an_interrupted_run_removes_its_system(self):
+        self.check_fresh(INSIDE="kill -TERM $PPID", expect=1)
+        self.assertEqual(list(self.root.glob("build/fresh/*/root-*")), [])
+
+    def test_a_killed_run_leaves_nothing_to_the_next(self):
+        self.check_fresh(INSIDE="touch ../../left; kill -KILL $PPID", expect=-signal.SIGKILL)
+        self.check_fresh(INSIDE="[ ! -e ../../left ] || exit 1")
+
+    def test_the_namespaces_end_with_the_script(self):
+        self.check_fresh()
+        entries = [call for call in self.calls if call.startswith("setpriv")]
+        self.assertTrue(entries)
+        for call in entries:
+            for option in "--pdeathsig KILL", "--mount", "--pid", "--kill-child", "--propagation private":
+                self.assertIn(f" {option} ", call)
+
     def test_a_system_that_is_not_bare_is_refused(self):
         self.assertIn("it has nodejs;", self.check_fresh(INSTALLED="nodejs", expect=1)[-1])
 
@@ -71,6 +100,20 @@ class CheckFresh(ProjectTest):
         self.assertIn("debootstrap failed", self.check_fresh(expect=1)[-1])
         self.exits("wget", 4)
         self.assertIn("cannot be reached", self.check_fresh(expect=3)[-1])
+
+    def test_a_file_system_that_cannot_hold_a_system_is_a_skip(self):
+        for option in "nodev", "nosuid", "noexec":
+            self.mock("bin/findmnt", f"echo rw,{option}")
+            self.assertIn(f"mounted with rw,{option}", self.check_fresh(expect=3)[-1])
+
+    def test_the_base_is_made_again_on_request_or_if_its_inputs_change(self):
+        self.check_fresh()
+        self.assertTrue(self.makes_base("--new"))
+        self.mock("bin/apt-config", "echo 'Acquire::Retries \"2\";'")
+        self.assertTrue(self.makes_base())
+        with (self.root / "tools/dev/bare-debian.sh").open("a") as script:
+            script.write("# changed\n")
+        self.assertTrue(self.makes_base())
 
     def test_a_complete_base_is_kept_for_a_week(self):
         self.exits("wget", 4)

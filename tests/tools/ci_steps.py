@@ -1,5 +1,6 @@
 """Tests .ci/run and tools/check, with mocks of what they run."""
 
+import signal
 import unittest
 
 from sample_project import ProjectTest
@@ -63,6 +64,18 @@ class Ci(ProjectTest):
             self.assertNotIn(STEPS[3], self.calls)
             self.exits(name, 0)
 
+    def test_each_tier_on_the_host_can_fail_it(self):
+        self.exits("check-fresh", 3)
+        self.node("bin", 18)
+        for words in "", "--label extended":
+            self.mock("tools/test", f'[ "$*" != "{words}" ] || exit 1')
+            self.ci(expect=1)
+
+    def test_the_compiler_cache_sees_the_locale_of_the_bare_system(self):
+        self.mock("tools/check", 'echo "locale: $LANG$LC_ALL$LC_CTYPE$LC_MESSAGES"')
+        lines = self.run_script("bash", ".ci/run", LANG="C", LC_ALL="C", LC_CTYPE="C", LC_MESSAGES="C")
+        self.assertIn("locale: C.UTF-8", lines)
+
     def test_a_newer_node_is_no_substitute(self):
         self.exits("check-fresh", 3)
         self.assertIn("Node.js 18 is missing", self.ci(expect=1)[-2])
@@ -93,6 +106,13 @@ class Check(ProjectTest):
         lines = self.run_script("tools/check", expect=1)
         self.assertEqual(lines[-2:], ["check: FAILED: gcc -Werror", "check: FAILED: clang -Werror"])
         self.assertRegex("\n".join(self.calls), "--preset clang .*-DTROUPE_WERROR=ON")
+
+    def test_an_interrupt_stops_the_checks(self):
+        # The script sleeps only after it has started all lanes.
+        wait = "until grep -q '^State:.S' /proc/$SCRIPT/status; do sleep 0.02; done"
+        self.mock("tools/dev/check-prose", f"{wait}; kill -TERM $SCRIPT; sleep 30")
+        self.run_script("sh", "-c", "SCRIPT=$$ exec tools/check", expect=-signal.SIGTERM)
+        self.assertNotIn("check-python", self.calls)
 
     def test_killed_checks_have_not_passed(self):
         self.mock("tools/dev/check-prose", "kill -KILL 0")

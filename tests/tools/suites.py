@@ -107,6 +107,21 @@ class Groups(SuitesTest):
         self.slow("one", DURING_TEST="[ $1 != a ] || exit 77")
         self.assertEqual(self.status()[0], "one not run never")
 
+    def test_a_shortened_run_is_no_pass(self):
+        for variable in "TEST_YEARS", "TROUPE_TEST_SEED", "TROUPE_OUTAGE_S", "TROUPE_LOCK_S", "FUZZ_PORTS_SECONDS":
+            lines = self.tools_test("--slow", "two-b", **{variable: "1"})
+            self.assertIn(f"test: two-b is not recorded: {variable} is set", lines)
+
+    def test_an_interrupted_run_keeps_only_the_groups_that_ended(self):
+        interrupt = "[ $1 != c ] || kill -TERM 0"
+        self.run_script("setsid", "--wait", "tools/test", "--no-setup", "--slow", DURING_TEST=interrupt, expect=1)
+        self.assertEqual(self.status(), ["two-b not run never", f"one passed {self.head}"])
+
+    def test_a_commit_during_the_run_is_no_pass(self):
+        commit = "git -c user.name=test -c user.email=test@localhost commit -q --allow-empty -m later"
+        self.slow("two-b", DURING_TEST=commit)
+        self.assertIn("two-b not run never", self.status())
+
     def test_only_the_files_of_a_commit_can_pass(self):
         self.slow("two-b")
         self.slow("one", DURING_TEST="touch ../../new")
