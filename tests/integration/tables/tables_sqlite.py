@@ -71,6 +71,7 @@ def a_table_that_is_made_anew_is_noticed(t):
     t.troupe("map", "use", t.map("venue"))
     wait("what was missed", lambda: name_of(t, 7) == "Unseen")
     expect("mended", "gone" not in t.troupe("map"))
+    wait("the states are compared with their rows", lambda: t.sql("SELECT count(*) FROM troupe_behind") == "0")
 
 
 def rows_and_states_agree_after_a_kill(t):
