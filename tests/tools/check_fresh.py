@@ -88,6 +88,12 @@ class CheckFresh(ProjectTest):
             for option in "--pdeathsig KILL", "--mount", "--pid", "--kill-child", "--propagation private":
                 self.assertIn(f" {option} ", call)
 
+    def test_a_git_hook_keeps_its_index(self):
+        index = self.root / ".git/index"
+        self.write("new", "")
+        self.check_fresh(GIT_DIR=str(index.parent), GIT_INDEX_FILE=str(index), INSIDE="[ -e new ] || exit 1")
+        self.assertEqual(self.git("status", "--porcelain"), ["?? new"])
+
     def test_a_system_that_is_not_bare_is_refused(self):
         self.assertIn("it has nodejs;", self.check_fresh(INSTALLED="nodejs", expect=1)[-1])
 

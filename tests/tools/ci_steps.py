@@ -42,6 +42,10 @@ class Ci(ProjectTest):
         self.write("forgotten.c", "")
         self.assertIn("includes uncommitted files", self.ci()[-2])
 
+    def test_the_caller_cannot_leave_out_cases(self):
+        self.mock("tools/test", '[ -z "$TEST_CASES$TROUPE_REWRITE$ASAN_OPTIONS" ] || exit 1')
+        self.run_script("bash", ".ci/run", TEST_CASES="a", TROUPE_REWRITE="1", ASAN_OPTIONS="detect_leaks=0")
+
     def test_a_failed_step_ends_the_run(self):
         for number, step in reversed(list(enumerate(STEPS, 1))):
             self.exits(step.split()[0], 1)

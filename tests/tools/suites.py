@@ -130,6 +130,14 @@ class Groups(SuitesTest):
         self.slow("one", DURING_TEST="rm -f ../../new")
         self.assertEqual(self.status(), ["one not run never", f"two-b passed {self.head}"])
 
+    def test_a_group_that_cannot_run_here_has_not_failed(self):
+        self.slow("one", DURING_TEST="exit 77", expect=1)
+        self.assertEqual(self.status()[0], "one not run never")
+
+    def test_assertions_and_repositories_do_not_depend_on_the_caller(self):
+        check = '[ -z "$PYTHONOPTIMIZE$GIT_INDEX_FILE" ] || exit 1'
+        self.slow("two-b", DURING_TEST=check, PYTHONOPTIMIZE="1", GIT_INDEX_FILE="index")
+
     def test_a_skip_fails_in_ci(self):
         self.slow("one", DURING_TEST="[ $1 != a ] || exit 77", CI="true", expect=1)
 
