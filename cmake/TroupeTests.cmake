@@ -1,10 +1,19 @@
 # The functions that define tests. CONTRIBUTING.md has examples.
 
+include(CheckLinkerFlag)
+find_program(TROUPE_MOLD ld.mold)
+if(TROUPE_MOLD AND CMAKE_C_COMPILER_LOADED)
+  check_linker_flag(C -fuse-ld=mold TROUPE_MOLD_WORKS)
+endif()
+
 # troupe_test_program(target): there are hundreds of test programs, so they are built for a short build time.
-# Their own sources are not optimized; the product's libraries in them are.
+# Their own sources are not optimized; the product's libraries in them are. mold links them, if it is installed.
 function(troupe_test_program target)
   set_target_properties(${target} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
   target_compile_options(${target} PRIVATE -O0)
+  if(TROUPE_MOLD AND TROUPE_MOLD_WORKS)
+    target_link_options(${target} PRIVATE -fuse-ld=mold)
+  endif()
 endfunction()
 
 # troupe_test_sources(target sources...): adds sources, named from the folder of the file that lists them.
