@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""Pods of the release before become pods of this version, and the other way round, one after the other, while clients go
+"""Pods of an earlier release become pods of this version, and the other way round, one after the other, while clients go
 on calling. No call may fail, and each has to count once.
 
     OLD_RELEASE=FOLDER test_versions.py BUILD
 
-FOLDER has bin/troupe-node, bin/troupe and lib/counter.so of the release before. tools/dev/old-release builds it.
+FOLDER has bin/troupe-node, bin/troupe and lib/counter.so of that release. tools/dev/old-release builds it.
 """
 import glob
 import json

@@ -1,6 +1,6 @@
 /* What membership promises, in virtual time: deaths are found by all, the living are left alone,
- * and what was torn apart grows together. The figures asserted are those of docs/internals/README.md;
- * time is simulated, so they are the same on every machine. */
+ * and what was torn apart grows together. Time is simulated, so the figures asserted are
+ * the same on every machine. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
