@@ -144,7 +144,7 @@ function(troupe_check_group test)
   list(JOIN labels "|" names)
   file(STRINGS ${CMAKE_SOURCE_DIR}/tests/suites.txt rows REGEX "^[a-z].* (${names}) ${condition}$")
   if(NOT rows)
-    message(FATAL_ERROR "The slow test ${test} would never run: correct its GROUP, or add the row "
-      "'GROUP PRESET GROUP ${condition}' to tests/suites.txt")
+    message(FATAL_ERROR "The slow test ${test} would never run: no row of tests/suites.txt selects its labels, "
+      "${labels}. Correct its GROUP, add or remove LABELS release, or add a row that ends in 'NAME ${condition}'")
   endif()
 endfunction()

@@ -76,7 +76,7 @@ class Groups(SuitesTest):
     def test_a_run_resumes_until_the_commit_changes(self):
         self.assertEqual(self.slow("one"), "ab")
         self.assertEqual(self.status(), ["two-b not run never", f"one passed {self.head}"])
-        self.assertEqual([self.slow(), self.slow(), self.slow("Two_B,one")], ["c", "", "cab"])
+        self.assertEqual([self.slow(), self.slow(), self.slow("Two_B,one", "ONE")], ["c", "", "cab"])
         self.commit()
         self.assertIn(f"one not run {self.head}", self.status())
         self.assertCountEqual(self.slow(), "abc")
@@ -126,7 +126,7 @@ class Groups(SuitesTest):
         self.slow("two-b")
         self.slow("one", DURING_TEST="touch ../../new")
         self.assertEqual(self.status(), ["one not run never", f"two-b not run {self.head}"])
-        self.slow("one")
+        self.assertIn("will not be recorded", self.tools_test("--slow", "one")[1])
         self.slow("one", DURING_TEST="rm -f ../../new")
         self.assertEqual(self.status(), ["one not run never", f"two-b passed {self.head}"])
 
