@@ -20,4 +20,4 @@ troupe_fuzz(jwt SOURCES ${CMAKE_CURRENT_LIST_DIR}/fuzz_jwt.c LIBS troupe_jwt)
 
 add_test(NAME fuzz COMMAND ${CMAKE_SOURCE_DIR}/tools/dev/fuzz --seconds 30)
 set_tests_properties(fuzz PROPERTIES TIMEOUT 1800)
-troupe_test_options(fuzz GROUP analysis LABELS release SLOTS BUSY COST 1000)
+troupe_test_options(fuzz GROUP analysis-2 LABELS release SLOTS BUSY COST 1000)

@@ -53,7 +53,7 @@ class Selection(SuitesTest):
             self.assertIn(f"build/{line}", ci)
 
     def test_a_slow_test_that_no_suite_selects_is_refused(self):
-        for options in "GROUP caos", "LABELS slow", "GROUP analysis":
+        for options in "GROUP caos", "LABELS slow", "GROUP analysis-1":
             self.define([f"lost {options}"])
             self.assertIn("lost would never run", "".join(self.tools_test("--list", expect=1)))
 

@@ -48,8 +48,10 @@ add_custom_target(fresh_debian_13)
 troupe_test_options(fresh_debian_12 GROUP fresh-12 LABELS release)
 troupe_test_options(fresh_debian_13 GROUP fresh-13 LABELS release)
 
-# CI gives only the latest changes to the static analyzer; this gives it every file.
-add_test(NAME static_analysis COMMAND ${CMAKE_SOURCE_DIR}/tools/dev/check-lint)
-set_tests_properties(static_analysis PROPERTIES TIMEOUT 3600)
-add_custom_target(static_analysis)
-troupe_test_options(static_analysis GROUP analysis LABELS release COST 2000)
+# CI gives only the latest changes to the static analyzer. All files together take too long for one group.
+foreach(part 1 2)
+  add_test(NAME static_analysis_${part} COMMAND ${CMAKE_SOURCE_DIR}/tools/dev/check-lint --part=${part}/2)
+  set_tests_properties(static_analysis_${part} PROPERTIES TIMEOUT 3600 RESOURCE_LOCK build/clang)
+  add_custom_target(static_analysis_${part})
+  troupe_test_options(static_analysis_${part} GROUP analysis-${part} LABELS release COST 2000)
+endforeach()
