@@ -32,6 +32,7 @@ def numbers(version: str) -> list[int]:
 
 def check_packages(version: str) -> None:
     for file, pattern, expected in (
+        ("README.md", r"this source tree is (\S+)\.$", version),
         ("debian/changelog", r"\Atroupe \((\S+)\)", version.replace("-", "~")),
         ("deploy/helm/troupe/Chart.yaml", r"^(?:version|appVersion): (\S+)", version),
         ("sdk/typescript/package.json", r'^  "version": "(\S+)"', version),
