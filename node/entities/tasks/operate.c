@@ -76,8 +76,8 @@ size_t tasks_list(const struct entities *es, struct arena *arena, Troupe__Rpc__P
     size_t n = 0;
     *total = 0;
     for (uint32_t i = 0; i < 2 * ts->queues_n; i++) { /* queued tasks come last */
-        const struct task_queue *q = ts->queues[i % ts->queues_n];
-        const struct list *list = i < ts->queues_n ? &q->others : &q->ready;
+        const struct list *list =
+            i < ts->queues_n ? &ts->queues[i]->others : &ts->queues[i - ts->queues_n]->ready;
         for (struct list *l = list->next; l != list; l = l->next, ++*total) {
             if (n == max)
                 continue;

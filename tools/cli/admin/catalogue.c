@@ -30,7 +30,7 @@ bool catalogue_next(struct catalogue_entry *entry)
     entry->message = between(&at, "\n**`", "`**  \n");
     entry->means = between(&at, "  \n", "  \n");
     entry->todo = between(&at, "  \n→ ", "\n");
-    return entry->todo.at != NULL;
+    return entry->message.at != NULL && entry->todo.at != NULL;
 }
 
 /* A row of former_messages.tsv. */
