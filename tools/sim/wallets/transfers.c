@@ -116,6 +116,7 @@ static void draw_transaction(struct world *w, struct transfer *t, struct wallet 
         t->legs[0].method = WALLET_LEAD;
     draw_amounts(w, t);
     struct leg *odd = &t->legs[dice_below(&w->dice, t->legs_n)];
+    INVARIANT(odd->wallet != NULL);
     if (odd->action == LEG_GET)
         return;
     if (odd->wallet->index >= WALLETS_SOLID && !w->quiet && world_chance(w, 200))
