@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Pods of an earlier release become pods of this version, and the other way round, one after the other, while clients go
+"""Pods of an earlier release become pods of this version, and the other way round, one at a time, while clients go
 on calling. No call may fail, and each has to count once.
 
     OLD_RELEASE=FOLDER test_versions.py BUILD
