@@ -294,12 +294,13 @@ static void end_window(struct slot *slot)
     slot->message = NULL;
 }
 
-/* Whether the line may go out. */
+/* Whether the line may go out. Each level has its own count, so that an application's prints cannot
+ * crowd out its stack traces. */
 static bool admit(enum log_level level, const char *message)
 {
-    struct slot *slot = &logger.slots[((uintptr_t)message >> 3) % SLOTS];
+    struct slot *slot = &logger.slots[(((uintptr_t)message >> 3) + level) % SLOTS];
     time_t now = monotonic_s();
-    if (slot->message != message || now - slot->since >= LOG_WINDOW_S) {
+    if (slot->message != message || slot->level != level || now - slot->since >= LOG_WINDOW_S) {
         end_window(slot);
         *slot = (struct slot){.message = message, .level = level, .since = now};
     }

@@ -118,6 +118,23 @@ static void repetitions_are_held_back_and_counted(void **state)
                      1);
 }
 
+/* All of an application's lines have one message: its prints and its stack traces. */
+static void repetitions_do_not_hold_back_another_level(void **state)
+{
+    (void)state;
+    static const char says[] = "says";
+    watch_pipe();
+    for (int i = 0; i < 2 * (LOG_BURST + 7); i++)
+        log_line(i % 2 == 0 ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, says, NULL);
+    log_line(LOG_LEVEL_ERROR, says, NULL);
+    log_flush(true);
+    read_on();
+    assert_int_equal(lines_with("level=info msg=says"), LOG_BURST);
+    assert_int_equal(lines_with("level=warn msg=says"), LOG_BURST);
+    assert_int_equal(lines_with("level=error msg=says"), 1);
+    assert_int_equal(lines_with("lines=7 like=says"), 2);
+}
+
 static void what_finds_no_room_waits_for_it(void **state)
 {
     (void)state;
@@ -257,6 +274,7 @@ int main(void)
         TEST(the_level_is_changed_and_goes_back),
         TEST(a_file_that_fails_is_told_of_and_tried_again),
         TEST(repetitions_are_held_back_and_counted),
+        TEST(repetitions_do_not_hold_back_another_level),
         TEST(what_finds_no_room_waits_for_it),
         TEST(nobody_waits_for_a_reader_who_has_stopped),
         TEST(nor_at_a_socket),
