@@ -152,7 +152,8 @@ bool claims_are_settled(const struct ownership_part *st)
     const struct members *m = st->members;
     if (members_is_on(m) && (!m->joined || !members_ring_is_settled(m)))
         return false;
-    bool known = !members_is_on(m) || m->others == 0 || st->map_known;
+    /* Without gossip, only the map tells who owns the partitions that a claim has missed. */
+    bool known = members_is_on(m) ? m->others == 0 || st->map_known : !st->want_map;
     return st->claims_begun && known && !st->claim.out &&
            st->ownership->in[OWNERSHIP_WANTED] == 0 && !awaited__is_brief(st);
 }

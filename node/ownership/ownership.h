@@ -167,8 +167,8 @@ bool claims_are_out(const struct ownership_part *st);
 /* Returns whether the answer to a claim was lost, and the claim may have been executed, or may be
  * yet. */
 bool claims_are_in_doubt(const struct ownership_part *st);
-/* Returns whether everything that should be ours and is free has been asked for, and no claim is
- * under way. */
+/* Returns whether everything that should be ours and is free has been asked for, no claim is
+ * under way, and the other owners are known. */
 bool claims_are_settled(const struct ownership_part *st);
 
 /* Looks anew at what should be ours: the ring is another one. */

@@ -300,7 +300,10 @@ static void who_has_a_partition_that_was_not_won_tells_the_map(void **state)
     registered();
     answer_claim(ask(STORE_CLAIM), 5, 1);
     assert_int_equal(parts->ownership.entries[5].state, OWNERSHIP_FOREIGN);
-    answer_map(ask(STORE_OWNERS), 5);
+    struct store_request *r = ask(STORE_OWNERS);
+    assert_false(claims_are_settled(st)); /* the node could not tell callers where to go */
+    answer_map(r, 5);
+    assert_true(claims_are_settled(st));
     const struct ownership_entry *e = &parts->ownership.entries[5];
     assert_int_equal(e->epoch, 5);
     assert_string_equal(members_node(&parts->members, e->node)->name, "n2");
