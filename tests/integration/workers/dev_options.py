@@ -139,6 +139,16 @@ class Options(Case):
         self.assertEqual(dev.troupe("call", "box/1", "add"), "1")
         dev.wait_for("box/1 has over 10 KB of state")
 
+    def test_a_hanging_start_is_not_reported_as_a_takeover(self) -> None:
+        app = self.app("app.py", APP)
+        dev = self.start(app)
+        change(app, "class Box", 'print("hanging", flush=True); __import__("time").sleep(600)\nclass Box')
+        dev.wait_for("^hanging$")
+        change(app, "print(", "print((")
+        outcome = dev.wait_for("the new code has taken over|the old code keeps running").group()
+        self.assertEqual(outcome, "the old code keeps running")
+        self.assertEqual(dev.troupe("call", "box/1", "add"), "1")
+
     def test_two_projects_share_postgres(self) -> None:
         database = self.enterContext(Postgres(self.folder()))
         store = ("--store", database.url())

@@ -48,6 +48,7 @@ struct dev {
     char folder[4096]; /* where the file is, with a slash; "": the present one */
     enum state state;
     uint64_t renews_ms;   /* when a new worker was asked for; 0: none is on its way */
+    bool is_accepted;     /* the node has accepted that worker */
     uint64_t files;       /* their version */
     char pages[4096 + 8]; /* the author's; "": there are none */
     uint64_t pages_files;
@@ -169,7 +170,7 @@ static bool look_at_pages(struct dev *d)
     if (d->pages[0] == '\0' || d->language->make_pages == NULL)
         return false;
     uint64_t before = d->pages_files;
-    d->pages_files = dev_files_version(d->pages, d->pages, NULL);
+    d->pages_files = dev_files_version(d->pages, NULL, NULL);
     return d->pages_files != before;
 }
 
@@ -209,7 +210,12 @@ static void hear(struct dev *d, enum dev_news news, const char *text)
         if (d->state == RUNS)
             dev_check_start(&d->check, &d->node);
         return;
-    case DEV_TAKEN:
+    case DEV_ACCEPTED:
+        d->is_accepted = true;
+        return;
+    case DEV_LEFT:
+        if (!d->is_accepted) /* an extra worker, or one whose start a later save has ended */
+            return;
         if (renews) {
             say("the new code has taken over", "");
             show_call(d);
@@ -272,6 +278,7 @@ static int look_at_files(struct dev *d)
         stop_node(d, RESTARTS);
     } else if (d->state == RUNS) {
         d->renews_ms = now_ms();
+        d->is_accepted = false;
         dev_check_start(&d->check, &d->node);
         kill(d->node.pid, SIGHUP);
     } else if (d->node.pid != 0) {

@@ -51,7 +51,8 @@ enum { DEV_FILES_MAX = 20000 };
 
 /* Returns a number that is another one when a file with one of the endings below the folder has
  * changed, come or gone. Hidden folders and those of other people's packages do not count, nor do
- * files beyond DEV_FILES_MAX; `file` always does. `endings`: the last is NULL; NULL: all files. */
+ * files beyond DEV_FILES_MAX. `file`: NULL, or a file directly in the folder that always counts.
+ * `endings`: the last is NULL; NULL: all files. */
 uint64_t dev_files_version(const char *folder, const char *file, const char *const *endings);
 /* Returns such a number for one file; 0 if it is missing. */
 uint64_t dev_file_version(const char *path);
@@ -101,7 +102,8 @@ bool dev_add_word(char *command, size_t size, const char *word);
 enum dev_news {
     DEV_NOTHING,
     DEV_READY,    /* the node serves */
-    DEV_TAKEN,    /* new code has taken over */
+    DEV_ACCEPTED, /* the node has accepted new code; calls may still reach the old worker */
+    DEV_LEFT,     /* a worker that is no longer needed has exited */
     DEV_REFUSED,  /* the node has rejected new code: `text` says why */
     DEV_KEPT,     /* new code does not run: the old one goes on */
     DEV_NO_START, /* a worker has ended */

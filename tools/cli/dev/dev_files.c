@@ -45,18 +45,28 @@ uint64_t dev_file_version(const char *path)
     return name_text_hash(troupe_bytes_of(text));
 }
 
+static bool is_main_file(const FTSENT *e, const char *file)
+{
+    if (file == NULL || e->fts_level != 1)
+        return false;
+    const char *slash = strrchr(file, '/');
+    return strcmp(e->fts_name, slash == NULL ? file : slash + 1) == 0;
+}
+
+/* Reads each file once. Otherwise a save between two reads would count as two changes. */
 uint64_t dev_files_version(const char *folder, const char *file, const char *const *endings)
 {
     char top[4096];
     char *const tops[] = {top, NULL};
-    uint64_t sum = dev_file_version(file);
+    uint64_t sum = file == NULL ? 0 : dev_file_version(file);
     snprintf(top, sizeof top, "%s", folder);
     FTS *tree = fts_open(tops, FTS_PHYSICAL | FTS_NOCHDIR | FTS_NOSTAT, NULL);
     FTSENT *e;
     for (int n = 0; tree != NULL && n < DEV_FILES_MAX && (e = fts_read(tree)) != NULL; n++) {
         if (e->fts_info == FTS_D && is_passed_over(e))
             fts_set(tree, e, FTS_SKIP);
-        else if (e->fts_info != FTS_D && (endings == NULL || dev_has_ending(e->fts_name, endings)))
+        else if (e->fts_info != FTS_D && e->fts_info != FTS_DP && !is_main_file(e, file) &&
+                 (endings == NULL || dev_has_ending(e->fts_name, endings)))
             sum += dev_file_version(e->fts_path); /* in whatever order they come */
     }
     if (tree != NULL)

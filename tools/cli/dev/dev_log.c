@@ -12,7 +12,8 @@ static const struct {
     enum dev_news news;
 } news_of[] = {
     {"ready", "", DEV_READY},
-    {"a worker has left", "", DEV_TAKEN},
+    {"a new worker takes over", "", DEV_ACCEPTED},
+    {"a worker has left", "", DEV_LEFT},
     {"a worker is refused", "why", DEV_REFUSED},
     {"a new worker has not come as far as to take over: the old one goes on", "", DEV_KEPT},
     {"a worker has ended", "how", DEV_NO_START},
