@@ -123,6 +123,14 @@ class B(TestCase):
     def test_a_python_module_without_tests_fails(self):
         self.assertEqual(self.run_python_tests("")[0], 1)
 
+    def test_a_failed_program_without_cases_is_named_with_its_last_line(self):
+        for output, said in (
+            ("starting\n  no answer \n\n", "the program failed: no answer"),
+            ("x" * 1000, "the program failed: " + "x" * 300),
+            ("", "the program failed"),
+        ):
+            self.assertEqual(self.report(1, output)[1].splitlines()[0], f"FAILED p: {said}")
+
     def test_a_skip_of_the_program_does_not_hide_an_earlier_failure(self):
         output = (
             "[==========] Running 2 test(s).\n[  FAILED  ] first\nskipped: no server\n"

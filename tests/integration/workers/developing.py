@@ -51,7 +51,8 @@ class Dev:
                 line = None
             if line is None:
                 os.killpg(self.process.pid, signal.SIGKILL)
-                fail("no line has {!r}:\n{}".format(pattern, "\n".join(self.seen)))
+                print(*self.seen, sep="\n", flush=True)
+                fail(f"no line has {pattern!r}; the last lines were {self.seen[-3:]}")
             self.seen.append(line)
             if found := re.search(pattern, line):
                 return found
