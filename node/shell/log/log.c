@@ -294,8 +294,8 @@ static void end_window(struct slot *slot)
     slot->message = NULL;
 }
 
-/* Whether the line may go out. Each level has its own count, so that an application's prints cannot
- * crowd out its stack traces. */
+/* Whether the line may go out. Each level has its own count, so that an application's prints do not
+ * use up the limit for its stack traces. */
 static bool admit(enum log_level level, const char *message)
 {
     struct slot *slot = &logger.slots[(((uintptr_t)message >> 3) + level) % SLOTS];

@@ -60,7 +60,7 @@ uint64_t dev_files_version(const char *folder, const char *file, const char *con
     char *const tops[] = {top, NULL};
     uint64_t sum = file == NULL ? 0 : dev_file_version(file);
     snprintf(top, sizeof top, "%s", folder);
-    FTS *tree = fts_open(tops, FTS_PHYSICAL | FTS_NOCHDIR | FTS_NOSTAT, NULL);
+    FTS *tree = fts_open(tops, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR | FTS_NOSTAT, NULL);
     FTSENT *e;
     for (int n = 0; tree != NULL && n < DEV_FILES_MAX && (e = fts_read(tree)) != NULL; n++) {
         if (e->fts_info == FTS_D && is_passed_over(e))

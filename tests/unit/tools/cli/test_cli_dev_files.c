@@ -57,11 +57,20 @@ static void without_a_main_file_only_the_folders_files_count(void **state)
     assert_int_equal(dev_files_version("lib", NULL, NULL), dev_file_version("lib/app.ts"));
 }
 
+static void the_folder_may_be_a_link(void **state)
+{
+    (void)state;
+    assert_int_equal(symlink("lib", "page"), 0);
+    assert_int_equal(dev_files_version("page", NULL, NULL), dev_file_version("page/app.ts"));
+    assert_int_equal(unlink("page"), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_file_counts_once),
         cmocka_unit_test(without_a_main_file_only_the_folders_files_count),
+        cmocka_unit_test(the_folder_may_be_a_link),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
