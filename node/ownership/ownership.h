@@ -168,7 +168,7 @@ bool claims_are_out(const struct ownership_part *st);
  * yet. */
 bool claims_are_in_doubt(const struct ownership_part *st);
 /* Returns whether everything that should be ours and is free has been asked for, no claim is
- * under way, and the owners of what the claims have missed were looked up. */
+ * in flight, and the owners of the partitions that it missed have been looked up. */
 bool claims_are_settled(const struct ownership_part *st);
 
 /* Looks anew at what should be ours: the ring is another one. */

@@ -1,8 +1,8 @@
 /* Log lines: logfmt on a terminal, JSON lines elsewhere. One line is one write to stderr, or to a
  * file (file.h). A message that repeats more than LOG_BURST times at one level within LOG_WINDOW_S
- * is held back and counted, and a line says how often. Logging never waits for a slow reader: lines
- * that find no room wait in a buffer, further ones are lost, and a line says how many (sink.h).
- * Thread safe. */
+ * is suppressed and counted, and a line says how often. Logging never waits for a slow reader:
+ * lines that find no room wait in a buffer, further ones are lost, and a line says how many
+ * (sink.h). Thread safe. */
 #ifndef TROUPE_NODE_SHELL_LOG_LOG_H
 #define TROUPE_NODE_SHELL_LOG_LOG_H
 
