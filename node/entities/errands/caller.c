@@ -33,6 +33,8 @@ void errands__put_caller(struct json_text *t, struct troupe_bytes behalf, bool o
 
 bool errands__same_caller(const struct message *a, const struct message *b)
 {
+    if (message_is_on_behalf(a) != message_is_on_behalf(b))
+        return false;
     struct troupe_bytes of_a = message_relayed_behalf(a), of_b = message_relayed_behalf(b);
     if (of_a.len > 0 || of_b.len > 0)
         return troupe_bytes_equal(of_a, of_b);

@@ -4,8 +4,11 @@ import asyncio
 import unittest
 from dataclasses import astuple
 from typing import Any
+from unittest.mock import Mock
 
 from troupe import Caller, Entity, PermissionDenied, durable, read
+from troupe.entity import kind_of
+from troupe.errands import Errands
 from troupe.test import World
 
 
@@ -39,6 +42,10 @@ class Desk(Entity):
     async def tell(self, what: str, pause: float) -> None:
         await asyncio.sleep(pause)
         await self.ask(Desk, "other").take(what)
+
+    @read
+    def notes(self) -> list[str]:
+        return self.seen
 
     @durable
     async def relay(self) -> list[Any]:
@@ -77,9 +84,34 @@ class Phone(Entity):
         return [before, self.call.caller.name]
 
 
+LEFT: list[Any] = []  # notes of the code that a call of Hasty has left running
+
+
+class Hasty(Entity):
+    """Leaves code running after its calls."""
+
+    @durable
+    async def hold(self) -> None:
+        await asyncio.sleep(1)
+
+    @durable
+    def leave(self) -> str:
+        asyncio.get_running_loop().call_later(0.5, self.act)
+        return self.key
+
+    @durable
+    def keep(self) -> None:
+        LEFT.append(self)  # as a thread would
+
+    def act(self) -> None:
+        LEFT.append([self.caller.name, self.key])
+        self.cast(Desk, "other").take("late")
+
+
 class Callers(unittest.TestCase):
     def setUp(self) -> None:
-        self.world = World(Desk, Phone)
+        LEFT.clear()
+        self.world = World(Desk, Phone, Hasty)
         self.addCleanup(self.world.close)
 
     def who(self, caller: Caller | str | None) -> list[Any]:
@@ -112,6 +144,20 @@ class Callers(unittest.TestCase):
         for caller, (own, asked) in zip(callers, begun, strict=True):
             self.assertEqual(list(astuple(caller)), self.world.wait(own))
             self.assertEqual([*astuple(caller)[:4], bool(caller)], self.world.wait(asked))
+
+    def test_code_left_running_does_not_act_as_the_next_call(self) -> None:
+        self.world.begin(Hasty, "a").hold()
+        left = self.world.begin(Hasty, "a", caller="ann").leave()
+        self.world.wait(self.world.begin(Hasty, "a", caller="bob").hold())
+        self.assertEqual([["ann", self.world.wait(left)]], LEFT)
+        self.assertEqual([], self.world(Desk, "other").notes())
+
+    def test_code_left_running_does_not_see_the_last_caller(self) -> None:
+        calls = [
+            ["call", "keep", None, 0, 1, {}, {"name": name, "proof": "jwt"}] for name in ("ann", "bob")
+        ]
+        Errands({"k": kind_of(Hasty)}, Mock(), Mock()).run([1, "k", "a", None, 0, False, calls])
+        self.assertRaisesRegex(RuntimeError, "after its call ended", LEFT[0].act)
 
     def test_a_call_that_is_given_up_finishes_in_its_callers_name(self) -> None:
         self.world(Desk, "a").who()

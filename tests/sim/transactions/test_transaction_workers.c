@@ -201,6 +201,27 @@ static void a_clients_transaction_ends_with_its_caller(void **state)
     expect(p, TROUPE_OK, "3");
 }
 
+/* Ann's own call and a cast that she has caused wait in one mailbox, and share an errand. */
+static void a_listed_call_is_not_on_behalf_like_its_neighbor(void **state)
+{
+    static const struct troupe_caller ann = {"ann", TROUPE_PROOF_JWT, "{}", "", false};
+    struct rpc_call get = till_call("b", "get", 0), busy = {0}, whole = {0};
+    struct rpc_call listed[] = {till_call("c", "pay", 0), till_call("b", "pay", 0)};
+    assert_int_equal(rpc_transaction_pack(&manual.arena, listed, 2, &whole), 0);
+    assert_int_equal(rpc_transaction_pack(&manual.arena, &get, 1, &busy), 0);
+    testcluster_begin(&t, 0, &busy, 1, LONG_MS); /* so that no call overtakes the cast */
+    struct invocation blocker = next_invocation();
+    t.caller = &ann;
+    cause("['cast','till','b','tip',null]");
+    testcluster_begin(&t, 0, &whole, 1, LONG_MS);
+    t.caller = NULL;
+    finish(next_invocation(), PAYS(1));
+    finish(blocker, "['read',0,null,[]]");
+    struct invocation shared = next_invocation();
+    assert_int_equal(shared.calls_n, 2);
+    assert_int_equal(shared.on_behalf, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -214,6 +235,7 @@ int main(void)
         TEST(a_rollback_drops_the_results_on_top_of_the_batch),
         TEST(a_retry_waits_for_a_clients_transaction),
         TEST(a_clients_transaction_ends_with_its_caller),
+        TEST(a_listed_call_is_not_on_behalf_like_its_neighbor),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -30,8 +30,9 @@ struct invocation {
     uint64_t worker;
     long long number, random; /* `random` is that of the first call */
     size_t calls_n;
-    uint64_t joins; /* bit i: call i has `joins` */
-    bool again;     /* of the first call, as an SDK computes it */
+    uint64_t joins;     /* bit i: call i has `joins` */
+    uint64_t on_behalf; /* bit i: the caller of call i has `on_behalf` */
+    bool again;         /* of the first call, as an SDK computes it */
 };
 
 static struct testcluster t;
@@ -86,6 +87,12 @@ static inline void on_worker(struct testcluster *tc, uint32_t n, struct worker_f
         for (size_t i = 0; i < manual.last.calls_n; i++) {
             json_t *extra = json_array_get(json_array_get(calls, i), 5);
             manual.last.joins |= (uint64_t)json_is_true(json_object_get(extra, "joins")) << i;
+            json_t *caller = json_array_get(json_array_get(calls, i), 6);
+            if (json_is_integer(caller))
+                caller =
+                    json_array_get(json_array_get(calls, (size_t)json_integer_value(caller)), 6);
+            manual.last.on_behalf |= (uint64_t)json_is_true(json_object_get(caller, "on_behalf"))
+                                     << i;
         }
     }
     json_t *run = json_array_get(json_object_get(frame, "run"), 0);

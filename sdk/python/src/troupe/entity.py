@@ -201,8 +201,7 @@ class Entity:
         External side effects, such as payments, can happen twice. Pass this value to external
         services as their idempotency key.
         """
-        turn = self._turn
-        name = f"{turn.kind.name}/{turn.id} {turn.call[4]}"
+        name = self._turn.identity
         return blake2b(name.encode("utf-8", "surrogatepass"), digest_size=16).hexdigest()
 
     caller = _WhoCalls()
@@ -259,10 +258,11 @@ class Entity:
         A rejection is raised here. This entity handles no other calls while it waits. A completed
         call is not rolled back if this handler fails later.
         """
-        turn, other = self._turn, kind_of(kind)
+        other = kind_of(kind)
         to = address(other.name, id)
 
         def leave(method: Method, request: str) -> Coroutine[Any, Any, Any]:
+            turn = self._turn
             check_no_transaction(turn, "ask")
             if not turn.method.waits:
                 raise RuntimeError(
@@ -292,12 +292,12 @@ class Entity:
         entities, each once, and cannot use ``ask``, ``later``, ``answer`` or ``refuse``. A class
         with its own ``also`` can use ``Entity.also(self, …)``.
         """
-        turn, name = self._turn, kind if isinstance(kind, str) else kind_of(kind).name
+        name = kind if isinstance(kind, str) else kind_of(kind).name
         address(name, id)  # raises for an invalid id
 
         def leave(method: str, request: str) -> None:
-            if turn.ask is not _ask_nobody:  # a standalone instance discards its messages
-                add_participant(turn, name, id, method, request)
+            if self._turn.ask is not _ask_nobody:  # a standalone instance discards its messages
+                add_participant(self._turn, name, id, method, request)
 
         if isinstance(kind, str):
             return NamedCalls(kind, leave)

@@ -90,6 +90,8 @@ class Errands:
             results.append(result)
             if turn.participants:
                 break  # the next call has to see whether the transaction commits
+        if len(calls) > 1:
+            turn.close()
         self.turn = turn.entity = None  # which refers to the turn; no need for a garbage collection
         return f"[{errand[0]},[{','.join(results)}]]"
 
@@ -128,8 +130,8 @@ class Errands:
             results.append(result)
             if turn.participants:
                 break
-            if kind.collections:
-                turn.entity = None  # or a task that this call left behind could write in the next
+            if len(errand[6]) > 1:
+                turn.retire()
         self.turn = turn.entity = None
         return f"[{errand[0]},[{','.join(results)}]]"
 

@@ -49,7 +49,7 @@ def _changes(turn: Turn, users: list[str], partial: bool) -> list[tuple[str, str
 def _update(entity: Any, users: list[str], partial: bool) -> Any:
     changes = _changes(entity._turn, users, partial)
     for hook, user in changes or ():
-        with entity._turn.isolated(hook):
+        with entity._turn.isolated(hook, user):
             getattr(entity, hook)(user)
     return UNCHANGED if changes is None else None
 
@@ -57,7 +57,7 @@ def _update(entity: Any, users: list[str], partial: bool) -> Any:
 async def _update_async(entity: Any, users: list[str], partial: bool) -> Any:
     changes = _changes(entity._turn, users, partial)
     for hook, user in changes or ():
-        with entity._turn.isolated(hook):
+        with entity._turn.isolated(hook, user):
             if inspect.isawaitable(result := getattr(entity, hook)(user)):
                 await result
     return UNCHANGED if changes is None else None

@@ -10,6 +10,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Awaitable, Callable, Container, Generator
 from contextlib import contextmanager
+from copy import copy
 from dataclasses import dataclass
 from marshal import dumps, loads
 from typing import Any, TypeAlias
@@ -43,6 +44,7 @@ LATER = '["later"]'
 _USED: Any = object()  # in place of a state that an entity has taken over
 _REFUSED: Any = object()  # in place of a state from outside that the class does not take
 _NOTHING: dict[str, Any] = {}
+_OVER = "over"  # replaces the type of the last call when an errand of several calls has ended
 _NO_CALL: list[Any] = []  # of a turn in which none has begun
 
 _logger = logging.getLogger("troupe")
@@ -84,8 +86,10 @@ class Turn:
         "_errand",
         "_first",
         "_loaded",
+        "_made",
         "_others",
         "_saved",
+        "_scope",
         "_state",
         "_violations",
         "ask",
@@ -119,6 +123,7 @@ class Turn:
         self._saved = ""  # the result of the last good call, which has the state after it
         if len(errand[6]) > 1:
             self._first = dumps(self._state)  # for the others, if the first one does not end well
+            self._made: Any = None  # the entity that was loaded last
 
     @property
     def id(self) -> str:
@@ -129,7 +134,20 @@ class Turn:
     @property
     def again(self) -> bool:
         """Whether some worker may have run the current call before."""
-        return bool(self._errand[5] or (self.call[5] or _NOTHING).get("again"))
+        return bool(self._errand[5] or (self._current()[5] or _NOTHING).get("again"))
+
+    @property
+    def identity(self) -> str:
+        """A text that is the same in each run of the current call, and differs for other calls."""
+        return f"{self.kind.name}/{self.id} {self._current()[4]}{getattr(self, '_scope', '')}"
+
+    def _current(self) -> list[Any]:
+        if self.call[0] == _OVER:
+            raise RuntimeError(
+                f"{self.kind.cls.__name__} was used after its call ended: "
+                "read `caller` and `key` in the method, and pass them on"
+            )
+        return self.call
 
     @property
     def watchers(self) -> list[str]:
@@ -187,12 +205,29 @@ class Turn:
                 ) from None
             if kind.fields.constrained:
                 self._violations = kind.fields.violations(entity)
-        if kind.same_objects and len(self._errand[6]) > 1:
-            self._loaded = entity.__dict__.copy()
+        if len(self._errand[6]) > 1:
+            self._made = entity
+            if kind.same_objects:
+                self._loaded = entity.__dict__.copy()
         entity._turn = self
         self.entity = entity
         self.ends = False
         return entity
+
+    def retire(self) -> None:
+        """Tie the entity to the call that has ended, in an errand of several calls.
+
+        The next call gets a new object. Code that this call left running keeps its own caller and
+        key, and cannot add effects to the next call.
+        """
+        entity, self.entity, self._made = self._made, None, None
+        if entity is not None:
+            entity._turn = copy(self)
+
+    def close(self) -> None:
+        """End an errand whose calls shared an entity, so that no call is known as the current one."""
+        self._made = None
+        self.call = [_OVER, *self.call[1:6]]
 
     def end(self, reply: Any) -> str:
         """Return the result of a call that has worked."""
@@ -328,9 +363,10 @@ class Turn:
         return self.start(call) if reason == "start" else self.upgrade(call)
 
     @contextmanager
-    def isolated(self, hook: str) -> Generator[None]:
+    def isolated(self, hook: str, user: str) -> Generator[None]:
         """Run one of a call's several hooks. If it raises, log that and undo only its changes."""
         state, effects, ends = self._write_state(), len(self.effects), self.ends
+        self._scope = f" {user}"
         try:
             yield
             self._write_state()
@@ -340,6 +376,8 @@ class Turn:
             self.entity.__dict__ = self.kind.fields.load(read(state))[0].__dict__
             del self.effects[effects:]
             self.ends = ends
+        finally:
+            self._scope = ""
 
     # ---- calls that prepare an entity ----
 
@@ -450,7 +488,7 @@ class Turn:
 
     def caller(self) -> Caller:
         """Return who has made the call under way."""
-        return caller_in(self.call, self._errand[6])
+        return caller_in(self._current(), self._errand[6])
 
     def place(self) -> int | None:
         """Return which of the errand's calls is under way, if that has a caller."""

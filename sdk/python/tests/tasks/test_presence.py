@@ -34,6 +34,13 @@ class Hall(Room, on_watch="arrived"):
         self.seen.append(f"hello {user}")
 
 
+class Paid(Entity):
+    seen: list[str]
+
+    def on_watch(self, user: str) -> None:
+        self.seen.append(self.key)
+
+
 class Plain(Entity):
     seen: list[str]
 
@@ -59,6 +66,14 @@ class Presence(unittest.TestCase):
             world.advance(seconds=10)
             self.assertEqual(["+ann", "-ann"], world.state(room).seen)
             self.assertRaisesRegex(Internal, "room/1 on_watch", world.watch, room, "bad")
+
+    def test_each_users_hook_has_its_own_key_which_a_repetition_keeps(self) -> None:
+        def keys(*users: str) -> Any:
+            return run(Paid, "watchers", {"users": list(users), "partial": True})[2]["seen"]
+
+        bob, cat = keys("bob", "cat")
+        self.assertNotEqual(bob, cat)
+        self.assertEqual([cat], keys("cat"))
 
     def test_a_user_who_disappears_with_the_node(self) -> None:
         with World(Hall) as world:

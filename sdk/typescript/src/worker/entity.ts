@@ -140,7 +140,8 @@ export class Entity {
    * idempotency key.
    */
   get key(): string {
-    const name = `${kindOf(this.constructor as EntityClass).name}/${this.id} ${this.#live.call[4]}`;
+    const { call, scope } = this.#live;
+    const name = `${kindOf(this.constructor as EntityClass).name}/${this.id} ${call[4]}${scope}`;
     return createHash("sha256").update(name).digest("hex").slice(0, 32);
   }
 

@@ -34,7 +34,11 @@ export function updatePresence(turn: Turn, { users, partial }: { users: string[]
 
 async function announce(turn: Turn, ...changes: [Method | undefined, string[]][]): Promise<void> {
   for (const [hook, users] of changes) {
-    if (hook !== undefined) for (const user of users) if (!(await turn.runIsolated(hook, user))) return;
+    if (hook === undefined) continue;
+    for (const user of users) {
+      turn.scope = ` ${user}`;
+      if (!(await turn.runIsolated(hook, user))) return;
+    }
   }
 }
 

@@ -5,6 +5,7 @@ import { type Call, type Calls, Entity, onUnwatch, onWatch, type When } from "..
 import type { EntityClass } from "../../src/worker/entity.ts";
 import { Errands } from "../../src/worker/errands.ts";
 import type { State } from "../../src/worker/fields.ts";
+import type { CallFrame } from "../../src/worker/frames.ts";
 import { kindOf } from "../../src/worker/kinds.ts";
 import { NOBODY } from "../../src/worker/surroundings.ts";
 
@@ -49,6 +50,35 @@ test("a failing hook loses only its own changes, and a partial list removes nobo
     { log: "-ann" },
     [["forget", "$watchers"]],
   ]);
+});
+
+test("each user's hook has its own key, which a repetition keeps", async () => {
+  class Paid extends Entity {
+    keys: string[] = [];
+    override onWatch() {
+      this.keys.push(this.key);
+    }
+  }
+  const keys = async (...users: string[]) => (await worker(Paid).run(null, "watchers", "", { users }))[2].keys;
+  const [ann, bob] = await keys("ann", "bob");
+  assert.notEqual(ann, bob);
+  assert.deepEqual(await keys("bob"), [bob]);
+});
+
+test("code that a call has left running does not act as the next call", async () => {
+  let seen = Promise.resolve("");
+  class Hasty extends Entity {
+    static override calls = { leave: "durable", hold: "durable" } satisfies Calls<Hasty>;
+    leave() {
+      seen = seen.then(() => this.caller.name).catch(String);
+    }
+    async hold() {
+      await seen;
+    }
+  }
+  const by = (name: string, method: string): CallFrame => ["call", method, null, 0, 1, {}, { name, proof: "jwt" }];
+  worker(Hasty).errands.run([1, "a", "1", null, 0, false, [by("ann", "leave"), by("bob", "hold")]], () => {});
+  assert.match(await seen, /Hasty was used after its call finished/);
 });
 
 test("the list of watchers passes upgrades, imports and checks, and goes with the hooks", async () => {

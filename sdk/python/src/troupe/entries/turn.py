@@ -113,10 +113,10 @@ class EntriesTurn(Turn):
     # ---- hooks ----
 
     @contextmanager
-    def isolated(self, hook: str) -> Generator[None]:
+    def isolated(self, hook: str, user: str) -> Generator[None]:
         """Run one of a call's several hooks, and undo its writes together with its effects."""
         savepoint, effects = self.journal.savepoint(), len(self.effects)
-        with super().isolated(hook):
+        with super().isolated(hook, user):
             yield
         if len(self.effects) == effects:
             self.journal.undo(savepoint)
