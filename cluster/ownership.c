@@ -55,16 +55,23 @@ void ownership_unwant(struct ownership *o, uint32_t pid)
         enter(o, pid, OWNERSHIP_FOREIGN);
 }
 
-size_t ownership_ask(struct ownership *o, uint32_t *pids, size_t max)
+static size_t ask_from(struct ownership *o, uint32_t pid, uint32_t *pids, size_t max)
 {
     size_t n = 0;
-    for (uint32_t pid = 0; pid < o->partitions && n < max && o->in[OWNERSHIP_WANTED] > 0; pid++) {
+    for (; pid < o->partitions && n < max && o->in[OWNERSHIP_WANTED] > 0; pid++) {
         if (state_of(o, pid) != OWNERSHIP_WANTED)
             continue;
         enter(o, pid, OWNERSHIP_CLAIMING);
         pids[n++] = pid;
     }
+    o->ask_from = n == max && o->in[OWNERSHIP_WANTED] > 0 ? pid : 0;
     return n;
+}
+
+size_t ownership_ask(struct ownership *o, uint32_t *pids, size_t max)
+{
+    size_t n = ask_from(o, o->ask_from, pids, max);
+    return n > 0 ? n : ask_from(o, 0, pids, max);
 }
 
 static void own(struct ownership *o, uint32_t pid, uint64_t epoch)

@@ -59,6 +59,7 @@ struct ownership {
     struct ownership_entry *entries; /* one per partition */
     uint32_t partitions;
     uint32_t in[OWNERSHIP_STATES]; /* how many are in each state */
+    uint32_t ask_from;             /* where ownership_ask continues */
     /* Partitions that we have lost, or of which we lost what we had: a count, and the clock by
      * which it is told what happened before a loss, and what after it. */
     uint64_t losses_n;
@@ -91,7 +92,8 @@ static inline uint32_t ownership_held(const struct ownership *o)
 void ownership_want(struct ownership *o, uint32_t pid);
 void ownership_unwant(struct ownership *o, uint32_t pid);
 /* Moves up to max partitions from WANTED to CLAIMING and writes their numbers, ascending. Returns
- * how many. */
+ * how many. If some are left, the next call continues with them, so that partitions that are wanted
+ * again and again cannot starve the others. */
 size_t ownership_ask(struct ownership *o, uint32_t *pids, size_t max);
 /* Takes the partition, which a claim of this node has won, with this epoch. */
 void ownership_win(struct ownership *o, uint32_t pid, uint64_t epoch);

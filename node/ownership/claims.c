@@ -3,9 +3,9 @@
 #include "node/ownership/ownership_impl.h"
 
 enum {
-    ASK_ALL_MS = 5000,       /* how often all of our part is claimed, whatever we know of owners */
-    ASK_ALL_ALONE_MS = 2000, /* how often a node without gossip does that */
-    CLAIM_DOUBT_MS = 15000,  /* a claim of unknown outcome has been executed by then, or never is */
+    SWEEP_MS = 5000,        /* how often all of our part is claimed, whatever we know of owners */
+    SWEEP_ALONE_MS = 2000,  /* how often a node without gossip does that */
+    CLAIM_DOUBT_MS = 15000, /* a claim of unknown outcome has been executed by then, or never is */
 };
 
 static void send_claim(struct ownership_part *st)
@@ -88,9 +88,6 @@ static void claim_applied(struct ownership_part *st)
     INVARIANT(at == claim->claimed_n && waits == claim->awaited_n);
     if (at == 0 && waits == 0)
         pace__count(st, &st->vain_claims_ns);
-    if (st->ownership->in[OWNERSHIP_WANTED] == 0)
-        st->ask_all_ns = st->fx->now.mono_ns +
-                         (members_is_on(st->members) ? ASK_ALL_MS : ASK_ALL_ALONE_MS) * NS_PER_MS;
 }
 
 /* If the answer was true, the next claim finds us as the owner, by an epoch that nobody else has
@@ -158,11 +155,18 @@ bool claims_are_settled(const struct ownership_part *st)
            st->ownership->in[OWNERSHIP_WANTED] == 0 && !awaited__is_brief(st);
 }
 
-static bool asks_all(const struct ownership_part *st)
+/* The sweep claims all proposed partitions, and so finds those that are free without this node
+ * knowing it. Other claims neither block nor postpone it: one of them may be retried for hours. */
+static bool sweeps(const struct ownership_part *st)
 {
-    return st->claims_begun && !st->claim.out && st->self->phase != RUNTIME_STARTING &&
-           st->ownership->in[OWNERSHIP_WANTED] == 0 &&
+    return st->claims_begun && st->self->phase != RUNTIME_STARTING &&
            ownership_held(st->ownership) < st->self->config.partitions;
+}
+
+void claims__schedule_sweep(struct ownership_part *st)
+{
+    st->sweep_ns =
+        st->fx->now.mono_ns + (members_is_on(st->members) ? SWEEP_MS : SWEEP_ALONE_MS) * NS_PER_MS;
 }
 
 /* With company, only when it is known who has what: else we would ask for everything. After a
@@ -179,9 +183,9 @@ static bool may_claim(const struct ownership_part *st)
 void claims_tick(struct ownership_part *st)
 {
     const struct members *m = st->members;
-    if (asks_all(st) && st->fx->now.mono_ns >= st->ask_all_ns) {
+    if (sweeps(st) && st->fx->now.mono_ns >= st->sweep_ns) {
         review__all(st, true);
-        st->ask_all_ns = st->fx->now.mono_ns + ASK_ALL_MS * NS_PER_MS;
+        claims__schedule_sweep(st);
     }
     awaited__tick(st);
     if (members_is_on(m) && m->others > 0 && !st->map_known)
@@ -233,7 +237,7 @@ uint64_t claims_next_ns(const struct ownership_part *st)
     uint64_t times[] = {
         next_claim_ns(st),
         claims_next_map_ns(st, map__is_wanted(st)),
-        asks_all(st) ? st->ask_all_ns : UINT64_MAX,
+        sweeps(st) ? st->sweep_ns : UINT64_MAX,
         st->claim_doubt_ns,
         st->awaited_again_ns,
     };

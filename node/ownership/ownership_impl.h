@@ -17,6 +17,8 @@ void leave__done(void *owner, struct store_slot *slot);
 /* ---- claims.c ---- */
 
 void claims__done(void *owner, struct store_slot *slot);
+/* Sets the time at which all proposed partitions are claimed again. */
+void claims__schedule_sweep(struct ownership_part *st);
 /* Notes the epochs of an answer to the claim that is not believed: if the answer was true, what is
  * in memory stays right. */
 void claims__hear(struct ownership_part *st);

@@ -75,6 +75,7 @@ void claims__begin(struct ownership_part *st)
 {
     st->claims_begun = !members_is_on(st->members);
     st->map_known = false;
+    claims__schedule_sweep(st);
     if (st->claims_begun)
         review__all(st, true);
 }

@@ -308,6 +308,24 @@ static void ownership_is_consistent(const struct ownership *o, const uint64_t *e
     assert_int_equal(ownership_held(o), in[OWNERSHIP_OWNED] + in[OWNERSHIP_FROZEN]);
 }
 
+static void retried_partitions_do_not_starve_the_others(void **state)
+{
+    (void)state;
+    static const uint32_t first[] = {0, 4, 8, 0}, count[] = {4, 4, 2, 4};
+    struct ownership o;
+    uint32_t pids[4];
+    assert_int_equal(ownership_init(&o, 16), 0);
+    for (uint32_t pid = 0; pid < 10; pid++)
+        ownership_want(&o, pid);
+    for (size_t round = 0; round < 4; round++) {
+        assert_int_equal(ownership_ask(&o, pids, 4), count[round]);
+        assert_int_equal(pids[0], first[round]);
+        for (size_t i = 0; i < count[round]; i++)
+            ownership_retry(&o, pids[i]);
+    }
+    ownership_close(&o);
+}
+
 static void ownership_counts_are_right(void **state)
 {
     (void)state;
@@ -417,6 +435,7 @@ int main(void)
         cmocka_unit_test(a_promise_does_not_undo_a_jump),
         cmocka_unit_test(a_void_lease_waits_for_a_renewal),
         cmocka_unit_test(lost_is_lost),
+        cmocka_unit_test(retried_partitions_do_not_starve_the_others),
         cmocka_unit_test(ownership_counts_are_right),
         cmocka_unit_test(ownership_learns_what_is_newer),
         cmocka_unit_test(ownership_goes_back),

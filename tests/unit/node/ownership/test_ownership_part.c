@@ -369,6 +369,65 @@ static void a_map_from_before_the_recheck_ends_nothing(void **state)
     assert_true(ownership_part_is_rechecking(st));
 }
 
+/* ---- the sweep ---- */
+
+enum { BLOCKED_PID = 9, FREED_PID = 5 };
+
+/* Answers that BLOCKED_PID waits for its backup. Grants the other partitions. */
+static void answer_with_a_wait(struct store_request *r)
+{
+    struct store_claim *c = &r->u.claim;
+    c->awaited = arena_calloc(r->arena, 1, sizeof *c->awaited);
+    c->awaited[0] = (struct store_awaited){.pid = BLOCKED_PID, .epoch = 1, .backup = "n2"};
+    for (size_t i = 0; i < c->pids_n; i++)
+        c->awaited_n += c->pids[i] == BLOCKED_PID;
+    answer_claim(r, BLOCKED_PID, 2);
+}
+
+static bool asks_for(const struct store_request *r, uint32_t pid)
+{
+    for (size_t i = 0; i < r->u.claim.pids_n; i++) {
+        if (r->u.claim.pids[i] == pid)
+            return true;
+    }
+    return false;
+}
+
+/* FREED_PID becomes free unnoticed, while the claim of BLOCKED_PID is retried. Each of these claims
+ * takes `answer_ms`, and fails with `error` if that is not 0. */
+static void assert_sweep_comes(uint32_t answer_ms, int error)
+{
+    registered();
+    answer_claim(ask(STORE_CLAIM), FREED_PID, 1);
+    parts->self.phase = RUNTIME_SERVING;
+    answer_map(ask(STORE_OWNERS), FREED_PID);
+    claims_fenced(st, BLOCKED_PID, false);
+    for (uint64_t until_ns = parts->fx.now.mono_ns + 4000 * NS_PER_MS;;) {
+        assert_true(parts->fx.now.mono_ns < until_ns);
+        struct store_request *r = ask(STORE_CLAIM);
+        if (r != NULL && asks_for(r, FREED_PID))
+            return;
+        node_parts_pass(parts, answer_ms);
+        tick();
+        if (r != NULL && error != 0)
+            node_parts_answer(parts, r, error);
+        else if (r != NULL)
+            answer_with_a_wait(r);
+    }
+}
+
+static void a_waiting_claim_does_not_postpone_the_sweep(void **state)
+{
+    (void)state;
+    assert_sweep_comes(10, 0);
+}
+
+static void a_failing_claim_does_not_block_the_sweep(void **state)
+{
+    (void)state;
+    assert_sweep_comes(300, TROUPE_EUNAVAILABLE);
+}
+
 /* ---- other nodes ---- */
 
 static const struct store_node silent = {.name = "n2",
@@ -508,6 +567,8 @@ int main(void)
         STORY(a_recheck_drops_what_is_ours_by_another_epoch),
         STORY(the_map_is_read_again_when_a_lost_claim_is_over),
         STORY(a_map_from_before_the_recheck_ends_nothing),
+        STORY(a_waiting_claim_does_not_postpone_the_sweep),
+        STORY(a_failing_claim_does_not_block_the_sweep),
         STORY(a_node_that_is_silent_for_its_ttl_is_evicted),
         STORY(silence_while_the_store_is_away_does_not_count),
         STORY(silence_from_before_a_failover_does_not_count),
