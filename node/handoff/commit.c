@@ -41,7 +41,7 @@ void handoff__send_given(struct handoffs *hs, struct handoff *h)
         pointers[given.n_partitions++] = &all[i];
     }
     h->retry_ns = UINT64_MAX; /* until the answer comes */
-    if (!handoff__tell(hs, h, "given", &given.base))
+    if (!handoff__tell(hs, h, PEER_METHOD_GIVEN, &given.base))
         h->retry_ns = hs->fx->now.mono_ns + HANDOFF_TELL_AGAIN_MS * NS_PER_MS;
 }
 

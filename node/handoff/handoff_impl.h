@@ -34,7 +34,7 @@ void handoff__send_given(struct handoffs *hs, struct handoff *h);
 /* Fills in who gives to whom, and which batch. What it points to is in hs. */
 void handoff__name(const struct handoffs *hs, const struct handoff *h, Troupe__Peer__Transfer *t);
 /* Sends the other node a message about the batch: take, given or keep. False: out of memory. */
-bool handoff__tell(struct handoffs *hs, struct handoff *h, const char *method,
+bool handoff__tell(struct handoffs *hs, struct handoff *h, enum peer_method method,
                    const ProtobufCMessage *payload);
 
 /* ---- vouch.c ---- */

@@ -48,7 +48,7 @@ void handoff__name(const struct handoffs *hs, const struct handoff *h, Troupe__P
     t->to_generation = h->to_generation;
 }
 
-bool handoff__tell(struct handoffs *hs, struct handoff *h, const char *method,
+bool handoff__tell(struct handoffs *hs, struct handoff *h, enum peer_method method,
                    const ProtobufCMessage *payload)
 {
     const struct node_info *n = members_node(hs->members, h->node);
@@ -56,8 +56,8 @@ bool handoff__tell(struct handoffs *hs, struct handoff *h, const char *method,
     if (hm == NULL)
         return false;
     hm->number = h->number;
-    hm->is_given = strcmp(method, "given") == 0;
-    hm->is_keep = strcmp(method, "keep") == 0;
+    hm->is_given = method == PEER_METHOD_GIVEN;
+    hm->is_keep = method == PEER_METHOD_KEEP;
     h->bytes += hm->call.call.payload.len;
     node_is_asked(n, &hm->call.peer);
     peers_call(hs->peers, &hm->call, hs->fx->now.mono_ns, PEER_TIMEOUT_MS, hs, message_done);

@@ -31,7 +31,7 @@ static void part_send(struct handoffs *hs, struct handoff *h, struct part *p)
 {
     p->take.part = h->parts_n++;
     h->parts_out++;
-    if (!handoff__tell(hs, h, "take", &p->take.base)) {
+    if (!handoff__tell(hs, h, PEER_METHOD_TAKE, &p->take.base)) {
         h->parts_out--;
         p->failed = true;
     }

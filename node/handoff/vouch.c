@@ -112,7 +112,7 @@ static struct question *question_new(struct handoffs *hs, const struct incoming 
     vouch.transfer = &transfer;
     vouch.to = pack_binary(troupe_bytes_of(hs->self->config.name));
     vouch.token = in->token;
-    struct question *q = peer_call_new(sizeof *q, "vouch", &vouch.base);
+    struct question *q = peer_call_new(sizeof *q, PEER_METHOD_VOUCH, &vouch.base);
     if (q != NULL)
         node_is_asked(giver, &q->call.peer);
     return q;

@@ -100,7 +100,7 @@ static void send_probe(struct members *m, uint32_t node, uint32_t via)
     const struct node_info *n = members_node(m, node);
     Troupe__Peer__Probe probe = TROUPE__PEER__PROBE__INIT;
     probe.from = pack_binary(troupe_bytes_of(m->self->config.name));
-    struct probe *p = peer_call_new(sizeof *p, "probe", &probe.base);
+    struct probe *p = peer_call_new(sizeof *p, PEER_METHOD_PROBE, &probe.base);
     if (p == NULL)
         return;
     p->node = node;

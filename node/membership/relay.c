@@ -63,13 +63,21 @@ static struct envelope *wrap(const struct runtime_peer_request *inner)
     Troupe__Peer__Relay relay = TROUPE__PEER__RELAY__INIT;
     relay.to = pack_binary(troupe_bytes_of(inner->node));
     relay.request = pack_binary(troupe_bytes(bytes, rpc_request_encode(&inner->rpc, bytes)));
-    struct envelope *e = peer_call_new(sizeof *e, "relay", &relay.base);
+    struct envelope *e = peer_call_new(sizeof *e, PEER_METHOD_RELAY, &relay.base);
     free(bytes);
     return e;
 }
 
+/* Calls of entities and of $node are relayed too. */
+static enum peer_route route_of(const struct rpc_call *call)
+{
+    return rpc_call_is_for_peer(call) ? peer_methods[peer_method_of(call)].route : PEER_RELAYED;
+}
+
 void relay_ask(struct members *m, uint32_t via, struct runtime_peer_request *peer)
 {
+    /* Checked without a cut too, so that every test of a new method finds a wrong row. */
+    INVARIANT(peer->rpc.calls_n == 0 || route_of(&peer->rpc.calls[0]) != PEER_DIRECT);
     struct envelope *e = via == NODE_NONE ? NULL : wrap(peer);
     if (e == NULL) {
         peers_ask(m->peers, peer);
@@ -136,23 +144,19 @@ static void relayed_done(void *owner, struct runtime_peer_request *peer)
     relayed_free(peer);
 }
 
-/* The target sees the relay's certificate. So handoffs, copies and promises, which a node may send
- * only in its own name, are refused, and the relay checks the sender's name in a listen. */
 static bool may_relay(struct members *m, struct relayed *r, const struct rpc_call *call,
                       const char *speaker)
 {
-    if (!troupe_bytes_equal(call->kind, troupe_bytes_of("$peer")))
+    switch (route_of(call)) {
+    case PEER_DIRECT:
+        break;
+    case PEER_RELAYED:
         return true;
-    if (!troupe_bytes_equal(call->method, troupe_bytes_of("listen")))
-        return troupe_bytes_equal(call->method, troupe_bytes_of("cast")) ||
-               troupe_bytes_equal(call->method, troupe_bytes_of("settled")) ||
-               troupe_bytes_equal(call->method, troupe_bytes_of("probe"));
-    ProtobufCMessage *listen;
-    if (unpack_message(&r->arena, &troupe__peer__listen__descriptor, call->payload, &listen) != 0)
-        return false;
-    ProtobufCBinaryData from = ((const Troupe__Peer__Listen *)(const void *)listen)->from;
-    r->peer.rpc.hops = 1; /* marks the listen as relayed */
-    return members_may_speak(m, troupe_bytes(from.data, from.len), speaker);
+    case PEER_RELAYED_NAMED:
+        r->peer.rpc.hops = 1; /* tells the target that the sender's name was checked here */
+        return members_may_speak(m, peer_method_sender(call->payload), speaker);
+    }
+    return false;
 }
 
 /* Fills in the request and its target. Returns why it cannot be relayed, or NULL. */

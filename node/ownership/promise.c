@@ -121,7 +121,7 @@ static void ask(struct ownership_part *st, uint32_t node)
     p.from = pack_binary(troupe_bytes_of(st->self->config.name));
     p.from_generation = st->self->generation;
     p.ttl_ms = st->self->config.lease_ttl_ms;
-    struct promise_request *r = peer_call_new(sizeof *r, "promise", &p.base);
+    struct promise_request *r = peer_call_new(sizeof *r, PEER_METHOD_PROMISE, &p.base);
     if (r == NULL)
         return;
     r->node = node;

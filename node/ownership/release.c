@@ -15,7 +15,7 @@ void release__ask(struct ownership_part *st, const struct node_info *backup)
 {
     Troupe__Peer__Release release = TROUPE__PEER__RELEASE__INIT;
     release.from = pack_binary(troupe_bytes_of(st->self->config.name));
-    struct peer_call *c = peer_call_new(sizeof *c, "release", &release.base);
+    struct peer_call *c = peer_call_new(sizeof *c, PEER_METHOD_RELEASE, &release.base);
     if (c == NULL)
         return;
     node_is_asked(backup, &c->peer);

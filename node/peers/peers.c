@@ -35,17 +35,14 @@ void peer_call_free(struct runtime_peer_request *peer)
     free(c);
 }
 
-void *peer_call_new(size_t size, const char *method, const ProtobufCMessage *payload)
+void *peer_call_new(size_t size, enum peer_method method, const ProtobufCMessage *payload)
 {
     INVARIANT(size >= sizeof(struct peer_call));
     struct peer_call *c = calloc(1, size);
     if (c == NULL)
         return NULL;
     arena_init(&c->arena, 0, 0);
-    c->call = (struct rpc_call){.kind = troupe_bytes_of("$peer"),
-                                .id = troupe_bytes_of("self"),
-                                .method = troupe_bytes_of(method),
-                                .payload = pack_message(&c->arena, payload)};
+    c->call = peer_method_call(method, pack_message(&c->arena, payload));
     c->peer.drop = peer_call_free;
     if (c->call.payload.data != NULL)
         return c;
@@ -67,6 +64,7 @@ void peers_call(struct peer_requests *peers, struct peer_call *c, uint64_t now_n
                 uint32_t timeout_ms, void *owner,
                 void (*done)(void *owner, struct runtime_peer_request *peer))
 {
+    INVARIANT(peer_methods[peer_method_of(&c->call)].route == PEER_DIRECT);
     peer_call_prepare(c, now_ns, timeout_ms, owner, done);
     peers_ask(peers, &c->peer);
 }

@@ -199,10 +199,7 @@ static void ask(struct replicas *r, struct line *line, struct flight *f, size_t 
     size_t at = RECORDS_AT - 1 - wire_varint_size(records_len);
     wire_put_part(f->payload.data + at, RECORDS_FIELD, records_len);
     f->request.call =
-        (struct rpc_call){.kind = troupe_bytes_of("$peer"),
-                          .id = troupe_bytes_of("self"),
-                          .method = troupe_bytes_of("copy"),
-                          .payload = troupe_bytes(f->payload.data + at, f->payload.len - at)};
+        peer_method_call(PEER_METHOD_COPY, troupe_bytes(f->payload.data + at, f->payload.len - at));
     f->line = line;
     f->logs = !line->queue.no_logs;
     f->sent_ns = r->fx->now.mono_ns;

@@ -199,9 +199,8 @@ static bool pack_cast(struct arena *a, struct rpc_call *call)
     cast.again = call->again;
     cast.behalf = pack_binary(call->behalf);
     /* A method of its own: a node that does not know it must not take it for a cast. */
-    struct troupe_bytes method = troupe_bytes_of(call->sender == 0 ? "cast" : "settled");
-    *call = (struct rpc_call){
-        .kind = troupe_bytes_of("$peer"), .method = method, .payload = pack_message(a, &cast.base)};
+    enum peer_method method = call->sender == 0 ? PEER_METHOD_CAST : PEER_METHOD_SETTLED;
+    *call = peer_method_call(method, pack_message(a, &cast.base));
     return call->payload.data != NULL;
 }
 

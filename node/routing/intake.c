@@ -21,9 +21,8 @@ static bool asks_node(const struct rpc_call *call)
 {
     if (call->kind.len == 0 || call->kind.data[0] != '$')
         return false;
-    if (troupe_bytes_equal(call->kind, troupe_bytes_of("$peer")))
-        return !troupe_bytes_equal(call->method, troupe_bytes_of("cast")) &&
-               !troupe_bytes_equal(call->method, troupe_bytes_of("settled"));
+    if (rpc_call_is_for_peer(call))
+        return peer_methods[peer_method_of(call)].priority == PEER_URGENT;
     return troupe_bytes_equal(call->kind, troupe_bytes_of("$node"));
 }
 

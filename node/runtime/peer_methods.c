@@ -2,7 +2,6 @@
 #include "node/membership/links.h"
 #include "node/runtime/runtime_impl.h"
 #include "proto/unpack.h"
-#include "proto/wire.h"
 
 /* A call to $peer, beside its payload. */
 struct asked {
@@ -178,72 +177,97 @@ static struct troupe_bytes from_release(const ProtobufCMessage *message)
     return name_in(((const Troupe__Peer__Release *)(const void *)message)->from);
 }
 
-/* A Listen is unpacked by who keeps it, and this is its first field. */
-static struct troupe_bytes from_listen(struct troupe_bytes payload)
+/* ---- dispatch ---- */
+
+static void serve_relay(struct runtime *rt, struct message *m)
 {
-    struct troupe_bytes from = {0};
-    struct wire_field field = {0};
-    for (struct wire_reader r = wire_reader(payload); !wire_at_end(&r);) {
-        if (!wire_read_field(&r, &field))
-            break;
-        if (field.tag == WIRE_TAG(1, WIRE_BYTES))
-            from = field.bytes;
-    }
-    return from;
+    relay_serve(&rt->members, m);
+}
+
+static void serve_prepare(struct runtime *rt, struct message *m)
+{
+    transactions_prepare(&rt->transactions, m);
+}
+
+static void serve_listen(struct runtime *rt, struct message *m)
+{
+    topics_listen(&rt->topics, m);
 }
 
 static const struct peer_answer not_itself = {TROUPE_PERMISSION_DENIED,
                                               "the sender's name does not match its certificate"};
 
-static const struct {
-    const char *name;
+struct handler {
+    /* For a method that is answered at once. */
     const ProtobufCMessageDescriptor *descriptor;
     struct peer_answer (*take)(struct runtime *rt, struct asked *asked,
                                const ProtobufCMessage *message);
-    /* The node that says it; NULL: any node may carry it. */
+    /* Returns the sender of a PEER_DIRECT method. */
     struct troupe_bytes (*from)(const ProtobufCMessage *message);
-} methods[] = {
-    {"cast", &troupe__peer__cast__descriptor, take_cast, NULL},
-    {"settled", &troupe__peer__cast__descriptor, take_cast, NULL},
-    {"probe", &troupe__peer__probe__descriptor, take_probe, NULL},
-    {"take", &troupe__peer__take__descriptor, take_part, from_take},
-    {"given", &troupe__peer__given__descriptor, take_given, from_given},
-    {"keep", &troupe__peer__keep__descriptor, take_keep, from_keep},
-    {"vouch", &troupe__peer__vouch__descriptor, take_vouch, from_vouch},
-    {"promise", &troupe__peer__promise__descriptor, take_promise, from_promise},
-    {"copy", &troupe__peer__copy__descriptor, take_copy, from_copy},
-    {"release", &troupe__peer__release__descriptor, take_release, from_release},
-    {"validate", &troupe__peer__validate__descriptor, take_validate, NULL},
-    {"finish", &troupe__peer__finish__descriptor, take_finish, NULL},
+    /* For a method that reads its payload itself, and may answer later. */
+    void (*serve)(struct runtime *rt, struct message *m);
 };
 
-static struct peer_answer take(struct runtime *rt, const struct message *m, size_t method,
-                               struct asked *asked, const ProtobufCMessage *message)
+static struct handler handler_of(enum peer_method method)
 {
-    struct troupe_bytes (*from)(const ProtobufCMessage *) = methods[method].from;
-    if (from != NULL && !members_may_speak(&rt->members, from(message), m->request->speaker))
-        return not_itself;
-    return methods[method].take(rt, asked, message);
+    switch (method) {
+    case PEER_METHOD_CAST:
+    case PEER_METHOD_SETTLED:
+        return (struct handler){&troupe__peer__cast__descriptor, take_cast, NULL, NULL};
+    case PEER_METHOD_PREPARE:
+        return (struct handler){.serve = serve_prepare};
+    case PEER_METHOD_VALIDATE:
+        return (struct handler){&troupe__peer__validate__descriptor, take_validate, NULL, NULL};
+    case PEER_METHOD_FINISH:
+        return (struct handler){&troupe__peer__finish__descriptor, take_finish, NULL, NULL};
+    case PEER_METHOD_COPY:
+        return (struct handler){&troupe__peer__copy__descriptor, take_copy, from_copy, NULL};
+    case PEER_METHOD_LISTEN:
+        return (struct handler){.serve = serve_listen};
+    case PEER_METHOD_PROBE:
+        return (struct handler){&troupe__peer__probe__descriptor, take_probe, NULL, NULL};
+    case PEER_METHOD_RELAY:
+        return (struct handler){.serve = serve_relay};
+    case PEER_METHOD_TAKE:
+        return (struct handler){&troupe__peer__take__descriptor, take_part, from_take, NULL};
+    case PEER_METHOD_GIVEN:
+        return (struct handler){&troupe__peer__given__descriptor, take_given, from_given, NULL};
+    case PEER_METHOD_KEEP:
+        return (struct handler){&troupe__peer__keep__descriptor, take_keep, from_keep, NULL};
+    case PEER_METHOD_VOUCH:
+        return (struct handler){&troupe__peer__vouch__descriptor, take_vouch, from_vouch, NULL};
+    case PEER_METHOD_PROMISE:
+        return (struct handler){&troupe__peer__promise__descriptor, take_promise, from_promise,
+                                NULL};
+    case PEER_METHOD_RELEASE:
+        return (struct handler){&troupe__peer__release__descriptor, take_release, from_release,
+                                NULL};
+    case PEER_METHOD_UNKNOWN:
+        break;
+    }
+    return (struct handler){0};
 }
 
-static struct peer_answer dispatch(struct runtime *rt, const struct message *m, struct asked *asked)
+static struct peer_answer take(struct runtime *rt, const struct message *m,
+                               const struct handler *handler, struct asked *asked)
 {
-    const struct rpc_call *call = &m->request->rpc->calls[m->index];
-    for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++) {
-        if (!troupe_bytes_equal(call->method, troupe_bytes_of(methods[i].name)))
-            continue;
-        struct arena arena; /* not the request's: it goes when the payload has been read */
-        ProtobufCMessage *message;
-        struct peer_answer answer = {TROUPE_INVALID_ARGUMENT, "the payload cannot be read"};
-        arena_init(&arena, call->payload.len < 1024 ? 0 : 128 << 10,
-                   4 * (size_t)RPC_FRAME_BYTES_MAX);
-        if (unpack_message(&arena, methods[i].descriptor, call->payload, &message) == 0)
-            answer = take(rt, m, i, asked, message);
-        arena_close(&arena);
-        return answer;
-    }
-    return (struct peer_answer){TROUPE_UNIMPLEMENTED,
-                                "$peer has no such method: the calling node may be newer"};
+    if (handler->take == NULL)
+        return (struct peer_answer){TROUPE_UNIMPLEMENTED,
+                                    "$peer has no such method: the calling node may be newer"};
+    struct troupe_bytes payload = m->request->rpc->calls[m->index].payload;
+    struct arena arena; /* not the request's: it goes when the payload has been read */
+    ProtobufCMessage *message;
+    struct peer_answer answer;
+    arena_init(&arena, payload.len < 1024 ? 0 : 128 << 10, 4 * (size_t)RPC_FRAME_BYTES_MAX);
+    if (unpack_message(&arena, handler->descriptor, payload, &message) != 0)
+        answer = (struct peer_answer){TROUPE_INVALID_ARGUMENT, "the payload cannot be read"};
+    else if (handler->from != NULL &&
+             !members_may_speak(&rt->members, handler->from(message), m->request->speaker))
+        answer = not_itself;
+    else
+        answer = handler->take(rt, asked, message);
+    arena_close(&arena);
+    return answer;
 }
 
 static void call(void *owner, struct message *m)
@@ -255,25 +279,19 @@ static void call(void *owner, struct message *m)
         return;
     }
     const struct rpc_call *c = &m->request->rpc->calls[m->index];
-    if (troupe_bytes_equal(c->method, troupe_bytes_of("relay"))) {
-        relay_serve(&rt->members, m);
-        return;
-    }
-    if (troupe_bytes_equal(c->method, troupe_bytes_of("prepare"))) {
-        transactions_prepare(&rt->transactions, m); /* answers when the handler has run */
-        return;
-    }
+    enum peer_method method = peer_method_of(c);
+    const struct handler handler = handler_of(method);
+    INVARIANT(handler.from == NULL || peer_methods[method].route == PEER_DIRECT);
     /* A relayed listen has a session of its own, and cannot disturb the node that it names. */
-    bool relayed = m->request->rpc->hops > 0;
-    bool listens = troupe_bytes_equal(c->method, troupe_bytes_of("listen"));
-    bool itself = !listens || relayed ||
-                  members_may_speak(&rt->members, from_listen(c->payload), m->request->speaker);
-    if (listens && itself) {
-        topics_listen(&rt->topics, m); /* it may take a while */
+    bool itself =
+        peer_methods[method].route != PEER_RELAYED_NAMED || m->request->rpc->hops > 0 ||
+        members_may_speak(&rt->members, peer_method_sender(c->payload), m->request->speaker);
+    if (itself && handler.serve != NULL) {
+        handler.serve(rt, m);
         return;
     }
     struct asked asked = {.rpc = m->request->rpc, .arena = m->request->arena};
-    struct peer_answer answer = itself ? dispatch(rt, m, &asked) : not_itself;
+    struct peer_answer answer = itself ? take(rt, m, &handler, &asked) : not_itself;
     request_finish(&rt->calls, m, answer.status, asked.reply, troupe_bytes_of(answer.text));
 }
 

@@ -178,10 +178,7 @@ static bool fill(struct topics *ts, struct source *s, struct source_ask *ask, ui
     listen.hold_ms = hold_ms;
     if (!add_interests(s, &ask->arena, &listen))
         return false;
-    ask->call = (struct rpc_call){.kind = troupe_bytes_of("$peer"),
-                                  .id = troupe_bytes_of("self"),
-                                  .method = troupe_bytes_of("listen"),
-                                  .payload = pack_message(&ask->arena, &listen.base)};
+    ask->call = peer_method_call(PEER_METHOD_LISTEN, pack_message(&ask->arena, &listen.base));
     if (ask->call.payload.data == NULL)
         return false;
     node_is_asked(n, &ask->peer);

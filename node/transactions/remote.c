@@ -105,7 +105,7 @@ void remote__flush(struct transactions *ts)
         struct verdicts *v = LIST_ENTRY(l, struct verdicts, link);
         struct peer_call *c = members_node(ts->members, v->node) == NULL
                                   ? NULL
-                                  : peer_call_new(sizeof *c, "finish", &v->finish.base);
+                                  : peer_call_new(sizeof *c, PEER_METHOD_FINISH, &v->finish.base);
         if (c != NULL)
             send(ts, c, v->node, FINISH_TIMEOUT_MS, finished);
         free(v);
@@ -145,7 +145,7 @@ static void unavailable(struct part *part)
     participant_fail(&part->p, PARTICIPANT_UNAVAILABLE, TROUPE_OK, troupe_bytes_of(""));
 }
 
-static void ask(struct part *part, const char *method, const ProtobufCMessage *message,
+static void ask(struct part *part, enum peer_method method, const ProtobufCMessage *message,
                 void (*done)(void *owner, struct runtime_peer_request *peer))
 {
     struct transactions *ts = part->t->ts;
@@ -291,7 +291,7 @@ void remote__prepare(struct part *part, uint32_t node, bool last)
     prepare.must_read = part->p.must_read;
     prepare.again = t->again;
     prepare.wants_reply = part->is_named;
-    ask(part, "prepare", &prepare.base, prepared);
+    ask(part, PEER_METHOD_PREPARE, &prepare.base, prepared);
 }
 
 /* ---- Validate ---- */
@@ -313,5 +313,5 @@ void remote__validate(struct part *part)
     Troupe__Peer__Validate validate = TROUPE__PEER__VALIDATE__INIT;
     validate.number = part->number;
     part->place = PART_VALIDATING;
-    ask(part, "validate", &validate.base, validated);
+    ask(part, PEER_METHOD_VALIDATE, &validate.base, validated);
 }

@@ -17,7 +17,7 @@
 #include <unistd.h>
 
 #include "proto/gossip.h"
-#include "proto/rpc.h"
+#include "proto/peer_method.h"
 #include "tests/integration/fixtures/cluster_fixture.h"
 #include "tests/integration/fixtures/sp.h"
 #include "tests/integration/fixtures/tls_pipe.h"
@@ -118,8 +118,6 @@ static void make_seeds(void)
     static const char *const calls[][2] = {
         {"counter", "incr"},   {"counter", "$get"},  {"counter", "$plans"}, {"$topic", "poll"},
         {"$topic", "publish"}, {"$node", "members"}, {"$node", "methods"}};
-    static const char *const asked[] = {"cast", "take",   "vouch",   "given",
-                                        "keep", "listen", "promise", "settled"};
     Troupe__Rpc__NodeStatus *s = cluster_status(&c, 0, CALL_MS);
     assert_non_null(s);
     memset(seeds_n, 0, sizeof seeds_n);
@@ -128,9 +126,12 @@ static void make_seeds(void)
         struct troupe_bytes payload = {seeds[2][i].bytes, seeds[2][i].len % 512};
         if (i < sizeof calls / sizeof calls[0])
             add_call(0, s->cluster_uid, calls[i][0], calls[i][1], payload);
-        if (i < sizeof asked / sizeof asked[0])
-            add_call(1, s->cluster_uid, "$peer", asked[i], payload);
         add_call(1, s->cluster_uid, "counter", "incr", payload);
+    }
+    for (size_t i = 0; i < PEER_METHOD_UNKNOWN; i++) {
+        const struct seed *gossip = &seeds[2][i % seeds_n[2]];
+        add_call(1, s->cluster_uid, "$peer", peer_methods[i].name,
+                 troupe_bytes(gossip->bytes, gossip->len % 512));
     }
     cluster_free_message(s);
 }

@@ -460,7 +460,8 @@ static enum troupe_status relay(const char *to, const char *method)
 
 static void a_relay_does_not_lend_its_name(void **state)
 {
-    static const char *const refused[] = {"take", "given", "copy", "promise", "relay", "listen"};
+    static const char *const refused[] = {"take",    "given",   "keep",  "vouch",  "copy",
+                                          "promise", "release", "relay", "listen", "newer"};
     start(3);
     assert_int_equal(relay("n1", "probe"), TROUPE_OK);
     assert_int_equal(relay("unknown", "probe"), TROUPE_FAILED_PRECONDITION);

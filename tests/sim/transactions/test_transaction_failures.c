@@ -279,6 +279,27 @@ static void transactions_go_on_while_nodes_join(void **state)
         assert_string_equal(balance(0, TEXT("x%d", i)), TEXT("%d", paid));
 }
 
+/* ---- the network ---- */
+
+static void transactions_cross_a_cut_link(void **state)
+{
+    t.nodes[0].drops_to = 1 << 1;
+    t.nodes[1].drops_to = 1 << 0;
+    testcluster_run(&t, 4500);
+    for (uint32_t n = 0; n < 3; n++) {
+        assert_reply(call(n, ann, "run", pay(2, bob)), TEXT("%u", 98 - n));
+        assert_reply(call(n, bob, "run", pay(1, ann)), TEXT("%u", 101 + n));
+    }
+    /* bob only reads and is not the last, so his lock needs a Validate. */
+    assert_reply(
+        transact(STEPS({ann, "run", "add -1"}, {bob, "balance", ""}, {cat, "run", "add 1"})),
+        "96 103 101");
+    assert_reply(run(ann, TEXT("add 0; also %s (add 500); also %s (add -500)", bob, cat)),
+                 refusal_by(cat));
+    assert_true(testcluster_until(&t, has_no_locks, 1, 50)); /* the Finish has arrived */
+    assert_string_equal(balances(0), "96 103 101");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -301,6 +322,7 @@ int main(void)
         ON_NODES(3, the_coordinator_drains_before_a_rollback),
         ON_NODES(3, a_participant_drains_before_a_commit),
         ON_NODES(3, a_participant_drains_before_a_rollback),
+        ON_NODES(3, transactions_cross_a_cut_link),
         ON_NODES(1, transactions_go_on_while_nodes_join),
         ON_NODES(1, a_witness_keeps_its_reminder),
     };
