@@ -66,6 +66,12 @@ static inline bool store_has_only_fingerprint(const struct store_row *row)
            store_fingerprint_in(row->plans).len > 0;
 }
 
+/* Returns whether SWEEP can remove the row some time after it was saved. */
+static inline bool store_may_sweep(const struct store_row *row)
+{
+    return (row->deleted && row->plans.len == 0) || store_has_only_fingerprint(row);
+}
+
 /* Returns whether `json`, the result of `in`, is what the row's take has read. */
 static inline bool store_was_taken_from(const struct store_row *row, struct troupe_bytes json)
 {

@@ -34,6 +34,19 @@ struct store_wake {
     uint32_t parked_n;             /* reminders and sends given up until an operator acts */
 };
 
+/* The last *joint commit* that a row builds on: a transaction that wrote the entity together with
+ * other entities. If a failover or restore has lost that commit, writing the row would bring back
+ * one half of it. So the row then has a *gap*: nothing of it is written, and the other rows still
+ * are. This holds for SAVE, rescues and TRANSACT, unless the row is fenced or skipped.
+ *
+ * The store has the commit if its row has at least this version. No row without the commit can
+ * reach that version, because an owner skips the versions that it has lost. */
+struct store_joint {
+    uint64_t version; /* 0: the entity has had no joint commit */
+    /* A tombstone was saved since, which SWEEP may remove. So a missing row is no gap. */
+    bool may_be_swept;
+};
+
 struct store_row {
     void *data; /* private to the caller */
     struct store_key key;
@@ -43,7 +56,7 @@ struct store_row {
     /* SAVE only: a hint that the store already has a row for the entity, which allows a cheaper
      * write. A wrong hint costs only time. */
     bool stored;
-    bool gap;            /* output of SAVE: the row was not written; see store_entries.h */
+    bool gap; /* output of SAVE: the row was not written; see store_joint and store_entries.h */
     uint8_t tables;      /* enum store_tables_what */
     uint16_t group, run; /* TRANSACT only: indexes in its `groups` and `runs` */
     struct troupe_bytes state;
@@ -51,7 +64,8 @@ struct store_row {
     /* Reminders, sends and receipts; opaque to the store, except for conflicts.h. A save by a
      * program that predates plans leaves the row's plans and its wake row unchanged. */
     struct troupe_bytes plans;
-    struct store_wake wake; /* not set by LOAD */
+    struct store_wake wake;   /* not set by LOAD */
+    struct store_joint joint; /* not stored, and not set by LOAD */
     /* Output of SAVE. Non-NULL: the row was not written because another database session has locked
      * it. The text, in the arena, describes that session, or is "" if the store cannot tell. */
     const char *locked_by;
@@ -66,6 +80,15 @@ struct store_row {
      * in an entry, and the keys by index or name: [[["lines"], ["id"], {"2": 17}]]. */
     const char *entry_keys;
 };
+
+/* Returns whether the store lacks the row's joint commit. `found`: the store has a row for the
+ * entity, with stored_version. */
+static inline bool store_lacks_joint(const struct store_row *row, bool found,
+                                     uint64_t stored_version)
+{
+    return row->joint.version != 0 &&
+           (found ? stored_version < row->joint.version : !row->joint.may_be_swept);
+}
 
 /* Compares two rows by pid, kind and id, bytewise, for qsort. */
 static inline int store_compare_rows(const void *left, const void *right)

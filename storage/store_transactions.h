@@ -16,7 +16,7 @@ enum store_group_outcome {
     STORE_GROUP_FENCED,   /* a row's run does not own its partition at the row's epoch */
     STORE_GROUP_OUTDATED, /* the store has a newer (epoch, version) of a row, or a purge mark */
     STORE_GROUP_LOCKED,   /* another database session has locked a row, in any table */
-    STORE_GROUP_GAP,      /* a row has a gap: see store_entries.h */
+    STORE_GROUP_GAP,      /* a row has a gap: see store_joint and store_entries.h */
     /* An application's table has refused a row. DUPLICATE: by a unique or exclusion constraint. */
     STORE_GROUP_REFUSED,
     STORE_GROUP_DUPLICATE,
@@ -62,6 +62,10 @@ struct store_group {
  * OUTDATED. A concurrent request that writes the row in question either commits first and is seen,
  * or finds the new row and is OUTDATED.
  *
+ * A failover can lose such a resolution. The commit must not succeed on the new server then. So
+ * with `server_limit`, a server with that number or a later one writes nothing, and the request
+ * fails with TROUPE_EUNAVAILABLE. A restored database counts as a later server.
+ *
  * Rows must be in the order of store_sort_rows, with one row per entity. Rows of one partition may
  * differ in run and epoch. Each group has at least one row. row.tables must not be
  * STORE_TABLES_BEHIND, except with `resolves`. */
@@ -74,7 +78,8 @@ struct store_transact {
     struct store_group *groups;
     size_t groups_n;
     bool resolves;
-    uint64_t mark_secret; /* see store_mark_hash */
+    uint64_t server_limit; /* as store_request.server; 0: any server */
+    uint64_t mark_secret;  /* see store_mark_hash */
 };
 
 #endif

@@ -82,7 +82,7 @@ static void note_gaps(struct held *h, const struct round *round, uint64_t gaps_n
     h->state->gaps += gaps_n;
     log_add(
         h->fx, RUNTIME_ERROR,
-        "discarded copies of another node's changes: the store has lost entries that they build on",
+        "discarded copies of another node's changes: the store has lost commits that they build on",
         "owner", round->source->name, "entities", log_number(entities, gaps_n), NULL);
 }
 

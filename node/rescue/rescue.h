@@ -13,7 +13,7 @@
 
 #include "common/base/record.h"
 #include "common/base/section.h"
-#include "storage/store.h"
+#include "node/rescue/window.h"
 
 /* Returns the row that a record stands for, which points into the record's bytes. */
 static inline struct store_row rescue_row(const struct record *r)
@@ -32,6 +32,7 @@ static inline struct store_row rescue_row(const struct record *r)
                  .reminders_n = r->wake.reminders_n,
                  .sends_n = r->wake.sends_n,
                  .parked_n = r->wake.parked_n},
+        .joint = window_joint(r->dedup),
     };
 }
 
@@ -61,7 +62,7 @@ struct rescue_partition {
     uint32_t rows_n;    /* entities */
     uint32_t written_n; /* of these, so far */
     uint32_t fenced_n;  /* of these, so far */
-    uint32_t gaps_n;    /* of written_n: left out for good, see storage/store_entries.h */
+    uint32_t gaps_n;    /* of written_n: left out for good, see store_row.gap */
     uint32_t dropped_n; /* records of earlier epochs */
 };
 

@@ -3,7 +3,26 @@
 
 #include <stdlib.h>
 
+#include "common/base/section.h"
+
 enum { ADDITION_BYTES_MIN = 6, LENGTH_BYTES = 4 };
+
+bool window_is_current(struct troupe_bytes window)
+{
+    static const uint8_t counts[] = {0, 0, 1, 0, 0, 0};
+    return window.len >= WINDOW_HEADER_BYTES + WINDOW_REPLY_BYTES &&
+           memcmp(window.data + 2, counts, sizeof counts) == 0 &&
+           (window.data[WINDOW_HEADER_BYTES + 17] & WINDOW_FLAG_ENTRIES) != 0;
+}
+
+struct store_joint window_joint(struct troupe_bytes dedup)
+{
+    struct envelope parts;
+    uint64_t packed = 0;
+    if (envelope_read(dedup, &parts) && window_is_current(parts.window))
+        memcpy(&packed, parts.window.data + WINDOW_HEADER_BYTES, sizeof packed);
+    return window_unpack_joint(le64toh(packed));
+}
 
 static uint64_t add_difference(uint64_t v, uint64_t from)
 {

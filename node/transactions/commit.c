@@ -265,6 +265,7 @@ static bool send(struct transactions *ts, struct transaction_flight *f)
     }
     for (size_t i = 0; i < groups_n; i++)
         f->batches[i]->out = true;
+    request->server_limit = ts->self->server + 1;
     slot_submit(ts->fx, &f->slot, STORE_TRANSACT);
     return true;
 }

@@ -196,6 +196,7 @@ static bool read_row(struct part *part, const Troupe__Peer__Row *from, const cha
                  .reminders_n = from->reminders,
                  .sends_n = from->sends,
                  .parked_n = from->parked},
+        .joint = {from->joint_version & INT64_MAX, from->joint_may_be_swept},
         .tables = from->mapped ? STORE_TABLES_STATE : STORE_TABLES_NOTHING,
         .json = bytes_of(from->json),
     };
@@ -215,11 +216,19 @@ static bool read_added(struct part *part, struct troupe_bytes encoded)
     return true;
 }
 
+/* After a failover, the other node may read and resolve its doubts on another server than this one
+ * commits on. */
+static bool has_other_history(const struct part *part, const Troupe__Peer__Prepared *answer)
+{
+    uint64_t own = history_of(part->t->ts);
+    return own != 0 && answer->history != 0 && answer->history != own;
+}
+
 static void take_agreement(struct part *part, const Troupe__Peer__Prepared *answer,
                            const char *node)
 {
     bool written = answer->outcome == OUTCOME(WRITTEN);
-    if (!read_added(part, bytes_of(answer->added)) ||
+    if (has_other_history(part, answer) || !read_added(part, bytes_of(answer->added)) ||
         (written && !read_row(part, answer->row, node))) {
         unavailable(part);
         return;

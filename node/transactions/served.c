@@ -70,6 +70,8 @@ static void write_row(const struct transactions *ts, const struct store_row *fro
     row->parked = from->wake.parked_n;
     row->mapped = from->tables == STORE_TABLES_STATE;
     row->json = pack_binary(from->json);
+    row->joint_version = from->joint.version;
+    row->joint_may_be_swept = from->joint.may_be_swept;
 }
 
 /* Returns false, with the participant refused, if the row cannot be given. */
@@ -78,7 +80,7 @@ static bool take_row(struct transaction *t, Troupe__Peer__Row *row)
     struct part *part = t->parts[0];
     char why[MESSAGE_TEXT_BYTES];
     enum troupe_status status =
-        lock_take_row(t->ts->entities, part->p.lock, &t->arena, &part->row, why, sizeof why);
+        lock_take_row(t->ts->entities, part->p.lock, true, &t->arena, &part->row, why, sizeof why);
     if (status != TROUPE_OK)
         participant_fail(&part->p, PARTICIPANT_REFUSED, status, troupe_bytes_of(why));
     else
@@ -99,6 +101,7 @@ static void agree(struct transaction *t, bool written)
     prepared.reply = pack_binary(t->wants_reply ? p->reply : troupe_bytes(NULL, 0));
     prepared.added = pack_binary(added);
     prepared.row = written ? &row : NULL;
+    prepared.history = history_of(t->ts);
     if (added.data == NULL || protobuf_c_message_get_packed_size(&prepared.base) >
                                   RPC_FRAME_BYTES_MAX - RPC_REQUEST_HEAD_BYTES_MAX) {
         participant_fail(p, PARTICIPANT_REFUSED, TROUPE_RESOURCE_EXHAUSTED,

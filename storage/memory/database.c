@@ -621,9 +621,10 @@ struct stored_row *cluster_prepare_row(struct cluster *c, uint64_t now_ms, struc
                                        struct store_row *row, bool rescue)
 {
     bool has_section = envelope_has_section(row->dedup);
-    if (has_section && (!stored_entries_save(&c->entries, row, rescue) || row->gap))
-        return NULL;
     const struct stored_row *was = rows_find(&c->rows, &row->key);
+    row->gap = stored_row_lacks_joint(was, row);
+    if (row->gap || (has_section && (!stored_entries_save(&c->entries, row, rescue) || row->gap)))
+        return NULL;
     struct store_row stored = *row;
     if (!row->wake.changed)
         stored.wake = was == NULL ? (struct store_wake){0} : was->wake;
@@ -781,7 +782,7 @@ void database_run(struct database *db, struct cluster *cluster, uint32_t partiti
     int rc = run(db, cluster, partitions, request);
     INVARIANT(rc == request->error);
     request->timeline = cluster->timeline;
-    request->server = cluster->timeline + 1; /* 0 would be none */
+    request->server = cluster_server(cluster);
     pthread_mutex_unlock(&db->lock);
 }
 

@@ -108,6 +108,11 @@ bool cluster_is_locked(const struct cluster *c, const struct store_key *key);
  * if it has a gap, or if out of memory. */
 struct stored_row *cluster_prepare_row(struct cluster *c, uint64_t now_ms, struct arena *arena,
                                        struct store_row *row, bool rescue);
+/* Returns the number of the server, for store_request.server; 0 would mean none. */
+static inline uint64_t cluster_server(const struct cluster *c)
+{
+    return c->timeline + 1;
+}
 /* Returns the floor of epochs, so that a failover never hands one out twice. */
 uint64_t cluster_epoch_floor(const struct cluster *c);
 int cluster_fail_fenced(struct store_request *r, const char *name, uint64_t generation);

@@ -54,6 +54,13 @@ static inline bool stored_row_is_newer(const struct stored_row *stored, const st
                                                           : stored->version > row->version);
 }
 
+/* Returns store_lacks_joint for a stored row, which may be NULL. */
+static inline bool stored_row_lacks_joint(const struct stored_row *stored,
+                                          const struct store_row *row)
+{
+    return store_lacks_joint(row, stored != NULL, stored == NULL ? 0 : stored->version);
+}
+
 /* Returns whether there is a stored row, and it has the (epoch, version) of `row`. */
 static inline bool stored_row_is_same(const struct stored_row *stored, const struct store_row *row)
 {

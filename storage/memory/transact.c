@@ -25,6 +25,8 @@ static enum store_group_outcome check_row(struct cluster *c, uint64_t now_ms,
     if (stored == NULL ? marks_cover(c, now_ms, t->mark_secret, row)
                        : stored_row_is_newer(stored, row))
         return STORE_GROUP_OUTDATED;
+    if (stored_row_lacks_joint(stored, row))
+        return STORE_GROUP_GAP;
     if (envelope_has_section(row->dedup))
         stored_entries_save(&c->entries, row, true); /* only sets row->gap */
     if (row->gap)
@@ -54,6 +56,8 @@ static bool prepare(struct cluster *c, uint64_t now_ms, struct store_request *r,
 int transact_run(struct cluster *c, uint64_t now_ms, struct store_request *r)
 {
     const struct store_transact *t = &r->u.transact;
+    if (t->server_limit != 0 && cluster_server(c) >= t->server_limit)
+        return store__fail(r, TROUPE_EUNAVAILABLE, "the database has failed over");
     struct stored_row **copies = arena_calloc(r->arena, t->rows_n + 1, sizeof *copies);
     if (copies == NULL)
         return store__fail_memory(r);

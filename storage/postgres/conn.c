@@ -403,8 +403,7 @@ static void on_error(struct pg_conn *c, struct store_request *r, const PGresult 
     pg_send_failed(c, t, sqlstate);
     pg_server_stamp(c, r); /* it holds, even if the connection breaks before the end */
     t->refused = v->refused != PG_IN_DOUBT;
-    t->left_out =
-        t->refused && (pg_sections_refused(r, result) || pg_transact_declined(r, sqlstate));
+    t->left_out = t->refused && (pg_leave_out(r, result) || pg_transact_declined(r, sqlstate));
     r->refused = v->refused == PG_REFUSED_ROW && !t->left_out;
     t->blocked = r->op == STORE_SAVE && t->refused && strcmp(sqlstate, "55P03") == 0 &&
                  !t->around && !r->u.save.around;

@@ -82,6 +82,7 @@ enum {
     PG_SECTIONS_LIMIT,         /* raises the statement timeout for a save with many entries */
     PG_SECTIONS_OPEN,          /* before the rows of other saves with sections: ops/sections.c */
     PG_SECTIONS,               /* applies the sections, after the rows */
+    PG_CHECK_HISTORY,          /* before rows that build on a transaction: ops/left_out.h */
     PG_GENERIC_BY_KEY,         /* before PG_SAVE_ONE_PUTS */
     PG_SAVE_RESCUE,            /* a save with `rescue` */
     PG_BY_PLACE,               /* before the next two */
@@ -101,7 +102,7 @@ enum {
     PG_SETTINGS_SAVE,     /* … and before a save */
     PG_STATEMENTS,
     PG_ISOLATION = PG_STATEMENTS,   /* PG_READ_COMMITTED, which is never prepared */
-    PG_REQUEST_STATEMENTS_MAX = 10, /* of one request, besides its level and settings */
+    PG_REQUEST_STATEMENTS_MAX = 11, /* of one request, besides its level and settings */
     PG_TEXT_BYTES = 256,
     PG_SAID_MAX = 4,        /* lines that are counted at a time … */
     PG_SAID_MS = 10000,     /* … and how often the log has one of them: see pg_log_rarely */
@@ -127,7 +128,7 @@ struct pg_task {
     bool around;    /* a save that has met a locked row: the next attempt goes around it */
     bool blocked;   /* this attempt has met one */
     bool tried_one; /* PG_SAVE_ONE, or a TRANSACT as one UPDATE, has declined */
-    bool fences;    /* a save that PG_SAVE_OWN has declined: further attempts lock partitions */
+    bool fences;    /* PG_SAVE_OWN has declined, or rows are left out: lock the partitions */
     bool declined;  /* by this attempt */
     bool left_out;  /* this attempt has failed for rows that the next one leaves out */
     bool refused;   /* the server has said that it changed nothing */

@@ -4,8 +4,8 @@
  *   header   u8 format = 1, u8 0, u16 clients, u32 replies, u64 floor, u64 newest sequence of all
  *   clients  { u64 client, u64 floor }
  *   replies  { u64 client, u64 sequence, u8 status, u8 flags, u16 0, u32 len, len bytes }
- * Today's is written as one reply of such a block, which belongs to nobody (client 0), bears the
- * horizon as its sequence, and holds all entries; the header's floor is the newest sequence. A node
+ * Today's is written as one reply of such a block. It holds all entries, the joint commit in place
+ * of its client, and the horizon as its sequence; the header's floor is the newest sequence. A node
  * of an earlier version, during an upgrade, takes it for a window that has forgotten all up to
  * there: it executes nothing twice, and goes on behind it; what it adds is read from there again.
  *
@@ -19,8 +19,8 @@
 #include "proto/wire.h"
 #include "troupe/error.h"
 
-enum { FORMAT = 1, HEADER_BYTES = 24, CLIENT_BYTES = 16, REPLY_BYTES = 24 };
-enum { FLAG_KEPT = 1, FLAG_DURABLE = 2, FLAG_ENTRIES = 4 };
+enum { HEADER_BYTES = WINDOW_HEADER_BYTES, CLIENT_BYTES = 16, REPLY_BYTES = WINDOW_REPLY_BYTES };
+enum { FORMAT = 1, FLAG_KEPT = 1, FLAG_DURABLE = 2, FLAG_ENTRIES = WINDOW_FLAG_ENTRIES };
 
 static uint64_t get(const uint8_t *p, unsigned bytes)
 {
@@ -68,6 +68,7 @@ static void put_header(uint8_t *block, const struct dedup *d, size_t len)
     put(block + 8, d->newest, 8);
     put(block + 16, d->newest, 8);
     uint8_t *reply = block + HEADER_BYTES;
+    put(reply, d->joint, 8);
     put(reply + 8, d->horizon, 8);
     reply[17] = FLAG_ENTRIES;
     put(reply + 20, len, 4);
@@ -75,7 +76,7 @@ static void put_header(uint8_t *block, const struct dedup *d, size_t len)
 
 struct troupe_bytes dedup_write(const struct dedup *d, struct arena *arena)
 {
-    if (d == NULL || (d->n == 0 && d->horizon == 0))
+    if (d == NULL || (d->n == 0 && d->horizon == 0 && d->joint == 0))
         return troupe_bytes(NULL, 0);
     size_t most = HEADER_BYTES + REPLY_BYTES + (size_t)d->n * WINDOW_ENTRY_BYTES_MAX + d->bytes;
     uint8_t *block = arena_alloc(arena, most);
@@ -246,14 +247,6 @@ static int read_all(struct parse *p, struct troupe_bytes bytes)
     return rc == 0 && at != end ? TROUPE_EMALFORMED : rc;
 }
 
-/* Whether it is as dedup_write left it. */
-static bool is_todays(struct troupe_bytes bytes)
-{
-    return get(bytes.data + 2, 2) == 0 && get(bytes.data + 4, 4) == 1 &&
-           bytes.len >= HEADER_BYTES + REPLY_BYTES &&
-           (bytes.data[HEADER_BYTES + 17] & FLAG_ENTRIES) != 0;
-}
-
 /* A clock that was far ahead, of a client once or of a node, is not to close it for as long. */
 static void set_horizon(struct parse *p, uint64_t horizon)
 {
@@ -281,7 +274,8 @@ int dedup_parse(struct dedup **d, struct troupe_bytes bytes, const struct dedup_
         dedup_free(p.d);
         return rc;
     }
-    set_horizon(&p, is_todays(bytes) ? get(bytes.data + HEADER_BYTES + 8, 8) : floor);
+    set_horizon(&p, window_is_current(bytes) ? get(bytes.data + HEADER_BYTES + 8, 8) : floor);
+    p.d->joint = window_pack_joint(window_joint(bytes));
     p.d->steps_ms = time->steps_ms;
     dedup__expire(p.d, time);
     *d = p.d;

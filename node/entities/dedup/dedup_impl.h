@@ -44,6 +44,7 @@ struct dedup {
     uint64_t newest;       /* every sequence is <= newest, every floor <= newest + 1 */
     uint64_t horizon;      /* never above `newest`; 0: there is none */
     int64_t steps_ms;      /* dedup_time.steps_ms to which the entries' times are adjusted */
+    uint64_t joint;        /* see joint.h; packed by window_pack_joint */
     uint32_t n;            /* number of entries */
     uint32_t bytes;        /* estimated persisted size of the entries */
     uint32_t silent_n;     /* entries for which dedup__is_silent is true */

@@ -2,7 +2,9 @@
 #include <stdio.h>
 
 #include "node/entities/collections/entries.h"
+#include "node/entities/dedup/joint.h"
 #include "node/entities/plans/planning.h"
+#include "node/rescue/window.h"
 
 enum { NEWER_TOLD_S = 60 }; /* of each kind, that long at least between two lines in the log */
 
@@ -70,9 +72,10 @@ static int read_entries(struct entities *es, struct entity *e, struct troupe_byt
     return entity__extra(e) == NULL ? TROUPE_ENOMEM : entries__load(es, e, dedup, from_store);
 }
 
-/* Reads the plans and collections of a row. An error has its reason in ctx->crash. */
+/* Reads the parts of a row that follow its window. An error has its reason in ctx->crash. */
 static int read_parts(struct troupe_ctx *ctx, const struct store_row *row)
 {
+    joint__stored(ctx->e, row);
     int rc = planning__read(ctx->es, ctx->e, row->plans);
     const char *part = rc != 0 ? "reminders and sends" : "collections";
     if (rc == 0)
@@ -198,7 +201,7 @@ bool entity__build(struct entities *es, uint8_t kind, uint64_t hash,
     e->dirty_ns = dirty_ns;
     struct troupe_bytes sealed = troupe_bytes(from->dedup.data, from->dedup.len), window;
     bool unchecked =
-        envelope_has_section(sealed) &&
+        (envelope_has_section(sealed) || window_joint(sealed).version != 0) &&
         (failed_over || (es->self->timeline_ns != 0 && dirty_ns <= es->self->timeline_ns));
     if (e->version > 0 && (unchecked || save__may_be_lost(es, dirty_ns, failed_over))) {
         e->saved -= entity__is_clean(e); /* its giver does not know of the failover yet */

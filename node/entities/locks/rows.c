@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "common/base/section.h"
+#include "node/entities/dedup/joint.h"
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/tables/tables_out.h"
 
@@ -13,15 +14,33 @@ static bool own_key(struct entity_lock *lock, struct arena *arena, struct store_
     return row->key.id.data != NULL;
 }
 
-enum troupe_status lock_take_row(struct entities *es, struct entity_lock *lock, struct arena *arena,
-                                 struct store_row *row, char *why, size_t why_bytes)
+/* The row of a joint commit builds on the previous one, and names itself in its window. The entity
+ * learns of the new one only with the commit. */
+static int capture_joint(struct entities *es, struct entity *e, struct arena *arena,
+                         struct store_row *row, char *why, size_t why_bytes)
+{
+    struct store_joint previous = joint__of(e);
+    if (!joint__set(es, e, (struct store_joint){.version = e->version})) {
+        *row = (struct store_row){0};
+        snprintf(why, why_bytes, "the node is out of memory");
+        return TROUPE_ENOMEM;
+    }
+    int rc = save__capture(es, e, arena, row, why, why_bytes);
+    row->joint = previous;
+    (void)joint__set(es, e, previous);
+    return rc;
+}
+
+enum troupe_status lock_take_row(struct entities *es, struct entity_lock *lock, bool is_joint,
+                                 struct arena *arena, struct store_row *row, char *why,
+                                 size_t why_bytes)
 {
     struct entity *e = lock->e;
     const struct kind *k = &es->kinds->all[e->kind];
     INVARIANT(e->undecided && e->saving == 0 && lock->given_version == 0);
     if (k->map != 0) /* taking the row removes the mark of a provisional entity */
         (lock->top != NULL ? lock->top : lock->base)->planned = true;
-    int rc = save__capture(es, e, arena, row, why, why_bytes);
+    int rc = (is_joint ? capture_joint : save__capture)(es, e, arena, row, why, why_bytes);
     if (rc != 0)
         return rc == TROUPE_ELIMIT || rc == TROUPE_ENOMEM ? TROUPE_RESOURCE_EXHAUSTED
                                                           : TROUPE_INTERNAL;
@@ -64,7 +83,8 @@ bool lock_take_old_row(struct entities *es, struct entity_lock *lock, struct are
                               .stored = e->saved > 0,
                               .deleted = s->absent,
                               .plans = arena_copy(arena, s->plans),
-                              .wake = s->wake};
+                              .wake = s->wake,
+                              .joint = joint__of(e)};
     row->wake.changed = true;
     if (!row->deleted)
         row->state = arena_copy(arena, s->undo.state);

@@ -20,9 +20,11 @@
 #include "node/entities/collections/entries.h"
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/copies/trail.h"
+#include "node/entities/dedup/joint.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/rows_warning.h"
 #include "node/entities/tables/tables_out.h"
+#include "node/rescue/window.h"
 
 /* The entity's row is no longer on its way: what is next for it. */
 static void settle(struct entities *es, struct entity *e)
@@ -72,6 +74,7 @@ static void row_applied(struct entities *es, struct store_row *row)
             es->dirty_n--;
             e->dirty_ns = es->fx->now.mono_ns;
         }
+        joint__stored(e, row);
         trail__saved(es, e);
         save__end_resave(es, e);
         locked__saved(es, e);
@@ -104,6 +107,8 @@ void save__committed(struct entities *es, struct entity *e, const struct store_r
     e->saving = row.version;
     e->late = false;
     row.data = e;
+    if (e->dedup != NULL) /* lock_take_row has made one for a joint commit */
+        (void)joint__set(es, e, window_joint(row.dedup));
     if (row.tables != STORE_TABLES_NOTHING)
         rows_warning__update(e, NULL);
     es->rows_saved_n++;
@@ -141,13 +146,13 @@ static void row_superseded(struct entities *es, struct store_row *row)
     row_lost(es, row);
 }
 
-/* The store lacks changes of a collection that the row builds on: see node/collections/README.md.
- */
+/* The store lacks something that the row builds on: a joint commit (dedup/joint.h), or changes of a
+ * collection (node/collections/README.md). Only the latter can be sent again. */
 static void row_has_gap(struct entities *es, const struct save_batch *b, struct store_row *row)
 {
     struct entity *e = row->data;
     e->unsure |= b->uncertain_n > b->done_n;
-    switch (entries__gap(es, e, row)) {
+    switch (envelope_has_section(row->dedup) ? entries__gap(es, e, row) : GAP_RELOAD) {
     case GAP_RESEND:
         e->durable = e->version;
         trail__renew(es, e);
@@ -155,10 +160,12 @@ static void row_has_gap(struct entities *es, const struct save_batch *b, struct 
         break;
     case GAP_RELOAD:
         log_add(es->fx, RUNTIME_ERROR,
-                "the store has lost entries of an entity; reverting to the stored version",
+                "the store has lost a transaction or entries of an entity; reverting to the stored "
+                "version",
                 "entity", entity__name(es, e), NULL);
         if (e->phase != ENTITY_DROPPED)
             view__reset(es, e);
+        losses__acked(e, e->version); /* the lost commit was acknowledged */
         row_lost(es, row);
         break;
     case GAP_DAMAGED:

@@ -2,10 +2,14 @@
  * What was committed lately, and is in memory, is written once more. A backup that was restored can
  * be of any age: then all that is in memory is written again. The node goes on as soon as it has
  * written what is recent. The rest is written when nobody waits for anything else, or when somebody
- * asks for it, who is answered after its commit. */
+ * asks for it, who is answered after its commit.
+ *
+ * A lost transaction is never written again, because its other entities may be gone from memory.
+ * The store refuses a row that builds on one, and the entity is reloaded (dedup/joint.h). */
 #include "node/entities/collections/entries.h"
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/copies/trail.h"
+#include "node/entities/dedup/joint.h"
 #include "node/entities/plans/planning.h"
 
 enum { RESAVE_S = 60 }; /* a failover may lose the commits of this many seconds */
@@ -15,14 +19,14 @@ static bool is_recent(uint64_t committed_ns, uint64_t now_ns)
     return committed_ns != 0 && now_ns - committed_ns <= RESAVE_S * NS_PER_S;
 }
 
-/* Returns whether the entity has collections. The store must then check its row, however old the
- * last commit is: a gap that showed only later would undo acknowledged changes. */
-static bool doubt_entries(const struct entity *e)
+/* Returns whether the entity's row can have a gap. The store must then check the row, however old
+ * the last commit is: a gap that showed only later would undo acknowledged changes. */
+static bool suspect_gap(const struct entity *e)
 {
     struct entity_entries *own = entity__entries(e);
     if (own != NULL)
         own->unchecked = own->stale_wake = true;
-    return own != NULL;
+    return own != NULL || joint__of(e).version != 0;
 }
 
 /* Makes the node wait for the entity's save. In a lost partition, the entity is written when the
@@ -44,10 +48,10 @@ void save__resave(struct entities *es, struct entity *e)
     }
     uint64_t now = es->fx->now.mono_ns;
     bool recent = !entity__is_clean(e) || is_recent(e->dirty_ns, now);
-    bool has_entries = doubt_entries(e);
+    bool may_have_gap = suspect_gap(e);
     e->given = 0;
     if (entity__is_clean(e)) {
-        if (e->version == 0 || (!recent && !es->self->restored && !has_entries))
+        if (e->version == 0 || (!recent && !es->self->restored && !may_have_gap))
             return;
         e->saved = e->version - 1;
         e->dirty_ns = now;

@@ -10,6 +10,7 @@
 
 #include "node/entities/collections/entries.h"
 #include "node/entities/copies/copies_impl.h"
+#include "node/entities/dedup/joint.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/keeper.h"
 #include "node/entities/tables/tables_out.h"
@@ -51,6 +52,7 @@ static int make_row(struct entities *es, struct entity *e, struct arena *arena,
         .version = e->version,
         .stored = e->saved > 0,
         .deleted = e->tombstone || e->absent, /* it may have plans to be seen to all the same */
+        .joint = joint__of(e),
     };
     int rc = row->deleted ? 0 : context__capture(es, e, arena, &row->state, why, why_bytes);
     if (rc != 0)

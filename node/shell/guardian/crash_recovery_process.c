@@ -195,7 +195,7 @@ static void tell_lost(const struct redo_report *r, count_fn *count, const char *
 static void tell_gaps(const struct redo_report *r)
 {
     tell_lost(r, count_gaps,
-              "a failover or restore of the database has lost entries that they build on");
+              "a failover or restore of the database has lost commits that they build on");
 }
 
 static void tell_settled(const struct process *p, const struct redo_report *r)

@@ -3,7 +3,7 @@
 #ifndef TROUPE_STORAGE_POSTGRES_OPS_ENTRIES_H
 #define TROUPE_STORAGE_POSTGRES_OPS_ENTRIES_H
 
-#include "storage/postgres/postgres.h"
+#include "storage/postgres/ops/left_out.h"
 
 /* ---- entries.c ---- */
 void pg_entries_params(const struct pg_store *s, const struct store_request *r,
@@ -13,12 +13,6 @@ void pg_reap_params(const struct pg_store *s, const struct store_request *r, str
 int pg_reap_result(const struct pg_store *s, struct store_request *r, const PGresult *result);
 
 /* ---- sections.c ---- */
-/* Returns whether an earlier attempt of the save has found that the row must not be written. */
-static inline bool pg_row_is_left_out(const struct store_row *row)
-{
-    return row->gap || row->locked_by != NULL;
-}
-
 bool pg_save_has_sections(const struct store_save *save);
 /* Returns whether the row's section neither creates a collection nor removes an entry. */
 bool pg_section_only_puts(const struct store_row *row);
@@ -33,8 +27,5 @@ void pg_add_sections(const struct store_save *save, struct pg_params *p);
 /* Adds all arguments of troupe.save_entries. */
 void pg_sections_params(const struct pg_store *s, const struct store_request *r,
                         struct pg_params *p);
-/* Marks the rows that an error of troupe.save_entries names. Returns whether there are any; then
- * the save must be sent again. */
-bool pg_sections_refused(struct store_request *r, const PGresult *error);
 
 #endif

@@ -59,6 +59,8 @@ unsigned pg_save_statements(const struct pg_store *s, const struct store_request
         statements[n++] = PG_SECTIONS_OPEN;
     if (pg_tables_are_written(r))
         statements[n++] = PG_TABLES_OPEN;
+    if (pg_history_is_checked(r))
+        statements[n++] = PG_CHECK_HISTORY;
     if (rows == PG_SAVE_ONE)
         statements[n++] = PG_BY_KEY;
     if (rows == PG_SAVE_ONE_PUTS)

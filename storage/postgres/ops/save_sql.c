@@ -191,6 +191,10 @@ static const struct pg_op OPS[PG_OPS] = {
     [PG_SECTIONS] = {.name = "troupe_sections",
                      .sql = "MOVE troupe_save_entries",
                      .params = pg_no_params},
+    [PG_CHECK_HISTORY] = {.name = "troupe_check_history",
+                          .sql = "SELECT troupe.check_history($1, $2, $3, $4, $5, $6, $7, $8, $9,"
+                                 " $10, $11, $12)",
+                          .params = pg_history_check_params},
     [PG_SAVE_RESCUE] = {.name = "troupe_save_rescue",
                         .sql =
                             "SELECT * FROM troupe.save_rescued($1, $2, $3, $4, $5, $6, $7, $8, $9,"

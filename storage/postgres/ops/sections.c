@@ -3,10 +3,8 @@
  * troupe.save_entries runs after the rows' statement, for the rows which that has written. Its
  * arguments go ahead of the rows, into a cursor, for the reason given in tables_out.c.
  *
- * If a row has a gap, or another session has locked its collections, the function aborts the
- * transaction and names the row. The save is then repeated with that row left out. */
-#include <stdlib.h>
-
+ * If a row has a gap, or another session has locked its collections, the save is repeated
+ * without that row: see left_out.h. */
 #include "common/base/section.h"
 #include "storage/postgres/ops/entries.h"
 
@@ -41,8 +39,6 @@ bool pg_section_only_puts(const struct store_row *row)
     }
     return only;
 }
-
-/* ---- parameters ---- */
 
 /* Reads a row's section, without the changes for a rescue. Returns false if none is to be sent. */
 static bool read_section(const struct store_save *save, size_t row, struct section *out)
@@ -184,39 +180,4 @@ void pg_sections_params(const struct pg_store *s, const struct store_request *r,
     pg_add_bool(p, r->u.save.rescue);
     pg_add_bool(p, t->around || r->u.save.around);
     pg_add_sections(&r->u.save, p);
-}
-
-/* ---- rows that must be left out ---- */
-
-/* Marks the row that the line names. Returns false if it is marked already. */
-static bool leave_out(struct store_request *r, const char *line)
-{
-    char *rest;
-    unsigned long place = strtoul(line, &rest, 10);
-    if (rest == line || place >= r->u.save.rows_n || !is_sent(&r->u.save.rows[place]))
-        return false;
-    struct store_row *row = &r->u.save.rows[place];
-    row->gap = *rest != ' ';
-    if (!row->gap) {
-        const char *who = arena_printf(r->arena, "%.*s", (int)strcspn(rest + 1, "\n"), rest + 1);
-        row->locked_by = who == NULL ? "" : who;
-    }
-    return true;
-}
-
-bool pg_sections_refused(struct store_request *r, const PGresult *error)
-{
-    struct pg_task *t = r->impl;
-    const char *sqlstate = PQresultErrorField(error, PG_DIAG_SQLSTATE);
-    const char *line = PQresultErrorField(error, PG_DIAG_MESSAGE_DETAIL);
-    if (t->at >= t->steps_n || t->steps[t->at].statement != PG_SECTIONS || sqlstate == NULL ||
-        strcmp(sqlstate, "TM200") != 0 || line == NULL)
-        return false;
-    bool any = false;
-    for (; *line != '\0'; line += strspn(line, "\n")) {
-        any |= leave_out(r, line);
-        line += strcspn(line, "\n");
-    }
-    t->fences |= any; /* PG_SAVE_OWN cannot leave rows out */
-    return any;
 }

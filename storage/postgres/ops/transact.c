@@ -4,7 +4,7 @@
  *            whose runs are known (held.c). It writes all rows, or none and the next form follows
  *   general  troupe.transact (functions_transactions.sql), which decides each group
  *
- * Either form is one statement, so no lock is taken before all data have reached the server. */
+ * Either form is one statement, so no row is locked before all data have reached the server. */
 #include "storage/postgres/ops/transact.h"
 
 #include <stdio.h>
@@ -50,7 +50,7 @@ static bool is_one_update(const struct pg_store *s, const struct store_request *
 {
     const struct store_transact *transact = &r->u.transact;
     const struct pg_task *t = r->impl;
-    if (!s->prepare || t->tried_one || transact->resolves || transact->rows_n == 0 ||
+    if (!s->prepare || t->tried_one || t->fences || transact->resolves || transact->rows_n == 0 ||
         s->held->runs_locked)
         return false;
     for (size_t i = 0; i < transact->rows_n; i++) {
@@ -68,6 +68,8 @@ unsigned pg_transact_statements(const struct pg_store *s, const struct store_req
 {
     const struct pg_task *t = r->impl;
     unsigned n = 0;
+    if (pg_history_is_checked(r))
+        statements[n++] = PG_CHECK_HISTORY;
     if (is_one_update(s, r)) {
         statements[n++] = PG_BY_PLACE;
         statements[n++] = are_own(&r->u.transact) ? PG_TRANSACT_OWN : PG_TRANSACT_ACROSS;
@@ -207,6 +209,7 @@ static void add_runs(const struct store_transact *transact, struct pg_params *p)
     }
 }
 
+/* A row that is left out gets no run, so that the fence stops its group. */
 static void add_groups(const struct store_transact *transact, struct pg_params *p)
 {
     size_t n = transact->rows_n, unless_n = transact->resolves ? n : 0;
@@ -218,7 +221,7 @@ static void add_groups(const struct store_transact *transact, struct pg_params *
     for (size_t i = 0; i < n; i++) {
         const struct store_row *row = &transact->rows[i];
         pg_put_int4(&groups, row->group);
-        pg_put_int4(&runs, row->run + 1u);
+        pg_put_int4(&runs, pg_row_is_left_out(row) ? 0 : row->run + 1u);
         pg_put_int8(&hashes, store_mark_hash(transact->mark_secret, &row->key));
         if (transact->resolves) {
             pg_put_int8(&epochs, transact->groups[row->group].unless_epoch);
@@ -255,7 +258,7 @@ static void general_params(const struct pg_store *s, const struct store_request 
     struct store_save save = as_save(transact);
     pg_add_text(p, s->cluster);
     add_runs(transact, p);
-    pg_add_int8(p, are_held(s, transact) ? s->held->takeovers : 0);
+    pg_add_int8(p, !t->fences && are_held(s, transact) ? s->held->takeovers : 0);
     pg_add_bool(p, !s->held->runs_locked);
     pg_add_bool(p, t->around);
     add_groups(transact, p);
@@ -290,12 +293,16 @@ static int general_result(const struct pg_store *s, struct store_request *r, con
         return store__fail(r, TROUPE_EVERSION, "unexpected result from a commit");
     if (pg_restored_check(s, r, pg_get_int(result, 0, 3)) != 0)
         return r->error;
+    bool left_out[STORE_ROWS_MAX];
+    for (size_t i = 0; i < transact->rows_n; i++)
+        left_out[i] = pg_row_is_left_out(&transact->rows[i]);
     store__reset_groups(r);
     for (int i = runs_n; i < PQntuples(result); i++) {
         uint64_t place = pg_get_int(result, i, 0), outcome = pg_get_int(result, i, 1);
         if (place >= transact->rows_n || outcome == 0 || outcome > STORE_GROUP_FOUND)
             return store__fail(r, TROUPE_EVERSION, "unexpected result from a commit");
-        store__stop_group(r, place, (enum store_group_outcome)outcome,
+        store__stop_group(r, place,
+                          left_out[place] ? STORE_GROUP_GAP : (enum store_group_outcome)outcome,
                           (const char *)arena_copy(r->arena, pg_get_bytes(result, i, 2)).data);
     }
     s->held->runs_locked = !pg_get_bool(result, 0, 5);

@@ -152,21 +152,24 @@ static int save_entity(struct sqlite_connection *c, struct store_request *r, sql
 {
     struct store_save *save = &r->u.save;
     struct sqlite_version saved;
-    if (!envelope_has_section(row->dedup))
+    bool has_section = envelope_has_section(row->dedup);
+    if (!has_section && row->joint.version == 0)
         return save_row(c, r, put, row, &save->applied);
     int rc = sqlite__find_version(c, r, &row->key, &saved);
     if (rc != 0 ||
         (saved.epoch != row->epoch ? saved.epoch > row->epoch : saved.version > row->version))
         return rc;
-    rc = sqlite__save_collections(c, r, row, save->rescue);
+    row->gap = store_lacks_joint(row, saved.found, saved.version);
+    if (has_section && !row->gap)
+        rc = sqlite__save_collections(c, r, row, save->rescue);
     save->gaps_n += row->gap;
     if (rc != 0 || row->gap)
         return rc;
     struct store_row stored = *row;
-    if (!save->rescue)
-        stored.dedup = section_strip(row->dedup, r->arena);
-    return stored.dedup.data == NULL ? store__fail_memory(r)
-                                     : save_row(c, r, put, &stored, &save->applied);
+    if (has_section && !save->rescue &&
+        (stored.dedup = section_strip(row->dedup, r->arena)).data == NULL)
+        return store__fail_memory(r);
+    return save_row(c, r, put, &stored, &save->applied);
 }
 
 /* Writes a row of a rescue, unless it would undo a purge or a give-back. */

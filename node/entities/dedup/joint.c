@@ -1,0 +1,31 @@
+/* See joint.h. */
+#include "node/entities/dedup/joint.h"
+
+#include "node/entities/dedup/dedup_impl.h"
+#include "storage/conflicts.h"
+
+struct store_joint joint__of(const struct entity *e)
+{
+    return window_unpack_joint(e->dedup == NULL ? 0 : e->dedup->joint);
+}
+
+bool joint__set(struct entities *es, struct entity *e, struct store_joint joint)
+{
+    if (e->dedup == NULL) {
+        if (dedup__reserve(&e->dedup, 0) != 0)
+            return false;
+        dedup_call__account(es, e, 0);
+    }
+    e->dedup->joint = window_pack_joint(joint);
+    return true;
+}
+
+/* A table-backed entity starts at version 0, with the window of its tombstone. */
+void joint__stored(struct entity *e, const struct store_row *row)
+{
+    struct store_joint joint = joint__of(e);
+    if (joint.version == 0 || (row->version != 0 && !store_may_sweep(row)))
+        return;
+    joint.may_be_swept = true;
+    e->dedup->joint = window_pack_joint(joint);
+}

@@ -1,0 +1,1 @@
+-- Only the functions change: troupe.check_history is new.

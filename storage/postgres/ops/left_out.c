@@ -1,0 +1,119 @@
+/* See left_out.h. */
+#include "storage/postgres/ops/left_out.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define NO_TIMELINE UINT64_MAX /* -1 for troupe.check_history */
+
+/* Returns the rows of a SAVE or a TRANSACT, with the secret of their purge marks. */
+static struct store_save rows_of(const struct store_request *r)
+{
+    const struct store_transact *transact = &r->u.transact;
+    if (r->op == STORE_SAVE)
+        return r->u.save;
+    return (struct store_save){
+        .rows = transact->rows, .rows_n = transact->rows_n, .mark_secret = transact->mark_secret};
+}
+
+static uint64_t server_limit(const struct store_request *r)
+{
+    return r->op == STORE_TRANSACT ? r->u.transact.server_limit : 0;
+}
+
+static bool is_checked(const struct store_row *row)
+{
+    return row->joint.version != 0 && !pg_row_is_left_out(row);
+}
+
+bool pg_history_is_checked(const struct store_request *r)
+{
+    struct store_save all = rows_of(r);
+    bool any = server_limit(r) != 0;
+    for (size_t i = 0; i < all.rows_n && !any; i++)
+        any = is_checked(&all.rows[i]);
+    return any;
+}
+
+/* The database checks the server, too, because a pooler can switch it unnoticed. */
+static void add_server(const struct pg_store *s, uint64_t limit, struct pg_params *p)
+{
+    bool is_later = s->server.number + s->restored.turns >= limit;
+    pg_add_int8(p, limit == 0 ? 0 : is_later ? NO_TIMELINE : s->server.timeline);
+    pg_add_int8(p, limit == 0 ? 0 : s->restored.tables);
+}
+
+void pg_history_check_params(const struct pg_store *s, const struct store_request *r,
+                             struct pg_params *p)
+{
+    struct store_save all = rows_of(r);
+    size_t n = 0, kinds = 0, ids = 0;
+    for (size_t i = 0; i < all.rows_n; i++) {
+        if (!is_checked(&all.rows[i]))
+            continue;
+        n++;
+        kinds += all.rows[i].key.kind.len;
+        ids += all.rows[i].key.id.len;
+    }
+    pg_add_text(p, s->cluster);
+    add_server(s, server_limit(r), p);
+    struct pg_array place = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
+    struct pg_array pid = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
+    struct pg_array kind = pg_add_array(p, PG_TEXT_ARRAY, PG_TEXT, n, kinds);
+    struct pg_array id = pg_add_array(p, PG_BYTEA_ARRAY, PG_BYTEA, n, ids);
+    struct pg_array epoch = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
+    struct pg_array version = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
+    struct pg_array joint = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
+    struct pg_array swept = pg_add_array(p, PG_BOOL_ARRAY, PG_BOOL, n, n);
+    struct pg_array hash = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
+    for (size_t i = 0; i < all.rows_n; i++) {
+        const struct store_row *row = &all.rows[i];
+        if (!is_checked(row))
+            continue;
+        pg_put_int4(&place, (uint32_t)i);
+        pg_put_int4(&pid, row->key.pid);
+        pg_put_bytes(&kind, row->key.kind);
+        pg_put_bytes(&id, row->key.id);
+        pg_put_int8(&epoch, row->epoch);
+        pg_put_int8(&version, row->version);
+        pg_put_int8(&joint, row->joint.version);
+        pg_put_bool(&swept, row->joint.may_be_swept);
+        pg_put_int8(&hash, store_mark_hash(all.mark_secret, &row->key));
+    }
+}
+
+/* Marks the row that the line names. Returns false if it is marked already. */
+static bool leave_out(struct store_request *r, const char *line)
+{
+    struct store_save all = rows_of(r);
+    char *rest;
+    unsigned long place = strtoul(line, &rest, 10);
+    if (rest == line || place >= all.rows_n || pg_row_is_left_out(&all.rows[place]))
+        return false;
+    struct store_row *row = &all.rows[place];
+    row->gap = *rest != ' ';
+    if (!row->gap) {
+        const char *who = arena_printf(r->arena, "%.*s", (int)strcspn(rest + 1, "\n"), rest + 1);
+        row->locked_by = who == NULL ? "" : who;
+    }
+    return true;
+}
+
+bool pg_leave_out(struct store_request *r, const PGresult *error)
+{
+    struct pg_task *t = r->impl;
+    const char *sqlstate = PQresultErrorField(error, PG_DIAG_SQLSTATE);
+    const char *line = PQresultErrorField(error, PG_DIAG_MESSAGE_DETAIL);
+    if (t->at >= t->steps_n || sqlstate == NULL || strcmp(sqlstate, "TM200") != 0 || line == NULL)
+        return false;
+    unsigned statement = t->steps[t->at].statement;
+    if (statement != PG_SECTIONS && statement != PG_CHECK_HISTORY)
+        return false;
+    bool any = false;
+    for (; *line != '\0'; line += strspn(line, "\n")) {
+        any |= leave_out(r, line);
+        line += strcspn(line, "\n");
+    }
+    t->fences |= any; /* only the forms that lock partitions can leave rows out */
+    return any;
+}

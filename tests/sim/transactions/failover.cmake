@@ -1,0 +1,1 @@
+troupe_test(test_transaction_failover LABELS sim SOURCES test_transaction_failover.c LIBS sim_wallet)

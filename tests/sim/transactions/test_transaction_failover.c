@@ -1,0 +1,249 @@
+/* After the store has lost commits, a transaction is whole or gone, and its loss is reported. */
+#include "tests/sim/transactions/wallet_copies.h"
+
+/* Makes a payment from ann to bob that the standby lacks. */
+static void pay_on_primary(void)
+{
+    assert_true(store_memory_keep(t.store));
+    assert_int_equal(run(ann, pay(30, bob)).status, TROUPE_OK);
+    testcluster_run(&t, 50);
+}
+
+static void fail_over(void)
+{
+    store_memory_fail_over(t.store);
+    testcluster_run(&t, 15000);
+}
+
+/* Checks the balances through node n, and then in the store. */
+static void assert_balances(uint32_t n, const char *expected)
+{
+    assert_string_equal(balances(n), expected);
+    restart_from_store();
+    assert_string_equal(balances(0), expected);
+}
+
+static uint64_t losses(void)
+{
+    uint64_t n = 0;
+    for (uint32_t i = 0; i < NODES; i++)
+        n += is_down(&t, i) ? 0 : stats_of(i).changes_lost;
+    return n;
+}
+
+static void a_lost_transaction_is_gone_and_reported(void **state)
+{
+    pay_on_primary();
+    fail_over();
+    assert_int_equal(losses(), 2);
+    assert_string_equal(balances(0), "100 100 100");
+    assert_reply(run(ann, pay(1, bob)), "99");
+    assert_balances(0, "99 101 100");
+}
+
+static void a_transaction_on_the_standby_keeps_the_changes_after_it(void **state)
+{
+    assert_reply(run(ann, pay(30, bob)), "70");
+    assert_true(store_memory_keep(t.store));
+    assert_reply(run(bob, "add 1"), "131"); /* a transaction of one entity is an ordinary change */
+    assert_reply(call(0, ann, "plain", "add 2"), "72");
+    fail_over();
+    assert_int_equal(losses(), 0);
+    assert_balances(0, "72 131 100");
+}
+
+static void the_payers_machine_dies(void **state)
+{
+    pay_on_primary();
+    testcluster_crash(&t, 0);
+    fail_over();
+    assert_int_equal(losses(), 1);
+    assert_balances(1, "100 100 100");
+}
+
+static void the_lag_is_longer_than_a_minute(void **state)
+{
+    pay_on_primary();
+    testcluster_run(&t, 70000);
+    testcluster_crash(&t, 0);
+    fail_over();
+    assert_balances(1, "100 100 100");
+}
+
+static void a_save_notices_a_hidden_failover(void **state)
+{
+    t.nodes[0].unaware = true;
+    pay_on_primary();
+    fail_over();
+    assert_reply(call(0, bob, "plain", "add 1"), "131");
+    testcluster_run(&t, 40000);
+    assert_int_equal(losses(), 1);
+    restart_from_store();
+    assert_string_equal(balances(0), "100 100 100");
+}
+
+static void a_later_transaction_does_not_bring_half_back(void **state)
+{
+    pay_on_primary();
+    testcluster_crash(&t, 0);
+    store_memory_fail_over(t.store);
+    assert_reply(call(2, cat, "run", pay(1, bob)), "99");
+    assert_balances(1, "100 101 99");
+}
+
+/* ---- the payee leaves its node's memory ---- */
+
+static void the_payee_is_loaded_again(void **state)
+{
+    pay_on_primary();
+    assert_int_equal(call(0, bob, "plain", "crash").status, TROUPE_INTERNAL);
+    assert_reply(call(0, bob, "plain", "add 1"), "131");
+    fail_over();
+    assert_balances(0, "100 100 100");
+}
+
+static void the_payee_is_handed_off_by_a_node_that_has_not_noticed(void **state)
+{
+    pay_on_primary();
+    t.nodes[1].unaware = true;
+    testcluster_run(&t, 70000);
+    fail_over();
+    testcluster_stop(&t, 1);
+    assert_true(testcluster_until(&t, is_down, 1, 20000));
+    assert_balances(0, "100 100 100");
+}
+
+static void the_trail_has_a_later_change(void **state)
+{
+    t.tune = give_trail;
+    start_wallets(NODES);
+    pay_on_primary();
+    for (int i = 1; i <= 10; i++) /* enough request ids for a logged record */
+        assert_reply(call(0, bob, "plain", "add 1"), TEXT("%d", 130 + i));
+    store_memory_fail_over(t.store);
+    kill_process(1);
+    testcluster_run(&t, 15000);
+    assert_balances(0, "100 100 100");
+}
+
+static void a_backup_has_a_later_change(void **state)
+{
+    start_with_backups();
+    testcluster_run(&t, 40000);
+    pay_on_primary();
+    assert_int_equal(finish(begin_call(0, replicated(bob, "add 1"))).ack, TROUPE_ACK_REPLICA);
+    testcluster_crash(&t, 1);
+    fail_over();
+    assert_balances(0, "102 102 100");
+}
+
+/* ---- entities that a transaction creates or deletes ---- */
+
+static void a_created_entity_is_gone(void **state)
+{
+    assert_true(store_memory_keep(t.store));
+    assert_reply(run(ann, pay(30, "new")), "70");
+    fail_over();
+    assert_string_equal(balance(0, "new"), "0");
+    assert_balances(0, "100 100 100");
+}
+
+static void close_account(void)
+{
+    assert_reply(run(ann, TEXT("add 100; also %s (delete)", bob)), "200");
+    assert_string_equal(balance(0, bob), "0");
+}
+
+static void a_deleted_entity_comes_back(void **state)
+{
+    assert_true(store_memory_keep(t.store));
+    close_account();
+    assert_reply(call(0, bob, "plain", "add 1"), "1");
+    fail_over();
+    assert_balances(0, "100 100 100");
+}
+
+static void done_sweeping(struct store_request *request)
+{
+}
+
+static void sweep(const char *id)
+{
+    const struct store_key key = {.pid = entity_pid("wallet", id),
+                                  .kind = troupe_bytes_of("wallet"),
+                                  .id = troupe_bytes_of(id)};
+    struct store_request r = {.op = STORE_SWEEP, .arena = &arena, .done = done_sweeping};
+    r.u.sweep = (struct store_sweep){.keys = &key, .keys_n = 1};
+    store_submit(t.store, &r);
+    store_memory_poll(t.store, SIZE_MAX);
+    assert_int_equal(r.u.sweep.removed_n, 1);
+}
+
+static void a_swept_tombstone_is_no_loss(void **state)
+{
+    close_account();
+    assert_reply(
+        transact(STEPS({"empty", "balance", ""}, {ann, "run", "add 1"}, {cat, "run", "add 1"})),
+        "0 201 101");
+    testcluster_run(&t, 1000);
+    sweep(bob);     /* was loaded as a tombstone */
+    sweep("empty"); /* has saved a tombstone, with the transaction's request id */
+    assert_reply(run(bob, "add 5"), "5");
+    assert_reply(run("empty", "add 6"), "6");
+    assert_int_equal(losses(), 0);
+}
+
+/* ---- commits that meet the failover ---- */
+
+/* The participant gives up on the old server. Its node then overwrites the row on the new one. */
+static void a_late_commit_does_not_succeed_on_the_new_server(void **state)
+{
+    assert_true(store_memory_keep(t.store));
+    t.fault.op = STORE_TRANSACT;
+    t.fault.n = 1;
+    t.fault.fate = (struct testcluster_fate){.to_ns = 2000 * TESTCLUSTER_MS};
+    struct testcluster_peer *payment = begin(0, ann, pay(30, bob));
+    testcluster_run(&t, 1995);
+    assert_true(has_no_locks(&t, 1));
+    store_memory_fail_over(t.store);
+    struct result late = finish(payment);
+    testcluster_run(&t, 15000);
+    assert_balances(0, "100 100 100");
+    assert_fails(late, TROUPE_UNAVAILABLE, "not executed");
+}
+
+static void a_participant_on_the_old_server_takes_no_part(void **state)
+{
+    assert_true(store_memory_keep(t.store));
+    testcluster_depose(&t);
+    t.nodes[1].misled = UINT32_MAX;
+    testcluster_run(&t, 1500);
+    struct testcluster_peer *payment = begin(0, ann, pay(30, bob));
+    testcluster_run(&t, 500);
+    assert_int_equal(commits_n, 0);
+    t.nodes[1].misled = 0;
+    assert_reply(finish(payment), "70");
+    assert_balances(0, "70 130 100");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        ON_1_AND_3_NODES(a_lost_transaction_is_gone_and_reported),
+        ON_1_AND_3_NODES(a_transaction_on_the_standby_keeps_the_changes_after_it),
+        ON_NODES(3, the_payers_machine_dies),
+        ON_NODES(3, the_lag_is_longer_than_a_minute),
+        ON_NODES(1, a_save_notices_a_hidden_failover),
+        ON_NODES(3, a_later_transaction_does_not_bring_half_back),
+        ON_1_AND_3_NODES(the_payee_is_loaded_again),
+        ON_NODES(3, the_payee_is_handed_off_by_a_node_that_has_not_noticed),
+        WALLETS(the_trail_has_a_later_change),
+        WALLETS(a_backup_has_a_later_change),
+        ON_1_AND_3_NODES(a_created_entity_is_gone),
+        ON_1_AND_3_NODES(a_deleted_entity_comes_back),
+        ON_1_AND_3_NODES(a_swept_tombstone_is_no_loss),
+        ON_NODES(3, a_late_commit_does_not_succeed_on_the_new_server),
+        ON_NODES(3, a_participant_on_the_old_server_takes_no_part),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

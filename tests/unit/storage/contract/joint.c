@@ -1,0 +1,180 @@
+/* The contract of struct store_joint: no write brings back half of a lost transaction. A row whose
+ * joint commit is above the stored version stands for a store that has lost that commit. */
+#include "tests/unit/storage/contract/transactions_rig.h"
+
+enum { OURS = 5, THEIRS = 6, STORED = 3, NEXT = 9 };
+enum form { ALONE, IN_BATCH, AROUND, RESCUE, FORMS };
+
+static struct contract_store s;
+static struct contract_request q;
+static struct commit c;
+static uint64_t epoch;
+
+static struct store_row row(store_pid pid, const char *id, uint64_t version, uint64_t joint)
+{
+    struct store_row made = contract_row(pid, id, epoch, version, "state");
+    made.stored = true;
+    made.joint.version = joint;
+    return made;
+}
+
+static void store(store_pid pid, const char *id)
+{
+    const char *owner = pid == OURS ? "a" : "b";
+    assert_int_equal(contract_must_save(&s, owner, 1, row(pid, id, STORED, 0)), 1);
+}
+
+static void start(void **state)
+{
+    bed_open(&s, *state);
+    contract_must_register(&s, "a", 1);
+    contract_must_register(&s, "b", 2);
+    epoch = contract_must_claim(&s, "a", 1, OURS);
+    assert_int_equal(contract_must_claim(&s, "b", 1, THEIRS), epoch);
+    contract_renew(&s, &q, "a", 1);
+}
+
+static void finish(void)
+{
+    commit_reset(&c);
+    contract_free(&q);
+    contract_close(&s);
+}
+
+static uint64_t version_of(store_pid pid, const char *id)
+{
+    return commit_stored_version(&s, row(pid, id, 0, 0).key);
+}
+
+static struct store_request *begin(enum store_op op)
+{
+    contract_free(&q);
+    contract_init(&q, op);
+    return &q.r;
+}
+
+static const struct store_save *save(enum form form, struct store_row *rows, size_t n)
+{
+    begin(STORE_SAVE)->u.save = (struct store_save){.name = "a",
+                                                    .generation = 1,
+                                                    .around = form == AROUND,
+                                                    .rescue = form == RESCUE,
+                                                    .mark_secret = COMMIT_MARK_SECRET,
+                                                    .rows = rows,
+                                                    .rows_n = n};
+    if (contract_do(&s, &q) != 0)
+        fail_msg("%s", q.r.errmsg);
+    return &q.r.u.save;
+}
+
+static void every_form_of_save_checks_the_joint_commit(void **state)
+{
+    static const struct {
+        uint64_t joint;
+        bool is_stored, may_be_swept, is_written;
+    } cases[] = {
+        {STORED - 1, true, false, true},  {STORED, true, false, true},
+        {STORED + 1, true, false, false}, {STORED + 1, true, true, false},
+        {1, false, false, false},         {1, false, true, true},
+    };
+    enum { CASES = sizeof cases / sizeof cases[0] };
+    start(state);
+    for (unsigned i = 0; i < FORMS * CASES; i++) {
+        enum form form = (enum form)(i / CASES);
+        bool is_stored = cases[i % CASES].is_stored, is_written = cases[i % CASES].is_written;
+        const char id[] = {'m', (char)('A' + i), '\0'};
+        struct store_row rows[] = {row(OURS, id, NEXT, cases[i % CASES].joint),
+                                   row(OURS, "z", NEXT + i, 0)};
+        size_t n = form == ALONE ? 1 : 2;
+        rows[0].joint.may_be_swept = cases[i % CASES].may_be_swept;
+        if (is_stored)
+            store(OURS, id);
+        const struct store_save *saved = save(form, rows, n);
+        assert_int_equal(rows[0].gap, !is_written);
+        assert_int_equal(saved->gaps_n, !is_written);
+        assert_int_equal(saved->applied, n - !is_written);
+        assert_int_equal(saved->skipped, 0);
+        assert_int_equal(version_of(OURS, id), is_written ? NEXT : is_stored ? STORED : 0);
+        if (n == 2)
+            assert_int_equal(version_of(OURS, "z"), NEXT + i);
+    }
+    finish();
+}
+
+static void a_fenced_or_purged_row_has_no_gap(void **state)
+{
+    start(state);
+    store(OURS, "x");
+    struct store_row fenced = row(OURS, "x", NEXT, NEXT), purged = row(OURS, "x", STORED, STORED);
+    fenced.epoch++;
+    assert_int_equal(save(ALONE, &fenced, 1)->fenced_n, 1);
+    assert_false(fenced.gap);
+    commit_add(&c, 0, RUN_A, fenced);
+    commit_run(&s, &c);
+    commit_expect(&c, 0, STORE_GROUP_FENCED, "x");
+    begin(STORE_PURGE)->u.purge = (struct store_purge){.name = "a",
+                                                       .generation = 1,
+                                                       .epoch = epoch,
+                                                       .key = purged.key,
+                                                       .mark_secret = COMMIT_MARK_SECRET};
+    assert_int_equal(contract_do(&s, &q), 0);
+    assert_int_equal(save(RESCUE, &purged, 1)->skipped, 1);
+    assert_false(purged.gap);
+    finish();
+}
+
+static void a_lost_joint_commit_stops_only_its_group(void **state)
+{
+    start(state);
+    for (uint64_t round = 0; round < 4; round++) { /* later rounds may use the fast statements */
+        store_pid pid = round % 2 == 0 ? OURS : THEIRS;
+        uint16_t run = pid == OURS ? RUN_A : RUN_B;
+        if (round < 2) {
+            store(pid, "lost");
+            store(pid, "kept");
+        }
+        commit_reset(&c);
+        commit_add(&c, 0, run, row(pid, "lost", NEXT, STORED + 1));
+        commit_add(&c, 0, RUN_A, row(OURS, "partner", NEXT, 0));
+        commit_add(&c, 1, run, row(pid, "kept", NEXT + round, STORED));
+        commit_run(&s, &c);
+        commit_expect(&c, 0, STORE_GROUP_GAP, "lost");
+        commit_expect(&c, 1, STORE_GROUP_WRITTEN, NULL);
+        assert_int_equal(version_of(pid, "lost"), STORED);
+        assert_int_equal(version_of(OURS, "partner"), 0);
+        assert_int_equal(version_of(pid, "kept"), NEXT + round);
+    }
+    commit_reset(&c);
+    commit_add_resolve(&c, RUN_A, row(OURS, "lost", NEXT + 1, STORED + 1), NEXT);
+    commit_run(&s, &c);
+    commit_expect(&c, 0, STORE_GROUP_GAP, "lost");
+    assert_int_equal(version_of(OURS, "lost"), STORED);
+    finish();
+}
+
+static void a_later_server_refuses_the_commit(void **state)
+{
+    start(state);
+    uint64_t server = q.r.server;
+    commit_add(&c, 0, RUN_A, row(OURS, "x", 1, 0));
+    if (server != 0) { /* otherwise the store only ever has one server */
+        commit_prepare(&c)->server_limit = server;
+        contract_submit(&s, &c.q);
+        assert_int_equal(contract_wait(&s, &c.q), TROUPE_EUNAVAILABLE);
+        assert_int_equal(c.q.r.server, server);
+        assert_int_equal(version_of(OURS, "x"), 0);
+    }
+    commit_prepare(&c)->server_limit = server + 1;
+    assert_int_equal(contract_do(&s, &c.q), 0);
+    assert_int_equal(version_of(OURS, "x"), 1);
+    finish();
+}
+
+static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(every_form_of_save_checks_the_joint_commit),
+    cmocka_unit_test(a_fenced_or_purged_row_has_no_gap),
+    cmocka_unit_test(a_lost_joint_commit_stops_only_its_group),
+    cmocka_unit_test(a_later_server_refuses_the_commit),
+};
+
+CONTRACT_PART(joint, tests);
