@@ -7,6 +7,7 @@
 #include "node/entities/admin/import_entries.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/plans/planning.h"
+#include "node/entities/rollback/savepoint.h"
 
 uint8_t replace__bars(const struct offer *o)
 {
@@ -98,7 +99,7 @@ static bool run_in_worker(struct troupe_ctx *ctx, struct offer *o)
 
 /* ---- what the state before had wanted ---- */
 
-/* Ends reminders, timers and subscriptions in a way that undo__effects takes back. Messages that
+/* Ends reminders, timers and subscriptions in a way that a savepoint takes back. Messages that
  * are sent stay sent, and request ids remembered: a late retry must not run on the new state. */
 static void end_wishes(struct troupe_ctx *ctx, const struct offer *o)
 {
@@ -148,7 +149,7 @@ static void settle(struct troupe_ctx *ctx, const struct offer *o)
         view__withdraw(ctx->es, ctx->e);
 }
 
-static enum offer_end run(struct troupe_ctx *ctx, struct offer *o, const struct undo *undo)
+static enum offer_end run(struct troupe_ctx *ctx, struct offer *o, struct savepoint *before)
 {
     struct message *m = ctx->m;
     bool takes = o->news == TROUPE_INFO_TAKEN;
@@ -167,18 +168,15 @@ static enum offer_end run(struct troupe_ctx *ctx, struct offer *o, const struct 
         return OFFER_TAKEN;
     }
     o->digest = import_entries__digest(ctx, false);
-    int rc = undo__effects(undo, ctx);
-    ctx->planned = false;
-    if (rc == 0)
-        return taken ? OFFER_TAKEN : OFFER_REFUSED;
-    troupe_crash(ctx, "out of memory while rolling back a candidate state");
-    return OFFER_CRASHED;
+    if (savepoint_restore(before, ctx) != 0)
+        return OFFER_CRASHED;
+    return taken ? OFFER_TAKEN : OFFER_REFUSED;
 }
 
 enum offer_end replace__offer(struct troupe_ctx *ctx, struct offer *o)
 {
     struct entities *es = ctx->es;
-    struct undo undo;
+    struct savepoint before;
     INVARIANT(ctx->e->phase == ENTITY_ACTIVE && ctx->letters_n == 0 && !ctx->planned);
     if (o->given.len > es->self->config.state_bytes_max) {
         troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the state has %zu bytes; %u is the limit",
@@ -189,8 +187,11 @@ enum offer_end replace__offer(struct troupe_ctx *ctx, struct offer *o)
         o->given = troupe_bytes("", 0);
     if (ctx->kind->worker != NULL && !errands__know_offer(es, ctx->e, o))
         return OFFER_ASKED;
-    if (undo__begin_effects(&undo, ctx, &es->scratch) == 0)
-        return run(ctx, o, &undo);
-    troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node is out of memory: retry later");
-    return OFFER_REFUSED;
+    if (savepoint_take(&before, ctx, SAVEPOINT_EFFECTS) != 0) {
+        troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node is out of memory: retry later");
+        return OFFER_REFUSED;
+    }
+    enum offer_end end = run(ctx, o, &before);
+    savepoint_release(&before);
+    return end;
 }

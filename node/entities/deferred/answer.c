@@ -263,6 +263,8 @@ void deferred__undo(struct troupe_ctx *ctx)
         l->next = NULL;
         free(l->answer);
         l->answer = NULL;
+        l->answer_len = 0;
+        l->status = TROUPE_OK;
         l->phase = DEFERRED_OWED;
     }
 }

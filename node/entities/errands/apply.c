@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "node/entities/errands/errand.h"
+#include "node/entities/rollback/savepoint.h"
 
 enum { TEXT_BYTES_MAX = 500, LOG_BYTES_MAX = 400 };
 
@@ -46,21 +47,18 @@ static enum troupe_outcome refuse(struct troupe_ctx *ctx, const struct worker_en
 static int run_effects(struct troupe_ctx *ctx, struct worker_entity *a, struct troupe_bytes effects,
                        char why[WORKER_WHY_BYTES])
 {
-    struct arena arena;
-    struct undo undo;
-    bool planned = ctx->planned; /* a reminder has taken its turn, say */
-    if (effects.len <= 2)        /* [] */
+    struct savepoint before;
+    if (effects.len <= 2) /* [] */
         return 0;
-    arena_init(&arena, 0, 0);
-    int rc = undo__begin_effects(&undo, ctx, &arena);
-    if (rc != 0)
+    int rc = savepoint_take(&before, ctx, SAVEPOINT_EFFECTS);
+    if (rc != 0) {
         snprintf(why, WORKER_WHY_BYTES, "the node is out of memory");
-    else if ((rc = errands__run_effects(ctx, a, effects, why)) != 0 &&
-             undo__effects(&undo, ctx) != 0)
-        troupe_crash(ctx, "out of memory while rolling back the callback");
+        return rc;
+    }
+    rc = errands__run_effects(ctx, a, effects, why);
     if (rc != 0)
-        ctx->planned = planned;
-    arena_close(&arena);
+        (void)savepoint_restore(&before, ctx); /* errands__apply looks at ctx->crash */
+    savepoint_release(&before);
     return rc;
 }
 

@@ -7,6 +7,7 @@
 #include "node/entities/dedup/trial.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/plans/planning.h"
+#include "node/entities/rollback/savepoint.h"
 
 enum { PAUSE_RESULTS = 4096 }; /* so that at most 1 call in 64 runs twice */
 
@@ -121,9 +122,6 @@ static bool are_sends_new(const struct batch *b)
 
 static bool try_calls(const struct batch *b, struct troupe_ctx *ctx)
 {
-    struct dedup *window;
-    if (!dedup_trial__copy(ctx->e->dedup, &window))
-        return false;
     bool works = true;
     for (uint32_t i = 0; works && i < b->n; i++) {
         ctx->m = b->calls[i];
@@ -132,7 +130,6 @@ static bool try_calls(const struct batch *b, struct troupe_ctx *ctx)
                 errands__try_effects(ctx, b->a, b->results[i].effects);
     }
     ctx->m = NULL;
-    dedup_trial__end(ctx->e, window);
     return works;
 }
 
@@ -143,20 +140,24 @@ static bool try_batch(struct batch *b)
     struct entities *es = b->a->es;
     struct entity *e = b->a->e;
     struct troupe_ctx ctx;
-    struct undo undo;
+    struct savepoint before;
     context__open(&ctx, es, e, NULL);
-    bool can_undo = undo__begin_effects(&undo, &ctx, &es->scratch) == 0;
-    bool works = can_undo && try_calls(b, &ctx);
+    if (savepoint_take(&before, &ctx, SAVEPOINT_EFFECTS | SAVEPOINT_IDS) != 0) {
+        context__close(&ctx);
+        return false;
+    }
+    bool works = try_calls(b, &ctx);
     if (works) {
         b->a->batch_view = ctx.view;
         ctx.view = NULL;
     }
     if (ctx.planned || (flags_of(b->a, b->calls[0]) & TROUPE_METHOD_DURABLE) != 0)
         b->keep = TROUPE_DURABLE; /* the view shows a change that needs a commit */
-    bool undone = !can_undo || undo__effects(&undo, &ctx) == 0;
+    bool undone = savepoint_restore(&before, &ctx) == 0;
+    savepoint_release(&before);
     context__close(&ctx);
     if (!undone)
-        entity__crash(es, e, "out of memory while rolling back the callback");
+        entity__crash(es, e, ctx.crash);
     return works && undone;
 }
 

@@ -112,11 +112,10 @@ void lock__lose(struct entities *es, struct entity *e)
 {
     struct entity_lock *lock = e->extra->lock;
     struct participant *p = lock->holder;
+    savepoint__drop(lock, &lock->top);
+    savepoint__drop(lock, &lock->base);
     detach(es, lock);
     e->extra->after_lock = 0;
-    savepoint__free(lock->top);
-    savepoint__free(lock->base);
-    lock->top = lock->base = NULL;
     if (p != NULL)
         participant_tell(p, p->state == PARTICIPANT_REFUSED ? PARTICIPANT_REFUSED
                                                             : PARTICIPANT_UNAVAILABLE);
@@ -149,10 +148,13 @@ static void catch_up_store(struct entities *es, struct entity *e, unsigned after
 /* Tasks and reads go first: a hot entity is locked again by the end of this turn. */
 static void resume(struct entities *es, struct entity *e)
 {
+    char outer[TRACE_BYTES];
+    trace__suspend(es->fx, outer);
     if (es->uses_tasks)
         tasks__unlocked(es, e);
     if (es->entries != NULL)
         entries__resume_reads(es, e);
+    trace__resume(es->fx, outer);
     timers__rearm(es, e);
     if ((e->due || !list_is_empty(&e->mailbox)) && !runqueue__wait(es, e))
         mailbox__return(es, e);
@@ -191,8 +193,7 @@ static void skip_given_versions(struct entities *es, const struct entity_lock *l
 void lock_commit(struct entities *es, struct entity_lock *lock, struct store_row *row)
 {
     INVARIANT(lock->e == NULL || (row != NULL) == lock->e->undecided);
-    if (lock->base != NULL)
-        savepoint__drop(lock, &lock->base);
+    savepoint__drop(lock, &lock->base);
     if (lock->gave_old_row)
         skip_given_versions(es, lock);
     lock->wants_check |= row != NULL && lock->maps_changes_n != es->kinds->maps_changes_n;
@@ -203,8 +204,11 @@ void lock_roll_back(struct entities *es, struct entity_lock *lock)
 {
     if (lock->given_version != 0)
         versions__lose(es, lock->pid, es->ownership->entries[lock->pid].kept, lock->given_version);
-    if (lock->base != NULL)
-        savepoint__restore(es, lock, &lock->base);
+    if (lock->base != NULL) {
+        struct troupe_ctx ctx;
+        context__open(&ctx, es, lock->e, NULL);
+        savepoint__roll_back(lock, &lock->base, &ctx);
+    }
     skip_given_versions(es, lock);
     if (lock->gave_old_row && lock->e != NULL) { /* memory must not fall behind the store */
         planning__unsave(lock->e);

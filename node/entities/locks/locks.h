@@ -80,8 +80,9 @@ struct entity_lock {
     struct list link; /* in locks.all */
     struct entity *e; /* NULL: the entity has crashed or was dropped */
     struct savepoint *base, *top;
-    bool gave_old_row; /* the store may have the row of lock_take_old_row */
-    bool stops;        /* a callback has asked to stop the entity */
+    bool gave_old_row;       /* the store may have the row of lock_take_old_row */
+    bool stops;              /* a callback has asked to stop the entity */
+    bool stopped_before_top; /* `stops` when `top` was taken */
     uint64_t losses_n, timeline_ns, counted_ns;
     uint32_t maps_changes_n;
     char coordinator[96]; /* of the latest holder; may be cut */

@@ -5,6 +5,7 @@
 
 #include "node/entities/entities_impl.h"
 #include "node/entities/locks/locks.h"
+#include "node/entities/rollback/savepoint.h"
 
 static inline struct entity_lock *entity__lock(const struct entity *e)
 {
@@ -49,6 +50,8 @@ struct letter *participant__letter(struct entities *es, struct participant *p,
                                    const struct rpc_call *call);
 /* Frees the letter, if the participant has one. */
 void participant__drop_letter(struct entities *es, struct participant *p);
+/* Rolls back the participant's change, with that of the context's callback. Closes the context. */
+void participant__undo(struct participant *p, struct troupe_ctx *ctx);
 
 /* ---- run.c ---- */
 
@@ -66,33 +69,15 @@ void locks__spoil(struct troupe_ctx *ctx, enum troupe_status status, const char 
 
 /* ---- savepoint.c ---- */
 
-/* An entity as it was before an undecided change. */
-struct savepoint {
-    struct arena arena;
-    struct undo undo; /* state, timers and subscriptions */
-    uint32_t state_version;
-    uint64_t version, saved, durable, dirty_ns;
-    uint32_t state_bytes;
-    bool absent, tombstone, transient, skips, stops;
-    struct dedup *window; /* a copy, with has_window; NULL: the window was empty */
-    bool has_window;
-    struct troupe_bytes plans, section;
-    struct store_wake wake;
-    uint64_t trying, tried_version; /* see struct planning */
-    bool planned;                   /* the plans may have changed since */
-};
-
-/* Sets lock->top. With `window`, the request ids can change too. Returns false on failure;
- * ctx->crash may then hold the reason. */
-bool savepoint__take(struct entity_lock *lock, struct troupe_ctx *ctx, bool window);
-/* Restores and frees *at, which is lock->top or else lock->base. If the state cannot be restored,
- * the entity crashes. */
-void savepoint__restore(struct entities *es, struct entity_lock *lock, struct savepoint **at);
-/* Frees *at, and keeps the changes since. */
+/* Sets lock->top. With `ids`, the request ids can change too. Returns false on failure; ctx->crash
+ * may then hold the reason. */
+bool savepoint__push(struct entity_lock *lock, struct troupe_ctx *ctx, bool ids);
+/* Restores and frees *at, which is lock->top or else lock->base, and closes the context. If the
+ * state cannot be restored, the entity crashes. */
+void savepoint__roll_back(struct entity_lock *lock, struct savepoint **at, struct troupe_ctx *ctx);
+/* Frees *at, if that is set, and keeps the changes since. */
 void savepoint__drop(struct entity_lock *lock, struct savepoint **at);
 /* Makes lock->base cover the changes since lock->top. */
 void savepoint__merge(struct entity_lock *lock);
-/* Frees a savepoint without touching its entity. Accepts NULL. */
-void savepoint__free(struct savepoint *s);
 
 #endif

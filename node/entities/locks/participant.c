@@ -146,7 +146,7 @@ int participant_remember(struct entities *es, struct participant *p, struct mess
     if (message_bears_id(m) && dedup_call__knows(es, e, e->dedup, m))
         return TROUPE_EBUSY;
     context__open(&ctx, es, e, m);
-    bool changed = lock->top != NULL, ready = changed || savepoint__take(lock, &ctx, true);
+    bool changed = lock->top != NULL, ready = changed || savepoint__push(lock, &ctx, true);
     ctx.payload = reply;
     if (ready && message_bears_id(m))
         dedup_call__remember(&ctx, TROUPE_DURABLE);
@@ -157,16 +157,23 @@ int participant_remember(struct entities *es, struct participant *p, struct mess
     return ready ? 0 : TROUPE_ENOMEM;
 }
 
-void participant_undo(struct entities *es, struct participant *p)
+void participant__undo(struct participant *p, struct troupe_ctx *ctx)
 {
     struct entity_lock *lock = p->lock;
-    if (lock == NULL || lock->top == NULL)
-        return;
-    savepoint__restore(es, lock, &lock->top);
+    savepoint__roll_back(lock, &lock->top, ctx);
     if (lock->e == NULL)
         return;
     p->version = lock->e->version;
-    lock__queue_save(es, lock->e);
+    lock__queue_save(ctx->es, lock->e);
+}
+
+void participant_undo(struct entities *es, struct participant *p)
+{
+    struct troupe_ctx ctx;
+    if (!participant_has_written(p))
+        return;
+    context__open(&ctx, es, p->lock->e, NULL);
+    participant__undo(p, &ctx);
 }
 
 struct entity_lock *participant_hand_over(struct entities *es, struct participant *p)

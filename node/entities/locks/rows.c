@@ -38,8 +38,6 @@ enum troupe_status lock_take_row(struct entities *es, struct entity_lock *lock, 
     struct entity *e = lock->e;
     const struct kind *k = &es->kinds->all[e->kind];
     INVARIANT(e->undecided && e->saving == 0 && lock->given_version == 0);
-    if (k->map != 0) /* taking the row removes the mark of a provisional entity */
-        (lock->top != NULL ? lock->top : lock->base)->planned = true;
     int rc = (is_joint ? capture_joint : save__capture)(es, e, arena, row, why, why_bytes);
     if (rc != 0)
         return rc == TROUPE_ELIMIT || rc == TROUPE_ENOMEM ? TROUPE_RESOURCE_EXHAUSTED
@@ -63,9 +61,10 @@ enum troupe_status lock_take_row(struct entities *es, struct entity_lock *lock, 
 static struct troupe_bytes old_envelope(const struct entity *e, const struct savepoint *s,
                                         bool deleted, struct arena *arena)
 {
-    struct envelope parts = {.version = deleted ? 0 : s->state_version,
-                             .section = s->section,
-                             .window = dedup_write(s->has_window ? s->window : e->dedup, arena)};
+    struct envelope parts = {
+        .version = deleted ? 0 : s->state_version,
+        .section = s->recorded.section,
+        .window = dedup_write((s->parts & SAVEPOINT_IDS) != 0 ? s->window : e->dedup, arena)};
     return envelope_write(&parts, arena);
 }
 
@@ -81,13 +80,13 @@ bool lock_take_old_row(struct entities *es, struct entity_lock *lock, struct are
                               .epoch = partition->epoch,
                               .version = lock->given_version + 1,
                               .stored = e->saved > 0,
-                              .deleted = s->absent,
-                              .plans = arena_copy(arena, s->plans),
-                              .wake = s->wake,
+                              .deleted = s->recorded.absent,
+                              .plans = arena_copy(arena, s->recorded.plans),
+                              .wake = s->recorded.wake,
                               .joint = joint__of(e)};
     row->wake.changed = true;
     if (!row->deleted)
-        row->state = arena_copy(arena, s->undo.state);
+        row->state = arena_copy(arena, s->state);
     row->dedup = old_envelope(e, s, row->deleted, arena);
     struct troupe_bytes envelope = row->dedup;
     if (envelope.data != NULL) /* the envelope may point into the savepoint */
@@ -95,7 +94,7 @@ bool lock_take_old_row(struct entities *es, struct entity_lock *lock, struct are
     if (!own_key(lock, arena, row) || row->plans.data == NULL ||
         (!row->deleted && row->state.data == NULL) || (row->dedup.data == NULL && envelope.len > 0))
         return false;
-    if (k->map != 0 && s->version > s->saved)
+    if (k->map != 0 && s->recorded.version > s->recorded.saved)
         tables_out__say(es, k, lock->e, arena, row);
     lock->gave_old_row = true;
     versions__lose(es, lock->pid, partition->kept, row->version);

@@ -2,10 +2,8 @@
  * stays unanswered. See locks.h. */
 #include <stdio.h>
 
-#include "node/entities/collections/entries.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
-#include "node/entities/plans/planning.h"
 
 #define OUT_OF_MEMORY "not executed: the node is out of memory: retry later"
 
@@ -39,14 +37,9 @@ static void refuse(struct troupe_ctx *ctx)
         participant_fail(p, PARTICIPANT_REFUSED, ctx->status, troupe_bytes_of(why));
     else
         locks__spoil(ctx, ctx->status, why);
-    entries__undo(ctx);
-    if (ctx->m == NULL) /* the reminder has taken its turn */
-        p->lock->top->planned = true;
-    else if (ctx->planned && entity__plans(ctx->e) != NULL)
-        plans_undo(entity__plans(ctx->e));
-    context__close(ctx);
     participant__drop_letter(es, p);
-    participant_undo(es, p);
+    ctx->m = NULL;
+    participant__undo(p, ctx);
 }
 
 /* Lets the test kit fail a participant that has succeeded. Returns the outcome to use. */
@@ -72,7 +65,7 @@ static bool has_effects(const struct troupe_ctx *ctx)
 {
     const struct participant *p = ctx->participant;
     return ctx->letters_n > 0 || ctx->view != NULL || (p->is_first && p->added_n > 0) ||
-           undo__has_effects(&p->lock->top->undo, ctx->e);
+           undo__has_effects(&p->lock->top->effects, ctx->e);
 }
 
 static void agree(struct troupe_ctx *ctx, int outcome)
@@ -82,15 +75,15 @@ static void agree(struct troupe_ctx *ctx, int outcome)
     struct participant *p = ctx->participant;
     struct entity_lock *lock = p->lock;
     int what = outcome & ~TROUPE_STOP;
-    lock->top->planned |= ctx->planned || what == TROUPE_DELETE;
     lock->stops |= outcome != what || what == TROUPE_DELETE;
     handler__record(ctx, what == TROUPE_DIRTY || what == TROUPE_TRANSIENT ? TROUPE_DURABLE : what);
-    if (e->version == lock->top->version && !e->tabled && (has_effects(ctx) || outcome != what)) {
+    if (e->version == lock->top->recorded.version && !e->tabled &&
+        (has_effects(ctx) || outcome != what)) {
         if (dedup_call__has_id(ctx, TROUPE_METHOD_READ | TROUPE_METHOD_NO_IDS))
             dedup_call__remember(ctx, TROUPE_DURABLE);
         save__changed(es, e, true); /* the effects wait for this version */
     }
-    if (e->version == lock->top->version) {
+    if (e->version == lock->top->recorded.version) {
         savepoint__drop(lock, &lock->top);
         lock__queue_save(es, e);
     }
@@ -131,7 +124,7 @@ static void conclude(struct troupe_ctx *ctx, int outcome)
 static bool enter(struct troupe_ctx *ctx, struct participant *p)
 {
     ctx->participant = p;
-    if (lock__acquire(ctx->es, ctx->e, p) && savepoint__take(p->lock, ctx, p->is_first))
+    if (lock__acquire(ctx->es, ctx->e, p) && savepoint__push(p->lock, ctx, p->is_first))
         return true;
     if (ctx->crash[0] == '\0') {
         locks__spoil(ctx, TROUPE_RESOURCE_EXHAUSTED, OUT_OF_MEMORY);

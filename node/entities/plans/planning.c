@@ -65,7 +65,7 @@ static int conclude_changes(struct troupe_ctx *ctx, int outcome)
     }
     tasks__conclude(ctx, outcome == TROUPE_DELETE);
     if (outcome == TROUPE_DELETE)
-        plans_drop_reminders(p);
+        plans_drop_reminders(p, e->undecided);
     plans_keep(p, e->version + 1);
     timers__rearm(ctx->es, e);
     return outcome == TROUPE_DELETE ? outcome : TROUPE_DURABLE;

@@ -15,6 +15,7 @@ struct plans *plans_new(void)
     list_init(&p->reminders);
     list_init(&p->sends);
     list_init(&p->gone);
+    list_init(&p->dropped);
     list_init(&p->settled);
     return p;
 }
@@ -32,6 +33,7 @@ void plans_free(struct plans *p)
         return;
     plans__free_reminders(&p->reminders);
     plans__free_reminders(&p->gone);
+    plans__free_reminders(&p->dropped);
     free_sends(&p->sends);
     free_sends(&p->settled);
     free(p->receipts);
@@ -109,6 +111,30 @@ void plans_undo(struct plans *p)
         if (s->fresh)
             plans_drop_send(p, s);
     }
+}
+
+void plans_roll_back(struct plans *p, struct plans *before, uint64_t sends_added_n)
+{
+    INVARIANT(list_is_empty(&p->gone) && p->refused == NULL);
+    plans__free_reminders(&p->reminders);
+    plans__free_reminders(&p->dropped);
+    list_splice(&p->reminders, &before->reminders);
+    p->reminders_n = before->reminders_n;
+    for (struct list *l = p->sends.next, *next; l != &p->sends; l = next) {
+        struct plan_send *s = LIST_ENTRY(l, struct plan_send, link);
+        next = l->next;
+        if (s->added > sends_added_n)
+            plans_drop_send(p, s);
+    }
+    INVARIANT(p->sends_n == before->sends_n);
+    p->last_sequence = before->last_sequence;
+    free(p->receipts);
+    p->receipts = before->receipts;
+    p->receipts_n = before->receipts_n;
+    p->receipts_cap = before->receipts_cap;
+    p->receipts_from = before->receipts_from;
+    before->receipts = NULL;
+    plans_free(before);
 }
 
 /* ---- steps of the wall clock ---- */

@@ -78,6 +78,7 @@ struct plan_send {
     uint64_t tag;           /* the sender's tag, passed back if the send is abandoned */
     uint64_t pair;          /* hash of the receiver's name */
     uint64_t version;       /* the send leaves once this version of the entity is saved */
+    uint64_t added;         /* plans.sends_added_n after plans_send; 0: loaded. Not saved */
     uint32_t attempts;      /* attempts that were answered with an error */
     uint32_t faults;        /* attempts that failed with TROUPE_INTERNAL or TROUPE_DATA_LOSS */
     uint8_t status;         /* status of the last attempt */
@@ -111,14 +112,16 @@ struct plan_receipt {
 
 struct plans {
     struct list reminders;
-    struct list sends; /* numbered sends in ascending order, then delayed sends */
-    struct list gone;  /* reminders removed by the running callback, kept for plans_undo */
+    struct list sends;   /* numbered sends in ascending order, then delayed sends */
+    struct list gone;    /* reminders removed by the running callback, kept for plans_undo */
+    struct list dropped; /* reminders of an entity whose deletion is undecided */
     /* Finished sends whose removal is not saved yet. After the save, receivers may drop
      * receipts. */
     struct list settled;
     uint32_t reminders_n, sends_n;
     size_t sends_bytes;
     uint64_t last_sequence;
+    uint64_t sends_added_n;    /* calls of plans_send since the plans were loaded */
     struct plan_send *refused; /* the send whose refusal the running callback reports, or NULL */
     /* `again`: a recent send, to any receiver, may arrive twice. again_ms: since when, by the
      * caller's clock; 0: plans_sent_again sets the time. */
@@ -176,8 +179,9 @@ bool plans_take_turn(struct plans *p, struct plan_reminder *r, const struct plan
 /* Undoes plans_take_turn, and counts the turn as a failure. `done` is that function's result. */
 void plans_return_turn(struct plans *p, struct plan_reminder *r, const struct plan_turn *turn,
                        bool done, uint64_t now_ms);
-/* Drops all reminders, without undo. Used when the entity is deleted. */
-void plans_drop_reminders(struct plans *p);
+/* Drops all reminders of an entity that is deleted; plans_undo does not bring them back. If the
+ * deletion is `undecided`, they wait in `dropped`. */
+void plans_drop_reminders(struct plans *p, bool undecided);
 
 /* ---- sends ---- */
 
@@ -258,6 +262,10 @@ bool plans_have_changes(const struct plans *p);
 void plans_keep(struct plans *p, uint64_t version);
 /* Rolls back the running callback's changes. */
 void plans_undo(struct plans *p);
+/* Rolls back finished callbacks. `before` is a parsed copy of the earlier plans, and is freed.
+ * Earlier sends stay as they are, since callbacks can only add sends; `sends_added_n` is the
+ * earlier value of that field. */
+void plans_roll_back(struct plans *p, struct plans *before, uint64_t sends_added_n);
 
 /* ---- receipts ---- */
 

@@ -164,8 +164,10 @@ void plans_return_turn(struct plans *p, struct plan_reminder *r, const struct pl
     plans_reminder_failed(r, now_ms);
 }
 
-void plans_drop_reminders(struct plans *p)
+void plans_drop_reminders(struct plans *p, bool undecided)
 {
+    if (undecided)
+        list_splice(&p->dropped, &p->reminders);
     plans__free_reminders(&p->reminders);
     plans__free_reminders(&p->gone);
     p->reminders_n = 0;

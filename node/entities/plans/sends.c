@@ -91,6 +91,7 @@ int plans_send(struct plans *p, const struct plan_message *m, uint64_t delay_ms,
     if (s == NULL)
         return TROUPE_ENOMEM;
     s->fresh = true;
+    s->added = ++p->sends_added_n;
     if (delay_ms > 0) {
         s->not_before_ms = now_ms + delay_ms;
         return 0;

@@ -44,6 +44,7 @@ enum entity_input {
     INPUT_STOP,    /* an operator stops the entity */
     INPUT_PURGE,   /* an operator purges the entity */
     INPUT_TASK,    /* a task is granted an attempt, reports, or is read */
+    INPUT_RENEWAL, /* a task's report renews its lease, and is not taken */
     INPUT_ENTRIES, /* a read of the entity's entries has its result */
     INPUT_ANSWER,  /* the same, if a handler in a worker waits for the read */
     INPUT_JOIN,    /* a message runs on top of a transaction batch */
@@ -81,6 +82,8 @@ static const uint8_t input_stopped_by[INPUTS_N] = {
     /* No handler runs. Run queue, worker: only the task's record changes, which handlers cannot
        read. */
     [INPUT_TASK] = WAIT_PHASE | WAIT_LEASE | WAIT_FROZEN | WAIT_CODE | WAIT_LOCK,
+    /* As for INPUT_TASK. Lock: a lease is not part of the row. */
+    [INPUT_RENEWAL] = WAIT_PHASE | WAIT_LEASE | WAIT_FROZEN | WAIT_CODE,
     /* Frozen: the handoff waits for reads. Run queue: the result is only current now. Worker, code:
      * only kinds in C get this input. */
     [INPUT_ENTRIES] = WAIT_PHASE | WAIT_LEASE | WAIT_LOCK,

@@ -1,5 +1,5 @@
 /* Running the callbacks of a kind: scheduling, the context that a callback gets, its effects
- * (timers, views, subscriptions), and undoing those effects. Part of entities_impl.h.
+ * (timers, views, subscriptions). Part of entities_impl.h.
  *
  * An "outcome" is a callback's result (enum troupe_outcome). `info` is the kind's callback for
  * inputs other than calls, such as timers, replies and events. An `input` parameter names the row
@@ -118,6 +118,24 @@ static inline void callback_end(struct entities *es)
         runqueue__timed(es);
 }
 
+/* A transaction can make an entity run the input of other callers. Put these two around such work,
+ * so that it does not join the transaction's trace, nor end it. */
+static inline void trace__suspend(struct effects *fx, char outer[TRACE_BYTES])
+{
+    outer[0] = fx->trace[0];
+    if (__builtin_expect(outer[0] == '\0', 1))
+        return;
+    memcpy(outer, fx->trace, TRACE_BYTES);
+    trace_end(fx);
+}
+
+static inline void trace__resume(struct effects *fx, const char outer[TRACE_BYTES])
+{
+    trace_end(fx);
+    if (__builtin_expect(outer[0] != '\0', 0))
+        memcpy(fx->trace, outer, TRACE_BYTES);
+}
+
 struct troupe_buffer {
     struct arena *arena;
     uint8_t *data;
@@ -171,16 +189,18 @@ void handler__run(struct entities *es, struct entity *e, struct message *m,
 bool keeper__meets(struct entities *es, struct entity *e, struct message *m,
                    enum entity_input input);
 /* Runs a message through keeper__meets, if that applies, and then through handler__run. The effects
- * belong to the message's trace. */
+ * belong to the message's trace, even if another call's trace is current. */
 static inline void handler__run_traced(struct entities *es, struct entity *e, struct message *m,
                                        enum entity_input input)
 {
+    char outer[TRACE_BYTES];
     struct troupe_bytes trace = message_trace(m);
+    trace__suspend(es->fx, outer);
     if (trace.len > 0)
         trace_begin(es->fx, trace);
     if ((!e->tabled && !method_has(m->method, BUILT_IN_MOVES)) || !keeper__meets(es, e, m, input))
         handler__run(es, e, m, input);
-    trace_end(es->fx);
+    trace__resume(es->fx, outer);
 }
 /* Applies a callback's outcome: records the change and passes the outputs to the gate, or crashes
  * the entity. Closes the context. */
@@ -358,32 +378,5 @@ typedef int (*limit_run_cb)(struct troupe_ctx *ctx, struct message *m, struct tr
  * sets the reply to TROUPE_RESOURCE_EXHAUSTED. */
 int limit__run(struct troupe_ctx *ctx, struct message *m, struct troupe_bytes payload,
                limit_run_cb run);
-
-/* ---- undo.c ---- */
-
-/* A snapshot of an entity before a callback. The pointers lead into the caller's arena. */
-struct undo {
-    struct troupe_bytes state;
-    uint32_t state_version;
-    bool is_new;
-    struct undo__timer *timers;
-    const char **topics; /* subscribed topics */
-    uint32_t timers_n, topics_n;
-    uint64_t call_id; /* calls and reads with a higher id belong to the callback */
-};
-
-/* Snapshots the state, timers and subscriptions before a callback. Returns non-zero on failure;
- * ctx->crash may then hold the reason. */
-int undo__begin(struct undo *u, struct troupe_ctx *ctx, struct arena *arena);
-/* Undoes all effects of the callback, and restarts the state from the snapshot. Returns non-zero on
- * failure; the caller must then crash the entity. */
-int undo__all(const struct undo *u, struct troupe_ctx *ctx);
-/* Work like undo__begin and undo__all, but leave the state alone. */
-int undo__begin_effects(struct undo *u, struct troupe_ctx *ctx, struct arena *arena);
-int undo__effects(const struct undo *u, struct troupe_ctx *ctx);
-/* Works like undo__all, but only restarts the state. */
-int undo__state(const struct undo *u, struct troupe_ctx *ctx);
-/* Returns whether the entity's timers or subscriptions have changed, or it waits for a new call. */
-bool undo__has_effects(const struct undo *u, const struct entity *e);
 
 #endif

@@ -7,6 +7,7 @@
 #include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/tables/tables_in.h"
+#include "node/entities/tasks/tasks_impl.h"
 
 static struct entity *entity_for(struct entities *es, struct message *m)
 {
@@ -135,7 +136,7 @@ void entities_deliver(struct entities *es, struct message *m)
     else if (method_has(m->method, BUILT_IN_OVERTAKES) && m->type == MESSAGE_REQUEST &&
              !e->tabled && entity__stops(es, e, INPUT_TASK) == 0)
         handler__run(es, e, m, INPUT_TASK);
-    else
+    else if (m->method != METHOD_TASK || !tasks__renew_locked(es, e, m))
         enqueue(es, e, m);
 }
 

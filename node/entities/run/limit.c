@@ -11,8 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/entities/deferred/deferred.h"
-#include "node/entities/plans/planning.h"
+#include "node/entities/rollback/savepoint.h"
 
 enum { TOLD_S = 60 }; /* of each kind, that long at least between two lines in the log */
 
@@ -60,28 +59,26 @@ int limit__run(struct troupe_ctx *ctx, struct message *m, struct troupe_bytes pa
     struct entities *es = ctx->es;
     struct entity *e = ctx->e;
     struct troupe_bytes after;
-    struct arena arena;
-    struct undo undo;
-    arena_init(&arena, 0, 0);
-    int outcome = TROUPE_CRASH;
-    if (undo__begin(&undo, ctx, &arena) == 0) {
-        outcome = run(ctx, m, payload);
-        bool changed = outcome > TROUPE_UNCHANGED && (outcome & ~TROUPE_STOP) != TROUPE_DELETE;
-        int rc =
-            changed ? context__capture(es, e, &arena, &after, ctx->crash, sizeof ctx->crash) : 0;
-        e->state_bytes = (uint32_t)(changed && rc == 0 ? after.len : undo.state.len);
-        if (rc == TROUPE_ELIMIT) {
-            ctx->crash[0] = '\0';
-            outcome = undo__all(&undo, ctx) == 0 ? TROUPE_UNCHANGED : TROUPE_CRASH;
-            ctx->status = TROUPE_RESOURCE_EXHAUSTED;
-            ctx->text = arena_printf(
-                ctx->replies, "not executed: the state of the entity would be larger than %u bytes",
-                es->self->config.state_bytes_max);
-        } else if (rc != 0) {
-            outcome = TROUPE_CRASH;
-        }
+    struct savepoint before;
+    if (savepoint_take(&before, ctx, SAVEPOINT_EFFECTS | SAVEPOINT_STATE) != 0)
+        return TROUPE_CRASH;
+    int outcome = run(ctx, m, payload);
+    bool changed = outcome > TROUPE_UNCHANGED && (outcome & ~TROUPE_STOP) != TROUPE_DELETE;
+    int rc =
+        changed ? context__capture(es, e, &before.arena, &after, ctx->crash, sizeof ctx->crash) : 0;
+    e->state_bytes = (uint32_t)(changed && rc == 0 ? after.len : before.state.len);
+    if (rc == TROUPE_ELIMIT) {
+        ctx->crash[0] = '\0';
+        outcome = savepoint_restore(&before, ctx) == 0 ? TROUPE_UNCHANGED : TROUPE_CRASH;
+        ctx->payload = troupe_bytes(NULL, 0);
+        ctx->status = TROUPE_RESOURCE_EXHAUSTED;
+        ctx->text = arena_printf(
+            ctx->replies, "not executed: the state of the entity would be larger than %u bytes",
+            es->self->config.state_bytes_max);
+    } else if (rc != 0) {
+        outcome = TROUPE_CRASH;
     }
-    arena_close(&arena);
+    savepoint_release(&before);
     return outcome;
 }
 

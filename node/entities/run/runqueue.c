@@ -137,8 +137,11 @@ bool runqueue__catch_up(struct entities *es, struct entity *e)
 {
     if (es->kinds->all[e->kind].slow.many)
         return false;
+    char outer[TRACE_BYTES];
+    trace__suspend(es->fx, outer);
     for (int i = 0; i < 2 && is_free(e) && !list_is_empty(&e->mailbox); i++)
         runqueue__run(es, e, mailbox__pop(es, e), INPUT_MESSAGE);
+    trace__resume(es->fx, outer);
     return is_free(e) && list_is_empty(&e->mailbox);
 }
 

@@ -83,6 +83,17 @@ static bool has_done(const struct plan_task *t)
     return t->reminder->name[0] != '\0';
 }
 
+/* Ends a cancelled task's lease or wait. The outcome is deliverable once `version` is saved. */
+static void withdraw(struct plan_task *t, uint64_t version)
+{
+    if (t->granted != NULL && t->granted->phase == ATTEMPT_RESERVED)
+        attempt__detach(t->granted); /* frees the slot even if the commit is stuck */
+    t->undecided = false;
+    t->version = version;
+    t->queue->totals.cancelled_n++;
+    tasks__schedule(t);
+}
+
 void tasks__cancel(struct plan_task *t)
 {
     t->cancelling = false;
@@ -93,14 +104,14 @@ void tasks__cancel(struct plan_task *t)
     }
     if (t->phase == TASK_FINISHED)
         return;
-    if (t->granted != NULL && t->granted->phase == ATTEMPT_RESERVED)
-        attempt__detach(t->granted); /* frees the slot even if the commit is stuck */
+    t->undecided = t->e->undecided;
+    if (t->undecided)
+        t->decided_phase = t->phase;
     t->phase = TASK_FINISHED;
     t->status = TROUPE_CANCELLED;
-    t->version = t->e->version + 1;
-    t->queue->totals.cancelled_n++;
     task_clear_bytes(&t->result);
-    tasks__schedule(t);
+    if (!t->undecided)
+        withdraw(t, t->e->version + 1);
 }
 
 void tasks__conclude(struct troupe_ctx *ctx, bool deletes)
@@ -126,9 +137,13 @@ void tasks__conclude(struct troupe_ctx *ctx, bool deletes)
 void tasks__saved(struct entities *es, struct entity *e)
 {
     struct plans *p = entity__plans(e);
+    if (!e->undecided)
+        plans__free_reminders(&p->dropped);
     for (struct plan_task *t = task_first(p), *next; t != NULL; t = next) {
         next = task_next(p, t);
-        if (t->version > e->saved || t->deliverable)
+        if (t->undecided && !e->undecided) /* the cancel has been committed */
+            withdraw(t, e->saved);
+        if (t->version > e->saved || t->deliverable || t->undecided)
             continue;
         if (t->phase == TASK_RUNNING && t->granted != NULL &&
             t->granted->phase == ATTEMPT_RESERVED) {

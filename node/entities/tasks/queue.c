@@ -114,7 +114,7 @@ static bool has_dead_runner(const struct plan_task *t)
 void tasks__schedule(struct plan_task *t)
 {
     struct runtime_time now = t->queue->es->fx->now;
-    switch (t->phase) {
+    switch (task_decided_phase(t)) {
     case TASK_QUEUED:
         t->queued_ns = now.mono_ns;
         if (is_full(t->queue))
@@ -123,6 +123,7 @@ void tasks__schedule(struct plan_task *t)
             set_ready(t, true);
         break;
     case TASK_RUNNING:
+        t->renewed_ns = now.mono_ns;
         wake_in(t, has_dead_runner(t) ? 0 : TASK_LEASE_MS);
         break;
     case TASK_BACKOFF:
@@ -159,11 +160,14 @@ static void expire_lease(struct plan_task *t)
 
 void tasks__wake(struct plan_task *t)
 {
-    INVARIANT(t->phase != TASK_FINISHED && !t->ready);
-    if (entity__stops(t->queue->es, t->e, INPUT_TASK) != 0) {
-        /* Reports cannot arrive either, so the lease begins again. */
-        wake_in(t, t->phase == TASK_RUNNING && !has_dead_runner(t) ? TASK_LEASE_MS : RECHECK_MS);
-        t->blocked = entity__stops(t->queue->es, t->e, INPUT_TASK) == WAIT_LOCK;
+    INVARIANT(task_decided_phase(t) != TASK_FINISHED && !t->ready);
+    unsigned stops = entity__stops(t->queue->es, t->e, INPUT_TASK);
+    if (stops != 0) {
+        /* If not even renewals can arrive, the lease begins again. */
+        bool renews = task_decided_phase(t) == TASK_RUNNING && !has_dead_runner(t) &&
+                      entity__stops(t->queue->es, t->e, INPUT_RENEWAL) != 0;
+        wake_in(t, renews ? TASK_LEASE_MS : RECHECK_MS);
+        t->blocked = stops == WAIT_LOCK;
     } else if (t->phase == TASK_RUNNING) {
         expire_lease(t);
     } else if (is_full(t->queue)) {
@@ -239,17 +243,4 @@ void tasks__grant(struct entities *es)
         idle_n = serve(ts->queues[ts->turn]) ? 0 : idle_n + 1;
         ts->turn = (ts->turn + 1) % ts->queues_n;
     }
-}
-
-void tasks__unlocked(struct entities *es, struct entity *e)
-{
-    const struct plans *p = entity__plans(e);
-    for (struct plan_task *t = task_first(p); t != NULL; t = task_next(p, t)) {
-        if (!t->blocked)
-            continue;
-        set_ready(t, false);
-        tasks__wake(t);
-    }
-    if (task_first(p) != NULL)
-        tasks__grant(es);
 }

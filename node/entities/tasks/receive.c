@@ -1,7 +1,8 @@
 /* The method $task: an entity receives a report on an attempt of one of its tasks.
  *
  * A reply that says "stop" or confirms a checkpoint waits for the commit. A reply that only counts
- * the output promises nothing, so it skips the gate, and attempts outlast a store outage. */
+ * the output promises nothing, so it skips the gate, and attempts outlast a store outage. A
+ * locked entity gives such replies too, so attempts also outlast a transaction in doubt. */
 #include "common/base/utf8.h"
 #include "node/entities/tasks/attempt.h"
 #include "proto/unpack.h"
@@ -78,18 +79,51 @@ static void take_report(struct plan_task *t, const Troupe__Plans__TaskReport *r)
         tasks__end_attempt(t, r->end, (enum troupe_status)r->status, tasks__bytes(r->result));
 }
 
+/* Returns the call's report, or NULL if it is invalid. */
+static const Troupe__Plans__TaskReport *read_report(struct arena *arena, const struct message *m)
+{
+    ProtobufCMessage *message = NULL;
+    if (m->type != MESSAGE_REQUEST || unpack_message(arena, &troupe__plans__task_report__descriptor,
+                                                     message_payload(m), &message) != 0)
+        return NULL;
+    return is_valid((const void *)message) ? (const void *)message : NULL;
+}
+
+/* A report with progress waits for the lock, or a busy entity would never take one. If the previous
+ * report has timed out in that wait, the attempt needs the renewal first. */
+static bool renews_now(const struct plan_task *t, const Troupe__Plans__TaskReport *r)
+{
+    bool has_progress = r->items.len > 0 || r->checkpoint_number != 0 || r->end != END(RUNNING);
+    return !has_progress ||
+           t->queue->es->fx->now.mono_ns - t->renewed_ns >= REPORT_TIMEOUT_MS * NS_PER_MS;
+}
+
+bool tasks__renew_locked(struct entities *es, struct entity *e, struct message *m)
+{
+    if (entity__plans(e) == NULL || entity__stops(es, e, INPUT_RENEWAL) != 0)
+        return false;
+    const Troupe__Plans__TaskReport *report = read_report(&es->tasks->scratch, m);
+    struct plan_task *t =
+        report == NULL ? NULL : tasks__find_leased(entity__plans(e), report->token);
+    bool renews = t != NULL && renews_now(t, report);
+    arena_reset(&es->tasks->scratch);
+    if (!renews)
+        return false;
+    Troupe__Plans__TaskReply reply = TROUPE__PLANS__TASK_REPLY__INIT;
+    reply.items = t->output.n;
+    tasks__schedule(t);
+    request_finish_packed(es->calls, m, pack_message(m->request->arena, &reply.base));
+    return true;
+}
+
 void tasks__receive_report(struct troupe_ctx *ctx)
 {
     struct message *m = ctx->m;
-    ProtobufCMessage *message = NULL;
-    if (m->type != MESSAGE_REQUEST ||
-        unpack_message(&ctx->es->scratch, &troupe__plans__task_report__descriptor,
-                       message_payload(m), &message) != 0 ||
-        !is_valid((const void *)message)) {
+    const Troupe__Plans__TaskReport *report = read_report(&ctx->es->scratch, m);
+    if (report == NULL) {
         handler__conclude(ctx, troupe_fail(ctx, TROUPE_INVALID_ARGUMENT, "invalid task report"));
         return;
     }
-    const Troupe__Plans__TaskReport *report = (const void *)message;
     Troupe__Plans__TaskReply reply = TROUPE__PLANS__TASK_REPLY__INIT;
     struct plan_task *t = task_with_token(entity__plans(ctx->e), report->token);
     if (t != NULL) {

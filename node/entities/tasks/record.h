@@ -60,11 +60,13 @@ struct plan_task {
     bool emitted;               /* watchers know of the task, and need to hear of its end */
     bool released;              /* cancelled, so another task may use the name and label */
 
-    /* Not saved. */
+    /* Not saved. A rollback restores only the fields above: see locked.c. */
     struct plan_reminder *reminder;
-    bool cancelling;  /* the running callback has cancelled the task */
-    bool deliverable; /* the outcome is committed */
-    uint64_t version; /* the entity version that has the grant or the outcome */
+    bool cancelling; /* the running callback has cancelled the task */
+    bool undecided;  /* a transaction has cancelled the task, and may be rolled back */
+    enum task_phase decided_phase; /* with `undecided`: the phase before the cancel */
+    bool deliverable;              /* the outcome is committed */
+    uint64_t version;              /* the entity version that has the grant or the outcome */
 
     /* Set while an entity in memory has the task: see queue.c. */
     struct task_queue *queue;
@@ -73,9 +75,16 @@ struct plan_task {
     bool ready;
     bool blocked; /* the task was due while the entity was locked */
     uint64_t queued_ns;
+    uint64_t renewed_ns;     /* when the attempt's lease last began */
     struct timer timer;      /* the end of the backoff, or of the attempt's lease */
     struct attempt *granted; /* the attempt, if this copy of the entity has granted it */
 };
+
+/* Returns the phase that the task's timer, queue and attempt follow. */
+static inline enum task_phase task_decided_phase(const struct plan_task *t)
+{
+    return t->undecided ? t->decided_phase : t->phase;
+}
 
 /* Returns the first task in the list after the node `l`, or NULL. */
 struct plan_task *task_after(const struct list *list, const struct list *l);

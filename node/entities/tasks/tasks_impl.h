@@ -69,6 +69,15 @@ void tasks__schedule(struct plan_task *t);
 void tasks__wake(struct plan_task *t);
 /* Grants attempts while slots are free. */
 void tasks__grant(struct entities *es);
+
+/* ---- locked.c ---- */
+
+/* Returns the task whose running attempt has this token, whatever a transaction has done to the
+ * task; or NULL. */
+struct plan_task *tasks__find_leased(const struct plans *p, uint64_t token);
+/* Prepares plans_roll_back: moves the entity's tasks into `before`, where each gets its earlier
+ * record. Returns 0 or TROUPE_ENOMEM. */
+int tasks__carry_over(struct entities *es, struct entity *e, struct plans *before);
 /* Does for the entity's tasks what had to wait for the end of its lock. */
 void tasks__unlocked(struct entities *es, struct entity *e);
 
@@ -95,6 +104,9 @@ void tasks__remove(struct plan_task *t);
 
 /* Runs a $task call, answers it, and closes the context. */
 void tasks__receive_report(struct troupe_ctx *ctx);
+/* Renews the lease for a $task call to a locked entity, and answers without taking the report.
+ * Returns false if the call has to wait for the lock instead. */
+bool tasks__renew_locked(struct entities *es, struct entity *e, struct message *m);
 
 /* ---- output.c ---- */
 

@@ -154,7 +154,8 @@ class Callers(unittest.TestCase):
 
     def test_code_left_running_does_not_see_the_last_caller(self) -> None:
         calls = [
-            ["call", "keep", None, 0, 1, {}, {"name": name, "proof": "jwt"}] for name in ("ann", "bob")
+            ["call", "keep", None, 0, 1, {}, {"name": name, "proof": "jwt"}]
+            for name in ("ann", "bob")
         ]
         Errands({"k": kind_of(Hasty)}, Mock(), Mock()).run([1, "k", "a", None, 0, False, calls])
         self.assertRaisesRegex(RuntimeError, "after its call ended", LEFT[0].act)

@@ -11,3 +11,5 @@ troupe_test(test_callers LABELS sim SOURCES test_callers.c LIBS troupe_testclust
 troupe_test(test_sweep LABELS sim SOURCES test_sweep.c LIBS sim_nodes)
 troupe_test(test_idempotency_keys LABELS sim SOURCES test_idempotency_keys.c LIBS sim_nodes)
 troupe_test_options(test_runtime_sim LABELS expensive COST 100)
+troupe_test(test_savepoint LABELS sim SOURCES test_savepoint.c LIBS sim_nodes PkgConfig::JANSSON)
+target_compile_definitions(test_savepoint PRIVATE ENTITY_HEADER="${PROJECT_SOURCE_DIR}/include/troupe/entity.h")

@@ -2,6 +2,7 @@
  * node. Links are entities that are numbered, and live on both nodes: each tells the one below it.
  */
 #include "node/entities/entities_impl.h"
+#include "node/runtime/runtime_impl.h"
 
 extern const struct troupe_kind link_kind;
 #define STORIES_KINDS &link_kind
@@ -142,12 +143,32 @@ static void what_is_no_trace_is_ignored(void **state)
     assert_int_equal(seen.traced, 0);
 }
 
+/* A transaction delivers its calls under its own trace, and an entity may run others' first. */
+static void a_call_neither_joins_nor_ends_another_calls_trace(void **state)
+{
+    const struct troupe_bytes id = troupe_bytes_of("0"), payload = troupe_bytes("0", 2);
+    start_calm(1);
+    assert_int_equal(testcluster_call(&t, 0, "link", "0", "cast_on", payload, 0, 5000).status,
+                     TROUPE_OK);
+    struct entities *es = &t.nodes[0].rt->entities;
+    struct letter *l =
+        letter_new(es->calls, MESSAGE_CAST, 0, CAST_ON, name_hash(troupe_bytes_of("link"), id), id,
+                   payload, troupe_bytes(NULL, 0));
+    memset(&seen, 0, sizeof seen);
+    trace_begin(es->fx, troupe_bytes_of(trace));
+    entities_deliver(es, &l->m);
+    assert_int_equal(seen.begun, 1);
+    assert_int_equal(seen.traced, 0);
+    assert_string_equal(es->fx->trace, trace);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         STORY(a_trace_goes_with_what_a_call_causes),
         STORY(many_traces_do_not_keep_casts_from_going),
         STORY(what_is_no_trace_is_ignored),
+        STORY(a_call_neither_joins_nor_ends_another_calls_trace),
     };
     return cmocka_run_group_tests_name("traces", tests, NULL, NULL);
 }

@@ -15,7 +15,16 @@ static const struct troupe_kind job_kind, deaf_kind;
 /* ---- the kinds; `deaf` has no callback for outcomes ---- */
 
 enum { JOB_BYTES = 1024, GRACE_MS = 60000, RUNS_MAX = 16384 };
-enum { JOB_START, JOB_CANCEL, JOB_REGRET, JOB_DELETE, JOB_CRASH, JOB_OUTCOMES, JOB_FILL };
+enum {
+    JOB_START,
+    JOB_CANCEL,
+    JOB_REGRET,
+    JOB_DELETE,
+    JOB_CRASH,
+    JOB_OUTCOMES,
+    JOB_FILL,
+    JOB_DEFER
+};
 
 static unsigned done_crashes_n; /* so many outcomes crash the entity */
 
@@ -57,6 +66,8 @@ static enum troupe_outcome job_call(struct troupe_ctx *ctx, void *state, size_t 
     if (rc != 0 || method == JOB_REGRET)
         return troupe_fail(ctx, TROUPE_FAILED_PRECONDITION, "%s", troupe_error_name(rc));
     troupe_reply(ctx, troupe_bytes_of(state));
+    if (method == JOB_DEFER)
+        assert_int_not_equal(troupe_reply_later(ctx), 0);
     return method == JOB_DELETE  ? TROUPE_DELETE
            : method == JOB_CRASH ? TROUPE_CRASH
                                  : TROUPE_UNCHANGED;
@@ -84,11 +95,17 @@ static enum troupe_outcome job_info(struct troupe_ctx *ctx, void *state,
 
 static const struct troupe_method job_methods[] = {
     {.name = "start"}, {.name = "cancel"},   {.name = "regret"}, {.name = "delete"},
-    {.name = "crash"}, {.name = "outcomes"}, {.name = "fill"}};
+    {.name = "crash"}, {.name = "outcomes"}, {.name = "fill"},   {.name = "defer"}};
+static const struct troupe_collection job_collections[] = {{.name = "log", .is_log = true},
+                                                           {.name = "table"}};
 #define JOB_CALLBACKS                                                                              \
-    .methods = job_methods, .methods_n = JOB_FILL + 1, .start = job_start, .call = job_call,       \
+    .methods = job_methods, .methods_n = JOB_DEFER + 1, .start = job_start, .call = job_call,      \
     .save = job_save, .stop = job_stop, .options = {.idle_timeout_ms = 3000}
-static const struct troupe_kind job_kind = {.name = "job", JOB_CALLBACKS, .info = job_info};
+static const struct troupe_kind job_kind = {.name = "job",
+                                            JOB_CALLBACKS,
+                                            .info = job_info,
+                                            .collections = job_collections,
+                                            .collections_n = 2};
 static const struct troupe_kind deaf_kind = {.name = "deaf", JOB_CALLBACKS};
 
 /* ---- the worker ---- */

@@ -227,7 +227,8 @@ class Turn:
     def close(self) -> None:
         """End an errand whose calls shared an entity, so that no call is known as the current one."""
         self._made = None
-        self.call = [_OVER, *self.call[1:6]]
+        over: list[Any] = [_OVER, *self.call[1:6]]
+        self.call = over
 
     def end(self, reply: Any) -> str:
         """Return the result of a call that has worked."""

@@ -1,6 +1,7 @@
-/* Takes back all that a callback has done to its entity. What it wanted of others has not left yet:
- * letters and the view wait for its end, and so do request ids, which are noted behind it. State,
- * plans, entries, timers and subscriptions have changed at once, and are put back. */
+/* Takes back the effects of a running callback. Its letters and its view wait in the context, and
+ * are dropped. Plans, entries, timers and subscriptions have changed at once, and are put back. */
+#include "node/entities/rollback/undo.h"
+
 #include <stdlib.h>
 
 #include "node/entities/collections/entries.h"
@@ -10,6 +11,12 @@
 struct undo__timer {
     struct entity_timer timer;
     struct troupe_bytes name, payload; /* of its label; name.data NULL: it has none */
+};
+
+struct undo__topic {
+    const char *name;
+    uint64_t missed; /* see struct subscription */
+    bool renewed;
 };
 
 static bool keep_timers(struct undo *u, const struct entity_extra *x, struct arena *arena)
@@ -37,27 +44,22 @@ static bool keep_topics(struct undo *u, const struct entity_extra *x, struct are
         const char *topic = arena_printf(arena, "%s", s->topic);
         if (topic == NULL)
             return false;
-        u->topics[u->topics_n++] = topic;
+        u->topics[u->topics_n++] = (struct undo__topic){topic, s->missed, s->renewed};
     }
     return u->topics != NULL;
 }
 
-int undo__begin_effects(struct undo *u, struct troupe_ctx *ctx, struct arena *arena)
+int undo__begin(struct undo *u, struct troupe_ctx *ctx, struct arena *arena, bool spans_steps)
 {
     const struct entity_extra *x = ctx->e->extra;
-    *u = (struct undo){.is_new = entity__is_blank(ctx->e), .call_id = ctx->es->next_call_id};
+    const struct plans *p = entity__plans(ctx->e);
+    *u = (struct undo){.call_id = ctx->es->next_call_id,
+                       .last_sequence = p == NULL ? 0 : p->last_sequence,
+                       .planned = ctx->planned,
+                       .spans_steps = spans_steps};
     bool kept = x == NULL || ((x->timers_n == 0 || keep_timers(u, x, arena)) &&
                               (x->subscriptions_n == 0 || keep_topics(u, x, arena)));
     return kept ? 0 : TROUPE_ENOMEM;
-}
-
-int undo__begin(struct undo *u, struct troupe_ctx *ctx, struct arena *arena)
-{
-    int rc = undo__begin_effects(u, ctx, arena);
-    if (rc != 0)
-        return rc;
-    u->state_version = ctx->kind->write_version;
-    return context__capture(ctx->es, ctx->e, arena, &u->state, ctx->crash, sizeof ctx->crash);
 }
 
 /* Returns the entity's last call or read, if that began after the snapshot. */
@@ -102,10 +104,25 @@ static int put_timers_back(const struct undo *u, struct troupe_ctx *ctx)
 static bool had(const struct undo *u, const char *topic)
 {
     for (uint32_t i = 0; i < u->topics_n; i++) {
-        if (strcmp(u->topics[i], topic) == 0)
+        if (strcmp(u->topics[i].name, topic) == 0)
             return true;
     }
     return false;
+}
+
+/* A topic that the callback has left may have had events since. */
+static int subscribe_again(const struct undo *u, const struct undo__topic *topic,
+                           struct troupe_ctx *ctx)
+{
+    struct subscription **at = publish__subscription(ctx->e, troupe_bytes_of(topic->name));
+    if (*at != NULL)
+        return 0;
+    int rc = troupe_subscribe(ctx, topic->name);
+    if (rc != 0)
+        return rc;
+    (*at)->missed = u->spans_steps ? TROUPE_MISSED_SOME : topic->missed;
+    (*at)->renewed = u->spans_steps || topic->renewed;
+    return 0;
 }
 
 static int put_topics_back(const struct undo *u, struct troupe_ctx *ctx)
@@ -120,7 +137,7 @@ static int put_topics_back(const struct undo *u, struct troupe_ctx *ctx)
             publish__unsubscribe(ctx->es, ctx->e, at);
     }
     for (uint32_t i = 0; i < u->topics_n && rc == 0; i++)
-        rc = troupe_subscribe(ctx, u->topics[i]);
+        rc = subscribe_again(u, &u->topics[i], ctx);
     return rc;
 }
 
@@ -129,35 +146,13 @@ int undo__effects(const struct undo *u, struct troupe_ctx *ctx)
     drop_letters(u, ctx);
     entries__undo(ctx);
     deferred__undo(ctx);
-    if (ctx->planned && entity__plans(ctx->e) != NULL)
+    if (ctx->planned && entity__plans(ctx->e) != NULL) {
         plans_undo(entity__plans(ctx->e));
+        entity__plans(ctx->e)->last_sequence = u->last_sequence;
+    }
+    ctx->planned = u->planned;
     int rc = put_timers_back(u, ctx);
     return rc == 0 ? put_topics_back(u, ctx) : rc;
-}
-
-int undo__state(const struct undo *u, struct troupe_ctx *ctx)
-{
-    struct entity *e = ctx->e;
-    struct troupe_bytes before = u->state;
-    struct message *m = ctx->m;
-    ctx->m = NULL; /* `start` is nobody's call */
-    entity__end_state(ctx->es, e, TROUPE_STOP_CRASH);
-    int rc = u->is_new ? 0 : state_version__upgrade(ctx, u->state_version, &before);
-    if (rc == 0)
-        rc = entity__run_start(ctx, u->is_new ? troupe_bytes(NULL, 0) : before, u->is_new);
-    if (rc != 0)
-        e->state = NULL;
-    ctx->m = m;
-    return rc;
-}
-
-int undo__all(const struct undo *u, struct troupe_ctx *ctx)
-{
-    int rc = undo__effects(u, ctx);
-    if (rc == 0)
-        rc = undo__state(u, ctx);
-    ctx->payload = troupe_bytes(NULL, 0);
-    return rc;
 }
 
 static bool is_same_timer(const struct undo__timer *before, const struct entity_timer *now)

@@ -1,0 +1,128 @@
+/* Takes back callbacks whose outcomes have been recorded. undo.c cannot, because plans and
+ * collections forget a callback's changes when it ends. Reminders, task records and receipts are
+ * therefore read again from their saved form, and collections have marks of their own. */
+#include "node/entities/rollback/recorded.h"
+
+#include "node/entities/collections/entries.h"
+#include "node/entities/copies/trail.h"
+#include "node/entities/tasks/tasks_impl.h"
+
+static bool is_lost(struct troupe_bytes bytes)
+{
+    return bytes.data == NULL && bytes.len > 0;
+}
+
+/* ---- keeping ---- */
+
+static bool keep_plans(struct recorded *r, const struct entity *e, struct arena *arena)
+{
+    const struct plans *p = entity__plans(e);
+    if (p == NULL)
+        return true;
+    r->trying = e->extra->planning->trying;
+    r->tried_version = e->extra->planning->tried_version;
+    r->sends_added_n = p->sends_added_n;
+    r->wake = plans_wake(p);
+    r->plans = plans_write(p, arena);
+    return !is_lost(r->plans);
+}
+
+static bool keep_entries(struct recorded *r, const struct entity *e, struct arena *arena)
+{
+    struct collections *cs = entity__collections(e);
+    if (cs == NULL)
+        return true;
+    r->section = collections_section(cs, false, arena);
+    if (is_lost(r->section))
+        return false;
+    collections_mark(cs);
+    r->marked = cs;
+    return true;
+}
+
+int recorded__keep(struct recorded *r, struct entities *es, struct entity *e, struct arena *arena)
+{
+    if (e->changed_at != 0) /* the trail record must not get a later change */
+        trail__write_now(es, e);
+    *r = (struct recorded){.version = e->version,
+                           .saved = e->saved,
+                           .durable = e->durable,
+                           .dirty_ns = e->dirty_ns,
+                           .state_bytes = e->state_bytes,
+                           .absent = e->absent,
+                           .tombstone = e->tombstone,
+                           .transient = e->transient,
+                           .skips = e->skips};
+    if (!keep_plans(r, e, arena) || !keep_entries(r, e, arena))
+        return TROUPE_ENOMEM;
+    if (e->extra != NULL)
+        e->extra->gated_view = NULL; /* a new view must not replace it */
+    return 0;
+}
+
+void recorded__release(struct recorded *r)
+{
+    collections_unmark(r->marked);
+    r->marked = NULL;
+}
+
+/* ---- restoring ---- */
+
+static void restore_versions(const struct recorded *r, struct entities *es, struct entity *e)
+{
+    bool was_clean = entity__is_clean(e), changed = e->version != r->version;
+    e->version = r->version;
+    e->durable = r->durable;
+    e->skips = r->skips;
+    e->absent = r->absent;
+    e->tombstone = r->tombstone;
+    e->transient = r->transient;
+    e->state_bytes = r->state_bytes;
+    INVARIANT(e->saved <= e->version);
+    if (!changed)
+        return;
+    bool saved_since = entity__is_clean(e) && e->saved != r->saved;
+    e->dirty_ns = saved_since ? es->fx->now.mono_ns : r->dirty_ns;
+    if (was_clean || !entity__is_clean(e))
+        return;
+    es->dirty_n--;
+    entity__dequeue(e);
+    trail__saved(es, e);
+}
+
+static int restore_plans(const struct recorded *r, struct entities *es, struct entity *e)
+{
+    struct plans *before;
+    if (entity__plans(e) == NULL)
+        return 0;
+    struct planning *g = e->extra->planning;
+    g->trying = r->trying;
+    g->tried_version = r->tried_version;
+    g->delivering = NULL;
+    g->sure = false; /* the store may have seen another wake time */
+    int rc = plans_parse(&before, r->plans);
+    if (rc == 0 && before == NULL && (before = plans_new()) == NULL)
+        rc = TROUPE_ENOMEM;
+    if (rc == 0)
+        rc = tasks__carry_over(es, e, before);
+    if (rc != 0) {
+        plans_free(before);
+        return rc;
+    }
+    plans_roll_back(g->plans, before, r->sends_added_n);
+    tasks__saved(es, e); /* a commit may have passed over a task that seemed cancelled */
+    return 0;
+}
+
+int recorded__restore(struct recorded *r, struct entities *es, struct entity *e)
+{
+    if (e->version != r->version)
+        save__abort_gate(es, e, r->version, TROUPE_ABORTED,
+                         "not executed: the transaction before this call was rolled back: retry");
+    restore_versions(r, es, e);
+    entries__roll_back(es, e, r->marked != NULL);
+    r->marked = NULL;
+    int rc = restore_plans(r, es, e);
+    timers__rearm(es, e);
+    return rc;
+}

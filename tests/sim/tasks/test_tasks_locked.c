@@ -1,0 +1,159 @@
+/* Tasks of an entity that transactions lock and roll back. */
+#include "proto/transaction.h"
+#include "tests/sim/tasks/jobs.h"
+
+/* Begins a transaction that calls job/a with "work", and job/b with "other". */
+static struct testcluster_peer *begin_transaction(const char *of_a, const char *of_b)
+{
+    struct arena arena;
+    struct rpc_call calls[2], whole = {0};
+    for (int i = 0; i < 2; i++)
+        calls[i] = (struct rpc_call){.kind = troupe_bytes_of("job"),
+                                     .id = troupe_bytes_of(i == 0 ? "a" : "b"),
+                                     .method = troupe_bytes_of(i == 0 ? of_a : of_b),
+                                     .payload = troupe_bytes_of(i == 0 ? "work" : "other")};
+    arena_init(&arena, 0, 0);
+    assert_int_equal(rpc_transaction_pack(&arena, calls, 2, &whole), 0);
+    struct testcluster_peer *p = testcluster_begin(&t, via, &whole, 1, 2000);
+    arena_close(&arena);
+    return p;
+}
+
+static bool is_answered(struct testcluster *tc, uint32_t n)
+{
+    return testcluster_answered(tc->data) != NULL;
+}
+
+static enum troupe_status transact(const char *of_a, const char *of_b)
+{
+    t.data = begin_transaction(of_a, of_b);
+    assert_true(testcluster_until(&t, is_answered, 0, 5000));
+    enum troupe_status status = testcluster_answered(t.data)->results[0].status;
+    testcluster_end(t.data);
+    return status;
+}
+
+static bool is_unlocked(struct testcluster *tc, uint32_t n)
+{
+    return stats_of(n).transactions.locked == 0;
+}
+
+static bool has_met_fault(struct testcluster *tc, uint32_t n)
+{
+    return tc->fault.n == 0;
+}
+
+/* Begins a transaction whose commit gets no answer, and then keeps the node from finding out. */
+static void begin_doubt(const char *of_a, bool lost)
+{
+    t.fault.op = STORE_TRANSACT;
+    t.fault.n = 1;
+    t.fault.fate = (struct testcluster_fate){.lost = lost, .error = TROUPE_EOUTCOME};
+    begin_transaction(of_a, "start");
+    assert_true(testcluster_until(&t, has_met_fault, 0, 1000));
+    t.nodes[0].saves_cut = true;
+}
+
+static void rollbacks_do_not_renew_a_dead_runners_lease(void **state)
+{
+    call("a", "start", "work");
+    start_node(1);
+    connect_worker(1, 256);
+    assert_true(testcluster_until(&t, is_balanced, 2, 20000));
+    via = 1;
+    testcluster_crash(&t, 0);
+    assert_true(testcluster_until(&t, has_all, 1, 30000));
+    for (int i = 0; i < 7 && runs_n == 1; i++) {
+        assert_int_equal(transact("cancel", "regret"), TROUPE_FAILED_PRECONDITION);
+        testcluster_run(&t, 2000);
+    }
+    assert_int_equal(runs_n, 2);
+}
+
+/* The commit never arrives, and the node cannot learn that for 30 s. */
+static void an_attempt_outlasts_a_transaction_in_doubt(void **state)
+{
+    static const char *const methods[] = {"outcomes", "cancel", "delete"};
+    for (uint32_t i = 0; i < 3; i++) {
+        call("a", "start", "work");
+        say(i, "emit", "1");
+        begin_doubt(methods[i], true);
+        testcluster_run(&t, 10000);
+        say(i, "emit", "2");
+        testcluster_run(&t, 10000);
+        say(i, "checkpoint", "7");
+        testcluster_run(&t, 10000);
+        assert_false(is_unlocked(&t, 0));
+        t.nodes[0].saves_cut = false;
+        assert_true(testcluster_until(&t, is_unlocked, 0, 10000));
+        testcluster_run(&t, 3000);
+        assert_true(runs[i].saved_n == 1 && !runs[i].cancelled);
+        say(i, "finish", "\"OK\",3");
+        assert_int_equal(runs_n, i + 1);
+    }
+    assert_outcomes("a", "OK(3)[1,2];OK(3)[1,2];OK(3)[1,2];");
+}
+
+static void an_outcome_waits_for_a_slow_commit(void **state)
+{
+    call("a", "start", "once");
+    begin_doubt("start", false);
+    say(0, "finish", "\"OK\",1");
+    testcluster_run(&t, 30000);
+    assert_false(is_unlocked(&t, 0));
+    t.nodes[0].saves_cut = false;
+    testcluster_run(&t, 10000);
+    assert_outcomes("a", "OK(1)[];");
+}
+
+static void a_committed_cancel_stops_the_attempt(void **state)
+{
+    call("a", "start", "work");
+    assert_int_equal(transact("cancel", "start"), TROUPE_OK);
+    testcluster_run(&t, 10);
+    assert_true(runs[0].cancelled);
+    assert_outcomes("a", "CANCELLED()[];");
+}
+
+static void a_committed_deletion_stops_the_attempt(void **state)
+{
+    call("a", "start", "work");
+    assert_int_equal(transact("delete", "start"), TROUPE_OK);
+    testcluster_run(&t, 2000);
+    assert_true(runs[0].cancelled);
+    assert_outcomes("a", "");
+}
+
+/* The grant's commit arrives while the task seems cancelled. */
+static void a_rollback_keeps_a_grant(void **state)
+{
+    struct rpc_call start = {.kind = troupe_bytes_of("job"),
+                             .id = troupe_bytes_of("a"),
+                             .method = troupe_bytes_of("start"),
+                             .payload = troupe_bytes_of("work")};
+    t.save_ns = 100 * TESTCLUSTER_MS;
+    testcluster_begin(&t, 0, &start, 1, 5000);
+    testcluster_run(&t, 10);
+    begin_doubt("cancel", true);
+    assert_int_equal(runs_n, 0);
+    testcluster_run(&t, 3000); /* the caller gives up, so the transaction is not repeated */
+    t.nodes[0].saves_cut = false;
+    await_run(0, 5000);
+    assert_int_equal(runs[0].attempt, 1);
+    say(0, "finish", "\"OK\",1");
+    testcluster_run(&t, 500);
+    assert_outcomes("a", "OK(1)[];");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        JOB_TEST(rollbacks_do_not_renew_a_dead_runners_lease),
+        JOB_TEST(an_attempt_outlasts_a_transaction_in_doubt),
+        JOB_TEST(an_outcome_waits_for_a_slow_commit),
+        JOB_TEST(a_committed_cancel_stops_the_attempt),
+        JOB_TEST(a_committed_deletion_stops_the_attempt),
+        JOB_TEST(a_rollback_keeps_a_grant),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
