@@ -9,11 +9,9 @@
 #include "common/base/name.h"
 #include "troupe/error.h"
 
-/* `$node status` is for whoever has a role: by it clients know that they have come to the right
- * node. `$plans` can drop what an entity has planned, and is for those who may write; `$purge`
- * removes it for good, `$import` overwrites it and `$keeper` says who may change it: they are for
- * those to whom a rule gives it by name. Who observes may ask a node for all that it tells, and
- * have it do nothing: so each method is named. */
+/* Every role may call `$node status`, by which clients identify the node. `observe` may call only
+ * the methods of $node that change nothing, so each is named. `operate` has every built-in method,
+ * including those that `*` does not match. */
 static const char READY_MADE[] = "allow * $node status\n"
                                  "allow view * $view\n"
                                  "allow view $topic poll\n"
@@ -45,9 +43,7 @@ static const char READY_MADE[] = "allow * $node status\n"
                                  "allow observe $node settings\n"
                                  "allow observe $node last_reload\n"
                                  "allow operate * *\n"
-                                 "allow operate * $purge\n"
-                                 "allow operate * $import\n"
-                                 "allow operate * $keeper\n"
+                                 "allow operate * $*\n"
                                  "allow operate $* *\n";
 
 int acl_open(struct acl **out, struct troupe_bytes file, char errmsg[ACL_ERRMSG_BYTES])
@@ -148,6 +144,14 @@ static bool is_user(const char *name)
     return name[0] != '@' && !begins(&rest, "uid:") && !begins(&rest, "node:");
 }
 
+static bool bind_users(struct acl_patterns *some, uint64_t *all, const char *pattern, uint64_t role)
+{
+    if (pattern[strspn(pattern, "*")] != '\0')
+        return acl__patterns_add(some, pattern, role);
+    *all |= role;
+    return true;
+}
+
 bool acl__add_bind(struct acl *acl, const struct acl_bind *b)
 {
     struct acl_bind *binds = acl__grow(acl->binds, acl->binds_n, sizeof *binds);
@@ -157,23 +161,25 @@ bool acl__add_bind(struct acl *acl, const struct acl_bind *b)
     binds[acl->binds_n++] = *b;
     acl->bound |= b->role;
     struct troupe_bytes rest = troupe_bytes_of(b->caller);
-    if (begins(&rest, ACL_JWT))
-        return acl__patterns_add(&acl->signed_users, (const char *)rest.data, b->role);
-    if (begins(&rest, ACL_CLAIM))
+    if (strcmp(b->caller, ACL_ANYBODY) == 0)
+        acl->anybody |= b->role;
+    else if (begins(&rest, ACL_CLAIM))
         return acl__patterns_add(&acl->claims, (const char *)rest.data, b->role);
-    if (strcmp(b->caller, "*") == 0)
-        acl->all_users |= b->role;
-    if (strcmp(b->caller, ACL_ANYBODY) != 0)
-        return acl__patterns_add(is_user(b->caller) ? &acl->users : &acl->others, b->caller,
-                                 b->role);
-    acl->anybody |= b->role;
+    else if (begins(&rest, ACL_JWT))
+        return bind_users(&acl->signed_users, &acl->all_signed, (const char *)rest.data, b->role);
+    else if (is_user(b->caller))
+        return bind_users(&acl->users, &acl->all_users, b->caller, b->role);
+    else
+        return acl__patterns_add(&acl->others, b->caller, b->role);
     return true;
 }
 
 uint64_t acl_roles(const struct acl *acl, const char *caller)
 {
-    const struct acl_patterns *bound = is_user(caller) ? &acl->users : &acl->others;
-    return acl->anybody | acl__patterns_roles(bound, NULL, troupe_bytes_of(caller));
+    struct troupe_bytes name = troupe_bytes_of(caller);
+    if (!is_user(caller))
+        return acl->anybody | acl__patterns_roles(&acl->others, NULL, name);
+    return acl->anybody | acl->all_users | acl__patterns_roles(&acl->users, NULL, name);
 }
 
 /* Hashes that people have made up for a trial begin with zeros, so all bytes count. */

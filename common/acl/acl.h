@@ -49,6 +49,10 @@ bool acl_is_empty(const struct acl *acl);
  * are; n = 0: nothing is known of them. *next is 0 at first. False: there is no more. */
 bool acl_lint(const struct acl *acl, const struct acl_method *methods, size_t n, size_t *next,
               char text[ACL_ERRMSG_BYTES]);
+/* Finds the next rule of the file whose wildcard also allows `$get`, and writes its line number and
+ * text. Such a rule may be intended, so it is no finding of acl_lint. *next is 0 at first. False:
+ * there is no more. */
+bool acl_next_notice(const struct acl *acl, size_t *next, char text[ACL_ERRMSG_BYTES]);
 /* Frees the rules. NULL is fine. */
 void acl_close(struct acl *acl);
 
@@ -77,6 +81,7 @@ enum acl_way {
 struct acl_standing {
     uint64_t roles;
     uint64_t withheld; /* roles of the name that he does not get; their denials hold for him */
+    uint64_t end_user; /* roles that the caller has only as an end user: see users.c */
 };
 
 /* Returns whether a signed token, or somebody who impersonates, may bring that name. */
@@ -90,6 +95,9 @@ struct acl_standing acl_standing(const struct acl *acl, const char *caller, enum
 bool acl_may_impersonate(const struct acl *acl, uint64_t roles);
 /* Tells acl_lint that signed tokens bring roles, so that a role needs no bind. */
 void acl_expect_claims(struct acl *acl);
+/* Says that users log in with signed tokens. An anonymous client may then be a user who has left
+ * out the token, and counts as an end user. Call it before acl_standing. */
+void acl_expect_logins(struct acl *acl);
 
 /* ---- decisions ---- */
 
@@ -103,11 +111,23 @@ struct acl_call {
     struct troupe_bytes kind, id, method; /* whatever a client sends */
 };
 
-enum acl_verdict acl_decide(const struct acl *acl, const char *caller, uint64_t roles,
-                            const struct acl_call *call);
+enum acl_verdict acl_decide(const struct acl *acl, const char *caller,
+                            const struct acl_standing *has, const struct acl_call *call);
 /* Returns whether the call is allowed if its method only reads, or if it does not. */
-bool acl_allows_if(const struct acl *acl, const char *caller, uint64_t roles,
+bool acl_allows_if(const struct acl *acl, const char *caller, const struct acl_standing *has,
                    const struct acl_call *call, bool reads);
+
+/* Decides whether a call that is allowed by itself may be a part of a client's transaction, in
+ * which the client can have it undone. ACL_DEPENDS: only if its method reads, or is declared as a
+ * transaction. */
+enum acl_verdict acl_decide_transaction(const struct acl *acl, const char *caller,
+                                        const struct acl_standing *has,
+                                        const struct acl_call *call);
+/* Writes a rule that would allow the built-in method to the role whose rule matches `call`. Returns
+ * false if no rule matches, if a `deny` is in the way, or if the method is for operators or nodes.
+ */
+bool acl_suggest_rule(const struct acl *acl, const char *caller, const struct acl_standing *has,
+                      const struct acl_call *call, int built_in, char text[ACL_ERRMSG_BYTES]);
 
 /* Which line decides. */
 struct acl_reason {
@@ -115,8 +135,9 @@ struct acl_reason {
     char rule[ACL_ERRMSG_BYTES]; /* as it would be written; "" = no rule allows it */
 };
 
-enum acl_verdict acl_explain(const struct acl *acl, const char *caller, uint64_t roles,
-                             const struct acl_call *call, struct acl_reason *reason);
+enum acl_verdict acl_explain(const struct acl *acl, const char *caller,
+                             const struct acl_standing *has, const struct acl_call *call,
+                             struct acl_reason *reason);
 /* Returns whether a rule or a bind names that role. */
 bool acl_has_role(const struct acl *acl, const char *role);
 /* Writes the names of those roles, "read, write"; "" = none. Cut if need be. */

@@ -15,8 +15,9 @@ struct acl_rule {
     uint32_t line; /* 0: ready-made */
     uint32_t group;
     bool denies;
-    bool names_ids;                        /* the rule is not for all ids */
-    bool reads;                            /* only for methods that change nothing: "@read" */
+    bool names_ids; /* the rule is not for all ids */
+    bool reads;     /* only for methods that change nothing: "@read" */
+    bool is_strict; /* in a file of version 2: a wildcard allows no built-in method but $view */
     const char *role, *kind, *id, *method; /* patterns; in acl.text, as are all texts */
 };
 
@@ -61,11 +62,14 @@ struct acl {
     uint64_t anybody;                         /* roles that all have */
     struct acl_patterns signed_users, claims; /* bound as jwt:NAME, and as role:NAME */
     struct acl_patterns token_owners;
-    uint64_t all_users;   /* roles that are bound to "*" */
+    uint64_t all_users;   /* roles that are bound to "*"; not in `users` */
+    uint64_t all_signed;  /* roles that are bound to "jwt:*"; not in `signed_users` */
+    uint64_t ready_made;  /* the built-in roles */
     uint64_t impersonate; /* 0: the role is not bound, or is the file's own */
     uint64_t mighty;      /* see users.c */
     uint64_t unclaimable; /* roles that a claim does not give by their name */
-    bool expects_claims;
+    bool expects_claims, expects_logins;
+    bool is_strict; /* the file starts with `version 2` */
     const char *roles[ACL_ROLES_MAX];
     size_t roles_n;
     uint64_t bound;    /* roles that somebody has */
@@ -89,6 +93,15 @@ bool acl__group_rule(struct acl *acl, struct acl_rule *rule);
 void acl__groups_close(struct acl *acl);
 /* Returns whether the rule is for that method; one with "@read" is for any. */
 bool acl__is_for(const struct acl_rule *rule, struct troupe_bytes kind, struct troupe_bytes method);
+
+/* Returns whether the rule allows methods without naming a built-in one. */
+bool acl__is_wildcard_grant(const struct acl_rule *rule);
+/* Returns the roles for which the group has a rule that covers the id. caller: as of acl__glob. */
+uint64_t acl__group_roles(const struct acl_group *group, const char *caller,
+                          struct troupe_bytes id);
+/* Returns whether a `deny` applies to a call of a built-in method. */
+bool acl__denies(const struct acl *acl, const char *caller, const struct acl_standing *has,
+                 const struct acl_call *call);
 
 struct acl_search {
     uint32_t hashes[4], tried, at;

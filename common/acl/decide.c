@@ -1,5 +1,8 @@
 /* Decisions, by the table where that is possible, else by the groups of rules. What is denied is
- * denied, whatever else allows it. */
+ * denied, whatever else allows it.
+ *
+ * For an end user (users.c), a wildcard does not allow the methods that are
+ * BUILT_IN_NOT_FOR_END_USERS. The table has only roles, so it leaves these methods out. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,6 +13,11 @@
 #include "troupe/error.h"
 
 enum reads { READS_NOT, READS, READS_MAYBE };
+
+static bool is_not_for_end_users(struct troupe_bytes method)
+{
+    return method_has(built_in_named(method), BUILT_IN_NOT_FOR_END_USERS);
+}
 
 /* ---- the table ---- */
 
@@ -93,7 +101,7 @@ static bool add(struct acl *acl, char **names, const char *kind, const char *met
     size_t kind_len = strlen(kind), method_len = strlen(method);
     INVARIANT(kind_len > 0 && method_len > 0);
     struct acl_cell *c = place_of(acl, troupe_bytes(kind, kind_len), troupe_bytes_of(method));
-    if (c->kind.len > 0)
+    if (c->kind.len > 0 || is_not_for_end_users(troupe_bytes_of(method)))
         return true;
     memcpy(*names, kind, kind_len);
     memcpy(*names + kind_len, method, method_len);
@@ -191,34 +199,60 @@ static enum acl_verdict verdict(const struct findings *f)
     return f->allows != NULL && !f->may_deny ? ACL_ALLOWED : ACL_DEPENDS;
 }
 
-static bool has_id(const struct acl_group *g, const char *caller, uint64_t roles,
-                   struct troupe_bytes id)
+/* Whom a rule is compared with. */
+struct subject {
+    const char *name; /* NULL: `${sub}` matches nothing */
+    uint64_t roles;
+};
+
+/* not_end_users: a wildcard counts only if it does not apply to the caller as an end user. */
+static struct subject subject_for(const struct acl_rule *r, const char *caller,
+                                  const struct acl_standing *has, bool not_end_users)
 {
-    return (acl__patterns_roles(&g->ids, caller, id) & roles) != 0;
+    if (r->denies)
+        return (struct subject){caller, has->roles | has->withheld};
+    if (not_end_users && acl__is_wildcard_grant(r))
+        return (struct subject){NULL, has->roles & ~has->end_user};
+    return (struct subject){caller, has->roles};
 }
 
-/* Decides about a method that is not in the table. */
-static enum acl_verdict by_groups(const struct acl *acl, const char *caller, uint64_t roles,
-                                  const struct acl_call *call, enum reads reads)
+static bool covers(const struct acl_group *g, struct subject who, struct troupe_bytes id)
+{
+    return (g->roles & who.roles) != 0 && (acl__group_roles(g, who.name, id) & who.roles) != 0;
+}
+
+static struct findings search_groups(const struct acl *acl, const char *caller,
+                                     const struct acl_standing *has, const struct acl_call *call,
+                                     enum reads reads, bool not_end_users)
 {
     struct findings f = {0};
     struct acl_search search = acl__search(call->kind, call->method);
     for (const struct acl_group *g; (g = acl__search_next(acl, &search)) != NULL;)
-        if ((g->roles & roles) != 0 && acl__is_for(&g->first, call->kind, call->method) &&
-            (!g->first.names_ids || has_id(g, caller, roles, call->id)))
+        if (covers(g, subject_for(&g->first, caller, has, not_end_users), call->id) &&
+            acl__is_for(&g->first, call->kind, call->method))
             weigh(&f, &g->first, reads);
+    return f;
+}
+
+/* Decides about a method that is not in the table. */
+static enum acl_verdict by_groups(const struct acl *acl, const char *caller,
+                                  const struct acl_standing *has, const struct acl_call *call,
+                                  enum reads reads)
+{
+    struct findings f =
+        search_groups(acl, caller, has, call, reads, is_not_for_end_users(call->method));
     return verdict(&f);
 }
 
 /* Rules for some ids can matter: they deny, or no other rule allows it. */
 static enum acl_verdict by_id(const struct acl *acl, const struct acl_cell *c, const char *caller,
-                              uint64_t roles, struct troupe_bytes id)
+                              const struct acl_standing *has, struct troupe_bytes id)
 {
-    bool allowed = (c->allowed & roles) != 0;
+    bool allowed = (c->allowed & has->roles) != 0;
     for (size_t i = 0; i < c->groups_n; i++) {
         const struct acl_group *g = &acl->groups[acl->index[c->groups_at + i]];
-        if ((g->roles & roles) == 0 || (allowed && !g->first.denies) ||
-            !has_id(g, caller, roles, id))
+        if ((allowed && !g->first.denies) ||
+            !covers(g, subject_for(&g->first, caller, has, false), id))
             continue;
         if (g->first.denies)
             return ACL_DENIED;
@@ -227,35 +261,58 @@ static enum acl_verdict by_id(const struct acl *acl, const struct acl_cell *c, c
     return allowed ? ACL_ALLOWED : ACL_DENIED;
 }
 
-enum acl_verdict acl_decide(const struct acl *acl, const char *caller, uint64_t roles,
-                            const struct acl_call *call)
+enum acl_verdict acl_decide(const struct acl *acl, const char *caller,
+                            const struct acl_standing *has, const struct acl_call *call)
 {
     const struct acl_cell *c = find(acl, call);
     if (c == NULL)
-        return by_groups(acl, caller, roles, call, reads_of(NULL, call));
-    if ((c->denied & roles) != 0)
+        return by_groups(acl, caller, has, call, reads_of(NULL, call));
+    uint64_t deniable = has->roles | has->withheld;
+    if ((c->denied & deniable) != 0)
         return ACL_DENIED;
-    if ((c->denied_ids & roles) == 0 && (c->allowed & roles) != 0)
+    if ((c->denied_ids & deniable) == 0 && (c->allowed & has->roles) != 0)
         return ACL_ALLOWED;
-    return by_id(acl, c, caller, roles, call->id);
+    return by_id(acl, c, caller, has, call->id);
 }
 
-bool acl_allows_if(const struct acl *acl, const char *caller, uint64_t roles,
+bool acl_allows_if(const struct acl *acl, const char *caller, const struct acl_standing *has,
                    const struct acl_call *call, bool reads)
 {
-    return by_groups(acl, caller, roles, call, reads ? READS : READS_NOT) == ACL_ALLOWED;
+    return by_groups(acl, caller, has, call, reads ? READS : READS_NOT) == ACL_ALLOWED;
+}
+
+bool acl__denies(const struct acl *acl, const char *caller, const struct acl_standing *has,
+                 const struct acl_call *call)
+{
+    return search_groups(acl, caller, has, call, reads_of(NULL, call), false).denies != NULL;
+}
+
+enum acl_verdict acl_decide_transaction(const struct acl *acl, const char *caller,
+                                        const struct acl_standing *has, const struct acl_call *call)
+{
+    const struct acl_call whole = {call->kind, call->id,
+                                   troupe_bytes_of(method_built_in(METHOD_TRANSACTION)->name)};
+    struct findings f = search_groups(acl, caller, has, &whole, READS_NOT, true);
+    if (f.denies != NULL || f.allows != NULL)
+        return verdict(&f);
+    /* Callers other than end users need no rule for $transaction. */
+    f = search_groups(acl, caller, has, call, READS_NOT, true);
+    return f.allows != NULL ? ACL_ALLOWED : ACL_DEPENDS;
 }
 
 /* Goes through all rules, as groups do not know their lines. */
-enum acl_verdict acl_explain(const struct acl *acl, const char *caller, uint64_t roles,
-                             const struct acl_call *call, struct acl_reason *reason)
+enum acl_verdict acl_explain(const struct acl *acl, const char *caller,
+                             const struct acl_standing *has, const struct acl_call *call,
+                             struct acl_reason *reason)
 {
     struct findings f = {0};
     enum reads reads = reads_of(find(acl, call), call);
+    bool not_end_users = is_not_for_end_users(call->method);
     for (size_t i = 0; i < acl->rules_n; i++) {
         const struct acl_rule *rule = &acl->rules[i];
-        if ((rule->roles & roles) != 0 && acl__is_for(rule, call->kind, call->method) &&
-            (!rule->names_ids || acl__glob(rule->id, caller, call->id)))
+        struct subject who = subject_for(rule, caller, has, not_end_users);
+        if ((rule->roles & who.roles) != 0 && acl__is_for(rule, call->kind, call->method) &&
+            (!rule->names_ids || acl__glob(rule->id, who.name, call->id)))
             weigh(&f, rule, reads);
     }
     const struct acl_rule *r = f.denies != NULL ? f.denies : f.allows != NULL ? f.allows : f.maybe;

@@ -31,7 +31,8 @@ static uint32_t find_own(const struct acl *acl, const struct acl_rule *r, uint32
     for (; i != ACL_NONE; i = acl__table_next(&acl->groups_table, i)) {
         const struct acl_rule *like = &acl->groups[i].first;
         if (like->denies == r->denies && like->names_ids == r->names_ids &&
-            strcmp(like->kind, r->kind) == 0 && strcmp(like->method, r->method) == 0)
+            like->is_strict == r->is_strict && strcmp(like->kind, r->kind) == 0 &&
+            strcmp(like->method, r->method) == 0)
             break;
     }
     return i;
@@ -65,11 +66,23 @@ void acl__groups_close(struct acl *acl)
     acl__table_close(&acl->groups_table);
 }
 
-/* A star allows no method that removes or overwrites an entity: who is to have it is named. */
-static bool is_too_much(const struct acl_rule *r, struct troupe_bytes method)
+uint64_t acl__group_roles(const struct acl_group *g, const char *caller, struct troupe_bytes id)
 {
-    return !r->denies && r->method[0] != '$' &&
-           method_has(built_in_named(method), BUILT_IN_OPERATES);
+    return g->first.names_ids ? acl__patterns_roles(&g->ids, caller, id) : g->roles;
+}
+
+bool acl__is_wildcard_grant(const struct acl_rule *r)
+{
+    return !r->denies && r->method[0] != '$';
+}
+
+/* Returns whether a rule has to name the method in order to allow it. */
+static bool must_be_named(const struct acl_rule *r, struct troupe_bytes method)
+{
+    if (method.len == 0 || method.data[0] != '$')
+        return false;
+    int built_in = built_in_named(method);
+    return r->is_strict ? built_in != METHOD_VIEW : method_has(built_in, BUILT_IN_OPERATES);
 }
 
 /* Returns the method whose rules apply. $output shows what watchers receive anyway. */
@@ -82,10 +95,10 @@ static struct troupe_bytes ruling_method(struct troupe_bytes method)
 
 bool acl__is_for(const struct acl_rule *r, struct troupe_bytes kind, struct troupe_bytes method)
 {
-    if (is_too_much(r, method))
+    method = ruling_method(method);
+    if (acl__is_wildcard_grant(r) && must_be_named(r, method))
         return false;
-    return acl__glob_kind(r->kind, kind) &&
-           (r->reads || acl__glob(r->method, NULL, ruling_method(method)));
+    return acl__glob_kind(r->kind, kind) && (r->reads || acl__glob(r->method, NULL, method));
 }
 
 struct acl_search acl__search(struct troupe_bytes kind, struct troupe_bytes method)

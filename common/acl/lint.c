@@ -46,14 +46,6 @@ static bool tell(const struct lint *d, uint32_t line, const char *what, const ch
 
 /* ---- roles ---- */
 
-static bool is_ready_made(const struct acl *acl, uint64_t role)
-{
-    for (size_t i = 0; i < acl->rules_n && acl->rules[i].line == 0; i++)
-        if (acl->rules[i].roles == role)
-            return true;
-    return false;
-}
-
 static struct nearest nearest_role(const struct acl *acl, const char *asked, uint64_t among)
 {
     struct nearest meant = {NULL, 0};
@@ -68,7 +60,7 @@ static bool is_for_nobody(const struct lint *d, const struct acl_rule *r)
 {
     if ((r->roles & d->acl->bound) != 0 || r->roles == UINT64_MAX ||
         (d->acl->expects_claims && (r->roles & d->acl->unclaimable) == 0) ||
-        (!r->denies && is_ready_made(d->acl, r->roles)))
+        (!r->denies && (r->roles & d->acl->ready_made) != 0))
         return false;
     struct nearest meant = nearest_role(d->acl, r->role, d->acl->bound);
     return (r->denies || meant.name != NULL || (r->roles & d->acl->mistaken) != 0) &&
@@ -127,7 +119,7 @@ static bool is_for_no_kind(const struct lint *d, const struct acl_rule *r)
 static bool is_for_all_kinds(const char *method)
 {
     for (int b = BUILT_IN_FIRST; b < BUILT_IN_END; b++) {
-        if (!method_has(b, BUILT_IN_CONTINUES | BUILT_IN_NODES_ONLY | BUILT_IN_HAS_CALLS) &&
+        if (!method_has(b, BUILT_IN_CONTINUES | BUILT_IN_NODES_ONLY) &&
             acl__glob(method, NULL, troupe_bytes_of(method_built_in(b)->name)))
             return true;
     }
@@ -141,10 +133,6 @@ static bool is_for_no_method(const struct lint *d, const struct acl_rule *r)
     bool any = false;
     if (built_in_named(troupe_bytes_of(r->method)) == METHOD_OUTPUT)
         return tell(d, r->line, "this rule has no effect, because the rules for $view apply to",
-                    r->method, meant);
-    if (method_has(built_in_named(troupe_bytes_of(r->method)), BUILT_IN_HAS_CALLS))
-        return tell(d, r->line,
-                    "this rule has no effect, because the rules apply to each call inside",
                     r->method, meant);
     if (is_for_all_kinds(r->method))
         return false;

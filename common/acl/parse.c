@@ -20,6 +20,7 @@ struct parser {
     char *words[WORDS_MAX];
     char behind[WORDS_MAX]; /* the byte in whose place each word's zero is */
     size_t words_n;
+    bool has_statement; /* an earlier line of the file has one */
     char *errmsg;
 };
 
@@ -195,6 +196,7 @@ static int take_rule(struct parser *p)
     rule.method = p->words[p->words_n - 1];
     rule.names_ids = strcmp(rule.id, "*") != 0;
     rule.reads = strcmp(rule.method, "@read") == 0;
+    rule.is_strict = acl->is_strict;
     int rc = take_role(p, rule.role, &rule.roles);
     if (rc == 0)
         rc = check_kind(p, rule.kind);
@@ -260,16 +262,32 @@ static int take_token(struct parser *p)
     return acl__add_token(p->acl, &token) ? 0 : no_memory(p);
 }
 
+static int take_version(struct parser *p, bool is_first)
+{
+    if (!is_first)
+        return fail(p, p->words[0], "the version must come before all other statements");
+    if (p->words_n != 2)
+        return fail(p, p->words_n < 2 ? NULL : p->words[2], "expected: version 2");
+    if (strcmp(p->words[1], "1") != 0 && strcmp(p->words[1], "2") != 0)
+        return fail(p, p->words[1], "unknown version '%.20s': expected 1 or 2", p->words[1]);
+    p->acl->is_strict = strcmp(p->words[1], "2") == 0;
+    return 0;
+}
+
 static int take_statement(struct parser *p)
 {
     const char *what = p->words[0];
+    bool is_first = !p->has_statement;
+    p->has_statement = p->line > 0;
+    if (strcmp(what, "version") == 0)
+        return take_version(p, is_first);
     if (strcmp(what, "allow") == 0 || strcmp(what, "deny") == 0)
         return take_rule(p);
     if (strcmp(what, "bind") == 0)
         return take_bind(p);
     if (strcmp(what, "token") == 0)
         return take_token(p);
-    return fail(p, what, "'%.60s' is not one of allow, deny, bind, token", what);
+    return fail(p, what, "'%.60s' is not one of allow, deny, bind, token, version", what);
 }
 
 /* ---- lines ---- */

@@ -8,7 +8,11 @@
  * - A name that has a mighty role is taken, and for signed tokens so is the owner of a `token`
  *   line. Its namesake gets only what every user gets.
  *
- * Roles that are withheld in this way still deny what they deny. */
+ * Roles that are withheld in this way still deny what they deny.
+ *
+ * Such a user is an *end user* in each role that comes only through `*`, `jwt:*` or `@anybody`, and
+ * in a file of version 2 in every custom role that is not mighty. So is any caller in a rule with
+ * `${sub}`. Wildcards allow end users less: see decide.c. */
 #include <string.h>
 
 #include "common/acl/acl_impl.h"
@@ -78,6 +82,8 @@ void acl__weigh_roles(struct acl *acl)
     for (size_t i = 0; i < acl->rules_n; i++) {
         if (acl->rules[i].roles == acl->impersonate)
             acl->impersonate = 0;
+        if (acl->rules[i].line == 0 && acl->rules[i].roles != UINT64_MAX)
+            acl->ready_made |= acl->rules[i].roles;
         if (is_mighty(&acl->rules[i]))
             acl->mighty |= acl->rules[i].roles;
     }
@@ -89,6 +95,11 @@ void acl__weigh_roles(struct acl *acl)
 void acl_expect_claims(struct acl *acl)
 {
     acl->expects_claims = true;
+}
+
+void acl_expect_logins(struct acl *acl)
+{
+    acl->expects_logins = true;
 }
 
 /* ---- roles ---- */
@@ -113,19 +124,34 @@ static uint64_t all_claimed(const struct acl *acl, struct troupe_bytes names)
     return roles;
 }
 
+static struct acl_standing own_standing(const struct acl *acl, const char *caller)
+{
+    struct acl_standing has = {.roles = acl_roles(acl, caller)};
+    if ((acl->expects_logins || acl->is_strict) && strcmp(caller, ACL_ANYBODY) == 0)
+        has.end_user = has.roles & ~acl->ready_made & ~acl->mighty;
+    return has;
+}
+
 struct acl_standing acl_standing(const struct acl *acl, const char *caller, enum acl_way way,
                                  struct troupe_bytes claimed)
 {
     if (way == ACL_HIMSELF)
-        return (struct acl_standing){acl_roles(acl, caller), 0};
+        return own_standing(acl, caller);
     struct troupe_bytes name = troupe_bytes_of(caller);
     uint64_t plain = acl__patterns_roles(&acl->users, NULL, name);
     uint64_t vouched = acl__patterns_roles(&acl->signed_users, NULL, name);
     bool taken = (plain & acl->mighty & ~acl->all_users) != 0 ||
                  (way == ACL_SIGNED && acl__patterns_roles(&acl->token_owners, NULL, name) != 0);
-    uint64_t roles = acl->anybody | ((taken ? acl->all_users : plain) & ~acl->mighty);
-    roles |= way == ACL_SIGNED ? vouched | all_claimed(acl, claimed) : vouched & ~acl->mighty;
-    return (struct acl_standing){roles, (plain | vouched) & ~roles};
+    uint64_t grantable = way == ACL_SIGNED ? UINT64_MAX : ~acl->mighty;
+    uint64_t common =
+        acl->anybody | (acl->all_users & ~acl->mighty) | (acl->all_signed & grantable);
+    uint64_t personal = (taken ? 0 : plain & ~acl->mighty) | (vouched & grantable) |
+                        (way == ACL_SIGNED ? all_claimed(acl, claimed) : 0);
+    struct acl_standing has = {.roles = common | personal, .end_user = common & ~personal};
+    has.withheld = (plain | acl->all_users | vouched | acl->all_signed) & ~has.roles;
+    if (acl->is_strict)
+        has.end_user |= has.roles & ~acl->ready_made & ~acl->mighty;
+    return has;
 }
 
 bool acl_may_impersonate(const struct acl *acl, uint64_t roles)

@@ -13,7 +13,7 @@ const struct built_in built_ins[BUILT_IN_END - BUILT_IN_FIRST] = {
                          .flags = BUILT_IN_OPERATES | BUILT_IN_CHANGES | BUILT_IN_NO_STATE,
                          .operators_do = "purge"},
     ROW(METHOD_VIEW) = {.name = "$view", .flags = BUILT_IN_READS | BUILT_IN_FROM_COPY},
-    ROW(METHOD_PLANS) = {.name = "$plans"},
+    ROW(METHOD_PLANS) = {.name = "$plans", .flags = BUILT_IN_NOT_FOR_END_USERS},
     ROW(METHOD_LATER) = {.name = "$later", .flags = BUILT_IN_CONTINUES | BUILT_IN_IDEMPOTENT},
     ROW(METHOD_GET) = {.name = "$get", .flags = BUILT_IN_READS | BUILT_IN_MUST_EXIST},
     ROW(METHOD_KEEPER) = {.name = "$keeper",
@@ -30,7 +30,7 @@ const struct built_in built_ins[BUILT_IN_END - BUILT_IN_FIRST] = {
                            .flags = BUILT_IN_OPERATES | BUILT_IN_IDEMPOTENT | BUILT_IN_VISITS,
                            .operators_do = "list the entries of"},
     ROW(METHOD_TRANSACTION) = {.name = "$transaction",
-                               .flags = BUILT_IN_HAS_CALLS,
+                               .flags = BUILT_IN_HAS_CALLS | BUILT_IN_NOT_FOR_END_USERS,
                                .too_old = "run transactions. Upgrade all nodes, and try again"},
 };
 

@@ -4,7 +4,8 @@
  * A table lists the names and properties. Routing, entities, the ACL, the audit log and the
  * HTTP gateway ask for a property, not for a method. A new method needs a row in built_in.c, and a
  * case in two switches that the compiler points out: its message types (node/kinds/methods.c), and
- * the function that runs it (node/entities/run/handler.c). BUILT_IN_END follows the last value. */
+ * the function that runs it (node/entities/run/handler.c). BUILT_IN_END follows the last value.
+ * tests/unit/common/acl/test_acl_built_ins.c needs a row that says who may call the method. */
 #ifndef TROUPE_COMMON_BASE_BUILT_IN_H
 #define TROUPE_COMMON_BASE_BUILT_IN_H
 
@@ -60,8 +61,11 @@ enum built_in_flag {
     /* Does not use the state, so it need not wait for earlier messages or a running handler. */
     BUILT_IN_OVERTAKES = 1 << 13,
     /* The payload is an encoded request, and the reply an encoded reply (proto/rpc.h). The ACL
-     * applies to each call inside, not to the method itself. */
+     * applies to each call inside (acl_decide_transaction). */
     BUILT_IN_HAS_CALLS = 1 << 14,
+    /* Can cancel, repeat or undo what a kind's own method has done, so `*` in an ACL does not allow
+     * it to end users. */
+    BUILT_IN_NOT_FOR_END_USERS = 1 << 15,
 };
 
 struct built_in {

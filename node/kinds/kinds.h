@@ -204,6 +204,7 @@ enum row_feature {
     FEATURE_ENTRIES, /* "$entries": collections */
     /* Never opened, since rows do not change: transactions only need all nodes to know them. */
     FEATURE_TRANSACTIONS,
+    FEATURE_GRANTS, /* never opened either: the node enforces the ACL's rules for $transaction */
     ROW_FEATURES_N,
 };
 

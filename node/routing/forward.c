@@ -318,10 +318,23 @@ static bool awaits_code(struct router *router, struct message *m, uint32_t node)
     return hold != HOLD_NONE;
 }
 
+/* Refuses a transaction that an older owner would run without a check. Returns whether it did. */
+static bool refuse_unchecked(struct router *router, struct message *m)
+{
+    if (m->type != MESSAGE_REQUEST || !m->owner_must_check ||
+        kinds_allow_feature(router->kinds, FEATURE_GRANTS))
+        return false;
+    message_refuse(
+        router->calls, m, TROUPE_UNAVAILABLE,
+        "not executed: this node lacks a method of the transaction, and older nodes cannot "
+        "check the caller's access to it. Upgrade all nodes, or call another node");
+    return true;
+}
+
 void forward__message(struct router *router, struct message *m, uint32_t node)
 {
     INVARIANT(!m->waiting && m->waiter == NULL);
-    if (rests(router, m) || awaits_code(router, m, node))
+    if (rests(router, m) || awaits_code(router, m, node) || refuse_unchecked(router, m))
         return;
     struct runtime_request *of = m->type == MESSAGE_REQUEST ? m->request : NULL;
     INVARIANT((m->type == MESSAGE_REQUEST) == (of != NULL));

@@ -1,6 +1,7 @@
 /* An ACL file and a call: the first line is CALLER KIND ID METHOD, the rest the file. The table and
  * the rules must come to the same decision. */
 #include "common/acl/acl.h"
+#include "common/base/built_in.h"
 #include "common/base/invariant.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -33,14 +34,19 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         INVARIANT(errmsg[0] != '\0');
         return 0;
     }
-    uint64_t roles = acl_roles(acl, caller);
-    enum acl_verdict by_rules = acl_decide(acl, caller, roles, &call);
+    enum acl_way way =
+        acl_user_is_valid(troupe_bytes_of(caller)) && size % 2 == 0 ? ACL_SIGNED : ACL_HIMSELF;
+    const struct acl_standing has = acl_standing(acl, caller, way, troupe_bytes(NULL, 0));
+    enum acl_verdict by_rules = acl_decide(acl, caller, &has, &call);
     if (acl_compile(acl, methods, 2) == 0) {
         struct acl_reason why;
-        enum acl_verdict by_table = acl_decide(acl, caller, roles, &call);
+        enum acl_verdict by_table = acl_decide(acl, caller, &has, &call);
         INVARIANT(by_table == by_rules || by_rules == ACL_DEPENDS);
-        INVARIANT(acl_explain(acl, caller, acl_roles(acl, caller), &call, &why) == by_table);
+        INVARIANT(acl_explain(acl, caller, &has, &call, &why) == by_table);
     }
+    acl_suggest_rule(acl, caller, &has, &call, built_in_named(call.method), errmsg);
+    for (size_t next = 0; acl_next_notice(acl, &next, errmsg);)
+        INVARIANT(errmsg[0] != '\0');
     acl_close(acl);
     return 0;
 }

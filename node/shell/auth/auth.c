@@ -69,6 +69,8 @@ static int take_file(struct auth *g, const char *text, char errmsg[AUTH_ERRMSG_B
     bool has_roles_claim = g->policy.roles_claim != NULL && g->policy.roles_claim[0] != '\0';
     if (rc == 0 && (has_roles_claim || development_is_on()))
         acl_expect_claims(rules->acl);
+    if (rc == 0 && g->accepts_jwts)
+        acl_expect_logins(rules->acl);
     if (rc == 0)
         rc = auth_compile(rules->acl, rules->catalog, warnings);
     if (rc != 0) {
@@ -85,6 +87,11 @@ static int take_file(struct auth *g, const char *text, char errmsg[AUTH_ERRMSG_B
 const char *auth_lint(const struct auth *g)
 {
     return g->warnings;
+}
+
+bool auth_next_notice(const struct auth *g, size_t *next, char text[ACL_ERRMSG_BYTES])
+{
+    return acl_next_notice(g->rules->acl, next, text);
 }
 
 unsigned auth_version(const struct auth *g)
@@ -129,6 +136,7 @@ int auth_open(struct auth **auth, const char *path, const struct auth_signed *to
     g->path = path;
     g->kinds = kinds;
     pthread_mutex_init(&g->lock, NULL);
+    g->accepts_jwts = tokens != NULL;
     if (tokens != NULL)
         g->policy = tokens->policy;
     int rc = auth_reload(g, &changed, errmsg);

@@ -11,7 +11,7 @@
 #include "proto/unpack.h"
 #include "topic.pb-c.h"
 
-enum { ID_SHOWN_BYTES = 100, ROLES_SHOWN_BYTES = 100 };
+enum { ID_SHOWN_BYTES = 100, ROLES_SHOWN_BYTES = 100, ADVICE_BYTES = ACL_ERRMSG_BYTES + 128 };
 
 /* ---- who ---- */
 
@@ -122,17 +122,18 @@ static bool is_exempt(const struct auth_caller *c, const struct acl_call *call)
     return is_developer(c) && dev_login_is_tooling(call);
 }
 
-static void refuse(const struct auth_session *s, struct runtime_request *r, size_t i,
-                   const struct acl_call *call)
+/* advice: appended to the message; may be empty. */
+static void refuse_with(const struct auth_session *s, struct runtime_request *r, size_t i,
+                        const struct acl_call *call, const char *advice)
 {
     char id[ID_SHOWN_BYTES], roles[ROLES_SHOWN_BYTES];
-    if (is_developer(s->caller)) {
+    if (advice[0] == '\0' && is_developer(s->caller)) {
         runtime_request_refuse(r, i, TROUPE_UNAUTHENTICATED,
                                "not executed: authentication required. Under `troupe dev`, use "
                                "--user NAME or the token dev:NAME");
         return;
     }
-    if (is_unknown(s->caller)) {
+    if (advice[0] == '\0' && is_unknown(s->caller)) {
         runtime_request_refuse(r, i, TROUPE_UNAUTHENTICATED,
                                r->from_web
                                    ? "not executed: authentication required. Send `Authorization: "
@@ -144,15 +145,28 @@ static void refuse(const struct auth_session *s, struct runtime_request *r, size
     name_escape(call->id, id, sizeof id);
     acl_roles_text(s->rules->acl, s->caller->has.roles, roles, sizeof roles);
     const char *text = arena_printf(
-        r->arena, "not executed: %s may not call %.*s of %.*s/%s (%s%s%s)", s->caller->name,
+        r->arena, "not executed: %s may not call %.*s of %.*s/%s (%s%s%s)%s", s->caller->name,
         (int)(call->method.len < 64 ? call->method.len : 64), (const char *)call->method.data,
         (int)(call->kind.len < 64 ? call->kind.len : 64), (const char *)call->kind.data, id,
         roles[0] == '\0' ? "no role" : "roles: ", roles,
         s->caller->has.withheld == 0 ? ""
                                      : "; other roles of that name are withheld from JWTs and "
-                                       "impersonation: see troupe acl check");
-    runtime_request_refuse(r, i, TROUPE_PERMISSION_DENIED,
-                           text != NULL ? text : "not executed: the ACL does not allow it");
+                                       "impersonation: see troupe acl check",
+        advice);
+    runtime_request_refuse(
+        r, i, is_unknown(s->caller) ? TROUPE_UNAUTHENTICATED : TROUPE_PERMISSION_DENIED,
+        text != NULL ? text : "not executed: the ACL does not allow it");
+}
+
+static void refuse(const struct auth_session *s, struct runtime_request *r, size_t i,
+                   const struct acl_call *call)
+{
+    const struct auth_caller *c = s->caller;
+    char rule[ACL_ERRMSG_BYTES], advice[ADVICE_BYTES] = "";
+    if (acl_suggest_rule(s->rules->acl, c->name, &c->has, call, built_in_named(call->method), rule))
+        snprintf(advice, sizeof advice, ". Wildcards do not grant it; the ACL needs the rule: %s",
+                 rule);
+    refuse_with(s, r, i, call, advice);
 }
 
 /* Leaves to the owner what depends on a kind that this node does not have. But an owner of an
@@ -162,13 +176,14 @@ static enum acl_verdict decide(const struct auth_session *s, const struct acl_ca
     const struct auth_caller *c = s->caller;
     if (is_exempt(c, call))
         return ACL_ALLOWED;
-    enum acl_verdict verdict = acl_decide(s->rules->acl, c->name, c->has.roles, call);
-    if (c->has.withheld == 0)
-        return verdict;
-    bool allowed =
-        verdict == ACL_ALLOWED &&
-        acl_decide(s->rules->acl, c->name, c->has.roles | c->has.withheld, call) != ACL_DENIED;
-    return allowed ? ACL_ALLOWED : ACL_DENIED;
+    enum acl_verdict verdict = acl_decide(s->rules->acl, c->name, &c->has, call);
+    return verdict == ACL_DEPENDS && c->has.withheld != 0 ? ACL_DENIED : verdict;
+}
+
+/* Returns whether the rules allow the call, given whether its method only reads. */
+static bool allows_if(const struct auth_session *s, const struct acl_call *call, bool reads)
+{
+    return acl_allows_if(s->rules->acl, s->caller->name, &s->caller->has, call, reads);
 }
 
 static bool may(const struct auth_session *s, const struct acl_call *call)
@@ -186,28 +201,21 @@ static void authorize(const struct auth_session *s, struct runtime_request *r, s
     if (verdict == ACL_DENIED) {
         refuse(s, r, i, call);
     } else if (verdict == ACL_DEPENDS || (outdated && !is_exempt(c, call))) {
-        r->calls[i].denied_if_read =
-            !acl_allows_if(s->rules->acl, c->name, c->has.roles, call, true);
-        r->calls[i].denied_if_write =
-            !acl_allows_if(s->rules->acl, c->name, c->has.roles, call, false);
+        r->calls[i].denied_if_read = !allows_if(s, call, true);
+        r->calls[i].denied_if_write = !allows_if(s, call, false);
     }
 }
 
-/* Returns whether the rules allow the call, given whether its method only reads. */
-static bool allows_if(const struct auth_session *s, const struct acl_call *call, bool reads)
-{
-    const struct auth_caller *c = s->caller;
-    return acl_allows_if(s->rules->acl, c->name, c->has.roles, call, reads) &&
-           (c->has.withheld == 0 ||
-            acl_allows_if(s->rules->acl, c->name, c->has.roles | c->has.withheld, call, reads));
-}
+/* ---- transactions ---- */
 
-static bool has_method(const struct troupe_kind *kind, struct troupe_bytes name)
+/* Returns NULL for a built-in method, and for one that this node does not have. */
+static const struct troupe_method *find_method(const struct auth *g, const struct acl_call *call)
 {
+    const struct troupe_kind *kind = catalog_kind(g->kinds, call->kind);
     for (size_t i = 0; kind != NULL && i < kind->methods_n; i++)
-        if (troupe_bytes_equal(name, troupe_bytes_of(kind->methods[i].name)))
-            return true;
-    return false;
+        if (troupe_bytes_equal(call->method, troupe_bytes_of(kind->methods[i].name)))
+            return &kind->methods[i];
+    return NULL;
 }
 
 /* Decides about a call inside a transaction. A method that this node does not know must be allowed
@@ -221,9 +229,55 @@ static bool may_participate(const struct auth *g, const struct auth_session *s,
     if (verdict == ACL_ALLOWED &&
         (!outdated || is_exempt(s->caller, call) || built_in_named(call->method) >= 0))
         return true;
-    if (has_method(catalog_kind(g->kinds, call->kind), call->method))
-        return allows_if(s, call, catalog_reads(g->kinds, call->kind, call->method));
+    const struct troupe_method *method = find_method(g, call);
+    if (method != NULL)
+        return allows_if(s, call, (method->flags & TROUPE_METHOD_READ) != 0);
     return allows_if(s, call, true) && allows_if(s, call, false);
+}
+
+static void refuse_undoable(const struct auth_session *s, struct runtime_request *r, size_t i,
+                            const struct acl_call *call)
+{
+    const struct auth_caller *c = s->caller;
+    char rule[ACL_ERRMSG_BYTES], advice[ADVICE_BYTES];
+    if (!acl_suggest_rule(s->rules->acl, c->name, &c->has, call, METHOD_TRANSACTION, rule))
+        snprintf(rule, sizeof rule, "allow ROLE KIND $transaction");
+    snprintf(advice, sizeof advice,
+             " in a transaction. Declare the method as \"transaction\", or add the ACL rule: %s",
+             rule);
+    refuse_with(s, r, i, call, advice);
+}
+
+/* Authorizes call k inside the transaction i. Returns false after refusing the transaction.
+ *
+ * A client can undo each call of its transaction, by adding one that refuses or by letting the
+ * transaction time out. So the decision is made here, before anything runs. */
+static bool authorize_part(const struct auth *g, const struct auth_session *s,
+                           struct runtime_request *r, size_t i, size_t k,
+                           const struct acl_call *call)
+{
+    const struct auth_caller *c = s->caller;
+    if (is_exempt(c, call))
+        return true;
+    enum acl_verdict verdict = acl_decide_transaction(s->rules->acl, c->name, &c->has, call);
+    if (verdict == ACL_DENIED) {
+        refuse(s, r, i, &(struct acl_call){call->kind, call->id, r->rpc->calls[i].method});
+        return false;
+    }
+    if (built_in_named(call->method) >= 0) /* the runtime accepts only $get */
+        return true;
+    const struct troupe_method *method = verdict == ACL_DEPENDS ? find_method(g, call) : NULL;
+    unsigned flags = method == NULL ? 0 : method->flags;
+    bool may_write = verdict == ACL_ALLOWED || (flags & TROUPE_METHOD_TRANSACTION) != 0;
+    if (!may_write && method != NULL && (flags & TROUPE_METHOD_READ) == 0) {
+        refuse_undoable(s, r, i, call);
+        return false;
+    }
+    /* The participant's node enforces this, because its code may differ. */
+    if (!may_write || !allows_if(s, call, false))
+        r->calls[i].must_read |= (uint16_t)(1u << k);
+    r->calls[i].owner_must_check |= !may_write && method == NULL;
+    return true;
 }
 
 /* Authorizes each call inside call i. The first denied call refuses the whole transaction. */
@@ -243,11 +297,12 @@ static void authorize_transaction(const struct auth *g, const struct auth_sessio
             refuse(s, r, i, &call);
             return;
         }
-        if (!is_exempt(s->caller, &call) && built_in_named(call.method) < 0 &&
-            !allows_if(s, &call, false))
-            r->calls[i].must_read |= (uint16_t)(1u << k);
+        if (!authorize_part(g, s, r, i, k, &call))
+            return;
     }
 }
+
+/* ---- requests ---- */
 
 static bool is_poll(const struct rpc_call *call)
 {

@@ -31,7 +31,14 @@ TROUPE = str(BUILD / "bin" / "troupe")
 WEB = free_address()
 TIMEOUT_MS = DEADLINE_S * 1000
 LARGEST = str(2**64 - 1)
-RULES = "allow user counter ${sub}-* *\nallow user counter @read\nbind user ann\n"
+RULES = """
+allow user counter ${sub}-* *
+allow user counter @read
+allow user counter ${sub}-* $transaction
+allow user counter own-${sub} *
+deny * counter alone $transaction
+bind user ann
+"""
 
 
 def expect(found: object, wanted: object) -> None:
@@ -182,13 +189,29 @@ def one_denied_call_refuses_all() -> None:
     expect(of_ann[:3], [("call", "counter/ann-3", "1/2"), ("refused", "counter/ann-3", "1/2"), ("refused", "counter/bob", "2/2")])
 
 
+def an_end_user_needs_a_grant() -> None:
+    for id, method, denied in (
+        ("own-ann", "incr", "add the ACL rule: allow user counter own-ann $transaction"),
+        ("alone", "read", "ann may not call $transaction of counter/alone"),
+    ):
+        calls = incr("ann-4"), {"kind": "counter", "id": id, "method": method}
+        troupe("transaction", "counter/ann-4 incr", f"counter/{id} {method}", who="ann", code=1, says=denied)
+        troupe("transaction", "counter/ann-4 incr", f"counter/{id} {method}", "--user", "ann", code=1, says=denied)
+        expect(denied in over_http(*calls)[1]["detail"], True)
+        expect(denied in over_websocket(*calls)["problem"]["detail"], True)
+    troupe("transaction", "counter/ann-4 incr", "counter/ann-alone incr", who="ann", code=1,
+           says="ann may not call $transaction of counter/ann-alone")  # only n2 has this rule
+    troupe("call", "counter/own-ann", "incr", who="ann")
+    expect(read("ann-4", "own-ann"), ["0", "1"])
+
+
 def main() -> None:
     with tempfile.TemporaryDirectory() as work, contextlib.ExitStack() as stack:
         os.chdir(work)
         for role, who in (("operate", "olga"), ("view", "ann")):
             subprocess.run([TROUPE, "token", "create", "--role", role, "--for", who], stdout=subprocess.DEVNULL, check=True)
         rules = RULES + "bind impersonate olga\n"
-        stack.enter_context(node("n2", rules + "deny user counter ann-frozen *\n"))
+        stack.enter_context(node("n2", rules + "deny user counter ann-frozen *\ndeny user counter ann-alone $transaction\n"))
         os.environ["TROUPE_NODE"] = stack.enter_context(node("n1", rules, "--http-listen", WEB))
         wait("n1 knows n2", lambda: re.search(r"n2 .*active", troupe("members", code=None)))
         troupe("drain", "n1")
@@ -197,6 +220,7 @@ def main() -> None:
         a_load_keeps_the_order_of_each_entity()
         http_and_websockets_commit_once()
         one_denied_call_refuses_all()
+        an_end_user_needs_a_grant()
 
 
 main()

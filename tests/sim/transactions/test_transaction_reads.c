@@ -1,4 +1,5 @@
 /* Transactions that read: they see one moment, cost no commit, and honor the ack level. */
+#include "node/runtime/runtime_impl.h"
 #include "sdk/testkit/cluster/impl.h"
 #include "tests/sim/transactions/wallet_stories.h"
 
@@ -98,13 +99,14 @@ static void a_repeated_read_is_fresh(void **state)
 }
 
 /* Runs the transaction for a caller whom the ACL allows only to read in its second call. */
-static struct result transact_restricted(struct rpc_call whole)
+static struct result transact_restricted(struct rpc_call whole, bool owner_must_check)
 {
     const struct rpc_request rpc = {.timeout_ms = CALL_MS, .calls = &whole, .calls_n = 1};
     struct testcluster_peer *p = testcluster__peer_new(&t, &rpc);
     p->is_client = true;
     p->in = 0;
     p->request.calls[0].must_read = 1U << 1;
+    p->request.calls[0].owner_must_check = owner_must_check;
     testcluster__step(&t, 0,
                       &(struct runtime_event){.type = RUNTIME_REQUEST, .u.request = &p->request});
     return finish_steps(p);
@@ -112,10 +114,22 @@ static struct result transact_restricted(struct rpc_call whole)
 
 static void a_caller_who_may_only_read_cannot_write(void **state)
 {
-    assert_fails(transact_restricted(STEPS({ann, "run", "add 1"}, {bob, "plain", "add 1"})),
+    assert_fails(transact_restricted(STEPS({ann, "run", "add 1"}, {bob, "plain", "add 1"}), false),
                  TROUPE_PERMISSION_DENIED, TEXT("wallet/%s refused", bob));
-    assert_reply(transact_restricted(STEPS({ann, "run", "add 1"}, {bob, "balance", ""})),
+    assert_reply(transact_restricted(STEPS({ann, "run", "add 1"}, {bob, "balance", ""}), false),
                  "101 100");
+}
+
+static void an_access_check_is_not_left_to_an_older_node(void **state)
+{
+    assert_reply(transact_restricted(STEPS({bob, "run", "add 1"}, {cat, "balance", ""}), true),
+                 "101 100");
+    struct kinds_open *opened = &t.nodes[0].rt->kinds.opened;
+    for (size_t i = 0; i < opened->rows_n; i++)
+        opened->rows[i].features &= ~(1U << FEATURE_GRANTS);
+    assert_fails(transact_restricted(STEPS({bob, "run", "add 1"}, {cat, "balance", ""}), true),
+                 TROUPE_UNAVAILABLE, "older nodes cannot check");
+    assert_string_equal(balance(0, bob), "101");
 }
 
 int main(void)
@@ -123,6 +137,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         ON_1_AND_3_NODES(reading_costs_no_commit),
         ON_1_AND_3_NODES(a_read_sees_one_moment),
+        ON_NODES(3, an_access_check_is_not_left_to_an_older_node),
         ON_1_AND_3_NODES(a_read_does_not_see_a_change_that_is_rolled_back),
         ON_1_AND_3_NODES(unsaved_changes_are_read_from_memory),
         ON_1_AND_3_NODES(a_durable_read_saves_what_it_has_seen),

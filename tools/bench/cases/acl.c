@@ -53,11 +53,12 @@ static void make_calls(struct acl_bench *a, size_t kinds_from, size_t kinds_n, c
 /* All calls are allowed. */
 static int measure(struct bench *b, struct acl_bench *a, const char *caller, struct figure *f)
 {
-    uint64_t roles = acl_roles(a->acl, caller), allowed = 0;
+    const struct acl_standing has = {.roles = acl_roles(a->acl, caller)};
+    uint64_t allowed = 0;
     double from_ns = thread_ns();
     for (size_t lap = 0; lap < LAPS; lap++)
         for (size_t i = 0; i < CALLS; i++)
-            allowed += acl_decide(a->acl, caller, roles, &a->calls[i]) == ACL_ALLOWED;
+            allowed += acl_decide(a->acl, caller, &has, &a->calls[i]) == ACL_ALLOWED;
     series_add(&f->measured, (thread_ns() - from_ns) / ((double)LAPS * CALLS));
     return allowed == (uint64_t)LAPS * CALLS ? 0 : bench_fail(b, "the ACL refuses what it allows");
 }
@@ -137,7 +138,8 @@ static int write_prefix(char *lines, const char *name)
 static bool may_book(const struct acl *acl, const char *caller, const char *id)
 {
     struct acl_call call = {troupe_bytes_of("venue"), troupe_bytes_of(id), troupe_bytes_of("book")};
-    return acl_decide(acl, caller, acl_roles(acl, caller), &call) == ACL_ALLOWED;
+    return acl_decide(acl, caller, &(struct acl_standing){.roles = acl_roles(acl, caller)},
+                      &call) == ACL_ALLOWED;
 }
 
 /* Does what a node does with a request whose token is not the connection's last one. */

@@ -14,7 +14,8 @@ enum { DEFAULT_TIMEOUT_MS = 5000 };
 static const char about[] =
     "Generates TypeScript client types for all kinds in the cluster, so that your editor\n"
     "completes calls and the compiler checks them. For kinds written in TypeScript, you can\n"
-    "import their types directly instead. With --json, prints the JSON Schemas.\n"
+    "import their types directly instead. With --json, prints the JSON Schemas. With an\n"
+    "ACL, it requires the observe role.\n"
     "\n"
     "Example:\n"
     "  troupe types --typescript --output kinds.ts\n"

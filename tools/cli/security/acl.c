@@ -5,12 +5,14 @@
 #include "common/base/built_in.h"
 #include "common/base/name.h"
 #include "tools/cli/common/options.h"
+#include "tools/cli/common/settings.h"
 #include "tools/cli/security/acl_file.h"
 
 static const char about[] =
     "Checks whether the ACL allows a call, and shows the deciding rule. Without a caller,\n"
-    "validates the file and warns about suspicious lines. The command does not contact a\n"
-    "node, so it cannot know which methods are read-only.\n"
+    "validates the file, warns about suspicious lines, and lists the wildcards that also\n"
+    "allow `$get`. The command does not contact a node, so it cannot know which methods\n"
+    "are read-only.\n"
     "\n"
     "CALLER is a user (alice), a JWT user (jwt:ann), a local process (uid:1000), a node\n"
     "(node:n1), `@secret` (a client with only the cluster secret) or `@anybody`.\n"
@@ -19,6 +21,7 @@ static const char about[] =
     "  troupe acl check\n"
     "  troupe acl check alice venue/42 book\n"
     "  troupe acl check jwt:ann venue/42 book --roles seller\n"
+    "  troupe acl check jwt:ann venue/42 '$transaction'\n"
     "  troupe acl check shop venue/42 book --user ann   # shop impersonates ann";
 
 static const char epilogue[] =
@@ -42,24 +45,34 @@ struct asker {
     const char *roles, *user; /* the options; NULL: not given */
 };
 
+static const char *verdict_text(enum acl_verdict verdict, int built_in)
+{
+    if (verdict != ACL_DEPENDS)
+        return verdict == ACL_ALLOWED ? "allowed" : "not allowed";
+    return built_in == METHOD_TRANSACTION
+               ? "it depends on the calls: an end user's must be read-only or declared as "
+                 "\"transaction\""
+               : "it depends on whether the method is read-only (see troupe methods)";
+}
+
 static int explain(const struct acl *acl, const char *caller, struct acl_standing has,
                    const struct acl_call *call)
 {
-    char roles[256];
+    char roles[256], rule[ACL_ERRMSG_BYTES];
     struct acl_reason why;
-    enum acl_verdict verdict = acl_explain(acl, caller, has.roles | has.withheld, call, &why);
-    if (verdict != ACL_DENIED)
-        verdict = acl_explain(acl, caller, has.roles, call, &why);
+    int built_in = built_in_named(call->method);
+    enum acl_verdict verdict = acl_explain(acl, caller, &has, call, &why);
+    if (built_in == METHOD_TRANSACTION && has.roles != 0)
+        verdict = acl_decide_transaction(acl, caller, &has, call);
     acl_roles_text(acl, has.roles, roles, sizeof roles);
-    printf("%s\n", verdict == ACL_ALLOWED ? "allowed"
-                   : verdict == ACL_DENIED
-                       ? "not allowed"
-                       : "it depends on whether the method is read-only (see troupe methods)");
+    printf("%s\n", verdict_text(verdict, built_in));
     printf("  roles of %s: %s\n  ", caller, roles[0] == '\0' ? "none" : roles);
     acl_roles_text(acl, has.withheld, roles, sizeof roles);
     if (has.withheld != 0)
         printf("not granted, because users can choose their names: %s\n  ", roles);
     print_reason(&why);
+    if (verdict != ACL_ALLOWED && acl_suggest_rule(acl, caller, &has, call, built_in, rule))
+        printf("  wildcards do not grant it; this rule would: %s\n", rule);
     return verdict == ACL_ALLOWED ? EXIT_OK : EXIT_ANSWERED;
 }
 
@@ -100,6 +113,18 @@ static int read_asker(struct asker *who, const char *word)
     return 0;
 }
 
+static void list_notices(const struct acl *acl, const char *path)
+{
+    char text[ACL_ERRMSG_BYTES];
+    size_t next = 0, n = 0;
+    for (; acl_next_notice(acl, &next, text); n++)
+        printf("%s: %s also allows $get\n", path, text);
+    if (n > 0)
+        printf("%s: $get returns an entity's whole state. To allow it only by name, start the file "
+               "with: version 2\n",
+               path);
+}
+
 /* Of kinds and methods only a node knows, which tells about them in its log and `troupe status`. */
 static void list_warnings(const struct acl *acl, const char *path)
 {
@@ -126,18 +151,18 @@ static int check(const char *path, struct asker *who, char **words, int n)
         return EXIT_USAGE;
     if (n == 4 && name_parse(troupe_bytes_of(words[2]), &call.kind, &call.id, &why) != 0)
         return usage_error("acl", "\"%.300s\": %s", words[2], why);
-    if (n == 4 && method_has(built_in_named(troupe_bytes_of(words[3])), BUILT_IN_HAS_CALLS))
-        return usage_error("acl", "%s needs no rule of its own: check each call inside it",
-                           words[3]);
     int rc = acl_file_read("acl", path, false, &acl, &ends);
     if (rc != 0)
         return rc;
     if (n == 4) {
+        if (setting_of("TROUPE_JWT_KEYS") != NULL)
+            acl_expect_logins(acl);
         call.method = troupe_bytes_of(words[3]);
         rc = answer(acl, who, &call);
     } else {
         if (who->roles != NULL)
             acl_expect_claims(acl);
+        list_notices(acl, path);
         list_warnings(acl, path);
     }
     acl_close(acl);

@@ -34,7 +34,7 @@ static enum acl_verdict decide(const struct acl *acl, const char *caller, const 
                                const char *id, const char *method)
 {
     struct acl_call call = {troupe_bytes_of(kind), troupe_bytes_of(id), troupe_bytes_of(method)};
-    return acl_decide(acl, caller, acl_roles(acl, caller), &call);
+    return acl_decide(acl, caller, &(struct acl_standing){.roles = acl_roles(acl, caller)}, &call);
 }
 
 static void the_rules_for_view_decide_about_output(void **state)
@@ -269,14 +269,22 @@ static void the_line_that_decides(void **state)
     struct acl_reason why;
     struct acl_call call = {troupe_bytes_of("venue"), troupe_bytes_of("42"),
                             troupe_bytes_of("book")};
-    assert_int_equal(acl_explain(acl, "alice", acl_roles(acl, "alice"), &call, &why), ACL_DENIED);
+    assert_int_equal(acl_explain(acl, "alice",
+                                 &(struct acl_standing){.roles = acl_roles(acl, "alice")}, &call,
+                                 &why),
+                     ACL_DENIED);
     assert_int_equal(why.line, 3);
     assert_string_equal(why.rule, "deny write venue 42 book");
     call.id = troupe_bytes_of("43");
-    assert_int_equal(acl_explain(acl, "alice", acl_roles(acl, "alice"), &call, &why), ACL_ALLOWED);
+    assert_int_equal(acl_explain(acl, "alice",
+                                 &(struct acl_standing){.roles = acl_roles(acl, "alice")}, &call,
+                                 &why),
+                     ACL_ALLOWED);
     assert_int_equal(why.line, 0);
     assert_string_equal(why.rule, "allow write * *");
-    assert_int_equal(acl_explain(acl, "bob", acl_roles(acl, "bob"), &call, &why), ACL_DENIED);
+    assert_int_equal(acl_explain(acl, "bob", &(struct acl_standing){.roles = acl_roles(acl, "bob")},
+                                 &call, &why),
+                     ACL_DENIED);
     assert_string_equal(why.rule, "");
     acl_close(acl);
 }

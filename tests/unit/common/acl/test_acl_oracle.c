@@ -145,12 +145,14 @@ static enum acl_verdict check_call(struct dice *dice, const struct file *f, cons
     bool known = strcmp(words[0], "venue") == 0, reads = strcmp(words[2], "seats") == 0;
     bool one = allows(f, caller, words, reads);
     bool other = known ? one : allows(f, caller, words, !reads);
-    enum acl_verdict is = acl_decide(acl, caller, acl_roles(acl, caller), &call);
+    enum acl_verdict is =
+        acl_decide(acl, caller, &(struct acl_standing){.roles = acl_roles(acl, caller)}, &call);
     /* A node may leave to the kind's owner what he will deny either way. */
     bool right = one != other ? is == ACL_DEPENDS
                  : one        ? is == ACL_ALLOWED
                               : is == ACL_DENIED || (!known && is == ACL_DEPENDS);
-    if (!right || acl_explain(acl, caller, acl_roles(acl, caller), &call, &why) != is)
+    if (!right || acl_explain(acl, caller, &(struct acl_standing){.roles = acl_roles(acl, caller)},
+                              &call, &why) != is)
         fail_msg("%s %s/%s %s: %d, with\n%s", caller, words[0], words[1], words[2], is, f->text);
     return is;
 }
@@ -191,7 +193,8 @@ static bool may_book(const struct acl *acl, const char *caller, const char *form
     char id[WORD_BYTES];
     snprintf(id, sizeof id, "%s%u%s", format[0] == '<' ? "x-" : "", i, format + 1);
     struct acl_call call = {troupe_bytes_of("venue"), troupe_bytes_of(id), troupe_bytes_of("book")};
-    return acl_decide(acl, caller, acl_roles(acl, caller), &call) == ACL_ALLOWED;
+    return acl_decide(acl, caller, &(struct acl_standing){.roles = acl_roles(acl, caller)},
+                      &call) == ACL_ALLOWED;
 }
 
 static void long_files_have_short_chains(void **state)

@@ -117,7 +117,9 @@ static void earlier_files_mean_what_they_meant(void **state)
     struct acl *acl = open_acl(text);
     const struct acl_call call = {troupe_bytes_of("venue"), troupe_bytes_of("1"),
                                   troupe_bytes_of("book")};
-    assert_int_equal(acl_decide(acl, "bob", acl_roles(acl, "bob"), &call), ACL_ALLOWED);
+    assert_int_equal(
+        acl_decide(acl, "bob", &(struct acl_standing){.roles = acl_roles(acl, "bob")}, &call),
+        ACL_ALLOWED);
     assert_false(acl_may_impersonate(acl, UINT64_MAX));
     expect_doubt(acl, "line 2: this does not grant impersonation");
     acl_close(acl);

@@ -39,6 +39,7 @@ static void each_property_has_its_methods(void **state)
     expect_methods(BUILT_IN_MOVES, "$keeper");
     expect_methods(BUILT_IN_NODES_ONLY, "$task");
     expect_methods(BUILT_IN_OVERTAKES, "$task $output");
+    expect_methods(BUILT_IN_NOT_FOR_END_USERS, "$plans $transaction");
 }
 
 int main(void)

@@ -10,6 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "node/gateway/gateway_impl.h"
+#include "node/ops/names.h"
 #include "proto/transaction.h"
 
 /* last: cmocka wants the ones above */
@@ -19,9 +21,11 @@
 
 enum { LONG = RPC_TOKEN_BYTES_MAX + 1, TEXT_BYTES = 1024 };
 
-static const struct troupe_method methods[] = {{.name = "book"},
-                                               {.name = "seats", .flags = TROUPE_METHOD_READ}};
-static const struct troupe_kind venue = {.name = "venue", .methods = methods, .methods_n = 2};
+static const struct troupe_method methods[] = {
+    {.name = "book"},
+    {.name = "seats", .flags = TROUPE_METHOD_READ},
+    {.name = "swap", .flags = TROUPE_METHOD_TRANSACTION}};
+static const struct troupe_kind venue = {.name = "venue", .methods = methods, .methods_n = 3};
 static const struct troupe_kind *const defs[] = {&venue};
 static struct catalog_slot kinds = {&(const struct catalog){defs, 1}};
 
@@ -88,6 +92,7 @@ struct ask {
     const char *name; /* the connection's */
     const char *token, *caller, *user;
     bool from_peer;
+    enum troupe_proof proof; /* of a forwarded request */
     struct rpc_call call;
 };
 
@@ -102,6 +107,7 @@ static enum troupe_status look(const struct ask *ask)
                               .calls_n = 1,
                               .token = troupe_bytes_of(ask->token),
                               .caller = troupe_bytes_of(ask->caller),
+                              .proof = (uint8_t)ask->proof,
                               .user = troupe_bytes_of(ask->user)};
     struct runtime_request request;
     arena_init(&arena, 0, 0);
@@ -332,8 +338,9 @@ static void a_transaction_needs_the_right_to_each_call(void **state)
         {.name = ACL_ANYBODY, .token = TOKEN "1", .user = "bob"},
         {.name = ACL_ANYBODY, .caller = "bob", .from_peer = true},
     };
-    use_rules("allow user * ${sub} *\nallow user * @read\ndeny user venue vip *\n"
-              "bind user bob\nbind write alice\nbind impersonate alice\n");
+    use_rules(
+        "allow user * ${sub} *\nallow user * @read\ndeny user venue vip *\n"
+        "allow user * $transaction\nbind user bob\nbind write alice\nbind impersonate alice\n");
     for (size_t w = 0; w < sizeof ways / sizeof ways[0]; w++) {
         for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
             const char *denied = cases[i].denied;
@@ -349,21 +356,108 @@ static void a_transaction_needs_the_right_to_each_call(void **state)
 static void calls_that_may_only_read_are_marked(void **state)
 {
     (void)state;
-    use_rules("allow user * ${sub} *\nallow user * @read\nbind user bob\nbind write alice\n");
+    use_rules("allow user * ${sub} *\nallow user * @read\nallow user * $transaction\n"
+              "bind user bob\nbind write alice\n");
     assert_int_equal(transact(as_bob, "venue/1/seats venue/bob/seats venue/2/seats"), TROUPE_OK);
     assert_int_equal(checked.must_read, 1 | 4);
     assert_int_equal(transact(as_alice, "venue/1/seats venue/2/book"), TROUPE_OK);
     assert_int_equal(checked.must_read, 0);
 }
 
-static void rules_for_the_transaction_method_have_no_effect(void **state)
+/* The end user ann: impersonated, and forwarded with either proof. */
+static const struct ask as_ann[] = {
+    {.name = ACL_ANYBODY, .token = TOKEN "1", .user = "ann"},
+    {.name = "node:n2", .caller = "ann", .from_peer = true, .proof = TROUPE_PROOF_JWT},
+    {.name = "node:n2", .caller = "ann", .from_peer = true, .proof = TROUPE_PROOF_IMPERSONATED},
+};
+
+static void an_end_user_needs_consent_for_each_writing_call(void **state)
 {
     (void)state;
-    use_rules("allow user venue $transaction\ndeny write venue $transaction\n"
-              "bind user bob\nbind write alice\n");
-    assert_non_null(strstr(auth_lint(auth), "the rules apply to each call inside '$transaction'"));
+    static const struct {
+        const char *calls, *denied;
+        uint16_t must_read;
+        bool owner_must_check;
+    } cases[] = {
+        {"venue/1/book",
+         "ann may not call book of venue/1 (roles: user) in a transaction. Declare "
+         "the method as \"transaction\", or add the ACL rule: allow user venue $transaction",
+         0, false},
+        {"venue/open/book venue/2/swap venue/3/book", "book of venue/3 ", 0, false},
+        {"venue/1/seats venue/2/book", "book of venue/2 ", 0, false},
+        {"venue/open/book venue/2/swap", NULL, 0, false},
+        {"venue/1/$get venue/2/seats venue/3/swap", NULL, 2, false},
+        {"venue/1/swap wallet/1/unknown", NULL, 2, true},
+        {"venue/1/swap venue/closed/swap", "ann may not call $transaction of venue/closed ", 0,
+         false},
+        {"venue/1/seats venue/closed/$get", "ann may not call $transaction of venue/closed ", 0,
+         false},
+    };
+    use_rules("bind user *\nbind impersonate alice\nallow user * *\n"
+              "allow user venue open $transaction\ndeny user venue closed $transaction\n");
+    assert_string_equal(auth_lint(auth), "");
+    for (size_t w = 0; w < sizeof as_ann / sizeof as_ann[0]; w++) {
+        for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+            enum troupe_status status = transact(as_ann[w], cases[i].calls);
+            if (cases[i].denied != NULL) {
+                assert_int_equal(status, TROUPE_PERMISSION_DENIED);
+                assert_non_null(strstr(refusal, cases[i].denied));
+                continue;
+            }
+            assert_int_equal(status, TROUPE_OK);
+            assert_int_equal(checked.must_read, cases[i].must_read);
+            assert_int_equal(checked.owner_must_check, cases[i].owner_must_check);
+        }
+    }
+}
+
+static void backends_need_no_rule_for_transactions_but_can_be_denied(void **state)
+{
+    (void)state;
+    use_rules("allow shop venue book\nbind shop bob\nbind write alice\n");
+    assert_int_equal(transact(as_bob, "venue/1/book venue/2/book"), TROUPE_OK);
+    assert_int_equal(transact(as_alice, "venue/1/book wallet/1/take"), TROUPE_OK);
+    assert_false(checked.must_read != 0 || checked.owner_must_check);
+    use_rules("allow user venue $transaction\ndeny write wallet $transaction\nbind user bob\nbind "
+              "write alice\n");
     assert_int_equal(transact(as_bob, "venue/1/book"), TROUPE_PERMISSION_DENIED);
     assert_int_equal(transact(as_alice, "venue/1/book"), TROUPE_OK);
+    assert_int_equal(transact(as_alice, "venue/1/book wallet/1/take"), TROUPE_PERMISSION_DENIED);
+}
+
+static void a_refusal_names_the_missing_rule(void **state)
+{
+    (void)state;
+    struct ask ask = as_ann[0];
+    ask.call = call_of("venue", "$plans");
+    ask.call.id = troupe_bytes_of("ann");
+    use_rules(
+        "bind user *\nbind impersonate alice\nallow user venue 7 *\nallow user venue ${sub} *\n");
+    assert_int_equal(look(&ask), TROUPE_PERMISSION_DENIED);
+    assert_non_null(strstr(refusal, "the ACL needs the rule: allow user venue ${sub} $plans"));
+    use_rules("bind user *\nbind impersonate alice\nallow user venue *\ndeny * * $plans\n");
+    assert_int_equal(look(&ask), TROUPE_PERMISSION_DENIED);
+    assert_null(strstr(refusal, "allow"));
+}
+
+/* Three lists name the methods of $node: the node's, the gateway's and the role `observe`. */
+static void observe_has_exactly_the_node_methods_that_read(void **state)
+{
+    (void)state;
+    use_rules("bind observe bob\nbind operate alice\n");
+    for (size_t i = 0; ops_method_name(i) != NULL; i++) {
+        const struct node_method *row;
+        size_t k = 0;
+        while ((row = gateway__node_method(k)) != NULL &&
+               strcmp(row->name, ops_method_name(i)) != 0)
+            k++;
+        if (row == NULL)
+            fail_msg("node/gateway/cluster.c has no row for %s", ops_method_name(i));
+        struct ask observer = as_bob, operator_ask = as_alice;
+        observer.call = operator_ask.call = call_of("$node", row->name);
+        assert_int_equal(look(&observer), row->reads ? TROUPE_OK : TROUPE_PERMISSION_DENIED);
+        assert_int_equal(look(&operator_ask), TROUPE_OK);
+    }
 }
 
 static void a_malformed_transaction_is_refused(void **state)
@@ -410,7 +504,10 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
         TEST(a_transaction_needs_the_right_to_each_call),
         TEST(calls_that_may_only_read_are_marked),
-        TEST(rules_for_the_transaction_method_have_no_effect),
+        TEST(an_end_user_needs_consent_for_each_writing_call),
+        TEST(backends_need_no_rule_for_transactions_but_can_be_denied),
+        TEST(a_refusal_names_the_missing_rule),
+        TEST(observe_has_exactly_the_node_methods_that_read),
         TEST(a_malformed_transaction_is_refused),
         TEST(a_transaction_follows_new_code_before_the_rules_do),
     };

@@ -1,0 +1,229 @@
+/* Tests access to each built-in method, by role and by wildcard, and the versions of the file. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/acl/acl.h"
+#include "common/base/built_in.h"
+#include "troupe/error.h"
+
+/* last: cmocka wants the ones above */
+#include <cmocka.h>
+
+/* ---- the table ---- */
+
+/* A way in which the caller ann can have access to venue/ann. */
+struct column {
+    const char *rules;
+    enum acl_way way;
+    const char *claimed;
+    const char *caller; /* NULL: ann */
+    bool has_logins;
+};
+
+#define STAR "allow r venue *\n"
+
+/* clang-format off */
+static const struct column COLUMNS[] = {
+    /* a-f: built-in roles */
+    {.rules = "bind view ann"},
+    {.rules = "bind read ann"},
+    {.rules = "bind write ann"},
+    {.rules = "bind observe ann"},
+    {.rules = "bind operate ann"},
+    {.rules = "bind impersonate ann"},
+    /* g-n: `*` for callers who are not end users */
+    {.rules = STAR "bind r ann"},
+    {.rules = STAR "bind r *"},
+    {.rules = STAR "bind r @anybody", .caller = ACL_ANYBODY},
+    {.rules = "bind write @anybody", .caller = ACL_ANYBODY, .has_logins = true},
+    {.rules = STAR "bind r * jwt:ann", .way = ACL_SIGNED},
+    {.rules = STAR "bind r *", .way = ACL_SIGNED, .claimed = "r"},
+    {.rules = STAR "bind r ann", .way = ACL_IMPERSONATED},
+    {.rules = "bind write role:sales", .way = ACL_SIGNED, .claimed = "sales"},
+    /* o-x: `*` for end users */
+    {.rules = "allow r venue ${sub} *\nbind r ann"},
+    {.rules = "allow r venue ${sub}* *\nbind r jwt:ann", .way = ACL_SIGNED},
+    {.rules = STAR "bind r *", .way = ACL_SIGNED},
+    {.rules = STAR "bind r jwt:*", .way = ACL_SIGNED},
+    {.rules = STAR "bind r @anybody", .way = ACL_SIGNED},
+    {.rules = STAR "bind r *", .way = ACL_IMPERSONATED},
+    {.rules = STAR "bind r jwt:**", .way = ACL_IMPERSONATED},
+    {.rules = "bind write *", .way = ACL_SIGNED},
+    {.rules = STAR "bind r *\nbind view jwt:ann", .way = ACL_SIGNED},
+    {.rules = STAR "bind r @anybody", .caller = ACL_ANYBODY, .has_logins = true},
+    /* y-z, A-B: other patterns */
+    {.rules = "allow r venue @read\nbind r ann"},
+    {.rules = "allow r venue ${sub} *s\nbind r ann"},
+    {.rules = "allow r venue ${sub} $*\nbind r ann"},
+    {.rules = "bind operate ann\ndeny * venue ${sub} *"},
+};
+
+/* Per column, Y: the ACL allows the method in both versions of the file; 1: only in version 1.
+ * The node refuses $later and $task from all clients, whatever the ACL says. */
+static const char *const ROWS[][2] = {
+    /*                abcdef ghijklmn opqrstuvwx yzAB */
+    {"$import",      "....Y. ........ .......... ..Y."},
+    {"$purge",       "....Y. ........ .......... ..Y."},
+    {"$keeper",      "....Y. ........ .......... ..Y."},
+    {"$entries",     "....Y. ........ .......... ..Y."},
+    {"$view",        "YYY.Y. YYYYYYYY YYYYYYYYYY Y.Y."},
+    {"$output",      "YYY.Y. YYYYYYYY YYYYYYYYYY Y.Y."},
+    {"$get",         ".YY.Y. 111Y111Y 1111111Y11 1.Y."},
+    {"$plans",       "..Y.Y. 111Y111Y .......... ..Y."},
+    {"$later",       "..Y.Y. 111Y111Y 1111111Y11 ..Y."},
+    {"$task",        "..Y.Y. 111Y111Y 1111111Y11 ..Y."},
+    /* The row says who may put the writing method `book` into a transaction. */
+    {"$transaction", "..Y.Y. YY1Y111Y .......... ..Y."},
+};
+/* clang-format on */
+
+static struct acl *open_acl(const char *version, const char *rules)
+{
+    struct acl *acl = NULL;
+    char text[256], errmsg[ACL_ERRMSG_BYTES] = "";
+    snprintf(text, sizeof text, "%s%s", version, rules);
+    if (acl_open(&acl, troupe_bytes_of(text), errmsg) != 0)
+        fail_msg("%s", errmsg);
+    return acl;
+}
+
+/* Asks the rules, the compiled table and the explanation, which must agree. */
+static bool allows(const char *version, const struct column *column, int built_in)
+{
+    const char *caller = column->caller != NULL ? column->caller : "ann";
+    const char *name = built_in == METHOD_TRANSACTION ? "book" : method_built_in(built_in)->name;
+    const struct acl_method method = {"venue", name, method_has(built_in, BUILT_IN_READS)};
+    const struct acl_call call = {troupe_bytes_of("venue"), troupe_bytes_of("ann"),
+                                  troupe_bytes_of(name)};
+    struct acl *acl = open_acl(version, column->rules);
+    struct acl_reason reason;
+    if (column->has_logins)
+        acl_expect_logins(acl);
+    struct acl_standing has =
+        acl_standing(acl, caller, column->way, troupe_bytes_of(column->claimed));
+    enum acl_verdict verdict = acl_decide(acl, caller, &has, &call);
+    assert_int_equal(acl_compile(acl, &method, 1), 0);
+    if (built_in == METHOD_TRANSACTION) {
+        verdict = acl_decide_transaction(acl, caller, &has, &call);
+    } else {
+        assert_int_equal(acl_decide(acl, caller, &has, &call), verdict);
+        assert_int_equal(acl_explain(acl, caller, &has, &call, &reason), verdict);
+    }
+    acl_close(acl);
+    return verdict == ACL_ALLOWED;
+}
+
+static const char *row_of(const char *method)
+{
+    for (size_t i = 0; i < sizeof ROWS / sizeof ROWS[0]; i++)
+        if (strcmp(ROWS[i][0], method) == 0)
+            return ROWS[i][1];
+    fail_msg("the table has no row for %s: decide who may call it", method);
+    return "";
+}
+
+static void each_built_in_method_has_its_callers(void **state)
+{
+    (void)state;
+    for (int built_in = BUILT_IN_FIRST; built_in < BUILT_IN_END; built_in++) {
+        const char *name = method_built_in(built_in)->name, *cell = row_of(name);
+        for (size_t c = 0; c < sizeof COLUMNS / sizeof COLUMNS[0]; c++, cell++) {
+            cell += *cell == ' ';
+            bool in_1 = allows("", &COLUMNS[c], built_in);
+            bool in_2 = allows("version 2\n", &COLUMNS[c], built_in);
+            char found = in_1 && in_2 ? 'Y' : in_1 ? '1' : in_2 ? '2' : '.';
+            if (found != *cell)
+                fail_msg("%s, column %zu: %c instead of %c, with\n%s", name, c, found, *cell,
+                         COLUMNS[c].rules);
+        }
+        assert_string_equal(cell, "");
+    }
+}
+
+/* ---- naming a method ---- */
+
+static void a_rule_that_names_the_method_grants_it(void **state)
+{
+    (void)state;
+    static const int named[] = {METHOD_GET, METHOD_PLANS, METHOD_TRANSACTION};
+    for (size_t i = 0; i < sizeof named / sizeof named[0]; i++) {
+        char rules[128];
+        snprintf(rules, sizeof rules, "bind r *\nallow r venue ${sub} %s",
+                 method_built_in(named[i])->name);
+        const struct column column = {.rules = rules, .way = ACL_SIGNED};
+        assert_true(allows("", &column, named[i]) && allows("version 2\n", &column, named[i]));
+    }
+}
+
+static void version_2_keeps_the_methods_of_kinds_and_of_the_node(void **state)
+{
+    (void)state;
+    static const char *const calls[][2] = {
+        {"venue", "book"}, {"$node", "drain"}, {"$topic", "poll"}};
+    struct acl *acl =
+        open_acl("# rules\n\n\tversion\t2 # strict\n", "bind r ann\nallow r * *\nallow r $* *");
+    const struct acl_standing has = {.roles = acl_roles(acl, "ann")};
+    for (size_t i = 0; i < sizeof calls / sizeof calls[0]; i++) {
+        struct acl_call call = {troupe_bytes_of(calls[i][0]), troupe_bytes_of("1"),
+                                troupe_bytes_of(calls[i][1])};
+        assert_int_equal(acl_decide(acl, "ann", &has, &call), ACL_ALLOWED);
+    }
+    acl_close(acl);
+}
+
+static void a_wrong_version_line_is_an_error(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {
+        {"version", "line 1, column 8: expected: version 2"},
+        {"version 2 x", "column 11: expected: version 2"},
+        {"version 3", "unknown version '3': expected 1 or 2"},
+        {"Version 2", "'Version' is not one of allow, deny, bind, token, version"},
+        {"bind read ann\nversion 2", "line 2, column 1: the version must come before"},
+        {"version 1\nversion 2", "line 2, column 1: the version must come before"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct acl *acl;
+        char errmsg[ACL_ERRMSG_BYTES] = "";
+        assert_int_equal(acl_open(&acl, troupe_bytes_of(cases[i][0]), errmsg), TROUPE_EINVAL);
+        if (strstr(errmsg, cases[i][1]) == NULL)
+            fail_msg("%s", errmsg);
+    }
+}
+
+static void notices_name_the_rules_that_imply_get(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {
+        {"allow r venue @read\nallow r venue book\nallow r u* ${sub} *",
+         "line 1: allow r venue @read;line 3: allow r u* ${sub} *;"},
+        {"allow r venue *\ndeny s venue $get\ndeny r venue 1 $get", "line 1: allow r venue *;"},
+        {"allow r * *\ndeny r venue $get", "line 1: allow r * *;"},
+        {"allow r venue *\ndeny * * $get", ""},
+        {"version 2\nallow r venue @read\nallow r user *", ""},
+        {"bind read *\nallow r venue $get\nallow r $topic *\nallow r venue get*", ""},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        char text[ACL_ERRMSG_BYTES], all[4 * ACL_ERRMSG_BYTES] = "";
+        struct acl *acl = open_acl("", cases[i][0]);
+        for (size_t next = 0, len = 0; acl_next_notice(acl, &next, text);)
+            len += (size_t)snprintf(all + len, sizeof all - len, "%s;", text);
+        assert_string_equal(all, cases[i][1]);
+        acl_close(acl);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_built_in_method_has_its_callers),
+        cmocka_unit_test(a_rule_that_names_the_method_grants_it),
+        cmocka_unit_test(version_2_keeps_the_methods_of_kinds_and_of_the_node),
+        cmocka_unit_test(a_wrong_version_line_is_an_error),
+        cmocka_unit_test(notices_name_the_rules_that_imply_get),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
