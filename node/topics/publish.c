@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/task_event.h"
 #include "node/topics/presence.h"
 #include "proto/json/json.h"
 #include "proto/pack.h"
@@ -89,6 +90,10 @@ static bool read_event(struct topics *ts, struct message *m,
                          "json: %s", why);
             return false;
         }
+    }
+    if (event_imitates_task(*event)) {
+        request_fail(ts->calls, m, TROUPE_INVALID_ARGUMENT, TASK_EVENT_REFUSAL);
+        return false;
     }
     if (event->len <= TROUPE_EVENT_BYTES_MAX)
         return true;

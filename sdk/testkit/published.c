@@ -58,6 +58,8 @@ void world_publish(struct world *w, const char *topic, struct troupe_bytes paylo
         world__misuse("\"%s\": %s", topic, why);
     if (payload.len > TROUPE_EVENT_BYTES_MAX)
         world__misuse("%s: an event must be at most 64 KiB", topic);
+    if (event_imitates_task(payload))
+        world__misuse("%s: " TASK_EVENT_REFUSAL, topic);
     if (!world__enter(w))
         return;
     request.payload = pack_binary(payload);

@@ -5,6 +5,7 @@
  * has sent, so that it is never older than an event that others have seen. */
 #include <stdlib.h>
 
+#include "common/base/task_event.h"
 #include "node/entities/entities_impl.h"
 
 /* ---- events ---- */
@@ -23,6 +24,8 @@ int troupe_publish(struct troupe_ctx *ctx, const char *topic, struct troupe_byte
         return TROUPE_ELIMIT;
     if (payload.len > TROUPE_EVENT_BYTES_MAX)
         return api__refuse(ctx, TROUPE_ELIMIT, __func__, "an event is limited to 64 KiB");
+    if (event_imitates_task(payload))
+        return api__refuse(ctx, TROUPE_EINVAL, __func__, TASK_EVENT_REFUSAL);
     if (ctx->letters_n == SENDS_MAX)
         return api__refuse(ctx, TROUPE_ELIMIT, __func__, API_TOO_MANY_LETTERS);
     if (!limit__has_room(ctx, KIND_TOPIC))

@@ -4,6 +4,7 @@
  * reason is another one. */
 #include <stdio.h>
 
+#include "common/base/task_event.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/plans/planning.h"
 
@@ -146,6 +147,8 @@ void errands__why_not_told(const struct troupe_ctx *ctx, const char *topic,
                  NAME_ID_BYTES_MAX);
     else if (event.len > TROUPE_EVENT_BYTES_MAX)
         say_size(why, "the event", event.len, TROUPE_EVENT_BYTES_MAX);
+    else if (event_imitates_task(event))
+        snprintf(why, WORKER_WHY_BYTES, TASK_EVENT_REFUSAL);
     else if (rc == TROUPE_ELIMIT)
         say_letters(ctx, "the event", "watchers", why);
 }

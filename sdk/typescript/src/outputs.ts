@@ -47,7 +47,9 @@ export class Outputs {
 
   /** Handles the topic's next update. */
   hear(news: News): void {
-    const update = news.event?.$task as Update | undefined;
+    const found = news.event?.$task as Update | undefined;
+    // The node's events have no other member. An older node lets applications publish anything.
+    const update = found && Object.keys(news.event).length === 1 ? found : undefined;
     const missed = news.missed < 0 || this.#missed < 0 ? -1 : news.missed + this.#missed;
     this.#token = news.token;
     this.#missed = 0;

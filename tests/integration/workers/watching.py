@@ -18,13 +18,21 @@ from children import wait
 from worker_node import BUILD, DEADLINE_S, NO_PROXY, Node
 
 USERS = ["cli", "socket", "sse", "tasks"]
-EVENTS = [{"$task": {}}, *range(999)]
+EVENTS = list(range(1000))
 PATIENT = ("--lease-ttl", "60s", "--worker-timeout", "60s", "--worker-wait", "60s")
 APP = """
-from troupe import Entity, durable
+from troupe import Entity, Task, durable, task
+
+@task
+async def greet(t: Task) -> None:
+    t.emit("hello")
 
 class Room(Entity):
     users: list[str]
+
+    @durable
+    def talk(self) -> None:
+        self.start_task(greet)
 
     @durable
     def burst(self, events: list) -> None:
@@ -85,25 +93,25 @@ def watch_socket(node):
 
 
 def main():
-    acl = "bind caller @anybody\nallow caller room burst\nallow caller room $view\n"
+    acl = "bind caller @anybody\nallow caller room burst\nallow caller room talk\nallow caller room $view\n"
     for user in USERS:
         acl += f"token {hashlib.sha256(token(user).encode()).hexdigest()} {user}\nbind view {user}\n"
     worker = sys.executable + " -m troupe {folder}/app.py"
     with Node("--acl", "acl", *PATIENT, worker=worker, files={"app.py": APP, "acl": acl}) as node:
         wait("the worker serves", lambda: node.call("room/1", "$view") == [])
-        watchers = [
-            (watch_cli(node, "cli"), EVENTS[1:]),
-            (watch_cli(node, "tasks", "--tasks"), EVENTS),
-            (watch_sse(node), EVENTS),
-            (watch_socket(node), EVENTS),
-        ]
+        with_tasks = [watch_cli(node, "tasks", "--tasks"), watch_sse(node), watch_socket(node)]
+        watchers = [watch_cli(node, "cli"), *with_tasks]
         with contextlib.ExitStack() as stack:
-            for updates, _ in watchers:
+            for updates in watchers:
                 next(stack.enter_context(contextlib.closing(updates)))  # the view
             wait("all users are present", lambda: node.call("room/1", "$view") == USERS)
+            node.ask("room/1", "talk", {})
+            for updates in with_tasks:
+                output, end = (next(updates)["event"]["$task"] for _ in range(2))
+                assert (output["items"], end["ended"]) == (["hello"], "ok"), (output, end)
             node.ask("room/1", "burst", {"events": EVENTS})
-            for updates, events in watchers:
-                for event in events:
+            for updates in watchers:
+                for event in EVENTS:
                     update = next(updates)
                     assert update.get("event") == event, (update, event)
         wait("all users have left", lambda: node.call("room/1", "$view") == [])

@@ -146,7 +146,7 @@ static void look_at_plans(struct picture *p, struct planning *planning)
         struct plan_task *fields =
             ADD(p, task); /* with its lease, attempt and place in the queue */
         fields->label.data = fields->input.data = fields->runner.data =
-            NULL; /* these are in the row */
+            NULL; /* the row has the contents */
         fields->checkpoint.data = fields->result.data = fields->output.data = NULL;
         fields->output.cap = 0;
         fields->reminder = NULL;

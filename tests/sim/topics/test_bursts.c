@@ -1,8 +1,10 @@
 /* Bursts of events, and task events, on their way to watchers and subscribed entities. */
 #include "node/runtime/runtime_impl.h"
+#include "proto/json/type.h"
 #include "tests/sim/fixtures/topic_stories.h"
 
-#define TASK "{\"$task\":{}}"
+#define TASK      "{\"$task\":{}}"
+#define IMITATION "{\"a\":1,\"$task\":{\"key\":\"k\",\"items\":[]}}"
 
 static uint32_t warnings_n;
 
@@ -26,6 +28,17 @@ static const struct troupe_kind feed_kind = {
     .call = feed_call,
 };
 
+/* Like a kind in a worker, whose events are JSON. */
+static const struct troupe_kind memo_kind = {
+    .name = "memo",
+    .methods = methods,
+    .methods_n = 1,
+    .state = &troupe__rpc__view_request__descriptor,
+    .state_is_message = true,
+    .events = (const ProtobufCMessageDescriptor *)&json_type_any,
+    .call = feed_call,
+};
+
 static void count_warnings(struct testcluster *tc, uint32_t n)
 {
     for (size_t i = 0; i < tc->fx.logs_n; i++)
@@ -34,8 +47,8 @@ static void count_warnings(struct testcluster *tc, uint32_t n)
 
 static int open_feeds(void **state)
 {
-    static const struct troupe_kind *const kinds[] = {&board_kind, &feed_kind};
-    testcluster_open(&t, kinds, 2);
+    static const struct troupe_kind *const kinds[] = {&board_kind, &feed_kind, &memo_kind};
+    testcluster_open(&t, kinds, 3);
     t.collected = count_warnings;
     warnings_n = 0;
     return 0;
@@ -46,6 +59,18 @@ static void emit(const char *id, const char *event)
     assert_int_equal(
         testcluster_call(&t, 0, "feed", id, "emit", troupe_bytes_of(event), 0, 5000).status,
         TROUPE_OK);
+}
+
+/* Publishes without a check, as a task or an older node does. */
+static void inject(const char *topic, const char *event)
+{
+    struct calls *calls = &t.nodes[0].rt->calls;
+    struct troupe_bytes name = troupe_bytes_of(topic);
+    calls_post(calls,
+               &letter_new(calls, MESSAGE_CAST, KIND_TOPIC, TOPIC_PUBLISH, name_topic_hash(name),
+                           name, troupe_bytes_of(event), troupe_bytes(NULL, 0))
+                    ->m);
+    put(0, "any", "x"); /* makes the node deliver its letters */
 }
 
 static struct watcher watch(const char *topic, uint32_t n, Troupe__Rpc__Lag lag)
@@ -135,9 +160,9 @@ static void task_events_hide_no_other_events(void **state)
     tell_board(0, "b", "follow", "feed:1");
     struct watcher w = watch("feed:1", 0, TROUPE__RPC__LAG__LATEST);
     emit("1", "a");
-    emit("1", TASK);
+    inject("feed:1", TASK);
     emit("1", "b");
-    emit("1", TASK);
+    inject("feed:1", TASK);
     assert_sees(&w, 0, TASK "b" TASK);
     assert_int_equal(w.missed, 1);
     assert_true(
@@ -170,12 +195,50 @@ static void task_events_are_json_for_typed_and_opaque_kinds(void **state)
     start_calm(1);
     struct watcher typed = watch("feed:1", 0, TROUPE__RPC__LAG__CLOSE);
     struct watcher opaque = watch("board:b", 0, TROUPE__RPC__LAG__CLOSE);
-    emit("1", TASK);
-    emit("1", TASK ",");
-    put(0, "b", TASK);
-    put(0, "b", TASK ",");
+    inject("feed:1", TASK);
+    inject("feed:1", TASK ",");
+    inject("board:b", TASK);
+    inject("board:b", TASK ",");
     assert_json(&typed);
     assert_json(&opaque);
+}
+
+static enum troupe_status publish(const char *topic, const char *json, const char *bytes)
+{
+    uint8_t packed[256];
+    Troupe__Rpc__PublishRequest request = TROUPE__RPC__PUBLISH_REQUEST__INIT;
+    request.json = pack_text(json);
+    request.payload = pack_binary(troupe_bytes_of(bytes));
+    size_t len = troupe__rpc__publish_request__pack(&request, packed);
+    return testcluster_call(&t, 0, "$topic", topic, "publish", troupe_bytes(packed, len), 0, 5000)
+        .status;
+}
+
+static void nobody_publishes_an_imitation(void **state)
+{
+    start_calm(1);
+    assert_int_equal(publish("memo:1", IMITATION, ""), TROUPE_INVALID_ARGUMENT);
+    assert_int_equal(publish("memo:1", "", TASK), TROUPE_INVALID_ARGUMENT);
+    struct testcluster_answer a =
+        testcluster_call(&t, 0, "memo", "1", "emit", troupe_bytes_of(IMITATION), 0, 5000);
+    assert_non_null(strstr(a.message, "troupe_publish"));
+    testcluster_run(&t, 100);
+    struct watcher w = watch("memo:1", 0, TROUPE__RPC__LAG__CLOSE);
+    assert_int_equal(publish("memo:1", "{\"a\":1,\"$task\":2}", ""), TROUPE_OK);
+    assert_sees(&w, 0, "{\"a\":1,\"$task\":2}");
+}
+
+/* The gateway would copy the first text into its message, and so let it set the message's type. */
+static void only_valid_events_of_the_application_are_json(void **state)
+{
+    static const char *const events[] = {"1,\"type\":\"view\",\"view\":2", IMITATION};
+    start_calm(1);
+    for (size_t i = 0; i < 2; i++) {
+        struct watcher w = watch("memo:1", 0, TROUPE__RPC__LAG__CLOSE);
+        inject("memo:1", TASK);
+        inject("memo:1", events[i]);
+        assert_json(&w);
+    }
 }
 
 #define FEEDS(name) cmocka_unit_test_setup_teardown(name, open_feeds, close_story)
@@ -184,6 +247,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         FEEDS(a_burst_reaches_all_watchers_and_subscribers),
+        FEEDS(nobody_publishes_an_imitation),
+        FEEDS(only_valid_events_of_the_application_are_json),
         FEEDS(many_watchers_get_a_burst_in_parts),
         FEEDS(a_larger_burst_is_a_gap_and_is_logged),
         FEEDS(bursts_are_bounded_and_spare_quiet_topics),

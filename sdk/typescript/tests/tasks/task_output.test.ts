@@ -87,3 +87,9 @@ test("other watches hide the output, but not its gaps", () => {
     assert.deepEqual([seen, reads], [latest ? ["event 2"] : ["2", "event"], []]);
   }
 });
+
+test("an event with further members is the application's", () => {
+  const { seen, hear } = start({ tasks: false });
+  hear({ from: "bob", $task: update(1, 0, "a"), toString: () => "bob's" });
+  assert.deepEqual(seen, ["bob's"]);
+});

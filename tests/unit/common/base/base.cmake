@@ -5,3 +5,4 @@ troupe_test(test_histogram LABELS unit SOURCES test_histogram.c LIBS troupe_base
 troupe_test(test_topk LABELS unit SOURCES test_topk.c LIBS troupe_base)
 troupe_test(test_text LABELS unit SOURCES test_text.c LIBS troupe_base)
 troupe_test(test_built_in LABELS unit SOURCES test_built_in.c LIBS troupe_base)
+troupe_test(test_task_event LABELS unit SOURCES test_task_event.c LIBS troupe_base)
