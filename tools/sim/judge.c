@@ -8,6 +8,7 @@
 
 #include "common/base/invariant.h"
 #include "common/base/name.h"
+#include "tools/sim/combined/combined.h"
 #include "tools/sim/copies.h"
 #include "tools/sim/faults/deposed.h"
 #include "tools/sim/faults/disk.h"
@@ -474,6 +475,7 @@ void judge_after(struct world *w, struct run *run, const struct store_request *r
     projects_committed(w, r);
     journals_committed(w, r);
     wallets_committed(w, r);
+    combined_committed(w, r);
     trails_committed(run, r);
 }
 

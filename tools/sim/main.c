@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "common/os/descriptors.h"
+#include "tools/sim/combined/combined.h"
 #include "tools/sim/faults/guardian.h"
 #include "tools/sim/workloads/failure_report.h"
 #include "tools/sim/world.h"
@@ -301,6 +302,7 @@ static void print_story(const struct world *w, uint64_t seed)
                " joint reads; %" PRIu64 " in doubt, %" PRIu64 " of them committed\n",
                s->transactions, s->sequels, s->transactions_refused, s->transactions_aborted,
                s->audits, s->resolved, s->found);
+    combined_print(w);
     if (group_is_on(w, GROUP_KEEPERS))
         printf("           shelves: %" PRIu64 " writes by SQL, %" PRIu64 " by calls; %" PRIu64
                " taken, %" PRIu64 " given back; %" PRIu64 " lost takes repeated, %" PRIu64

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/invariant.h"
+#include "tools/sim/combined/combined.h"
 #include "tools/sim/copies.h"
 #include "tools/sim/faults/busy_loop.h"
 #include "tools/sim/faults/deposed.h"
@@ -184,6 +185,7 @@ static void start(struct node *n)
         config.kinds_n = SIM_KINDS_FEW;
     }
     config.kinds_n += group_is_on(w, GROUP_KEEPERS);
+    combined_configure(w, &config);
     projects_configure(w, &config);
     journals_configure(w, &config);
     wallets_configure(w, &config);

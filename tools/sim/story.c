@@ -1,5 +1,6 @@
 /* One story: the nodes come up, for some minutes anything may go wrong, then nothing does any more,
  * and all must be well within 30 s. */
+#include "tools/sim/combined/combined.h"
 #include "tools/sim/copies.h"
 #include "tools/sim/faults/ending.h"
 #include "tools/sim/faults/false_owners.h"
@@ -179,6 +180,7 @@ bool story_tell(struct world *w, const struct world_options *options)
     w->ledgers_rest = true;
     tickets_settle(w);
     wallets_settle(w);
+    combined_settle(w);
     watchers_settle(w);
     accounts_settle(w);
     planners_settle(w);
@@ -187,5 +189,6 @@ bool story_tell(struct world *w, const struct world_options *options)
     projects_settle(w);
     journals_settle(w);
     clients_judge(w);
+    combined_test_leases(w);
     return !w->failed;
 }

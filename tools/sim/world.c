@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/base/invariant.h"
+#include "tools/sim/combined/combined.h"
 #include "tools/sim/copies.h"
 #include "tools/sim/faults/fatal_callbacks.h"
 #include "tools/sim/journals/journals.h"
@@ -150,6 +151,7 @@ void world_open(struct world *w, const struct world_options *options)
     projects_open(w, options->seed);
     journals_open(w);
     wallets_open(w);
+    combined_open(w);
 }
 
 void world_close(struct world *w)
@@ -159,6 +161,7 @@ void world_close(struct world *w)
     projects_close(w);
     journals_close(w);
     wallets_close(w);
+    combined_close(w);
     releases_close(w);
     meters_close(w);
     tickets_close(w);

@@ -38,6 +38,7 @@
  *     (keepers.h);
  *   - a process that is killed loses nothing, and a machine nothing at level replica (copies.h);
  *   - a transaction takes effect in all of its entities or in none (wallets/README.md);
+ *   - the features keep their guarantees when one entity uses them all (combined/README.md);
  *   - no slot is booked twice, no booking that was acknowledged is gone;
  *   - what a failover has lost, and a node has in memory and may write, it writes again before it
  *     tells anybody of it (failover.c);
@@ -53,6 +54,7 @@
 #include "node/runtime/runtime.h"
 #include "tools/chaos/clients/history.h"
 #include "tools/sim/agenda.h"
+#include "tools/sim/combined/stats.h"
 #include "tools/sim/eras.h"
 #include "tools/sim/excuses.h"
 #include "tools/sim/faults/groups.h"
@@ -314,6 +316,7 @@ struct world_stats {
         gaps; /* events that listeners were asked about; those that follow missed ones */
     uint64_t counted_gaps; /* gaps whose number of missed events is known */
     uint64_t lost[LOSSES]; /* entities */
+    struct combined_stats combined;
 };
 
 enum failover_kind { FAILOVER_NONE, FAILOVER_SYNCHRONOUS, FAILOVER_LOSSY };
@@ -386,6 +389,7 @@ struct world {
     struct projects *projects;   /* NULL: the story has no tasks */
     struct journals *journals;   /* NULL: the story has no collections */
     struct wallets *wallets;     /* NULL: the story has no transactions */
+    struct combined *combined;   /* NULL: the story lacks the combined workload */
     struct tickets *tickets;
     struct releases *releases;
     struct meters *meters;

@@ -12,7 +12,7 @@
 #define UNRELATED                                                                                  \
     (GROUP_BIT(GROUP_TOPICS) | GROUP_BIT(GROUP_PLANS) | GROUP_BIT(GROUP_LETTERS) |                 \
      GROUP_BIT(GROUP_BATCHES) | GROUP_BIT(GROUP_LASTING_CUTS) | GROUP_BIT(GROUP_RELEASES) |        \
-     GROUP_BIT(GROUP_COLLECTIONS))
+     GROUP_BIT(GROUP_COLLECTIONS) | GROUP_BIT(GROUP_COMBINED))
 
 static struct world w;
 

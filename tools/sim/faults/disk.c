@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/invariant.h"
+#include "tools/sim/combined/combined.h"
 #include "tools/sim/copies.h"
 #include "tools/sim/faults/deposed.h"
 #include "tools/sim/faults/disk.h"
@@ -673,6 +674,7 @@ void disk_fail_over(struct world *w, uint64_t ns)
     keepers_fail_over(w);
     promises_fail_over(w);
     journals_fail_over(w);
+    combined_fail_over(w);
 }
 
 void disk_close(struct world *w)

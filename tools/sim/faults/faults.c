@@ -1,6 +1,7 @@
 /* What goes wrong, and when it is over. */
 #include "common/base/invariant.h"
 #include "storage/memory/memory.h"
+#include "tools/sim/combined/combined.h"
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/faults/false_owners.h"
 #include "tools/sim/faults/store_faults.h"
@@ -369,7 +370,9 @@ static void standby_comes(struct world *w, void *data)
     if (w->quiet)
         return;
     disk_keep(w);
-    world_at(w, w->now_ns + draw_ms(w, LAG_MS_MAX), fail_over, NULL);
+    uint64_t lag_ns = draw_ms(w, LAG_MS_MAX);
+    world_at(w, w->now_ns + lag_ns, fail_over, NULL);
+    combined_before_failover(w, lag_ns);
 }
 
 /* Waits for commits of entries, because only their loss causes gaps. */

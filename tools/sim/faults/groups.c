@@ -25,6 +25,7 @@ const struct group_info group_infos[GROUPS] = {
     [GROUP_TASKS] = {"tasks", "tasks, calendar schedules and presence"},
     [GROUP_COLLECTIONS] = {"collections", "entities with tables and logs"},
     [GROUP_TRANSACTIONS] = {"transactions", "money that moves in transactions"},
+    [GROUP_COMBINED] = {"combined", "entities that use every feature together"},
     [GROUP_DEPOSED] = {"deposed-servers", "old primaries that keep running after a store failover"},
     [GROUP_UNTOLD] = {"untold-nodes", "nodes that stay connected to such a primary"},
 };

@@ -30,6 +30,7 @@ enum group {
     GROUP_TASKS,        /* entities start tasks: see tasks/README.md */
     GROUP_COLLECTIONS,  /* entities with tables and logs: see journals/README.md */
     GROUP_TRANSACTIONS, /* money moves in transactions: see wallets/README.md */
+    GROUP_COMBINED,     /* the same entities use every feature: see combined/README.md */
     GROUPS,
 };
 
@@ -45,7 +46,8 @@ struct group_info {
      GROUP_BIT(GROUP_KINDS) | GROUP_BIT(GROUP_STOPS) | GROUP_BIT(GROUP_WIPES) |                    \
      GROUP_BIT(GROUP_TRAPS) | GROUP_BIT(GROUP_PLANS) | GROUP_BIT(GROUP_TOPICS) |                   \
      GROUP_BIT(GROUP_KEEPERS) | GROUP_BIT(GROUP_REPLICAS) | GROUP_BIT(GROUP_WORKERS) |             \
-     GROUP_BIT(GROUP_TASKS) | GROUP_BIT(GROUP_COLLECTIONS) | GROUP_BIT(GROUP_TRANSACTIONS))
+     GROUP_BIT(GROUP_TASKS) | GROUP_BIT(GROUP_COLLECTIONS) | GROUP_BIT(GROUP_TRANSACTIONS) |       \
+     GROUP_BIT(GROUP_COMBINED))
 
 /* Groups that a story has only if they are asked for. A map has every node look for changes ten
  * times a second, which makes stories slower. */

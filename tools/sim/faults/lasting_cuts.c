@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "tools/sim/combined/combined.h"
 #include "tools/sim/peek.h"
 #include "tools/sim/world.h"
 
@@ -119,5 +120,8 @@ void lasting_cuts_run(struct world *w)
         !excuse_if(w, EXCUSE_CUT_CRASH, runs != sum_of_runs(w)))
         world_fail(w, "%d s after a cut, %u calls succeed instead of %u", RECOVER_S,
                    w->served_during_cut, serving * CALLS);
+    const char *stuck = combined_probe_cut(w);
+    if (stuck != NULL && !excuse_if(w, EXCUSE_CUT_CRASH, runs != sum_of_runs(w)))
+        world_fail(w, "during a lasting cut, %s", stuck);
     faults_end(w);
 }

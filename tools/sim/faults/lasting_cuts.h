@@ -6,8 +6,8 @@
 struct world;
 
 /* Cuts one link, or splits the cluster, in one or both directions. After 5 s, every node must
- * answer calls, except that up to half of a split cluster may refuse them as cut off. Heals the
- * network before it returns. */
+ * answer calls, except that up to half of a split cluster may refuse them as cut off. Transactions
+ * must commit, too. Heals the network before it returns. */
 void lasting_cuts_run(struct world *w);
 
 #endif

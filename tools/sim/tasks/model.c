@@ -250,7 +250,8 @@ struct runtime_request *__wrap_tasks_take_replies(struct entities *es, struct ru
 {
     for (const struct runtime_request *r = all; r != NULL; r = r->next) {
         if (r->data == es->tasks && r->reply.results_n == 1 &&
-            r->reply.results[0].status == TROUPE_OK)
+            r->reply.results[0].status == TROUPE_OK &&
+            troupe_bytes_equal(r->rpc->calls[0].kind, troupe_bytes_of(project_kind.name)))
             check_reply(&r->rpc->calls[0], r->reply.results[0].payload);
     }
     return __real_tasks_take_replies(es, all);

@@ -6,6 +6,7 @@
 
 #include "common/base/invariant.h"
 #include "proto/json/scan.h"
+#include "tools/sim/json.h"
 #include "tools/sim/tasks/tasks.h"
 
 enum {
@@ -142,17 +143,5 @@ enum project_work model__work(const struct project *p);
 void task_watchers__open(struct world *w);
 /* Returns a project whose watcher still shows a task or is not listed as present; or NULL. */
 const struct project *task_watchers__unsettled(const struct world *w, const char **why);
-
-/* ---- json.c: the node's JSON is trusted to be well formed ---- */
-
-/* Return a member of an object, or an element of an array; no bytes if there is none. */
-struct troupe_bytes sim_json_member(struct troupe_bytes object, const char *name);
-struct troupe_bytes sim_json_element(struct troupe_bytes array, size_t index);
-/* Returns the number at the start of the text, or 0. */
-uint64_t sim_json_number(struct troupe_bytes text);
-/* Returns the content of a string member that has no escapes. */
-struct troupe_bytes sim_json_string(struct troupe_bytes object, const char *name);
-/* Returns the first half of a task's key. */
-uint64_t sim_json_tag(struct troupe_bytes key);
 
 #endif

@@ -7,6 +7,7 @@
 
 #include "common/base/invariant.h"
 #include "tools/chaos/clients/ledger.h"
+#include "tools/sim/combined/combined.h"
 #include "tools/sim/journals/journals.h"
 #include "tools/sim/tasks/tasks.h"
 #include "tools/sim/wallets/wallets.h"
@@ -461,22 +462,25 @@ static const struct troupe_kind tally_kind = ONE_METHOD("tally", "add", TROUPE_M
 static const struct troupe_kind listener_kind = ONE_METHOD("listener", "ping", TROUPE_METHOD_READ);
 
 const struct script_kind script_kinds[SCRIPT_KINDS] = {
-    {&ledger_kind, 0, false, run_ledger},
-    {&slate_kind, 0, false, run_slate},
-    {&post_kind, 1U << WORKER_START, false, run_post},
-    {&account_kind, 1U << WORKER_START | 1U << WORKER_TIMER, false, run_account},
-    {&planner_kind, 1U << WORKER_REMINDER | 1U << WORKER_SENT, false, run_planner},
+    {&ledger_kind, 0, false, run_ledger, 0},
+    {&slate_kind, 0, false, run_slate, 0},
+    {&post_kind, 1U << WORKER_START, false, run_post, 0},
+    {&account_kind, 1U << WORKER_START | 1U << WORKER_TIMER, false, run_account, 0},
+    {&planner_kind, 1U << WORKER_REMINDER | 1U << WORKER_SENT, false, run_planner, 0},
     {&shelf_kind,
      1U << WORKER_START | 1U << WORKER_SENT | 1U << WORKER_JUDGE | 1U << WORKER_TAKEN |
          1U << WORKER_REREAD,
-     true, run_shelf},
-    {&ticket_kind, 1U << WORKER_REMINDER, false, run_ticket},
-    {&tally_kind, 0, false, run_tally},
-    {&listener_kind, 1U << WORKER_START | 1U << WORKER_EVENT, false, run_listener},
-    {&project_kind, 1U << WORKER_REMINDER | 1U << WORKER_WATCHERS, false, project_script},
-    {&journal_kind, 0, false, journal_script},
+     true, run_shelf, 0},
+    {&ticket_kind, 1U << WORKER_REMINDER, false, run_ticket, 0},
+    {&tally_kind, 0, false, run_tally, 0},
+    {&listener_kind, 1U << WORKER_START | 1U << WORKER_EVENT, false, run_listener, 0},
+    {&project_kind, 1U << WORKER_REMINDER | 1U << WORKER_WATCHERS, false, project_script, 0},
+    {&journal_kind, 0, false, journal_script, 0},
     {&wallet_script_kind,
      1U << WORKER_START | 1U << WORKER_TIMER | 1U << WORKER_REMINDER | 1U << WORKER_SENT |
          1U << WORKER_EVENT,
-     false, wallet_script},
+     false, wallet_script, 0},
+    {&member_kind,
+     1U << WORKER_START | 1U << WORKER_REMINDER | 1U << WORKER_SENT | 1U << WORKER_EVENT, false,
+     member_script, 1U << MEMBER_ASK},
 };

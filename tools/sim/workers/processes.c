@@ -8,6 +8,7 @@
 #include "common/base/built_in.h"
 #include "common/base/invariant.h"
 #include "node/entities/entities.h"
+#include "tools/sim/combined/combined.h"
 #include "tools/sim/journals/journals.h"
 #include "tools/sim/kinds.h"
 #include "tools/sim/tasks/tasks.h"
@@ -29,13 +30,18 @@ enum {
     FAULT_EVERY_MS_MIN = 2000,
 };
 
+enum role { ROLE_KINDS, ROLE_PROJECT_TASKS, ROLE_MEMBER_TASKS };
+
 struct process {
     struct process *next; /* all of the story */
     struct run *run;
     uint64_t id;
     struct release release;
-    struct task_script *tasks; /* set when a task process has connected */
-    bool for_tasks, gone, hangs, leaves;
+    enum role role;
+    /* The code of a task process, once it has connected. */
+    struct task_script *tasks;
+    struct member_tasks *member_tasks;
+    bool gone, hangs, leaves;
     struct {
         uint64_t number, until_ns;
     } withheld[WITHHELD_MAX]; /* the latest errands that it answers late or never */
@@ -68,6 +74,11 @@ struct processes {
 };
 
 static struct process *start_process(struct run *run, bool extra, uint64_t in_ns);
+
+static bool has_tasks(const struct world *w)
+{
+    return group_is_on(w, GROUP_TASKS) || group_is_on(w, GROUP_COMBINED);
+}
 
 static bool lives(const struct process *p)
 {
@@ -136,7 +147,7 @@ static void write_frame(struct world *w, void *data)
                     (int)parcel->frame->len, (const char *)parcel->frame->bytes);
     p->gone = what == WORKER_GONE;
     if (p->gone && !p->extra)
-        start_process(p->run, false, RESTART_MS * WORLD_MS)->for_tasks = p->for_tasks;
+        start_process(p->run, false, RESTART_MS * WORLD_MS)->role = p->role;
     bool first = list_is_empty(inbox);
     list_remove(&parcel->link);
     list_push(inbox, &parcel->link);
@@ -178,7 +189,7 @@ static uint32_t count_processes(const struct run *run)
 {
     uint32_t n = 0;
     for (const struct process *p = run->node->w->processes->all; p != NULL; p = p->next)
-        n += p->run == run && !p->gone && !p->for_tasks;
+        n += p->run == run && !p->gone && p->role == ROLE_KINDS;
     return n;
 }
 
@@ -194,6 +205,7 @@ static struct troupe_bytes write_hello(struct world *w, const struct release *re
         if ((unused && release->number != 0) ||
             (strcmp(name, "journal") == 0 && !group_is_on(w, GROUP_COLLECTIONS)) ||
             (strcmp(name, "wallet") == 0 && !group_is_on(w, GROUP_TRANSACTIONS)) ||
+            (strcmp(name, "member") == 0 && !group_is_on(w, GROUP_COMBINED)) ||
             (strcmp(name, "project") == 0 && !group_is_on(w, GROUP_TASKS)))
             omitted |= 1U << i;
     }
@@ -230,8 +242,10 @@ static void connect_process(struct world *w, void *data)
         world_at(w, w->now_ns + WORLD_S, connect_process, p);
     else if (p->hangs) /* the shell ends a process that sends no hello */
         end_process(p, WORKER_SILENT_MS * WORLD_MS);
-    else if (p->for_tasks)
+    else if (p->role == ROLE_PROJECT_TASKS)
         p->tasks = task_script_start(w, p);
+    else if (p->role == ROLE_MEMBER_TASKS)
+        p->member_tasks = member_tasks_start(p->run, p);
     else
         say_hello(w, p);
 }
@@ -270,7 +284,7 @@ static bool exists_in_c(const char *name)
             return true;
     }
     return strcmp(project_kind.name, name) == 0 || strcmp(journal_kind.name, name) == 0 ||
-           strcmp(wallet_kind.name, name) == 0;
+           strcmp(wallet_kind.name, name) == 0 || strcmp(member_kind.name, name) == 0;
 }
 
 void processes_start(struct run *run, struct runtime_config *config)
@@ -281,7 +295,9 @@ void processes_start(struct run *run, struct runtime_config *config)
         return;
     config->worker_timeout_ms = WORKER_SILENT_MS;
     if (group_is_on(w, GROUP_TASKS))
-        start_process(run, false, world_while(w, RESTART_MS * WORLD_MS))->for_tasks = true;
+        start_process(run, false, world_while(w, RESTART_MS * WORLD_MS))->role = ROLE_PROJECT_TASKS;
+    if (group_is_on(w, GROUP_COMBINED))
+        start_process(run, false, world_while(w, RESTART_MS * WORLD_MS))->role = ROLE_MEMBER_TASKS;
     if (!group_is_on(w, GROUP_WORKERS))
         return;
     struct release release = releases_on_disk(w, run->node->index);
@@ -417,7 +433,7 @@ static void take_answer(struct process *p, struct troupe_bytes json)
             json_text_put(&t, (const char *)errand->frame->bytes, errand->frame->len);
             if (errand->reads)
                 json_text_put(&t, (const char *)json.data, json.len);
-            run_errand(p, troupe_bytes(t.data, t.len), &answer);
+            run_errand(p, troupe_bytes(t.data, t.len), errand->reads ? NULL : &answer);
             parcel_free(errand);
             return;
         }
@@ -429,7 +445,8 @@ static void read_frame(struct process *p, struct troupe_bytes frame)
 {
     struct world *w = p->run->node->w;
     struct troupe_bytes list, item;
-    if (p->tasks != NULL && task_script_read(p->tasks, frame))
+    if ((p->tasks != NULL && task_script_read(p->tasks, frame)) ||
+        (p->member_tasks != NULL && member_tasks_read(p->member_tasks, frame)))
         return;
     bool errands = worker_frame_is(frame, "do", &list);
     if (errands || worker_frame_is(frame, "answer", &list)) {
@@ -501,7 +518,7 @@ static void strike(struct run *run, enum fault fault)
         if (p->run != run || p->gone || p->leaves)
             continue;
         bool only_one = fault == FAULT_KILL || fault == FAULT_HANG;
-        if (only_one && group_is_on(w, GROUP_TASKS) && world_chance(w, 500))
+        if (only_one && has_tasks(w) && world_chance(w, 500))
             continue; /* the newest process would always have the same role */
         w->stats.worker_faults++;
         p->hangs |= fault == FAULT_HANG;
@@ -509,7 +526,7 @@ static void strike(struct run *run, enum fault fault)
             end_process(p, 0);
         if (fault == FAULT_RELOAD && !p->extra) {
             p->leaves = p->extra = true;
-            start_process(run, false, 0)->for_tasks = p->for_tasks;
+            start_process(run, false, 0)->role = p->role;
             say(p, WORKER_LEAVE, troupe_bytes("", 0), RESTART_MS * WORLD_MS);
         }
         if (only_one)
@@ -557,7 +574,7 @@ static void something_happens(struct world *w, void *data)
 
 void processes_open(struct world *w)
 {
-    if (!group_is_on(w, GROUP_WORKERS) && !group_is_on(w, GROUP_TASKS))
+    if (!group_is_on(w, GROUP_WORKERS) && !has_tasks(w))
         return;
     struct processes *ps = w->processes = calloc(1, sizeof *ps);
     INVARIANT(ps != NULL);

@@ -7,6 +7,7 @@
  * wrongly, hang, die, stay away, and are reloaded.
  *
  * With GROUP_TASKS, each run also has a task process (tasks/script.c), even if all kinds are in C.
+ * GROUP_COMBINED adds another one (combined/tasks.c).
  */
 #ifndef TROUPE_TOOLS_SIM_WORKERS_PROCESSES_H
 #define TROUPE_TOOLS_SIM_WORKERS_PROCESSES_H

@@ -10,7 +10,7 @@
 #include "tools/sim/workloads/meters.h"
 #include "tools/sim/world.h"
 
-enum { METHOD_TIMEOUT_MS = 1000, TEXT_BYTES_MAX = 400 };
+enum { METHOD_TIMEOUT_MS = 1000, TEXT_BYTES_MAX = 400, CALLS_MAX = 128 };
 
 static const char STATE[] = "{\"bytes\":", COMPLAINT[] = "{\"complaint\":\"";
 
@@ -117,6 +117,8 @@ bool script_ask(struct script_call *c, const char *kind, const char *id, const c
                           arena_printf(c->arena, "\"%" PRIu64 ".1\",\"%s\",\"%s\",\"%s\",%s,%u",
                                        key, kind, id, method,
                                        script_json(c, request.data, request.len), timeout_ms));
+    if (c->caller.len > 0)
+        json_text_put_literal(&c->question, arena_printf(c->arena, ",%u", c->index));
     return false;
 }
 
@@ -128,6 +130,7 @@ bool script_read(struct script_call *c, const char *query, struct script_answer 
         script_parse_answer(json, answer);
     else
         json_text_put_literal(&c->question, query);
+    c->waits_for_read = !answered;
     return answered;
 }
 
@@ -165,7 +168,8 @@ static void put_kind(struct json_text *t, const struct script_kind *k, size_t fi
                                               def->collections[i].is_log ? "log" : "table"));
     json_text_put_literal(t, "],\"methods\":[");
     for (size_t i = 0; i < def->methods_n; i++) {
-        const struct troupe_method *method = &def->methods[(first_method + i) % def->methods_n];
+        size_t index = (first_method + i) % def->methods_n;
+        const struct troupe_method *method = &def->methods[index];
         unsigned flags = method->flags;
         const char *keep = (flags & TROUPE_METHOD_READ) != 0      ? "read"
                            : (flags & TROUPE_METHOD_DURABLE) != 0 ? "durable"
@@ -174,8 +178,9 @@ static void put_kind(struct json_text *t, const struct script_kind *k, size_t fi
             t,
             arena_printf(t->arena,
                          "%s{\"name\":\"%s\",\"keep\":\"%s\",\"timeout_ms\":%d,"
-                         "\"batch_bytes\":1%s%s}",
+                         "\"batch_bytes\":%u%s%s}",
                          i == 0 ? "" : ",", method->name, keep, METHOD_TIMEOUT_MS,
+                         ~k->unbatched >> index & 1,
                          (flags & TROUPE_METHOD_INTERNAL) != 0 ? ",\"internal\":true" : "",
                          (flags & TROUPE_METHOD_TRANSACTION) != 0 ? ",\"transaction\":true" : ""));
     }
@@ -266,6 +271,8 @@ static void read_call(struct script_call *c, const struct script_kind *k, struct
     c->random = next_number(&s);
     c->extra = next_value(&s);
     read_extra(c);
+    if (json_scan_next(&s, ']'))
+        json_scan_value(&s, &c->caller);
     while (c->type < WORKER_TYPES_N && strcmp(type, worker_type_names[c->type]) != 0)
         c->type++;
     INVARIANT(c->type == WORKER_TYPES_N || (k->handles & 1U << c->type) != 0);
@@ -293,7 +300,23 @@ struct errand_run {
     struct json_text results;
     bool next_joins; /* the next call may share a batch with the current one */
     bool in_batch;   /* the last result has left out its state */
+    struct troupe_bytes callers[CALLS_MAX];
+    uint32_t calls_n;
 };
+
+/* Replaces a caller that is the index of an earlier call by the caller of that call. */
+static void resolve_caller(struct errand_run *r, struct script_call *c)
+{
+    struct json_scan s = json_scan(c->caller);
+    uint64_t earlier;
+    if (c->caller.len > 0 && json_scan_uint(&s, &earlier)) {
+        INVARIANT(earlier < r->calls_n);
+        c->caller = r->callers[earlier];
+    }
+    INVARIANT(r->calls_n < CALLS_MAX);
+    c->index = r->calls_n++;
+    r->callers[c->index] = c->caller;
+}
 
 static void put_bytes(struct json_text *t, struct troupe_bytes bytes)
 {
@@ -404,7 +427,8 @@ enum script_message script_run(struct world *w, const struct release *release,
     struct troupe_bytes bounds = {0};
     if (json_scan_next(&s, ']') && json_scan_value(&s, &bounds))
         json_scan_next(&s, ']'); /* the answers to reads follow the errand */
-    bool reads = bounds.len > 0; /* kinds with collections ask no questions */
+    bool has_asked =
+        answer != NULL; /* a later read would run the errand again without the answer */
     struct troupe_bytes call;
     bool ran_all = true;
     for (bool more = json_scan_next(&calls, ']'); more && json_scan_value(&calls, &call);
@@ -423,18 +447,20 @@ enum script_message script_run(struct world *w, const struct release *release,
                                 .effects.arena = arena,
                                 .question.arena = arena};
         read_call(&c, r.kind, call);
+        resolve_caller(&r, &c);
         more = json_scan_next(&calls, ']') && fault != SCRIPT_FEWER;
         r.next_joins = more && next_joins(calls);
         if (again && w->mutant == MUTANT_ERRAND_KEPT && r.kind->def == script_kinds[0].def)
             r.kind->run(&c); /* the run that was not answered has left its change */
         enum script_outcome outcome = r.kind->run(&c);
+        bool reads = c.waits_for_read;
         if (c.has_also) {
             ran_all = !more;
             more = r.next_joins = false;
         }
         if (outcome != SCRIPT_WAITS) {
             put_result(&r, &c, outcome, more ? SCRIPT_WELL : fault);
-        } else if (r.results.len > 0 && !reads) {
+        } else if (r.results.len > 0 && (!reads || (has_asked && !r.in_batch))) {
             ran_all = false;
             break; /* the node asks anew for this call, which is then the first */
         } else {

@@ -49,6 +49,7 @@ struct script_call {
     const char *name;                  /* of the method, timer, reminder or topic */
     struct troupe_bytes request, json; /* json: the request before decoding */
     struct troupe_bytes extra;         /* as JSON */
+    struct troupe_bytes caller;        /* as JSON; empty if the caller is anonymous */
     uint64_t now_ms, random;
     uint64_t missed;  /* of an event; TROUPE_MISSED_SOME: unknown */
     const char *text; /* of `sent`, and of SCRIPT_REFUSED: the reason */
@@ -61,7 +62,8 @@ struct script_call {
 
     /* For script.c. */
     const char *complaint;
-    bool has_also;
+    uint32_t index; /* among the calls of the errand */
+    bool has_also, waits_for_read;
     struct json_text effects, question;
     const struct script_answer *answer; /* NULL: the question has not been asked yet */
     struct json_scan *reads;            /* the answers that no read has taken yet */
@@ -72,9 +74,10 @@ struct script_kind {
     unsigned handles;              /* bits of enum worker_type */
     bool plain_state;              /* the handler reads and writes the state's JSON itself */
     enum script_outcome (*run)(struct script_call *c);
+    unsigned unbatched; /* bits of the methods that get no batches, like an SDK's async methods */
 };
 
-enum { SCRIPT_KINDS = 12 };
+enum { SCRIPT_KINDS = 13 };
 extern const struct script_kind script_kinds[SCRIPT_KINDS];
 
 /* ---- for handlers ---- */

@@ -163,4 +163,4 @@ static enum script_outcome run_meter(struct script_call *c)
 static const struct troupe_kind def = {.name = "meter", .methods = methods, .methods_n = FEATURES};
 
 const struct script_kind meter_script = {
-    &def, 1U << WORKER_UPGRADE | 1U << WORKER_REMINDER | 1U << WORKER_SENT, false, run_meter};
+    &def, 1U << WORKER_UPGRADE | 1U << WORKER_REMINDER | 1U << WORKER_SENT, false, run_meter, 0};

@@ -1,5 +1,11 @@
-/* Reads the small JSON values of the task workload. */
-#include "tools/sim/tasks/tasks_impl.h"
+/* See json.h. */
+#include "tools/sim/json.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/invariant.h"
+#include "proto/json/scan.h"
 
 struct troupe_bytes sim_json_member(struct troupe_bytes object, const char *name)
 {

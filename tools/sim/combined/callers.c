@@ -1,0 +1,74 @@
+/* The users who call members, and the check of the caller that a handler or a task sees. */
+#include <string.h>
+
+#include "proto/behalf.h"
+#include "tools/sim/combined/model.h"
+#include "tools/sim/json.h"
+
+/* Two users differ only in their claims. */
+static const struct troupe_caller users[MEMBER_USERS] = {
+    {.name = "", .claims = "{}", .through = ""},
+    {.name = "ann", .proof = TROUPE_PROOF_JWT, .claims = "{\"shop\":1}", .through = ""},
+    {.name = "ann", .proof = TROUPE_PROOF_JWT, .claims = "{\"shop\":2}", .through = ""},
+    {.name = "bob", .proof = TROUPE_PROOF_IMPERSONATED, .claims = "{}", .through = "backend"},
+};
+
+void combined__sign(struct rpc_request *rpc, uint32_t user)
+{
+    if (user == 0)
+        return;
+    rpc->caller = troupe_bytes_of(users[user].name);
+    rpc->proof = (uint8_t)users[user].proof;
+    rpc->claims = troupe_bytes_of(users[user].claims);
+    rpc->through = troupe_bytes_of(users[user].through);
+}
+
+struct description {
+    char text[128];
+};
+
+static struct description describe(const struct troupe_caller *c)
+{
+    struct description d;
+    snprintf(d.text, sizeof d.text, "\"%s\" (proof %s, claims %s, through \"%s\"%s)", c->name,
+             behalf_proof_word(c->proof), c->claims, c->through, c->on_behalf ? ", on behalf" : "");
+    return d;
+}
+
+void combined__check_caller(struct world *w, const struct order *o,
+                            const struct troupe_caller *seen, const char *who)
+{
+    struct troupe_caller expected = users[o->user];
+    expected.on_behalf = o->user != 0 && o->parent != NULL;
+    if (seen->proof == expected.proof && seen->on_behalf == expected.on_behalf &&
+        strcmp(seen->name, expected.name) == 0 && strcmp(seen->claims, expected.claims) == 0 &&
+        strcmp(seen->through, expected.through) == 0)
+        return;
+    struct description is = describe(seen), should = describe(&expected);
+    combined__fail(w, o, "%s sees the caller %s, expected %s", who, is.text, should.text);
+}
+
+static const char *text_of(struct arena *arena, struct troupe_bytes bytes, const char *otherwise)
+{
+    return bytes.len == 0 ? otherwise : (const char *)arena_copy(arena, bytes).data;
+}
+
+void combined__check_json_caller(struct world *w, const struct order *o, struct troupe_bytes json,
+                                 const char *who)
+{
+    struct arena *arena = &w->combined->scratch;
+    struct troupe_caller seen = users[0];
+    arena_rewind(arena);
+    if (json.len > 0) {
+        struct troupe_bytes proof = sim_json_string(json, "proof");
+        seen.name = text_of(arena, sim_json_string(json, "name"), "");
+        seen.claims = text_of(arena, sim_json_member(json, "claims"), "{}");
+        seen.through = text_of(arena, sim_json_string(json, "through"), "");
+        seen.on_behalf =
+            troupe_bytes_equal(sim_json_member(json, "on_behalf"), troupe_bytes_of("true"));
+        while (seen.proof < TROUPE_PROOF_UNKNOWN &&
+               !troupe_bytes_equal(proof, troupe_bytes_of(behalf_proof_word(seen.proof))))
+            seen.proof++;
+    }
+    combined__check_caller(w, o, &seen, who);
+}

@@ -1,0 +1,282 @@
+/* The model of the combined workload, and the functions that the files of this folder share.
+ * README.md explains members, orders and steps. */
+#ifndef TROUPE_TOOLS_SIM_COMBINED_MODEL_H
+#define TROUPE_TOOLS_SIM_COMBINED_MODEL_H
+
+#include <inttypes.h>
+
+#include "common/base/invariant.h"
+#include "tools/sim/combined/combined.h"
+
+enum {
+    MEMBERS_PERMANENT = 4, /* the others can be deleted, and are then replaced */
+    MEMBERS_ACTIVE = 6,
+    MEMBER_KEYS = 3,    /* in the table */
+    MEMBER_CLIENTS = 6, /* one more makes the calls that must succeed */
+    MEMBER_USERS = 4,   /* user 0 is anonymous */
+    KEY_BUCKETS = 1024,
+};
+
+#define MEMBER_TABLE   "table"
+#define MEMBER_TOPIC   "members"
+#define MEMBER_TASK    "job"
+#define MEMBER_REFUSAL "refused by step "
+
+#define EFFECT_BIT(effect) (1U << (effect))
+
+struct member_state {
+    uint32_t head;                 /* the last step; 0: none */
+    uint32_t entries[MEMBER_KEYS]; /* the step that the table has under each key; 0: none */
+    uint32_t subscriptions;        /* events that came with an unknown gap before them */
+};
+
+/* The payload of every call, message, reminder and event. */
+struct member_request {
+    uint32_t order;
+    uint32_t cause; /* the step that has made the request; 0: a client has */
+};
+
+struct member {
+    struct member *next;
+    char id[16];
+    struct store_key key;
+    uint32_t slot; /* the index in combined.active, also after it was replaced */
+    struct order *orders;
+    struct order *deletion; /* the only order that deletes the member; or NULL */
+    struct step *stored;    /* the head of the stored state; NULL: the state is empty */
+    bool is_deleted;        /* the store has the deletion */
+    bool is_opaque;         /* a failover left no state, which looks the same as the deletion */
+};
+
+/* One logical call. Its effects and the orders that they cause are drawn in advance. */
+struct order {
+    uint32_t number;
+    struct member *member;
+    struct order *next_of_member;
+    struct order *parent; /* the order that causes this one; NULL: a client does */
+    enum effect_id via;   /* the parent's effect; only valid with a parent */
+    unsigned effects;     /* bits of enum effect_id */
+    struct order *children[EFFECTS];
+    struct order *transaction, *next_part; /* the first part, or NULL; the following part */
+    enum member_method method;
+    uint32_t user, depth;
+    uint32_t refusals; /* how many runs refuse; UINT32_MAX: all */
+    uint32_t delay_ms; /* of the reminder, or of the task's first attempt, that causes the order */
+    uint64_t timeline; /* when it was drawn; UINT64_MAX: a failover was in progress */
+    uint64_t claims_n; /* of the member's partition then */
+
+    /* The course of the run so far. */
+    struct step *steps; /* the latest first */
+    uint32_t steps_n;
+    struct member_attempt *attempts; /* of the task that causes the order; the latest first */
+    bool acknowledged;
+    bool not_executed; /* the only attempt was answered so */
+    bool is_stored, was_stored;
+    bool is_hidden; /* a deletion hides whether the order has taken effect */
+    bool is_changed;
+    struct order *next_changed; /* see struct combined */
+};
+
+/* One run of a handler. The steps of a member form a tree, and its state names one of them. */
+struct step {
+    uint32_t number;
+    struct order *order;
+    struct step *earlier; /* of the same order */
+    struct step *parent;  /* the head of the state that the handler got */
+    struct step *cause;   /* the step that has made the request; NULL: a client has */
+    /* The steps of an order with the same delivery are repetitions of one call. An order has
+     * several deliveries only if its parent has run again after a loss. */
+    uint64_t delivery;
+    struct step *first; /* of the same delivery */
+    uint32_t root;      /* the number of the ancestor that ran on an empty state */
+    uint64_t key;       /* in a worker */
+    struct step *next_in_bucket;
+    struct member_state state; /* after the step */
+    bool refuses;
+    bool is_stored;     /* the stored state descends from the step */
+    bool may_be_stored; /* is_stored, or a deletion hides the answer */
+    bool was_committed; /* may_be_stored has been true */
+};
+
+struct member_attempt {
+    struct member_attempt *earlier, *next_of_process;
+    struct member_tasks *tasks;
+    struct run *run;
+    const struct step *cause;
+    uint64_t id, number, key;
+    bool finished, aborted;
+};
+
+struct member_client {
+    struct world *w;
+    uint32_t number;
+    struct order *order; /* in progress, or NULL */
+    bool lists;          /* the order and its parts are sent as $transaction */
+    uint8_t ack;
+    uint32_t attempts_n;
+    uint32_t node;         /* for the next attempt; NODES_MAX: any */
+    uint64_t id, sequence; /* 0: the call has no request ID, and is sent once */
+    uint64_t ticket, give_up_ns, waits_until_ns;
+    char error[200]; /* of the last attempt */
+};
+
+/* An array of pointers whose index is the element's number. Number 0 is NULL. */
+struct registry {
+    void **all;
+    uint32_t n, room;
+};
+
+struct combined {
+    struct member *members, *active[MEMBERS_ACTIVE];
+    uint32_t next_id;
+    struct registry orders, steps;
+    struct step *by_key[KEY_BUCKETS];
+    struct order *changed; /* orders that have just entered or left the store */
+    struct member_client clients[MEMBER_CLIENTS + 1];
+    uint32_t think_ms;
+    bool rest;                   /* the clients begin no more orders */
+    struct arena story, scratch; /* freed at the end of the run, and of each check */
+};
+
+/* ---- effects.c ---- */
+
+enum effect_flag {
+    EFFECT_WRITES = 1, /* the state changes, so that the store shows the effect */
+    EFFECT_CAUSES = 2, /* the effect causes a child order, to which the following flags apply */
+    CHILD_ARRIVES = 4, /* the child must take effect if its parent has */
+    CHILD_IN_ROW = 8,  /* the child is saved in the parent's row, and deleted with it */
+    CHILD_AFTER_COMMIT = 16, /* the child runs after the parent's commit, whatever the ack level */
+    CHILD_INLINE = 32,       /* the child runs before the parent's commit */
+    CHILD_ANONYMOUS = 64,    /* the child has neither a caller nor a stable key */
+};
+
+struct effect {
+    const char *name;
+    uint32_t per_mille;     /* the chance that an order has the effect */
+    unsigned flags;         /* bits of enum effect_flag */
+    unsigned child_effects; /* the effects that the caused order may have */
+    /* Returns the member that the effect acts on, or NULL if the order cannot have the effect. */
+    struct member *(*choose)(struct world *w, struct order *o);
+    /* Changes the state. May be NULL. */
+    void (*change)(struct step *step);
+    /* Apply the effect. `child` is the caused order, or NULL. Both may be NULL. */
+    void (*in_worker)(struct script_call *c, const struct step *step, const struct order *child);
+    int (*in_c)(struct troupe_ctx *ctx, const struct step *step, const struct order *child);
+};
+
+extern const struct effect member_effects[EFFECTS];
+extern const char *const member_keys[MEMBER_KEYS];
+
+static inline bool order_has(const struct order *o, enum effect_id effect)
+{
+    return (o->effects & EFFECT_BIT(effect)) != 0;
+}
+
+/* Returns whether the effect that causes the order has the flag. */
+static inline bool order_is(const struct order *o, enum effect_flag flag)
+{
+    return o->parent != NULL && (member_effects[o->via].flags & flag) != 0;
+}
+
+static inline bool order_is_via(const struct order *o, enum effect_id effect)
+{
+    return o->parent != NULL && o->via == effect;
+}
+
+/* Returns whether the order's reply and messages wait for its commit. */
+static inline bool order_is_durable(const struct order *o)
+{
+    return o->transaction != NULL || o->method >= MEMBER_DURABLE;
+}
+
+/* ---- combined.c ---- */
+
+/* Returns the world, for callbacks. */
+struct world *combined__world(void);
+/* Returns zeroed memory that lasts until the end of the run. */
+void *combined__alloc(struct world *w, size_t bytes);
+/* Adds an element, and returns its number. */
+uint32_t combined__register(struct registry *r, void *element);
+struct order *combined__order(const struct world *w, uint32_t number);
+struct step *combined__step(const struct world *w, uint32_t number);
+/* Puts a new member into a slot of combined.active. */
+void combined__add_member(struct world *w, uint32_t slot);
+/* Returns NULL for other entities. */
+struct member *combined__find(const struct world *w, const struct store_key *key);
+/* Fails the run with a message about the order. */
+void combined__fail(struct world *w, const struct order *o, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* Returns whether a failover may have lost commits of the order, and counts the excuse if so. */
+bool combined__excuses(struct world *w, const struct order *o, enum excuse excuse);
+
+/* ---- orders.c: each function returns an order that a client sends ---- */
+
+/* Draws a single call. */
+struct order *combined__draw_call(struct world *w, struct member *m, uint32_t user);
+/* Draws a client's transaction, in which `m` takes part. */
+struct order *combined__draw_list(struct world *w, struct member *m, uint32_t user);
+/* Returns a client's transaction that begins with the slot's member, and changes all members. */
+struct order *combined__make_probe(struct world *w, uint32_t slot);
+/* Returns a call that starts a task, whose first attempt takes so long. */
+struct order *combined__make_task(struct world *w, struct member *m, uint32_t ms);
+
+/* ---- callers.c ---- */
+
+/* Makes the request one of that user. */
+void combined__sign(struct rpc_request *rpc, uint32_t user);
+/* Check the caller that `who` sees for an order. */
+void combined__check_caller(struct world *w, const struct order *o,
+                            const struct troupe_caller *seen, const char *who);
+void combined__check_json_caller(struct world *w, const struct order *o, struct troupe_bytes json,
+                                 const char *who);
+
+/* ---- steps.c ---- */
+
+/* An empty state is all zeros. */
+struct member_state member_unpack(struct troupe_bytes saved);
+struct member_request member_request_of(struct troupe_bytes payload);
+/* Reads the label of a task, which is "ORDER.CAUSE". */
+struct member_request member_request_of_label(struct troupe_bytes label);
+/* Returns whether the member subscribes to MEMBER_TOPIC. */
+bool member_listens(const struct world *w, const char *id);
+/* Runs an order on the member `id` in the model, and checks that it may run. */
+struct step *combined__run(struct world *w, const char *id, struct member_state state,
+                           struct member_request request);
+/* Checks the key that a worker got for the step. */
+void combined__check_key(struct world *w, struct step *step, uint64_t key);
+/* Checks that the effect of `cause` may be seen by now. */
+void combined__check_cause(struct world *w, const struct order *o, const struct step *cause);
+/* Checks a successful reply to the order, and notes it. */
+void combined__check_reply(struct world *w, struct order *o, struct troupe_bytes reply);
+/* Checks a value that was read from the table; empty if the key is missing. */
+void combined__check_entry(struct world *w, const char *id, uint32_t expected,
+                           struct troupe_bytes value);
+/* Returns the step whose refusal the message reports, or NULL. */
+const struct step *combined__find_refusal(const struct world *w, struct troupe_bytes message);
+
+/* ---- tasks.c ---- */
+
+/* Checks the outcome of the task that has made this request. */
+void combined__check_outcome(struct world *w, struct member_request request, bool ok);
+
+/* ---- entries.c ---- */
+
+/* Checks that the stored entries of a row are those that its state lists. */
+void combined__check_stored_entries(struct world *w, const struct member *m,
+                                    const struct store_row *row, const struct member_state *state);
+
+/* ---- clients.c ---- */
+
+void combined__start_clients(struct world *w);
+/* Lets idle clients send orders of different users to one member at the same moment. */
+void combined__burst(struct world *w);
+/* Sends the order with a request ID, first to `node`, and runs the world until it has an answer.
+ * Returns NULL if it has succeeded in time, and otherwise the last error. */
+const char *combined__complete(struct world *w, struct order *o, uint32_t node, uint32_t limit_ms);
+
+/* ---- progress.c ---- */
+
+/* Returns whether the order still has to take effect because its parent has. */
+bool combined__is_due(const struct order *o);
+
+#endif

@@ -1,0 +1,176 @@
+/* Draws orders: their effects, their method, whether they refuse, and the orders that they cause.
+ */
+#include "tools/sim/combined/model.h"
+
+enum {
+    DEPTH_MAX = 2,
+    LISTED_MAX = 3,
+    DUE_MAX = 20, /* keeps a member within its limits of 64 pending sends and 64 reminders */
+    REFUSE_PER_MILLE = 80,
+    DELAY_MS_MAX = 4000,
+};
+
+static void draw_effects(struct world *w, struct order *o, unsigned allowed);
+
+static struct order *add_order(struct world *w, struct member *m, uint32_t user)
+{
+    struct order *o = combined__alloc(w, sizeof *o);
+    *o = (struct order){.member = m,
+                        .next_of_member = m->orders,
+                        .user = user,
+                        .timeline = failover_is_shaking(w) ? UINT64_MAX : w->timeline,
+                        .claims_n = w->owners[m->key.pid].claims_n};
+    o->number = combined__register(&w->combined->orders, o);
+    m->orders = o;
+    return o;
+}
+
+/* Adds `part` to the transaction of `o`, which begins one if it has none. */
+static void join(struct order *o, struct order *part)
+{
+    if (o->transaction == NULL)
+        o->transaction = o;
+    if (part == o)
+        return;
+    struct order **last = &o->next_part;
+    while (*last != NULL)
+        last = &(*last)->next_part;
+    *last = part;
+    part->transaction = o->transaction;
+}
+
+static struct order *add_child(struct world *w, struct order *o, enum effect_id effect,
+                               struct member *m)
+{
+    unsigned flags = member_effects[effect].flags;
+    struct order *child = add_order(w, m, (flags & CHILD_ANONYMOUS) != 0 ? 0 : o->user);
+    o->children[effect] = child;
+    child->parent = o;
+    child->via = effect;
+    child->depth = o->depth + 1;
+    child->delay_ms = (uint32_t)world_while(w, DELAY_MS_MAX);
+    if (effect == EFFECT_ALSO)
+        join(o, child);
+    else
+        child->effects = EFFECT_BIT(EFFECT_STATE); /* so that the store shows its arrival */
+    if ((flags & CHILD_IN_ROW) != 0 && !group_is_on(w, GROUP_WORKERS))
+        join(child, child); /* the C kind has reminders_are_transactions */
+    return child;
+}
+
+static bool has_backlog(const struct member *m)
+{
+    uint32_t n = 0;
+    for (const struct order *o = m->orders; o != NULL; o = o->next_of_member) {
+        for (int effect = 0; o->is_stored && o->timeline == m->orders->timeline && effect < EFFECTS;
+             effect++)
+            n += o->children[effect] != NULL && combined__is_due(o->children[effect]);
+    }
+    return n >= DUE_MAX;
+}
+
+static void draw_effect(struct world *w, struct order *o, enum effect_id id)
+{
+    const struct effect *effect = &member_effects[id];
+    bool causes = (effect->flags & EFFECT_CAUSES) != 0;
+    if (!world_chance(w, effect->per_mille) || (causes && o->depth == DEPTH_MAX) ||
+        ((effect->flags & CHILD_ARRIVES) != 0 && has_backlog(o->member)))
+        return;
+    struct member *m = effect->choose(w, o);
+    if (m == NULL)
+        return;
+    o->effects |= EFFECT_BIT(id);
+    if ((effect->flags & EFFECT_WRITES) != 0)
+        o->effects |= EFFECT_BIT(EFFECT_STATE);
+    if (causes)
+        draw_effects(w, add_child(w, o, id, m), effect->child_effects);
+}
+
+/* A reminder or an outcome is retried until it succeeds, so its transaction refuses only once. */
+static void draw_refusal(struct world *w, struct order *o)
+{
+    const struct order *first = o->transaction != NULL ? o->transaction : o;
+    if (order_is_via(o, EFFECT_ASK) || order_is_via(o, EFFECT_EVENT) ||
+        !world_chance(w, REFUSE_PER_MILLE))
+        return;
+    o->refusals = order_is(first, CHILD_IN_ROW) ? 1 : UINT32_MAX;
+    o->effects |= EFFECT_BIT(EFFECT_STATE);
+}
+
+/* For reminders, outcomes and events, the method only stands for the ack level. */
+static enum member_method draw_method(struct world *w, const struct order *o)
+{
+    if ((o->effects & ~EFFECT_BIT(EFFECT_READ)) == 0)
+        return MEMBER_READ;
+    if (order_has(o, EFFECT_ASK))
+        return MEMBER_ASK;
+    if (order_has(o, EFFECT_ALSO)) /* only a worker can add calls without the declaration */
+        return group_is_on(w, GROUP_WORKERS) && world_chance(w, 500) ? MEMBER_DURABLE
+                                                                     : MEMBER_TRANSACTION;
+    if (order_is_via(o, EFFECT_EVENT))
+        return MEMBER_SOON;
+    if (order_is_via(o, EFFECT_ASK) || order_is(o, CHILD_IN_ROW))
+        return MEMBER_DURABLE;
+    if (world_chance(w, 500))
+        return MEMBER_SOON;
+    return !order_is_via(o, EFFECT_CAST) && world_chance(w, 300) ? MEMBER_TRANSACTION
+                                                                 : MEMBER_DURABLE;
+}
+
+static void draw_effects(struct world *w, struct order *o, unsigned allowed)
+{
+    for (int effect = 0; effect < EFFECTS; effect++) {
+        if ((allowed & EFFECT_BIT(effect)) != 0)
+            draw_effect(w, o, (enum effect_id)effect);
+    }
+    draw_refusal(w, o);
+    o->method = draw_method(w, o);
+    if (o->method == MEMBER_TRANSACTION)
+        join(o, o);
+}
+
+struct order *combined__draw_call(struct world *w, struct member *m, uint32_t user)
+{
+    struct order *o = add_order(w, m, user);
+    draw_effects(w, o, ~0U);
+    return o;
+}
+
+struct order *combined__draw_list(struct world *w, struct member *m, uint32_t user)
+{
+    uint32_t n = 1 + (uint32_t)dice_below(&w->dice, LISTED_MAX);
+    uint32_t place = (uint32_t)dice_below(&w->dice, n);
+    uint32_t stride = world_chance(w, 500) ? 1 : MEMBERS_ACTIVE - 1; /* opposite orders conflict */
+    struct order *listed[LISTED_MAX];
+    for (uint32_t i = 0; i < n; i++) {
+        uint32_t slot = (m->slot + (MEMBERS_ACTIVE + i - place) * stride) % MEMBERS_ACTIVE;
+        listed[i] = add_order(w, w->combined->active[slot], user);
+        join(listed[0], listed[i]);
+    }
+    for (uint32_t i = 0; i < n; i++)
+        draw_effects(w, listed[i], ~0U);
+    return listed[0];
+}
+
+struct order *combined__make_probe(struct world *w, uint32_t slot)
+{
+    struct order *first = NULL;
+    for (uint32_t i = 0; i < MEMBERS_ACTIVE; i++) {
+        struct order *o = add_order(w, w->combined->active[(slot + i) % MEMBERS_ACTIVE], 1);
+        o->effects = EFFECT_BIT(EFFECT_STATE) | EFFECT_BIT(EFFECT_READ);
+        o->method = MEMBER_DURABLE;
+        first = first == NULL ? o : first;
+        join(first, o);
+    }
+    return first;
+}
+
+struct order *combined__make_task(struct world *w, struct member *m, uint32_t ms)
+{
+    struct order *o = add_order(w, m, 1);
+    struct order *outcome = add_child(w, o, EFFECT_TASK, m);
+    o->effects = EFFECT_BIT(EFFECT_STATE) | EFFECT_BIT(EFFECT_TASK);
+    o->method = outcome->method = MEMBER_DURABLE;
+    outcome->delay_ms = ms;
+    return o;
+}

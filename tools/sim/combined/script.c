@@ -1,0 +1,120 @@
+/* The member in a scripted worker. */
+#include "tools/sim/combined/model.h"
+#include "tools/sim/json.h"
+
+/* Belongs to script_call.writes: what earlier calls of the errand have done. */
+struct errand_notes {
+    bool changed_entries;
+    uint32_t user; /* of the last call */
+};
+
+/* Returns SCRIPT_READ if the call can go on. After a write of the same errand, an SDK would answer
+ * the read itself. */
+static enum script_outcome read_entry(struct script_call *c, const struct order *o,
+                                      const struct member_state *s)
+{
+    const struct errand_notes *notes = c->writes;
+    uint32_t key = o->number % MEMBER_KEYS;
+    struct script_answer answer;
+    if (!order_has(o, EFFECT_READ) || (notes != NULL && notes->changed_entries))
+        return SCRIPT_READ;
+    if (!script_read(c, arena_printf(c->arena, "\"" MEMBER_TABLE "\",\"%s\"", member_keys[key]),
+                     &answer))
+        return SCRIPT_WAITS;
+    if (!answer.ok)
+        return SCRIPT_UNAVAILABLE;
+    struct troupe_bytes entry = sim_json_element(sim_json_member(answer.reply, "entries"), 0);
+    combined__check_entry(c->w, c->id, s->entries[key], sim_json_element(entry, 1));
+    return SCRIPT_READ;
+}
+
+static void take_notes(struct script_call *c, const struct order *o)
+{
+    const struct errand_notes *before = c->writes;
+    struct errand_notes notes = {.changed_entries = order_has(o, EFFECT_ENTRIES) ||
+                                                    order_has(o, EFFECT_DELETE) ||
+                                                    (before != NULL && before->changed_entries),
+                                 .user = o->user};
+    struct errand_notes *kept = arena_alloc(c->arena, sizeof notes);
+    INVARIANT(kept != NULL);
+    *kept = notes;
+    c->w->stats.combined.mixed_callers += before != NULL && before->user != o->user;
+    c->writes = kept;
+}
+
+/* Returns SCRIPT_READ if the call can go on. An SDK drops the effects of a call that refuses, but
+ * not its asks. */
+static enum script_outcome apply_effects(struct script_call *c, const struct step *step)
+{
+    const struct order *o = step->order;
+    for (int i = 0; i < EFFECTS; i++) {
+        if (order_has(o, (enum effect_id)i) && member_effects[i].in_worker != NULL &&
+            (!step->refuses || i == EFFECT_ASK))
+            member_effects[i].in_worker(c, step, o->children[i]);
+    }
+    if (!order_has(o, EFFECT_ASK))
+        return SCRIPT_READ;
+    if (c->answer == NULL)
+        return SCRIPT_WAITS;
+    if (!c->answer->ok)
+        return SCRIPT_UNAVAILABLE;
+    combined__check_reply(c->w, o->children[EFFECT_ASK], c->answer->reply);
+    return SCRIPT_READ;
+}
+
+static enum script_outcome finish(struct script_call *c, const struct step *step)
+{
+    const struct order *o = step->order;
+    if (step->refuses) {
+        c->text = arena_printf(c->arena, MEMBER_REFUSAL "%u", step->number);
+        return SCRIPT_REFUSED;
+    }
+    take_notes(c, o);
+    script_reply(c, &step->number, sizeof step->number);
+    if (order_has(o, EFFECT_DELETE)) {
+        c->state = troupe_bytes("", 0);
+        return SCRIPT_DELETE;
+    }
+    if (order_has(o, EFFECT_STATE))
+        c->state = troupe_bytes(&step->state, sizeof step->state);
+    return o->method == MEMBER_READ   ? SCRIPT_READ
+           : o->method == MEMBER_SOON ? SCRIPT_SOON
+                                      : SCRIPT_DURABLE;
+}
+
+static enum script_outcome run(struct script_call *c, struct member_request request)
+{
+    struct member_state s = member_unpack(c->state);
+    const struct order *o = combined__order(c->w, request.order);
+    combined__check_json_caller(c->w, o, c->caller, "the method");
+    enum script_outcome outcome = read_entry(c, o, &s);
+    if (outcome != SCRIPT_READ)
+        return outcome;
+    s.subscriptions += c->type == WORKER_EVENT && c->missed == TROUPE_MISSED_SOME;
+    struct step *step = combined__run(c->w, c->id, s, request);
+    combined__check_key(c->w, step, c->random);
+    outcome = apply_effects(c, step);
+    return outcome != SCRIPT_READ ? outcome : finish(c, step);
+}
+
+enum script_outcome member_script(struct script_call *c)
+{
+    if (c->type == WORKER_START) {
+        if (member_listens(c->w, c->id))
+            script_effect(c, "[\"subscribe\",\"" MEMBER_TOPIC "\"]");
+        return SCRIPT_READ;
+    }
+    if (c->type == WORKER_SENT) { /* a refused send is dropped, not parked */
+        const struct step *refusal = combined__find_refusal(c->w, troupe_bytes_of(c->text));
+        if (refusal != NULL)
+            combined__check_json_caller(c->w, refusal->order, c->caller, "the sender");
+        return SCRIPT_READ;
+    }
+    if (sim_json_member(c->extra, "task").len == 0)
+        return run(c, member_request_of(c->request));
+    struct member_request request = member_request_of_label(sim_json_string(c->json, "label"));
+    combined__check_outcome(
+        c->w, request,
+        troupe_bytes_equal(sim_json_string(c->json, "status"), troupe_bytes_of("ok")));
+    return run(c, request);
+}

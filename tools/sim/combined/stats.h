@@ -1,0 +1,41 @@
+/* The effects of the combined workload, and what it counts. */
+#ifndef TROUPE_TOOLS_SIM_COMBINED_STATS_H
+#define TROUPE_TOOLS_SIM_COMBINED_STATS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Effects are drawn and applied in this order. The worker protocol requires `also` first. */
+enum effect_id {
+    EFFECT_ALSO,
+    EFFECT_STATE,
+    EFFECT_READ,
+    EFFECT_ENTRIES,
+    EFFECT_ASK,
+    EFFECT_SEND,
+    EFFECT_CAST,
+    EFFECT_REMINDER,
+    EFFECT_TASK,
+    EFFECT_EVENT,
+    EFFECT_DELETE,
+    EFFECTS,
+};
+
+struct combined_stats {
+    uint64_t committed[EFFECTS]; /* orders with that effect that have reached the store */
+    uint64_t delivered[EFFECTS]; /* orders that the effect has caused, likewise */
+    uint64_t listed;             /* committed calls of clients' transactions */
+    uint64_t refusals;           /* received by clients */
+    uint64_t mixed_callers;      /* calls that followed another caller's call in one errand */
+    uint64_t repeated_keys;      /* keys that were compared with that of an earlier run */
+    uint64_t lost_parts;         /* parts of transactions that a failover took from the store */
+    uint64_t cut_transactions;   /* committed during a lasting cut */
+    uint64_t healthy_tasks, dead_tasks; /* attempts that leases.c has followed to their end */
+};
+
+/* Returns the name of an effect. */
+const char *combined_effect_name(enum effect_id effect);
+/* Returns whether the effect causes another order. */
+bool combined_effect_causes_call(enum effect_id effect);
+
+#endif
