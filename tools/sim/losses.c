@@ -3,7 +3,9 @@
 
 #include <inttypes.h>
 
+#include "node/entities/dedup/joint.h"
 #include "node/entities/entities_impl.h"
+#include "tools/sim/combined/combined.h"
 #include "tools/sim/copies.h"
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/peek.h"
@@ -21,14 +23,18 @@ static struct watched {
     } acks[ACKS_MAX];
 } watched[NODES_MAX];
 
+static enum mutant mutant;
+
 void losses_start(const struct run *run)
 {
+    mutant = run->node->w->mutant;
     watched[run->node->index] = (struct watched){.run_number = run->number};
 }
 
 /* Stops watching the entity, or the whole partition if e is NULL. */
 static void settle(const struct entities *es, uint32_t pid, const struct entity *e)
 {
+    combined_loss_settled(es->self->config.incarnation, pid, e == NULL ? 0 : e->hash);
     for (struct watched *of = watched; of < watched + NODES_MAX; of++) {
         for (uint32_t i = of->n; of->run_number == es->self->config.incarnation && i-- > 0;) {
             if (of->acks[i].pid == pid && (e == NULL || of->acks[i].hash == e->hash))
@@ -44,6 +50,8 @@ void __wrap_partition_drop_moved(struct entities *es, uint32_t pid);
 
 void __wrap_losses__add(struct entities *es, const struct entity *e, enum troupe_stop_reason why)
 {
+    if (mutant == MUTANT_REVERT_UNREPORTED && joint__of(e).version != 0)
+        return;
     settle(es, entity__pid(es, e), e);
     __real_losses__add(es, e, why);
 }
@@ -91,6 +99,7 @@ static void check_saved(const struct run *run, const struct ack *ack)
 void losses_collected(const struct run *run)
 {
     struct watched *of = &watched[run->node->index];
+    combined_collected(run);
     for (uint32_t i = of->n; i-- > 0;) {
         if (peek_version(run->rt, &of->acks[i].entity->key) >= of->acks[i].version)
             continue;

@@ -42,6 +42,12 @@ bool peek_lacks_kind(const struct runtime *rt)
     return kinds_lacks(rt->members.kinds);
 }
 
+bool peek_is_locked(const struct runtime *rt, const struct store_key *key)
+{
+    const struct entity *e = peek_entity(rt, key);
+    return e != NULL && e->in_transaction;
+}
+
 bool peek_owns(const struct runtime *rt, uint32_t pid)
 {
     return rt != NULL && ownership_is_owned(&rt->ownership, pid);

@@ -9,6 +9,8 @@
 struct entity *peek_entity(const struct runtime *rt, const struct store_key *key);
 /* The version that it has of an entity; 0: none. rt may be NULL. */
 uint64_t peek_version(const struct runtime *rt, const struct store_key *key);
+/* Returns whether a transaction has locked the entity. */
+bool peek_is_locked(const struct runtime *rt, const struct store_key *key);
 /* It has changed in what may be lost (TROUPE_TRANSIENT). */
 bool peek_is_transient(const struct runtime *rt, const struct store_key *key);
 /* Its handler ran here: the answer is not another node's. */

@@ -93,10 +93,10 @@ void combined_print(const struct world *w)
         printf(" %" PRIu64 " %s%s", s->committed[i], member_effects[i].name,
                i + 1 < EFFECTS ? "," : ";");
     printf(" %" PRIu64 " listed, %" PRIu64 " refused, %" PRIu64 " after another caller, %" PRIu64
-           " keys compared, %" PRIu64 " parts lost, %" PRIu64 " across a cut; %" PRIu64
-           " healthy and %" PRIu64 " dead tasks\n",
+           " keys compared, %" PRIu64 " parts lost, %" PRIu64 " losses reported, %" PRIu64
+           " across a cut; %" PRIu64 " healthy and %" PRIu64 " dead tasks\n",
            s->listed, s->refusals, s->mixed_callers, s->repeated_keys, s->lost_parts,
-           s->cut_transactions, s->healthy_tasks, s->dead_tasks);
+           s->reported_losses, s->cut_transactions, s->healthy_tasks, s->dead_tasks);
 }
 
 void combined_configure(struct world *w, struct runtime_config *config)

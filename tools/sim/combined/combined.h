@@ -33,6 +33,11 @@ void combined_committed(struct world *w, const struct store_request *request);
 void combined_before_failover(struct world *w, uint64_t lag_ns);
 /* Checks the store after a failover that has lost commits. */
 void combined_fail_over(struct world *w);
+/* Notes that the run with this number has reported the loss of an entity, or has handed off its
+ * partition (hash 0). */
+void combined_loss_settled(uint64_t run_number, uint32_t pid, uint64_t hash);
+/* Checks after a collect that the run has not silently dropped a lost transaction. */
+void combined_collected(const struct run *run);
 /* Runs a transaction from each entity to all others. Returns why one did not commit, or NULL. */
 const char *combined_probe_cut(struct world *w);
 /* Stops the clients, and waits until everything that must take effect has done so. */

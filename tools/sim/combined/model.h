@@ -44,8 +44,12 @@ struct member {
     struct order *orders;
     struct order *deletion; /* the only order that deletes the member; or NULL */
     struct step *stored;    /* the head of the stored state; NULL: the state is empty */
-    bool is_deleted;        /* the store has the deletion */
-    bool is_opaque;         /* a failover left no state, which looks the same as the deletion */
+    uint64_t version;       /* of the last row that a request has written */
+    /* The run that has a lost transaction of the member in memory, and must report it; or NULL. */
+    const struct run *reporter;
+    uint64_t lost_version, lost_timeline;
+    bool is_deleted; /* the store has the deletion */
+    bool is_opaque;  /* a failover left no state, which looks the same as the deletion */
 };
 
 /* One logical call. Its effects and the orders that they cause are drawn in advance. */
@@ -273,6 +277,11 @@ void combined__burst(struct world *w);
 /* Sends the order with a request ID, first to `node`, and runs the world until it has an answer.
  * Returns NULL if it has succeeded in time, and otherwise the last error. */
 const char *combined__complete(struct world *w, struct order *o, uint32_t node, uint32_t limit_ms);
+
+/* ---- failovers.c ---- */
+
+/* Expects a report from the member's owner, because a failover has just lost this part. */
+void combined__expect_report(struct world *w, const struct order *part);
 
 /* ---- progress.c ---- */
 

@@ -81,6 +81,7 @@ static void read_row(struct world *w, struct member *m, bool failed_over)
     if (head != NULL && memcmp(&state, &head->state, sizeof state) != 0)
         combined__fail(w, head->order, "the stored state is not that of step %u", head->number);
     combined__check_stored_entries(w, m, &row, &state);
+    m->version = failed_over ? m->version : row.version;
     if (head == m->stored && head != NULL)
         return;
     if (w->trace_all)
@@ -176,7 +177,7 @@ static void check_transaction(struct world *w, const struct order *first)
         check_runs(w, part);
 }
 
-static void check_changes(struct world *w)
+static void check_changes(struct world *w, bool failed_over)
 {
     for (struct order *o; (o = w->combined->changed) != NULL;) {
         w->combined->changed = o->next_changed;
@@ -185,7 +186,8 @@ static void check_changes(struct world *w)
         if (o->transaction == NULL)
             continue;
         check_transaction(w, o->transaction);
-        w->stats.combined.lost_parts += o->was_stored && !o->is_stored && !o->is_hidden;
+        if (failed_over && o->was_stored && !o->is_stored && !o->is_hidden)
+            combined__expect_report(w, o);
     }
 }
 
@@ -200,7 +202,7 @@ void combined_committed(struct world *w, const struct store_request *r)
         if (m != NULL)
             read_row(w, m, false);
     }
-    check_changes(w);
+    check_changes(w, false);
 }
 
 void combined_fail_over(struct world *w)
@@ -209,5 +211,5 @@ void combined_fail_over(struct world *w)
         return;
     for (struct member *m = w->combined->members; m != NULL; m = m->next)
         read_row(w, m, true);
-    check_changes(w);
+    check_changes(w, true);
 }

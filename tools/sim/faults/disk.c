@@ -15,6 +15,7 @@
 #include "tools/sim/journals/journals.h"
 #include "tools/sim/mutants/groups.h"
 #include "tools/sim/mutants/pairs.h"
+#include "tools/sim/wallets/wallets.h"
 #include "tools/sim/workloads/keepers/keepers.h"
 
 enum {
@@ -674,6 +675,7 @@ void disk_fail_over(struct world *w, uint64_t ns)
     keepers_fail_over(w);
     promises_fail_over(w);
     journals_fail_over(w);
+    wallets_fail_over(w);
     combined_fail_over(w);
 }
 

@@ -125,6 +125,15 @@ enum mutant {
     MUTANT_BATCH_FORGETS_BASE,    /* a batch is rolled back only to its last savepoint */
     MUTANT_TIMER_IN_BATCH,        /* a timer fires on top of a batch */
     MUTANT_TRAIL_UNDECIDED,       /* the trail gets an undecided version */
+    /* Mutants of features that meet in one entity. */
+    MUTANT_BEHALF_SHARED,      /* a client's call gets on_behalf from a message before it */
+    MUTANT_JOINT_UNMARKED,     /* an entity does not remember its last transaction */
+    MUTANT_JOINT_UNREAD,       /* a load or a handoff forgets the last transaction */
+    MUTANT_JOINT_UNRESCUED,    /* a trail or a backup forgets the last transaction */
+    MUTANT_REVERT_UNREPORTED,  /* an entity loses a transaction without a report */
+    MUTANT_PREPARE_UNRELAYED,  /* a transaction takes no detour around a cut link */
+    MUTANT_LOCK_STOPS_RENEWAL, /* a locked entity does not renew the leases of its tasks */
+    MUTANT_ROLLBACK_RENEWS,    /* a rollback restarts the leases of the entity's tasks */
     /* Mutants of the scripted worker, which then sees what a broken node would send. */
     MUTANT_ERRAND_KEPT,   /* an errand that was not answered has taken effect */
     MUTANT_ASK_NO_KEY,    /* a question that is asked again counts as a new one */

@@ -6,6 +6,7 @@
 #include "common/base/invariant.h"
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/faults/fatal_callbacks.h"
+#include "tools/sim/mutants/combined.h"
 #include "tools/sim/mutants/copies.h"
 #include "tools/sim/mutants/entries.h"
 #include "tools/sim/mutants/groups.h"
@@ -50,6 +51,7 @@ void mutant_open(struct world *w)
     mutant_entries_open(w->mutant);
     mutant_groups_open(w->mutant);
     mutant_transactions_open(w->mutant);
+    mutant_combined_open(w->mutant);
     if (w->mutant == MUTANT_NONE)
         return;
     if (w->mutant == MUTANT_EPOCH)
@@ -369,6 +371,7 @@ static void save_apart(struct world *w, struct store_request *r)
 
 bool mutant_executes(struct world *w, struct run *run, struct store_request *r)
 {
+    mutant_combined_executes(r);
     if (r->op == STORE_TRANSACT)
         return mutant_groups_executes(w, r);
     switch (w->mutant) {

@@ -138,7 +138,7 @@ static void check_audit(struct world *w, const struct step *const steps[WALLETS_
             world_fail(w, "wallet/%s has changed during the joint read %u",
                        steps[i]->leg->wallet->id, steps[i]->transfer->number);
     }
-    if (sum != 0 && !wallets__excuses_wallet(w, steps[0]->leg->wallet) &&
+    if (sum != 0 && !wallets__excuses_transfer(w, steps[0]->transfer) &&
         !excuse_if(w, EXCUSE_CLONE, w->lease_stolen))
         world_fail(w, "the balances of the joint read %u add up to %" PRId64,
                    steps[0]->transfer->number, sum);

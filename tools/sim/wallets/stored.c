@@ -122,8 +122,6 @@ static bool may_have_forgotten(const struct transfer *t)
 static const char *find_flaw(struct world *w, const struct transfer *t)
 {
     const struct step *last = NULL;
-    if (!wallets__is_stored(t))
-        return "is in some of its rows, but not in all";
     for (const struct leg *leg = t->legs; leg < t->legs + t->legs_n; leg++) {
         const struct step *step = leg->stored;
         if (leg->end != LEG_AGREES && t->type != TRANSFER_REMINDER)
@@ -147,6 +145,11 @@ static void check_transfers(struct world *w)
     for (struct transfer *t; (t = w->wallets->changed) != NULL;) {
         w->wallets->changed = t->next_changed;
         t->changed = false;
+        if (!wallets__is_stored(t)) {
+            world_fail(w, "transfer %u of wallet/%s is in some of its rows, but not in all",
+                       t->number, t->legs[0].wallet->id);
+            continue;
+        }
         const char *flaw = find_flaw(w, t);
         if (flaw != NULL && !wallets__excuses_transfer(w, t))
             world_fail(w, "transfer %u of wallet/%s %s", t->number, t->legs[0].wallet->id, flaw);
@@ -157,14 +160,14 @@ static void check_transfers(struct world *w)
 
 /* ---- rows ---- */
 
-/* Reads the wallet's row after a request that has tried to write `sent`. */
+/* Reads the wallet's row after a request that has tried to write `sent`. NULL: after a failover. */
 static void read_row(struct world *w, struct wallet *wallet, const struct store_row *sent)
 {
     struct store_row row;
     arena_rewind(&w->wallets->scratch);
     if (!disk_load(w, &wallet->key, &w->wallets->scratch, &row))
         row = (struct store_row){0};
-    if (sent->epoch == wallet->epoch && sent->version == wallet->version &&
+    if (sent != NULL && sent->epoch == wallet->epoch && sent->version == wallet->version &&
         name_text_hash(sent->state) != wallet->hash && !wallets__excuses_wallet(w, wallet))
         world_fail(w, "wallet/%s: two rows are version %" PRIu64 " of epoch %" PRIu64, wallet->id,
                    sent->version, sent->epoch);
@@ -188,7 +191,7 @@ static void check_bank(struct world *w, const struct bank *bank)
             world_fail(w, "wallet/%s: the row with step %u forgets what was committed before",
                        wallet->id, wallet->stored.head);
     }
-    if (sum != 0 && !wallets__excuses_wallet(w, bank->wallets))
+    if (sum != 0)
         world_fail(w, "the stored balances of era %" PRIu64 " add up to %" PRId64, bank->era, sum);
 }
 
@@ -212,4 +215,14 @@ void wallets_committed(struct world *w, const struct store_request *r)
     check_transfers(w);
     for (const struct bank *bank = w->wallets->banks; bank != NULL; bank = bank->next)
         check_bank(w, bank);
+}
+
+void wallets_fail_over(struct world *w)
+{
+    for (struct bank *bank = w->wallets == NULL ? NULL : w->wallets->banks; bank;
+         bank = bank->next) {
+        for (struct wallet *wallet = bank->wallets; wallet < bank->wallets + WALLETS_N; wallet++)
+            read_row(w, wallet, NULL);
+        check_bank(w, bank);
+    }
 }

@@ -31,7 +31,7 @@ void wallets__check_tables(struct world *w, const struct wallet *wallet)
         return;
     if (store_memory_get_rows(w->store, wallet_kind.name, wallet->id, json, sizeof json))
         s = wallet_unpack(script_decode(&w->wallets->scratch, troupe_bytes_of(json)));
-    if (s.balance != wallet->stored.balance && !wallets__excuses_wallet(w, wallet))
+    if (s.balance != wallet->stored.balance)
         world_fail(
             w, "wallet/%s: the balance is %" PRId64 " in its row, and %" PRId64 " in the tables",
             wallet->id, wallet->stored.balance, s.balance);

@@ -1,0 +1,81 @@
+/* See combined.h. */
+#include "tools/sim/mutants/combined.h"
+
+#include "node/entities/dedup/dedup_impl.h"
+#include "node/entities/dedup/joint.h"
+#include "node/entities/errands/errand.h"
+#include "node/entities/tasks/tasks_impl.h"
+#include "node/membership/links.h"
+#include "proto/peer_method.h"
+#include "tools/sim/wrap.h"
+
+static enum mutant is;
+
+void mutant_combined_open(enum mutant mutant)
+{
+    is = mutant;
+}
+
+/* ---- callers ---- */
+
+WRAP(bool, errands__same_caller, (const struct message *a, const struct message *b))
+{
+    struct troupe_bytes of_a = message_relayed_behalf(a);
+    if (is == MUTANT_BEHALF_SHARED && of_a.len > 0)
+        return troupe_bytes_equal(of_a, message_relayed_behalf(b));
+    return __real_errands__same_caller(a, b);
+}
+
+/* ---- lost commits ---- */
+
+WRAP(bool, joint__set, (struct entities * es, struct entity *e, struct store_joint joint))
+{
+    return __real_joint__set(es, e, is == MUTANT_JOINT_UNMARKED ? (struct store_joint){0} : joint);
+}
+
+WRAP(int, dedup_parse,
+     (struct dedup * *d, struct troupe_bytes bytes, const struct dedup_time *time))
+{
+    int rc = __real_dedup_parse(d, bytes, time);
+    if (is == MUTANT_JOINT_UNREAD && rc == 0 && *d != NULL)
+        (*d)->joint = 0;
+    return rc;
+}
+
+void mutant_combined_executes(struct store_request *r)
+{
+    if (is != MUTANT_JOINT_UNRESCUED || r->op != STORE_SAVE || !r->u.save.rescue)
+        return;
+    for (size_t i = 0; i < r->u.save.rows_n; i++)
+        r->u.save.rows[i].joint = (struct store_joint){0};
+}
+
+/* ---- cuts ---- */
+
+WRAP(void, relay_ask, (struct members * m, uint32_t via, struct runtime_peer_request *peer))
+{
+    if (is == MUTANT_PREPARE_UNRELAYED && peer->rpc.calls_n > 0 &&
+        rpc_call_is_for_peer(peer->rpc.calls) &&
+        peer_method_of(peer->rpc.calls) == PEER_METHOD_PREPARE)
+        via = NODE_NONE;
+    __real_relay_ask(m, via, peer);
+}
+
+/* ---- tasks ---- */
+
+WRAP(bool, tasks__renew_locked, (struct entities * es, struct entity *e, struct message *m))
+{
+    return is != MUTANT_LOCK_STOPS_RENEWAL && __real_tasks__renew_locked(es, e, m);
+}
+
+WRAP(int, tasks__carry_over, (struct entities * es, struct entity *e, struct plans *before))
+{
+    int rc = __real_tasks__carry_over(es, e, before);
+    if (is != MUTANT_ROLLBACK_RENEWS || rc != 0)
+        return rc;
+    for (struct plan_task *t = task_first(before); t != NULL; t = task_next(before, t)) {
+        if (t->phase == TASK_RUNNING)
+            tasks__schedule(t);
+    }
+    return 0;
+}
