@@ -112,8 +112,7 @@ void lock__lose(struct entities *es, struct entity *e)
 {
     struct entity_lock *lock = e->extra->lock;
     struct participant *p = lock->holder;
-    savepoint__drop(lock, &lock->top);
-    savepoint__drop(lock, &lock->base);
+    savepoint__abandon(lock);
     detach(es, lock);
     e->extra->after_lock = 0;
     if (p != NULL)

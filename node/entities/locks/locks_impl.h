@@ -77,6 +77,8 @@ bool savepoint__push(struct entity_lock *lock, struct troupe_ctx *ctx, bool ids)
 void savepoint__roll_back(struct entity_lock *lock, struct savepoint **at, struct troupe_ctx *ctx);
 /* Frees *at, if that is set, and keeps the changes since. */
 void savepoint__drop(struct entity_lock *lock, struct savepoint **at);
+/* Frees both savepoints of an entity that loses its state, even in the middle of a callback. */
+void savepoint__abandon(struct entity_lock *lock);
 /* Makes lock->base cover the changes since lock->top. */
 void savepoint__merge(struct entity_lock *lock);
 

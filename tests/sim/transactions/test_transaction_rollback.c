@@ -183,9 +183,17 @@ static void constant_refusals_do_not_delay_a_save(void **state)
         assert_int_equal(finish(calls[i]).status, TROUPE_FAILED_PRECONDITION);
 }
 
+static void a_crash_discards_staged_entries(void **state)
+{
+    commit("log a");
+    assert_fails(run(ann, "log b; crash"), TROUPE_INTERNAL, "crashed");
+    assert_logs("a");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        ON_NODES(1, a_crash_discards_staged_entries),
         ON_1_AND_3_NODES(unsaved_changes_survive),
         ON_1_AND_3_NODES(a_save_in_flight_survives),
         ON_1_AND_3_NODES(a_new_entity_stays_absent),
