@@ -61,12 +61,13 @@ int savepoint_take(struct savepoint *s, struct troupe_ctx *ctx, unsigned parts)
     s->recorded.marked = NULL;
     arena_init(&s->arena, CHUNK_BYTES, 0);
     int rc = undo__begin(&s->effects, ctx, &s->arena, (parts & SAVEPOINT_RECORDED) != 0);
+    /* Before the request ids, because writing a trail record changes the window. */
+    if (rc == 0 && (parts & SAVEPOINT_RECORDED) != 0)
+        rc = recorded__keep(&s->recorded, ctx->es, ctx->e, &s->arena);
     if (rc == 0 && (parts & SAVEPOINT_STATE) != 0)
         rc = keep_state(s, ctx);
     if (rc == 0 && (parts & SAVEPOINT_IDS) != 0 && !dedup_trial__copy(ctx->e->dedup, &s->window))
         rc = TROUPE_ENOMEM;
-    if (rc == 0 && (parts & SAVEPOINT_RECORDED) != 0)
-        rc = recorded__keep(&s->recorded, ctx->es, ctx->e, &s->arena);
     if (rc != 0)
         savepoint_release(s);
     return rc;
