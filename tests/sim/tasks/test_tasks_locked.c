@@ -1,4 +1,5 @@
 /* Tasks of an entity that transactions lock and roll back. */
+#include "node/entities/tasks/tasks_impl.h"
 #include "proto/transaction.h"
 #include "tests/sim/tasks/jobs.h"
 
@@ -106,6 +107,25 @@ static void an_outcome_waits_for_a_slow_commit(void **state)
     assert_outcomes("a", "OK(1)[];");
 }
 
+/* The report is behind a transaction, which would lock the entity again. */
+static void a_report_runs_when_the_lock_ends(void **state)
+{
+    call("a", "start", "work");
+    t.save_ns = 500 * TESTCLUSTER_MS;
+    begin_transaction("outcomes", "start");
+    testcluster_run(&t, 100);
+    begin_transaction("outcomes", "cancel");
+    say(0, "emit", "1");
+    struct entities *es = &t.nodes[0].rt->entities;
+    const struct troupe_bytes id = troupe_bytes_of("a");
+    const struct entity *e = table_find(&es->partitions[entity_pid("job", "a")],
+                                        name_hash(troupe_bytes_of("job"), id), 0, id);
+    assert_int_equal(task_first(entity__plans(e))->output.n, 0);
+    testcluster_run(&t, 300);
+    assert_true(e->in_transaction);
+    assert_int_equal(task_first(entity__plans(e))->output.n, 1);
+}
+
 static void a_committed_cancel_stops_the_attempt(void **state)
 {
     call("a", "start", "work");
@@ -151,6 +171,7 @@ int main(void)
         JOB_TEST(rollbacks_do_not_renew_a_dead_runners_lease),
         JOB_TEST(an_attempt_outlasts_a_transaction_in_doubt),
         JOB_TEST(an_outcome_waits_for_a_slow_commit),
+        JOB_TEST(a_report_runs_when_the_lock_ends),
         JOB_TEST(a_committed_cancel_stops_the_attempt),
         JOB_TEST(a_committed_deletion_stops_the_attempt),
         JOB_TEST(a_rollback_keeps_a_grant),
