@@ -130,6 +130,7 @@ static void answered(void *data, uint64_t ticket, const struct rpc_reply *reply,
     bool again;
     if (r->status == TROUPE_OK) {
         check_success(c, r->payload);
+        c->w->combined->served_ns = c->w->now_ns;
         again = c->number < MEMBER_CLIENTS && world_chance(c->w, 50); /* as if the reply was lost */
     } else {
         again = check_failure(c, r);
@@ -185,6 +186,8 @@ static void begin(struct member_client *c, struct order *o, bool lists, bool has
                                 .error = "no answer"};
     c->ack = group_is_on(w, GROUP_REPLICAS) && world_chance(w, 500) ? TROUPE_ACK_REPLICA
                                                                     : TROUPE_ACK_MEMORY;
+    if (!lists && !o->transaction && !has_id && order_has(o, EFFECT_ASK) && getenv("SOFT"))
+        has_id = true;
     if (has_id) { /* the nodes' clocks differ, so the client has an ID for each of them */
         uint32_t owner = w->owners[o->member->key.pid].node;
         c->id = FIRST_CLIENT_ID + c->number * NODES_MAX + owner;

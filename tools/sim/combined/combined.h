@@ -29,6 +29,9 @@ void combined_print(const struct world *w);
 
 /* Checks the store after a request has taken effect. */
 void combined_committed(struct world *w, const struct store_request *request);
+/* Returns whether the clients are being served, so that a failover would lose commits. Requires the
+ * group. */
+bool combined_is_busy(const struct world *w);
 /* Adds transactions and a fault to a failover that will come in lag_ns. */
 void combined_before_failover(struct world *w, uint64_t lag_ns);
 /* Checks the store after a failover that has lost commits. */

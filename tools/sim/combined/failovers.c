@@ -7,7 +7,7 @@
 #include "tools/sim/combined/model.h"
 #include "tools/sim/peek.h"
 
-enum { BURSTS = 3, AROUND_MS = 600 };
+enum { BURSTS = 3, AROUND_MS = 600, RECENT_MS = 200 };
 
 static void burst(struct world *w, void *unused)
 {
@@ -31,6 +31,14 @@ static void end_owner(struct world *w, void *unused)
         node_kill(n);
     else
         node_lose(n);
+}
+
+bool combined_is_busy(const struct world *w)
+{
+    uint32_t idle_n = 0;
+    for (uint32_t i = 0; i < MEMBER_CLIENTS; i++)
+        idle_n += w->combined->clients[i].order == NULL;
+    return idle_n == MEMBER_CLIENTS && w->now_ns < w->combined->served_ns + RECENT_MS * WORLD_MS;
 }
 
 void combined_before_failover(struct world *w, uint64_t lag_ns)

@@ -2,6 +2,7 @@
  * longer than the pauses between random faults, so this check has its own fault at the end of the
  * run: the store goes down, or a machine fails. */
 #include "tools/sim/combined/model.h"
+#include "tools/sim/faults/disk.h"
 #include "tools/sim/peek.h"
 
 enum {
@@ -19,11 +20,21 @@ struct followed {
     uint64_t owner, owned_ns;             /* the run that serves the member, and since when */
 };
 
+static uint64_t later(uint64_t a_ns, uint64_t b_ns)
+{
+    return a_ns > b_ns ? a_ns : b_ns;
+}
+
+static const struct run *owner_of(const struct world *w, const struct member *m)
+{
+    return w->nodes[w->owners[m->key.pid].node].run;
+}
+
 /* Returns the number of the run that serves the member, or 0. */
 static uint64_t serving_run(const struct world *w, const struct member *m)
 {
     const struct owner *owner = &w->owners[m->key.pid];
-    const struct run *run = w->nodes[owner->node].run;
+    const struct run *run = owner_of(w, m);
     bool serves = run != NULL && run->number == owner->run_number && !run->ended &&
                   run->fx.phase == RUNTIME_SERVING && peek_owns(run->rt, m->key.pid);
     return serves ? run->number : 0;
@@ -34,6 +45,8 @@ static void follow_dead(struct world *w, struct followed *f)
     uint64_t owner = serving_run(w, f->outcome->member);
     if (owner == 0 || owner != f->owner)
         f->owned_ns = w->now_ns;
+    else /* a slow request from an earlier fault can delay the load */
+        f->owned_ns = later(f->owned_ns, disk_prompt_since(owner_of(w, f->outcome->member)));
     f->owner = owner;
     if (f->outcome->attempts != f->attempt) {
         w->stats.combined.dead_tasks++;

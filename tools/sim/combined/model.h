@@ -138,6 +138,7 @@ struct combined {
     struct order *changed; /* orders that have just entered or left the store */
     struct member_client clients[MEMBER_CLIENTS + 1];
     uint32_t think_ms;
+    uint64_t served_ns;          /* when a client last got OK */
     bool rest;                   /* the clients begin no more orders */
     struct arena story, scratch; /* freed at the end of the run, and of each check */
 };

@@ -375,10 +375,10 @@ static void standby_comes(struct world *w, void *data)
     combined_before_failover(w, lag_ns);
 }
 
-/* Waits for commits of entries, because only their loss causes gaps. */
+/* Waits for commits of entries or transactions, because only their loss causes gaps. */
 static void standby_comes_under_writes(struct world *w, void *data)
 {
-    if (w->quiet || journals_are_busy(w))
+    if (w->quiet || (w->journals != NULL ? journals_are_busy(w) : combined_is_busy(w)))
         standby_comes(w, data);
     else
         world_at(w, w->now_ns + 20 * WORLD_MS, standby_comes_under_writes, data);
@@ -457,7 +457,8 @@ void faults_open(struct world *w)
     first_ms = first_ms < FAILOVER_EVERY_MS_MIN ? first_ms : FAILOVER_EVERY_MS_MIN;
     if (w->mutant_after != FAILOVER_NONE)
         world_at(w, w->now_ns + 3 * WORLD_S, standby_comes_once, NULL);
-    else if (w->store_failovers && w->journals != NULL && world_chance(w, 800))
+    else if (w->store_failovers && (w->journals != NULL || w->combined != NULL) &&
+             world_chance(w, 800))
         world_at(w, w->now_ns + 2 * WORLD_S + draw_ms(w, first_ms), standby_comes_under_writes,
                  NULL);
     else if (w->store_failovers && dice_below(&w->dice, w->copies != NULL ? 2 : 3) == 0)

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "node/entities/collections/entries.h"
+#include "tools/sim/faults/disk.h"
 #include "tools/sim/journals/journals_impl.h"
 #include "tools/sim/wrap.h"
 
@@ -93,6 +94,15 @@ static bool can_close_gap(struct world *w, uint32_t pid, const struct collection
     return true;
 }
 
+/* No resend can replace a lost transaction. */
+static bool lacks_transaction(struct world *w, const struct store_row *row)
+{
+    struct store_row stored;
+    arena_rewind(&w->journals->scratch);
+    bool found = disk_load(w, &row->key, &w->journals->scratch, &stored);
+    return row->joint.version > (found ? stored.version : 0);
+}
+
 WRAP(enum gap_remedy, entries__gap,
      (struct entities * es, struct entity *e, const struct store_row *row))
 {
@@ -103,8 +113,10 @@ WRAP(enum gap_remedy, entries__gap,
         return remedy;
     w->stats.resends += remedy == GAP_RESEND;
     w->stats.reverts += remedy == GAP_RELOAD;
-    if (remedy == GAP_DAMAGED || (remedy == GAP_RELOAD && can_close_gap(w, row->key.pid, cs)))
-        world_fail(w, "journal/%.*s: %s", (int)e->id_len, (const char *)e->id,
+    if (remedy == GAP_DAMAGED ||
+        (remedy == GAP_RELOAD && can_close_gap(w, row->key.pid, cs) && !lacks_transaction(w, row)))
+        world_fail(w, "%.*s/%.*s: %s", (int)row->key.kind.len, (const char *)row->key.kind.data,
+                   (int)e->id_len, (const char *)e->id,
                    remedy == GAP_DAMAGED ? "a gap is reported as damage"
                                          : "the owner reverts, although it can close the gap");
     return remedy;
