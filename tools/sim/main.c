@@ -313,7 +313,6 @@ static void print_story(const struct world *w, uint64_t seed)
 /* Tells it once more, with its trace. */
 static void print_failure(const struct request *r, uint64_t seed)
 {
-    return;
     static struct world w;
     struct world_options options = options_of(r, seed);
     options.trace = true;
@@ -343,37 +342,36 @@ static int run(void *data)
         hash = (hash ^ w.hash) * UINT64_C(0x100000001B3);
         virtual_ns += w.now_ns - WORLD_BEGIN_NS;
         failed += !well;
-        printf("HARD %lu %s\n", seed, w.failure);
+        add_copies(&sum, &w.stats);
+        add_verdicts(&sum, &w.stats);
+        if (options.plugin != NULL && (!r->quiet || !well))
+            telling_print_line(&w, seed, stdout);
+        else if (!r->quiet || !well)
+            print_story(&w, seed);
+        if (options.trace && well)
+            world_print_failure(&w, stdout);
+        world_close(&w);
+        if (!well && (options.plugin == NULL || failed == 1)) /* an author takes them one by one */
+            print_failure(r, seed);
         fflush(stdout);
     }
-    add_copies(&sum, &w.stats);
-    add_verdicts(&sum, &w.stats);
-    if (options.plugin != NULL && (!r->quiet || !well))
-        telling_print_line(&w, seed, stdout);
-    else if (!r->quiet || !well)
-        print_story(&w, seed);
-    if (options.trace && well)
-        world_print_failure(&w, stdout);
-    world_close(&w);
-    if (!well && (options.plugin == NULL || failed == 1)) /* an author takes them one by one */
-        print_failure(r, seed);
-    fflush(stdout);
-}
-clock_gettime(CLOCK_MONOTONIC, &ended);
-if (r->options.plugin != NULL && !r->quiet)
-    plugin_print(r->options.plugin, stdout);
-if (r->options.plugin == NULL) {
-    print_copies(&sum);
-    print_verdicts(&sum);
-}
-bool undecided = r->to > r->from &&excuse_too_many_undecided(sum.undecided, sum.keys);
-if (undecided)
-    puts("FAILED: more than 2 % of the histories are undecided");
-double real = (double)(ended.tv_sec - begun.tv_sec) + (double)(ended.tv_nsec - begun.tv_nsec) / 1e9;
-printf("%" PRIu64 " runs, %" PRIu64 " failed; %.0f s in %.1f s (%.0f x); trace %016" PRIx64 "\n",
-       r->to - r->from + 1, failed, (double)virtual_ns / 1e9, real, (double)virtual_ns / 1e9 / real,
-       hash);
-return failed > 0 || undecided ? EXIT_FAILED : 0;
+    clock_gettime(CLOCK_MONOTONIC, &ended);
+    if (r->options.plugin != NULL && !r->quiet)
+        plugin_print(r->options.plugin, stdout);
+    if (r->options.plugin == NULL) {
+        print_copies(&sum);
+        print_verdicts(&sum);
+    }
+    bool undecided = r->to > r->from && excuse_too_many_undecided(sum.undecided, sum.keys);
+    if (undecided)
+        puts("FAILED: more than 2 % of the histories are undecided");
+    double real =
+        (double)(ended.tv_sec - begun.tv_sec) + (double)(ended.tv_nsec - begun.tv_nsec) / 1e9;
+    printf("%" PRIu64 " runs, %" PRIu64 " failed; %.0f s in %.1f s (%.0f x); trace %016" PRIx64
+           "\n",
+           r->to - r->from + 1, failed, (double)virtual_ns / 1e9, real,
+           (double)virtual_ns / 1e9 / real, hash);
+    return failed > 0 || undecided ? EXIT_FAILED : 0;
 }
 
 /* With an author's kinds. A failover that loses commits would break what every kind is promised. */

@@ -186,8 +186,6 @@ static void begin(struct member_client *c, struct order *o, bool lists, bool has
                                 .error = "no answer"};
     c->ack = group_is_on(w, GROUP_REPLICAS) && world_chance(w, 500) ? TROUPE_ACK_REPLICA
                                                                     : TROUPE_ACK_MEMORY;
-    if (!lists && !o->transaction && !has_id && order_has(o, EFFECT_ASK) && getenv("SOFT"))
-        has_id = true;
     if (has_id) { /* the nodes' clocks differ, so the client has an ID for each of them */
         uint32_t owner = w->owners[o->member->key.pid].node;
         c->id = FIRST_CLIENT_ID + c->number * NODES_MAX + owner;

@@ -127,12 +127,6 @@ void combined__check_key(struct world *w, struct step *step, uint64_t key)
         return;
     if (step->first != step) {
         w->stats.combined.repeated_keys++;
-        const struct order *r = o;
-        while (order_is(r, CHILD_INLINE))
-            r = r->parent;
-        if (getenv("SOFT") && (soft_noid[(r->transaction ? r->transaction : r)->number] ||
-                               order_is_via(r, EFFECT_CAST)))
-            return;
         if (step->first->key != key && !excuses_key(w, o))
             combined__fail(w, o, "step %u has the key %" PRIu64 ", but step %u had %" PRIu64,
                            step->number, key, step->first->number, step->first->key);
