@@ -78,6 +78,7 @@ struct rpc_call {
     /* Between nodes: a hash of the name of a durable send's sender. 0: not a durable send. */
     uint64_t sender;
     struct troupe_bytes behalf; /* between nodes; whatever was sent. See behalf.h */
+    uint64_t random;            /* between nodes: see rpc.proto */
 };
 
 struct rpc_request {

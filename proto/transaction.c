@@ -25,10 +25,17 @@ bool rpc_call_is_transaction(const struct rpc_call *call)
            method_has(built_in_named(call->method), BUILT_IN_HAS_CALLS);
 }
 
-static const char *check_calls(const struct rpc_call *call, const struct rpc_transaction *t)
+static bool has_same_entity(const struct rpc_call *a, const struct rpc_call *b)
 {
-    if (!troupe_bytes_equal(call->kind, t->calls[0].kind) ||
-        !troupe_bytes_equal(call->id, t->calls[0].id))
+    return troupe_bytes_equal(a->kind, b->kind) && troupe_bytes_equal(a->id, b->id);
+}
+
+static const char *check_calls(const struct rpc_call *call, struct rpc_transaction *t)
+{
+    t->addressed = 0;
+    while (t->addressed < t->calls_n && !has_same_entity(call, &t->calls[t->addressed]))
+        t->addressed++;
+    if (t->addressed == t->calls_n)
         return "not executed: $transaction must be sent to the entity of its first call";
     for (size_t i = 0; i < t->calls_n; i++) {
         if (is_built_in(t->calls[i].kind))

@@ -9,6 +9,7 @@
 struct rpc_transaction {
     struct rpc_call calls[RPC_TRANSACTION_CALLS_MAX];
     size_t calls_n;
+    size_t addressed; /* the call to whose entity the transaction was sent; a node may send it on */
 };
 
 /* Returns whether the call's method carries other calls (BUILT_IN_HAS_CALLS). */
@@ -16,8 +17,8 @@ bool rpc_call_is_transaction(const struct rpc_call *call);
 
 /* Reads the calls inside `call`, without allocating: they point into its payload. Returns NULL, or
  * a static text for an INVALID_ARGUMENT, which starts with "not executed: ". Checks the count, that
- * `call` addresses the first entity, and that no call is nested or addresses the node's own kinds.
- * The runtime checks the rest. */
+ * `call` addresses one of the entities, and that no call is nested or addresses the node's own
+ * kinds. The runtime checks the rest. */
 const char *rpc_transaction_open(const struct rpc_call *call, struct rpc_transaction *transaction);
 
 /* Sets the kind, id, method, format and payload of `call` so that it carries these calls. calls_n

@@ -36,6 +36,14 @@ bool message_is_on_behalf(const struct message *m)
     return (m->transaction & MESSAGE_DIRECT) == 0 && message_relayed_behalf(m).len > 0;
 }
 
+uint64_t message_random(const struct message *m)
+{
+    if (m->drawn)
+        return m->random;
+    bool is_forwarded = m->type == MESSAGE_REQUEST && m->request->from_peer;
+    return is_forwarded ? m->request->rpc->calls[m->index].random : 0;
+}
+
 bool message_has_caller(const struct message *m)
 {
     return (m->type == MESSAGE_REQUEST && behalf_has_caller(m->request->rpc)) ||

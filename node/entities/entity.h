@@ -132,8 +132,12 @@ struct entity_extra {
     /* Rows read for a waiting message that will take the entity (tables/keeper.h), or NULL. */
     struct fresh_rows *fresh;
     struct entity_lock *lock; /* set while entity.in_transaction: see locks/locks.h */
-    uint8_t after_lock;       /* bits of enum after_lock */
-    uint8_t move_attempts;    /* consecutive failed attempts to change the keeper */
+    /* For readers that have given up their lock: see locks/reader.c. */
+    uint64_t stamp;            /* identifies this start of the entity; 0: not drawn yet */
+    uint64_t readers_empty_ns; /* when the bucket of their delays will be empty */
+    uint32_t volatile_n;       /* counts TROUPE_TRANSIENT changes, which have no version */
+    uint8_t after_lock;        /* bits of enum after_lock */
+    uint8_t move_attempts;     /* consecutive failed attempts to change the keeper */
     char crash_text[160];
 };
 

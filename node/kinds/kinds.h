@@ -142,6 +142,8 @@ static inline const struct worker_method *kind_worker_method(const struct kind *
 struct kind *kinds_named(const struct kinds *kinds, struct troupe_bytes name);
 /* Returns the index of a method, the number of one that every kind has, or -1. */
 int kind_method(const struct kind *kind, struct troupe_bytes name);
+/* Returns whether this node has the method, and it is $get or is declared to read. */
+bool kinds_is_read(const struct kinds *kinds, struct troupe_bytes kind, struct troupe_bytes method);
 /* Returns the name of the method with that number. */
 const char *kind_method_name(const struct kind *kind, uint16_t method);
 /* Finds the message types of a method's request and reply, which may be NULL. Returns false if
@@ -204,7 +206,9 @@ enum row_feature {
     FEATURE_ENTRIES, /* "$entries": collections */
     /* Never opened, since rows do not change: transactions only need all nodes to know them. */
     FEATURE_TRANSACTIONS,
-    FEATURE_GRANTS, /* never opened either: the node enforces the ACL's rules for $transaction */
+    /* Never opened either: the node enforces the ACL's rules for $transaction, and stores its
+     * request id in an entity that the caller writes. */
+    FEATURE_GRANTS,
     ROW_FEATURES_N,
 };
 

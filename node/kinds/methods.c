@@ -36,6 +36,15 @@ void kind_explain_no_method(const struct kind *kind, struct troupe_bytes name,
         snprintf(why + at, KINDS_WHY_BYTES - at, "$get");
 }
 
+bool kinds_is_read(const struct kinds *kinds, struct troupe_bytes kind, struct troupe_bytes method)
+{
+    const struct kind *k = kinds_named(kinds, kind);
+    int number = k == NULL || method.len == 0 ? -1 : kind_method(k, method);
+    if (number < 0 || method_is_built_in(number))
+        return number == METHOD_GET;
+    return (k->def->methods[number].flags & TROUPE_METHOD_READ) != 0;
+}
+
 const char *kind_method_name(const struct kind *kind, uint16_t method)
 {
     return method_is_built_in(method) ? method_built_in(method)->name

@@ -87,8 +87,9 @@ uint32_t forward__target_suspended(struct router *router, const struct message *
 
 bool forward__has_hopped(const struct message *m)
 {
+    bool follows = m->unsure || m->drawn || m->readdressed;
     return m->type == MESSAGE_REQUEST &&
-           m->request->rpc->hops >= (m->unsure || m->starts_n > 0 ? HOPS_FOLLOWING_MAX : HOPS_MAX);
+           m->request->rpc->hops >= (follows ? HOPS_FOLLOWING_MAX : HOPS_MAX);
 }
 
 /* ---- filling ---- */
@@ -217,6 +218,7 @@ static struct rpc_call call_of_topic(const struct message *m)
  * receiver treats a missing receipt, so only the sender sets it. */
 static void mark_repeat(const struct message *m, struct rpc_call *call)
 {
+    call->random = message_random(m);
     if (m->starts_n == 0 && !m->unsure)
         return;
     if (m->sent)

@@ -36,8 +36,8 @@ struct rpc_owner *forward__owner(struct router *router, struct message *m, uint3
 {
     const struct node_info *n = members_node(router->members, node);
     struct arena *arena = m->request->arena;
-    /* A client would take it for the owner of an entity whose kind is $topic. */
-    if (m->kind == KIND_TOPIC && !m->request->from_peer)
+    /* The caller would take it for the owner of the entity that it has addressed. */
+    if ((m->kind == KIND_TOPIC && !m->request->from_peer) || m->readdressed)
         return NULL;
     struct rpc_owner *owner = arena_calloc(arena, 1, sizeof *owner);
     if (owner == NULL || n == NULL)

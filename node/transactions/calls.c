@@ -151,6 +151,7 @@ struct part *transaction__add(struct transaction *t, const struct rpc_call *call
     part->p.coordinator = t->coordinator;
     part->p.is_first = t->parts_n == 0 && t->origin != FROM_PEER;
     part->p.is_direct = direct;
+    part->p.is_reader = kinds_is_read(t->ts->kinds, call->kind, call->method);
     part->p.again = t->again;
     part->p.alone = t->alone;
     part->p.identity = t->identity;

@@ -2,7 +2,7 @@
  *
  * A written group is committed. A group that was not written has changed nothing:
  *
- *   a table has refused a row       the transaction is refused
+ *   a table has refused a row       the transaction is refused, if it has changed that state
  *   a row is locked                 the batch is sent again until its time is over
  *   a row is fenced or outdated,    the transactions begin again, and the row's owner saves the
  *   or has a gap                    entity, which shows it what is wrong
@@ -68,6 +68,16 @@ static void group_locked(struct transactions *ts, struct transaction_batch *b,
     retry(ts, b, LOCKED_RETRY_MS * NS_PER_MS, why);
 }
 
+/* A table can also refuse changes from before the transaction. A save then records them as behind.
+ */
+static bool is_refusal(const struct store_group *g, const struct store_row *culprit)
+{
+    if (g->outcome != STORE_GROUP_REFUSED && g->outcome != STORE_GROUP_DUPLICATE)
+        return false;
+    return culprit->run == 0 ? !((const struct entity_lock *)culprit->data)->keeps_state
+                             : !((const struct part *)culprit->data)->keeps_state;
+}
+
 static void group_answered(struct transactions *ts, struct transaction_batch *b,
                            const struct store_group *g, const struct store_row *rows)
 {
@@ -78,7 +88,7 @@ static void group_answered(struct transactions *ts, struct transaction_batch *b,
     const struct store_row culprit = rows[g->culprit];
     if (g->outcome == STORE_GROUP_LOCKED) {
         group_locked(ts, b, &culprit.key, g->why);
-    } else if (g->outcome == STORE_GROUP_REFUSED || g->outcome == STORE_GROUP_DUPLICATE) {
+    } else if (is_refusal(g, &culprit)) {
         batch__refuse(ts, b, &culprit.key,
                       g->outcome == STORE_GROUP_REFUSED ? TROUPE_FAILED_PRECONDITION
                                                         : TROUPE_ALREADY_EXISTS,

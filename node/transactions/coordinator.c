@@ -1,6 +1,6 @@
 /* Takes a transaction from its first participant to its batch. The calls that participants add are
- * sent at once, all in parallel. The transaction is complete when all have agreed or one has
- * refused, and what the participants without a change have read is safe. */
+ * sent at once, all in parallel, except for readers (reads.c). The transaction is complete when all
+ * have agreed or one has refused, and what the participants without a change have read is safe. */
 #include "node/transactions/transactions_impl.h"
 
 /* ---- beginning ---- */
@@ -11,9 +11,7 @@ struct transaction *coordinator__begin(struct transactions *ts, enum transaction
     struct transaction *t = transaction__new(ts, origin, m, troupe_bytes_of(entity));
     if (t == NULL)
         return NULL;
-    uint64_t identity = locks_identity(m);
-    if (identity != 0)
-        t->identity = t->rank = identity;
+    t->identity = t->rank = locks_identity(ts->entities, m);
     t->again = m->restarts_n > 0 || locks_is_repeat(m);
     return t;
 }
@@ -39,14 +37,17 @@ struct participant *coordinator__begin_call(void *data, struct message *m, const
     return t == NULL ? NULL : add_first(t, ts->kinds->all[m->kind].name, message_id(m));
 }
 
-struct participant *coordinator__begin_reminder(void *data, const struct store_key *entity,
-                                                uint64_t plan, uint64_t due_ms, const char *name)
+struct participant *coordinator__begin_reminder(void *data, const struct due_reminder *reminder)
 {
-    struct transaction *t = transaction__new(data, FROM_REMINDER, NULL, troupe_bytes_of(name));
+    const struct store_key *entity = &reminder->entity;
+    uint64_t due_ms = reminder->due_ms;
+    struct transaction *t =
+        transaction__new(data, FROM_REMINDER, NULL, troupe_bytes_of(reminder->entity_name));
     if (t == NULL)
         return NULL;
-    const uint64_t key[] = {name_hash(entity->kind, entity->id), plan, due_ms};
-    t->plan = plan;
+    const uint64_t key[] = {name_hash(entity->kind, entity->id), reminder->plan,
+                            reminder->is_outcome ? 0 : due_ms};
+    t->plan = reminder->plan;
     t->identity = t->rank = name_text_hash(troupe_bytes(key, sizeof key));
     t->again = true; /* an earlier attempt leaves no trace */
     if (t->ts->fx->now.wall_ms - due_ms < INT32_MAX / 2)
@@ -55,14 +56,6 @@ struct participant *coordinator__begin_reminder(void *data, const struct store_k
 }
 
 /* ---- the participants ---- */
-
-static bool has_agreed(const struct part *part)
-{
-    if (part->place == PART_LOCAL)
-        return part->p.state == PARTICIPANT_AGREED;
-    return part->place != PART_UNSENT && part->place != PART_ASKED &&
-           part->p.state == PARTICIPANT_AGREED;
-}
 
 static const struct transaction_batch *batch_under(const struct part *part)
 {
@@ -83,7 +76,7 @@ static bool expand(struct transaction *t)
 {
     for (uint32_t i = 0; i < t->parts_n; i++) {
         struct part *part = t->parts[i];
-        if (part->expanded || !has_agreed(part))
+        if (part->expanded || !part_has_agreed(part))
             continue;
         part->expanded = true;
         if (!part__convert_reply(part))
@@ -117,7 +110,8 @@ static bool is_last(const struct transaction *t, const struct part *part)
 {
     for (uint32_t i = 0; i < t->parts_n; i++) {
         const struct part *other = t->parts[i];
-        if (other != part && (!has_agreed(other) || (!other->expanded && other->p.added_n > 0)))
+        if (other != part &&
+            (!part_has_agreed(other) || (!other->expanded && other->p.added_n > 0)))
             return false;
     }
     return true;
@@ -133,8 +127,11 @@ static void send_local(struct transaction *t)
     for (uint32_t i = 0; i < t->parts_n; i++) {
         struct part *part = t->parts[i];
         part->p.in_batch = is_on_batch(t);
-        if (part->place == PART_UNSENT && ownership_is_held(t->ts->ownership, pid_of(part)))
-            part__run_here(part);
+        if (part->place != PART_UNSENT || !ownership_is_held(t->ts->ownership, pid_of(part)) ||
+            !reads__is_turn_of(part))
+            continue;
+        part->is_current = is_last(t, part);
+        part__run_here(part);
     }
 }
 
@@ -143,7 +140,8 @@ static bool send_remote(struct transaction *t)
 {
     for (uint32_t i = 0; i < t->parts_n; i++) {
         struct part *part = t->parts[i];
-        if (part->place != PART_UNSENT)
+        if (part->place != PART_UNSENT || ownership_is_held(t->ts->ownership, pid_of(part)) ||
+            !reads__is_turn_of(part))
             continue;
         uint32_t node = route_owner(t->ts->router, pid_of(part));
         if (node == NODE_NONE || t->ts->self->phase != RUNTIME_SERVING) {
@@ -180,7 +178,7 @@ static void begin_refusal(struct transaction *t, struct part *refuser)
     for (uint32_t i = 0; i < t->parts_n; i++) {
         struct part *part = t->parts[i];
         bool stays = part == refuser || i == 0 || batch_under(part) != NULL;
-        if (stays && part->p.lock != NULL)
+        if (stays && participant_has_run_here(&part->p))
             participant_undo(t->ts->entities, &part->p);
         else
             participant_release(t->ts->entities, &part->p);
@@ -192,7 +190,7 @@ static void conclude_refusal(struct transaction *t)
 {
     const struct participant *p = &t->refuser->p;
     bool on_batch = false;
-    if (p->lock != NULL && !participant_has_safe_state(t->ts->entities, p, false))
+    if (participant_has_run_here(p) && !participant_has_safe_state(t->ts->entities, p, false))
         return;
     for (uint32_t i = 0; i < t->parts_n; i++)
         on_batch |= batch_under(t->parts[i]) != NULL;
@@ -202,8 +200,8 @@ static void conclude_refusal(struct transaction *t)
         batch__join(t);
         return;
     }
-    if (p->lock != NULL && p->status != TROUPE_INTERNAL &&
-        !lock_is_intact(t->ts->entities, p->lock)) {
+    if (participant_has_run_here(p) && p->status != TROUPE_INTERNAL &&
+        !participant_is_intact(t->ts->entities, p)) {
         ending__postpone(t, t->refuser);
         return;
     }
@@ -223,8 +221,9 @@ static bool has_written(const struct transaction *t)
 }
 
 /* A participant without a change has no row in the commit, and so no fence. Its read counts if it
- * still has its lock now that all others have theirs. Returns whether all reads are confirmed. */
-static bool confirm_reads(struct transaction *t, bool writes)
+ * still has its lock now that all others have theirs. Returns whether that is confirmed, and what
+ * these participants and the readers have read is safe. */
+static bool confirm_unchanged(struct transaction *t, bool writes)
 {
     bool confirmed = true;
     bool durable = writes || (t->m != NULL && t->m->ack != TROUPE_ACK_MEMORY);
@@ -234,7 +233,8 @@ static bool confirm_reads(struct transaction *t, bool writes)
             remote__validate(part);
         if (part->place == PART_VALIDATING)
             confirmed = false;
-        if (part->place == PART_LOCAL && !participant_has_written(&part->p) && !(i == 0 && writes))
+        if (part->place == PART_LOCAL && !participant_has_written(&part->p) &&
+            !(i == 0 && writes && !part->p.is_reader))
             confirmed &= participant_has_safe_state(t->ts->entities, &part->p, durable);
     }
     return confirmed;
@@ -255,8 +255,11 @@ static const struct part *find_broken(const struct transaction *t)
 static bool finish_request(struct transaction *t, bool writes)
 {
     int rc = request__make_reply(t) ? 0 : TROUPE_ENOMEM;
-    if (rc == 0 && writes)
-        rc = participant_remember(t->ts->entities, &t->parts[0]->p, t->m, t->reply);
+    struct participant *first = &t->parts[0]->p;
+    if (rc == 0 && writes &&
+        !t->calls_read) /* a first reader: request.c lacked the writer's kind */
+        rc = first->is_reader ? TROUPE_EBUSY
+                              : participant_remember(t->ts->entities, first, t->m, t->reply);
     if (rc == TROUPE_EBUSY)
         ending__restart(t, RESTART_ALONE);
     else if (rc == TROUPE_EINVAL)
@@ -278,10 +281,10 @@ static void complete(struct transaction *t)
         ending__postpone(t, broken);
         return;
     }
-    if (!confirm_reads(t, writes))
+    if (reads__confirm(t) != READS_CONFIRMED || !confirm_unchanged(t, writes))
         return;
     t->wrote = writes;
-    t->is_saved = t->parts_n == 1 && participant_is_saved(&t->parts[0]->p);
+    t->is_saved = t->parts_n == 1 && participant_is_saved(t->ts->entities, &t->parts[0]->p);
     t->reply = t->parts[0]->p.reply;
     if (t->origin == FROM_CLIENT && !finish_request(t, writes))
         return;
@@ -329,7 +332,7 @@ void coordinator__advance(struct transaction *t)
     if (find_state(t, PARTICIPANT_REFUSED) != NULL || !send_remote(t))
         return; /* a refusal is in the news */
     for (uint32_t i = 0; i < t->parts_n; i++) {
-        if (!has_agreed(t->parts[i]) || !t->parts[i]->expanded)
+        if (!part_has_agreed(t->parts[i]) || !t->parts[i]->expanded)
             return;
     }
     complete(t);
@@ -338,9 +341,11 @@ void coordinator__advance(struct transaction *t)
 void coordinator__time_out(struct transaction *t)
 {
     const struct part *late = NULL;
-    for (uint32_t i = t->parts_n; t->refuser == NULL && i-- > 0;)
-        late =
-            !has_agreed(t->parts[i]) || t->parts[i]->place == PART_VALIDATING ? t->parts[i] : late;
+    for (uint32_t i = t->parts_n; t->refuser == NULL && i-- > 0;) {
+        const struct part *part = t->parts[i];
+        if ((!part_has_agreed(part) && reads__is_turn_of(part)) || part->place == PART_VALIDATING)
+            late = part;
+    }
     if (late == NULL) {
         ending__abort(t, TROUPE_UNAVAILABLE,
                       "not executed: the transaction has read changes that the store has not saved "

@@ -27,14 +27,14 @@ void ending__release(struct transaction *t)
     }
 }
 
-static void retry_reminder(const struct transaction *t, const char *why)
+static void retry_reminder(const struct transaction *t, enum reminder_retry how, const char *why)
 {
     const struct part *first = t->parts[0];
     const struct store_key key = {.pid = name_partition(first->hash, t->ts->self->partition_bits),
                                   .kind = first->call.kind,
                                   .id = first->call.id};
     if (t->origin == FROM_REMINDER)
-        locks_retry_reminder(t->ts->entities, &key, t->plan, why);
+        locks_retry_reminder(t->ts->entities, &key, t->plan, how, why);
 }
 
 /* Returns the message, without what an attempt has left in its result. */
@@ -46,21 +46,30 @@ static struct message *take_message(struct transaction *t)
     return m;
 }
 
+/* Returns whether the refusal only says that another participant cannot run at the moment. */
+static bool is_unavailable(const struct transaction *t)
+{
+    return t->status == TROUPE_UNAVAILABLE && t->refuser != t->parts[0];
+}
+
 void ending__answer(struct transaction *t)
 {
     struct transactions *ts = t->ts;
     if (t->status == TROUPE_OK) {
         struct message *m = transaction__take_message(t);
         ts->figures.committed++;
-        if (m != NULL && (t->wrote || t->calls_read || locks_remember(ts->entities, m, t->reply)))
+        if (m != NULL &&
+            (t->wrote || t->parts[0]->p.is_reader || locks_remember(ts->entities, m, t->reply)))
             locks_answer(ts->entities, m, t->reply, t->parts[0]->p.version,
                          t->wrote || t->is_saved || m->ack != TROUPE_ACK_MEMORY);
     } else {
         struct message *m = take_message(t);
         ts->figures.refused++;
-        if (m != NULL)
+        if (m != NULL && t->parts[0]->p.is_reader) /* which must not remember the refusal */
+            request_fail(ts->calls, m, t->status, "%s", t->text);
+        else if (m != NULL)
             locks_refuse(ts->entities, m, t->status, t->text);
-        retry_reminder(t, t->text);
+        retry_reminder(t, is_unavailable(t) ? RETRY_LATER : RETRY_FAILED, t->text);
     }
     transaction__free(t);
 }
@@ -76,7 +85,7 @@ void ending__restart(struct transaction *t, enum restart how)
             (how != RESTART_NOW ? MESSAGE_ALONE : 0) | (how == RESTART_APART ? MESSAGE_APART : 0);
         locks_restart(t->ts->entities, m);
     }
-    retry_reminder(t, NULL);
+    retry_reminder(t, RETRY_AT_ONCE, NULL);
     transaction__free(t);
 }
 
@@ -99,7 +108,7 @@ void ending__abort(struct transaction *t, enum troupe_status status, const char 
         request_fail(ts->calls, m, status, "%s", text);
     else if (m != NULL)
         message_refuse(ts->calls, m, status, "%s", text);
-    retry_reminder(t, text);
+    retry_reminder(t, RETRY_LATER, text);
     transaction__free(t);
 }
 
@@ -117,6 +126,13 @@ static bool has_time_left(const struct transaction *t)
 void ending__postpone(struct transaction *t, const struct part *part)
 {
     struct transactions *ts = t->ts;
+    if (!has_time_left(t) && part != NULL && part->outdated_n > 0) {
+        ending__abort(t, TROUPE_ABORTED,
+                      "not executed: %s kept changing while the transaction read other entities. "
+                      "Retry",
+                      part__name(part));
+        return;
+    }
     if (!has_time_left(t)) {
         ending__abort(t, TROUPE_UNAVAILABLE,
                       "not executed: %s cannot take part in the transaction now: its node is "

@@ -179,6 +179,7 @@ static bool read_row(struct part *part, const Troupe__Peer__Row *from, const cha
     part->run = (struct store_run){
         .name = (const char *)arena_copy(&part->t->arena, troupe_bytes_of(node)).data,
         .generation = from->generation};
+    part->keeps_state = from->keeps_state;
     part->row = (struct store_row){
         .data = part,
         .key = {.pid = name_partition(part->hash, ts->self->partition_bits),
@@ -298,6 +299,8 @@ void remote__prepare(struct part *part, uint32_t node, bool last)
     prepare.reads_only = t->reads_only;
     prepare.direct = part->p.is_direct;
     prepare.must_read = part->p.must_read;
+    prepare.reader = part->p.is_reader;
+    prepare.repeats = part->p.repeats_n;
     prepare.again = t->again;
     prepare.wants_reply = part->is_named;
     ask(part, PEER_METHOD_PREPARE, &prepare.base, prepared);
@@ -308,8 +311,9 @@ void remote__prepare(struct part *part, uint32_t node, bool last)
 static void validated(void *owner, struct runtime_peer_request *peer)
 {
     struct part *part = take_part(peer);
-    if (part != NULL && peer_is_ok(peer)) {
+    if (part != NULL && (peer_is_ok(peer) || part->p.is_reader)) {
         part->place = PART_RELEASED;
+        part->is_outdated = !peer_is_ok(peer);
         participant_tell(&part->p, PARTICIPANT_AGREED);
     } else if (part != NULL) {
         unavailable(part);

@@ -1,5 +1,8 @@
 /* A client's transaction: the built-in method $transaction of its first entity. The payload is an
- * encoded request with the calls, and the reply an encoded reply with their results. */
+ * encoded request with the calls, and the reply an encoded reply with their results.
+ *
+ * The entity of the first call that writes coordinates the transaction, and stores its request id.
+ * Nothing is stored in an entity that is only read. */
 #include <string.h>
 
 #include "node/transactions/transactions_impl.h"
@@ -9,16 +12,41 @@
 
 _Static_assert(RPC_TRANSACTION_CALLS_MAX <= 16, "message.must_read has a bit for each call");
 
-static bool is_read(const struct kinds *kinds, const struct rpc_call *call)
+static bool is_read(const struct transactions *ts, const struct rpc_call *call)
 {
-    const struct kind *k = kinds_named(kinds, call->kind);
-    int method = k == NULL || call->method.len == 0 ? -1 : kind_method(k, call->method);
-    if (method < 0 || method_is_built_in(method))
-        return method == METHOD_GET;
-    return (k->def->methods[method].flags & TROUPE_METHOD_READ) != 0;
+    return kinds_is_read(ts->kinds, call->kind, call->method);
 }
 
-/* Adds the parts. Returns false with the refusal in t->status and t->text. */
+/* Sends the message on to its first writing call's entity, if the addressed entity is only read.
+ * Returns whether it has. Older nodes keep the request id in the first entity, and would not find
+ * it elsewhere. The caller has looked there already. */
+static bool move_to_writer(struct transactions *ts, struct message *m)
+{
+    struct rpc_call *outer = &m->request->rpc->calls[m->index];
+    struct rpc_transaction inner;
+    if (rpc_transaction_open(outer, &inner) != NULL ||
+        !is_read(ts, &inner.calls[inner.addressed]) ||
+        !kinds_allow_feature(ts->kinds, FEATURE_GRANTS))
+        return false;
+    const struct rpc_call *writer = inner.calls, *end = inner.calls + inner.calls_n;
+    while (writer < end && is_read(ts, writer))
+        writer++;
+    /* The transaction is refused if the kind is unknown, or an entity is listed twice. */
+    if (writer == end || name_hash(writer->kind, writer->id) == m->hash ||
+        (kinds_named(ts->kinds, writer->kind) == NULL &&
+         !kinds_has_somebody(ts->kinds, writer->kind)))
+        return false;
+    outer->kind = writer->kind;
+    outer->id = writer->id;
+    m->kind = (uint8_t)ts->kinds->max; /* routing resolves the call again */
+    m->readdressed = true;
+    calls_park(ts->calls, m);
+    calls_retry_now(ts->calls);
+    return true;
+}
+
+/* Adds the parts, the addressed entity's first. Returns false with the refusal in t->status and
+ * t->text. */
 static bool add_calls(struct transaction *t)
 {
     const struct message *m = t->m;
@@ -34,7 +62,8 @@ static bool add_calls(struct transaction *t)
         return false;
     }
     t->calls_read = true;
-    for (size_t i = 0; i < inner.calls_n; i++) {
+    for (size_t n = 0; n < inner.calls_n; n++) {
+        size_t i = n == 0 ? inner.addressed : n - (n <= inner.addressed);
         const struct rpc_call *from = &inner.calls[i];
         const struct rpc_call call = {.kind = from->kind,
                                       .id = from->id,
@@ -46,9 +75,13 @@ static bool add_calls(struct transaction *t)
         if (part == NULL)
             return false;
         part->is_named = true;
+        part->position = (uint8_t)i;
         part->p.must_read = (m->must_read >> i & 1) != 0;
-        t->calls_read &= is_read(t->ts->kinds, &call);
+        t->calls_read &= part->p.is_reader;
     }
+    if (!t->calls_read && !kinds_allow_feature(t->ts->kinds, FEATURE_GRANTS))
+        t->parts[0]->p.is_reader = false; /* it stores the request id after all */
+    t->parts[0]->is_current = t->parts_n == 1;
     t->reads_only = t->calls_read && m->ack == TROUPE_ACK_MEMORY; /* or else they wait for saves */
     return true;
 }
@@ -61,6 +94,8 @@ struct participant *request__begin(void *data, struct message *m, const char *en
         message_refuse(ts->calls, m, TROUPE_FAILED_PRECONDITION, TRANSACTION_OLD_NODES);
         return NULL;
     }
+    if (move_to_writer(ts, m))
+        return NULL;
     struct transaction *t = coordinator__begin(ts, FROM_CLIENT, m, entity);
     if (t == NULL) {
         message_shed(ts->calls, m, TRANSACTION_NO_MEMORY ": retry later");
@@ -80,8 +115,8 @@ bool request__make_reply(struct transaction *t)
 {
     struct rpc_result results[RPC_TRANSACTION_CALLS_MAX] = {0};
     struct rpc_reply reply = {.results = results};
-    for (uint32_t i = 0; i < t->parts_n && t->parts[i]->is_named; i++)
-        results[reply.results_n++].payload = t->parts[i]->p.reply;
+    for (uint32_t i = 0; i < t->parts_n && t->parts[i]->is_named; i++, reply.results_n++)
+        results[t->parts[i]->position].payload = t->parts[i]->p.reply;
     uint8_t *out = arena_alloc(&t->arena, rpc_reply_size(&reply));
     if (out != NULL)
         t->reply = troupe_bytes(out, rpc_reply_encode(&reply, out));

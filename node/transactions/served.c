@@ -85,6 +85,7 @@ static bool take_row(struct transaction *t, Troupe__Peer__Row *row)
         participant_fail(&part->p, PARTICIPANT_REFUSED, status, troupe_bytes_of(why));
     else
         write_row(t->ts, &part->row, row);
+    row->keeps_state = part->p.lock->keeps_state;
     return status == TROUPE_OK;
 }
 
@@ -125,7 +126,7 @@ static bool may_answer(const struct transaction *t)
     bool refused = p->state == PARTICIPANT_REFUSED;
     if (participant_has_written(p))
         return refused || !lock_awaits_save(p->lock);
-    return p->lock == NULL ||
+    return !participant_has_run_here(p) ||
            participant_has_safe_state(t->ts->entities, p, !refused && !t->reads_only);
 }
 
@@ -133,12 +134,12 @@ void served__advance(struct transaction *t)
 {
     const struct participant *p = &t->parts[0]->p;
     if (t->answered) {
-        if (!lock_has_entity(p->lock))
+        if (p->lock != NULL && !lock_has_entity(p->lock))
             end(t);
         return;
     }
-    bool is_broken = p->lock != NULL && p->status != TROUPE_INTERNAL &&
-                     !lock_is_intact(t->ts->entities, p->lock);
+    bool is_broken = participant_has_run_here(p) && p->status != TROUPE_INTERNAL &&
+                     !participant_is_intact(t->ts->entities, p);
     if (t->m == NULL || p->state == PARTICIPANT_UNAVAILABLE || is_broken)
         decline(t, OUTCOME(UNAVAILABLE));
     else if (p->state == PARTICIPANT_NEW)
@@ -200,6 +201,9 @@ void transactions_prepare(struct transactions *ts, struct message *m)
     }
     part->number = prepare->number;
     part->p.must_read = prepare->must_read;
+    part->p.is_reader = prepare->reader;
+    part->p.repeats_n = (uint8_t)prepare->repeats;
+    part->is_current = t->last;
     participant_tell(&part->p, PARTICIPANT_NEW); /* routing has a message in hand */
 }
 
@@ -220,7 +224,7 @@ struct peer_answer transactions_validate(struct transactions *ts,
 {
     struct transaction *t = find(ts, validate->number);
     bool reads = t != NULL && t->answered && !has_given_row(t);
-    bool held = reads && lock_is_intact(ts->entities, t->parts[0]->p.lock);
+    bool held = reads && reader_is_current(ts->entities, &t->parts[0]->p);
     if (reads)
         end(t);
     return held ? (struct peer_answer){TROUPE_OK, ""}

@@ -90,7 +90,7 @@ static bool awaits_store(const struct transaction *t)
     for (uint32_t i = 0; i < t->parts_n; i++) {
         const struct part *part = t->parts[i];
         if (t->refuser == NULL && part->place != PART_RELEASED && part->place != PART_READ &&
-            part->place != PART_WRITTEN && part->p.lock == NULL)
+            part->place != PART_WRITTEN && !participant_has_run_here(&part->p))
             return false;
     }
     return true;
@@ -102,6 +102,7 @@ static void review(struct transaction *t)
     bool served = t->origin == FROM_PEER;
     const struct part *conflict;
     wake_at(ts, t->until_ns);
+    reads__yield(t);
     if (now_ns(ts) >= t->until_ns && served)
         served__time_out(t);
     else if (now_ns(ts) >= t->until_ns)

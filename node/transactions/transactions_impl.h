@@ -5,13 +5,14 @@
 #include "node/transactions/transactions.h"
 
 enum {
-    AGREE_MS = 1000,     /* for all participants of one attempt to agree */
-    VERDICT_MS = 400,    /* after that, until a participant asks the store instead of waiting */
-    PATIENCE_MS = 5,     /* before a younger transaction gives way; doubles with each restart */
-    UNAVAILABLE_MS = 50, /* between attempts while a participant cannot be reached */
-    BATCH_OPEN_MS = 4,   /* a batch that could be sent takes more transactions for this long */
-    BATCH_WAIT_MS = 20,  /* a batch waits this long for a transaction that runs on top of it */
-    BATCH_LATE_MS = 200, /* after AGREE_MS, until a batch that could not be sent is given up */
+    AGREE_MS = 1000,      /* for all participants of one attempt to agree */
+    VERDICT_MS = 400,     /* after that, until a participant asks the store instead of waiting */
+    PATIENCE_MS = 5,      /* before a younger transaction gives way; doubles with each restart */
+    UNAVAILABLE_MS = 50,  /* between attempts while a participant cannot be reached */
+    BATCH_OPEN_MS = 4,    /* a batch that could be sent takes more transactions for this long */
+    BATCH_WAIT_MS = 20,   /* a batch waits this long for a transaction that runs on top of it */
+    BATCH_LATE_MS = 200,  /* after AGREE_MS, until a batch that could not be sent is given up */
+    READ_REPEATS_MAX = 3, /* of the readers, in one attempt */
     BATCH_MEMBERS_MAX = 64,
     BATCH_BYTES_FULL = 1 << 20, /* a batch with so much takes no more transactions */
     BATCH_ROWS_MAX = 1024,
@@ -41,9 +42,13 @@ struct part {
     struct transaction *t;
     struct rpc_call call;
     uint64_t hash;
-    uint8_t place;                                /* enum part_place */
-    bool is_named;                                /* by a client, which gets the reply */
-    bool expanded;                                /* the calls that it has added are parts */
+    uint8_t place;      /* enum part_place */
+    bool is_named;      /* by a client, which gets the reply */
+    uint8_t position;   /* among the client's calls */
+    uint8_t outdated_n; /* how often a reader's entity has changed too early; see reads.c */
+    bool is_current;    /* a reader's entity may change from now on */
+    bool is_outdated;   /* another node's reader has to read again */
+    bool expanded;      /* the calls that it has added are parts */
     const ProtobufCMessageDescriptor *reply_type; /* converts the reply to JSON; or NULL */
     uint64_t sent_ns;
 
@@ -54,6 +59,7 @@ struct part {
     struct store_run run;
     struct store_row row;
     bool wants_check;                        /* the participant is to save its entity again */
+    bool keeps_state;                        /* see struct entity_lock */
     Troupe__Peer__Prepared__Outcome outcome; /* the answer to the Prepare, or 0 */
 };
 
@@ -153,6 +159,12 @@ static inline struct part *part_of(const struct participant *p)
     return LIST_ENTRY((uintptr_t)p, struct part, p);
 }
 
+static inline bool part_has_agreed(const struct part *part)
+{
+    return part->place != PART_UNSENT && part->place != PART_ASKED &&
+           part->p.state == PARTICIPANT_AGREED;
+}
+
 static inline struct transaction *transaction_at(const struct list *link)
 {
     return LIST_ENTRY((uintptr_t)link, struct transaction, link);
@@ -207,12 +219,27 @@ bool request__make_reply(struct transaction *t);
 struct transaction *coordinator__begin(struct transactions *ts, enum transaction_origin origin,
                                        struct message *m, const char *entity);
 struct participant *coordinator__begin_call(void *data, struct message *m, const char *entity);
-struct participant *coordinator__begin_reminder(void *data, const struct store_key *entity,
-                                                uint64_t plan, uint64_t due_ms, const char *name);
+struct participant *coordinator__begin_reminder(void *data, const struct due_reminder *reminder);
 /* Takes the transaction as far as it can go now. May free it. */
 void coordinator__advance(struct transaction *t);
 /* Ends an attempt that has run out of time. */
 void coordinator__time_out(struct transaction *t);
+
+/* ---- reads.c ---- */
+
+/* Returns whether the parts that have to run before this one have agreed. */
+bool reads__is_turn_of(const struct part *part);
+/* Gives up the locks of readers that have delayed others for long enough. */
+void reads__yield(struct transaction *t);
+
+enum reads_verdict {
+    READS_CONFIRMED, /* all readers have seen one moment */
+    READS_PENDING,   /* news will follow */
+    READS_POSTPONED, /* the transaction is freed */
+};
+
+/* Checks the readers of a transaction whose parts have all agreed, and repeats them if needed. */
+enum reads_verdict reads__confirm(struct transaction *t);
 
 /* ---- ending.c: each function frees the transaction ---- */
 

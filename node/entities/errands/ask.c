@@ -135,12 +135,17 @@ static bool take_behalf(struct entities *es, struct question *q, struct json_sca
     return q->call.behalf.data != NULL;
 }
 
-/* False: the asking call is in a transaction, and the question has been answered. */
-static bool is_allowed(struct entities *es, struct question *q)
+static bool is_in_transaction(const struct question *q)
 {
     const struct worker_entity *a = q->worker_entity;
-    if (a->transaction_call == 0 ||
-        (a->errand.calls_n > 1 && q->asking_call != a->transaction_call))
+    return a->transaction_call != 0 &&
+           (a->errand.calls_n == 1 || q->asking_call == a->transaction_call);
+}
+
+/* False: a transaction would have to roll the question back, which has been answered. */
+static bool is_allowed(struct entities *es, struct question *q)
+{
+    if (!is_in_transaction(q) || kinds_is_read(es->kinds, q->call.kind, q->call.method))
         return true;
     answer(es, q, TROUPE_FAILED_PRECONDITION, troupe_bytes_of("not executed: " ERRAND_NO_ASK));
     return false;
@@ -222,7 +227,7 @@ bool errands__asks(void *entities, struct errand *r, uint64_t number, struct jso
         free_question(es, q);
         return good;
     }
-    q->rpc.chain = a->chain;
+    q->rpc.chain = is_in_transaction(q) && a->participates_in != 0 ? a->participates_in : a->chain;
     while (q->rpc.chain == 0)
         q->rpc.chain = effects_random(es->fx);
     if (may_leave(q))

@@ -160,7 +160,7 @@ static int run_also(struct reader *r)
     int rc = r->s.failed ? 0 : convert(r, kind, method, &payload);
     if (rc != 0 || r->s.failed)
         return rc;
-    if (errands__has_asked(r->a))
+    if (errands__has_asked_to_write(r->a))
         locks__spoil(r->ctx, TROUPE_FAILED_PRECONDITION, ERRAND_NO_ASK);
     return troupe_also(r->ctx, kind, troupe_bytes_of(id), method, payload);
 }

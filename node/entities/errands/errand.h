@@ -47,7 +47,8 @@ struct worker_entity {
     struct detached_call *detached; /* copies of the expired calls (detach.c); or NULL */
 
     /* Transactions (transactions.c). */
-    uint64_t transaction_call;  /* the `random` of the errand's call that may not ask; 0: none */
+    uint64_t transaction_call;  /* the `random` of the errand's call that is in one; 0: none */
+    uint64_t participates_in;   /* the transaction's identity, if that call is a participant's */
     struct errand_result *held; /* a result that waits for a commit; heap-allocated, or NULL */
 
     /* Batches (batch.c). */
@@ -168,6 +169,10 @@ static inline void errands__forget_detached(struct worker_entity *a)
 
 /* Returns whether the result's first effect is `also`. r may be NULL. */
 bool errands__result_has_also(const struct errand_result *r);
+/* Returns whether the callback is a reminder of a method that is declared as a transaction. */
+bool errands__names_transaction(const struct kind *k, const struct troupe_info *i);
+/* Returns whether a->result, which is that of the reminder, has to be applied as a transaction. */
+bool errands__reminder_transacts(const struct worker_entity *a, const struct troupe_info *i);
 /* Returns whether the entity runs in a worker, and no handler has run for its current callback. */
 bool errands__lacks_result(const struct entities *es, const struct entity *e);
 /* Makes the call a transaction if its result has `also`. */
@@ -192,8 +197,8 @@ enum { ERRAND_ROLLBACK_BYTES = 288 };
 /* Records a question that is being sent. `call` is the asking call's `random`, or 0 if unknown. */
 void errands__note_ask(struct worker_entity *a, uint64_t call, const struct rpc_call *ask);
 void errands__forget_asks(struct worker_entity *a);
-/* Returns whether the running call has asked another entity. */
-bool errands__has_asked(const struct worker_entity *a);
+/* Returns whether the running call has asked for a method that can write. */
+bool errands__has_asked_to_write(const struct worker_entity *a);
 /* Writes the end of the running call's error text: what was rolled back, and what was not. */
 void errands__describe_rollback(const struct worker_entity *a, char text[ERRAND_ROLLBACK_BYTES]);
 
@@ -225,11 +230,15 @@ void errands__forget_offers(struct worker_entity *a);
 bool errands__write(void *entities, struct errand *r, struct json_text *t, uint64_t *time_ms);
 /* Returns the `random` number of the next callback, for a callback without a message. */
 uint64_t errands__number(const struct worker_entity *a);
-/* Hashes three numbers to a value from 1 to 2^53 - 1, which a double represents exactly. */
+/* Returns the message's `random` number, which is the same each time the call runs. */
+uint64_t errands__draw(struct entities *es, struct message *m);
+
+#define ERRAND_RANDOM_MAX ((UINT64_C(1) << 53) - 1) /* a double represents it exactly */
+/* Hashes three numbers to a value from 1 to ERRAND_RANDOM_MAX. */
 static inline uint64_t errands__mix(uint64_t a, uint64_t b, uint64_t c)
 {
     const uint64_t all[] = {a, b, c};
-    uint64_t hash = name_text_hash(troupe_bytes(all, sizeof all)) & ((UINT64_C(1) << 53) - 1);
+    uint64_t hash = name_text_hash(troupe_bytes(all, sizeof all)) & ERRAND_RANDOM_MAX;
     return hash == 0 ? 1 : hash;
 }
 
@@ -288,7 +297,7 @@ enum troupe_outcome errands__apply(struct troupe_ctx *ctx, struct worker_entity 
 /* ---- ask.c: a *question* is a call from a worker's handler to another entity ---- */
 
 #define ERRAND_NO_ASK                                                                              \
-    "a transaction cannot ask other entities: use `also`, or ask beforehand in another call"
+    "a transaction can `ask` only methods that read: use `also` or `send` for a change"
 
 /* Starts a question; `s` is positioned at its key. Returns false if the question is malformed. */
 bool errands__asks(void *entities, struct errand *r, uint64_t number, struct json_scan *s);

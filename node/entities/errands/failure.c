@@ -16,6 +16,7 @@ struct ask_made {
     struct ask_made *next; /* the previous one */
     uint64_t call;         /* the `random` of the call that asked; 0: unknown */
     uint32_t count;        /* of asks up to this one; above ASKS_MAX, some were not recorded */
+    bool writes;           /* this ask, or a later one that was not recorded, can write */
     char name[ASK_NAME_BYTES];
 };
 
@@ -36,8 +37,10 @@ void errands__note_ask(struct worker_entity *a, uint64_t call, const struct rpc_
 {
     if (ask->kind.len > NAME_KIND_BYTES_MAX || ask->method.len > NAME_KIND_BYTES_MAX)
         return; /* routing refuses the ask */
+    bool writes = !kinds_is_read(a->es->kinds, ask->kind, ask->method);
     if (a->asks != NULL && a->asks->count >= ASKS_MAX) {
         a->asks->count = ASKS_MAX + 1;
+        a->asks->writes |= writes;
         return;
     }
     struct ask_made *made = malloc(sizeof *made);
@@ -45,6 +48,7 @@ void errands__note_ask(struct worker_entity *a, uint64_t call, const struct rpc_
         return;
     made->next = a->asks;
     made->call = call;
+    made->writes = writes;
     made->count = a->asks == NULL ? 1 : a->asks->count + 1;
     char *at = put(made->name, ask->kind, NAME_KIND_BYTES_MAX, '/');
     at = put(at, ask->id, ASK_ID_BYTES, ' ');
@@ -61,6 +65,11 @@ void errands__forget_asks(struct worker_entity *a)
     }
 }
 
+static bool is_own(const struct worker_entity *a, const struct ask_made *made)
+{
+    return made->call == 0 || made->call == a->random || a->errand.calls_n == 1;
+}
+
 /* Lists the running call's asks, oldest first. Returns false if the list may be incomplete. */
 static bool list_asks(const struct worker_entity *a, char names[NAMES_BYTES])
 {
@@ -68,7 +77,7 @@ static bool list_asks(const struct worker_entity *a, char names[NAMES_BYTES])
     size_t n = 0, len = 0;
     names[0] = '\0';
     for (const struct ask_made *made = a->asks; made != NULL; made = made->next) {
-        if (made->call == 0 || made->call == a->random || a->errand.calls_n == 1)
+        if (is_own(a, made))
             own[n++] = made->name;
     }
     for (; n > 0 && len + 2 + strlen(own[n - 1]) < NAMES_BYTES; n--)
@@ -77,10 +86,13 @@ static bool list_asks(const struct worker_entity *a, char names[NAMES_BYTES])
     return n == 0 && (a->asks == NULL || a->asks->count <= ASKS_MAX);
 }
 
-bool errands__has_asked(const struct worker_entity *a)
+bool errands__has_asked_to_write(const struct worker_entity *a)
 {
-    char names[NAMES_BYTES];
-    return a->asks != NULL && (!list_asks(a, names) || names[0] != '\0');
+    for (const struct ask_made *made = a->asks; made != NULL; made = made->next) {
+        if (made->writes && (is_own(a, made) || made->count > ASKS_MAX))
+            return true;
+    }
+    return false;
 }
 
 void errands__describe_rollback(const struct worker_entity *a, char text[ERRAND_ROLLBACK_BYTES])

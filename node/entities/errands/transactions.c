@@ -6,6 +6,7 @@
  * the result arrives, the result is held until the commit, so that the handler need not run again.
  */
 #include <stdlib.h>
+#include <string.h>
 
 #include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
@@ -26,6 +27,24 @@ bool errands__result_has_also(const struct errand_result *r)
     return json_scan_enter(&s, '[') && json_scan_next(&s, ']') && json_scan_enter(&s, '[') &&
            json_scan_next(&s, ']') && json_scan_value(&s, &name) &&
            troupe_bytes_equal(name, troupe_bytes_of("\"also\""));
+}
+
+/* A reminder's name is that of its method, and then a space and the label, if any. */
+bool errands__names_transaction(const struct kind *k, const struct troupe_info *i)
+{
+    if (i->type != TROUPE_INFO_REMINDER)
+        return false;
+    struct troupe_bytes name = troupe_bytes(i->name, strcspn(i->name, " "));
+    int method = name.len == 0 ? -1 : kind_method(k, name);
+    return method >= 0 && !method_is_built_in(method) &&
+           (k->def->methods[method].flags & TROUPE_METHOD_TRANSACTION) != 0;
+}
+
+bool errands__reminder_transacts(const struct worker_entity *a, const struct troupe_info *i)
+{
+    return errands__result_has_also(a->result) ||
+           (a->result != NULL && a->result->what == ERRAND_WORKED &&
+            errands__names_transaction(&a->es->kinds->all[a->e->kind], i));
 }
 
 bool errands__lacks_result(const struct entities *es, const struct entity *e)

@@ -20,13 +20,14 @@ static bool is_for_worker(const struct message *m)
 
 /* ---- the number that is the same each time a call is asked ---- */
 
-static uint64_t random_of(struct entities *es, const struct message *m)
+uint64_t errands__draw(struct entities *es, struct message *m)
 {
-    uint64_t identity = errands__identity(m);
-    if (identity != 0)
-        return identity;
-    bool drawn = m->errand != 0 && m->errand != ERRAND_STRANGE; /* before, a gate used the room */
-    return drawn ? m->random : errands__mix(effects_random(es->fx), 0, 0);
+    uint64_t number = errands__identity(m);
+    if (number == 0)
+        number = message_random(m) & ERRAND_RANDOM_MAX;
+    m->random = number != 0 ? number : errands__mix(effects_random(es->fx), 0, 0);
+    m->drawn = true;
+    return m->random;
 }
 
 static uint64_t number_of_todo(const struct worker_entity *a, enum worker_type type)
@@ -246,7 +247,7 @@ static bool joins_chain(const struct writer *w, const struct message *m)
 
 static void mark(const struct writer *w, struct message *m)
 {
-    m->random = random_of(w->es, m);
+    errands__draw(w->es, m);
     m->errand = errands__mark(w->a, w->n);
 }
 
@@ -317,7 +318,9 @@ static void put_messages(struct writer *w)
             put_flag(w->t, "\"joins\":true");
         }
         if (is_last && locks__is_transaction(w->es, m)) {
+            const struct participant *p = message_participant(m);
             w->a->transaction_call = m->random;
+            w->a->participates_in = p == NULL ? 0 : p->identity;
             put_flag(w->t, "\"transaction\":true");
         }
         end_extra(w->t, again);
@@ -343,6 +346,10 @@ static void put_found(struct writer *w)
     }
     next_call(w, WORKER_TIMEOUT_MS);
     put_info(w->es, w->t, w->a->info, random);
+    if (errands__names_transaction(w->k, w->a->info)) {
+        w->a->transaction_call = random;
+        put_flag(w->t, "\"transaction\":true");
+    }
     end_extra(w->t, is_info_again(w->a));
     if (w->a->info_behalf.len > 0)
         errands__put_caller(w->t, w->a->info_behalf, true);
@@ -416,7 +423,7 @@ bool errands__write(void *entities, struct errand *r, struct json_text *t, uint6
         return false;
     }
     a->asked = ++es->errands_written;
-    a->chain = a->joins = a->transaction_call = 0;
+    a->chain = a->joins = a->transaction_call = a->participates_in = 0;
     a->taken_n = 0;
     if (errands__is_offering(a))
         put_offer(&w);

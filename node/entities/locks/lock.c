@@ -12,6 +12,25 @@
 
 /* ---- beginning ---- */
 
+bool lock__count_waiter(struct entities *es, struct message *m)
+{
+    bool is_new = !m->met_lock;
+    m->met_lock = true;
+    es->locks->waits_n += is_new;
+    return is_new;
+}
+
+/* Counts the messages that came while the entity had no lock. They are at the mailbox's ends. */
+static void count_earlier_waiters(struct entities *es, struct list *mailbox)
+{
+    struct list *l = mailbox->prev;
+    while (l != mailbox && lock__count_waiter(es, LIST_ENTRY(l, struct message, link)))
+        l = l->prev;
+    l = mailbox->next;
+    while (l != mailbox && lock__count_waiter(es, LIST_ENTRY(l, struct message, link)))
+        l = l->next;
+}
+
 static struct entity_lock *lock_new(struct entities *es, struct entity *e)
 {
     struct entity_lock *lock = entity__extra(e) == NULL ? NULL : calloc(1, sizeof *lock);
@@ -28,6 +47,7 @@ static struct entity_lock *lock_new(struct entities *es, struct entity *e)
     e->extra->lock = lock;
     e->in_transaction = true;
     es->locks_n++;
+    count_earlier_waiters(es, &e->mailbox);
     return lock;
 }
 
@@ -61,11 +81,16 @@ bool lock_has_entity(const struct entity_lock *lock)
     return lock->e != NULL;
 }
 
+bool lock__is_served(const struct entities *es, uint32_t pid, uint64_t losses_n,
+                     uint64_t timeline_ns)
+{
+    return (partition__waits(es, pid) & WAIT_LEASE) == 0 &&
+           es->ownership->entries[pid].lost <= losses_n && es->self->timeline_ns == timeline_ns;
+}
+
 bool lock_is_intact(const struct entities *es, const struct entity_lock *lock)
 {
-    return lock->e != NULL && (partition__waits(es, lock->pid) & WAIT_LEASE) == 0 &&
-           es->ownership->entries[lock->pid].lost <= lock->losses_n &&
-           es->self->timeline_ns == lock->timeline_ns;
+    return lock->e != NULL && lock__is_served(es, lock->pid, lock->losses_n, lock->timeline_ns);
 }
 
 bool lock_has_change(const struct entity_lock *lock)

@@ -7,6 +7,9 @@
  * A participant can hand its lock over to a transaction batch. The next participant then runs on
  * top of the undecided state, so a lock has up to two savepoints: the batch's and its holder's.
  *
+ * A *reader*, a participant whose method only reads, can give its lock up when others wait for the
+ * entity. It keeps a stamp, which shows later whether the entity has changed (reader.c).
+ *
  * Participants and locks outlive their entity, so that higher layers can keep pointers to them. */
 #ifndef TROUPE_NODE_ENTITIES_LOCKS_LOCKS_H
 #define TROUPE_NODE_ENTITIES_LOCKS_LOCKS_H
@@ -26,6 +29,16 @@ enum participant_state {
     PARTICIPANT_UNAVAILABLE, /* this node cannot run the entity now */
 };
 
+/* The entity that a reader has read, after the reader has given up its lock. */
+struct read_stamp {
+    uint64_t number; /* entity_extra.stamp; 0: the participant has not given up a lock */
+    uint64_t hash, losses_n, timeline_ns;
+    struct troupe_bytes id;
+    uint32_t volatile_n;
+    uint8_t kind;
+    bool is_outdated; /* the state may change, or be rolled back, without a new version */
+};
+
 /* Allocated by node/transactions, which fills in the first part. */
 struct participant {
     struct arena *arena;     /* for the results */
@@ -36,6 +49,8 @@ struct participant {
     bool again;              /* the handler may have run before */
     bool alone;              /* must not run on top of a batch */
     bool in_batch;           /* another participant of the transaction runs on top of a batch */
+    bool is_reader;          /* the method is declared to read, so the lock can be given up */
+    uint8_t repeats_n;       /* how often the reader has run before in this attempt */
     uint64_t identity;       /* the same in all attempts of the transaction */
 
     /* Results. The participant is in locks.news when they have changed. */
@@ -50,6 +65,7 @@ struct participant {
 
     /* Private to node/entities. */
     struct list news;
+    struct read_stamp stamp;
     struct letter *letter; /* while WAITING */
     struct letter_owner owner;
     struct locks *locks;
@@ -75,6 +91,7 @@ struct entity_lock {
     uint32_t pid;
     uint64_t since_ns;
     uint64_t given_epoch, given_version; /* of the row that locks_take_row has returned, or 0 */
+    bool keeps_state;                    /* the state in that row is from before the lock */
 
     /* Private to node/entities. */
     struct list link; /* in locks.all */
@@ -88,6 +105,14 @@ struct entity_lock {
     char coordinator[96]; /* of the latest holder; may be cut */
 };
 
+struct due_reminder {
+    struct store_key entity;
+    const char *entity_name;
+    uint64_t plan; /* identifies the reminder in its entity */
+    uint64_t due_ms;
+    bool is_outcome; /* of a task; its due time differs after the entity was loaded again */
+};
+
 /* How a transaction begins. These functions run inside the entity's turn, and must not touch any
  * entity. Each returns the first participant. */
 struct lock_owner {
@@ -95,8 +120,7 @@ struct lock_owner {
     /* A method of the kind. The transaction keeps the message. Returns NULL if out of memory. */
     struct participant *(*begin_call)(void *data, struct message *m, const char *entity);
     /* A reminder. Returns NULL if out of memory. */
-    struct participant *(*begin_reminder)(void *data, const struct store_key *entity, uint64_t plan,
-                                          uint64_t due_ms, const char *name);
+    struct participant *(*begin_reminder)(void *data, const struct due_reminder *reminder);
     /* A call of $transaction; *first is its first call. Returns NULL if the call was refused. */
     struct participant *(*begin_request)(void *data, struct message *m, const char *entity,
                                          struct rpc_call *first);
@@ -108,6 +132,13 @@ struct locks {
     struct list all;  /* oldest first */
     struct list news; /* participants whose state has changed */
     uint64_t waits_n, wait_ns;
+    uint64_t stamps_n;
+};
+
+enum reminder_retry {
+    RETRY_AT_ONCE,
+    RETRY_LATER,  /* a participant or the store was unavailable, which is no failure */
+    RETRY_FAILED, /* with a backoff, until the reminder is parked */
 };
 
 /* ---- participants ---- */
@@ -128,8 +159,16 @@ const struct entity_lock *participant_blocker(const struct entities *es,
                                               const struct participant *p);
 /* Returns whether the participant has an undecided change. */
 bool participant_has_written(const struct participant *p);
+/* Returns whether the participant has a lock or a stamp. */
+static inline bool participant_has_run_here(const struct participant *p)
+{
+    return p->lock != NULL || p->stamp.number != 0;
+}
+/* Returns whether this node may serve the participant's entity, and has not lost it since the
+ * callback. The participant must have run here. */
+bool participant_is_intact(const struct entities *es, const struct participant *p);
 /* Returns whether the store has the entity as the participant has left it. */
-bool participant_is_saved(const struct participant *p);
+bool participant_is_saved(const struct entities *es, const struct participant *p);
 /* Returns whether the state that a participant without a change has read is as safe as the entity's
  * replies require; with `durable`, whether it is saved. If not, hurries the save. */
 bool participant_has_safe_state(struct entities *es, const struct participant *p, bool durable);
@@ -144,6 +183,17 @@ void participant_undo(struct entities *es, struct participant *p);
 void participant_release(struct entities *es, struct participant *p);
 /* Ends the participant, and returns its lock, which the caller must give to a batch. */
 struct entity_lock *participant_hand_over(struct entities *es, struct participant *p);
+
+/* ---- readers ---- */
+
+/* Returns when the reader has to give up its lock, or UINT64_MAX if it has none or nobody waits. */
+uint64_t reader_yields_ns(const struct entities *es, const struct participant *p);
+/* Returns whether the reader has read a change that a batch may still roll back. */
+bool reader_depends_on_batch(const struct participant *p);
+/* Replaces the reader's lock with a stamp. `durable` is as for participant_has_safe_state. */
+void reader_yield(struct entities *es, struct participant *p, bool durable);
+/* Returns whether the entity is intact, and still as the reader has read it. */
+bool reader_is_current(const struct entities *es, const struct participant *p);
 
 /* ---- locks ---- */
 
@@ -179,8 +229,8 @@ void lock_roll_back(struct entities *es, struct entity_lock *lock);
 
 /* ---- the message or reminder that began a transaction, after its locks have ended ---- */
 
-/* Returns a number that all attempts of the message share, or 0 if it has no request id. */
-uint64_t locks_identity(const struct message *m);
+/* Returns a number that all attempts of the message share. Draws one if there is no request id. */
+uint64_t locks_identity(struct entities *es, struct message *m);
 /* Returns whether an earlier attempt of the message may have run. */
 bool locks_is_repeat(const struct message *m);
 /* Answers with OK. `saved`: the store has all that the transaction has written and read. */
@@ -195,9 +245,9 @@ void locks_refuse(struct entities *es, struct message *m, enum troupe_status sta
                   const char *text);
 /* Returns the message to the front of its mailbox, behind the calls of other transactions. */
 void locks_restart(struct entities *es, struct message *m);
-/* Lets the reminder run again: at once, or with a backoff if `why` it has failed is not NULL. */
+/* Lets the reminder run again. `why` is logged, unless it is NULL. */
 void locks_retry_reminder(struct entities *es, const struct store_key *entity, uint64_t plan,
-                          const char *why);
+                          enum reminder_retry how, const char *why);
 
 /* ---- the node ---- */
 

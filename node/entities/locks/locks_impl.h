@@ -28,6 +28,12 @@ bool lock__acquire(struct entities *es, struct entity *e, struct participant *p)
 void lock__queue_save(struct entities *es, struct entity *e);
 /* Detaches the lock of an entity that loses its state. */
 void lock__lose(struct entities *es, struct entity *e);
+/* Returns whether the node serves the partition, and neither has lost it nor seen a failover of the
+ * store since ownership.losses_n and self.timeline_ns had these values. */
+bool lock__is_served(const struct entities *es, uint32_t pid, uint64_t losses_n,
+                     uint64_t timeline_ns);
+/* Counts the message among those that have waited for a lock. Returns false if it was already. */
+bool lock__count_waiter(struct entities *es, struct message *m);
 /* Adds the time since the last call, for each message in the mailbox, to the node's statistics. */
 void lock__count_waits(struct entities *es, struct entity_lock *lock, uint32_t waiting_n);
 
@@ -37,6 +43,8 @@ void lock__count_waits(struct entities *es, struct entity_lock *lock, uint32_t w
 bool locks__is_transaction(const struct entities *es, const struct message *m);
 /* Returns whether the message may well run as a transaction; a worker decides that. */
 bool locks__may_be_transaction(const struct entities *es, const struct message *m);
+/* Returns whether the entity's lock waits, through a participant's `ask`, for this message. */
+bool locks__is_circle(const struct entity *e, const struct message *m);
 /* Returns whether the first message of a locked entity may run on top of its batch now. */
 bool locks__admits_next(const struct entities *es, const struct entity *e);
 /* Counts a message that has entered the mailbox of a locked entity, and moves a participant's call
@@ -53,6 +61,13 @@ void participant__drop_letter(struct entities *es, struct participant *p);
 /* Rolls back the participant's change, with that of the context's callback. Closes the context. */
 void participant__undo(struct participant *p, struct troupe_ctx *ctx);
 
+/* ---- reader.c ---- */
+
+/* Returns the entity of the participant's stamp, or NULL if that is not intact. */
+struct entity *reader__entity(const struct entities *es, const struct participant *p);
+/* Notes for how long the participant has delayed others, if it is a reader. */
+void reader__unlocks(struct entities *es, const struct participant *p);
+
 /* ---- run.c ---- */
 
 /* Runs the context's message as a participant, or begins the transaction of $transaction if `run`
@@ -60,7 +75,8 @@ void participant__undo(struct participant *p, struct troupe_ctx *ctx);
 void locks__run(struct troupe_ctx *ctx, limit_run_cb run, enum entity_input input);
 /* Locks the entity if the due reminder is to run as a transaction. Returns false if out of memory.
  */
-bool locks__begin_reminder(struct entities *es, struct entity *e, uint64_t plan, uint64_t due_ms);
+bool locks__begin_reminder(struct entities *es, struct entity *e, uint64_t plan,
+                           const struct troupe_info *info);
 /* Runs `info` for the reminder that has locked the entity. */
 void locks__run_reminder(struct entities *es, struct entity *e, struct troupe_info *info,
                          struct troupe_bytes behalf);

@@ -34,6 +34,14 @@ bool locks__may_be_transaction(const struct entities *es, const struct message *
            (is_own_call(m) && es->kinds->all[m->kind].uses_also[m->method]);
 }
 
+/* The asks of a participant have its transaction's identity as their chain. */
+bool locks__is_circle(const struct entity *e, const struct message *m)
+{
+    const struct participant *holder = e->in_transaction ? e->extra->lock->holder : NULL;
+    return holder != NULL && !holder->is_reader && m->type == MESSAGE_REQUEST &&
+           m->request->rpc->chain == holder->identity;
+}
+
 /* ---- joining a batch ---- */
 
 /* A duplicate waits for the commit: its answer would depend on an undecided change. */
@@ -106,7 +114,7 @@ void locks__queued(struct entities *es, struct entity *e, struct message *m)
 {
     struct entity_lock *lock = entity__lock(e);
     if (lock != NULL) {
-        es->locks->waits_n++;
+        lock__count_waiter(es, m);
         lock__count_waits(es, lock, e->mailbox_n - 1U);
     }
     if (message_participant(m) == NULL || e->phase != ENTITY_ACTIVE || e->tabled)

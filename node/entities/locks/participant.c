@@ -113,21 +113,32 @@ bool participant_has_written(const struct participant *p)
     return p->lock != NULL && p->lock->top != NULL;
 }
 
-bool participant_is_saved(const struct participant *p)
+static struct entity *entity_of(const struct entities *es, const struct participant *p)
 {
-    return p->lock != NULL && p->lock->e != NULL && p->version <= p->lock->e->saved;
+    return p->lock != NULL ? p->lock->e : reader__entity(es, p);
+}
+
+bool participant_is_intact(const struct entities *es, const struct participant *p)
+{
+    return p->lock != NULL ? lock_is_intact(es, p->lock) : reader__entity(es, p) != NULL;
+}
+
+bool participant_is_saved(const struct entities *es, const struct participant *p)
+{
+    const struct entity *e = entity_of(es, p);
+    return e != NULL && p->version <= e->saved;
 }
 
 bool participant_has_safe_state(struct entities *es, const struct participant *p, bool durable)
 {
-    struct entity *e = p->lock->e;
-    if (e == NULL || e->undecided) /* the commit of its batch has the state */
+    struct entity *e = entity_of(es, p);
+    if (e == NULL || (e->undecided && p->lock != NULL)) /* the commit of its batch has the state */
         return true;
     uint64_t needed = durable ? p->version : e->durable < p->version ? e->durable : p->version;
     uint64_t wanted = copies__wanted(e);
     if (needed <= e->saved && copies__is_safe(e, wanted < p->version ? wanted : p->version))
         return true;
-    if (needed > e->saved && (e->durable < needed || e->late)) {
+    if (needed > e->saved && (e->durable < needed || e->late) && !e->undecided) {
         e->late = false;
         e->durable = e->version;
         save__enqueue(es, e);
@@ -180,6 +191,7 @@ struct entity_lock *participant_hand_over(struct entities *es, struct participan
 {
     struct entity_lock *lock = p->lock;
     INVARIANT(p->letter == NULL && lock->holder == p);
+    reader__unlocks(es, p);
     if (lock->top != NULL)
         savepoint__merge(lock);
     list_remove(&p->news);
@@ -192,6 +204,7 @@ void participant_release(struct entities *es, struct participant *p)
 {
     struct entity *waited_for = target(es, p);
     participant__drop_letter(es, p);
+    p->stamp.number = 0;
     if (waited_for != NULL && waited_for->in_transaction)
         lock_offer(es, waited_for->extra->lock);
     if (p->lock != NULL && p->lock->batch == NULL) {

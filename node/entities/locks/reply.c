@@ -8,9 +8,9 @@ static struct entity *entity_of(const struct entities *es, const struct message 
     return table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
 }
 
-uint64_t locks_identity(const struct message *m)
+uint64_t locks_identity(struct entities *es, struct message *m)
 {
-    return errands__identity(m);
+    return errands__draw(es, m);
 }
 
 bool locks_is_repeat(const struct message *m)
@@ -115,7 +115,7 @@ void locks_refuse(struct entities *es, struct message *m, enum troupe_status sta
 }
 
 void locks_retry_reminder(struct entities *es, const struct store_key *entity, uint64_t plan,
-                          const char *why)
+                          enum reminder_retry how, const char *why)
 {
     const struct kind *k = kinds_named(es->kinds, entity->kind);
     struct entity *e = table_find(&es->partitions[entity->pid], name_hash(entity->kind, entity->id),
@@ -125,5 +125,5 @@ void locks_retry_reminder(struct entities *es, const struct store_key *entity, u
     if (why != NULL)
         log_add(es->fx, RUNTIME_WARN, "the transaction of a reminder failed; it will run again",
                 "entity", entity__name(es, e), "why", why, NULL);
-    planning__retry(es, e, plan, why != NULL);
+    planning__retry(es, e, plan, how);
 }

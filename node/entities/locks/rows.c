@@ -3,6 +3,7 @@
 
 #include "common/base/section.h"
 #include "node/entities/dedup/joint.h"
+#include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/tables/tables_out.h"
 
@@ -31,6 +32,35 @@ static int capture_joint(struct entities *es, struct entity *e, struct arena *ar
     return rc;
 }
 
+static bool has_same_state(const struct entities *es, const struct entity *e,
+                           const struct savepoint *s, const struct store_row *row)
+{
+    if (row->deleted || s->recorded.absent)
+        return row->deleted == s->recorded.absent;
+    return s->state_version == errands__state_version(es, e) &&
+           troupe_bytes_equal(s->state, row->state);
+}
+
+/* The tables judge only what the transaction has changed. An unchanged state may be one that they
+ * have refused already. They need it only if no save has had it yet. */
+static enum troupe_status add_tables(struct entities *es, struct entity_lock *lock,
+                                     struct arena *arena, struct store_row *row, char *why,
+                                     size_t why_bytes)
+{
+    struct entity *e = lock->e;
+    const struct savepoint *s = lock->base != NULL ? lock->base : lock->top;
+    lock->keeps_state = has_same_state(es, e, s, row) && !s->recorded.transient;
+    if (lock->keeps_state && s->recorded.version <= e->saved)
+        return TROUPE_OK;
+    es->tables_given_n++;
+    if (tables_out__say(es, &es->kinds->all[e->kind], e, arena, row) == 0)
+        return TROUPE_OK;
+    snprintf(why, why_bytes, "its state cannot be written to its tables: %.*s", (int)row->json.len,
+             (const char *)row->json.data);
+    lock->wants_check |= lock->keeps_state; /* then a retry succeeds */
+    return lock->keeps_state ? TROUPE_UNAVAILABLE : TROUPE_FAILED_PRECONDITION;
+}
+
 enum troupe_status lock_take_row(struct entities *es, struct entity_lock *lock, bool is_joint,
                                  struct arena *arena, struct store_row *row, char *why,
                                  size_t why_bytes)
@@ -42,16 +72,14 @@ enum troupe_status lock_take_row(struct entities *es, struct entity_lock *lock, 
     if (rc != 0)
         return rc == TROUPE_ELIMIT || rc == TROUPE_ENOMEM ? TROUPE_RESOURCE_EXHAUSTED
                                                           : TROUPE_INTERNAL;
-    if (k->map != 0 && tables_out__say(es, k, e, arena, row) != 0) {
-        snprintf(why, why_bytes, "its state cannot be written to its tables: %.*s",
-                 (int)row->json.len, (const char *)row->json.data);
-        return TROUPE_FAILED_PRECONDITION;
-    }
+    enum troupe_status status =
+        k->map == 0 ? TROUPE_OK : add_tables(es, lock, arena, row, why, why_bytes);
+    if (status != TROUPE_OK)
+        return status;
     if (!own_key(lock, arena, row)) {
         snprintf(why, why_bytes, "the node is out of memory");
         return TROUPE_RESOURCE_EXHAUSTED;
     }
-    es->tables_given_n += k->map != 0;
     lock->maps_changes_n = es->kinds->maps_changes_n;
     lock->given_epoch = row->epoch;
     lock->given_version = row->version;

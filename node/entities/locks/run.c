@@ -194,17 +194,22 @@ void locks__run(struct troupe_ctx *ctx, limit_run_cb run, enum entity_input inpu
 
 /* ---- reminders ---- */
 
-bool locks__begin_reminder(struct entities *es, struct entity *e, uint64_t plan, uint64_t due_ms)
+bool locks__begin_reminder(struct entities *es, struct entity *e, uint64_t plan,
+                           const struct troupe_info *info)
 {
     const struct kind *k = &es->kinds->all[e->kind];
     const struct lock_owner *owner = &es->locks->owner;
-    if (k->worker != NULL ? !errands__result_has_also(errands__worker_entity(es, e)->result)
+    if (k->worker != NULL ? !errands__reminder_transacts(errands__worker_entity(es, e), info)
                           : !k->def->reminders_are_transactions || k->def->info == NULL)
         return true;
-    const struct store_key key = {
-        .pid = entity__pid(es, e), .kind = k->name, .id = {e->id, e->id_len}};
-    struct participant *p =
-        owner->begin_reminder(owner->data, &key, plan, due_ms, entity__name(es, e));
+    const struct due_reminder reminder = {
+        .entity = {.pid = entity__pid(es, e), .kind = k->name, .id = {e->id, e->id_len}},
+        .entity_name = entity__name(es, e),
+        .plan = plan,
+        .due_ms = info->due_ms,
+        .is_outcome = info->type == TROUPE_INFO_TASK || info->method[0] != '\0',
+    };
+    struct participant *p = owner->begin_reminder(owner->data, &reminder);
     if (p == NULL) {
         timers__rearm(es, e);
         return false;

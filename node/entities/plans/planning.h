@@ -12,6 +12,7 @@
 #define TROUPE_NODE_ENTITIES_PLANS_PLANNING_H
 
 #include "node/entities/entities_impl.h"
+#include "node/entities/locks/locks.h"
 #include "node/entities/plans/plans.h"
 
 /* Exists for an entity that has or had plans. */
@@ -93,9 +94,8 @@ void planning__free(struct entity *e);
 /* Resumes the plans of an entity that has become active. Counts a failure for the plan whose
  * callback crashed the entity. */
 void planning__started(struct entities *es, struct entity *e);
-/* Delays a reminder whose transaction was rolled back: briefly, or with a backoff if it has failed.
- */
-void planning__retry(struct entities *es, struct entity *e, uint64_t plan, bool failed);
+/* Delays a reminder whose transaction was rolled back. */
+void planning__retry(struct entities *es, struct entity *e, uint64_t plan, enum reminder_retry how);
 /* Runs sending__settle and sending__flush after a save of the entity has committed. */
 void planning__saved(struct entities *es, struct entity *e);
 /* Sends due messages and runs one due reminder. Returns true if a reminder was due; the entity may

@@ -70,13 +70,15 @@ static void count_failure(struct entities *es, struct entity *e, uint64_t key)
     }
 }
 
-void planning__retry(struct entities *es, struct entity *e, uint64_t plan, bool failed)
+void planning__retry(struct entities *es, struct entity *e, uint64_t plan, enum reminder_retry how)
 {
     struct plans *p = entity__plans(e);
+    bool failed = how == RETRY_FAILED;
+    uint64_t pause_ms = how == RETRY_LATER ? PLAN_PAUSE_MS_MIN : CONFLICT_PAUSE_MS;
     for (struct list *l = p->reminders.next; l != &p->reminders; l = l->next) {
         struct plan_reminder *r = LIST_ENTRY(l, struct plan_reminder, link);
         if (key_of(r) == plan && !failed)
-            r->not_before_ms = es->fx->now.wall_ms + CONFLICT_PAUSE_MS;
+            r->not_before_ms = es->fx->now.wall_ms + pause_ms;
     }
     if (failed) {
         count_failure(es, e, plan);
@@ -145,7 +147,7 @@ static void take_turn(struct entities *es, struct entity *e, struct plan_reminde
     info->missed = turn.missed;
     if (turn.call && !errands__may_tell(es, e, info, r->behalf))
         return;
-    if (turn.call && !locks__begin_reminder(es, e, key_of(r), turn.due_ms))
+    if (turn.call && !locks__begin_reminder(es, e, key_of(r), info))
         return;
     bool done = plans_take_turn(p, r, &turn);
     if (!turn.call) {

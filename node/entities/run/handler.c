@@ -116,8 +116,11 @@ __attribute__((always_inline)) static inline int outcome_record(struct troupe_ct
         what = entries__conclude(ctx, what);
     if (ctx->planned || what == TROUPE_DELETE)
         what = planning__conclude(ctx, what);
-    if (what == TROUPE_TRANSIENT)
+    if (what == TROUPE_TRANSIENT) {
         e->transient = true;
+        if (e->extra != NULL)
+            e->extra->volatile_n++;
+    }
     if (what != TROUPE_UNCHANGED && what != TROUPE_TRANSIENT) {
         bool durable = what >= TROUPE_DURABLE || asked_for(ctx->m) == TROUPE_ACK_DURABLE;
         if (dedup_call__has_id(ctx, TROUPE_METHOD_NO_IDS))

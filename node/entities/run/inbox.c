@@ -83,7 +83,8 @@ static void enqueue(struct entities *es, struct entity *e, struct message *m)
         }
         entity__load(es, e);
     }
-    if (es->kinds->all[e->kind].worker != NULL && errands__is_circle(es, e, m)) {
+    if ((es->kinds->all[e->kind].worker != NULL && errands__is_circle(es, e, m)) ||
+        (e->in_transaction && locks__is_circle(e, m))) {
         message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
                        "not executed: deadlock: %s is waiting for the call that led to this one. "
                        "Send a message instead, or make the request earlier",

@@ -3,7 +3,7 @@
 import os
 from typing import Any
 
-from troupe import Entity, OutOfRange, durable, read, transaction
+from troupe import Entity, OutOfRange, durable, read, soon, transaction
 
 
 class Located(Entity):
@@ -23,6 +23,10 @@ class Person(Located):
             setattr(self, name, value)
         if clerk:
             self.also(Clerk, clerk).file()
+
+    @soon
+    def edit_soon(self, fields: dict[str, Any]) -> None:
+        self.edit(fields)
 
     @transaction
     def edit_checked(self, fields: dict[str, Any]) -> None:

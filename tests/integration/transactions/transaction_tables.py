@@ -95,6 +95,23 @@ def participants_conflict_with_each_other(t: Tables, client: Client, one: str, o
         check_person(t, client, person, 30)
 
 
+def an_unchanged_entity_does_not_refuse(t: Tables, client: Client, person: str, clerk: str) -> None:
+    """The table refuses the person's state, but the transactions do not change that state."""
+    files = client(Clerk, clerk).file()
+    client(Person, person).edit({"age": 5})
+    with client.transaction() as read_first:
+        read_first(Person, person).node()
+        read_first(Clerk, clerk).file()
+    as_coordinator(client, person, clerk, {})
+    client(Person, person).edit_soon({"age": 6})
+    as_coordinator(client, person, clerk, {})
+    assert client.get(Clerk, clerk).files == files + 3
+    assert type(refusal(as_coordinator, client, person, clerk, {"age": 7})) is FailedPrecondition
+    client(Person, person).edit_soon({"age": 21})
+    as_coordinator(client, person, clerk, {})
+    check_person(t, client, person, 21)
+
+
 def a_refused_entity_is_not_created(t: Tables, client: Client, clerk: str) -> None:
     person = str(PEOPLE + 1)
     assert type(refusal(from_client, client, person, clerk, {"email": "1@x", "age": 20})) is AlreadyExists
@@ -146,6 +163,7 @@ def main() -> None:
             transactions_take_the_entity(t, client, people, clerk)
             for node in t.nodes:
                 constraints_refuse(t, client, find_on(client, node, "person", people), clerk)
+                an_unchanged_entity_does_not_refuse(t, client, find_on(client, node, "person", people), clerk)
                 pair = find_on(client, "n1", "person", people), find_on(client, node, "person", people)
                 participants_conflict_with_each_other(t, client, *pair)
             a_refused_entity_is_not_created(t, client, clerk)

@@ -183,7 +183,7 @@ static void a_swept_tombstone_is_no_loss(void **state)
 {
     close_account();
     assert_reply(
-        transact(STEPS({"empty", "balance", ""}, {ann, "run", "add 1"}, {cat, "run", "add 1"})),
+        transact(STEPS({"empty", "plain", ""}, {ann, "run", "add 1"}, {cat, "run", "add 1"})),
         "0 201 101");
     testcluster_run(&t, 1000);
     sweep(bob);     /* was loaded as a tombstone */

@@ -1,4 +1,5 @@
 /* Transactions that no client begins: those of reminders, durable sends and casts. */
+#include "node/entities/plans/plans.h"
 #include "tests/sim/transactions/wallet_stories.h"
 
 static void a_reminder_is_a_transaction(void **state)
@@ -64,6 +65,19 @@ static void a_reminder_outlasts_the_loss_of_a_participant(void **state)
     assert_string_equal(balances(0), "95 105 100");
 }
 
+static void an_unavailable_participant_does_not_park_a_reminder(void **state)
+{
+    testcluster_lock(&t, bob);
+    assert_reply(run(ann, TEXT("remind 100 (%s)", pay(5, bob))), "100");
+    for (int s = 0; stats_of(0).transactions.aborted <= PLAN_ATTEMPTS_MAX; s++) {
+        assert_true(s < 100);
+        testcluster_run(&t, 1000);
+    }
+    testcluster_lock(&t, NULL);
+    testcluster_run(&t, 3000);
+    assert_string_equal(balances(0), "95 105 100");
+}
+
 static void a_durable_send_begins_a_transaction(void **state)
 {
     const char *send = TEXT("send %s (%s)", bob, pay(5, cat));
@@ -107,6 +121,7 @@ int main(void)
         ON_1_AND_3_NODES(a_refused_reminder_runs_again_with_a_backoff),
         ON_1_AND_3_NODES(a_reminder_applies_once_if_the_answer_to_its_commit_is_lost),
         ON_1_AND_3_NODES(reminders_in_opposite_orders_both_run),
+        ON_1_AND_3_NODES(an_unavailable_participant_does_not_park_a_reminder),
         ON_NODES(3, a_reminder_outlasts_the_loss_of_a_participant),
         ON_1_AND_3_NODES(a_durable_send_begins_a_transaction),
         ON_1_AND_3_NODES(a_durable_send_is_repeated_after_an_abort),

@@ -50,16 +50,103 @@ static void a_refusal_restores_the_state(void **state)
     expect_no_invocation();
 }
 
-static void a_participant_cannot_ask(void **state)
+static void a_participant_cannot_ask_for_a_change(void **state)
 {
     struct testcluster_peer *p = begin_payment();
     answer(next_invocation(), PAYS(2, ALSO("b")));
     struct invocation participant = next_invocation();
-    ask(participant, "till", "c", "get");
+    ask(participant, "till", "c", "pay");
     testcluster_run(&t, 10);
     assert_non_null(strstr(manual.answer, "FAILED_PRECONDITION"));
     answer(participant, PAYS(2));
     expect(p, TROUPE_OK, "2");
+}
+
+/* Lets the payment ask till/c, and then add till/b. */
+static void ask_then_add(const char *method, const char *result)
+{
+    struct invocation first = next_invocation();
+    ask(first, "till", "c", method);
+    finish(next_invocation(), result);
+    answer(first, PAYS(2, ALSO("b")));
+}
+
+static void a_method_can_read_before_also(void **state)
+{
+    struct testcluster_peer *p = begin_payment();
+    ask_then_add("get", "['read',0,null,[]]");
+    answer(next_invocation(), PAYS(2));
+    expect(p, TROUPE_OK, "2");
+    expect_paid("b", 2);
+}
+
+static void a_method_cannot_write_before_also(void **state)
+{
+    struct testcluster_peer *p = begin_payment();
+    ask_then_add("pay", PAYS(1));
+    expect(p, TROUPE_FAILED_PRECONDITION, "only methods that read");
+    expect_paid("a", 1);
+    expect_no_invocation();
+}
+
+static void a_restart_keeps_the_keys_of_calls_without_request_ids(void **state)
+{
+    const struct rpc_call calls[] = {till_call("a", "pay", 0), till_call("b", "get", 0)};
+    struct rpc_call wholes[] = {calls[0], calls[0]};
+    const char *const results[2][2] = {{PAYS(2, ALSO("b")), PAYS(2)},
+                                       {PAYS(3), "['read',0,null,[]]"}};
+    long long earlier = 0;
+    assert_int_equal(rpc_transaction_pack(&manual.arena, calls, 2, &wholes[1]), 0);
+    for (size_t i = 0; i < 2; i++) {
+        t.fault.op = STORE_TRANSACT;
+        t.fault.n = 1;
+        t.fault.fate = (struct testcluster_fate){.lost = true, .error = TROUPE_EOUTCOME};
+        struct testcluster_peer *p = testcluster_begin(&t, 0, &wholes[i], 1, LONG_MS);
+        struct invocation runs[4];
+        for (size_t k = 0; k < 4; k++) {
+            runs[k] = next_invocation();
+            answer(runs[k], results[i][k % 2]);
+        }
+        expect(p, TROUPE_OK, "");
+        assert_int_equal(runs[2].random, runs[0].random);
+        assert_int_equal(runs[3].random, runs[1].random);
+        assert_int_not_equal(runs[1].random, runs[0].random);
+        assert_int_not_equal(runs[1].random, earlier);
+        earlier = runs[1].random;
+    }
+}
+
+static void a_move_keeps_the_key_of_a_call_without_a_request_id(void **state)
+{
+    start_node(1);
+    uint32_t owner = owner_of("a");
+    struct testcluster_peer *p = begin(owner, "pay", 0, LONG_MS);
+    struct invocation first = next_invocation();
+    struct rpc_call drain = {.kind = troupe_bytes_of("$node"),
+                             .id = troupe_bytes_of("self"),
+                             .method = troupe_bytes_of("drain")};
+    testcluster_begin(&t, owner, &drain, 1, LONG_MS);
+    struct invocation second = next_invocation();
+    assert_int_equal(second.node, 1 - owner);
+    assert_int_equal(second.random, first.random);
+    finish(second, PAYS(2));
+    expect(p, TROUPE_OK, "2");
+}
+
+static void a_declared_method_is_a_transaction_whoever_runs_it(void **state)
+{
+    static const char *const causes[] = {
+        "['remind','settle',0,0,'once',null]", "['remind','settle daily',0,0,'once',null]",
+        "['send','till','b','settle',null,0]", "['cast','till','b','settle',null]"};
+    start_worker(0, TILL_HELLO("{'name':'settle','transaction':true},"));
+    for (size_t i = 0; i < sizeof causes / sizeof causes[0]; i++) {
+        struct runtime_stats before, after;
+        cause("%s", causes[i]);
+        testcluster_stats(&t, 0, &before);
+        finish(next_invocation(), PAYS(2));
+        testcluster_stats(&t, 0, &after);
+        assert_int_equal(after.transactions.committed, before.transactions.committed + 1);
+    }
 }
 
 static void the_late_result_of_a_participant_is_dropped(void **state)
@@ -226,7 +313,12 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_refusal_restores_the_state),
-        TEST(a_participant_cannot_ask),
+        TEST(a_participant_cannot_ask_for_a_change),
+        TEST(a_method_can_read_before_also),
+        TEST(a_method_cannot_write_before_also),
+        TEST(a_restart_keeps_the_keys_of_calls_without_request_ids),
+        TEST(a_move_keeps_the_key_of_a_call_without_a_request_id),
+        TEST(a_declared_method_is_a_transaction_whoever_runs_it),
         TEST(the_late_result_of_a_participant_is_dropped),
         TEST(a_transaction_outlives_its_caller),
         TEST(a_result_with_also_outlives_its_caller),

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { RUN, PLAIN, BALANCE, ENTRIES, ENTRIES_MAX = 100, TEXT_BYTES = 1024 };
+enum { RUN, PLAIN, VOLATILE, BALANCE, ENTRIES, ENTRIES_MAX = 100, TEXT_BYTES = 1024 };
 
 struct wallet {
     long long balance, padding;
@@ -119,6 +119,9 @@ static enum troupe_outcome on_call(struct troupe_ctx *ctx, void *state, size_t m
 {
     if (method == RUN || method == PLAIN)
         return run_script(ctx, state, payload);
+    if (method == VOLATILE)
+        return run_script(ctx, state, payload) == TROUPE_UNCHANGED ? TROUPE_UNCHANGED
+                                                                   : TROUPE_TRANSIENT;
     if (method == BALANCE) {
         troupe_reply(ctx, balance_text(ctx, state));
         return TROUPE_UNCHANGED;
@@ -178,6 +181,7 @@ static void wallet_stop(struct troupe_ctx *ctx, void *state, enum troupe_stop_re
 static const struct troupe_method methods[] = {
     [RUN] = {.name = "run", .flags = TROUPE_METHOD_TRANSACTION},
     [PLAIN] = {.name = "plain"},
+    [VOLATILE] = {.name = "volatile"},
     [BALANCE] = {.name = "balance", .flags = TROUPE_METHOD_READ},
     [ENTRIES] = {.name = "entries", .flags = TROUPE_METHOD_READ},
 };

@@ -3,7 +3,8 @@
  *
  *   run       a transaction
  *   plain     an ordinary method, whose change is not durable
- *   balance   reads; replies with the balance, as the other two do
+ *   volatile  a method whose change is not saved
+ *   balance   reads; replies with the balance, as the others above do
  *   entries   reads; replies with the log's values, concatenated
  *
  * A script is a list of commands, such as "add -5; also b (add 5)":

@@ -55,6 +55,7 @@ static Troupe__Rpc__Call *to_call(const struct rpc_call *from, Troupe__Rpc__Call
     to->sender = from->sender;
     to->again = from->again;
     to->retried = from->retried;
+    to->random = from->random;
     to->behalf = data_of(from->behalf);
     return to;
 }
@@ -162,7 +163,7 @@ static const char *compare_call(const struct rpc_call *ours, const Troupe__Rpc__
     if (!same(ours->behalf, theirs->behalf))
         return "behalf";
     if (ours->sender != theirs->sender || ours->again != (theirs->again != 0) ||
-        ours->retried != (theirs->retried != 0))
+        ours->retried != (theirs->retried != 0) || ours->random != theirs->random)
         return "the sender of a call";
     if (!same_number(ours->ack, (int)theirs->ack) ||
         !same_number(ours->format, (int)theirs->format))

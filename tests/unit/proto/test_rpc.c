@@ -441,6 +441,7 @@ static struct rpc_request random_request(struct dice *dice)
                                              .sender = random_number(dice),
                                              .again = random_number(dice) % 2 == 1,
                                              .retried = random_number(dice) % 2 == 1,
+                                             .random = random_number(dice),
                                              .behalf = random_bytes(dice, 20),
                                              .ack = (uint8_t)dice_below(dice, 4),
                                              .format = (uint8_t)dice_throw(dice)};

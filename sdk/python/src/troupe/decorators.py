@@ -128,8 +128,8 @@ transaction = _decorator("durable", transaction=True)
 """Marks a durable method that always runs as a transaction, even if it does not use ``also``.
 
 A constraint of a mapped SQL table then refuses the call, and the change is rolled back. The method
-cannot use ``ask``, ``later``, ``answer`` or ``refuse``. When a reminder runs it, it is a transaction
-only if it uses ``also``.
+cannot use ``later``, ``answer`` or ``refuse``, and can ``ask`` only methods that read. It is also a
+transaction when a reminder or message runs it.
 """
 soon = _decorator("soon")
 """Marks a method whose change is saved after the reply, by default within 30 seconds.

@@ -23,7 +23,7 @@ from .faults import caller
 from .kinds import Kind, Options, snake
 from .limits import check_size
 from .methods import Method
-from .participants import add_participant, check_no_transaction
+from .participants import add_participant, check_may_ask, check_no_transaction
 from .tasks.definition import TaskFunction
 from .tasks.effects import cancel_effect, start_effect
 from .tasks.outcome import Outcome
@@ -263,7 +263,7 @@ class Entity:
 
         def leave(method: Method, request: str) -> Coroutine[Any, Any, Any]:
             turn = self._turn
-            check_no_transaction(turn, "ask")
+            check_may_ask(turn)
             if not turn.method.waits:
                 raise RuntimeError(
                     "only an async method can wait for an answer: "
@@ -289,8 +289,9 @@ class Entity:
         this program, pass its name.
 
         Works in reminders and in methods that are not ``@read``. A transaction has up to 16
-        entities, each once, and cannot use ``ask``, ``later``, ``answer`` or ``refuse``. A class
-        with its own ``also`` can use ``Entity.also(self, …)``.
+        entities, each once, and cannot use ``later``, ``answer`` or ``refuse``. It can ``ask`` only
+        methods that read, and only before ``also``; such a read is not part of the transaction. A
+        class with its own ``also`` can use ``Entity.also(self, …)``.
         """
         name = kind if isinstance(kind, str) else kind_of(kind).name
         address(name, id)  # raises for an invalid id

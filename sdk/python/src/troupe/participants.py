@@ -37,11 +37,15 @@ def _check_place(turn: Turn) -> None:
         )
     if method.reads:
         raise TypeError(f"{method.title} is @read and cannot use `also`; make it @durable")
-    if method.waits and turn.questions:
-        raise _conflict(turn, "ask")
     for name, start in _DEFERRING.items():
         if any(effect.startswith(start) for effect in turn.effects):
             raise _conflict(turn, name)
+
+
+def check_may_ask(turn: Turn) -> None:
+    """Raise after ``also``, whose changes an ``ask`` would not see. The node checks earlier asks."""
+    if turn.participants:
+        raise RuntimeError(f"{turn.method.title} cannot use `ask` after `also`; ask first")
 
 
 def check_no_transaction(turn: Turn, name: str) -> None:

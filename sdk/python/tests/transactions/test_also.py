@@ -144,9 +144,12 @@ class Effects(unittest.TestCase):
         }.items():
             self.check_error(call(code), "failed", text)
 
-    def test_no_ask_and_no_deferred_reply(self) -> None:
+    def test_no_ask_after_also(self) -> None:
+        self.check_error(call(f"{TAKE}; {ASK}", "wait"), "failed", "cannot use `ask` after `also`")
+        self.ask.assert_not_called()
+
+    def test_no_deferred_reply(self) -> None:
         for name, code in {
-            "ask": ASK,
             "later": "self.later()",
             "answer": "self.answer(7)",
             "refuse": "self.refuse(7, NotFound())",
@@ -155,9 +158,7 @@ class Effects(unittest.TestCase):
             self.check_error(call(f"{TAKE}; {code}", "wait"), "failed", both)
             participant = call(code, "wait", transaction=True)
             self.check_error(participant, "FAILED_PRECONDITION", f"`{name}` in a transaction")
-            if name != "ask":
-                self.check_error(call(f"{code}; {TAKE}", "wait"), "failed", both)
-        self.ask.assert_not_called()
+            self.check_error(call(f"{code}; {TAKE}", "wait"), "failed", both)
 
     def test_a_declared_transaction(self) -> None:
         (method,) = Kind(Wallet, Entity).describe()["methods"]
@@ -205,14 +206,12 @@ class Workers(unittest.TestCase):
                 "the message", lambda: 'A.pay needs the node feature "transactions"' in node.printed
             )
 
-    def test_also_after_ask(self) -> None:
+    def test_also_after_ask_is_left_to_the_node(self) -> None:
         with self.node("durable", "transactions") as node:
-            calls = node.request("pay", ask=True), node.request("pay")
-            node.send({"do": [node.errand(1, "a/1", *calls)]})
+            node.send({"do": [node.errand(1, "a/1", node.request("pay", ask=True))]})
             node.send({"answer": [[node.receive("call")[0][0], "OK", None]]})
-            asked, next_call = node.receive("done")[0][1]
-            self.assertIn("uses both `also` and `ask`", asked[1])
-            self.assertEqual([["also", "a", "2", "pay", {}]], next_call[3])
+            (result,) = node.receive("done")[0][1]
+            self.assertEqual([["also", "a", "2", "pay", {}]], result[3])
 
 
 if __name__ == "__main__":

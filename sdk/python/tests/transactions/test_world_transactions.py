@@ -43,6 +43,10 @@ class Wallet(Entity):
     async def compare(self) -> int:
         return await self.ask(Wallet, "bob").entries()
 
+    @transaction
+    async def borrow(self) -> int:
+        return await self.ask(Wallet, "bob").take(1)
+
 
 @dataclass
 class Ticket:
@@ -131,8 +135,10 @@ class Transactions(unittest.TestCase):
             t(Wallet, "ann").take(50)
         self.check([], 100, 0)
 
-    def test_a_declared_transaction_cannot_ask(self) -> None:
-        self.assertRaisesRegex(FailedPrecondition, "`ask` in a transaction", self.ann.compare)
+    def test_a_declared_transaction_can_ask_only_methods_that_read(self) -> None:
+        self.assertEqual(0, self.ann.compare())
+        self.assertRaisesRegex(FailedPrecondition, "only methods that read", self.ann.borrow)
+        self.assertEqual(0, self.ann.compare())
 
     def test_fail_participant(self) -> None:
         self.world.fail_participant(2)

@@ -220,7 +220,8 @@ export class Entity {
    * back, and the caller gets its error with `refusedBy` set. Address kinds in other languages by name.
    *
    * Available in callable methods that are not `"read"`, and in reminders. A transaction has up to 16 entities, each at
-   * most once. Its handlers cannot use `ask` or deferred replies.
+   * most once. Its handlers cannot use deferred replies. They can `ask` only methods that read, and only before `also`;
+   * such a read is not part of the transaction.
    */
   also<K extends KindClass>(kind: K, ...id: unknown extends K ? any[] : [id: string]): Receiver<K>;
   also<K = any, N extends string = string>(kind: N, ...id: unknown extends N ? any[] : [id: string]): Receiver<K>;

@@ -8,13 +8,18 @@ import { write } from "../values.ts";
 import type { Turn } from "./turn.ts";
 
 /** A method of Entity that a transaction cannot contain. */
-export type Forbidden = "ask" | "later" | "answer" | "refuse";
+export type Forbidden = "later" | "answer" | "refuse";
 
 /** Returns the error for a handler that uses a forbidden method in a transaction. */
 export function forbiddenUse(turn: Turn, name: Forbidden): Refused {
-  const advice =
-    name === "ask" ? "it cannot be rolled back; use `also` or `send`" : "deferred replies are not supported there";
-  return failedPrecondition(`${turn.title} cannot use \`${name}\` in a transaction: ${advice}`);
+  return failedPrecondition(
+    `${turn.title} cannot use \`${name}\` in a transaction: deferred replies are not supported there`,
+  );
+}
+
+/** Returns the error for an `ask` that follows `also`. It would not see the changes of the added calls. */
+export function askAfterAlso(turn: Turn): Refused {
+  return failedPrecondition(`${turn.title} cannot use \`ask\` after \`also\`: ask first`);
 }
 
 /** Throws a TypeError unless the running handler may use `also`. */

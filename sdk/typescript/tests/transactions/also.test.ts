@@ -164,21 +164,29 @@ test("a transaction has at most 16 entities, each once", async () => {
   }
 });
 
+test("ask can come before also, but not after it", async () => {
+  const { run, asked } = worker();
+  handler = (self) => (also(self), self.ask(Shop, "3").add());
+  const [, status, text] = (await run(call("run")))[0]!;
+  assert.deepEqual([status, text], ["FAILED_PRECONDITION", "Shop.run cannot use `ask` after `also`: ask first"]);
+  assert.deepEqual(asked, []);
+  handler = async (self) => (await self.ask(Shop, "3").add(), also(self));
+  assert.deepEqual((await run(call("run")))[0]![3], [ALSO]);
+});
+
 const forbidden: Record<string, (self: Shop) => unknown> = {
-  ask: (self) => self.ask(Shop, "3").add(),
   later: (self) => self.later(),
   answer: (self) => self.answer(1),
   refuse: (self) => self.refuse(1, notFound()),
 };
 for (const [name, use] of Object.entries(forbidden)) {
   test(`a transaction cannot use ${name}`, async () => {
-    const { run, asked } = worker();
+    const { run } = worker();
     for (const [body, extra] of [
       [use, { transaction: true }],
       [(self: Shop) => (also(self), use(self)), {}],
       [async (self: Shop) => (await use(self), also(self)), {}],
     ] as const) {
-      assert.deepEqual(asked, []);
       handler = body;
       const [, status, text] = (await run(call("run", extra)))[0]!;
       assert.equal(status, "FAILED_PRECONDITION");

@@ -72,13 +72,17 @@ describe("in a world", needs("troupe-world"), () => {
     assert.deepEqual(await balances(), [99, 101, 100]);
   });
 
-  test("a participant and a declared transaction cannot ask", async () => {
+  test("a participant and a declared transaction can ask an entity outside of the transaction", async () => {
     const { world, ann } = setUp();
-    const refusal = { status: "FAILED_PRECONDITION", message: /cannot use `ask` in a transaction/ };
-    assert.equal(await ann.curious(), 100);
-    await assert.rejects(ann.declared(), refusal);
-    const both = world.transaction((t) => [t(Account, "ann").balance(), t(Account, "bob").curious()]);
-    await assert.rejects(both, { ...refusal, refusedBy: "account/bob" });
+    const withBob = (id: string) =>
+      world.transaction((t) => [t(Account, id).add({ cents: 1 }), t(Account, "bob").curious()]);
+    assert.equal(await ann.declared(), 100);
+    assert.deepEqual(await withBob("ann"), [101, 100]);
+    await assert.rejects(withBob("other"), {
+      status: "FAILED_PRECONDITION",
+      message: /deadlock: account\/other/,
+      refusedBy: "account/bob",
+    });
   });
 
   test("a participant's exception is the cause of the error", async () => {

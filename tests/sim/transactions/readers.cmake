@@ -1,0 +1,1 @@
+troupe_test(test_transaction_readers LABELS sim SOURCES test_transaction_readers.c LIBS sim_wallet)
