@@ -607,7 +607,8 @@ enum {
 
 /* Publishes a copy of an event of up to 64 KiB. A NULL topic means the entity's own. Errors:
  *
- * - TROUPE_EINVAL: invalid topic name, or called in save, stop, or start after a move;
+ * - TROUPE_EINVAL: invalid topic name, an event that could pass for a task's output, or called in
+ *   save, stop, or start after a move;
  * - TROUPE_ELIMIT: the event is too large, the callback has already sent 10,000 messages and
  *   events, or topic is NULL and KIND:ID exceeds 255 bytes;
  * - TROUPE_ENOMEM. */
