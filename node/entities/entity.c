@@ -75,10 +75,13 @@ void entity__set_bytes(struct entities *es, struct entity *e, size_t bytes)
 /* Drops what the entity has in memory, as if it had never been loaded. */
 void entity__forget_state(struct entities *es, struct entity *e, enum troupe_stop_reason reason)
 {
+    /* A lock postpones the rewrite after a failover, so the entity can still look saved. */
+    bool unchecked =
+        e->in_transaction && e->saved > 0 && (e->extra->after_lock & AFTER_LOCK_RESAVE) != 0;
     if (e->in_transaction)
         lock__lose(es, e);
     /* The other reasons are deliberate, as a purge is, or leave the changes in the trail. */
-    if (e->acked && !entity__is_clean(e) &&
+    if ((unchecked || (e->acked && !entity__is_clean(e))) &&
         (reason == TROUPE_STOP_MOVED || reason == TROUPE_STOP_CRASH))
         losses__add(es, e, reason);
     e->acked = e->acked_late = false;
