@@ -43,7 +43,7 @@ struct store_wake {
  * reach that version, because an owner skips the versions that it has lost. */
 struct store_joint {
     uint64_t version; /* 0: the entity has had no joint commit */
-    /* A tombstone was saved since, which SWEEP may remove. So a missing row is no gap. */
+    /* The last saved row was a tombstone, which SWEEP may remove. So a missing row is no gap. */
     bool may_be_swept;
 };
 

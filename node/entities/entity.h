@@ -169,6 +169,7 @@ struct entity {
     bool acked : 1, acked_late : 1;
     bool in_transaction : 1; /* a transaction has locked the entity */
     bool undecided : 1;      /* memory has a change that the transaction may roll back */
+    bool was_asked : 1;      /* the mailbox may hold another entity's `ask` */
     uint16_t mailbox_n;
 
     struct list mailbox; /* messages that wait for the entity to start or to get a turn */

@@ -125,8 +125,9 @@ void batch__join(struct transaction *t)
             b->size_n++;
             b->bytes += part->row.state.len;
         }
-        /* The first entity stays locked, so that it can remember a refusal in the end. */
-        if (p->lock != NULL && (i == 0 || p->lock->batch != NULL || participant_has_written(p))) {
+        bool remembers = i == 0 && !p->is_reader; /* a refusal, in the end; so it stays locked */
+        if (p->lock != NULL &&
+            (remembers || p->lock->batch != NULL || participant_has_written(p))) {
             locks[locks_n++] = p->lock;
             batch__take_lock(ts, b, p);
         } else {

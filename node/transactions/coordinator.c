@@ -256,8 +256,8 @@ static bool finish_request(struct transaction *t, bool writes)
 {
     int rc = request__make_reply(t) ? 0 : TROUPE_ENOMEM;
     struct participant *first = &t->parts[0]->p;
-    if (rc == 0 && writes &&
-        !t->calls_read) /* a first reader: request.c lacked the writer's kind */
+    /* A reader is first only if the writer's kind was unknown. The restart goes to the writer. */
+    if (rc == 0 && writes && !t->calls_read)
         rc = first->is_reader ? TROUPE_EBUSY
                               : participant_remember(t->ts->entities, first, t->m, t->reply);
     if (rc == TROUPE_EBUSY)
@@ -353,6 +353,8 @@ void coordinator__time_out(struct transaction *t)
         return;
     }
     conflicts__note(t->ts, late);
+    t->was_slow =
+        late->place == PART_LOCAL || late->outcome == TROUPE__PEER__PREPARED__OUTCOME__TIMED_OUT;
     ending__abort(
         t, TROUPE_ABORTED,
         "not executed: %s did not agree to the transaction within 1 s; it is busy, or its "

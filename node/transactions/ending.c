@@ -108,7 +108,7 @@ void ending__abort(struct transaction *t, enum troupe_status status, const char 
         request_fail(ts->calls, m, status, "%s", text);
     else if (m != NULL)
         message_refuse(ts->calls, m, status, "%s", text);
-    retry_reminder(t, RETRY_LATER, text);
+    retry_reminder(t, t->was_slow ? RETRY_FAILED : RETRY_LATER, text);
     transaction__free(t);
 }
 

@@ -10,6 +10,8 @@
 
 #define OUTCOME(name) TROUPE__PEER__PREPARED__OUTCOME__##name
 
+/* A reminder's participant gives up this much earlier, to show that it is slow but reachable. */
+enum { EARLY_MS = 20 };
 enum { ANSWER_MARGIN_MS = 100, FINISH_TIMEOUT_MS = 1000, VERDICTS_MAX = 256 };
 
 struct part_request {
@@ -294,13 +296,16 @@ void remote__prepare(struct part *part, uint32_t node, bool last)
     prepare.rank = t->rank;
     prepare.restarts = t->restarts_n;
     prepare.identity = t->identity;
-    prepare.left_ms = left_ms(t);
+    bool ends_early = t->origin == FROM_REMINDER && left_ms(t) > EARLY_MS;
+    prepare.left_ms = left_ms(t) - (ends_early ? EARLY_MS : 0);
     prepare.last = last;
     prepare.reads_only = t->reads_only;
     prepare.direct = part->p.is_direct;
     prepare.must_read = part->p.must_read;
     prepare.reader = part->p.is_reader;
     prepare.repeats = part->p.repeats_n;
+    prepare.client = part->p.client;
+    prepare.sequence = part->p.sequence;
     prepare.again = t->again;
     prepare.wants_reply = part->is_named;
     ask(part, PEER_METHOD_PREPARE, &prepare.base, prepared);

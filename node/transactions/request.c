@@ -5,6 +5,7 @@
  * Nothing is stored in an entity that is only read. */
 #include <string.h>
 
+#include "common/base/built_in.h"
 #include "node/transactions/transactions_impl.h"
 #include "proto/transaction.h"
 
@@ -12,9 +13,13 @@
 
 _Static_assert(RPC_TRANSACTION_CALLS_MAX <= 16, "message.must_read has a bit for each call");
 
-static bool is_read(const struct transactions *ts, const struct rpc_call *call)
+/* Returns whether call i either reads or will be refused. */
+static bool cannot_write(const struct transactions *ts, const struct message *m,
+                         const struct rpc_transaction *inner, size_t i)
 {
-    return kinds_is_read(ts->kinds, call->kind, call->method);
+    const struct rpc_call *call = &inner->calls[i];
+    return (m->must_read >> i & 1) != 0 || built_in_named(call->method) >= 0 ||
+           kinds_is_read(ts->kinds, call->kind, call->method);
 }
 
 /* Sends the message on to its first writing call's entity, if the addressed entity is only read.
@@ -24,15 +29,16 @@ static bool move_to_writer(struct transactions *ts, struct message *m)
 {
     struct rpc_call *outer = &m->request->rpc->calls[m->index];
     struct rpc_transaction inner;
+    size_t i = 0;
     if (rpc_transaction_open(outer, &inner) != NULL ||
-        !is_read(ts, &inner.calls[inner.addressed]) ||
+        !cannot_write(ts, m, &inner, inner.addressed) ||
         !kinds_allow_feature(ts->kinds, FEATURE_GRANTS))
         return false;
-    const struct rpc_call *writer = inner.calls, *end = inner.calls + inner.calls_n;
-    while (writer < end && is_read(ts, writer))
-        writer++;
+    while (i < inner.calls_n && cannot_write(ts, m, &inner, i))
+        i++;
+    const struct rpc_call *writer = &inner.calls[i];
     /* The transaction is refused if the kind is unknown, or an entity is listed twice. */
-    if (writer == end || name_hash(writer->kind, writer->id) == m->hash ||
+    if (i == inner.calls_n || name_hash(writer->kind, writer->id) == m->hash ||
         (kinds_named(ts->kinds, writer->kind) == NULL &&
          !kinds_has_somebody(ts->kinds, writer->kind)))
         return false;
@@ -77,6 +83,9 @@ static bool add_calls(struct transaction *t)
         part->is_named = true;
         part->position = (uint8_t)i;
         part->p.must_read = (m->must_read >> i & 1) != 0;
+        part->p.is_reader = cannot_write(t->ts, m, &inner, i);
+        part->p.client = n == 0 ? 0 : m->request->rpc->client;
+        part->p.sequence = outer.sequence;
         t->calls_read &= part->p.is_reader;
     }
     if (!t->calls_read && !kinds_allow_feature(t->ts->kinds, FEATURE_GRANTS))

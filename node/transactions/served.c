@@ -201,6 +201,8 @@ void transactions_prepare(struct transactions *ts, struct message *m)
     }
     part->number = prepare->number;
     part->p.must_read = prepare->must_read;
+    part->p.client = prepare->client;
+    part->p.sequence = prepare->sequence;
     part->p.is_reader = prepare->reader;
     part->p.repeats_n = (uint8_t)prepare->repeats;
     part->is_current = t->last;

@@ -89,6 +89,7 @@ struct transaction {
     bool alone; /* does not run on top of a batch */
     bool apart; /* no transaction runs on top of this one */
     bool again, reads_only, wrote;
+    bool was_slow;   /* a participant that could be reached has not agreed in time */
     bool calls_read; /* FROM_CLIENT: all calls are of methods that read */
     bool is_saved;   /* of a transaction with one participant: the store has what that has read */
     /* FROM_PEER. last: the transaction waits for no other lock. */

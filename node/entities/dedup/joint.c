@@ -24,8 +24,8 @@ bool joint__set(struct entities *es, struct entity *e, struct store_joint joint)
 void joint__stored(struct entity *e, const struct store_row *row)
 {
     struct store_joint joint = joint__of(e);
-    if (joint.version == 0 || (row->version != 0 && !store_may_sweep(row)))
+    if (joint.version == 0)
         return;
-    joint.may_be_swept = true;
+    joint.may_be_swept = row->version == 0 || store_may_sweep(row);
     e->dedup->joint = window_pack_joint(joint);
 }

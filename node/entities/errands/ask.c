@@ -366,3 +366,11 @@ bool errands__is_circle(const struct entities *es, const struct entity *e, const
     }
     return false;
 }
+
+void errands__refuse_circle(struct entities *es, const struct entity *e, struct message *m)
+{
+    message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
+                   "not executed: deadlock: %s is waiting for the call that led to this one. "
+                   "Send a message instead, or make the request earlier",
+                   entity__name(es, e));
+}

@@ -41,17 +41,18 @@ struct read_stamp {
 
 /* Allocated by node/transactions, which fills in the first part. */
 struct participant {
-    struct arena *arena;     /* for the results */
-    const char *coordinator; /* the name of the transaction's first entity */
-    bool is_first;           /* the entity remembers the request id */
-    bool is_direct;          /* a client has named the call, not an entity */
-    bool must_read;          /* the ACL allows the call only if its method reads */
-    bool again;              /* the handler may have run before */
-    bool alone;              /* must not run on top of a batch */
-    bool in_batch;           /* another participant of the transaction runs on top of a batch */
-    bool is_reader;          /* the method is declared to read, so the lock can be given up */
-    uint8_t repeats_n;       /* how often the reader has run before in this attempt */
-    uint64_t identity;       /* the same in all attempts of the transaction */
+    struct arena *arena;       /* for the results */
+    const char *coordinator;   /* the name of the transaction's first entity */
+    bool is_first;             /* the entity remembers the request id */
+    bool is_direct;            /* a client has named the call, not an entity */
+    bool must_read;            /* the ACL allows the call only if its method reads */
+    bool again;                /* the handler may have run before */
+    bool alone;                /* must not run on top of a batch */
+    bool in_batch;             /* another participant of the transaction runs on top of a batch */
+    bool is_reader;            /* the method is declared to read, so the lock can be given up */
+    uint8_t repeats_n;         /* how often the reader has run before in this attempt */
+    uint64_t client, sequence; /* the request id of a client's transaction, unless is_first; or 0 */
+    uint64_t identity;         /* the same in all attempts of the transaction */
 
     /* Results. The participant is in locks.news when they have changed. */
     uint8_t state; /* enum participant_state */

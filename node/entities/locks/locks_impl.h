@@ -45,6 +45,8 @@ bool locks__is_transaction(const struct entities *es, const struct message *m);
 bool locks__may_be_transaction(const struct entities *es, const struct message *m);
 /* Returns whether the entity's lock waits, through a participant's `ask`, for this message. */
 bool locks__is_circle(const struct entity *e, const struct message *m);
+/* Refuses such messages that have come before the lock. */
+void locks__refuse_circles(struct entities *es, struct entity *e);
 /* Returns whether the first message of a locked entity may run on top of its batch now. */
 bool locks__admits_next(const struct entities *es, const struct entity *e);
 /* Counts a message that has entered the mailbox of a locked entity, and moves a participant's call

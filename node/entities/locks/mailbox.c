@@ -42,6 +42,19 @@ bool locks__is_circle(const struct entity *e, const struct message *m)
            m->request->rpc->chain == holder->identity;
 }
 
+void locks__refuse_circles(struct entities *es, struct entity *e)
+{
+    e->was_asked = false;
+    for (struct list *l = e->mailbox.next, *next; l != &e->mailbox; l = next) {
+        struct message *m = message_at(l);
+        next = l->next;
+        if (locks__is_circle(e, m))
+            errands__refuse_circle(es, e, m);
+        else
+            e->was_asked |= m->type == MESSAGE_REQUEST && m->request->rpc->chain != 0;
+    }
+}
+
 /* ---- joining a batch ---- */
 
 /* A duplicate waits for the commit: its answer would depend on an undecided change. */

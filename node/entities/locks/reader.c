@@ -9,6 +9,7 @@
  *   give up their lock at once. */
 #include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
+#include "proto/transaction.h"
 
 enum {
     HOLD_MS_MIN = 25,
@@ -49,14 +50,25 @@ bool reader_depends_on_batch(const struct participant *p)
     return holds_lock(p) && p->lock->e->undecided;
 }
 
+/* A client's transaction that begins with a read becomes a reader only when its turn comes. */
+static bool is_reader(const struct entities *es, const struct message *m)
+{
+    const struct participant *p = message_participant(m);
+    struct rpc_transaction t;
+    if (p != NULL)
+        return p->is_reader;
+    return m->type == MESSAGE_REQUEST && m->method == METHOD_TRANSACTION &&
+           rpc_transaction_open(&m->request->rpc->calls[m->index], &t) == NULL &&
+           kinds_is_read(es->kinds, t.calls[t.addressed].kind, t.calls[t.addressed].method);
+}
+
 static void move_readers_back(const struct entities *es, struct entity *e)
 {
     struct list readers;
     list_init(&readers);
     for (struct list *l = errands__first_unsent(es, e), *next; l != &e->mailbox; l = next) {
-        const struct participant *p = message_participant(LIST_ENTRY(l, struct message, link));
         next = l->next;
-        if (p == NULL || !p->is_reader)
+        if (!is_reader(es, LIST_ENTRY(l, struct message, link)))
             continue;
         list_remove(l);
         list_push(&readers, l);

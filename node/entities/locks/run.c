@@ -92,6 +92,8 @@ static void agree(struct troupe_ctx *ctx, int outcome)
     context__close(ctx);
     participant__drop_letter(es, p);
     participant_tell(p, PARTICIPANT_AGREED);
+    if (e->was_asked)
+        locks__refuse_circles(es, e);
 }
 
 static void conclude(struct troupe_ctx *ctx, int outcome)
@@ -110,6 +112,10 @@ static void conclude(struct troupe_ctx *ctx, int outcome)
     if (succeeded && ctx->e->tabled && ctx->letters_n > 0)
         locks__spoil(ctx, TROUPE_FAILED_PRECONDITION,
                      "an entity that its tables keep cannot send or publish in a transaction");
+    if (succeeded && p->must_read && (outcome != TROUPE_UNCHANGED || has_effects(ctx)))
+        locks__spoil(ctx, TROUPE_PERMISSION_DENIED,
+                     "the method publishes, sends or writes, and the ACL allows the caller only to "
+                     "read in a transaction");
     if (ctx->status != TROUPE_OK || p->state == PARTICIPANT_REFUSED)
         refuse(ctx);
     else
@@ -164,6 +170,18 @@ static void run_request(struct troupe_ctx *ctx, enum entity_input input)
     handler__run_traced(es, e, &l->m, input);
 }
 
+/* An earlier attempt of a client's transaction has stored its request id in this participant if a
+ * deploy has since changed which of the methods write. */
+static bool has_executed(const struct troupe_ctx *ctx, const struct participant *p)
+{
+    const struct dedup_id id = {.client = p->client, .sequence = p->sequence};
+    const struct dedup_time time = dedup_time(ctx->es, ctx->e);
+    struct dedup_found found;
+    return id.client != 0 && id.sequence != 0 &&
+           dedup_look(ctx->e->dedup, &id, &time, &found) == DEDUP_DONE &&
+           found.reply.status == TROUPE_OK;
+}
+
 void locks__run(struct troupe_ctx *ctx, limit_run_cb run, enum entity_input input)
 {
     struct entities *es = ctx->es;
@@ -173,11 +191,17 @@ void locks__run(struct troupe_ctx *ctx, limit_run_cb run, enum entity_input inpu
         run_request(ctx, input);
         return;
     }
+    struct participant *p = message_participant(m);
+    if (p != NULL && has_executed(ctx, p)) {
+        handler__conclude(
+            ctx, troupe_fail(ctx, ctx->e->undecided ? TROUPE_UNAVAILABLE : TROUPE_ALREADY_EXISTS,
+                             "it was executed before a deploy. Read the state"));
+        return;
+    }
     if (!method_is_built_in(m->method) && errands__lacks_result(es, ctx->e)) {
         handler__conclude(ctx, run(ctx, m, message_payload(m))); /* asks the worker, or refuses */
         return;
     }
-    struct participant *p = message_participant(m);
     if (p == NULL)
         p = owner->begin_call(owner->data, m, entity__name(es, ctx->e));
     if (p == NULL) {

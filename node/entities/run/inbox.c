@@ -85,12 +85,10 @@ static void enqueue(struct entities *es, struct entity *e, struct message *m)
     }
     if ((es->kinds->all[e->kind].worker != NULL && errands__is_circle(es, e, m)) ||
         (e->in_transaction && locks__is_circle(e, m))) {
-        message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
-                       "not executed: deadlock: %s is waiting for the call that led to this one. "
-                       "Send a message instead, or make the request earlier",
-                       entity__name(es, e));
+        errands__refuse_circle(es, e, m);
         return;
     }
+    e->was_asked |= m->type == MESSAGE_REQUEST && m->request->rpc->chain != 0;
     if (mailbox__is_full(es, e)) {
         char why[512];
         snprintf(why, sizeof why, "%u calls are already waiting for %s: retry later", e->mailbox_n,

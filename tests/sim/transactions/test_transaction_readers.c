@@ -114,6 +114,26 @@ static void delayed_calls_run_before_the_next_reader(void **state)
     assert_non_null(testcluster_answered(writes));
 }
 
+static void delayed_calls_overtake_transactions_that_begin_with_a_read(void **state)
+{
+    t.load_ns = 10 * TESTCLUSTER_MS;
+    for (int i = 0; i < 30; i++)
+        begin_call(0, STEPS({bob, "balance", ""}, {TEXT("cold%d", i), "balance", ""}));
+    testcluster_run(&t, 2);
+    assert_quick(bob, "plain", "add 1", "101");
+}
+
+static void a_reader_does_not_wait_for_the_batch_of_another_entity(void **state)
+{
+    struct rpc_call calls[] = {wallet_call(cat, "run", "add 1"),
+                               STEPS({bob, "balance", ""}, {cat, "balance", ""})};
+    t.save_ns = 500 * TESTCLUSTER_MS;
+    struct testcluster_peer *both = testcluster_begin(&t, 0, calls, 2, CALL_MS);
+    testcluster_run(&t, 10);
+    assert_quick(bob, "plain", "add 1", "101");
+    assert_null(testcluster_answered(both));
+}
+
 static void many_waiting_readers_lose_their_right_to_delay(void **state)
 {
     int writes_n = 0;
@@ -241,6 +261,25 @@ static void only_a_writer_remembers_a_refusal(void **state)
     assert_reply(transact(writes), refusal_by(bob));
 }
 
+static void a_call_that_cannot_write_stores_no_refusal(void **state)
+{
+    struct rpc_call view = STEPS({ann, "$view", ""}), plain = wallet_call(ann, "plain", "add 1");
+    plain.sequence = view.sequence;
+    assert_int_equal(transact(view).status, TROUPE_INVALID_ARGUMENT);
+    assert_reply(finish(begin_call(0, plain)), "101");
+}
+
+/* As if a deploy had turned ann's read into a write. */
+static void a_retry_that_begins_at_another_entity_does_not_run_twice(void **state)
+{
+    struct rpc_call first = STEPS({ann, "balance", ""}, {bob, "run", "add 1"});
+    struct rpc_call retry = STEPS({ann, "plain", ""}, {bob, "run", "add 1"});
+    retry.sequence = first.sequence;
+    assert_reply(transact(first), "100 101");
+    assert_fails(transact(retry), TROUPE_ALREADY_EXISTS, "executed before a deploy");
+    assert_string_equal(balances(0), "100 101 100");
+}
+
 /* ---- for operators ---- */
 
 static void the_mean_wait_counts_calls_that_came_before_the_lock(void **state)
@@ -268,11 +307,15 @@ int main(void)
         ON_1_AND_3_NODES(reads_wait_for_the_writing_calls),
         ON_1_AND_3_NODES(a_reader_that_waits_for_a_save_yields),
         ON_NODES(1, delayed_calls_run_before_the_next_reader),
+        ON_NODES(1, delayed_calls_overtake_transactions_that_begin_with_a_read),
+        ON_NODES(1, a_reader_does_not_wait_for_the_batch_of_another_entity),
         ON_NODES(1, many_waiting_readers_lose_their_right_to_delay),
         ON_NODES(3, readers_of_busy_entities_succeed_and_leave_time_to_writers),
         ON_1_AND_3_NODES(the_first_writer_keeps_the_request_id),
         ON_NODES(3, the_caller_is_not_told_the_writers_node_as_the_owner),
         ON_1_AND_3_NODES(only_a_writer_remembers_a_refusal),
+        ON_NODES(1, a_call_that_cannot_write_stores_no_refusal),
+        ON_1_AND_3_NODES(a_retry_that_begins_at_another_entity_does_not_run_twice),
         ON_NODES(1, the_mean_wait_counts_calls_that_came_before_the_lock),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -116,6 +116,9 @@ static void a_caller_who_may_only_read_cannot_write(void **state)
 {
     assert_fails(transact_restricted(STEPS({ann, "run", "add 1"}, {bob, "plain", "add 1"}), false),
                  TROUPE_PERMISSION_DENIED, TEXT("wallet/%s refused", bob));
+    assert_fails(
+        transact_restricted(STEPS({ann, "run", "add 1"}, {bob, "balance", "publish hi"}), false),
+        TROUPE_PERMISSION_DENIED, "the method publishes");
     assert_reply(transact_restricted(STEPS({ann, "run", "add 1"}, {bob, "balance", ""}), false),
                  "101 100");
 }

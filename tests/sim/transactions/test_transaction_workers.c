@@ -116,12 +116,11 @@ static void a_restart_keeps_the_keys_of_calls_without_request_ids(void **state)
     }
 }
 
-static void a_move_keeps_the_key_of_a_call_without_a_request_id(void **state)
+/* Drains the node of the next invocation, and checks that the other node repeats it. */
+static void assert_key_moves(void)
 {
-    start_node(1);
-    uint32_t owner = owner_of("a");
-    struct testcluster_peer *p = begin(owner, "pay", 0, LONG_MS);
     struct invocation first = next_invocation();
+    uint32_t owner = first.node;
     struct rpc_call drain = {.kind = troupe_bytes_of("$node"),
                              .id = troupe_bytes_of("self"),
                              .method = troupe_bytes_of("drain")};
@@ -130,7 +129,40 @@ static void a_move_keeps_the_key_of_a_call_without_a_request_id(void **state)
     assert_int_equal(second.node, 1 - owner);
     assert_int_equal(second.random, first.random);
     finish(second, PAYS(2));
+}
+
+static void a_move_keeps_the_key_of_a_call_without_a_request_id(void **state)
+{
+    start_node(1);
+    struct testcluster_peer *p = begin(owner_of("a"), "pay", 0, LONG_MS);
+    assert_key_moves();
     expect(p, TROUPE_OK, "2");
+}
+
+static void a_move_keeps_the_key_of_a_cast(void **state)
+{
+    start_node(1);
+    cause("['cast','till','b','pay',null]");
+    assert_key_moves();
+}
+
+static void a_reminder_whose_participant_is_slow_backs_off(void **state)
+{
+    uint64_t last_ns = 0;
+    start_node(1);
+    char effect[64];
+    snprintf(effect, sizeof effect, "['also','till','%s','pay',null]", till_on(1 - owner_of("a")));
+    cause("['remind','pay',0,0,'once',null]");
+    for (uint64_t pause_ms = 500; pause_ms <= 4000; pause_ms *= 2) {
+        struct invocation reminder = next_invocation();
+        assert_true(t.now.mono_ns - last_ns >= (pause_ms + 900) * TESTCLUSTER_MS);
+        last_ns = t.now.mono_ns;
+        say(reminder.node, reminder.worker, "{'done':[[%lld,[['durable',2,null,[%s]]]]]}",
+            reminder.number, effect);
+        struct invocation slow = next_invocation();
+        testcluster_run(&t, 1100);
+        finish(slow, PAYS(2));
+    }
 }
 
 static void a_declared_method_is_a_transaction_whoever_runs_it(void **state)
@@ -318,6 +350,8 @@ int main(void)
         TEST(a_method_cannot_write_before_also),
         TEST(a_restart_keeps_the_keys_of_calls_without_request_ids),
         TEST(a_move_keeps_the_key_of_a_call_without_a_request_id),
+        TEST(a_move_keeps_the_key_of_a_cast),
+        TEST(a_reminder_whose_participant_is_slow_backs_off),
         TEST(a_declared_method_is_a_transaction_whoever_runs_it),
         TEST(the_late_result_of_a_participant_is_dropped),
         TEST(a_transaction_outlives_its_caller),

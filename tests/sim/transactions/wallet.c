@@ -123,6 +123,8 @@ static enum troupe_outcome on_call(struct troupe_ctx *ctx, void *state, size_t m
         return run_script(ctx, state, payload) == TROUPE_UNCHANGED ? TROUPE_UNCHANGED
                                                                    : TROUPE_TRANSIENT;
     if (method == BALANCE) {
+        if (payload.len > 0)
+            return run_script(ctx, state, payload);
         troupe_reply(ctx, balance_text(ctx, state));
         return TROUPE_UNCHANGED;
     }

@@ -4,7 +4,7 @@
  *   run       a transaction
  *   plain     an ordinary method, whose change is not durable
  *   volatile  a method whose change is not saved
- *   balance   reads; replies with the balance, as the others above do
+ *   balance   is declared to read; replies with the balance, as the others above do
  *   entries   reads; replies with the log's values, concatenated
  *
  * A script is a list of commands, such as "add -5; also b (add 5)":

@@ -77,8 +77,12 @@ static void malformed_transactions_are_refused(void **state)
     call.format = RPC_JSON;
     expect_refusal(&call, "in protobuf");
     call = packed(2);
-    call.id = troupe_bytes_of("1");
+    call.id = troupe_bytes_of("2");
     expect_refusal(&call, "the entity of its first call");
+    struct rpc_transaction sent_on;
+    call.id = troupe_bytes_of("1");
+    assert_null(rpc_transaction_open(&call, &sent_on));
+    assert_int_equal(sent_on.addressed, 1);
 }
 
 /* The ACL must see every call that rpc_request_decode gives the runtime. */

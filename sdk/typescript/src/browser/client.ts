@@ -144,7 +144,7 @@ export class Client<Kinds = AnyKinds> extends Opaque {
    * All changes are committed together. If an entity refuses its call, nothing changes, and the error's `refusedBy`
    * names that entity. A transaction has up to 16 entities, each at most once. Its reads see one moment in time.
    *
-   * The function runs once. The first entity remembers the idempotency key, so keep the order when you retry. A
+   * The function runs once. The first call that writes stores the idempotency key, so retry in the same order. A
    * transaction is always durable, whatever `ack` says.
    */
   async transaction<const List extends readonly TransactionCall[]>(
