@@ -115,11 +115,18 @@ static int entry_in_c(struct troupe_ctx *ctx, const struct step *step, const str
 
 /* ---- ask ---- */
 
-/* A transaction cannot ask. Members ask only those in later slots, so that asks form no cycle. */
+/* Members ask only those in later slots, so that asks form no cycle. A transaction must not ask
+ * one of its parts, and only a first part that has added all the others knows them. */
 static struct member *choose_asked(struct world *w, struct order *o)
 {
     struct member *m = choose_any(w, o);
-    return o->transaction == NULL && m->slot > o->member->slot ? m : NULL;
+    if (o->transaction != NULL && o->transaction != o)
+        return NULL;
+    for (const struct order *part = o->next_part; part != NULL; part = part->next_part) {
+        if (part->parent == NULL || part->member == m)
+            return NULL;
+    }
+    return m->slot > o->member->slot ? m : NULL;
 }
 
 /* Every run asks the same question, as its key requires. */

@@ -39,6 +39,12 @@ static void join(struct order *o, struct order *part)
     part->transaction = o->transaction;
 }
 
+/* A transaction may ask only methods that read. */
+static bool must_read(const struct order *o)
+{
+    return order_is_via(o, EFFECT_ASK) && o->parent->transaction != NULL;
+}
+
 static struct order *add_child(struct world *w, struct order *o, enum effect_id effect,
                                struct member *m)
 {
@@ -51,7 +57,7 @@ static struct order *add_child(struct world *w, struct order *o, enum effect_id 
     child->delay_ms = (uint32_t)world_while(w, DELAY_MS_MAX);
     if (effect == EFFECT_ALSO)
         join(o, child);
-    else
+    else if (!must_read(child))
         child->effects = EFFECT_BIT(EFFECT_STATE); /* so that the store shows its arrival */
     if ((flags & CHILD_IN_ROW) != 0 && !group_is_on(w, GROUP_WORKERS))
         join(child, child); /* the C kind has reminders_are_transactions */
@@ -102,11 +108,12 @@ static enum member_method draw_method(struct world *w, const struct order *o)
 {
     if ((o->effects & ~EFFECT_BIT(EFFECT_READ)) == 0)
         return MEMBER_READ;
+    if (order_has(o, EFFECT_ALSO) && !group_is_on(w, GROUP_WORKERS))
+        return MEMBER_TRANSACTION; /* only a worker can add calls without the declaration */
     if (order_has(o, EFFECT_ASK))
         return MEMBER_ASK;
-    if (order_has(o, EFFECT_ALSO)) /* only a worker can add calls without the declaration */
-        return group_is_on(w, GROUP_WORKERS) && world_chance(w, 500) ? MEMBER_DURABLE
-                                                                     : MEMBER_TRANSACTION;
+    if (order_has(o, EFFECT_ALSO))
+        return world_chance(w, 500) ? MEMBER_DURABLE : MEMBER_TRANSACTION;
     if (order_is_via(o, EFFECT_EVENT))
         return MEMBER_SOON;
     if (order_is_via(o, EFFECT_ASK) || order_is(o, CHILD_IN_ROW))
@@ -119,6 +126,8 @@ static enum member_method draw_method(struct world *w, const struct order *o)
 
 static void draw_effects(struct world *w, struct order *o, unsigned allowed)
 {
+    if (must_read(o))
+        allowed &= EFFECT_BIT(EFFECT_READ);
     for (int effect = 0; effect < EFFECTS; effect++) {
         if ((allowed & EFFECT_BIT(effect)) != 0)
             draw_effect(w, o, (enum effect_id)effect);

@@ -25,6 +25,7 @@ struct combined_stats {
     uint64_t committed[EFFECTS]; /* orders with that effect that have reached the store */
     uint64_t delivered[EFFECTS]; /* orders that the effect has caused, likewise */
     uint64_t listed;             /* committed calls of clients' transactions */
+    uint64_t transaction_asks;   /* committed parts of transactions that have asked */
     uint64_t refusals;           /* received by clients */
     uint64_t mixed_callers;      /* calls that followed another caller's call in one errand */
     uint64_t repeated_keys;      /* keys that were compared with that of an earlier run */

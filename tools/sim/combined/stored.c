@@ -40,6 +40,7 @@ static void count(struct combined_stats *stats, const struct order *o)
 {
     for (int effect = 0; effect < EFFECTS; effect++)
         stats->committed[effect] += order_has(o, (enum effect_id)effect);
+    stats->transaction_asks += o->transaction != NULL && order_has(o, EFFECT_ASK);
     if (o->parent != NULL)
         stats->delivered[o->via]++;
     else
