@@ -519,8 +519,10 @@ void judge_executed(struct run *run, const struct runtime_request *request, uint
         if (excuse_if(w, EXCUSE_CLONE, run->robbed) ||
             excuse_if(w, EXCUSE_OLD_OWNER, failover_admits(w, run, pid, request->rpc->client)))
             continue;
-        /* The answers of a batch leave together, with the last of them. */
-        if (n > 1 && (!run->ended || run->left) && had_since(owner, run, since_ns)) {
+        /* The answers of a batch leave together, with the last of them. A transaction does not keep
+         * an entity locked that it only reads, so that entity can move before the answer. */
+        bool may_be_late = n > 1 || peek_is_read_by_transaction(run->rt, call);
+        if (may_be_late && (!run->ended || run->left) && had_since(owner, run, since_ns)) {
             /* The old primary alone may have committed the batch. */
             if (excuse_if(w, EXCUSE_OLD_OWNER, run->timeline < w->timeline && deposed_lives(w)))
                 clients_overlap(w, request->rpc->client);

@@ -7,6 +7,7 @@
 #include "node/replicas/held_impl.h"
 #include "node/runtime/runtime_impl.h"
 #include "proto/gossip.h"
+#include "proto/transaction.h"
 
 struct entity *peek_entity(const struct runtime *rt, const struct store_key *key)
 {
@@ -46,6 +47,13 @@ bool peek_is_locked(const struct runtime *rt, const struct store_key *key)
 {
     const struct entity *e = peek_entity(rt, key);
     return e != NULL && e->in_transaction;
+}
+
+bool peek_is_read_by_transaction(const struct runtime *rt, const struct rpc_call *call)
+{
+    struct rpc_transaction inner;
+    return rpc_call_is_transaction(call) && rpc_transaction_open(call, &inner) == NULL &&
+           kinds_is_read(&rt->kinds, call->kind, inner.calls[inner.addressed].method);
 }
 
 bool peek_owns(const struct runtime *rt, uint32_t pid)

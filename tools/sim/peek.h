@@ -15,6 +15,9 @@ bool peek_is_locked(const struct runtime *rt, const struct store_key *key);
 bool peek_is_transient(const struct runtime *rt, const struct store_key *key);
 /* Its handler ran here: the answer is not another node's. */
 bool peek_executed(const struct runtime_request *request, size_t call);
+/* Returns whether the call is a $transaction that only reads the entity to which it is addressed.
+ */
+bool peek_is_read_by_transaction(const struct runtime *rt, const struct rpc_call *call);
 /* Returns whether the node is stopping, or its store requests are failing. */
 bool peek_is_unsettled(const struct runtime *rt);
 /* Returns whether the node has left the ring because it cannot run a kind. */
