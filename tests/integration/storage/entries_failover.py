@@ -4,14 +4,12 @@
 Usage: entries_failover.py SOURCE BUILD [SCENE ...]
 """
 
-import contextlib
 import json
 import sys
-import tempfile
-from collections.abc import Iterator
 
 from children import wait
 from postgres_launcher import Postgres
+from standby import fail_over, servers, stop_replication, store_of
 from worker_node import Load, Node, run_scenes
 
 APP = """
@@ -41,19 +39,9 @@ class Tally(Entity):
 """
 
 
-@contextlib.contextmanager
-def servers() -> Iterator[tuple[Postgres, Postgres]]:
-    with (
-        tempfile.TemporaryDirectory() as first, Postgres(first) as primary,
-        tempfile.TemporaryDirectory() as second, Postgres(second, primary=primary) as standby,
-    ):
-        yield primary, standby
-
-
 def start(*databases: Postgres) -> Node:
-    hosts = ",".join(f"127.0.0.1:{one.port}" for one in databases)
     return Node(
-        *("--store", f"postgres://postgres:admin@{hosts}/postgres", "--name", "a"),
+        *("--store", store_of(*databases), "--name", "a"),
         worker=sys.executable + " -m troupe {folder}/app.py",
         files={"app.py": APP},
     )
@@ -68,19 +56,6 @@ def stored(database: Postgres, entity: str) -> list[int]:
     numbers: list[int] = json.loads(log)
     assert json.loads(state)["count"] == len(numbers) == int(keys), (state, log, keys)
     return numbers
-
-
-def stop_replication(primary: Postgres, standby: Postgres) -> None:
-    """Let the standby catch up, and then receive nothing more."""
-    lsn = primary.sql("SELECT pg_current_wal_flush_lsn()").strip()
-    wait("replay", lambda: standby.sql(f"SELECT pg_last_wal_replay_lsn() >= '{lsn}'") == "t\n")
-    standby.sql("ALTER SYSTEM SET primary_conninfo = ''; SELECT pg_reload_conf()")
-    wait("the receiver stops", lambda: not standby.sql("SELECT pid FROM pg_stat_wal_receiver"))
-
-
-def fail_over(primary: Postgres, standby: Postgres) -> None:
-    primary.stop()
-    standby.sql("SELECT pg_promote()")
 
 
 def owner_resends_lost_changes() -> None:

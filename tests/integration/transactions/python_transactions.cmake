@@ -13,3 +13,5 @@ set_property(TEST transaction_tables_postgres transaction_tables_sqlite transact
   transaction_old_node_0.2 transaction_old_node_0.3
   PROPERTY ENVIRONMENT_MODIFICATION PYTHONPATH=path_list_append:${CMAKE_SOURCE_DIR}/sdk/python/src)
 troupe_test_options(transaction_chaos GROUP chaos LOCKS clusters SLOTS BUSY COST 1000)
+troupe_script_test(transaction_failover SCRIPT transaction_failover.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
+troupe_test_options(transaction_failover GROUP failover)
