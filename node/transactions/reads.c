@@ -26,7 +26,7 @@ bool reads__is_turn_of(const struct part *part)
     return true;
 }
 
-/* What the reader has seen counts only if the batch commits, so it has to join the batch. */
+/* A reader that has seen changes of an open batch depends on its commit, and must join it. */
 static bool must_stay(const struct part *part)
 {
     return reader_depends_on_batch(&part->p) &&

@@ -89,7 +89,7 @@ static bool add_calls(struct transaction *t)
         t->calls_read &= part->p.is_reader;
     }
     if (!t->calls_read && !kinds_allow_feature(t->ts->kinds, FEATURE_GRANTS))
-        t->parts[0]->p.is_reader = false; /* it stores the request id after all */
+        t->parts[0]->p.is_reader = false; /* older nodes need the request id here */
     t->parts[0]->is_current = t->parts_n == 1;
     t->reads_only = t->calls_read && m->ack == TROUPE_ACK_MEMORY; /* or else they wait for saves */
     return true;

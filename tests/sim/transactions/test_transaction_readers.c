@@ -87,7 +87,7 @@ static void a_reader_that_waits_for_a_save_yields(void **state)
     testcluster_run(&t, HOLD_MS);
     assert_int_equal(stats_of(0).transactions.waiting, 0);
     assert_true(has_no_locks(&t, 0) && (is_down(&t, 1) || has_no_locks(&t, 1)));
-    assert_null(testcluster_answered(write)); /* its reply could reveal the change */
+    assert_null(testcluster_answered(write)); /* a reply could reveal the change */
     assert_null(testcluster_answered(read));
     assert_reply(finish_steps(read), "100 101");
     restart_from_store();
