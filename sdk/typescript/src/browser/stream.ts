@@ -54,7 +54,7 @@ export function messages(hear: (message: Message) => void): (piece: string) => v
     for (let end = rest.indexOf("\n\n"); end >= 0; end = rest.indexOf("\n\n")) {
       const message: Message = { event: "message", data: "" };
       for (const line of rest.slice(0, end).split("\n")) {
-        const [, field = "", value = ""] = /^([^:]*): ?(.*)$/.exec(line) ?? [];
+        const [, field = "", value = ""] = /^([^:]*): ?(.*)$/s.exec(line) ?? []; // `s`: data may contain U+2028
         if (field === "data") message.data += value;
         else if (field === "id" || field === "event") message[field] = value;
         else if (field === "retry") message.retry = Number(value);

@@ -299,3 +299,9 @@ test("messages of a stream, however its text is cut", () => {
     ]);
   }
 });
+
+test("Unicode line separators are part of the data", () => {
+  const heard: string[] = [];
+  messages(({ data }) => heard.push(data))('data: "a\u2028b\u2029c"\n\n');
+  assert.deepEqual(heard, ['"a\u2028b\u2029c"']);
+});
