@@ -74,6 +74,12 @@ size_t ownership_ask(struct ownership *o, uint32_t *pids, size_t max)
     return n > 0 ? n : ask_from(o, 0, pids, max);
 }
 
+void ownership_ask_from(struct ownership *o, uint32_t pid)
+{
+    INVARIANT(pid <= o->partitions);
+    o->ask_from = pid;
+}
+
 static void own(struct ownership *o, uint32_t pid, uint64_t epoch)
 {
     struct ownership_entry *e = enter(o, pid, OWNERSHIP_OWNED);

@@ -95,6 +95,8 @@ void ownership_unwant(struct ownership *o, uint32_t pid);
  * how many. If some are left, the next call continues with them, so that partitions that are wanted
  * again and again cannot starve the others. */
 size_t ownership_ask(struct ownership *o, uint32_t *pids, size_t max);
+/* Makes the next ownership_ask begin at this partition. */
+void ownership_ask_from(struct ownership *o, uint32_t pid);
 /* Takes the partition, which a claim of this node has won, with this epoch. */
 void ownership_win(struct ownership *o, uint32_t pid, uint64_t epoch);
 /* Gives the claim up: another node owns the partition. */

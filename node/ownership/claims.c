@@ -10,7 +10,8 @@ enum {
 
 static void send_claim(struct ownership_part *st)
 {
-    size_t pids_n = ownership_ask(st->ownership, st->claim_pids, CLAIM_PIDS_MAX);
+    size_t limit = st->claim_limit != 0 ? st->claim_limit : CLAIM_PIDS_MAX;
+    size_t pids_n = ownership_ask(st->ownership, st->claim_pids, limit);
     bool impatient = awaited__pick_overdue(st, st->claim_pids, &pids_n);
     arena_reset(&st->claim.arena);
     st->claim.request.u.claim = (struct store_claim){
@@ -104,6 +105,24 @@ void claims__hear(struct ownership_part *st)
     }
 }
 
+/* One locked row fails a whole claim. So the next claim has the first half of its partitions, until
+ * the blocked one fails alone and is passed. */
+static void narrow(struct ownership_part *st, const struct store_claim *failed)
+{
+    st->claim_limit = (failed->pids_n + 1) / 2;
+    ownership_ask_from(st->ownership, failed->pids[0] + (failed->pids_n == 1 ? 1u : 0u));
+}
+
+/* Doubles the limit after a success, so that claims are soon large again after an outage. The first
+ * success does not count: the other half of the failed claim comes next. */
+static void widen(struct ownership_part *st)
+{
+    if (st->claim.failures == 0)
+        st->claim_limit *= 2;
+    if (st->claim_limit >= CLAIM_PIDS_MAX || st->ownership->in[OWNERSHIP_WANTED] == 0)
+        st->claim_limit = 0;
+}
+
 void claims__done(void *owner, struct store_slot *slot)
 {
     struct ownership_part *st = owner;
@@ -111,6 +130,7 @@ void claims__done(void *owner, struct store_slot *slot)
     /* What was won before a failover of the store may be lost. */
     bool stale = st->self->timeline_ns != 0 && slot->sent_ns <= st->self->timeline_ns;
     if (request->error == 0 && st->lease->held && !stale) {
+        widen(st);
         slot_worked(slot);
         claim_applied(st);
         calls_retry_now(st->calls);
@@ -122,6 +142,8 @@ void claims__done(void *owner, struct store_slot *slot)
         UPCALL(st->fx->upcalls, claim_unsure);
     for (size_t i = 0; i < request->u.claim.pids_n; i++)
         ownership_retry(st->ownership, request->u.claim.pids[i]);
+    if (request->error != 0 && request->error != TROUPE_EFENCED)
+        narrow(st, &request->u.claim);
     if (kinds_lacks(st->kinds)) /* the node may have learned that during the claim */
         claims_kinds_changed(st);
     awaited__begin_anew(st);

@@ -69,6 +69,7 @@ struct ownership_part {
 
     /* Claims. */
     store_pid claim_pids[CLAIM_PIDS_MAX];
+    size_t claim_limit;      /* partitions per claim after a failure; 0: CLAIM_PIDS_MAX */
     bool claims_begun;       /* it is known which partitions to claim */
     uint64_t sweep_ns;       /* when to ask again for all that should be ours */
     uint64_t claim_doubt_ns; /* when to read the map to learn whether a claim whose answer was lost

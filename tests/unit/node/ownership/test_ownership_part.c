@@ -96,6 +96,15 @@ static void a_node_registers_renews_and_claims(void **state)
     assert_null(ask(STORE_CLAIM));
 }
 
+/* Grants claims until none is left. Returns how many there were. */
+static unsigned grant_claims(void)
+{
+    unsigned n = 0;
+    for (struct store_request *r; (r = ask(STORE_CLAIM)) != NULL; n++)
+        answer_claim(r, UINT32_MAX, 1);
+    return n;
+}
+
 static void a_claim_that_fails_is_sent_again(void **state)
 {
     (void)state;
@@ -103,10 +112,24 @@ static void a_claim_that_fails_is_sent_again(void **state)
     node_parts_answer(parts, ask(STORE_CLAIM), TROUPE_EUNAVAILABLE);
     assert_null(ask(STORE_CLAIM)); /* not at once */
     node_parts_pass(parts, 100);
-    struct store_request *r = ask(STORE_CLAIM);
-    assert_non_null(r);
-    answer_claim(r, UINT32_MAX, 1);
+    assert_int_equal(grant_claims(), 2);
     assert_int_equal(ownership_held(&parts->ownership), TEST_PARTITIONS);
+}
+
+static void claims_grow_again_after_an_outage(void **state)
+{
+    (void)state;
+    registered();
+    for (int failed_n = 0; failed_n < 12; node_parts_pass(parts, 100)) {
+        struct store_request *r = ask(STORE_CLAIM);
+        failed_n += r != NULL;
+        if (r != NULL)
+            node_parts_answer(parts, r, TROUPE_EUNAVAILABLE);
+    }
+    node_parts_pass(parts, 2 * STORE_RETRY_MS_MAX);
+    assert_in_range(grant_claims(), 1, 10);
+    assert_int_equal(ownership_held(&parts->ownership), TEST_PARTITIONS);
+    assert_int_equal(st->claim_limit, 0);
 }
 
 static void answer_busy(const struct store_node *holder)
@@ -402,14 +425,13 @@ static void assert_sweep_comes(uint32_t answer_ms, int error)
     parts->self.phase = RUNTIME_SERVING;
     answer_map(ask(STORE_OWNERS), FREED_PID);
     claims_fenced(st, BLOCKED_PID, false);
-    for (uint64_t until_ns = parts->fx.now.mono_ns + 4000 * NS_PER_MS;;) {
+    for (uint64_t until_ns = parts->fx.now.mono_ns + 4000 * NS_PER_MS;
+         !ownership_is_held(&parts->ownership, FREED_PID);) {
         assert_true(parts->fx.now.mono_ns < until_ns);
         struct store_request *r = ask(STORE_CLAIM);
-        if (r != NULL && asks_for(r, FREED_PID))
-            return;
         node_parts_pass(parts, answer_ms);
         tick();
-        if (r != NULL && error != 0)
+        if (r != NULL && error != 0 && asks_for(r, BLOCKED_PID))
             node_parts_answer(parts, r, error);
         else if (r != NULL)
             answer_with_a_wait(r);
@@ -426,6 +448,25 @@ static void a_failing_claim_does_not_block_the_sweep(void **state)
 {
     (void)state;
     assert_sweep_comes(300, TROUPE_EUNAVAILABLE);
+}
+
+static void locked_rows_block_only_their_own_partitions(void **state)
+{
+    (void)state;
+    unsigned failed_n = 0;
+    registered();
+    for (int i = 0; ownership_held(&parts->ownership) < TEST_PARTITIONS - 2; i++) {
+        assert_true(i < 1000 && failed_n <= 20);
+        struct store_request *r = ask(STORE_CLAIM);
+        if (r == NULL) {
+            node_parts_pass(parts, 100);
+        } else if (asks_for(r, BLOCKED_PID) || asks_for(r, 200)) {
+            failed_n++;
+            node_parts_answer(parts, r, TROUPE_EUNAVAILABLE);
+        } else {
+            answer_claim(r, UINT32_MAX, 1);
+        }
+    }
 }
 
 /* ---- other nodes ---- */
@@ -569,6 +610,8 @@ int main(void)
         STORY(a_map_from_before_the_recheck_ends_nothing),
         STORY(a_waiting_claim_does_not_postpone_the_sweep),
         STORY(a_failing_claim_does_not_block_the_sweep),
+        STORY(locked_rows_block_only_their_own_partitions),
+        STORY(claims_grow_again_after_an_outage),
         STORY(a_node_that_is_silent_for_its_ttl_is_evicted),
         STORY(silence_while_the_store_is_away_does_not_count),
         STORY(silence_from_before_a_failover_does_not_count),
