@@ -127,8 +127,9 @@ static uint64_t all_claimed(const struct acl *acl, struct troupe_bytes names)
 static struct acl_standing own_standing(const struct acl *acl, const char *caller)
 {
     struct acl_standing has = {.roles = acl_roles(acl, caller)};
+    /* With logins, an anonymous caller may be a user who has left out the token. */
     if ((acl->expects_logins || acl->is_strict) && strcmp(caller, ACL_ANYBODY) == 0)
-        has.end_user = has.roles & ~acl->ready_made & ~acl->mighty;
+        has.end_user = has.roles & ~acl->mighty & ~(acl->expects_logins ? 0 : acl->ready_made);
     return has;
 }
 

@@ -38,12 +38,12 @@ static const struct column COLUMNS[] = {
     {.rules = STAR "bind r ann"},
     {.rules = STAR "bind r *"},
     {.rules = STAR "bind r @anybody", .caller = ACL_ANYBODY},
-    {.rules = "bind write @anybody", .caller = ACL_ANYBODY, .has_logins = true},
+    {.rules = "bind write @anybody", .caller = ACL_ANYBODY},
     {.rules = STAR "bind r * jwt:ann", .way = ACL_SIGNED},
     {.rules = STAR "bind r *", .way = ACL_SIGNED, .claimed = "r"},
     {.rules = STAR "bind r ann", .way = ACL_IMPERSONATED},
     {.rules = "bind write role:sales", .way = ACL_SIGNED, .claimed = "sales"},
-    /* o-x: `*` for end users */
+    /* o-y: `*` for end users */
     {.rules = "allow r venue ${sub} *\nbind r ann"},
     {.rules = "allow r venue ${sub}* *\nbind r jwt:ann", .way = ACL_SIGNED},
     {.rules = STAR "bind r *", .way = ACL_SIGNED},
@@ -54,29 +54,32 @@ static const struct column COLUMNS[] = {
     {.rules = "bind write *", .way = ACL_SIGNED},
     {.rules = STAR "bind r *\nbind view jwt:ann", .way = ACL_SIGNED},
     {.rules = STAR "bind r @anybody", .caller = ACL_ANYBODY, .has_logins = true},
-    /* y-z, A-B: other patterns */
+    {.rules = "bind write @anybody", .caller = ACL_ANYBODY, .has_logins = true},
+    /* z, A-C: other patterns */
     {.rules = "allow r venue @read\nbind r ann"},
     {.rules = "allow r venue ${sub} *s\nbind r ann"},
     {.rules = "allow r venue ${sub} $*\nbind r ann"},
     {.rules = "bind operate ann\ndeny * venue ${sub} *"},
+    /* D: a privileged role has no end users */
+    {.rules = "bind operate @anybody", .caller = ACL_ANYBODY, .has_logins = true},
 };
 
 /* Per column, Y: the ACL allows the method in both versions of the file; 1: only in version 1.
  * The node refuses $later and $task from all clients, whatever the ACL says. */
 static const char *const ROWS[][2] = {
-    /*                abcdef ghijklmn opqrstuvwx yzAB */
-    {"$import",      "....Y. ........ .......... ..Y."},
-    {"$purge",       "....Y. ........ .......... ..Y."},
-    {"$keeper",      "....Y. ........ .......... ..Y."},
-    {"$entries",     "....Y. ........ .......... ..Y."},
-    {"$view",        "YYY.Y. YYYYYYYY YYYYYYYYYY Y.Y."},
-    {"$output",      "YYY.Y. YYYYYYYY YYYYYYYYYY Y.Y."},
-    {"$get",         ".YY.Y. 111Y111Y 1111111Y11 1.Y."},
-    {"$plans",       "..Y.Y. 111Y111Y .......... ..Y."},
-    {"$later",       "..Y.Y. 111Y111Y 1111111Y11 ..Y."},
-    {"$task",        "..Y.Y. 111Y111Y 1111111Y11 ..Y."},
+    /*                abcdef ghijklmn opqrstuvwxy zABC D */
+    {"$import",      "....Y. ........ ........... ..Y. Y"},
+    {"$purge",       "....Y. ........ ........... ..Y. Y"},
+    {"$keeper",      "....Y. ........ ........... ..Y. Y"},
+    {"$entries",     "....Y. ........ ........... ..Y. Y"},
+    {"$view",        "YYY.Y. YYYYYYYY YYYYYYYYYYY Y.Y. Y"},
+    {"$output",      "YYY.Y. YYYYYYYY YYYYYYYYYYY Y.Y. Y"},
+    {"$get",         ".YY.Y. 111Y111Y 1111111Y11Y 1.Y. Y"},
+    {"$plans",       "..Y.Y. 111Y111Y ........... ..Y. Y"},
+    {"$later",       "..Y.Y. 111Y111Y 1111111Y11Y ..Y. Y"},
+    {"$task",        "..Y.Y. 111Y111Y 1111111Y11Y ..Y. Y"},
     /* The row says who may put the writing method `book` into a transaction. */
-    {"$transaction", "..Y.Y. YY1Y111Y .......... ..Y."},
+    {"$transaction", "..Y.Y. YY1Y111Y ........... ..Y. Y"},
 };
 /* clang-format on */
 
