@@ -1,7 +1,9 @@
 """Callers in a world, whose node is a real one."""
 
 import asyncio
+import json
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import astuple
 from typing import Any
 from unittest.mock import Mock
@@ -90,6 +92,8 @@ LEFT: list[Any] = []  # notes of the code that a call of Hasty has left running
 class Hasty(Entity):
     """Leaves code running after its calls."""
 
+    kept_n: int = 0
+
     @durable
     async def hold(self) -> None:
         await asyncio.sleep(1)
@@ -101,7 +105,20 @@ class Hasty(Entity):
 
     @durable
     def keep(self) -> None:
+        self.kept_n += 1
         LEFT.append(self)  # as a thread would
+
+    @read
+    def peek(self) -> None:
+        LEFT.append(self)
+
+    @durable
+    def outlast(self) -> list[Any]:
+        """Run while the threads of earlier calls use their objects."""
+        with ThreadPoolExecutor() as pool:
+            errors = [str(pool.submit(earlier.act).exception()) for earlier in LEFT[:]]
+            own = pool.submit(lambda: self.caller.name).result()
+        return [own, self.kept_n, all("after its call ended" in error for error in errors)]
 
     def act(self) -> None:
         LEFT.append([self.caller.name, self.key])
@@ -159,6 +176,22 @@ class Callers(unittest.TestCase):
         ]
         Errands({"k": kind_of(Hasty)}, Mock(), Mock()).run([1, "k", "a", None, 0, False, calls])
         self.assertRaisesRegex(RuntimeError, "after its call ended", LEFT[0].act)
+
+    def test_a_thread_does_not_act_as_a_later_synchronous_call(self) -> None:
+        ann, bob = ({"name": name, "proof": "jwt"} for name in ("ann", "bob"))
+        for first, extra in (("keep", {}), ("peek", {}), ("keep", {"joins": True})):
+            with self.subTest(first=first, extra=extra):
+                LEFT.clear()
+                kind_of(Hasty).methods["outlast"].suits_batches = True
+                calls: list[list[Any]] = [
+                    ["call", first, None, 0, 1, {}, ann],
+                    ["call", "keep", None, 0, 2, extra, 0],
+                    ["call", "outlast", None, 0, 3, extra, bob],
+                ]
+                errands = Errands({"k": kind_of(Hasty)}, Mock(), Mock())
+                result = json.loads(errands.run([1, "k", "a", None, 0, False, calls]))[1][2]
+                self.assertEqual(["bob", 1 + (first == "keep"), True], result[1])
+                self.assertEqual([], result[3])
 
     def test_a_call_that_is_given_up_finishes_in_its_callers_name(self) -> None:
         self.world(Desk, "a").who()

@@ -34,8 +34,13 @@ class Caller:
 
 def caller_in(call: list[Any], calls: list[list[Any]]) -> Caller:
     """Return the caller of one of an errand's calls, which are as docs/reference/worker-protocol.md has them."""
+    return caller_from(told_in(call, calls))
+
+
+def told_in(call: list[Any], calls: list[list[Any]]) -> Any:
+    """Return a call's caller as the node has sent it, following a reference to an earlier call."""
     told: Any = call[6] if len(call) > 6 else None
-    return caller_from(calls[told][6] if isinstance(told, int) else told)
+    return calls[told][6] if isinstance(told, int) else told
 
 
 def caller_from(told: dict[str, Any] | None) -> Caller:

@@ -45,6 +45,7 @@ else:  # in typing since Python 3.11; of use to type checkers only
 
 
 E = TypeVar("E", bound="Entity")
+_T = TypeVar("_T")
 P = ParamSpec("P")
 T = TypeVar("T")
 
@@ -54,13 +55,19 @@ _PLAN_WORDS = frozenset(("at", "after", "every", "catch_up", "label"))
 _SCHEDULE_WORDS = frozenset(("cron", "zone"))
 
 
+def _confirmed(entity: Entity, detail: _T) -> _T:
+    """Return a detail of the call. Raises if the call ended while another thread was reading it."""
+    entity._turn.current()  # pyright: ignore[reportPrivateUsage]
+    return detail
+
+
 class _WhoCalls:
     """Is ``Entity.caller``. Unlike a property it gives way to a field of that name."""
 
     def __get__(self, entity: Entity | None, owner: type[Entity]) -> Caller:
         if entity is None:
             raise AttributeError("caller is only available in an entity, during a call")
-        return entity._turn.caller()  # pyright: ignore[reportPrivateUsage]
+        return _confirmed(entity, entity._turn.caller())  # pyright: ignore[reportPrivateUsage]
 
 
 @dataclass_transform(kw_only_default=True, field_specifiers=(field,))
@@ -201,7 +208,7 @@ class Entity:
         External side effects, such as payments, can happen twice. Pass this value to external
         services as their idempotency key.
         """
-        name = self._turn.identity
+        name = _confirmed(self, self._turn.identity)
         return blake2b(name.encode("utf-8", "surrogatepass"), digest_size=16).hexdigest()
 
     caller = _WhoCalls()
@@ -214,7 +221,7 @@ class Entity:
     @property
     def call(self) -> Call:
         """Details of the current call, such as missed periods, the deadline and the trace."""
-        return self._turn.details()
+        return _confirmed(self, self._turn.details())
 
     @property
     def log(self) -> logging.Logger:

@@ -70,6 +70,8 @@ class Errands:
         joins = len(calls) > 1 and any("joins" in (call[5] or ()) for call in calls)
         batches = Batches(turn, calls) if joins else None
         for call in calls:
+            if results:
+                turn.hand_over(call)
             try:
                 if call[0] != "call":
                     result = turn.run(call)

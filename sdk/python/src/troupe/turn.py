@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from marshal import dumps, loads
 from typing import Any, TypeAlias
 
-from .callers import Caller, caller_in
+from .callers import Caller, caller_in, told_in
 from .connection import FRAME_MAX
 from .durations import seconds
 from .errors import DeadlineExceeded, Refused, ResourceExhausted, Unimplemented
@@ -83,6 +83,7 @@ class Turn:
 
     __slots__ = (
         "_before",
+        "_ended",
         "_errand",
         "_first",
         "_loaded",
@@ -124,6 +125,7 @@ class Turn:
         if len(errand[6]) > 1:
             self._first = dumps(self._state)  # for the others, if the first one does not end well
             self._made: Any = None  # the entity that was loaded last
+            self._ended: Turn | None = None  # the turn of earlier ones
 
     @property
     def id(self) -> str:
@@ -134,14 +136,20 @@ class Turn:
     @property
     def again(self) -> bool:
         """Whether some worker may have run the current call before."""
-        return bool(self._errand[5] or (self._current()[5] or _NOTHING).get("again"))
+        return bool(self._errand[5] or (self.current()[5] or _NOTHING).get("again"))
 
     @property
     def identity(self) -> str:
         """A text that is the same in each run of the current call, and differs for other calls."""
-        return f"{self.kind.name}/{self.id} {self._current()[4]}{getattr(self, '_scope', '')}"
+        return f"{self.kind.name}/{self.id} {self.current()[4]}{getattr(self, '_scope', '')}"
 
-    def _current(self) -> list[Any]:
+    @property
+    def is_over(self) -> bool:
+        """Whether `close` has ended the turn."""
+        return self.call[:1] == [_OVER]
+
+    def current(self) -> list[Any]:
+        """Return the current call. Raises RuntimeError if the turn has ended."""
         if self.call[0] == _OVER:
             raise RuntimeError(
                 f"{self.kind.cls.__name__} was used after its call ended: "
@@ -206,13 +214,39 @@ class Turn:
             if kind.fields.constrained:
                 self._violations = kind.fields.violations(entity)
         if len(self._errand[6]) > 1:
-            self._made = entity
+            self._replace_made(entity)
             if kind.same_objects:
                 self._loaded = entity.__dict__.copy()
         entity._turn = self
         self.entity = entity
         self.ends = False
         return entity
+
+    def hand_over(self, call: list[Any]) -> None:
+        """Move the fields to a new object if the next call has another caller than the last one.
+
+        A thread that an earlier call has started keeps the old object, and so cannot act as ``call``.
+        """
+        last, calls = self.call, self._errand[6]
+        told, told_last = call[6] if len(call) > 6 else None, last[6] if len(last) > 6 else None
+        if told is told_last or told_in(call, calls) is told_in(last, calls):
+            return
+        old, new = self.entity, None
+        if old is not None:
+            new = self.entity = object.__new__(self.kind.cls)
+            new.__dict__ = old.__dict__.copy()
+            new._turn = self
+        self._replace_made(new)
+
+    def _replace_made(self, entity: Any) -> None:
+        """Note the object that acts now, and give the previous one a turn that has ended."""
+        if self._made is not None:
+            if self._ended is None:
+                self._ended = Turn(self.kind, [*self._errand[:6], []], self.ask)
+                self._ended.call, self._ended.effects = self.call, []
+                self._ended.close()
+            self._made._turn = self._ended
+        self._made = entity
 
     def retire(self) -> None:
         """Tie the entity to the call that has ended, in an errand of several calls.
@@ -489,7 +523,7 @@ class Turn:
 
     def caller(self) -> Caller:
         """Return who has made the call under way."""
-        return caller_in(self._current(), self._errand[6])
+        return caller_in(self.current(), self._errand[6])
 
     def place(self) -> int | None:
         """Return which of the errand's calls is under way, if that has a caller."""

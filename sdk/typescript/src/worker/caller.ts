@@ -19,7 +19,12 @@ export interface Caller {
 
 /** Returns the caller of one of an errand's calls. */
 export function callerIn(call: CallFrame, calls: readonly CallFrame[]): Caller {
-  return callerOf(typeof call[6] === "number" ? calls[call[6]]?.[6] : call[6]);
+  return callerOf(callerFrameIn(call, calls));
+}
+
+/** Returns a call's caller as the node has sent it, following a reference to an earlier call. */
+export function callerFrameIn(call: CallFrame, calls: readonly CallFrame[]): CallFrame[6] {
+  return typeof call[6] === "number" ? calls[call[6]]?.[6] : call[6];
 }
 
 /** Converts a caller of the worker protocol. Anything else is an anonymous caller. */

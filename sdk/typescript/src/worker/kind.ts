@@ -32,6 +32,8 @@ export interface Method {
   readonly timeout: number;
   /** Whether it is `async`. Others may return a promise as well. */
   readonly isAsync: boolean;
+  /** Whether any run has returned a promise. */
+  hasWaited: boolean;
   /** Whether its last run returned no promise and had only effects that a batch allows. */
   suitsBatches: boolean;
   /** The members of a request, as far as the method itself says them. */
@@ -212,6 +214,7 @@ export class Kind {
       isTransaction,
       timeout: terms.timeout ?? TIMEOUT,
       isAsync: run.constructor.name === "AsyncFunction",
+      hasWaited: false,
       suitsBatches: false,
       members: membersOf(run),
     };

@@ -81,6 +81,39 @@ test("code that a call has left running does not act as the next call", async ()
   assert.match(await seen, /Hasty was used after its call finished/);
 });
 
+for (const [when, second, earlier, extra] of [
+  ["for the first time", "bob", [false], {}],
+  ["for the first time, in a batch", "bob", [false], { joins: true }],
+  ["again, for the same caller", 0, [true, false], {}],
+] as const) {
+  test(`code left running does not act as a call whose method returns a promise ${when}`, async () => {
+    let seen = Promise.resolve("");
+    class Hasty extends Entity {
+      static override calls = { leave: "durable", hold: "durable" } satisfies Calls<Hasty>;
+      log: string[] = [];
+      leave() {
+        this.log.push("left");
+        seen = seen.then(() => this.key).catch(String);
+      }
+      hold(waits: boolean) {
+        this.log.push(this.caller.name);
+        return waits ? seen.then(() => {}) : undefined;
+      }
+    }
+    const { run, errands } = worker(Hasty);
+    for (const waits of earlier) await run(null, "call", "hold", waits);
+    const calls: CallFrame[] = [
+      ["call", "leave", null, 0, 1, {}, { name: "ann", proof: "jwt" }],
+      ["call", "hold", true, 0, 2, extra, second === 0 ? 0 : { name: second, proof: "jwt" }],
+    ];
+    const answer = await new Promise<string>((resolve) => {
+      errands.run([1, "a", "1", { log: [] }, 0, false, calls], (_, text) => resolve(text));
+    });
+    assert.match(await seen, /Hasty was used after its call finished/);
+    assert.deepEqual(JSON.parse(answer)[1][1][2], { log: ["left", second || "ann"] });
+  });
+}
+
 test("the list of watchers passes upgrades, imports and checks, and goes with the hooks", async () => {
   const { run } = worker(Room);
   for (const type of ["upgrade", "judge"]) assert.deepEqual((await run(ANN, type))[2], ANN);

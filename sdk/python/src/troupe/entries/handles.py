@@ -102,7 +102,7 @@ class Collection(Generic[K, T]):
         turn: EntriesTurn = self._entity._turn
         if turn.entity is self._entity and turn.call is self._call:
             return turn
-        if not hasattr(turn, "journal"):
+        if not hasattr(turn, "journal") and not turn.is_over:
             raise RuntimeError(
                 f"a copy of the state does not include {self._of.title}; "
                 "call a method that reads it, or use world.entries in a test"
