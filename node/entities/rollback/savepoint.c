@@ -23,20 +23,30 @@ static bool has_same_state(const struct savepoint *s, struct troupe_ctx *ctx)
            troupe_bytes_equal(now, s->state);
 }
 
-/* `start` runs for no caller, so it gets a context of its own. Its effects are dropped. */
-static int restart_state(const struct savepoint *s, struct troupe_ctx *outer)
+/* Runs the kind's `start` for no caller. Its effects stay in the context. */
+static int restart_state(const struct savepoint *s, struct troupe_ctx *ctx)
 {
     struct troupe_bytes saved = s->is_new ? troupe_bytes(NULL, 0) : s->state;
+    struct message *m = ctx->m;
+    ctx->m = NULL;
+    entity__end_state(ctx->es, ctx->e, TROUPE_STOP_CRASH);
+    int rc = s->is_new ? 0 : state_version__upgrade(ctx, s->state_version, &saved);
+    if (rc == 0)
+        rc = entity__run_start(ctx, saved, s->is_new);
+    if (rc != 0)
+        ctx->e->state = NULL;
+    ctx->m = m;
+    return rc;
+}
+
+/* Works like restart_state, but drops the effects of `start`. */
+static int restart_without_effects(const struct savepoint *s, struct troupe_ctx *outer)
+{
     struct troupe_ctx ctx;
     context__open(&ctx, outer->es, outer->e, NULL);
-    entity__end_state(ctx.es, ctx.e, TROUPE_STOP_CRASH);
-    int rc = s->is_new ? 0 : state_version__upgrade(&ctx, s->state_version, &saved);
-    if (rc == 0)
-        rc = entity__run_start(&ctx, saved, s->is_new);
+    int rc = restart_state(s, &ctx);
     if (rc == 0)
         rc = undo__effects(&s->effects, &ctx);
-    else
-        ctx.e->state = NULL;
     memcpy(outer->crash, ctx.crash, strlen(ctx.crash) + 1);
     context__close(&ctx);
     return rc;
@@ -47,7 +57,10 @@ static int restore_state(const struct savepoint *s, struct troupe_ctx *ctx)
 {
     if (ctx->kind->worker != NULL)
         return errands__restore(ctx->es, ctx->e, s->state, s->state_version);
-    return has_same_state(s, ctx) ? 0 : restart_state(s, ctx);
+    if (has_same_state(s, ctx))
+        return 0;
+    return (s->parts & SAVEPOINT_RECORDED) != 0 ? restart_without_effects(s, ctx)
+                                                : restart_state(s, ctx);
 }
 
 /* ---- all parts ---- */

@@ -45,7 +45,10 @@ struct savepoint {
  * ctx->crash then has the reason if the kind could not save its state. */
 int savepoint_take(struct savepoint *s, struct troupe_ctx *ctx, unsigned parts);
 /* Returns the entity to the savepoint, at most once. The context's reply stays. After an error, the
- * caller must crash the entity; ctx->crash has the reason. */
+ * caller must crash the entity; ctx->crash has the reason.
+ *
+ * A changed state of a kind in C is restarted. The effects of its `start` become those of the
+ * running callback. With SAVEPOINT_RECORDED there is no such callback, and they are dropped. */
 int savepoint_restore(struct savepoint *s, struct troupe_ctx *ctx);
 /* Frees the savepoint, and keeps the changes that were not restored. Of an entity's two savepoints
  * with SAVEPOINT_RECORDED, the newer one must be released first. */

@@ -14,7 +14,8 @@ struct sack {
 };
 
 static unsigned runs_n, early_n, late_n, heard_n;
-static bool arms; /* `keep` sets a timer, too, and subscribes */
+static bool start_arms; /* `start` sets a timer */
+static bool arms;       /* `keep` sets a timer, too, and subscribes */
 
 static int sack_start(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is_new, void **state)
 {
@@ -27,6 +28,8 @@ static int sack_start(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is
     if (saved.len > 0)
         memcpy(s->bytes, saved.data, saved.len);
     *state = s;
+    if (start_arms)
+        assert_int_equal(troupe_timer_set(ctx, 1, 1000), 0);
     return 0;
 }
 
@@ -109,7 +112,7 @@ static void open_sacks(void)
 {
     open_with(with_sacks);
     runs_n = early_n = late_n = heard_n = 0;
-    arms = false;
+    arms = start_arms = false;
 }
 
 static struct ask *ask(const char *method, const void *data, size_t len)
@@ -174,6 +177,21 @@ static void a_call_is_undone_whole(void **state)
     assert_has("a few");
 }
 
+/* The restarted state may rely on the timer that its `start` has set. */
+static void the_effects_of_the_restart_stay(void **state)
+{
+    (void)state;
+    static const uint8_t much[LIMIT + 1];
+    open_sacks();
+    start_arms = true;
+    assert_status(ask("keep", "a few", 5), TROUPE_OK);
+    pass_ms(2000);
+    assert_int_equal(early_n, 1);
+    assert_status(ask("fill", much, sizeof much), TROUPE_RESOURCE_EXHAUSTED);
+    pass_ms(2000);
+    assert_int_equal(early_n, 2);
+}
+
 /* By what it brings a call of 8 bytes is none to look at. */
 static void what_cannot_be_saved_goes_back_to_what_was(void **state)
 {
@@ -224,6 +242,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         STORY_OPENED(a_state_that_would_be_too_large_stays_as_it_was),
         STORY_OPENED(a_call_is_undone_whole),
+        STORY_OPENED(the_effects_of_the_restart_stay),
         STORY_OPENED(what_cannot_be_saved_goes_back_to_what_was),
         STORY_OPENED(large_states_are_warned_of),
         STORY_OPENED(a_saved_state_that_cannot_be_read_is_data_loss),
