@@ -5,7 +5,10 @@
 
 #include "node/entities/tasks/attempt.h"
 
-enum { RECHECK_MS = 100 }; /* for a task whose entity may not change now */
+enum {
+    RECHECK_MS = 100, /* for a task whose entity may not change now */
+    AWAIT_MS = 1000,  /* the longest time for which a free slot waits for the end of a lock */
+};
 
 /* ---- queues ---- */
 
@@ -38,6 +41,15 @@ struct task_queue *tasks__queue(struct entities *es, const char *name)
     return q;
 }
 
+static void stop_awaiting(const struct plan_task *t)
+{
+    struct tasks *ts = t->queue->es->tasks;
+    if (ts->awaited != t)
+        return;
+    ts->awaited = NULL;
+    ts->has_work = true;
+}
+
 /* Moves the task to the end of one of its queue's lists. */
 static void set_ready(struct plan_task *t, bool ready)
 {
@@ -48,6 +60,7 @@ static void set_ready(struct plan_task *t, bool ready)
     ts->has_work |= ready;
     t->ready = ready;
     t->blocked = false;
+    stop_awaiting(t);
     list_remove(&t->link);
     list_push(ready ? &q->ready : &q->others, &t->link);
     wheel_cancel(&q->es->fx->wheel, &t->timer);
@@ -158,9 +171,23 @@ static void expire_lease(struct plan_task *t)
                                            : "the attempt was lost: its node stopped reporting"));
 }
 
+/* Queues a passed task ahead of all but the other passed tasks. */
+static void return_to_front(struct plan_task *t)
+{
+    set_ready(t, true);
+    struct list *next = t->queue->ready.next;
+    while (next != &t->link && LIST_ENTRY(next, struct plan_task, link)->passed)
+        next = next->next;
+    if (next == &t->link)
+        return;
+    list_remove(&t->link);
+    list_push(next, &t->link); /* inserts before `next` */
+}
+
 void tasks__wake(struct plan_task *t)
 {
     INVARIANT(task_decided_phase(t) != TASK_FINISHED && !t->ready);
+    stop_awaiting(t);
     unsigned stops = entity__stops(t->queue->es, t->e, INPUT_TASK);
     if (stops != 0) {
         /* If not even renewals can arrive, the lease begins again. */
@@ -172,6 +199,8 @@ void tasks__wake(struct plan_task *t)
         expire_lease(t);
     } else if (is_full(t->queue)) {
         postpone(t);
+    } else if (t->passed && t->phase == TASK_QUEUED) {
+        return_to_front(t);
     } else {
         t->phase = TASK_QUEUED; /* needs no commit: the saved wait is over, too */
         tasks__schedule(t);
@@ -185,7 +214,10 @@ static void yield_turn(const struct plan_task *granted)
 {
     const struct plans *p = entity__plans(granted->e);
     for (struct plan_task *t = task_first(p); t != NULL; t = task_next(p, t)) {
-        if (t->ready && t->queue == granted->queue)
+        if (t->queue != granted->queue)
+            continue;
+        t->passed = false;
+        if (t->ready)
             set_ready(t, true);
     }
 }
@@ -215,6 +247,16 @@ static bool grant(struct plan_task *t, struct task_worker *tw, const struct work
     return true;
 }
 
+/* Lets other tasks go ahead of one whose entity is locked. A hot entity may be locked whenever a
+ * slot becomes free, so at the task's next turn the slot waits for the end of the lock. */
+static void pass(struct plan_task *t)
+{
+    wake_in(t, t->passed ? AWAIT_MS : RECHECK_MS);
+    if (t->passed)
+        t->queue->es->tasks->awaited = t;
+    t->passed = t->blocked = true;
+}
+
 /* Takes the first task out of the queue if a slot is free. Returns whether it did. */
 static bool serve(struct task_queue *q)
 {
@@ -229,8 +271,10 @@ static bool serve(struct task_queue *q)
     struct plan_task *t = LIST_ENTRY(q->ready.next, struct plan_task, link);
     if (grant(t, tw, declared))
         return true;
-    wake_in(t, RECHECK_MS);
-    t->blocked = t->e->in_transaction;
+    if (t->e->in_transaction)
+        pass(t);
+    else
+        wake_in(t, RECHECK_MS);
     return true;
 }
 
@@ -239,8 +283,9 @@ void tasks__grant(struct entities *es)
     struct tasks *ts = es->tasks;
     if (es->self->phase != RUNTIME_SERVING || es->self->draining)
         return;
-    for (uint32_t idle_n = 0; ts->ready_n > 0 && idle_n < ts->queues_n;) {
+    for (uint32_t idle_n = 0; ts->ready_n > 0 && idle_n < ts->queues_n && ts->awaited == NULL;) {
         idle_n = serve(ts->queues[ts->turn]) ? 0 : idle_n + 1;
-        ts->turn = (ts->turn + 1) % ts->queues_n;
+        if (ts->awaited == NULL)
+            ts->turn = (ts->turn + 1) % ts->queues_n;
     }
 }

@@ -74,6 +74,7 @@ struct plan_task {
     struct list link; /* in queue->ready if `ready` is set, else in queue->others */
     bool ready;
     bool blocked; /* the task was due while the entity was locked */
+    bool passed;  /* the entity was locked at the task's turn, so the task returns to the front */
     uint64_t queued_ns;
     uint64_t renewed_ns;     /* when the attempt's lease last began */
     struct timer timer;      /* the end of the backoff, or of the attempt's lease */

@@ -95,6 +95,21 @@ static void an_attempt_outlasts_a_transaction_in_doubt(void **state)
     assert_outcomes("a", "OK(3)[1,2];OK(3)[1,2];OK(3)[1,2];");
 }
 
+/* Each try to move the partition freezes it, which stops renewals, but only briefly. */
+static void an_attempt_outlasts_handoffs_behind_a_lock(void **state)
+{
+    call("a", "start", "work");
+    t.save_ns = 40000 * TESTCLUSTER_MS;
+    begin_transaction("outcomes", "start");
+    start_node(1);
+    testcluster_run(&t, 3000);
+    testcluster_stop(&t, 0);
+    testcluster_run(&t, 15000);
+    assert_false(is_unlocked(&t, 0));
+    assert_true(t.nodes[0].rt->handoffs.totals.aborted > 1);
+    assert_false(runs[0].cancelled);
+}
+
 static void an_outcome_waits_for_a_slow_commit(void **state)
 {
     call("a", "start", "once");
@@ -165,16 +180,76 @@ static void a_rollback_keeps_a_grant(void **state)
     assert_outcomes("a", "OK(1)[];");
 }
 
+/* Leaves one slot, which job/c has. The task of job/a waits for it, ahead of d, e and f. */
+static void queue_behind_one_slot(void)
+{
+    static const char *const ids[] = {"c", "a", "d", "e", "f"};
+    worker_event(0, 1, WORKER_GONE, "");
+    connect_worker(0, 1);
+    for (size_t i = 0; i < sizeof ids / sizeof ids[0]; i++)
+        call(ids[i], "start", "work");
+    assert_int_equal(runs_n, 1);
+}
+
+/* Ends run i while a transaction has locked job/a, and waits for the next run. */
+static void finish_during_a_lock(uint32_t i)
+{
+    t.save_ns = 200 * TESTCLUSTER_MS;
+    begin_transaction("outcomes", "start");
+    testcluster_run(&t, 10);
+    assert_false(is_unlocked(&t, 0));
+    say_now(i, "finish", "\"OK\",1");
+    await_run(i + 1, 5000);
+    assert_true(testcluster_until(&t, is_unlocked, 0, 5000));
+    call("b", "cancel", "other"); /* the next transaction starts it again */
+    testcluster_run(&t, 1000);
+}
+
+static void a_task_that_a_lock_has_delayed_goes_next(void **state)
+{
+    queue_behind_one_slot();
+    finish_during_a_lock(0);
+    assert_string_equal(runs[1].id, "d");
+    say(1, "finish", "\"OK\",1");
+    await_run(2, 5000);
+    assert_string_equal(runs[2].id, "a");
+}
+
+static void a_hot_entity_gets_a_slot(void **state)
+{
+    queue_behind_one_slot();
+    finish_during_a_lock(0);
+    finish_during_a_lock(1);
+    assert_string_equal(runs[2].id, "a");
+}
+
+static void a_slot_does_not_wait_for_a_transaction_in_doubt(void **state)
+{
+    queue_behind_one_slot();
+    finish_during_a_lock(0);
+    begin_doubt("outcomes", true);
+    say(1, "finish", "\"OK\",1");
+    assert_non_null(t.nodes[0].rt->entities.tasks->awaited);
+    testcluster_run(&t, 1000);
+    assert_false(is_unlocked(&t, 0));
+    assert_int_equal(tasks__queue(&t.nodes[0].rt->entities, "work")->ready_n, 1); /* only f */
+    t.nodes[0].saves_cut = false;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         JOB_TEST(rollbacks_do_not_renew_a_dead_runners_lease),
         JOB_TEST(an_attempt_outlasts_a_transaction_in_doubt),
+        JOB_TEST(an_attempt_outlasts_handoffs_behind_a_lock),
         JOB_TEST(an_outcome_waits_for_a_slow_commit),
         JOB_TEST(a_report_runs_when_the_lock_ends),
         JOB_TEST(a_committed_cancel_stops_the_attempt),
         JOB_TEST(a_committed_deletion_stops_the_attempt),
         JOB_TEST(a_rollback_keeps_a_grant),
+        JOB_TEST(a_task_that_a_lock_has_delayed_goes_next),
+        JOB_TEST(a_hot_entity_gets_a_slot),
+        JOB_TEST(a_slot_does_not_wait_for_a_transaction_in_doubt),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
