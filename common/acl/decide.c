@@ -205,7 +205,8 @@ struct subject {
     uint64_t roles;
 };
 
-/* not_end_users: a wildcard counts only if it does not apply to the caller as an end user. */
+/* With `not_end_users`, a wildcard `allow` rule ignores `${sub}` and the caller's end-user roles.
+ */
 static struct subject subject_for(const struct acl_rule *r, const char *caller,
                                   const struct acl_standing *has, bool not_end_users)
 {

@@ -76,7 +76,7 @@ static enum peer_route route_of(const struct rpc_call *call)
 
 void relay_ask(struct members *m, uint32_t via, struct runtime_peer_request *peer)
 {
-    /* Checked without a cut too, so that every test of a new method finds a wrong row. */
+    /* Asserted even without a relay, so that any test of a method with the wrong route fails. */
     INVARIANT(peer->rpc.calls_n == 0 || route_of(&peer->rpc.calls[0]) != PEER_DIRECT);
     struct envelope *e = via == NODE_NONE ? NULL : wrap(peer);
     if (e == NULL) {

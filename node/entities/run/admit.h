@@ -44,7 +44,7 @@ enum entity_input {
     INPUT_STOP,    /* an operator stops the entity */
     INPUT_PURGE,   /* an operator purges the entity */
     INPUT_TASK,    /* a task is granted an attempt, reports, or is read */
-    INPUT_RENEWAL, /* a task's report renews its lease, and is not taken */
+    INPUT_RENEWAL, /* a task's report renews its lease; its progress is not applied */
     INPUT_ENTRIES, /* a read of the entity's entries has its result */
     INPUT_ANSWER,  /* the same, if a handler in a worker waits for the read */
     INPUT_JOIN,    /* a message runs on top of a transaction batch */
