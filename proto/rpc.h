@@ -75,6 +75,7 @@ struct rpc_call {
     uint8_t format; /* enum rpc_format */
     bool again;     /* the call may have been sent before */
     bool retried;   /* between nodes: see rpc.proto */
+    bool is_joint;  /* between nodes: see rpc.proto */
     /* Between nodes: a hash of the name of a durable send's sender. 0: not a durable send. */
     uint64_t sender;
     struct troupe_bytes behalf; /* between nodes; whatever was sent. See behalf.h */

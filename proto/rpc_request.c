@@ -3,7 +3,7 @@
 #include "proto/rpc_frame.h"
 #include "troupe/error.h"
 
-enum { CALL_FIELDS = 12, REQUEST_FIELDS = 19 };
+enum { CALL_FIELDS = 13, REQUEST_FIELDS = 19 };
 
 /* ---- decode ---- */
 
@@ -50,6 +50,9 @@ static bool read_call(struct troupe_bytes part, struct rpc_call *call)
             break;
         case WIRE_TAG(12, WIRE_FIXED64):
             call->random = field.value;
+            break;
+        case WIRE_TAG(13, WIRE_VARINT):
+            call->is_joint = (uint32_t)field.value != 0;
             break;
         default:
             if (wire_is_known(field.tag, CALL_FIELDS))
@@ -165,7 +168,7 @@ static size_t call_size(const struct rpc_call *call)
            wire_uint_size(call->ack) + wire_uint_size(call->format) +
            wire_fixed64_size(call->sender) + wire_uint_size(call->again) +
            wire_bytes_size(call->behalf) + wire_uint_size(call->retried) +
-           wire_fixed64_size(call->random);
+           wire_fixed64_size(call->random) + wire_uint_size(call->is_joint);
 }
 
 static uint8_t *put_call(uint8_t *out, uint64_t tag, const struct rpc_call *call)
@@ -182,7 +185,8 @@ static uint8_t *put_call(uint8_t *out, uint64_t tag, const struct rpc_call *call
     out = wire_put_uint(out, 9, call->again);
     out = wire_put_bytes(out, 10, call->behalf);
     out = wire_put_uint(out, 11, call->retried);
-    return wire_put_fixed64(out, 12, call->random);
+    out = wire_put_fixed64(out, 12, call->random);
+    return wire_put_uint(out, 13, call->is_joint);
 }
 
 size_t rpc_call_size(const struct rpc_call *call)

@@ -249,6 +249,7 @@ static struct rpc_call call_of(const struct router *router, const struct message
         .payload =
             method_has(m->method, BUILT_IN_CONTINUES) ? troupe_bytes(NULL, 0) : message_payload(m),
         .ack = m->ack,
+        .is_joint = m->is_joint,
         .behalf = message_relayed_behalf(m),
     };
     if (m->type == MESSAGE_REQUEST) {

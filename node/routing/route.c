@@ -271,8 +271,10 @@ static bool resolve(struct router *router, struct message *m)
     m->method = (uint16_t)method;
     m->hash = name_hash(call->kind, call->id);
     m->pid = name_partition(m->hash, router->self->partition_bits);
-    if (call->sender != 0)
+    if (call->sender != 0) {
         m->sent = m->request->from_peer;
+        m->is_joint = m->sent && call->is_joint;
+    }
     if (k == NULL)
         return true;
     if (method_has(m->method, BUILT_IN_FROM_COPY) && topics_read_view(router->topics, m))

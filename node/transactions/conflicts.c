@@ -3,7 +3,11 @@
  *
  * Most waits are no deadlock, and a restart repeats handlers. So the younger transaction gives way
  * only if the holder may itself be waiting for a lock, and only after a while, unless the two wait
- * for each other. A cycle has at least one such wait, and the oldest transaction never gives way.
+ * for each other. A cycle of locks has at least one such wait, and the oldest transaction goes on.
+ *
+ * An `ask` can also close a cycle, by waiting for a lock. It has no age, and may wait on another
+ * node. But in such a cycle some participant waits at an entity that asks. So a transaction of any
+ * age gives way if one `ask` has delayed it for long, and at once if that `ask` needs its lock.
  */
 #include <stdio.h>
 
@@ -75,24 +79,52 @@ static bool waits_for(const struct transaction *t, const struct transaction *oth
     return false;
 }
 
-/* Returns when the part has waited long enough for the holder of its entity. */
-static uint64_t patience_ends_ns(const struct part *part, const struct participant *holder)
+/* Returns when the part has waited long enough for something that began at `began_ns`. */
+static uint64_t patience_ends_ns(const struct part *part, uint64_t began_ns, uint64_t ms)
 {
     uint32_t restarts_n = part->t->restarts_n;
-    uint64_t ms = (uint64_t)PATIENCE_MS
-                  << (restarts_n < PATIENCE_DOUBLINGS_MAX ? restarts_n : PATIENCE_DOUBLINGS_MAX);
-    uint64_t since_ns = holder->locked_ns > part->sent_ns ? holder->locked_ns : part->sent_ns;
-    return since_ns + ms * NS_PER_MS;
+    ms <<= restarts_n < PATIENCE_DOUBLINGS_MAX ? restarts_n : PATIENCE_DOUBLINGS_MAX;
+    return (began_ns > part->sent_ns ? began_ns : part->sent_ns) + ms * NS_PER_MS;
+}
+
+/* Of another node's transaction, only the first entity is known. */
+static bool has_locked(const struct transaction *t, uint64_t hash)
+{
+    if (t->origin == FROM_PEER)
+        return hash == t->first_hash;
+    for (uint32_t i = 0; i < t->parts_n; i++) {
+        if (t->parts[i]->hash == hash)
+            return t->parts[i]->p.state == PARTICIPANT_AGREED && !t->parts[i]->p.is_reader;
+    }
+    return false;
+}
+
+/* The patience varies, so that two transactions rarely both give way. */
+static bool must_yield_to_ask(const struct part *part)
+{
+    struct transaction *t = part->t;
+    struct awaited_ask ask;
+    if (part->place != PART_LOCAL || part->p.state != PARTICIPANT_WAITING || part->p.is_first ||
+        !participant_awaits_ask(t->ts->entities, &part->p, &ask))
+        return false;
+    uint64_t until_ns =
+        patience_ends_ns(part, ask.since_ns, ASK_PATIENCE_MS + t->rank % ASK_PATIENCE_MS);
+    if (now_ns(t->ts) >= until_ns || (!ask.is_own && has_locked(t, ask.hash)))
+        return true;
+    wake_at(t->ts, until_ns);
+    return false;
 }
 
 const struct part *conflicts__find(struct transaction *t)
 {
     for (uint32_t i = 0; i < t->parts_n; i++) {
+        if (must_yield_to_ask(t->parts[i]))
+            return t->parts[i];
         const struct entity_lock *lock = blocker_of(t->parts[i]);
         const struct transaction *holder = holder_of(lock);
         if (holder == NULL || !is_older(holder, t) || !may_be_blocked(holder))
             continue;
-        uint64_t until_ns = patience_ends_ns(t->parts[i], lock->holder);
+        uint64_t until_ns = patience_ends_ns(t->parts[i], lock->holder->locked_ns, PATIENCE_MS);
         if (now_ns(t->ts) >= until_ns || waits_for(holder, t))
             return t->parts[i];
         wake_at(t->ts, until_ns);

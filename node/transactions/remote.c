@@ -292,6 +292,7 @@ void remote__prepare(struct part *part, uint32_t node, bool last)
     prepare.number = part->number = name_text_hash(troupe_bytes(unique, sizeof unique));
     prepare.call = pack_binary(call);
     prepare.coordinator = pack_binary(troupe_bytes_of(t->coordinator));
+    prepare.first_hash = t->parts[0]->p.is_reader ? 0 : t->parts[0]->hash;
     prepare.born_ms = t->born_ms;
     prepare.rank = t->rank;
     prepare.restarts = t->restarts_n;

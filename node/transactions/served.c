@@ -157,6 +157,7 @@ static void adopt(struct transaction *t, const Troupe__Peer__Prepare *prepare)
     conflicts__meet_clock(t->ts, prepare->born_ms);
     t->born_ms = prepare->born_ms;
     t->rank = prepare->rank;
+    t->first_hash = prepare->first_hash;
     t->identity = prepare->identity;
     t->restarts_n = prepare->restarts;
     t->until_ns =

@@ -8,6 +8,7 @@ enum {
     AGREE_MS = 1000,      /* for all participants of one attempt to agree */
     VERDICT_MS = 400,     /* after that, until a participant asks the store instead of waiting */
     PATIENCE_MS = 5,      /* before a younger transaction gives way; doubles with each restart */
+    ASK_PATIENCE_MS = 50, /* the same behind an `ask`, and up to as much again */
     UNAVAILABLE_MS = 50,  /* between attempts while a participant cannot be reached */
     BATCH_OPEN_MS = 4,    /* a batch that could be sent takes more transactions for this long */
     BATCH_WAIT_MS = 20,   /* a batch waits this long for a transaction that runs on top of it */
@@ -94,6 +95,7 @@ struct transaction {
     bool is_saved;   /* of a transaction with one participant: the store has what that has read */
     /* FROM_PEER. last: the transaction waits for no other lock. */
     bool last, wants_reply, answered;
+    uint64_t first_hash; /* see Prepare in peer.proto */
 
     struct part *parts[RPC_TRANSACTION_CALLS_MAX];
     uint32_t parts_n;

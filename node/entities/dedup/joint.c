@@ -23,7 +23,9 @@ bool joint__set(struct entities *es, struct entity *e, struct store_joint joint)
 /* A table-backed entity starts at version 0, with the window of its tombstone. */
 void joint__stored(struct entity *e, const struct store_row *row)
 {
-    struct store_joint joint = joint__of(e);
+    if (e->dedup == NULL) /* save__capture_joint makes one */
+        return;
+    struct store_joint joint = window_joint(row->dedup);
     if (joint.version == 0)
         return;
     joint.may_be_swept = row->version == 0 || store_may_sweep(row);

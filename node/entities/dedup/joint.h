@@ -10,7 +10,8 @@
 struct store_joint joint__of(const struct entity *e);
 /* Replaces it. Returns false if out of memory, which cannot happen if the entity has a window. */
 bool joint__set(struct entities *es, struct entity *e, struct store_joint joint);
-/* Notes that the store has this row of the entity, which was just saved or loaded. */
+/* Notes that the store has this row of the entity, which was just saved or loaded, and takes the
+ * joint commit from it. */
 void joint__stored(struct entity *e, const struct store_row *row);
 
 #endif

@@ -227,6 +227,8 @@ bool errands__asks(void *entities, struct errand *r, uint64_t number, struct jso
         free_question(es, q);
         return good;
     }
+    a->asks_ns = es->fx->now.mono_ns;
+    a->asks_hash = name_hash(q->call.kind, q->call.id);
     q->rpc.chain = is_in_transaction(q) && a->participates_in != 0 ? a->participates_in : a->chain;
     while (q->rpc.chain == 0)
         q->rpc.chain = effects_random(es->fx);

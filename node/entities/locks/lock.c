@@ -115,6 +115,8 @@ bool lock_expects_more(const struct entities *es, const struct entity_lock *lock
 
 void lock_offer(struct entities *es, const struct entity_lock *lock)
 {
+    if (lock->e != NULL)
+        locks__pass_readers(es, lock);
     if (lock_expects_more(es, lock))
         (void)runqueue__wait(es, lock->e); /* without memory, the end of the lock tries again */
 }

@@ -136,6 +136,12 @@ struct locks {
     uint64_t stamps_n;
 };
 
+struct awaited_ask {
+    uint64_t since_ns;
+    uint64_t hash; /* of the name of the entity that is asked */
+    bool is_own;   /* the waiting participant itself asks */
+};
+
 enum reminder_retry {
     RETRY_AT_ONCE,
     RETRY_LATER,  /* a participant or the store was unavailable, which is no failure */
@@ -158,6 +164,9 @@ struct participant *participant_take_news(struct entities *es);
 /* Returns the lock for which the participant's call waits, or NULL. */
 const struct entity_lock *participant_blocker(const struct entities *es,
                                               const struct participant *p);
+/* Returns whether the participant's call waits at an entity that waits for an `ask`. */
+bool participant_awaits_ask(const struct entities *es, const struct participant *p,
+                            struct awaited_ask *ask);
 /* Returns whether the participant has an undecided change. */
 bool participant_has_written(const struct participant *p);
 /* Returns whether the participant has a lock or a stamp. */

@@ -20,6 +20,12 @@ static inline struct participant *message_participant(const struct message *m)
     return LIST_ENTRY(((const struct letter *)(const void *)m)->owner, struct participant, owner);
 }
 
+/* Returns whether another entity's handler waits for the answer. */
+static inline bool message_is_ask(const struct message *m)
+{
+    return m->type == MESSAGE_REQUEST && m->request->rpc->chain != 0;
+}
+
 /* ---- lock.c ---- */
 
 /* Makes the participant the holder of the entity's lock. Returns false if out of memory. */
@@ -49,6 +55,8 @@ bool locks__is_circle(const struct entity *e, const struct message *m);
 void locks__refuse_circles(struct entities *es, struct entity *e);
 /* Returns whether the first message of a locked entity may run on top of its batch now. */
 bool locks__admits_next(const struct entities *es, const struct entity *e);
+/* Lets a message that can join the entity's batch overtake the readers that cannot. */
+void locks__pass_readers(const struct entities *es, const struct entity_lock *lock);
 /* Counts a message that has entered the mailbox of a locked entity, and moves a participant's call
  * forward. */
 void locks__queued(struct entities *es, struct entity *e, struct message *m);

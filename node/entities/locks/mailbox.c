@@ -51,7 +51,7 @@ void locks__refuse_circles(struct entities *es, struct entity *e)
         if (locks__is_circle(e, m))
             errands__refuse_circle(es, e, m);
         else
-            e->was_asked |= m->type == MESSAGE_REQUEST && m->request->rpc->chain != 0;
+            e->was_asked |= message_is_ask(m);
     }
 }
 
@@ -121,6 +121,25 @@ static void move_before(struct message *m, struct list *at)
     list_push(at, &m->link);
 }
 
+static bool is_lone_reader(const struct message *m)
+{
+    const struct participant *p = message_participant(m);
+    return p != NULL && p->is_reader && p->alone;
+}
+
+/* Otherwise each reader would end the batch, and the entity would need a commit per transaction. */
+void locks__pass_readers(const struct entities *es, const struct entity_lock *lock)
+{
+    struct list *mailbox = &lock->e->mailbox, *l = mailbox->next;
+    if (lock->holder != NULL || lock->batch == NULL || l == mailbox ||
+        errands__has_sent(es, lock->e, message_at(l)))
+        return;
+    while (l != mailbox && is_lone_reader(message_at(l)))
+        l = l->next;
+    if (l != mailbox && l != mailbox->next && may_join(es, lock, message_at(l)))
+        move_before(message_at(l), mailbox->next);
+}
+
 /* A participant's call overtakes other messages, because its transaction holds locks elsewhere.
  * Between two such calls one other message runs, so that those cannot starve. */
 void locks__queued(struct entities *es, struct entity *e, struct message *m)
@@ -129,6 +148,7 @@ void locks__queued(struct entities *es, struct entity *e, struct message *m)
     if (lock != NULL) {
         lock__count_waiter(es, m);
         lock__count_waits(es, lock, e->mailbox_n - 1U);
+        locks__pass_readers(es, lock);
     }
     if (message_participant(m) == NULL || e->phase != ENTITY_ACTIVE || e->tabled)
         return;
@@ -140,12 +160,12 @@ void locks__queued(struct entities *es, struct entity *e, struct message *m)
         move_before(m, at);
 }
 
-/* Moves the calls of participants that no worker has seen in front of `m`. */
-static void let_participants_pass(struct entity *e, struct message *m)
+/* Moves the calls in front of `m` for which its transaction may have given way. */
+static void let_rivals_pass(struct entity *e, struct message *m)
 {
     for (struct list *l = m->link.next, *next; l != &e->mailbox; l = next) {
         next = l->next;
-        if (message_participant(message_at(l)) != NULL)
+        if (message_participant(message_at(l)) != NULL || message_is_ask(message_at(l)))
             move_before(message_at(l), &m->link);
     }
 }
@@ -164,7 +184,7 @@ void locks_restart(struct entities *es, struct message *m)
         return;
     if (first != &e->mailbox)
         move_before(m, first);
-    let_participants_pass(e, m);
+    let_rivals_pass(e, m);
     if (!runqueue__wait(es, e))
         mailbox__return(es, e);
 }

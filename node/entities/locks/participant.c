@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "node/entities/copies/copies_impl.h"
+#include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
 
 /* ---- news ---- */
@@ -104,6 +105,17 @@ const struct entity_lock *participant_blocker(const struct entities *es,
     if (e == NULL || (e->mailbox.next == &p->letter->m.link && locks__admits_next(es, e)))
         return NULL;
     return entity__lock(e);
+}
+
+bool participant_awaits_ask(const struct entities *es, const struct participant *p,
+                            struct awaited_ask *ask)
+{
+    const struct entity *e = target(es, p);
+    const struct worker_entity *a = e == NULL ? NULL : errands__worker_entity(es, e);
+    if (a == NULL || a->questions_n == 0)
+        return false;
+    *ask = (struct awaited_ask){a->asks_ns, a->asks_hash, a->participates_in == p->identity};
+    return true;
 }
 
 /* ---- after the callback ---- */

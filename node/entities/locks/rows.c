@@ -15,23 +15,6 @@ static bool own_key(struct entity_lock *lock, struct arena *arena, struct store_
     return row->key.id.data != NULL;
 }
 
-/* The row of a joint commit builds on the previous one, and names itself in its window. The entity
- * learns of the new one only with the commit. */
-static int capture_joint(struct entities *es, struct entity *e, struct arena *arena,
-                         struct store_row *row, char *why, size_t why_bytes)
-{
-    struct store_joint previous = joint__of(e);
-    if (!joint__set(es, e, (struct store_joint){.version = e->version})) {
-        *row = (struct store_row){0};
-        snprintf(why, why_bytes, "the node is out of memory");
-        return TROUPE_ENOMEM;
-    }
-    int rc = save__capture(es, e, arena, row, why, why_bytes);
-    row->joint = previous;
-    (void)joint__set(es, e, previous);
-    return rc;
-}
-
 static bool has_same_state(const struct entities *es, const struct entity *e,
                            const struct savepoint *s, const struct store_row *row)
 {
@@ -68,7 +51,7 @@ enum troupe_status lock_take_row(struct entities *es, struct entity_lock *lock, 
     struct entity *e = lock->e;
     const struct kind *k = &es->kinds->all[e->kind];
     INVARIANT(e->undecided && e->saving == 0 && lock->given_version == 0);
-    int rc = (is_joint ? capture_joint : save__capture)(es, e, arena, row, why, why_bytes);
+    int rc = (is_joint ? save__capture_joint : save__capture)(es, e, arena, row, why, why_bytes);
     if (rc != 0)
         return rc == TROUPE_ELIMIT || rc == TROUPE_ENOMEM ? TROUPE_RESOURCE_EXHAUSTED
                                                           : TROUPE_INTERNAL;

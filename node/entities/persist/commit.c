@@ -107,8 +107,6 @@ void save__committed(struct entities *es, struct entity *e, const struct store_r
     e->saving = row.version;
     e->late = false;
     row.data = e;
-    if (e->dedup != NULL) /* lock_take_row has made one for a joint commit */
-        (void)joint__set(es, e, window_joint(row.dedup));
     if (row.tables != STORE_TABLES_NOTHING)
         rows_warning__update(e, NULL);
     es->rows_saved_n++;
@@ -166,6 +164,8 @@ static void row_has_gap(struct entities *es, const struct save_batch *b, struct 
         if (e->phase != ENTITY_DROPPED)
             view__reset(es, e);
         losses__acked(e, e->version); /* the lost commit was acknowledged */
+        if (entity__plans(e) != NULL) /* the stored row may have plans that are due again */
+            UPCALL(es->fx->upcalls, must_wake, &row->key, es->fx->now.wall_ms);
         row_lost(es, row);
         break;
     case GAP_DAMAGED:

@@ -132,6 +132,9 @@ void save__close(struct entities *es);
  * too large. */
 int save__capture(struct entities *es, struct entity *e, struct arena *arena, struct store_row *row,
                   char *why, size_t why_bytes);
+/* Does the same for a joint commit (dedup/joint.h). */
+int save__capture_joint(struct entities *es, struct entity *e, struct arena *arena,
+                        struct store_row *row, char *why, size_t why_bytes);
 /* Resends failed batches whose backoff has ended, and sends due entities in new batches. */
 void save__flush(struct entities *es);
 uint64_t save__next_ns(const struct entities *es);

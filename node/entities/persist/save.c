@@ -70,8 +70,8 @@ static int make_row(struct entities *es, struct entity *e, struct arena *arena,
     return 0;
 }
 
-int save__capture(struct entities *es, struct entity *e, struct arena *arena, struct store_row *row,
-                  char *why, size_t why_bytes)
+static int capture(struct entities *es, struct entity *e, struct arena *arena,
+                   struct store_row *row, char *why, size_t why_bytes)
 {
     int rc = make_row(es, e, arena, row, why, why_bytes);
     if (rc != 0)
@@ -82,6 +82,30 @@ int save__capture(struct entities *es, struct entity *e, struct arena *arena, st
         limit__saved(es, e, row->state.len);
     }
     return 0;
+}
+
+/* The row of a joint commit builds on the previous one, and names itself in its window. The entity
+ * learns of the new one only with the commit. */
+int save__capture_joint(struct entities *es, struct entity *e, struct arena *arena,
+                        struct store_row *row, char *why, size_t why_bytes)
+{
+    struct store_joint previous = joint__of(e);
+    if (!joint__set(es, e, (struct store_joint){.version = e->version})) {
+        *row = (struct store_row){.data = e};
+        snprintf(why, why_bytes, "the node is out of memory");
+        return TROUPE_ENOMEM;
+    }
+    int rc = capture(es, e, arena, row, why, why_bytes);
+    row->joint = previous;
+    (void)joint__set(es, e, previous);
+    return rc;
+}
+
+int save__capture(struct entities *es, struct entity *e, struct arena *arena, struct store_row *row,
+                  char *why, size_t why_bytes)
+{
+    return planning__has_joint_send(e) ? save__capture_joint(es, e, arena, row, why, why_bytes)
+                                       : capture(es, e, arena, row, why, why_bytes);
 }
 
 /* The next entity to persist, taken out of its queue; NULL when there is none. */

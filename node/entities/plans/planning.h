@@ -74,6 +74,9 @@ struct stray *planning__stray(struct entities *es, uint32_t pid);
 
 /* Fills in row->plans and row->wake. Returns 0 or TROUPE_ENOMEM. */
 int planning__write(struct entity *e, struct arena *arena, struct store_row *row);
+/* Returns whether the next save makes, executes or finishes a *joint send*: one whose sender has
+ * had a joint commit. That save counts as a joint commit too (node/transactions/README.md). */
+bool planning__has_joint_send(const struct entity *e);
 /* Makes all sends wait until this version is saved. */
 void planning__hold_sends(struct entity *e, uint64_t version);
 /* Makes all sends wait until the current version is saved, as earlier commits may be lost. */

@@ -2,6 +2,7 @@
  * gone with its memory. See planning.h. */
 #include <stdlib.h>
 
+#include "node/entities/dedup/joint.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tasks/tasks_impl.h"
 
@@ -29,6 +30,23 @@ int planning__write(struct entity *e, struct arena *arena, struct store_row *row
     row->wake.changed = !is_told(g, &row->wake) || e->has_copy; /* a backup may write another */
     g->telling = row->wake;
     return row->plans.data == NULL && row->plans.len > 0 ? TROUPE_ENOMEM : 0;
+}
+
+static bool has_unsaved(const struct list *sends, uint64_t saved)
+{
+    for (struct list *l = sends->prev; l != sends; l = l->prev) {
+        if (LIST_ENTRY(l, struct plan_send, link)->version > saved)
+            return true;
+    }
+    return false;
+}
+
+bool planning__has_joint_send(const struct entity *e)
+{
+    const struct plans *p = entity__plans(e);
+    return p != NULL && (p->joint_version > e->saved ||
+                         (joint__of(e).version != 0 && (has_unsaved(&p->sends, e->saved) ||
+                                                        has_unsaved(&p->settled, e->saved))));
 }
 
 void planning__hold_sends(struct entity *e, uint64_t version)

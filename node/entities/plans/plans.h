@@ -132,6 +132,7 @@ struct plans {
     struct plan_receipt *receipts;
     uint32_t receipts_n, receipts_cap;
     uint64_t receipts_from; /* receipts up to this sequence number may have expired */
+    uint64_t joint_version; /* of the entity, with the last joint send executed. Not saved */
 
     bool taken; /* the entity was taken from table rows with this fingerprint */
     uint8_t fingerprint[STORE_FINGERPRINT_BYTES];

@@ -109,6 +109,8 @@ static bool note(struct troupe_ctx *ctx)
                 entity__name(es, ctx->e), NULL);
         return false;
     }
+    if (ctx->m->is_joint)
+        p->joint_version = ctx->e->version + 1;
     ask_to_settle(ctx, p, from.sequence);
     return true;
 }

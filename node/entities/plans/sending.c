@@ -1,6 +1,7 @@
 /* Durable sends leave their entity: see planning.h. */
 #include <stdlib.h>
 
+#include "node/entities/dedup/joint.h"
 #include "node/entities/plans/planning.h"
 
 enum { DEPLOY_PAUSE_MS = 1000 }; /* between looks for a method that only other nodes have */
@@ -31,6 +32,7 @@ static struct letter *make_letter(struct entities *es, const struct entity *e,
     l->call_id = s->sequence;
     l->again = s->again;
     l->m.retried = s->attempts > 0 || s->retried;
+    l->m.is_joint = joint__of(e).version != 0;
     l->caller_kind = e->kind;
     l->caller_hash = e->hash;
     return l;

@@ -88,7 +88,7 @@ static void enqueue(struct entities *es, struct entity *e, struct message *m)
         errands__refuse_circle(es, e, m);
         return;
     }
-    e->was_asked |= m->type == MESSAGE_REQUEST && m->request->rpc->chain != 0;
+    e->was_asked |= message_is_ask(m);
     if (mailbox__is_full(es, e)) {
         char why[512];
         snprintf(why, sizeof why, "%u calls are already waiting for %s: retry later", e->mailbox_n,

@@ -91,6 +91,71 @@ static void a_later_transaction_does_not_bring_half_back(void **state)
     assert_balances(1, "100 101 99");
 }
 
+/* ---- messages ---- */
+
+static void pay_with_a_fee_for_cat(void)
+{
+    assert_reply(run(ann, TEXT("add -30; also %s (add 20); send %s (add 10)", bob, cat)), "70");
+}
+
+static void the_message_of_a_lost_transaction_is_gone(void **state)
+{
+    assert_true(store_memory_keep(t.store));
+    pay_with_a_fee_for_cat();
+    testcluster_run(&t, 50);
+    assert_string_equal(balances(0), "70 120 110");
+    fail_over();
+    assert_int_equal(losses(), 3);
+    assert_string_equal(balances(0), "100 100 100");
+    pay_with_a_fee_for_cat();
+    testcluster_run(&t, 50);
+    assert_balances(0, "70 120 110");
+}
+
+static void a_message_after_a_lost_transaction_is_gone(void **state)
+{
+    pay_on_primary();
+    assert_reply(call(0, bob, "plain", TEXT("add -120; send %s (add 120)", cat)), "10");
+    testcluster_run(&t, 5000);
+    assert_string_equal(balances(0), "70 10 220");
+    fail_over();
+    assert_balances(0, "100 100 100");
+}
+
+static void a_message_is_gone_for_its_sender_too(void **state)
+{
+    assert_reply(run(ann, pay(30, bob)), "70");
+    assert_true(store_memory_keep(t.store));
+    assert_reply(run(bob, TEXT("add -120; send %s (add 120)", cat)), "10");
+    testcluster_run(&t, 50);
+    assert_string_equal(balances(0), "70 10 220");
+    fail_over();
+    assert_balances(0, "70 130 100");
+}
+
+static void a_message_whose_delivery_was_lost_is_sent_again(void **state)
+{
+    t.fault.op = STORE_TRANSACT;
+    t.fault.n = 2;
+    t.fault.fate.to_ns = 100 * TESTCLUSTER_MS;
+    pay_with_a_fee_for_cat();
+    assert_true(store_memory_keep(t.store));
+    testcluster_run(&t, 5000);
+    assert_string_equal(balances(0), "70 120 110");
+    fail_over();
+    assert_balances(0, "70 120 110");
+}
+
+static void a_message_without_a_transaction_is_written_again(void **state)
+{
+    assert_true(store_memory_keep(t.store));
+    assert_reply(run("new", TEXT("add 5; send %s (add 30)", cat)), "5");
+    testcluster_run(&t, 5000);
+    fail_over();
+    assert_int_equal(losses(), 0);
+    assert_balances(0, "100 100 130");
+}
+
 /* ---- the payee leaves its node's memory ---- */
 
 static void the_payee_is_loaded_again(void **state)
@@ -235,6 +300,11 @@ int main(void)
         ON_NODES(3, the_lag_is_longer_than_a_minute),
         ON_NODES(1, a_save_notices_a_hidden_failover),
         ON_NODES(3, a_later_transaction_does_not_bring_half_back),
+        ON_1_AND_3_NODES(the_message_of_a_lost_transaction_is_gone),
+        ON_1_AND_3_NODES(a_message_after_a_lost_transaction_is_gone),
+        ON_1_AND_3_NODES(a_message_is_gone_for_its_sender_too),
+        ON_1_AND_3_NODES(a_message_whose_delivery_was_lost_is_sent_again),
+        ON_1_AND_3_NODES(a_message_without_a_transaction_is_written_again),
         ON_1_AND_3_NODES(the_payee_is_loaded_again),
         ON_NODES(3, the_payee_is_handed_off_by_a_node_that_has_not_noticed),
         WALLETS(the_trail_has_a_later_change),

@@ -212,6 +212,24 @@ static void readers_of_busy_entities_succeed_and_leave_time_to_writers(void **st
 
 /* ---- nothing is stored ---- */
 
+static void readers_of_other_nodes_do_not_split_a_batch(void **state)
+{
+    struct testcluster_peer *payments[8], *reads[8];
+    t.save_ns = 20 * TESTCLUSTER_MS;
+    struct testcluster_peer *first = begin(1, bob, "add 1");
+    testcluster_run(&t, 10);
+    for (int i = 0; i < 8; i++) {
+        payments[i] = begin(1, bob, "add 1");
+        reads[i] = begin_call(0, STEPS({ann, "balance", ""}, {bob, "balance", ""}));
+    }
+    assert_reply(finish(first), "101");
+    for (int i = 0; i < 8; i++) {
+        assert_int_equal(finish(payments[i]).status, TROUPE_OK);
+        assert_int_equal(finish_steps(reads[i]).status, TROUPE_OK);
+    }
+    assert_int_equal(commits_n, 2);
+}
+
 static uint64_t version_of(const char *id)
 {
     struct testcluster_peer *read = begin_call(0, wallet_call(id, "balance", ""));
@@ -311,6 +329,7 @@ int main(void)
         ON_NODES(1, a_reader_does_not_wait_for_the_batch_of_another_entity),
         ON_NODES(1, many_waiting_readers_lose_their_right_to_delay),
         ON_NODES(3, readers_of_busy_entities_succeed_and_leave_time_to_writers),
+        ON_NODES(3, readers_of_other_nodes_do_not_split_a_batch),
         ON_1_AND_3_NODES(the_first_writer_keeps_the_request_id),
         ON_NODES(3, the_caller_is_not_told_the_writers_node_as_the_owner),
         ON_1_AND_3_NODES(only_a_writer_remembers_a_refusal),

@@ -89,6 +89,61 @@ static void a_method_cannot_write_before_also(void **state)
     expect_no_invocation();
 }
 
+/* Lets the payment lock till/a and wait for `id`, whose method then asks till/a. */
+static void assert_ask_passes(const char *id)
+{
+    char also[64];
+    struct rpc_call call = till_call(id, "pay", ++sequence);
+    struct testcluster_peer *asker = testcluster_begin(&t, 0, &call, 1, LONG_MS);
+    struct invocation asking = next_invocation();
+    struct testcluster_peer *p = begin_payment();
+    snprintf(also, sizeof also, PAYS(2, ALSO("%s")), id);
+    finish(next_invocation(), also);
+
+    uint64_t began_ns = t.now.mono_ns;
+    ask(asking, "till", "a", "get");
+    struct invocation read = next_invocation();
+    assert_in_range(t.now.mono_ns - began_ns, 0, 10 * TESTCLUSTER_MS);
+    answer(read, "['read',11,null,[]]");
+    struct invocation again = next_invocation();
+    assert_true(again.again);
+    finish(again, PAYS(2));
+    assert_non_null(strstr(manual.answer, "11"));
+    answer(asking, PAYS(2));
+    expect(asker, TROUPE_OK, "2");
+    expect(p, TROUPE_OK, "2");
+}
+
+static void a_transaction_gives_way_to_an_ask_that_it_waits_for(void **state)
+{
+    assert_ask_passes("b");
+}
+
+static void a_transaction_gives_way_to_an_ask_from_another_node(void **state)
+{
+    start_node(1);
+    assert_ask_passes(till_on(1 - owner_of("a")));
+}
+
+static void transactions_that_ask_each_others_entities_do_not_deadlock(void **state)
+{
+    struct rpc_call call = till_call("c", "pay", ++sequence);
+    begin_payment();
+    answer(next_invocation(), PAYS(2, ALSO("b")));
+    struct invocation of_b = next_invocation();
+    testcluster_begin(&t, 0, &call, 1, LONG_MS);
+    answer(next_invocation(), PAYS(1, ALSO("d")));
+    struct invocation of_d = next_invocation();
+
+    uint64_t began_ns = t.now.mono_ns;
+    ask(of_b, "till", "c", "get");
+    ask(of_d, "till", "a", "get");
+    answer(next_invocation(), "['read',11,null,[]]");
+    testcluster_run(&t, 1);
+    assert_non_null(strstr(manual.answer, "11"));
+    assert_in_range(t.now.mono_ns - began_ns, 50 * TESTCLUSTER_MS, 110 * TESTCLUSTER_MS);
+}
+
 static void a_restart_keeps_the_keys_of_calls_without_request_ids(void **state)
 {
     const struct rpc_call calls[] = {till_call("a", "pay", 0), till_call("b", "get", 0)};
@@ -348,6 +403,9 @@ int main(void)
         TEST(a_participant_cannot_ask_for_a_change),
         TEST(a_method_can_read_before_also),
         TEST(a_method_cannot_write_before_also),
+        TEST(a_transaction_gives_way_to_an_ask_that_it_waits_for),
+        TEST(a_transaction_gives_way_to_an_ask_from_another_node),
+        TEST(transactions_that_ask_each_others_entities_do_not_deadlock),
         TEST(a_restart_keeps_the_keys_of_calls_without_request_ids),
         TEST(a_move_keeps_the_key_of_a_call_without_a_request_id),
         TEST(a_move_keeps_the_key_of_a_cast),

@@ -56,6 +56,7 @@ static Troupe__Rpc__Call *to_call(const struct rpc_call *from, Troupe__Rpc__Call
     to->again = from->again;
     to->retried = from->retried;
     to->random = from->random;
+    to->is_joint = from->is_joint;
     to->behalf = data_of(from->behalf);
     return to;
 }
@@ -163,7 +164,8 @@ static const char *compare_call(const struct rpc_call *ours, const Troupe__Rpc__
     if (!same(ours->behalf, theirs->behalf))
         return "behalf";
     if (ours->sender != theirs->sender || ours->again != (theirs->again != 0) ||
-        ours->retried != (theirs->retried != 0) || ours->random != theirs->random)
+        ours->retried != (theirs->retried != 0) || ours->random != theirs->random ||
+        ours->is_joint != (theirs->is_joint != 0))
         return "the sender of a call";
     if (!same_number(ours->ack, (int)theirs->ack) ||
         !same_number(ours->format, (int)theirs->format))
