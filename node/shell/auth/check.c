@@ -11,7 +11,7 @@
 #include "proto/unpack.h"
 #include "topic.pb-c.h"
 
-enum { ID_SHOWN_BYTES = 100, ROLES_SHOWN_BYTES = 100, ADVICE_BYTES = ACL_ERRMSG_BYTES + 128 };
+enum { ID_SHOWN_BYTES = 100, ROLES_SHOWN_BYTES = 100, ADVICE_BYTES = ACL_ERRMSG_BYTES + 160 };
 
 /* ---- who ---- */
 
@@ -243,7 +243,8 @@ static void refuse_undoable(const struct auth_session *s, struct runtime_request
     if (!acl_suggest_rule(s->rules->acl, c->name, &c->has, call, METHOD_TRANSACTION, rule))
         snprintf(rule, sizeof rule, "allow ROLE KIND $transaction");
     snprintf(advice, sizeof advice,
-             " in a transaction. Declare the method as \"transaction\", or add the ACL rule: %s",
+             " in a transaction, which could undo the call. If that is harmless, declare the "
+             "method as \"transaction\", or add the ACL rule: %s",
              rule);
     refuse_with(s, r, i, call, advice);
 }

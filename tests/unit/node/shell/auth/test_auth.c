@@ -380,7 +380,8 @@ static void an_end_user_needs_consent_for_each_writing_call(void **state)
         bool owner_must_check;
     } cases[] = {
         {"venue/1/book",
-         "ann may not call book of venue/1 (roles: user) in a transaction. Declare "
+         "ann may not call book of venue/1 (roles: user) in a transaction, which could undo the "
+         "call. If that is harmless, declare "
          "the method as \"transaction\", or add the ACL rule: allow user venue $transaction",
          0, false},
         {"venue/open/book venue/2/swap venue/3/book", "book of venue/3 ", 0, false},
