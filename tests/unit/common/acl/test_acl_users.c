@@ -100,6 +100,28 @@ static void a_chosen_name_brings_no_power(void **state)
     acl_close(acl);
 }
 
+static void a_withheld_role_denies_its_ids(void **state)
+{
+    (void)state;
+    static const char *const patterns[] = {"hal", "*", "jwt:hal", "jwt:*"};
+    const struct acl_method seats = {"venue", "seats", true};
+    for (size_t i = 0; i < sizeof patterns / sizeof patterns[0]; i++) {
+        char text[128];
+        snprintf(text, sizeof text,
+                 "bind read *\nallow held $node log\ndeny held venue vip *\nbind held %s\n",
+                 patterns[i]);
+        struct acl *acl = open_acl(text);
+        struct acl_standing has = acl_standing(acl, "hal", ACL_IMPERSONATED, troupe_bytes_of(""));
+        struct acl_call call = {troupe_bytes_of("venue"), troupe_bytes_of("1"),
+                                troupe_bytes_of("seats")};
+        assert_int_equal(acl_compile(acl, &seats, 1), 0);
+        assert_int_equal(acl_decide(acl, "hal", &has, &call), ACL_ALLOWED);
+        call.id = troupe_bytes_of("vip");
+        assert_int_equal(acl_decide(acl, "hal", &has, &call), ACL_DENIED);
+        acl_close(acl);
+    }
+}
+
 static void expect_doubt(const struct acl *acl, const char *words)
 {
     char text[ACL_ERRMSG_BYTES] = "";
@@ -144,6 +166,7 @@ int main(void)
         cmocka_unit_test(names_of_login_services_are_taken_and_no_others),
         cmocka_unit_test(the_longest_name_can_be_bound),
         cmocka_unit_test(a_chosen_name_brings_no_power),
+        cmocka_unit_test(a_withheld_role_denies_its_ids),
         cmocka_unit_test(earlier_files_mean_what_they_meant),
         cmocka_unit_test(warnings_know_of_claims_and_impersonation),
     };

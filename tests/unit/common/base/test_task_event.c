@@ -39,6 +39,8 @@ static void ordinary_events_are_allowed(void **state)
     expect("{'from':'bob','$task':'buy milk'}", false);
     expect("{'from':'bob','$task':{'key':'k'},'list':{'items':[]}}", false);
     expect("{'a':1,'$task':{'title':'key','more':{'key':1,'items':[]}}}", false);
+    expect("{'a':1,'$task':{'key':'k','more':{'items':[]}}}", false);
+    expect("{'a':1,'$task':{'items':[{'key':'k'}]}}", false);
     expect("{'a':1,'$task':[{'key':'k','items':[]}]}", false);
     expect("{'message':{'$task':{'key':'k','items':[]}}}", false);
     expect("[{'$task':{'key':'k','items':[]}}]", false);
