@@ -1,5 +1,6 @@
 /* The contract of struct store_joint: no write brings back half of a lost transaction. A row whose
  * joint commit is above the stored version stands for a store that has lost that commit. */
+#include "tests/unit/storage/contract/entries_rig.h"
 #include "tests/unit/storage/contract/transactions_rig.h"
 
 enum { OURS = 5, THEIRS = 6, STORED = 3, NEXT = 9 };
@@ -101,6 +102,29 @@ static void every_form_of_save_checks_the_joint_commit(void **state)
     finish();
 }
 
+static void a_row_that_lacks_its_joint_commit_writes_no_entries(void **state)
+{
+    struct arena a;
+    struct section_collection log = {
+        .name = troupe_bytes_of("log"), .number = 1, .low = 1, .next = 1};
+    struct store_range range = {.pid = OURS, .number = 1, .limit = 10, .bytes_max = 1000};
+    start(state);
+    store(OURS, "x");
+    arena_init(&a, 0, 0);
+    contract_push(&a, &log, "entry");
+    for (uint64_t joint = STORED + 1; joint >= STORED; joint--) {
+        struct store_row made = row(OURS, "x", NEXT, joint);
+        made.dedup = contract_section(&a, &log, 1);
+        assert_int_equal(save(ALONE, &made, 1)->gaps_n, joint > STORED);
+        assert_int_equal(version_of(OURS, "x"), joint > STORED ? STORED : NEXT);
+        begin(STORE_ENTRIES)->u.entries = (struct store_entries){&range, 1};
+        assert_int_equal(contract_do(&s, &q), 0);
+        assert_int_equal(range.entries_n, joint == STORED);
+    }
+    arena_close(&a);
+    finish();
+}
+
 static void a_fenced_or_purged_row_has_no_gap(void **state)
 {
     start(state);
@@ -172,6 +196,7 @@ static void a_later_server_refuses_the_commit(void **state)
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(every_form_of_save_checks_the_joint_commit),
+    cmocka_unit_test(a_row_that_lacks_its_joint_commit_writes_no_entries),
     cmocka_unit_test(a_fenced_or_purged_row_has_no_gap),
     cmocka_unit_test(a_lost_joint_commit_stops_only_its_group),
     cmocka_unit_test(a_later_server_refuses_the_commit),
