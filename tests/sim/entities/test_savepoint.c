@@ -318,6 +318,16 @@ static void a_recorded_callback_is_undone(void **state)
     assert_outcomes("a", "OK(2)[1];");
 }
 
+/* Events can pass between a recorded callback and its rollback, but not during a callback. */
+static void a_subscription_that_was_away_reports_a_gap(void **state)
+{
+    const struct effect unsubscribe = {.name = "unsubscribe", .apply = apply_unsubscribe};
+    round_trip(&unsubscribe, TROUPE_UNCHANGED);
+    assert_int_equal(e->extra->subscriptions->missed, 0);
+    round_trip(&unsubscribe, TROUPE_DURABLE);
+    assert_int_equal(e->extra->subscriptions->missed, TROUPE_MISSED_SOME);
+}
+
 /* A variant with `_message` in its name only packs its argument. */
 static bool is_listed(char *function)
 {
@@ -357,6 +367,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_running_callback_is_undone, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_recorded_callback_is_undone, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_subscription_that_was_away_reports_a_gap, set_up,
+                                        tear_down),
         cmocka_unit_test(every_function_of_a_context_is_listed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

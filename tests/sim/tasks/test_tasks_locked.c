@@ -180,6 +180,22 @@ static void a_rollback_keeps_a_grant(void **state)
     assert_outcomes("a", "OK(1)[];");
 }
 
+/* The same, but no save follows the rollback. */
+static void a_refusal_keeps_a_grant(void **state)
+{
+    struct rpc_call start = {.kind = troupe_bytes_of("job"),
+                             .id = troupe_bytes_of("a"),
+                             .method = troupe_bytes_of("start"),
+                             .payload = troupe_bytes_of("work")};
+    t.save_ns = 100 * TESTCLUSTER_MS;
+    testcluster_begin(&t, 0, &start, 1, 5000);
+    testcluster_run(&t, 10);
+    t.load_ns = 500 * TESTCLUSTER_MS; /* of job/b */
+    assert_int_equal(transact("cancel", "regret"), TROUPE_FAILED_PRECONDITION);
+    await_run(0, 50);
+    assert_int_equal(runs[0].attempt, 1);
+}
+
 /* Leaves one slot, which job/c has. The task of job/a waits for it, ahead of d, e and f. */
 static void queue_behind_one_slot(void)
 {
@@ -247,6 +263,7 @@ int main(void)
         JOB_TEST(a_committed_cancel_stops_the_attempt),
         JOB_TEST(a_committed_deletion_stops_the_attempt),
         JOB_TEST(a_rollback_keeps_a_grant),
+        JOB_TEST(a_refusal_keeps_a_grant),
         JOB_TEST(a_task_that_a_lock_has_delayed_goes_next),
         JOB_TEST(a_hot_entity_gets_a_slot),
         JOB_TEST(a_slot_does_not_wait_for_a_transaction_in_doubt),

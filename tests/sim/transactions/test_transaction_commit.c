@@ -149,6 +149,8 @@ static void an_entity_takes_part_once(void **state)
     assert_fails(
         transact(STEPS({ann, "run", "add 1"}, {bob, "run", "add 1"}, {bob, "run", "add 1"})),
         TROUPE_INVALID_ARGUMENT, "twice");
+    assert_fails(transact(STEPS({ann, "balance", ""}, {ann, "run", "add 1"})),
+                 TROUPE_INVALID_ARGUMENT, "twice");
     assert_string_equal(balances(0), "100 100 100");
 }
 

@@ -52,6 +52,21 @@ static void a_transaction_on_the_standby_keeps_the_changes_after_it(void **state
     assert_balances(0, "72 131 100");
 }
 
+/* The second transaction locks ann and joins the batch of the first, but changes nothing. */
+static void a_batch_with_one_row_is_an_ordinary_change(void **state)
+{
+    assert_true(store_memory_keep(t.store));
+    t.save_ns = 20 * TESTCLUSTER_MS;
+    begin(0, bob, "add 1");
+    testcluster_run(&t, 5);
+    begin(0, bob, "add 1");
+    assert_reply(transact(STEPS({ann, "run", ""}, {bob, "run", ""})), "100 102");
+    assert_int_equal(commits_n, 2);
+    fail_over();
+    assert_int_equal(losses(), 0);
+    assert_balances(0, "100 102 100");
+}
+
 static void the_payers_machine_dies(void **state)
 {
     pay_on_primary();
@@ -258,6 +273,16 @@ static void a_swept_tombstone_is_no_loss(void **state)
     assert_int_equal(losses(), 0);
 }
 
+static void a_participant_with_a_swept_tombstone_needs_no_second_commit(void **state)
+{
+    close_account();
+    testcluster_run(&t, 1000);
+    sweep(bob);
+    commits_n = 0;
+    assert_reply(run(ann, pay(5, bob)), "195");
+    assert_int_equal(commits_n, 1);
+}
+
 /* ---- commits that meet the failover ---- */
 
 /* The participant gives up on the old server. Its node then overwrites the row on the new one. */
@@ -275,6 +300,21 @@ static void a_late_commit_does_not_succeed_on_the_new_server(void **state)
     testcluster_run(&t, 15000);
     assert_balances(0, "100 100 100");
     assert_fails(late, TROUPE_UNAVAILABLE, "not executed");
+}
+
+/* A doubt is resolved by writing a participant's earlier state, which has the lost payment. */
+static void resolving_a_doubt_does_not_bring_half_back(void **state)
+{
+    pay_on_primary();
+    t.fault.op = STORE_TRANSACT;
+    t.fault.n = 1;
+    t.fault.fate =
+        (struct testcluster_fate){.to_ns = 100 * TESTCLUSTER_MS, .orphan_ns = TESTCLUSTER_NEVER};
+    begin(0, ann, pay(1, bob));
+    testcluster_run(&t, 50);
+    testcluster_crash(&t, 0);
+    fail_over();
+    assert_balances(1, "100 100 100");
 }
 
 static void a_participant_on_the_old_server_takes_no_part(void **state)
@@ -296,6 +336,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         ON_1_AND_3_NODES(a_lost_transaction_is_gone_and_reported),
         ON_1_AND_3_NODES(a_transaction_on_the_standby_keeps_the_changes_after_it),
+        ON_NODES(1, a_batch_with_one_row_is_an_ordinary_change),
         ON_NODES(3, the_payers_machine_dies),
         ON_NODES(3, the_lag_is_longer_than_a_minute),
         ON_NODES(1, a_save_notices_a_hidden_failover),
@@ -312,7 +353,9 @@ int main(void)
         ON_1_AND_3_NODES(a_created_entity_is_gone),
         ON_1_AND_3_NODES(a_deleted_entity_comes_back),
         ON_1_AND_3_NODES(a_swept_tombstone_is_no_loss),
+        ON_NODES(3, a_participant_with_a_swept_tombstone_needs_no_second_commit),
         ON_NODES(3, a_late_commit_does_not_succeed_on_the_new_server),
+        ON_NODES(3, resolving_a_doubt_does_not_bring_half_back),
         ON_NODES(3, a_participant_on_the_old_server_takes_no_part),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,6 @@
 /* A transaction that reads an entity neither stalls it nor stores anything in it. */
+#include "node/entities/entities_impl.h"
+#include "node/runtime/runtime_impl.h"
 #include "tests/sim/transactions/wallet_stories.h"
 
 enum { BUSY_MS = 900, HOLD_MS = 25 };
@@ -61,6 +63,62 @@ static void a_restarted_entity_is_read_again(void **state)
     assert_int_equal(call(0, bob, "plain", "crash").status, TROUPE_INTERNAL);
     assert_quick(bob, "balance", "", "100");
     assert_reply(finish_steps(read), "100 101");
+}
+
+static void a_changed_entity_is_read_last(void **state)
+{
+    keep_cat_busy();
+    begin_call(0, STEPS({ann, "balance", ""}, {bob, "balance", ""}, {cat, "balance", ""}));
+    testcluster_run(&t, 10);
+    assert_quick(bob, "plain", "add 5", "105");
+    t.fault.n = 1;
+    begin(0, cat, "add 1"); /* comes between the first read of cat and the second */
+    testcluster_run(&t, BUSY_MS - 100);
+    assert_true(has_locks(&t, 0) && has_locks(&t, 2));
+    assert_false(has_locks(&t, 1));
+}
+
+/* bob's lock ends while the transaction waits for the save of what it has read from ann. */
+static void no_read_is_repeated_after_a_lock_has_ended(void **state)
+{
+    char own[ID_BYTES];
+    find_wallet(own, "own", 0);
+    struct rpc_call whole = STEPS({own, "run", "add 1"}, {bob, "run", ""}, {ann, "balance", ""});
+    t.save_ns = 200 * TESTCLUSTER_MS;
+    assert_reply(call(0, ann, "plain", "add 1"), "101");
+    struct testcluster_peer *all = begin_call(0, whole);
+    testcluster_run(&t, 10);
+    assert_quick(bob, "plain", "add 5", "105");
+    assert_int_equal(call(0, ann, "plain", "crash").status, TROUPE_INTERNAL);
+    assert_non_null(strstr(reply_of(finish_steps(all)), "1 105 "));
+}
+
+/* Makes the readers of a locked wallet on node 0 yield at once: see locks/reader.c. */
+static void fill_bucket(const char *name)
+{
+    const struct troupe_bytes id = troupe_bytes_of(name);
+    struct entity *e = table_find(&t.nodes[0].rt->entities.partitions[entity_pid("wallet", name)],
+                                  name_hash(troupe_bytes_of("wallet"), id), 0, id);
+    e->extra->readers_empty_ns = t.now.mono_ns + 5000 * TESTCLUSTER_MS;
+}
+
+static void a_read_of_an_undecided_change_is_repeated(void **state)
+{
+    t.save_ns = 20 * TESTCLUSTER_MS;
+    t.load_ns = 50 * TESTCLUSTER_MS;
+    begin(0, bob, "add 0"); /* so that the next two wait in the mailbox together */
+    testcluster_run(&t, 5);
+    fill_bucket(bob);
+    struct rpc_call write = wallet_call(bob, "run", "add 1");
+    testcluster_begin(&t, 0, &write, 1, 100);
+    struct testcluster_peer *read =
+        begin_call(0, STEPS({bob, "balance", ""}, {"cold", "balance", ""}));
+    t.fault.op = STORE_TRANSACT;
+    t.fault.n = 1;
+    t.fault.fate = (struct testcluster_fate){
+        .lost = true, .error = TROUPE_EOUTCOME, .back_ns = 200 * TESTCLUSTER_MS};
+    assert_reply(finish_steps(read), "100 0");
+    assert_string_equal(balance(0, bob), "100");
 }
 
 static void reads_wait_for_the_writing_calls(void **state)
@@ -322,6 +380,9 @@ int main(void)
         ON_1_AND_3_NODES(a_waiting_reader_yields_and_reads_again),
         ON_1_AND_3_NODES(a_volatile_change_makes_it_read_again),
         ON_1_AND_3_NODES(a_restarted_entity_is_read_again),
+        ON_NODES(3, a_changed_entity_is_read_last),
+        ON_NODES(3, no_read_is_repeated_after_a_lock_has_ended),
+        ON_NODES(1, a_read_of_an_undecided_change_is_repeated),
         ON_1_AND_3_NODES(reads_wait_for_the_writing_calls),
         ON_1_AND_3_NODES(a_reader_that_waits_for_a_save_yields),
         ON_NODES(1, delayed_calls_run_before_the_next_reader),

@@ -201,6 +201,26 @@ static void a_move_keeps_the_key_of_a_cast(void **state)
     assert_key_moves();
 }
 
+/* Lets the handler of a task's outcome add till/b. Returns the key of that call. */
+static long long key_after_outcome(void)
+{
+    answer(next_invocation(), PAYS(2, ALSO("b")));
+    return next_invocation().random;
+}
+
+static void a_crash_keeps_the_keys_in_the_transaction_of_a_tasks_outcome(void **state)
+{
+    start_worker(0, "{'protocol':1,'tasks':[{'name':'job'}]}");
+    cause("['task','job','',null,'pay']");
+    testcluster_run(&t, 100);
+    say(0, manual.workers_n, "{'finish':[[%lld,'OK',1]]}", manual.attempt);
+    long long first = key_after_outcome();
+    testcluster_crash(&t, 0);
+    t.nodes[0].believes = STORE_FATE_BURIED;
+    start_node(0);
+    assert_int_equal(key_after_outcome(), first);
+}
+
 static void a_reminder_whose_participant_is_slow_backs_off(void **state)
 {
     uint64_t last_ns = 0;
@@ -409,6 +429,7 @@ int main(void)
         TEST(a_restart_keeps_the_keys_of_calls_without_request_ids),
         TEST(a_move_keeps_the_key_of_a_call_without_a_request_id),
         TEST(a_move_keeps_the_key_of_a_cast),
+        TEST(a_crash_keeps_the_keys_in_the_transaction_of_a_tasks_outcome),
         TEST(a_reminder_whose_participant_is_slow_backs_off),
         TEST(a_declared_method_is_a_transaction_whoever_runs_it),
         TEST(the_late_result_of_a_participant_is_dropped),
