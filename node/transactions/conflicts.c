@@ -99,7 +99,7 @@ static bool has_locked(const struct transaction *t, uint64_t hash)
     return false;
 }
 
-/* The patience varies, so that two transactions rarely both give way. */
+/* The patience varies by transaction and attempt, so that two rarely both give way. */
 static bool must_yield_to_ask(const struct part *part)
 {
     struct transaction *t = part->t;
@@ -107,8 +107,9 @@ static bool must_yield_to_ask(const struct part *part)
     if (part->place != PART_LOCAL || part->p.state != PARTICIPANT_WAITING || part->p.is_first ||
         !participant_awaits_ask(t->ts->entities, &part->p, &ask))
         return false;
+    uint64_t dice = t->rank >> 8 * (t->restarts_n % 7);
     uint64_t until_ns =
-        patience_ends_ns(part, ask.since_ns, ASK_PATIENCE_MS + t->rank % ASK_PATIENCE_MS);
+        patience_ends_ns(part, ask.since_ns, ASK_PATIENCE_MS + dice % ASK_PATIENCE_MS);
     if (now_ns(t->ts) >= until_ns || (!ask.is_own && has_locked(t, ask.hash)))
         return true;
     wake_at(t->ts, until_ns);
