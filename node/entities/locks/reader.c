@@ -3,7 +3,8 @@
  * A reader that must see several busy entities at one moment needs its lock while it waits for the
  * others. Three rules keep readers from stalling an entity:
  *
- * - A reader gives up its lock when the time for a few commits has passed.
+ * - A reader gives up its lock when the time for a few commits has passed. In its first run, it
+ *   yields sooner to a transaction, which holds other locks that the reader may need.
  * - The messages that a reader has delayed run before the next reader.
  * - A leaky bucket counts the time of readers that had to give up. While it is full, all readers
  *   give up their lock at once. */
@@ -12,6 +13,7 @@
 #include "proto/transaction.h"
 
 enum {
+    FIRST_HOLD_MS = 1,
     HOLD_MS_MIN = 25,
     HOLD_MS_MAX = 200,
     HOLD_COMMITS = 8,
@@ -31,11 +33,23 @@ static bool holds_lock(const struct participant *p)
            p->letter == NULL && p->added_n == 0;
 }
 
+static bool delays_writing_participant(const struct entity *e)
+{
+    for (struct list *l = e->mailbox.next; l != &e->mailbox; l = l->next) {
+        const struct participant *p = message_participant(LIST_ENTRY(l, struct message, link));
+        if (p != NULL && !p->is_reader)
+            return true;
+    }
+    return false;
+}
+
 static uint64_t hold_ns(const struct entities *es, const struct participant *p)
 {
     uint64_t ms = HOLD_COMMITS * es->commit_us / 1000;
     if (p->lock->e->extra->readers_empty_ns > p->locked_ns + BUCKET_MS * NS_PER_MS)
         return 0;
+    if (p->repeats_n == 0 && delays_writing_participant(p->lock->e))
+        return FIRST_HOLD_MS * NS_PER_MS;
     ms = (ms > HOLD_MS_MIN ? ms : HOLD_MS_MIN) * (1U + p->repeats_n);
     return (ms < HOLD_MS_MAX ? ms : HOLD_MS_MAX) * NS_PER_MS;
 }

@@ -43,6 +43,18 @@ static void a_waiting_reader_yields_and_reads_again(void **state)
     assert_reply(finish_steps(read), "90 115 101");
 }
 
+static void a_reader_yields_at_once_to_a_transaction(void **state)
+{
+    keep_cat_busy();
+    struct testcluster_peer *read =
+        begin_call(0, STEPS({bob, "balance", ""}, {cat, "balance", ""}));
+    testcluster_run(&t, 5);
+    uint64_t began_ns = t.now.mono_ns;
+    assert_reply(run(ann, pay(10, bob)), "90");
+    assert_in_range(since_ms(began_ns), 0, HOLD_MS / 2);
+    assert_reply(finish_steps(read), "110 101");
+}
+
 static void a_volatile_change_makes_it_read_again(void **state)
 {
     keep_cat_busy();
@@ -378,6 +390,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         ON_1_AND_3_NODES(a_waiting_reader_yields_and_reads_again),
+        ON_1_AND_3_NODES(a_reader_yields_at_once_to_a_transaction),
         ON_1_AND_3_NODES(a_volatile_change_makes_it_read_again),
         ON_1_AND_3_NODES(a_restarted_entity_is_read_again),
         ON_NODES(3, a_changed_entity_is_read_last),
