@@ -13,7 +13,10 @@
 
 #include "node/transactions/transactions_impl.h"
 
-enum { PATIENCE_DOUBLINGS_MAX = 5 };
+enum {
+    PATIENCE_DOUBLINGS_MAX = 5,
+    PROMPT_RESTARTS_MAX = 16, /* for an `ask`, which may be delayed by something else */
+};
 
 /* born_ms is rounded up to an odd number, which must not push the clocks on. */
 void conflicts__meet_clock(struct transactions *ts, uint32_t born_ms)
@@ -110,7 +113,8 @@ static bool must_yield_to_ask(const struct part *part)
     uint64_t dice = t->rank >> 8 * (t->restarts_n % 7);
     uint64_t until_ns =
         patience_ends_ns(part, ask.since_ns, ASK_PATIENCE_MS + dice % ASK_PATIENCE_MS);
-    if (now_ns(t->ts) >= until_ns || (!ask.is_own && has_locked(t, ask.hash)))
+    bool blocks_it = !ask.is_own && ask.hash != 0 && has_locked(t, ask.hash);
+    if (now_ns(t->ts) >= until_ns || (blocks_it && t->restarts_n < PROMPT_RESTARTS_MAX))
         return true;
     wake_at(t->ts, until_ns);
     return false;
@@ -147,6 +151,6 @@ void conflicts__give_way(struct transaction *t, const struct part *part)
         ending__restart(t, RESTART_NOW);
     else
         ending__abort(t, TROUPE_ABORTED,
-                      "not executed: older transactions have kept %s locked for 1 s. Retry",
+                      "not executed: older transactions or an ask have blocked %s for 1 s. Retry",
                       part__name(part));
 }

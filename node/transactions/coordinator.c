@@ -48,6 +48,7 @@ struct participant *coordinator__begin_reminder(void *data, const struct due_rem
     const uint64_t key[] = {name_hash(entity->kind, entity->id), reminder->plan,
                             reminder->is_outcome ? 0 : due_ms};
     t->plan = reminder->plan;
+    t->restarts_n = reminder->restarts_n;
     t->identity = t->rank = name_text_hash(troupe_bytes(key, sizeof key));
     t->again = true; /* an earlier attempt leaves no trace */
     if (t->ts->fx->now.wall_ms - due_ms < INT32_MAX / 2)
@@ -131,6 +132,7 @@ static void send_local(struct transaction *t)
             !reads__is_turn_of(part))
             continue;
         part->is_current = is_last(t, part);
+        part->p.is_brief = reads__is_brief(part);
         part__run_here(part);
     }
 }

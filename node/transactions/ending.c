@@ -33,8 +33,9 @@ static void retry_reminder(const struct transaction *t, enum reminder_retry how,
     const struct store_key key = {.pid = name_partition(first->hash, t->ts->self->partition_bits),
                                   .kind = first->call.kind,
                                   .id = first->call.id};
+    uint32_t restarts_n = how == RETRY_AT_ONCE ? t->restarts_n + (t->restarts_n < UINT8_MAX) : 0;
     if (t->origin == FROM_REMINDER)
-        locks_retry_reminder(t->ts->entities, &key, t->plan, how, why);
+        locks_retry_reminder(t->ts->entities, &key, t->plan, how, (uint8_t)restarts_n, why);
 }
 
 /* Returns the message, without what an attempt has left in its result. */

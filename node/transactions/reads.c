@@ -10,6 +10,8 @@
  */
 #include "node/transactions/transactions_impl.h"
 
+enum { BRIEF_READERS_MAX = READ_REPEATS_MAX + 1 };
+
 static unsigned stage_of(const struct part *part)
 {
     return part->p.is_reader ? 1U + part->outdated_n : 0;
@@ -24,6 +26,15 @@ bool reads__is_turn_of(const struct part *part)
             return false;
     }
     return true;
+}
+
+/* A read of many busy entities would always fail its first run, and then delay them again. */
+bool reads__is_brief(const struct part *part)
+{
+    uint32_t readers_n = 0;
+    for (uint32_t i = 0; i < part->t->parts_n; i++)
+        readers_n += part->t->parts[i]->p.is_reader;
+    return part->p.repeats_n == 0 && readers_n <= BRIEF_READERS_MAX;
 }
 
 /* A reader that has seen changes of an open batch depends on its commit, and must join it. */

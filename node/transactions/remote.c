@@ -304,6 +304,7 @@ void remote__prepare(struct part *part, uint32_t node, bool last)
     prepare.direct = part->p.is_direct;
     prepare.must_read = part->p.must_read;
     prepare.reader = part->p.is_reader;
+    prepare.brief = reads__is_brief(part);
     prepare.repeats = part->p.repeats_n;
     prepare.client = part->p.client;
     prepare.sequence = part->p.sequence;

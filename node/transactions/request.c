@@ -91,6 +91,7 @@ static bool add_calls(struct transaction *t)
     if (!t->calls_read && !kinds_allow_feature(t->ts->kinds, FEATURE_GRANTS))
         t->parts[0]->p.is_reader = false; /* older nodes need the request id here */
     t->parts[0]->is_current = t->parts_n == 1;
+    t->parts[0]->p.is_brief = reads__is_brief(t->parts[0]);
     t->reads_only = t->calls_read && m->ack == TROUPE_ACK_MEMORY; /* or else they wait for saves */
     return true;
 }

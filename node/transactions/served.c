@@ -205,6 +205,7 @@ void transactions_prepare(struct transactions *ts, struct message *m)
     part->p.client = prepare->client;
     part->p.sequence = prepare->sequence;
     part->p.is_reader = prepare->reader;
+    part->p.is_brief = prepare->brief;
     part->p.repeats_n = (uint8_t)prepare->repeats;
     part->is_current = t->last;
     participant_tell(&part->p, PARTICIPANT_NEW); /* routing has a message in hand */

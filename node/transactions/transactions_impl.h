@@ -232,6 +232,8 @@ void coordinator__time_out(struct transaction *t);
 
 /* Returns whether the parts that have to run before this one have agreed. */
 bool reads__is_turn_of(const struct part *part);
+/* Returns the value for participant.is_brief. */
+bool reads__is_brief(const struct part *part);
 /* Gives up the locks of readers that have delayed others for long enough. */
 void reads__yield(struct transaction *t);
 

@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "node/entities/dedup/dedup_impl.h"
+
 bool dedup_trial__copy(const struct dedup *window, struct dedup **copy)
 {
     *copy = window == NULL ? NULL : malloc(dedup_memory(window));
@@ -23,6 +25,8 @@ bool dedup_trial__add(const struct troupe_ctx *ctx, struct troupe_bytes reply)
 
 void dedup_trial__end(struct entity *e, struct dedup *original)
 {
+    if (original != NULL && e->dedup != NULL) /* a save may have ended meanwhile */
+        original->joint = e->dedup->joint;
     dedup_free(e->dedup);
     e->dedup = original;
 }

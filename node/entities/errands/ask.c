@@ -36,8 +36,11 @@ static void free_question(struct entities *es, struct question *q)
 {
     if (q->sent)
         message_unlink(es->calls, &q->request.calls[0]);
-    if (q->worker_entity != NULL)
+    if (q->worker_entity != NULL) {
         q->worker_entity->questions_n--;
+        if (q->sent && q->worker_entity->asks_hash == name_hash(q->call.kind, q->call.id))
+            q->worker_entity->asks_hash = 0;
+    }
     if (q->attempt != NULL)
         q->attempt->questions_n--;
     list_remove(&q->link);
@@ -172,8 +175,10 @@ static void send(struct entities *es, struct question *q)
     q->request.data = es; /* by which the runtime knows whose it is */
     q->request.from_entity = true;
     q->sent = true;
-    if (q->worker_entity != NULL)
+    if (q->worker_entity != NULL) {
         errands__note_ask(q->worker_entity, q->asking_call, &q->call);
+        q->worker_entity->asks_hash = name_hash(q->call.kind, q->call.id);
+    }
     list_remove(&q->link);
     list_push(&es->questions, &q->link);
     UPCALL(es->fx->upcalls, asks, &q->request);
@@ -228,7 +233,6 @@ bool errands__asks(void *entities, struct errand *r, uint64_t number, struct jso
         return good;
     }
     a->asks_ns = es->fx->now.mono_ns;
-    a->asks_hash = name_hash(q->call.kind, q->call.id);
     q->rpc.chain = is_in_transaction(q) && a->participates_in != 0 ? a->participates_in : a->chain;
     while (q->rpc.chain == 0)
         q->rpc.chain = effects_random(es->fx);

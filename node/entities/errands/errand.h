@@ -44,7 +44,7 @@ struct worker_entity {
     uint64_t chain;        /* the call chain (ask.c) that the errand's calls belong to; 0: none */
     uint32_t questions_n;  /* unfinished calls from the entity's handlers to other entities */
     uint64_t asks_ns;      /* when the latest of them began */
-    uint64_t asks_hash;    /* of the name of the entity that it asks */
+    uint64_t asks_hash;    /* of the entity that got the latest, until it answers; or 0 */
     struct ask_made *asks; /* all such calls that have left (failure.c); or NULL */
     struct detached_call *detached; /* copies of the expired calls (detach.c); or NULL */
 

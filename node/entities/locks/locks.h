@@ -50,6 +50,7 @@ struct participant {
     bool alone;                /* must not run on top of a batch */
     bool in_batch;             /* another participant of the transaction runs on top of a batch */
     bool is_reader;            /* the method is declared to read, so the lock can be given up */
+    bool is_brief;             /* of a reader: a repeat is cheap, so it can yield early */
     uint8_t repeats_n;         /* how often the reader has run before in this attempt */
     uint64_t client, sequence; /* the request id of a client's transaction, unless is_first; or 0 */
     uint64_t identity;         /* the same in all attempts of the transaction */
@@ -67,6 +68,7 @@ struct participant {
     /* Private to node/entities. */
     struct list news;
     struct read_stamp stamp;
+    uint64_t passed_ns;    /* since_ns of the lock whose batch has overtaken the reader, or 0 */
     struct letter *letter; /* while WAITING */
     struct letter_owner owner;
     struct locks *locks;
@@ -111,6 +113,7 @@ struct due_reminder {
     const char *entity_name;
     uint64_t plan; /* identifies the reminder in its entity */
     uint64_t due_ms;
+    uint8_t restarts_n;
     bool is_outcome; /* of a task; its due time differs after the entity was loaded again */
 };
 
@@ -138,7 +141,7 @@ struct locks {
 
 struct awaited_ask {
     uint64_t since_ns;
-    uint64_t hash; /* of the name of the entity that is asked */
+    uint64_t hash; /* of the name of an entity that is asked; or 0 */
     bool is_own;   /* the waiting participant itself asks */
 };
 
@@ -257,7 +260,7 @@ void locks_refuse(struct entities *es, struct message *m, enum troupe_status sta
 void locks_restart(struct entities *es, struct message *m);
 /* Lets the reminder run again. `why` is logged, unless it is NULL. */
 void locks_retry_reminder(struct entities *es, const struct store_key *entity, uint64_t plan,
-                          enum reminder_retry how, const char *why);
+                          enum reminder_retry how, uint8_t restarts_n, const char *why);
 
 /* ---- the node ---- */
 

@@ -82,17 +82,22 @@ static bool may_join(const struct entities *es, const struct entity_lock *lock,
 }
 
 /* A map's constraints must see the rows of each transaction, not only those of the last one. */
-bool locks__admits_next(const struct entities *es, const struct entity *e)
+static bool admits(const struct entities *es, const struct entity *e, const struct list *link)
 {
     const struct entity_lock *lock = entity__lock(e);
     if (lock == NULL || lock->holder != NULL || lock->batch == NULL ||
-        lock->access == LOCK_SEALED || list_is_empty(&e->mailbox))
+        lock->access == LOCK_SEALED || link == &e->mailbox)
         return false;
     if (lock->stops || e->extra->after_lock != 0 || e->due || e->owes ||
         es->kinds->all[e->kind].map != 0 || errands__has_chores(es, e) ||
         (entity__stops(es, e, INPUT_JOIN) & ~WAITS_TURN) != 0)
         return false;
-    return may_join(es, lock, message_at(e->mailbox.next));
+    return may_join(es, lock, message_at(link));
+}
+
+bool locks__admits_next(const struct entities *es, const struct entity *e)
+{
+    return admits(es, e, e->mailbox.next);
 }
 
 /* ---- order ---- */
@@ -121,23 +126,25 @@ static void move_before(struct message *m, struct list *at)
     list_push(at, &m->link);
 }
 
-static bool is_lone_reader(const struct message *m)
+/* A reader is overtaken during one lock only, so that it cannot starve. */
+static bool may_be_passed(const struct entity_lock *lock, const struct message *m)
 {
     const struct participant *p = message_participant(m);
-    return p != NULL && p->is_reader && p->alone;
+    return p != NULL && p->is_reader && p->alone &&
+           (p->passed_ns == 0 || p->passed_ns == lock->since_ns);
 }
 
 /* Otherwise each reader would end the batch, and the entity would need a commit per transaction. */
 void locks__pass_readers(const struct entities *es, const struct entity_lock *lock)
 {
-    struct list *mailbox = &lock->e->mailbox, *l = mailbox->next;
-    if (lock->holder != NULL || lock->batch == NULL || l == mailbox ||
-        errands__has_sent(es, lock->e, message_at(l)))
-        return;
-    while (l != mailbox && is_lone_reader(message_at(l)))
+    struct list *mailbox = &lock->e->mailbox, *first = mailbox->next, *l = first;
+    while (l != mailbox && may_be_passed(lock, message_at(l)))
         l = l->next;
-    if (l != mailbox && l != mailbox->next && may_join(es, lock, message_at(l)))
-        move_before(message_at(l), mailbox->next);
+    if (l == first || !admits(es, lock->e, l) || errands__has_sent(es, lock->e, message_at(first)))
+        return;
+    for (struct list *reader = first; reader != l; reader = reader->next)
+        message_participant(message_at(reader))->passed_ns = lock->since_ns;
+    move_before(message_at(l), first);
 }
 
 /* A participant's call overtakes other messages, because its transaction holds locks elsewhere.
@@ -160,13 +167,17 @@ void locks__queued(struct entities *es, struct entity *e, struct message *m)
         move_before(m, at);
 }
 
-/* Moves the calls in front of `m` for which its transaction may have given way. */
+/* Moves the calls in front of `m` for which its transaction may have given way. An `ask` stays
+ * behind casts and sends, which may be from the same entity. */
 static void let_rivals_pass(struct entity *e, struct message *m)
 {
+    bool asks_pass = true;
     for (struct list *l = m->link.next, *next; l != &e->mailbox; l = next) {
         next = l->next;
-        if (message_participant(message_at(l)) != NULL || message_is_ask(message_at(l)))
-            move_before(message_at(l), &m->link);
+        struct message *other = message_at(l);
+        asks_pass &= other->type != MESSAGE_CAST && !other->sent;
+        if (message_participant(other) != NULL || (asks_pass && message_is_ask(other)))
+            move_before(other, &m->link);
     }
 }
 

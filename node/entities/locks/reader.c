@@ -3,7 +3,7 @@
  * A reader that must see several busy entities at one moment needs its lock while it waits for the
  * others. Three rules keep readers from stalling an entity:
  *
- * - A reader gives up its lock when the time for a few commits has passed. In its first run, it
+ * - A reader gives up its lock when the time for a few commits has passed. A brief reader
  *   yields sooner to a transaction, which holds other locks that the reader may need.
  * - The messages that a reader has delayed run before the next reader.
  * - A leaky bucket counts the time of readers that had to give up. While it is full, all readers
@@ -13,8 +13,8 @@
 #include "proto/transaction.h"
 
 enum {
-    FIRST_HOLD_MS = 1,
-    HOLD_MS_MIN = 25,
+    BRIEF_HOLD_MS = 1,
+    HOLD_MS_MIN = 40,
     HOLD_MS_MAX = 200,
     HOLD_COMMITS = 8,
     DELAY_MS_MIN = 1, /* a shorter lock does not count as a delay */
@@ -48,8 +48,8 @@ static uint64_t hold_ns(const struct entities *es, const struct participant *p)
     uint64_t ms = HOLD_COMMITS * es->commit_us / 1000;
     if (p->lock->e->extra->readers_empty_ns > p->locked_ns + BUCKET_MS * NS_PER_MS)
         return 0;
-    if (p->repeats_n == 0 && delays_writing_participant(p->lock->e))
-        return FIRST_HOLD_MS * NS_PER_MS;
+    if (p->is_brief && delays_writing_participant(p->lock->e))
+        return BRIEF_HOLD_MS * NS_PER_MS;
     ms = (ms > HOLD_MS_MIN ? ms : HOLD_MS_MIN) * (1U + p->repeats_n);
     return (ms < HOLD_MS_MAX ? ms : HOLD_MS_MAX) * NS_PER_MS;
 }

@@ -115,7 +115,7 @@ void locks_refuse(struct entities *es, struct message *m, enum troupe_status sta
 }
 
 void locks_retry_reminder(struct entities *es, const struct store_key *entity, uint64_t plan,
-                          enum reminder_retry how, const char *why)
+                          enum reminder_retry how, uint8_t restarts_n, const char *why)
 {
     const struct kind *k = kinds_named(es->kinds, entity->kind);
     struct entity *e = table_find(&es->partitions[entity->pid], name_hash(entity->kind, entity->id),
@@ -125,5 +125,5 @@ void locks_retry_reminder(struct entities *es, const struct store_key *entity, u
     if (why != NULL)
         log_add(es->fx, RUNTIME_WARN, "the transaction of a reminder failed; it will run again",
                 "entity", entity__name(es, e), "why", why, NULL);
-    planning__retry(es, e, plan, how);
+    planning__retry(es, e, plan, how, restarts_n);
 }

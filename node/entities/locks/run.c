@@ -4,6 +4,7 @@
 
 #include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
+#include "node/entities/plans/planning.h"
 
 #define OUT_OF_MEMORY "not executed: the node is out of memory: retry later"
 
@@ -231,6 +232,7 @@ bool locks__begin_reminder(struct entities *es, struct entity *e, uint64_t plan,
         .entity_name = entity__name(es, e),
         .plan = plan,
         .due_ms = info->due_ms,
+        .restarts_n = planning__take_restarts(e, plan),
         .is_outcome = info->type == TROUPE_INFO_TASK || info->method[0] != '\0',
     };
     struct participant *p = owner->begin_reminder(owner->data, &reminder);

@@ -42,14 +42,16 @@ static void settle(struct entities *es, struct entity *e)
         return;
     case ENTITY_ACTIVE:
     case ENTITY_STOPPING:
-        if (!entity__is_clean(e))
+        if (!entity__is_clean(e)) {
             save__enqueue(es, e);
-        else if (e->phase == ENTITY_STOPPING)
+            planning__hurry_joint_send(es, e);
+        } else if (e->phase == ENTITY_STOPPING) {
             entity__try_stop(es, e,
                              es->self->phase == RUNTIME_STOPPING ? TROUPE_STOP_SHUTDOWN
                                                                  : TROUPE_STOP_REQUEST);
-        else if (e->stop_idle)
+        } else if (e->stop_idle) {
             entity__try_stop(es, e, TROUPE_STOP_IDLE);
+        }
         return;
     case ENTITY_NEW:
     case ENTITY_LOADING:

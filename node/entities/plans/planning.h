@@ -77,6 +77,8 @@ int planning__write(struct entity *e, struct arena *arena, struct store_row *row
 /* Returns whether the next save makes, executes or finishes a *joint send*: one whose sender has
  * had a joint commit. That save counts as a joint commit too (node/transactions/README.md). */
 bool planning__has_joint_send(const struct entity *e);
+/* Makes such a save due now. Until it is done, a failover could undo the send on one side only. */
+void planning__hurry_joint_send(struct entities *es, struct entity *e);
 /* Makes all sends wait until this version is saved. */
 void planning__hold_sends(struct entity *e, uint64_t version);
 /* Makes all sends wait until the current version is saved, as earlier commits may be lost. */
@@ -98,7 +100,10 @@ void planning__free(struct entity *e);
  * callback crashed the entity. */
 void planning__started(struct entities *es, struct entity *e);
 /* Delays a reminder whose transaction was rolled back. */
-void planning__retry(struct entities *es, struct entity *e, uint64_t plan, enum reminder_retry how);
+void planning__retry(struct entities *es, struct entity *e, uint64_t plan, enum reminder_retry how,
+                     uint8_t restarts_n);
+/* Returns the count that planning__retry has left in the reminder, and clears it. */
+uint8_t planning__take_restarts(struct entity *e, uint64_t plan);
 /* Runs sending__settle and sending__flush after a save of the entity has committed. */
 void planning__saved(struct entities *es, struct entity *e);
 /* Sends due messages and runs one due reminder. Returns true if a reminder was due; the entity may

@@ -49,6 +49,12 @@ bool planning__has_joint_send(const struct entity *e)
                                                         has_unsaved(&p->settled, e->saved))));
 }
 
+void planning__hurry_joint_send(struct entities *es, struct entity *e)
+{
+    if (e->queue == QUEUE_DIRTY && planning__has_joint_send(e))
+        save__want_soon(es, e);
+}
+
 void planning__hold_sends(struct entity *e, uint64_t version)
 {
     struct plans *p = entity__plans(e);

@@ -70,21 +70,38 @@ static void count_failure(struct entities *es, struct entity *e, uint64_t key)
     }
 }
 
-void planning__retry(struct entities *es, struct entity *e, uint64_t plan, enum reminder_retry how)
+void planning__retry(struct entities *es, struct entity *e, uint64_t plan, enum reminder_retry how,
+                     uint8_t restarts_n)
 {
     struct plans *p = entity__plans(e);
     bool failed = how == RETRY_FAILED;
     uint64_t pause_ms = how == RETRY_LATER ? PLAN_PAUSE_MS_MIN : CONFLICT_PAUSE_MS;
     for (struct list *l = p->reminders.next; l != &p->reminders; l = l->next) {
         struct plan_reminder *r = LIST_ENTRY(l, struct plan_reminder, link);
-        if (key_of(r) == plan && !failed)
-            r->not_before_ms = es->fx->now.wall_ms + pause_ms;
+        if (key_of(r) != plan || failed)
+            continue;
+        r->not_before_ms = es->fx->now.wall_ms + pause_ms;
+        r->restarts_n = restarts_n;
     }
     if (failed) {
         count_failure(es, e, plan);
         save__changed(es, e, false);
     }
     timers__rearm(es, e);
+}
+
+uint8_t planning__take_restarts(struct entity *e, uint64_t plan)
+{
+    struct plans *p = entity__plans(e);
+    for (struct list *l = p->reminders.next; l != &p->reminders; l = l->next) {
+        struct plan_reminder *r = LIST_ENTRY(l, struct plan_reminder, link);
+        uint8_t restarts_n = r->restarts_n;
+        if (restarts_n > 0 && key_of(r) == plan) {
+            r->restarts_n = 0;
+            return restarts_n;
+        }
+    }
+    return 0;
 }
 
 void planning__started(struct entities *es, struct entity *e)

@@ -63,6 +63,7 @@ struct plan_reminder {
     struct plan_schedule *schedule; /* replaces the period (schedule.h); or NULL */
     uint32_t attempts;              /* failed attempts */
     uint8_t catch_up;               /* enum troupe_catch_up */
+    uint8_t restarts_n;             /* of its transaction, until the next attempt. Not saved */
     bool parked;
     bool fresh;                          /* added by the running callback */
     struct troupe_bytes payload, behalf; /* point into `data` */

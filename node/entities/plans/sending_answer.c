@@ -2,7 +2,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/entities/dedup/joint.h"
 #include "node/entities/plans/planning.h"
 
 enum { DEPLOY_PAUSE_MS_MAX = 5000 };
@@ -195,9 +194,7 @@ static bool judged(struct entities *es, struct entity *e, struct plan_send *s,
     }
     /* So that a pause, too, outlives the entity's memory. */
     save__changed(es, e, verdict == OUTNUMBERED || (verdict == EXECUTED && reply->crowded));
-    /* Until that save, a failover could undo a joint send for its receiver alone. */
-    if (verdict == EXECUTED && joint__of(e).version != 0 && e->queue == QUEUE_DIRTY)
-        save__want_soon(es, e);
+    planning__hurry_joint_send(es, e);
     return false;
 }
 

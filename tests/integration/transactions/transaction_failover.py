@@ -28,6 +28,12 @@ class Wallet(Entity):
         self.cents -= cents
         self.also("wallet", to).add(cents=cents)
 
+    @durable
+    def pay_by_message(self, to: str, cents: int) -> None:
+        self.cents -= cents
+        self.send("wallet", to).add(cents=cents)
+        self.also("wallet", "witness").add(cents=1)
+
     @read
     def balance(self) -> int:
         return self.cents
@@ -52,12 +58,15 @@ def stored(database: Postgres) -> list[int]:
     return [json.loads(row)["cents"] for row in rows.splitlines()]
 
 
-def pay_while_standby_lags(node: Node, primary: Postgres, standby: Postgres) -> None:
+def pay_while_standby_lags(
+    node: Node, primary: Postgres, standby: Postgres, method: str = "pay"
+) -> None:
     add(node, "payer", 100, "open")
     add(node, "receiver", 100, "open")
     stop_replication(primary, standby)
-    node.ask("wallet/payer", "pay", {"to": "receiver", "cents": 30})
-    assert (stored(primary), stored(standby)) == ([70, 130], [100, 100])
+    node.ask("wallet/payer", method, {"to": "receiver", "cents": 30})
+    wait("the payment is saved", lambda: stored(primary)[:2] == [70, 130])
+    assert stored(standby) == [100, 100]
 
 
 def expect_payment_gone(node: Node, standby: Postgres) -> None:
@@ -85,4 +94,11 @@ def only_receiver_in_memory() -> None:
             expect_payment_gone(node, standby)
 
 
-run_scenes([both_entities_in_memory, only_receiver_in_memory])
+def receiver_is_paid_by_a_message() -> None:
+    with servers() as (primary, standby), start(primary, standby) as node:
+        pay_while_standby_lags(node, primary, standby, "pay_by_message")
+        fail_over(primary, standby)
+        expect_payment_gone(node, standby)
+
+
+run_scenes([both_entities_in_memory, only_receiver_in_memory, receiver_is_paid_by_a_message])

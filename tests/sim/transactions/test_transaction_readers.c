@@ -3,7 +3,7 @@
 #include "node/runtime/runtime_impl.h"
 #include "tests/sim/transactions/wallet_stories.h"
 
-enum { BUSY_MS = 900, HOLD_MS = 25 };
+enum { BUSY_MS = 900, HOLD_MS = 40 };
 
 static uint64_t since_ms(uint64_t began_ns)
 {
@@ -51,7 +51,7 @@ static void a_reader_yields_at_once_to_a_transaction(void **state)
     testcluster_run(&t, 5);
     uint64_t began_ns = t.now.mono_ns;
     assert_reply(run(ann, pay(10, bob)), "90");
-    assert_in_range(since_ms(began_ns), 0, HOLD_MS / 2);
+    assert_in_range(since_ms(began_ns), 0, 12);
     assert_reply(finish_steps(read), "110 101");
 }
 
@@ -300,6 +300,21 @@ static void readers_of_other_nodes_do_not_split_a_batch(void **state)
     assert_int_equal(commits_n, 2);
 }
 
+static void a_reader_is_overtaken_by_one_batch_only(void **state)
+{
+    t.save_ns = 20 * TESTCLUSTER_MS;
+    begin(1, bob, "add 1");
+    testcluster_run(&t, 10);
+    struct testcluster_peer *read =
+        begin_call(0, STEPS({ann, "balance", ""}, {bob, "balance", ""}));
+    for (int ms = 0; testcluster_answered(read) == NULL; ms++) {
+        assert_in_range(ms, 0, 100);
+        begin(1, bob, pay(0, TEXT("payee%d", ms)));
+        testcluster_run(&t, 1);
+    }
+    assert_int_equal(finish_steps(read).status, TROUPE_OK);
+}
+
 static uint64_t version_of(const char *id)
 {
     struct testcluster_peer *read = begin_call(0, wallet_call(id, "balance", ""));
@@ -404,6 +419,7 @@ int main(void)
         ON_NODES(1, many_waiting_readers_lose_their_right_to_delay),
         ON_NODES(3, readers_of_busy_entities_succeed_and_leave_time_to_writers),
         ON_NODES(3, readers_of_other_nodes_do_not_split_a_batch),
+        ON_NODES(3, a_reader_is_overtaken_by_one_batch_only),
         ON_1_AND_3_NODES(the_first_writer_keeps_the_request_id),
         ON_NODES(3, the_caller_is_not_told_the_writers_node_as_the_owner),
         ON_1_AND_3_NODES(only_a_writer_remembers_a_refusal),

@@ -240,6 +240,22 @@ static void a_reminder_whose_participant_is_slow_backs_off(void **state)
     }
 }
 
+static void a_reminder_waits_longer_for_an_ask_after_each_restart(void **state)
+{
+    static const char adds[] = "['durable',2,null,[" ALSO("b") "]]";
+    cause("['remind','pay',0,0,'once',null]");
+    answer(next_invocation(), adds);
+    ask(next_invocation(), "till", "c", "get");
+    next_invocation(); /* the read, which stays unanswered */
+    struct invocation reminder = next_invocation();
+    for (uint64_t least_ms = 100; least_ms <= 400; least_ms *= 2) {
+        uint64_t began_ns = t.now.mono_ns;
+        answer(reminder, adds);
+        reminder = next_invocation();
+        assert_true(t.now.mono_ns - began_ns >= least_ms * TESTCLUSTER_MS);
+    }
+}
+
 static void a_declared_method_is_a_transaction_whoever_runs_it(void **state)
 {
     static const char *const causes[] = {
@@ -431,6 +447,7 @@ int main(void)
         TEST(a_move_keeps_the_key_of_a_cast),
         TEST(a_crash_keeps_the_keys_in_the_transaction_of_a_tasks_outcome),
         TEST(a_reminder_whose_participant_is_slow_backs_off),
+        TEST(a_reminder_waits_longer_for_an_ask_after_each_restart),
         TEST(a_declared_method_is_a_transaction_whoever_runs_it),
         TEST(the_late_result_of_a_participant_is_dropped),
         TEST(a_transaction_outlives_its_caller),
