@@ -31,7 +31,7 @@ class Wallet(Entity):
     @durable
     def pay_by_message(self, to: str, cents: int) -> None:
         self.cents -= cents
-        self.send("wallet", to).add(cents=cents)
+        self.send(Wallet, to).add(cents=cents)
         self.also("wallet", "witness").add(cents=1)
 
     @read
