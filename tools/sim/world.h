@@ -364,6 +364,7 @@ struct world {
     uint64_t store_doubt_ns; /* its clock was set then, or it failed over: ages of rows are wrong */
     uint64_t outage_until_ns, slow_until_ns;
     uint32_t store_fault_percent;
+    uint64_t late_until_ns; /* when the last request that a fault has delayed is answered */
     uint32_t doubts, doubt_per_mille; /* bits of store_op; store_faults.c */
     struct flight *flights;
     struct list exchanges, frames; /* on their way */

@@ -562,6 +562,8 @@ static void take_off(struct run *run, struct store_request *request, bool recove
         execute_ns += world_while(w, SLOW_MS_MAX * WORLD_MS);
     } else {
         uint64_t late_ns = doubts_delay_ns(w, request->op);
+        if (late_ns > 0 && w->now_ns + late_ns > w->late_until_ns)
+            w->late_until_ns = w->now_ns + late_ns;
         execute_ns += late_ns * dice_below(&w->dice, 2); /* or the answer alone is late */
         answer_ns += late_ns;
         execute_ns += doubts_strand_ns(run, request);

@@ -85,7 +85,7 @@ static void call_through(struct world *w, uint32_t node, uint64_t runs)
     }
 }
 
-/* Returns whether a node is still stopping, or retrying store requests, after an earlier fault. */
+/* Returns whether a node is still stopping, or waiting for the store, after an earlier fault. */
 static bool is_recovering(const struct world *w)
 {
     for (uint32_t i = 0; i < w->nodes_n; i++) {
@@ -93,7 +93,7 @@ static bool is_recovering(const struct world *w)
         if (run != NULL && peek_is_unsettled(run->rt))
             return true;
     }
-    return false;
+    return w->now_ns < w->late_until_ns;
 }
 
 void lasting_cuts_run(struct world *w)
