@@ -90,6 +90,14 @@ static uint64_t patience_ends_ns(const struct part *part, uint64_t began_ns, uin
     return (began_ns > part->sent_ns ? began_ns : part->sent_ns) + ms * NS_PER_MS;
 }
 
+/* If the time has not come yet, asks for a review then. */
+static bool has_passed(struct transactions *ts, uint64_t at_ns)
+{
+    if (now_ns(ts) < at_ns)
+        wake_at(ts, at_ns);
+    return now_ns(ts) >= at_ns;
+}
+
 /* Of another node's transaction, only the first entity is known. */
 static bool has_locked(const struct transaction *t, uint64_t hash)
 {
@@ -114,25 +122,34 @@ static bool must_yield_to_ask(const struct part *part)
     uint64_t until_ns =
         patience_ends_ns(part, ask.since_ns, ASK_PATIENCE_MS + dice % ASK_PATIENCE_MS);
     bool blocks_it = !ask.is_own && ask.hash != 0 && has_locked(t, ask.hash);
-    if (now_ns(t->ts) >= until_ns || (blocks_it && t->restarts_n < PROMPT_RESTARTS_MAX))
-        return true;
-    wake_at(t->ts, until_ns);
-    return false;
+    return (blocks_it && t->restarts_n < PROMPT_RESTARTS_MAX) || has_passed(t->ts, until_ns);
+}
+
+/* A transaction that writes waits for the save of what it has read, which the entity's next lock
+ * can prevent. Its holder would take that lock again after a restart, so the reader gives way. */
+static bool must_yield_to_writer(const struct part *part)
+{
+    struct transaction *t = part->t;
+    if (part->place != PART_LOCAL || t->reads_only || t->answered)
+        return false;
+    const struct entity_lock *lock = reader_blocker(t->ts->entities, &part->p);
+    if (holder_of(lock) == NULL || !may_be_blocked(holder_of(lock)))
+        return false;
+    return has_passed(t->ts, patience_ends_ns(part, lock->holder->locked_ns, PATIENCE_MS));
 }
 
 const struct part *conflicts__find(struct transaction *t)
 {
     for (uint32_t i = 0; i < t->parts_n; i++) {
-        if (must_yield_to_ask(t->parts[i]))
+        if (must_yield_to_ask(t->parts[i]) || must_yield_to_writer(t->parts[i]))
             return t->parts[i];
         const struct entity_lock *lock = blocker_of(t->parts[i]);
         const struct transaction *holder = holder_of(lock);
         if (holder == NULL || !is_older(holder, t) || !may_be_blocked(holder))
             continue;
         uint64_t until_ns = patience_ends_ns(t->parts[i], lock->holder->locked_ns, PATIENCE_MS);
-        if (now_ns(t->ts) >= until_ns || waits_for(holder, t))
+        if (waits_for(holder, t) || has_passed(t->ts, until_ns))
             return t->parts[i];
-        wake_at(t->ts, until_ns);
     }
     return NULL;
 }

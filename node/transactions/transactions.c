@@ -107,12 +107,12 @@ static void review(struct transaction *t)
         served__time_out(t);
     else if (now_ns(ts) >= t->until_ns)
         coordinator__time_out(t);
-    else if (awaits_store(t))
-        advance(t);
     else if ((conflict = conflicts__find(t)) != NULL && served)
         served__give_way(t);
     else if (conflict != NULL)
         conflicts__give_way(t, conflict);
+    else if (awaits_store(t))
+        advance(t);
 }
 
 /* Ending one transaction frees no other running one, and new ones are added at the end. */

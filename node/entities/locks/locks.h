@@ -207,6 +207,8 @@ bool reader_depends_on_batch(const struct participant *p);
 void reader_yield(struct entities *es, struct participant *p, bool durable);
 /* Returns whether the entity is intact, and still as the reader has read it. */
 bool reader_is_current(const struct entities *es, const struct participant *p);
+/* Returns the lock that delays the save of what a reader without a lock has read, or NULL. */
+const struct entity_lock *reader_blocker(const struct entities *es, const struct participant *p);
 
 /* ---- locks ---- */
 

@@ -139,6 +139,12 @@ struct entity *reader__entity(const struct entities *es, const struct participan
     return e != NULL && e->extra != NULL && e->extra->stamp == s->number ? e : NULL;
 }
 
+const struct entity_lock *reader_blocker(const struct entities *es, const struct participant *p)
+{
+    const struct entity *e = reader__entity(es, p);
+    return e != NULL && e->undecided && p->version > e->saved ? entity__lock(e) : NULL;
+}
+
 bool reader_is_current(const struct entities *es, const struct participant *p)
 {
     if (p->lock != NULL)

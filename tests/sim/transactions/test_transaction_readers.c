@@ -164,6 +164,26 @@ static void a_reader_that_waits_for_a_save_yields(void **state)
     assert_string_equal(balances(0), "100 101 100");
 }
 
+/* The payment's lock keeps bob's last change from being saved, and the payment needs ann. */
+static void a_reader_that_waits_for_a_save_does_not_deadlock(void **state)
+{
+    struct rpc_call durable = wallet_call(bob, "plain", "add 1");
+    durable.ack = TROUPE_ACK_DURABLE;
+    t.fault.op = STORE_SAVE;
+    t.fault.n = 1;
+    t.fault.fate.back_ns = 50 * TESTCLUSTER_MS;
+    begin_call(0, durable);
+    testcluster_run(&t, 5);
+    begin_call(0, wallet_call(bob, "plain", "add 1"));
+    struct testcluster_peer *both =
+        begin_call(0, STEPS({ann, "run", "add 1"}, {bob, "balance", ""}));
+    testcluster_run(&t, 10);
+    uint64_t began_ns = t.now.mono_ns;
+    assert_reply(run(bob, pay(10, ann)), "92");
+    assert_int_equal(finish_steps(both).status, TROUPE_OK);
+    assert_in_range(since_ms(began_ns), 0, 200);
+}
+
 static void begin_readers(int n)
 {
     for (int i = 0; i < n; i++)
@@ -413,6 +433,7 @@ int main(void)
         ON_NODES(1, a_read_of_an_undecided_change_is_repeated),
         ON_1_AND_3_NODES(reads_wait_for_the_writing_calls),
         ON_1_AND_3_NODES(a_reader_that_waits_for_a_save_yields),
+        ON_1_AND_3_NODES(a_reader_that_waits_for_a_save_does_not_deadlock),
         ON_NODES(1, delayed_calls_run_before_the_next_reader),
         ON_NODES(1, delayed_calls_overtake_transactions_that_begin_with_a_read),
         ON_NODES(1, a_reader_does_not_wait_for_the_batch_of_another_entity),
