@@ -113,7 +113,18 @@ WRAP(void, dedup_trial__end, (struct entity * e, struct dedup *before))
 
 WRAP(int, undo__effects, (const struct undo *u, struct troupe_ctx *ctx))
 {
-    return is == MUTANT_ROLLBACK_KEEPS_TIMERS ? 0 : __real_undo__effects(u, ctx);
+    if (is != MUTANT_ROLLBACK_KEEPS_TIMERS)
+        return __real_undo__effects(u, ctx);
+    struct undo now, mixed = *u;
+    struct arena arena;
+    arena_init(&arena, 0, 0);
+    if (undo__begin(&now, ctx, &arena, false) == 0) {
+        mixed.timers = now.timers;
+        mixed.timers_n = now.timers_n;
+    }
+    int rc = __real_undo__effects(&mixed, ctx);
+    arena_close(&arena);
+    return rc;
 }
 
 WRAP(void, savepoint__merge, (struct entity_lock * lock))
