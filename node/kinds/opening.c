@@ -211,6 +211,8 @@ void kinds_renewed(struct kinds *kinds, const struct store_renew *renew)
         !kinds__take_rows(o, renew->others, renew->others_n))
         return;
     snprintf(o->open, sizeof o->open, "%s", renew->kinds_open);
+    if (o->known && o->read_ns < kinds->self->timeline_ns)
+        tell_anew(kinds); /* the failover may have lost this node's list */
     review(kinds);
     o->read_ns = kinds->fx->now.mono_ns;
     kinds->mixed.asked_ns = kinds->lease->sent_ns;

@@ -22,6 +22,8 @@ bool peek_is_read_by_transaction(const struct runtime *rt, const struct rpc_call
 bool peek_is_unsettled(const struct runtime *rt);
 /* Returns whether the node has left the ring because it cannot run a kind. */
 bool peek_lacks_kind(const struct runtime *rt);
+/* Returns whether the handler can use tasks and collections. */
+bool peek_allows_features(const struct troupe_ctx *ctx);
 /* It serves the partition. */
 bool peek_owns(const struct runtime *rt, uint32_t pid);
 /* Breaks it: whatever the clocks have done, they are taken to have done it before the renewal that

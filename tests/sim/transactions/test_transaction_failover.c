@@ -331,6 +331,29 @@ static void a_participant_on_the_old_server_takes_no_part(void **state)
     assert_balances(0, "70 130 100");
 }
 
+static void keep_before_the_first_renewal(struct testcluster *tc, uint32_t n,
+                                          const struct store_request *request,
+                                          struct testcluster_fate *fate)
+{
+    if (n != 2 || request->op != STORE_RENEW)
+        return;
+    assert_true(store_memory_keep(tc->store));
+    tc->on_store = NULL;
+}
+
+/* The standby has the node's registration, but not the list of its kinds and features. */
+static void a_new_node_is_not_taken_for_an_old_one(void **state)
+{
+    start_wallets(2);
+    t.on_store = keep_before_the_first_renewal;
+    testcluster_start(&t, 2);
+    testcluster_run(&t, 2000);
+    assert_null(t.on_store);
+    fail_over();
+    find_wallet(cat, "new", 0);
+    assert_reply(run(cat, pay(0, bob)), "0");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -348,6 +371,7 @@ int main(void)
         ON_1_AND_3_NODES(a_message_without_a_transaction_is_written_again),
         ON_1_AND_3_NODES(the_payee_is_loaded_again),
         ON_NODES(3, the_payee_is_handed_off_by_a_node_that_has_not_noticed),
+        WALLETS(a_new_node_is_not_taken_for_an_old_one),
         WALLETS(the_trail_has_a_later_change),
         WALLETS(a_backup_has_a_later_change),
         ON_1_AND_3_NODES(a_created_entity_is_gone),
