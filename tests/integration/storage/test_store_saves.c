@@ -358,7 +358,7 @@ static const struct {
     {a_transfer_outlasts_the_wait, "a save goes on without the lock", " OR o_holder IS NOT NULL",
      ""},
     {the_tables_are_restored_ones, "a save takes any tables",
-     " AND p_tables IN (0, c.tableoid::bigint)", ""},
+     "p_cluster AND p_tables IN (0, c.tableoid::bigint)", "p_cluster"},
     {lost_and_won_again, "a transfer leaves the number", "EXISTS (SELECT FROM moved)", "false"},
     {a_claim_is_lost, "a claim leaves the number", "EXISTS (SELECT FROM won)", "false"},
     {a_transfer_follows_a_lost_claim, "numbers repeat after a failover", "p_takeovers + 1 + (",
