@@ -163,6 +163,14 @@ static void look_at_plans(struct picture *p, struct planning *planning)
     }
 }
 
+/* An assignment leaves any bytes after the last member. */
+static void clear_padding(struct collection_point *point)
+{
+    size_t used = offsetof(struct collection_point, hidden) + sizeof point->hidden;
+    _Static_assert(sizeof *point == 4 * sizeof(uint64_t), "`hidden` is the last member");
+    memset((char *)point + used, 0, sizeof *point - used);
+}
+
 /* The order of the collections in a row has no meaning, and a rollback may change it. */
 static void look_at_collection(struct picture *p, const char *name)
 {
@@ -173,6 +181,9 @@ static void look_at_collection(struct picture *p, const char *name)
             continue;
         struct collection *copy = ADD(p, collection);
         CLEAR(copy->link);
+        clear_padding(&copy->kept);
+        for (size_t i = 0; i < COLLECTIONS_MARKS_MAX; i++)
+            clear_padding(&copy->marks[i].point);
         if (collection->overlay != NULL)
             add(p, "an entry", entry_change_value(collection->overlay));
     }
