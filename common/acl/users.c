@@ -10,9 +10,9 @@
  *
  * Roles that are withheld in this way still deny what they deny.
  *
- * Such a user is an *end user* in each role that comes only through `*`, `jwt:*` or `@anybody`, and
- * in a file of version 2 in every custom role that is not mighty. So is any caller in a rule with
- * `${sub}`. Wildcards allow end users less: see decide.c. */
+ * A JWT or impersonated user is an *end user* in each role that comes only through `*`, `jwt:*` or
+ * `@anybody`, and in a file of version 2 in every custom role that is not mighty. So is any caller
+ * in a rule with `${sub}`. Wildcards allow end users less: see decide.c. */
 #include <string.h>
 
 #include "common/acl/acl_impl.h"

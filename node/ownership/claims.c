@@ -105,7 +105,7 @@ void claims__hear(struct ownership_part *st)
     }
 }
 
-/* One locked row fails a whole claim. So the next claim has the first half of its partitions, until
+/* A locked row fails a whole claim. So the next claim has the first half of its partitions, until
  * the blocked one fails alone and is passed. */
 static void narrow(struct ownership_part *st, const struct store_claim *failed)
 {

@@ -3,7 +3,7 @@
  *
  * Most waits are no deadlock, and a restart repeats handlers. So the younger transaction gives way
  * only if the holder may itself be waiting for a lock, and only after a while, unless the two wait
- * for each other. A cycle of locks has at least one such wait, and the oldest transaction goes on.
+ * for each other. A cycle of locks has at least one such wait, and the oldest keeps its locks.
  *
  * An `ask` can also close a cycle, by waiting for a lock. It has no age, and may wait on another
  * node. But in such a cycle some participant waits at an entity that asks. So a transaction of any

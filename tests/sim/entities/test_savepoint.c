@@ -96,7 +96,7 @@ static const struct effect {
 } effects[] = {EFFECTS(ROW)};
 enum { EFFECTS_N = sizeof effects / sizeof effects[0] };
 
-/* These change nothing, or only the call's reply or its participant, which end with the call. */
+/* Functions that change at most the call's reply or its participant, which end with the call. */
 static const char without_effect[] =
     " troupe_reply troupe_fail troupe_reply_later troupe_also troupe_crash troupe_log troupe_parse "
     "troupe_scratch troupe_scratch_array troupe_caller troupe_claim troupe_info troupe_room_left "

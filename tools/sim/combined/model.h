@@ -52,7 +52,7 @@ struct member {
     bool is_opaque;  /* a failover left no state, which looks the same as the deletion */
 };
 
-/* One logical call. Its effects and the orders that they cause are drawn in advance. */
+/* A logical call. Its effects and the orders that they cause are drawn in advance. */
 struct order {
     uint32_t number;
     struct member *member;
@@ -81,7 +81,7 @@ struct order {
     struct order *next_changed; /* see struct combined */
 };
 
-/* One run of a handler. The steps of a member form a tree, and its state names one of them. */
+/* A run of a handler. The steps of a member form a tree, and its state names one of them. */
 struct step {
     uint32_t number;
     struct order *order;
