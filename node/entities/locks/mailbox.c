@@ -134,13 +134,21 @@ static bool may_be_passed(const struct entity_lock *lock, const struct message *
            (p->passed_ns == 0 || p->passed_ns == lock->since_ns);
 }
 
+/* It may have given way for the very reader that it would overtake, and would then do so again. */
+static bool may_have_restarted(const struct message *m)
+{
+    const struct participant *p = message_participant(m);
+    return p != NULL ? p->again : m->restarts_n > 0;
+}
+
 /* Otherwise each reader would end the batch, and the entity would need a commit per transaction. */
 void locks__pass_readers(const struct entities *es, const struct entity_lock *lock)
 {
     struct list *mailbox = &lock->e->mailbox, *first = mailbox->next, *l = first;
     while (l != mailbox && may_be_passed(lock, message_at(l)))
         l = l->next;
-    if (l == first || !admits(es, lock->e, l) || errands__has_sent(es, lock->e, message_at(first)))
+    if (l == first || !admits(es, lock->e, l) || may_have_restarted(message_at(l)) ||
+        errands__has_sent(es, lock->e, message_at(first)))
         return;
     for (struct list *reader = first; reader != l; reader = reader->next)
         message_participant(message_at(reader))->passed_ns = lock->since_ns;

@@ -335,6 +335,30 @@ static void a_reader_is_overtaken_by_one_batch_only(void **state)
     assert_int_equal(finish_steps(read).status, TROUPE_OK);
 }
 
+/* The read holds dan, and waits for the batch of bob and fay. The payments can join that batch, and
+ * need dan. */
+static void a_transaction_that_gives_way_to_a_reader_stays_behind_it(void **state)
+{
+    char dan[ID_BYTES], eve[ID_BYTES], fay[ID_BYTES];
+    find_wallet(dan, "dan", 1);
+    find_wallet(eve, "eve", 1);
+    find_wallet(fay, "fay", 1);
+    t.save_ns = 30 * TESTCLUSTER_MS;
+    begin(1, eve, "add 1"); /* its commit keeps the next batch open */
+    testcluster_run(&t, 5);
+    begin(1, bob, pay(1, fay));
+    struct testcluster_peer *read =
+        begin_call(0, STEPS({ann, "balance", ""}, {bob, "balance", ""}, {cat, "balance", ""},
+                            {dan, "balance", ""}, {fay, "balance", ""}));
+    testcluster_run(&t, 10);
+    struct testcluster_peer *payments[] = {begin(1, bob, TEXT("also %s (); also %s ()", fay, dan)),
+                                           begin(1, fay, TEXT("also %s (); also %s ()", bob, dan))};
+    assert_reply(finish(payments[0]), "99");
+    assert_reply(finish(payments[1]), "1");
+    assert_int_equal(finish_steps(read).status, TROUPE_OK);
+    assert_in_range(stats_of(1).transactions.conflicts, 1, 4);
+}
+
 static uint64_t version_of(const char *id)
 {
     struct testcluster_peer *read = begin_call(0, wallet_call(id, "balance", ""));
@@ -441,6 +465,7 @@ int main(void)
         ON_NODES(3, readers_of_busy_entities_succeed_and_leave_time_to_writers),
         ON_NODES(3, readers_of_other_nodes_do_not_split_a_batch),
         ON_NODES(3, a_reader_is_overtaken_by_one_batch_only),
+        ON_NODES(3, a_transaction_that_gives_way_to_a_reader_stays_behind_it),
         ON_1_AND_3_NODES(the_first_writer_keeps_the_request_id),
         ON_NODES(3, the_caller_is_not_told_the_writers_node_as_the_owner),
         ON_1_AND_3_NODES(only_a_writer_remembers_a_refusal),
