@@ -160,11 +160,19 @@ void conflicts__note(struct transactions *ts, const struct part *part)
     snprintf(ts->contended, sizeof ts->contended, "%s", part__name(part));
 }
 
+/* The time before a postponement was not spent on conflicts, and does not count. */
+static bool has_waited_too_long(const struct transaction *t)
+{
+    if (t->m == NULL || t->m->type != MESSAGE_REQUEST)
+        return false;
+    uint32_t since_ms = t->m->postponed_ms != 0 ? t->m->postponed_ms : t->born_ms;
+    return (int32_t)(age_clock_ms(t->ts) - since_ms) >= AGREE_MS;
+}
+
 void conflicts__give_way(struct transaction *t, const struct part *part)
 {
-    int32_t age_ms = (int32_t)(age_clock_ms(t->ts) - t->born_ms);
     conflicts__note(t->ts, part);
-    if (t->m == NULL || t->m->type != MESSAGE_REQUEST || age_ms < AGREE_MS)
+    if (!has_waited_too_long(t))
         ending__restart(t, RESTART_NOW);
     else
         ending__abort(t, TROUPE_ABORTED,

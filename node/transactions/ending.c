@@ -144,6 +144,7 @@ void ending__postpone(struct transaction *t, const struct part *part)
     ending__release(t);
     struct message *m = take_message(t);
     m->restarts_n += m->restarts_n == 0;
+    m->postponed_ms = age_clock_ms(ts) | 1;
     calls_park(ts->calls, m);
     calls_retry_at(ts->calls, now_ns(ts) + UNAVAILABLE_MS * NS_PER_MS);
     transaction__free(t);

@@ -137,6 +137,17 @@ static void a_participant_that_stays_locked_aborts_the_transaction(void **state)
     assert_string_equal(balances(0), "100 101 100");
 }
 
+/* Both transactions are older than 1 s when they first meet. */
+static void the_time_without_a_participant_does_not_count_as_waiting(void **state)
+{
+    t.nodes[0].refuses = t.nodes[1].refuses = TROUPE_UNAVAILABLE;
+    struct testcluster_peer *calls[] = {begin_at(0, pay(1, bob)), begin_at(1, pay(10, ann))};
+    testcluster_run(&t, 1500);
+    t.nodes[0].refuses = t.nodes[1].refuses = TROUPE_OK;
+    finish_all(calls, 2);
+    assert_string_equal(balances(0), "109 91 100");
+}
+
 /* bob is still locked for the first attempt, whose coordinator has died. The older transaction
  * waits for that lock and not for the retry, so the retry must not give way at once. */
 static void a_retry_is_not_taken_for_its_first_attempt(void **state)
@@ -167,6 +178,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         ON_1_AND_3_NODES(opposite_orders_do_not_deadlock),
+        ON_NODES(3, the_time_without_a_participant_does_not_count_as_waiting),
         ON_1_AND_3_NODES(a_cycle_of_three_does_not_deadlock),
         ON_NODES(2, a_cycle_of_three_does_not_deadlock),
         ON_1_AND_3_NODES(nested_calls_in_all_orders_do_not_deadlock),
