@@ -198,6 +198,7 @@ static bool pack_cast(struct arena *a, struct rpc_call *call)
     cast.sender = call->sender;
     cast.sequence = call->sequence;
     cast.again = call->again;
+    cast.joint = call->is_joint;
     cast.random = call->random;
     cast.behalf = pack_binary(call->behalf);
     /* A method of its own: a node that does not know it must not take it for a cast. */

@@ -47,6 +47,7 @@ void save__resave(struct entities *es, struct entity *e)
         return;
     }
     uint64_t now = es->fx->now.mono_ns;
+    planning__failed_over(es, e);
     bool recent = !entity__is_clean(e) || is_recent(e->dirty_ns, now);
     bool may_have_gap = suspect_gap(e);
     e->given = 0;

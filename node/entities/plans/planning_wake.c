@@ -3,6 +3,7 @@
  */
 #include <stdlib.h>
 
+#include "node/entities/dedup/joint.h"
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/plans/schedule.h"
@@ -131,6 +132,7 @@ void planning__saved(struct entities *es, struct entity *e)
     tasks__saved(es, e);
     if (e->phase != ENTITY_ACTIVE || e->undecided) /* the end of the lock wakes the entity */
         return;
+    plans_release_receipts(g->plans, joint__of(e).version);
     sending__settle(es, e);
     sending__flush(es, e);
     planning__rest(es, e);

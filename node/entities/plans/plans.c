@@ -128,12 +128,7 @@ void plans_roll_back(struct plans *p, struct plans *before, uint64_t sends_added
     }
     INVARIANT(p->sends_n == before->sends_n);
     p->last_sequence = before->last_sequence;
-    free(p->receipts);
-    p->receipts = before->receipts;
-    p->receipts_n = before->receipts_n;
-    p->receipts_cap = before->receipts_cap;
-    p->receipts_from = before->receipts_from;
-    before->receipts = NULL;
+    plans__restore_receipts(p, before);
     plans_free(before);
 }
 

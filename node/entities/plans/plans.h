@@ -85,6 +85,7 @@ struct plan_send {
     uint8_t status;         /* status of the last attempt */
     bool parked;
     bool fresh;
+    bool executed;   /* in plans.settled: the receiver has not refused it */
     uint8_t misses;  /* attempts that found no such method; not saved */
     bool retried;    /* was parked, and keeps its place in the room for parked sends */
     bool unverified; /* parked, and the receiver may have a receipt for this sequence number */
@@ -106,6 +107,7 @@ struct plan_message {
 /* The last send from one sender that this entity has executed or refused. */
 struct plan_receipt {
     uint64_t sender, sequence;
+    uint64_t until_version; /* see plans_settle_joint; or 0. Not saved */
     uint32_t at_s;
     uint8_t status;
     bool settled; /* the sender will not retry, but a duplicate may still arrive */
@@ -218,6 +220,9 @@ void plans_settle_send(struct plans *p, struct plan_send *s, uint64_t version);
 /* Adds a copy of a refused send to `settled`, so that the receiver can drop its receipt while the
  * send stays parked. If out of memory, the receipt is left to expire. */
 void plans_settle_parked(struct plans *p, const struct plan_send *s, uint64_t version);
+/* Returns executed sends from `settled` to the outbox, to be sent again. Returns whether there were
+ * any. No send may be in flight. */
+bool plans_reopen_sends(struct plans *p);
 /* Returns the number of sends in flight. */
 uint32_t plans_out(const struct plans *p);
 /* Makes the sends in flight that have timed out eligible for a retry. Returns their number. */
@@ -288,6 +293,15 @@ int plans_note(struct plans *p, uint64_t sender, uint64_t sequence, uint8_t stat
 /* Drops the receipt of a send that its sender will not retry. With `again` (this or an earlier send
  * was sent more than once), keeps the receipt for another RECEIPT_SETTLED_S. */
 void plans_settle(struct plans *p, uint64_t sender, uint64_t sequence, bool again, uint64_t now_ms);
+/* Settles the receipt of a joint send, which its sender repeats if the store loses the sender's
+ * last commit. The receipt stays until the entity has a joint commit of at least `version`: a store
+ * that loses the sender's commit loses that later one too, and the entity is reloaded. */
+void plans_settle_joint(struct plans *p, uint64_t sender, uint64_t sequence, uint64_t version,
+                        uint64_t now_ms);
+/* Drops the receipts that have waited for a joint commit of this version. */
+void plans_release_receipts(struct plans *p, uint64_t joint_version);
+/* Keeps those receipts for another RECEIPT_SETTLED_S instead, since the store has failed over. */
+void plans_prolong_receipts(struct plans *p, uint64_t now_ms);
 
 /* ---- when the entity must wake ---- */
 
@@ -326,6 +340,8 @@ uint64_t plans__reminder_next_ms(const struct plan_reminder *r);
 bool plans__has_to_wait(const struct plans *p, const struct plan_send *s);
 /* Returns the retry delay after `attempts` failures: exponential backoff from `least` ms. */
 uint64_t plans__pause_ms(uint32_t attempts, uint64_t least);
+/* Replaces the receipts with those of `before`, a parsed copy of the earlier plans. */
+void plans__restore_receipts(struct plans *p, struct plans *before);
 /* Makes room for one more receipt. Returns 0 or TROUPE_ENOMEM. */
 int plans__reserve_receipts(struct plans *p);
 

@@ -34,7 +34,7 @@ static void expire(struct plans *p, uint32_t now_s, uint32_t keep_s)
         if (r->at_s > now_s && p->receipts_n >= RECEIPTS_MANY)
             r->at_s = now_s; /* a clock that was ahead must not keep the list full */
         uint32_t age_s = now_s > r->at_s ? now_s - r->at_s : 0;
-        if (r->settled ? age_s <= RECEIPT_SETTLED_S : age_s <= keep_s)
+        if (age_s <= (r->settled && r->until_version == 0 ? RECEIPT_SETTLED_S : keep_s))
             continue;
         if (!r->settled && r->sequence > p->receipts_from)
             p->receipts_from = r->sequence;
@@ -110,4 +110,49 @@ void plans_settle(struct plans *p, uint64_t sender, uint64_t sequence, bool agai
     }
     r->settled = true;
     r->at_s = (uint32_t)(now_ms / 1000);
+}
+
+void plans_settle_joint(struct plans *p, uint64_t sender, uint64_t sequence, uint64_t version,
+                        uint64_t now_ms)
+{
+    struct plan_receipt *r = find(p, sender);
+    if (r == NULL || r->sequence != sequence)
+        return;
+    plans_settle(p, sender, sequence, true, now_ms);
+    r->until_version = version;
+}
+
+void plans_release_receipts(struct plans *p, uint64_t joint_version)
+{
+    for (uint32_t i = p->receipts_n; i-- > 0;) {
+        struct plan_receipt *r = &p->receipts[i];
+        if (r->until_version != 0 && r->until_version <= joint_version)
+            drop(p, r);
+    }
+}
+
+void plans_prolong_receipts(struct plans *p, uint64_t now_ms)
+{
+    for (uint32_t i = 0; i < p->receipts_n; i++) {
+        struct plan_receipt *r = &p->receipts[i];
+        if (r->settled)
+            r->at_s = (uint32_t)(now_ms / 1000);
+        r->until_version = 0;
+    }
+}
+
+void plans__restore_receipts(struct plans *p, struct plans *before)
+{
+    for (uint32_t i = 0; i < p->receipts_n; i++) {
+        const struct plan_receipt *r = &p->receipts[i];
+        struct plan_receipt *copy = r->until_version == 0 ? NULL : find(before, r->sender);
+        if (copy != NULL)
+            copy->until_version = r->until_version;
+    }
+    free(p->receipts);
+    p->receipts = before->receipts;
+    p->receipts_n = before->receipts_n;
+    p->receipts_cap = before->receipts_cap;
+    p->receipts_from = before->receipts_from;
+    before->receipts = NULL;
 }

@@ -59,6 +59,8 @@ bool receiving__knows(struct troupe_ctx *ctx)
         ctx->status = (enum troupe_status)status;
         if (status != TROUPE_OK)
             ctx->text = "already rejected";
+        if (ctx->m->is_joint) /* a failover that this node has not seen may have lost the receipt */
+            save__check(ctx->es, ctx->e);
         ask_to_settle(ctx, p, from.sequence);
         break;
     case PLANS_FORGOTTEN:
@@ -139,6 +141,9 @@ void receiving__note_unchanged(struct troupe_ctx *ctx, int outcome)
 void receiving__settled(const struct entities *es, struct entity *e, const struct letter *l)
 {
     struct plans *p = entity__plans(e);
-    if (p != NULL)
-        plans_settle(p, l->caller_hash, l->call_id, l->again, es->fx->now.wall_ms);
+    uint64_t now_ms = es->fx->now.wall_ms;
+    if (p != NULL && l->m.is_joint && !l->again)
+        plans_settle_joint(p, l->caller_hash, l->call_id, e->version + 1, now_ms);
+    else if (p != NULL)
+        plans_settle(p, l->caller_hash, l->call_id, l->again, now_ms);
 }

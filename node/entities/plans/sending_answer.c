@@ -172,6 +172,7 @@ static bool judged(struct entities *es, struct entity *e, struct plan_send *s,
     switch (verdict) {
     case EXECUTED:
         es->sent_n++;
+        s->executed = true;
         plans_settle_send(entity__plans(e), s, e->version + 1);
         break;
     case OUTNUMBERED:

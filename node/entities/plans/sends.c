@@ -213,6 +213,42 @@ void plans_settle_parked(struct plans *p, const struct plan_send *s, uint64_t ve
     plans_settle_send(p, copy, version);
 }
 
+/* Plans with more sends could not be loaded again. */
+static bool can_be_parsed_with(const struct plans *p, const struct plan_send *s)
+{
+    return p->sends_n < PLANNED_SENDS_MAX + PARKED_SENDS_MAX &&
+           p->sends_bytes + size_of(s) <= PLANNED_SENDS_BYTES_MAX + PARKED_SENDS_BYTES_MAX;
+}
+
+static void put_back(struct plans *p, struct plan_send *s)
+{
+    struct list *before = p->sends.next;
+    for (; before != &p->sends; before = before->next) {
+        uint64_t sequence = LIST_ENTRY(before, struct plan_send, link)->sequence;
+        if (sequence == 0 || sequence > s->sequence)
+            break;
+    }
+    list_remove(&s->link);
+    list_push(before, &s->link);
+    p->sends_n++;
+    p->sends_bytes += size_of(s);
+    s->executed = false;
+    s->again = true;
+}
+
+/* Newest first: no send may return if a later one has ended, which has replaced its receipt. */
+bool plans_reopen_sends(struct plans *p)
+{
+    uint32_t before_n = p->sends_n;
+    while (!list_is_empty(&p->settled)) {
+        struct plan_send *s = LIST_ENTRY(p->settled.prev, struct plan_send, link);
+        if (!s->executed || !can_be_parsed_with(p, s))
+            break;
+        put_back(p, s);
+    }
+    return p->sends_n > before_n;
+}
+
 uint32_t plans_out(const struct plans *p)
 {
     uint32_t n = 0;

@@ -1,4 +1,6 @@
 /* After the store has lost commits, a transaction is whole or gone, and its loss is reported. */
+#include "node/entities/plans/planning.h"
+#include "node/runtime/runtime_impl.h"
 #include "tests/sim/transactions/wallet_copies.h"
 
 /* Makes a payment from ann to bob that the standby lacks. */
@@ -159,6 +161,78 @@ static void a_message_whose_delivery_was_lost_is_sent_again(void **state)
     assert_string_equal(balances(0), "70 120 110");
     fail_over();
     assert_balances(0, "70 120 110");
+}
+
+/* bob pays cat by message. The standby stops after kept_ms, and the primary after failed_ms. */
+static void fail_over_during_a_message(uint64_t kept_ms, uint64_t failed_ms, bool cat_notices_late)
+{
+    assert_reply(run(ann, pay(30, bob)), "70");
+    testcluster_run(&t, 50);
+    begin_call(0, wallet_call(bob, "plain", TEXT("add -120; send %s (add 120)", cat)));
+    testcluster_run(&t, kept_ms);
+    assert_true(store_memory_keep(t.store));
+    testcluster_run(&t, failed_ms - kept_ms);
+    t.nodes[2].unaware = cat_notices_late;
+    store_memory_fail_over(t.store);
+    testcluster_run(&t, 3000);
+    t.nodes[2].unaware = false;
+    testcluster_run(&t, 3000);
+}
+
+/* The standby has the sender's change after 1 ms, and all of the message after 5 ms. */
+static void a_message_on_the_standby_takes_effect_once(void **state)
+{
+    for (int i = 0; i < 2 * 6 * 8; i++) {
+        uint64_t kept_ms = 1 + (uint64_t)i / 2 % 6, failed_ms = kept_ms + (uint64_t)i / 12;
+        fail_over_during_a_message(kept_ms, failed_ms, i % 2 == 1);
+        if (strcmp(balances(0), "70 10 220") != 0)
+            fail_msg("case %d: the balances are %s", i, balances(0));
+        close_wallets(state);
+        open_on_nodes(state);
+    }
+}
+
+static void a_receipt_outlasts_a_transaction_on_the_new_server(void **state)
+{
+    t.nodes[1].unaware = true;
+    fail_over_during_a_message(4, 50, false);
+    assert_reply(run(ann, pay(1, cat)), "69");
+    t.nodes[1].unaware = false;
+    testcluster_run(&t, 3000);
+    assert_balances(0, "69 10 221");
+}
+
+static void an_answer_from_before_the_failover_does_not_finish_a_message(void **state)
+{
+    assert_reply(run(ann, pay(30, bob)), "70");
+    t.answer_ns = 1500 * TESTCLUSTER_MS;
+    begin(1, bob, TEXT("add -120; send %s (add 120)", cat));
+    testcluster_run(&t, 1);
+    assert_true(store_memory_keep(t.store));
+    testcluster_run(&t, 20);
+    t.answer_ns = 0;
+    fail_over();
+    assert_balances(0, "70 10 220");
+}
+
+static uint32_t receipts_of(const char *name)
+{
+    const struct troupe_bytes id = troupe_bytes_of(name);
+    const struct table *table = &t.nodes[0].rt->entities.partitions[entity_pid("wallet", name)];
+    return entity__plans(table_find(table, name_hash(troupe_bytes_of("wallet"), id), 0, id))
+        ->receipts_n;
+}
+
+static void receipts_of_joint_sends_do_not_pile_up(void **state)
+{
+    for (int i = 0; i < 20; i++) {
+        const char *payer = TEXT("payer%d", i);
+        assert_reply(run(payer, TEXT("add 1; also %s (add 1); send %s (add 1)", bob, ann)), "1");
+        testcluster_run(&t, 20);
+        assert_reply(run(ann, TEXT("add 1; also %s (add -1000)", cat)), refusal_by(cat));
+    }
+    assert_string_equal(balances(0), "120 120 100");
+    assert_int_equal(receipts_of(ann), 1);
 }
 
 static void a_message_without_a_transaction_is_written_again(void **state)
@@ -368,6 +442,10 @@ int main(void)
         ON_1_AND_3_NODES(a_message_after_a_lost_transaction_is_gone),
         ON_1_AND_3_NODES(a_message_is_gone_for_its_sender_too),
         ON_1_AND_3_NODES(a_message_whose_delivery_was_lost_is_sent_again),
+        ON_1_AND_3_NODES(a_message_on_the_standby_takes_effect_once),
+        ON_NODES(3, a_receipt_outlasts_a_transaction_on_the_new_server),
+        ON_NODES(3, an_answer_from_before_the_failover_does_not_finish_a_message),
+        ON_1_AND_3_NODES(receipts_of_joint_sends_do_not_pile_up),
         ON_1_AND_3_NODES(a_message_without_a_transaction_is_written_again),
         ON_1_AND_3_NODES(the_payee_is_loaded_again),
         ON_NODES(3, the_payee_is_handed_off_by_a_node_that_has_not_noticed),
