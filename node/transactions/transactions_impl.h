@@ -239,7 +239,7 @@ void reads__yield(struct transaction *t);
 
 enum reads_verdict {
     READS_CONFIRMED, /* all readers have seen one moment */
-    READS_PENDING,   /* news will follow */
+    READS_PENDING,   /* a participant has yet to answer */
     READS_POSTPONED, /* the transaction is freed */
 };
 

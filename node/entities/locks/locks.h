@@ -199,7 +199,8 @@ struct entity_lock *participant_hand_over(struct entities *es, struct participan
 
 /* ---- readers ---- */
 
-/* Returns when the reader has to give up its lock, or UINT64_MAX if it has none or nobody waits. */
+/* Returns when the reader has to give up its lock, or UINT64_MAX if it has none or no call waits.
+ */
 uint64_t reader_yields_ns(const struct entities *es, const struct participant *p);
 /* Returns whether the reader has read a change that a batch may still roll back. */
 bool reader_depends_on_batch(const struct participant *p);

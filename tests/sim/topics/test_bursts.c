@@ -214,7 +214,7 @@ static enum troupe_status publish(const char *topic, const char *json, const cha
         .status;
 }
 
-static void nobody_publishes_an_imitation(void **state)
+static void no_caller_publishes_an_imitation(void **state)
 {
     start_calm(1);
     assert_int_equal(publish("memo:1", IMITATION, ""), TROUPE_INVALID_ARGUMENT);
@@ -247,7 +247,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         FEEDS(a_burst_reaches_all_watchers_and_subscribers),
-        FEEDS(nobody_publishes_an_imitation),
+        FEEDS(no_caller_publishes_an_imitation),
         FEEDS(only_valid_events_of_the_application_are_json),
         FEEDS(many_watchers_get_a_burst_in_parts),
         FEEDS(a_larger_burst_is_a_gap_and_is_logged),

@@ -1,4 +1,4 @@
-/* Helpers for stories of wallets with trails or backups. */
+/* Helpers for tests of wallets with trails or backups. */
 #ifndef TROUPE_TESTS_SIM_TRANSACTIONS_WALLET_COPIES_H
 #define TROUPE_TESTS_SIM_TRANSACTIONS_WALLET_COPIES_H
 
