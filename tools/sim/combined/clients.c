@@ -91,6 +91,13 @@ static void check_success(const struct member_client *c, struct troupe_bytes pay
     }
 }
 
+/* A commit that a failover has removed is not executed. check_order fails if it comes back. */
+static bool is_committed(struct world *w, const struct order *o)
+{
+    return o->was_stored &&
+           (o->is_stored || o->is_hidden || !combined__excuses(w, o, EXCUSE_COMMITS));
+}
+
 /* Returns whether the client tries again. */
 static bool check_failure(struct member_client *c, const struct rpc_result *r)
 {
@@ -107,7 +114,7 @@ static bool check_failure(struct member_client *c, const struct rpc_result *r)
         combined__fail(w, c->order, "it gets %s", c->error);
     if (c->sequence == 0 && clients_says_not_done(r)) {
         c->order->not_executed = true;
-        if (c->order->was_stored)
+        if (is_committed(w, c->order))
             combined__fail(w, c->order, "it is stored, but gets %s", c->error);
     }
     if (strstr(c->error, "cut off") != NULL) /* clients then use another node */
