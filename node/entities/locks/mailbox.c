@@ -134,7 +134,7 @@ static bool may_be_passed(const struct entity_lock *lock, const struct message *
            (p->passed_ns == 0 || p->passed_ns == lock->since_ns);
 }
 
-/* It may have given way for the very reader that it would overtake, and would then do so again. */
+/* A restarted transaction must not overtake the reader to which it has given way. */
 static bool may_have_restarted(const struct message *m)
 {
     const struct participant *p = message_participant(m);

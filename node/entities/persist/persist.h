@@ -188,8 +188,8 @@ bool save__may_be_lost(const struct entities *es, uint64_t committed_ns, bool fa
 void save__resave(struct entities *es, struct entity *e);
 /* Clears e->resave, so that the node no longer waits for this entity before it serves. */
 void save__end_resave(struct entities *es, struct entity *e);
-/* Saves the entity again, so that the store checks its keeper (storage/conflicts.h) and its
- * collections (storage/store_entries.h). Replies wait for that save. */
+/* Saves the entity again, so that the store checks its keeper (storage/conflicts.h), its
+ * collections (storage/store_entries.h) and its last joint commit. Replies wait for that save. */
 void save__check(struct entities *es, struct entity *e);
 /* Lets the node resume without the resave of an entity whose row cannot be written now. After a
  * failover or restore, the node normally answers no call until all resaves are done. The entity's

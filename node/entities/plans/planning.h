@@ -174,6 +174,6 @@ void receiving__note(struct troupe_ctx *ctx);
  * gets a durable version of its own, so the reply waits for its commit. */
 void receiving__note_unchanged(struct troupe_ctx *ctx, int outcome);
 /* Settles a receipt (plans_settle) when the sender reports that it will not retry the send. */
-void receiving__settled(const struct entities *es, struct entity *e, const struct letter *l);
+void receiving__settled(struct entities *es, struct entity *e, const struct letter *l);
 
 #endif

@@ -61,12 +61,8 @@ void planning__failed_over(struct entities *es, struct entity *e)
     if (p == NULL || joint__of(e).version == 0)
         return;
     plans_prolong_receipts(p, es->fx->now.wall_ms);
-    uint32_t out_n = plans_find_lost(p, UINT64_MAX);
-    es->sends_out_n -= out_n;
-    if (!plans_reopen_sends(p) && out_n == 0)
-        return;
-    plans_note_again(p, es->fx->now.mono_ns / NS_PER_MS);
-    save__changed(es, e, true);
+    if (plans_reopen_sends(p))
+        save__changed(es, e, true);
 }
 
 void planning__hold_sends(struct entity *e, uint64_t version)

@@ -85,6 +85,7 @@ struct plan_send {
     uint8_t status;         /* status of the last attempt */
     bool parked;
     bool fresh;
+    bool doubted;    /* the attempt in flight began before a failover: its answer does not count */
     bool executed;   /* in plans.settled: the receiver has not refused it */
     uint8_t misses;  /* attempts that found no such method; not saved */
     bool retried;    /* was parked, and keeps its place in the room for parked sends */
@@ -110,7 +111,8 @@ struct plan_receipt {
     uint64_t until_version; /* see plans_settle_joint; or 0. Not saved */
     uint32_t at_s;
     uint8_t status;
-    bool settled; /* the sender will not retry, but a duplicate may still arrive */
+    bool settled;           /* the sender will not retry, but a duplicate may still arrive */
+    bool predates_failover; /* not saved */
 };
 
 struct plans {
@@ -220,8 +222,8 @@ void plans_settle_send(struct plans *p, struct plan_send *s, uint64_t version);
 /* Adds a copy of a refused send to `settled`, so that the receiver can drop its receipt while the
  * send stays parked. If out of memory, the receipt is left to expire. */
 void plans_settle_parked(struct plans *p, const struct plan_send *s, uint64_t version);
-/* Returns executed sends from `settled` to the outbox, to be sent again. Returns whether there were
- * any. No send may be in flight. */
+/* Moves executed sends from `settled` back to the outbox, and doubts the attempts in flight.
+ * Returns whether a send has moved. */
 bool plans_reopen_sends(struct plans *p);
 /* Returns the number of sends in flight. */
 uint32_t plans_out(const struct plans *p);
@@ -300,7 +302,8 @@ void plans_settle_joint(struct plans *p, uint64_t sender, uint64_t sequence, uin
                         uint64_t now_ms);
 /* Drops the receipts that have waited for a joint commit of this version. */
 void plans_release_receipts(struct plans *p, uint64_t joint_version);
-/* Keeps those receipts for another RECEIPT_SETTLED_S instead, since the store has failed over. */
+/* After a failover, makes all receipts last for RECEIPT_SETTLED_S from now or from their settling.
+ */
 void plans_prolong_receipts(struct plans *p, uint64_t now_ms);
 
 /* ---- when the entity must wake ---- */

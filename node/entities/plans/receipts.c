@@ -4,7 +4,7 @@
  * A receipt goes when its sender says that it will not ask again. One that was sent twice is kept a
  * little longer, for the other message may be on its way still. A sender may also go without a word
  * (its node dies), so receipts end with time; then a question that comes later still has no answer,
- * and `receipts_from` knows that. */
+ * and `receipts_from` knows that. For joint sends, see plans_settle_joint. */
 #include <stdlib.h>
 
 #include "common/base/invariant.h"
@@ -119,7 +119,7 @@ void plans_settle_joint(struct plans *p, uint64_t sender, uint64_t sequence, uin
     if (r == NULL || r->sequence != sequence)
         return;
     plans_settle(p, sender, sequence, true, now_ms);
-    r->until_version = version;
+    r->until_version = r->predates_failover ? 0 : version;
 }
 
 void plans_release_receipts(struct plans *p, uint64_t joint_version)
@@ -138,6 +138,7 @@ void plans_prolong_receipts(struct plans *p, uint64_t now_ms)
         if (r->settled)
             r->at_s = (uint32_t)(now_ms / 1000);
         r->until_version = 0;
+        r->predates_failover = true;
     }
 }
 
@@ -145,9 +146,10 @@ void plans__restore_receipts(struct plans *p, struct plans *before)
 {
     for (uint32_t i = 0; i < p->receipts_n; i++) {
         const struct plan_receipt *r = &p->receipts[i];
-        struct plan_receipt *copy = r->until_version == 0 ? NULL : find(before, r->sender);
+        bool has_unsaved_part = r->until_version != 0 || r->predates_failover;
+        struct plan_receipt *copy = has_unsaved_part ? find(before, r->sender) : NULL;
         if (copy != NULL)
-            copy->until_version = r->until_version;
+            *copy = *r;
     }
     free(p->receipts);
     p->receipts = before->receipts;

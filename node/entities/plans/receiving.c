@@ -84,12 +84,12 @@ bool receiving__has_answer(const struct entities *es, struct plans *p, const str
 }
 
 /* Returns whether a send that has saved nothing needs a receipt. A late copy would find another
- * state, and could take effect. */
+ * state, and could take effect. A joint send can be repeated after any failover. */
 static bool needs_own_version(const struct troupe_ctx *ctx, int outcome)
 {
     const struct message *m = ctx->m;
     if ((ctx->kind->def->methods[m->method].flags & TROUPE_METHOD_READ) != 0 ||
-        (outcome == TROUPE_TRANSIENT && ctx->status == TROUPE_OK))
+        (outcome == TROUPE_TRANSIENT && ctx->status == TROUPE_OK && !m->is_joint))
         return false;
     return !receiving__has_answer(ctx->es, entity__plans(ctx->e), m);
 }
@@ -123,6 +123,14 @@ void receiving__note(struct troupe_ctx *ctx)
 }
 
 /* An absent entity stays absent, and a provisional one stays provisional. */
+static void save_receipts(struct entities *es, struct entity *e)
+{
+    bool provisional = keeper__is_provisional(es, e);
+    save__changed(es, e, true);
+    if (provisional)
+        keeper__loosen(es, e);
+}
+
 void receiving__note_unchanged(struct troupe_ctx *ctx, int outcome)
 {
     if (!needs_own_version(ctx, outcome))
@@ -132,18 +140,22 @@ void receiving__note_unchanged(struct troupe_ctx *ctx, int outcome)
             ctx->status = TROUPE_RESOURCE_EXHAUSTED; /* the sender retries */
         return;
     }
-    bool provisional = keeper__is_provisional(ctx->es, ctx->e);
-    save__changed(ctx->es, ctx->e, true);
-    if (provisional)
-        keeper__loosen(ctx->es, ctx->e);
+    save_receipts(ctx->es, ctx->e);
 }
 
-void receiving__settled(const struct entities *es, struct entity *e, const struct letter *l)
+void receiving__settled(struct entities *es, struct entity *e, const struct letter *l)
 {
     struct plans *p = entity__plans(e);
     uint64_t now_ms = es->fx->now.wall_ms;
-    if (p != NULL && l->m.is_joint && !l->again)
-        plans_settle_joint(p, l->caller_hash, l->call_id, e->version + 1, now_ms);
-    else if (p != NULL)
+    if (p == NULL)
+        return;
+    if (!l->m.is_joint || l->again) {
         plans_settle(p, l->caller_hash, l->call_id, l->again, now_ms);
+        return;
+    }
+    plans_settle_joint(p, l->caller_hash, l->call_id, e->version + 1, now_ms);
+    if (p->receipts_n >= RECEIPTS_MANY) { /* a full list admits no send that would release it */
+        p->joint_version = e->version + 1;
+        save_receipts(es, e);
+    }
 }

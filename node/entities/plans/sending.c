@@ -112,6 +112,7 @@ static void attempt(struct entities *es, struct entity *e, struct plan_send *s)
         return;
     }
     s->out_until_ms = now_ms + SEND_LOST_MS;
+    s->doubted = false;
     es->sends_out_n++;
     if (s->probing) /* the test kit lists only the application's messages */
         calls_post(es->calls, &l->m);

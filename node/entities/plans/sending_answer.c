@@ -199,12 +199,21 @@ static bool judged(struct entities *es, struct entity *e, struct plan_send *s,
     return false;
 }
 
+/* Leaves the send due, so that it is repeated at once. */
+static void doubt(const struct entities *es, struct plans *p, struct plan_send *s,
+                  const struct letter *reply)
+{
+    s->again = true;
+    if (judge_status((enum troupe_status)reply->status) == UNSURE)
+        plans_note_again(p, es->fx->now.mono_ns / NS_PER_MS);
+}
+
 bool sending__gives_up(const struct entities *es, const struct entity *e,
                        const struct letter *reply, struct given_up *g)
 {
     struct plans *p = entity__plans(e);
     const struct plan_send *s = p == NULL ? NULL : plans_find_send(p, reply->call_id);
-    if (s == NULL || s->out_until_ms == 0 || e->absent)
+    if (s == NULL || s->out_until_ms == 0 || s->doubted || e->absent)
         return false;
     enum verdict verdict = judge(es, p, s, reply);
     if (verdict == EXECUTED || verdict == OUTNUMBERED)
@@ -225,7 +234,9 @@ bool sending__answered(struct entities *es, struct entity *e, const struct lette
     s->out_until_ms = 0;
     INVARIANT(es->sends_out_n > 0);
     es->sends_out_n--;
-    if (judged(es, e, s, reply, g))
+    if (s->doubted)
+        doubt(es, p, s, reply);
+    else if (judged(es, e, s, reply, g))
         return true;
     sending__flush(es, e);
     planning__rest(es, e);

@@ -236,15 +236,28 @@ static void put_back(struct plans *p, struct plan_send *s)
     s->again = true;
 }
 
-/* Newest first: no send may return if a later one has ended, which has replaced its receipt. */
+/* A later send to the same receiver has replaced the receipt of `s`. */
+static bool precedes_settled(const struct plans *p, const struct plan_send *s)
+{
+    for (struct list *l = s->link.next; l != &p->settled; l = l->next) {
+        if (LIST_ENTRY(l, struct plan_send, link)->pair == s->pair)
+            return true;
+    }
+    return false;
+}
+
 bool plans_reopen_sends(struct plans *p)
 {
     uint32_t before_n = p->sends_n;
-    while (!list_is_empty(&p->settled)) {
-        struct plan_send *s = LIST_ENTRY(p->settled.prev, struct plan_send, link);
-        if (!s->executed || !can_be_parsed_with(p, s))
-            break;
-        put_back(p, s);
+    for (struct list *l = p->sends.next; l != &p->sends; l = l->next) {
+        struct plan_send *s = LIST_ENTRY(l, struct plan_send, link);
+        s->doubted = s->out_until_ms != 0;
+    }
+    for (struct list *l = p->settled.prev, *prev; l != &p->settled; l = prev) {
+        struct plan_send *s = LIST_ENTRY(l, struct plan_send, link);
+        prev = l->prev;
+        if (s->executed && !precedes_settled(p, s) && can_be_parsed_with(p, s))
+            put_back(p, s);
     }
     return p->sends_n > before_n;
 }

@@ -211,8 +211,25 @@ static void an_answer_from_before_the_failover_does_not_finish_a_message(void **
     assert_true(store_memory_keep(t.store));
     testcluster_run(&t, 20);
     t.answer_ns = 0;
+    t.nodes[2].unaware = true;
     fail_over();
     assert_balances(0, "70 10 220");
+}
+
+static void a_refusal_by_another_entity_does_not_lose_a_message(void **state)
+{
+    for (uint64_t failed_ms = 1; failed_ms < 8; failed_ms++) {
+        assert_reply(run(ann, pay(30, bob)), "70");
+        testcluster_run(&t, 50);
+        begin(1, bob, TEXT("add -120; send %s (add 120); send %s (refuse)", cat, ann));
+        testcluster_run(&t, 1);
+        assert_true(store_memory_keep(t.store));
+        testcluster_run(&t, failed_ms);
+        fail_over();
+        assert_string_equal(balances(0), "70 10 220");
+        close_wallets(state);
+        open_on_nodes(state);
+    }
 }
 
 static uint32_t receipts_of(const char *name)
@@ -243,6 +260,33 @@ static void a_message_without_a_transaction_is_written_again(void **state)
     fail_over();
     assert_int_equal(losses(), 0);
     assert_balances(0, "100 100 130");
+}
+
+static void more_joint_senders_than_receipts_are_served(void **state)
+{
+    enum { BATCH = 250, PAYERS = 6 * BATCH };
+    struct rpc_call *calls = arena_calloc(&arena, PAYERS, sizeof *calls);
+    for (int i = 0; i < PAYERS; i++)
+        assert_reply(run(TEXT("payer%d", i), TEXT("add 1; also %s (add 1)", bob)), "1");
+    for (int i = 0; i < PAYERS; i++)
+        calls[i] = wallet_call(TEXT("payer%d", i), "plain", TEXT("send %s (add 1)", ann));
+    for (int i = 0; i < PAYERS; i += BATCH)
+        testcluster_begin(&t, 0, calls + i, BATCH, CALL_MS);
+    testcluster_run(&t, 5000);
+    assert_string_equal(balance(0, ann), TEXT("%d", 100 + PAYERS));
+}
+
+/* Nothing is lost, but the sender cannot know that. */
+static void a_volatile_method_is_not_repeated_after_a_failover(void **state)
+{
+    assert_reply(run(ann, pay(30, bob)), "70");
+    t.answer_ns = 1500 * TESTCLUSTER_MS;
+    begin(1, bob, TEXT("hint %s (add 1)", cat));
+    testcluster_run(&t, 20);
+    t.answer_ns = 0;
+    assert_true(store_memory_keep(t.store));
+    fail_over();
+    assert_string_equal(balances(0), "70 130 101");
 }
 
 /* ---- the payee leaves its node's memory ---- */
@@ -445,6 +489,9 @@ int main(void)
         ON_1_AND_3_NODES(a_message_on_the_standby_takes_effect_once),
         ON_NODES(3, a_receipt_outlasts_a_transaction_on_the_new_server),
         ON_NODES(3, an_answer_from_before_the_failover_does_not_finish_a_message),
+        ON_NODES(3, a_refusal_by_another_entity_does_not_lose_a_message),
+        ON_NODES(1, more_joint_senders_than_receipts_are_served),
+        ON_NODES(3, a_volatile_method_is_not_repeated_after_a_failover),
         ON_1_AND_3_NODES(receipts_of_joint_sends_do_not_pile_up),
         ON_1_AND_3_NODES(a_message_without_a_transaction_is_written_again),
         ON_1_AND_3_NODES(the_payee_is_loaded_again),
