@@ -12,9 +12,8 @@ function(troupe_test_program target)
   set_target_properties(${target} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
   target_compile_options(${target} PRIVATE -O0)
   if(TROUPE_MOLD AND TROUPE_MOLD_WORKS)
-    # mold 1.10 can begin the RELRO segment in an unmapped page, depending on the size of the code. The loader then
-    # fails with "cannot apply additional memory protection after relocation".
-    target_link_options(${target} PRIVATE -fuse-ld=mold LINKER:-z,norelro)
+    target_link_options(${target} PRIVATE -fuse-ld=mold)
+    target_link_libraries(${target} PRIVATE test_mold_tls)
   endif()
 endfunction()
 

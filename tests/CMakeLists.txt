@@ -1,3 +1,5 @@
+add_library(test_mold_tls OBJECT support/mold_tls.c)
+
 # Every area of tests lists its programs in a file of its own, beside them: unit/proto/proto.cmake …
 # tools/test selects tests by their labels, as suites.txt says.
 add_library(test_case_filter OBJECT support/case_filter.c)

@@ -344,7 +344,7 @@ static void a_transaction_that_gives_way_to_a_reader_stays_behind_it(void **stat
     find_wallet(eve, "eve", 1);
     find_wallet(fay, "fay", 1);
     t.save_ns = 30 * TESTCLUSTER_MS;
-    begin(1, eve, "add 1"); /* its commit keeps the next batch open */
+    begin(1, eve, "add 1"); /* this commit keeps the next batch open */
     testcluster_run(&t, 5);
     begin(1, bob, pay(1, fay));
     struct testcluster_peer *read =
