@@ -1,9 +1,8 @@
-add_library(test_mold_tls OBJECT support/mold_tls.c)
-
 # Every area of tests lists its programs in a file of its own, beside them: unit/proto/proto.cmake …
 # tools/test selects tests by their labels, as suites.txt says.
 add_library(test_case_filter OBJECT support/case_filter.c)
 target_link_libraries(test_case_filter PRIVATE PkgConfig::CMOCKA)
+add_library(test_mold_tls OBJECT support/mold_tls.c)
 troupe_library(test_ports SOURCES support/ports.c)
 
 # Programs that a test builds against this build need the sanitizers' runtime if the build has it.
