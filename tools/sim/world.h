@@ -131,6 +131,7 @@ struct run {
     bool all_misled; /* the lease's connection is misled, too, and none breaks by itself */
     uint64_t
         misled_until_ns; /* … but the lease's has, and what it renewed there may last so long */
+    uint64_t alone_until_ns; /* the end of a long lease from the deposed server */
     uint64_t scout_until_ns; /* … it looks where a new one leads until then */
     uint64_t heard_ns;       /* of the timeline */
     uint64_t there;          /* … which knows it as this generation */

@@ -148,11 +148,15 @@ static bool goes_with_all(struct run *run, enum store_op op)
     return run->all_misled;
 }
 
-bool deposed_gets(struct run *run, enum store_op op)
+bool deposed_gets(struct run *run, const struct store_request *request)
 {
     struct world *w = run->node->w;
-    if (deposed_lives(w) && run->all_misled && goes_with_all(run, op))
+    enum store_op op = request->op;
+    if (deposed_lives(w) && run->all_misled && goes_with_all(run, op)) {
+        if (op == STORE_RENEW && request->u.renew.ttl_ms > LEASE_MS)
+            run->alone_until_ns = w->now_ns + request->u.renew.ttl_ms * WORLD_MS;
         return true;
+    }
     if (!deposed_lives(w) || run->misled == 0 || is_lease(op))
         return false;
     uint8_t connection = (uint8_t)(1u << dice_below(&w->dice, CONNECTIONS));

@@ -19,7 +19,7 @@ void deposed_begin(struct world *w, uint64_t ns);
 void deposed_end(struct world *w);
 bool deposed_lives(const struct world *w);
 /* Whether a request of this run goes there now. */
-bool deposed_gets(struct run *run, enum store_op op);
+bool deposed_gets(struct run *run, const struct store_request *request);
 /* It looks where a new connection leads (store_redial). */
 void deposed_redial(struct run *run);
 /* A request that was under way when it was succeeded stays with it. */

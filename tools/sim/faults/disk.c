@@ -544,7 +544,7 @@ static void take_off(struct run *run, struct store_request *request, bool recove
     uint64_t execute_ns = w->now_ns + dice_below(&w->dice, way);
     uint64_t answer_ns = execute_ns + 1 + dice_below(&w->dice, way);
     bool rescues = !recovers && request->op == STORE_SAVE && request->u.save.rescue;
-    f->strays = !recovers && deposed_gets(run, request->op); /* a crash recovery connects anew */
+    f->strays = !recovers && deposed_gets(run, request); /* a crash recovery connects anew */
     if ((w->now_ns < w->outage_until_ns && !f->strays) || n->cut_to_store ||
         (rescues && w->now_ns < n->rescues_fail_until_ns)) {
         f->executes = false;

@@ -676,7 +676,8 @@ bool failover_admits(struct world *w, const struct run *run, uint32_t pid, uint6
     bool may = w->now_ns <= run->misled_until_ns;
     bool displaced = o->displaced == run->number && (may || w->now_ns <= o->displaced_until_ns);
     bool astray = o->stray == run->number && (may || w->now_ns <= w->strays_until_ns);
-    if (run->timeline >= w->timeline || !(displaced || astray))
+    bool is_alone = w->now_ns <= run->alone_until_ns;
+    if (run->timeline >= w->timeline || !(displaced || astray || is_alone))
         return false;
     if (o->run_number != run->number && is_active(w, o->run_number)) {
         w->stats.overlaps++;
