@@ -28,6 +28,7 @@ struct run_trail {
     bool resumed;        /* held partitions are being written, while the next run may serve */
     bool has_held;       /* the store has committed a hold, even if its answer was lost */
     uint64_t renewed_ns; /* when the store last confirmed their holds */
+    uint64_t ended_on;   /* the store's timeline when the recovery ended */
     uint64_t generation; /* in the trail's head */
     struct store_request leave;
     struct arena arena;
@@ -125,6 +126,7 @@ static void finish(struct run *run)
     }
     redo_close(g->redo);
     g->redo = NULL;
+    g->ended_on = w->timeline;
     g->resumed = report.outcome == REDO_HELD;
     if (g->resumed) {
         world_trace(w, "the recovery of run %" PRIu64 " holds partitions", run->number);
@@ -233,8 +235,10 @@ bool trails_is_pending(const struct run *run)
 bool trails_died_holding(const struct world *w, uint32_t pid)
 {
     for (const struct run *run = w->runs; run != NULL; run = run->next) {
+        const struct run_trail *g = run->run_trail;
         if (run->number == w->owners[pid].run_number)
-            return run->run_trail != NULL && run->run_trail->abandoned && run->run_trail->has_held;
+            return g != NULL && g->has_held &&
+                   (g->abandoned || (g->redo == NULL && g->ended_on < w->timeline));
     }
     return false;
 }
