@@ -52,7 +52,8 @@ def main(build: str, language: str) -> None:
                 traffic.wait_more()
                 wait("all nodes own partitions", deployment.is_balanced, TIMEOUT_S)
                 print(f"{release}: {time.monotonic() - began:.1f} s", flush=True)
-        traffic.check(lambda: nodes[0].troupe("outbox", "--retry"))
+        # Exit code 1: nothing is parked, because the missing messages are still in transit.
+        traffic.check(lambda: nodes[0].troupe("outbox", "--retry", codes=(0, 1)))
         wait("the cluster is healthy", lambda: nodes[0].troupe("status", codes=(0, 1, 4))["exit_code"] == 0, TIMEOUT_S)
 
 
