@@ -133,9 +133,10 @@ static void follow_record(struct project *p, const struct plan_task *record)
     if (p->w->trace_all)
         world_trace(p->w, "project/%s stores task %016" PRIx64 ": phase %d, attempt %u, %u items",
                     p->id.text, t->tag, (int)record->phase, record->attempt, record->output.n);
-    /* An operator's retry can share the commit that parks the task. */
-    t->was_parked |= p->may_be_retried && record->reminder->name[0] == '\0' && outcome == NULL &&
-                     t->outcome != NULL && strcmp(t->outcome, "failed") == 0;
+    /* An operator's retry, or a cancel, can share the commit that parks the task. */
+    bool is_unparked = outcome == NULL ? p->may_be_retried : record->released;
+    t->was_parked |= is_unparked && record->reminder->name[0] == '\0' && t->outcome != NULL &&
+                     strcmp(t->outcome, "failed") == 0;
     check_record(t, record, outcome);
     p->w->stats.task_results +=
         t->outcome == NULL && outcome != NULL && record->status == TROUPE_OK;
