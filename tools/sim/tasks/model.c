@@ -41,6 +41,11 @@ struct known_task *model__task(const struct project *p, uint64_t tag, const char
     return t;
 }
 
+bool model__has_attempt(const struct known_task *t, uint64_t number)
+{
+    return find_attempt(t, number) != NULL;
+}
+
 struct known_attempt *model__attempt(const struct known_task *t, uint64_t number, const char *who)
 {
     struct known_attempt *a = find_attempt(t, number);

@@ -127,6 +127,7 @@ void model__fail(const struct project *p, uint64_t tag, const char *format, ...)
 /* Return what was committed. Otherwise they call model__fail and return NULL. `who` has seen it. */
 struct known_task *model__task(const struct project *p, uint64_t tag, const char *who);
 struct known_attempt *model__attempt(const struct known_task *t, uint64_t number, const char *who);
+bool model__has_attempt(const struct known_task *t, uint64_t number);
 /* Checks an item against the output of an attempt, including the part that it resumed. */
 void model__check_item(const struct known_task *t, uint64_t attempt, uint64_t index, uint64_t item,
                        const char *who);

@@ -51,8 +51,11 @@ static void append(const struct task_watcher *v, struct shown_task *s, uint64_t 
         s->items[s->items_n++] = sim_json_number(item);
         v->w->stats.task_items++;
     }
+    /* A grant that shares the commit of a delete is never stored, and has only earlier items. */
+    bool is_unstored_grant =
+        s->task->row != v->project->rows_n && !model__has_attempt(s->task, s->attempt);
     for (uint64_t i = 0; i < s->items_n; i++)
-        model__check_item(s->task, s->attempt, i, s->items[i], "a watcher");
+        model__check_item(s->task, s->attempt - is_unstored_grant, i, s->items[i], "a watcher");
 }
 
 static void apply(struct task_watcher *v, struct troupe_bytes update)
