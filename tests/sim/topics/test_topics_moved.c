@@ -329,11 +329,41 @@ static void an_entity_hears_that_events_may_be_missing(void **state)
     assert_entity_heard(0, ear, expected);
 }
 
+/* Node 0 does not learn that its handoff has succeeded, while the next owner moves on. */
+static void a_node_that_hands_off_shows_no_old_view(void **state)
+{
+    (void)state;
+    char id[16], topic[32];
+    start_calm(2);
+    board_on(0, "n1", id);
+    testcluster_stop(&t, 1);
+    assert_true(testcluster_until(&t, is_down, 1, 20000));
+    snprintf(topic, sizeof topic, "board:%s", id);
+    struct watcher w = watcher_of(topic);
+    assert_int_equal(tell_board(0, id, "put_safe", "a").status, TROUPE_OK);
+    assert_sees(&w, 0, "![a]");
+    t.fault.op = STORE_TRANSFER;
+    t.fault.n = 100;
+    t.fault.fate.back_ns = 4000 * TESTCLUSTER_MS;
+    testcluster_start(&t, 1);
+    while (t.fault.n == 100)
+        assert_true(testcluster_once(&t, UINT64_MAX));
+    testcluster_run(&t, 10);
+    testcluster_crash(&t, 1);
+    t.nodes[1].believes = STORE_FATE_BURIED;
+    start_node(1);
+    put(1, id, "b");
+    assert_sees(&w, 1, "![a]![ab]");
+    assert_false(watch_until(&w, 0, "![a]![ab]![a]", 1000));
+    watch_end(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         BOARDS(nothing_is_missed_when_partitions_move),
         BOARDS(a_gap_shows_when_the_owner_dies),
+        BOARDS(a_node_that_hands_off_shows_no_old_view),
         BOARDS(a_cut_is_bridged_by_the_ring),
         BOARDS(a_node_that_stood_still_catches_up),
         BOARDS(who_loses_a_partition_knows_its_owner),
