@@ -19,7 +19,7 @@ const struct excuse_info excuse_infos[EXCUSES] = {
     [EXCUSE_CAST_ORDER] = {"cast reordered", "`cast` is in transit"},
     [EXCUSE_REJECTION] = {"rejection unsaved", "before a rejection is saved"},
     [EXCUSE_CUT_CRASH] = {"crash during a cut", "A node's process crashes"},
-    [EXCUSE_DEAD_HOLD] = {"wait for a dead guardian", "waits for a dead guardian"},
+    [EXCUSE_DEAD_HOLD] = {"wait for a dead guardian", "the wait for a dead guardian"},
     [EXCUSE_STORE_CLOCK] = {"database clock", "or its clock steps"},
     [EXCUSE_UNREADABLE] = {"rows unreadable", "rows cannot be read"},
 };

@@ -223,6 +223,7 @@ static void transferred(struct world *w, const struct store_transfer *t)
         n++;
     }
     w->stats.transfers += n;
+    w->handed_off_ns = n > 0 ? w->now_ns : w->handed_off_ns;
     if (n > 0)
         world_trace(w, "%s gives %" PRIu64 " partitions to %s", t->name, n, t->to);
 }

@@ -67,11 +67,12 @@ static bool is_served(const struct world *w, uint32_t pid)
 /* Returns whether all unserved partitions are held by a dead recovery, and a node has started too
  * recently to know that it is dead. Fatal callbacks and slow stops restart nodes during the calm.
  * Nodes see a hold only after the partition's backup has written, which a fault can delay too.
- */
+ * A handoff shows that the ring has changed, so that another node may have begun to watch. */
 static bool is_watching_dead_holds(const struct world *w)
 {
     bool held = false;
     bool recent = w->copies != NULL && w->now_ns < w->copies->unlocked_ns + DEAD_HOLD_S * WORLD_S;
+    recent |= w->now_ns < w->handed_off_ns + DEAD_HOLD_S * WORLD_S;
     for (uint32_t i = 0; i < w->nodes_n; i++) {
         const struct run *run = w->nodes[i].run;
         recent |= run != NULL && w->now_ns < run->started_ns + DEAD_HOLD_S * WORLD_S;

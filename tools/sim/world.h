@@ -356,6 +356,8 @@ struct world {
     uint64_t poisoned_ns;      /* somebody was told of wrong owners then */
     uint64_t latency_ns, jitter_ns;
 
+    uint64_t handed_off_ns; /* the time of the last handoff */
+
     /* the store */
     struct store *store;
     struct store *deposed; /* deposed.c: the server before, while it lives; or NULL */
