@@ -94,13 +94,15 @@ static bool can_close_gap(struct world *w, uint32_t pid, const struct collection
     return true;
 }
 
-/* No resend can replace a lost transaction. */
+/* No resend can replace a lost transaction. If the answer is late, a later owner may have written
+ * its own changes under the lost version. */
 static bool lacks_transaction(struct world *w, const struct store_row *row)
 {
     struct store_row stored;
     arena_rewind(&w->journals->scratch);
     bool found = disk_load(w, &row->key, &w->journals->scratch, &stored);
-    return row->joint.version > (found ? stored.version : 0);
+    bool is_later = found && stored.epoch > row->epoch;
+    return row->joint.version > (found && !is_later ? stored.version : 0);
 }
 
 WRAP(enum gap_remedy, entries__gap,
