@@ -228,9 +228,10 @@ static void a_lease_of_a_deposed_server_ends_in_time(void **state)
     fail_over();
     run->all_misled = true;
     w.owners[pid].stray = run->number;
-    assert_true(deposed_gets(run, STORE_RENEW));
+    const struct store_request renewal = {.op = STORE_RENEW};
+    assert_true(deposed_gets(run, &renewal));
     w.now_ns = w.strays_until_ns - WORLD_S;
-    assert_false(deposed_gets(run, STORE_RENEW));
+    assert_false(deposed_gets(run, &renewal));
     w.now_ns += 4 * WORLD_S;
     assert_true(failover_admits(&w, run, pid, 1));
     w.now_ns += 2 * WORLD_S;
