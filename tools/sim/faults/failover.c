@@ -674,7 +674,10 @@ bool failover_admits(struct world *w, const struct run *run, uint32_t pid, uint6
 {
     const struct owner *o = &w->owners[pid];
     bool may = w->now_ns <= run->misled_until_ns;
-    bool displaced = o->displaced == run->number && (may || w->now_ns <= o->displaced_until_ns);
+    /* Without the store, a node cannot learn of the failover, and serves on its peers' promises. */
+    bool is_cut = run->node->cut_to_store || run->node->cut_from_store;
+    bool displaced =
+        o->displaced == run->number && (may || is_cut || w->now_ns <= o->displaced_until_ns);
     bool astray = o->stray == run->number && (may || w->now_ns <= w->strays_until_ns);
     bool is_alone = w->now_ns <= run->alone_until_ns;
     if (run->timeline >= w->timeline || !(displaced || astray || is_alone))
