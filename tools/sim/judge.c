@@ -178,6 +178,8 @@ static void change_owner(struct world *w, const struct store_claimed *c, struct 
     failover_moved(w, pid, find_owner(w, owner), run, anew);
     owner->before[owner->before_n % OWNERS_BEFORE].run_number = owner->run_number;
     owner->before[owner->before_n++ % OWNERS_BEFORE].until_ns = w->now_ns;
+    if (owner->run_number == run->number)
+        run->reclaimed_ns = w->now_ns;
     owner->waiter = 0;
     owner->undone = false;
     owner->unheard = 0;

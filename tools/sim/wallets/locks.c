@@ -28,6 +28,8 @@ void wallets__watch_locks(struct world *w, void *unused)
             continue;
         uint64_t since_ns = disk_prompt_since(n->run);
         since_ns = n->paused_until_ns > since_ns ? n->paused_until_ns : since_ns;
+        /* Only the partition's owner can resolve a doubt. */
+        since_ns = n->run->reclaimed_ns > since_ns ? n->run->reclaimed_ns : since_ns;
         if (w->now_ns - since_ns > (LOCK_MS_MAX + REQUESTS_MS) * WORLD_MS)
             world_fail(w,
                        "%s has had a lock for %" PRIu64
