@@ -179,16 +179,23 @@ static void fail_over_during_a_message(uint64_t kept_ms, uint64_t failed_ms, boo
     testcluster_run(&t, 3000);
 }
 
+static void assert_paid_once(void **state, unsigned kept_ms, unsigned failed_ms, bool is_late)
+{
+    fail_over_during_a_message(kept_ms, failed_ms, is_late);
+    if (strcmp(balances(0), "70 10 220") != 0)
+        fail_msg("kept %u ms, failed %u ms, late %d: %s", kept_ms, failed_ms, is_late, balances(0));
+    close_wallets(state);
+    open_on_nodes(state);
+}
+
 /* The standby has the sender's change after 1 ms, and all of the message after 5 ms. */
 static void a_message_on_the_standby_takes_effect_once(void **state)
 {
-    for (int i = 0; i < 2 * 6 * 8; i++) {
-        uint64_t kept_ms = 1 + (uint64_t)i / 2 % 6, failed_ms = kept_ms + (uint64_t)i / 12;
-        fail_over_during_a_message(kept_ms, failed_ms, i % 2 == 1);
-        if (strcmp(balances(0), "70 10 220") != 0)
-            fail_msg("case %d: the balances are %s", i, balances(0));
-        close_wallets(state);
-        open_on_nodes(state);
+    for (unsigned kept_ms = 1; kept_ms <= 6; kept_ms++) {
+        for (unsigned failed_ms = kept_ms; failed_ms < kept_ms + 8; failed_ms++) {
+            assert_paid_once(state, kept_ms, failed_ms, false);
+            assert_paid_once(state, kept_ms, failed_ms, true);
+        }
     }
 }
 

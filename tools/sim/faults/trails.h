@@ -19,7 +19,7 @@ void trails_abandon(struct node *n);
 void trails_answer(struct run *run, struct store_request *request);
 bool trails_is_pending(const struct run *run);
 /* Returns whether the recovery of the partition's last owner died while it held partitions, or
- * has ended before a failover, which can bring its holds back. */
+ * has ended before a failover, which can restore its holds. */
 bool trails_died_holding(const struct world *w, uint32_t pid);
 /* Notes a request of the run, or of its recovery, that the store has committed. */
 void trails_committed(const struct run *run, const struct store_request *r);
