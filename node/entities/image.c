@@ -3,6 +3,7 @@
 
 #include "node/entities/collections/entries.h"
 #include "node/entities/deferred/deferred.h"
+#include "node/entities/format/format.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/rows_warning.h"
 #include "node/entities/tables/tables_in.h"
@@ -59,7 +60,7 @@ Troupe__Peer__Entity *image_capture(struct entities *es, struct arena *a, struct
     dedup_follow_clock(e->dedup, &time);
     out->wall_ms = e->dedup == NULL ? 0 : time.now_ms;
     struct troupe_bytes sealed =
-        entries__seal(e, a, errands__state_version(es, e), dedup_write(e->dedup, a), true);
+        entries__seal(e, a, format_version_of(es, e), dedup_write(e->dedup, a), true);
     bool fits_frame =
         state.len + sealed.len <= (size_t)STORE_STATE_BYTES_MAX + DEDUP_BLOCK_BYTES_MAX;
     if ((sealed.data == NULL && sealed.len > 0) || !fits_frame)

@@ -44,6 +44,7 @@ _Static_assert((int)KINDS_MAX < (int)KIND_TOPIC && (int)METHODS_MAX <= (int)BUIL
 
 struct borrowed_layout;
 struct kinds;
+struct state_format;
 
 /* ---- the kinds of this node ---- */
 
@@ -83,6 +84,7 @@ struct kind {
     struct tally *tally;      /* of its calls: tally.h */
 
     /* Of node/entities. */
+    const struct state_format *format; /* see node/entities/format/format.h */
     struct breaker breaker;
     /* Of a state that is a message with pointers, else NULL; see node/entities/run/dangling.h. */
     const struct borrowed_layout *layout;

@@ -58,10 +58,7 @@ static uint32_t large_state_bytes(const struct ops *ops, const struct hot_entity
     struct entity_look look;
     if (!entities_look(ops->entities, k->name, troupe_bytes(hot->id, hot->id_len), arena, &look))
         return 0;
-    /* For a plugin, state_bytes includes the requests since the last save. */
-    uint32_t bytes = k->worker == NULL && look.bytes < look.state_bytes ? (uint32_t)look.bytes
-                                                                        : look.state_bytes;
-    return bytes > STATE_ADVISED_BYTES_MAX ? bytes : 0;
+    return look.state_bytes > STATE_ADVISED_BYTES_MAX ? look.state_bytes : 0;
 }
 
 static bool fill_entity(const struct ops *ops, const struct hot_entity *from, double seconds,

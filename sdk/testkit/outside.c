@@ -2,8 +2,8 @@
 #include <stdio.h>
 
 #include "inventory.pb-c.h"
-#include "node/entities/admin/form.h"
 #include "node/entities/admin/replace.h"
+#include "node/entities/format/format.h"
 #include "node/runtime/runtime_impl.h"
 #include "sdk/testkit/world_impl.h"
 
@@ -117,8 +117,8 @@ enum troupe_status world_reread_json(struct world *w, const char *entity, const 
     if (json == NULL)
         return reread(w, entity, NULL);
     arena_reset(&w->p->request);
-    if (form_from_json(k, k->def->state_version, troupe_bytes_of(json), &w->p->request, &saved,
-                       why) != 0)
+    if (k->format->from_json(k, k->def->state_version, troupe_bytes_of(json), &w->p->request,
+                             &saved, why) != 0)
         return end(w, TROUPE_INVALID_ARGUMENT, why);
     return reread(w, entity, &saved);
 }

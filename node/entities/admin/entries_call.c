@@ -6,6 +6,7 @@
 #include "node/entities/admin/entry_form.h"
 #include "node/entities/admin/held_call.h"
 #include "node/entities/api/entries.h"
+#include "node/entities/format/format.h"
 #include "proto/json/scan.h"
 
 enum { DEFAULT_LIMIT = 100, REPLY_BYTES = 6 << 20 /* ends a page; JSON can exceed saved values */ };
@@ -72,7 +73,7 @@ static void reply_page(struct troupe_ctx *ctx, const struct entry_query *q,
                        const struct page_result *page)
 {
     const struct collection *c = collections_find(entity__collections(ctx->e), q->name, false);
-    const ProtobufCMessageDescriptor *type = entry_form_type(ctx->kind, q->name);
+    const ProtobufCMessageDescriptor *type = ctx->kind->format->entry_type(ctx->kind, q->name);
     struct json_text t = {.arena = &ctx->es->scratch};
     size_t n = 0;
     json_text_put_literal(&t, "{\"entries\":[");

@@ -2,15 +2,8 @@
 #include "node/entities/admin/entry_form.h"
 
 #include "common/base/utf8.h"
-#include "node/entities/api/entries.h"
 #include "proto/json/scan.h"
 #include "proto/json/type.h"
-
-const ProtobufCMessageDescriptor *entry_form_type(const struct kind *k, struct troupe_bytes name)
-{
-    const struct troupe_collection *declared = api__collection(k->def, name);
-    return k->worker != NULL ? &json_type_any.type : declared != NULL ? declared->value : NULL;
-}
 
 static void begin_element(struct json_text *t)
 {

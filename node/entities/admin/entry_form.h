@@ -6,8 +6,6 @@
 #include "node/kinds/kinds.h"
 #include "proto/json/text.h"
 
-/* Returns the type of a collection's values, or NULL for opaque bytes. */
-const ProtobufCMessageDescriptor *entry_form_type(const struct kind *k, struct troupe_bytes name);
 /* Writes the member "revision", after a comma. */
 void entry_form_put_revision(struct json_text *t, uint64_t number, uint64_t head);
 /* Each appends one element to an open array. */

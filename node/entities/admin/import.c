@@ -10,9 +10,9 @@
 #include "node/entities/admin/import.h"
 
 #include "inventory.pb-c.h"
-#include "node/entities/admin/form.h"
 #include "node/entities/admin/import_entries.h"
 #include "node/entities/admin/replace.h"
+#include "node/entities/format/format.h"
 #include "node/entities/tables/tables_in.h"
 
 struct import {
@@ -47,7 +47,7 @@ static bool check_version(struct troupe_ctx *ctx, uint32_t version)
                     "the state has version %u, but node %s supports kind %s up to version %u: "
                     "upgrade the kind first",
                     version, ctx->es->self->config.name, k->def->name, k->def->state_version);
-    else if (version > k->write_version && k->worker == NULL)
+    else if (version > k->format->version_max(k))
         troupe_fail(ctx, TROUPE_FAILED_PRECONDITION,
                     "the state has version %u, but kind %s is saved as version %u until all nodes "
                     "support a newer one: upgrade all nodes first",
@@ -58,7 +58,8 @@ static bool check_version(struct troupe_ctx *ctx, uint32_t version)
 static bool read_json(struct troupe_ctx *ctx, struct troupe_bytes json, struct offer *o)
 {
     char why[JSON_WHY_BYTES];
-    int rc = form_from_json(ctx->kind, o->version, json, &ctx->es->scratch, &o->given, why);
+    int rc = ctx->kind->format->from_json(ctx->kind, o->version, json, &ctx->es->scratch, &o->given,
+                                          why);
     if (rc == TROUPE_EVERSION)
         troupe_fail(ctx, TROUPE_FAILED_PRECONDITION,
                     "the kind reads states of version %u only in their saved form, not as JSON. If "
@@ -113,7 +114,7 @@ static bool read_state(struct import *im)
     }
     if (!check_version(ctx, im->offer.version))
         return false;
-    if (json.len == 0 && ctx->kind->worker == NULL)
+    if (json.len == 0 && !ctx->kind->format->saves_json)
         return true;
     return read_json(ctx, json.len > 0 ? json : im->offer.given, &im->offer);
 }
@@ -126,18 +127,19 @@ static enum offer_end compare(struct import *im, bool *same, uint64_t *digest)
 {
     struct troupe_ctx *ctx = im->ctx;
     const struct offer *o = &im->offer;
-    uint32_t version = errands__state_version(ctx->es, ctx->e);
-    /* A worker's entity may not have upgraded its state yet: the same text means another thing. */
-    bool comparable = ctx->kind->worker == NULL || version == ctx->kind->def->state_version;
-    *same = comparable && (form_is_same(ctx->kind, o->told, o->before) ||
-                           form_is_same(ctx->kind, o->read, o->before));
+    uint32_t version = format_version_of(ctx->es, ctx->e);
+    const struct state_format *format = ctx->kind->format;
+    /* In an older version, the same text may mean another thing. */
+    bool comparable = format->is_upgraded(ctx->kind, ctx->e);
+    *same =
+        comparable && (format->is_same(o->told, o->before) || format->is_same(o->read, o->before));
     *digest = import_entries__digest(ctx, false);
     if (*same)
         return OFFER_TAKEN;
     struct offer own = {
         .given = o->before, .version = version, .news = TROUPE_INFO_TAKEN, .before = o->before};
     enum offer_end end = replace__offer(ctx, &own);
-    *same = end == OFFER_TAKEN && form_is_same(ctx->kind, o->told, own.told);
+    *same = end == OFFER_TAKEN && format->is_same(o->told, own.told);
     *digest = own.digest;
     if (end != OFFER_REFUSED)
         return end;
@@ -166,12 +168,12 @@ static enum offer_end only_judge(struct import *im)
     struct troupe_bytes json;
     char why[JSON_WHY_BYTES];
     enum offer_end end = replace__offer(ctx, &im->offer);
-    if (end == OFFER_TAKEN && form_to_json(ctx->kind, ctx->kind->write_version, im->offer.told,
-                                           &ctx->es->scratch, &json, why) == 0)
+    if (end == OFFER_TAKEN && format_to_json(ctx->kind, ctx->kind->write_version, im->offer.told,
+                                             &ctx->es->scratch, &json, why) == 0)
         im->reply.state_json = (char *)(uintptr_t)json.data;
     if (end == OFFER_TAKEN && !troupe_bytes_equal(im->offer.read, im->offer.told) &&
-        form_to_json(ctx->kind, ctx->kind->write_version, im->offer.read, &ctx->es->scratch, &json,
-                     why) == 0)
+        format_to_json(ctx->kind, ctx->kind->write_version, im->offer.read, &ctx->es->scratch,
+                       &json, why) == 0)
         im->reply.read_json = (char *)(uintptr_t)json.data;
     return end;
 }

@@ -1,7 +1,7 @@
 /* Finds out whether an entity already has the entries of an import: see import_entries.h. */
-#include "node/entities/admin/form.h"
 #include "node/entities/admin/held_call.h"
 #include "node/entities/admin/import_entries.h"
+#include "node/entities/format/format.h"
 
 enum { FIRST_PAGE = 32 }; /* most collections are small, and small reads share a store request */
 
@@ -14,7 +14,7 @@ static uint64_t hash_of(struct troupe_bytes name, uint64_t a, uint64_t b, uint64
 static uint64_t hash_entry(const struct kind *k, struct troupe_bytes name, struct troupe_bytes key,
                            struct troupe_bytes value, uint32_t version)
 {
-    return hash_of(name, name_text_hash(key), form_hash(k, value), version);
+    return hash_of(name, name_text_hash(key), k->format->hash(value), version);
 }
 
 static uint64_t digest_of(const struct kind *k, const struct collection *c)

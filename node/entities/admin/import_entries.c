@@ -1,10 +1,10 @@
 /* See import_entries.h. */
 #include "node/entities/admin/import_entries.h"
 
-#include "node/entities/admin/entry_form.h"
-#include "node/entities/admin/form.h"
 #include "node/entities/api/entries.h"
+#include "node/entities/format/format.h"
 #include "proto/json/json.h"
+#include "proto/json/text.h"
 #include "proto/pack.h"
 #include "proto/unpack.h"
 
@@ -27,12 +27,12 @@ static const char *convert_value(struct troupe_ctx *ctx, const ProtobufCMessageD
 {
     struct troupe_bytes value = bytes_of(entry->value);
     ProtobufCMessage *message;
-    if (!entry->is_saved || ctx->kind->worker != NULL) {
+    if (!entry->is_saved || ctx->kind->format->saves_json) {
         if (type == NULL)
             return "the kind declares no type for the value; provide \"saved\" instead";
         if (value.len == 0)
             return "the value must be JSON";
-        if (form_pack(&ctx->es->scratch, type, value, &value, why) != 0)
+        if (format_pack(&ctx->es->scratch, type, value, &value, why) != 0)
             return why;
     } else if (type != NULL && entry->version_1 - 1 == ctx->kind->def->state_version &&
                unpack_message(&ctx->es->scratch, type, value, &message) != 0) {
@@ -54,10 +54,10 @@ static bool check_entry(struct troupe_ctx *ctx, const Troupe__Rpc__ImportCollect
         return refuse(ctx, TROUPE_INVALID_ARGUMENT, why);
     if (c->next != 0 && (seq < c->first || seq >= c->next))
         why = "the sequence number must be at least \"first\" and below \"next\"";
-    else if (entry->version_1 - 1 > (k->worker != NULL ? k->def->state_version : k->write_version))
+    else if (entry->version_1 - 1 > k->format->version_max(k))
         why = "its version is newer than that of the kind; upgrade the kind on all nodes first";
     else
-        why = convert_value(ctx, entry_form_type(k, troupe_bytes_of(c->name)), entry, text);
+        why = convert_value(ctx, k->format->entry_type(k, troupe_bytes_of(c->name)), entry, text);
     if (why == NULL)
         return true;
     name_escape(key, name, sizeof name);

@@ -1,10 +1,10 @@
 #include "node/entities/admin/inspect.h"
 
 #include "node/entities/admin/entry_form.h"
-#include "node/entities/admin/form.h"
 #include "node/entities/collections/entries.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/entities_impl.h"
+#include "node/entities/format/format.h"
 #include "node/entities/locks/locks.h"
 #include "node/entities/plans/planning.h"
 
@@ -100,7 +100,7 @@ bool entities_look(const struct entities *es, struct troupe_bytes kind, struct t
         .mailbox = e->mailbox_n,
         .gated = count(&e->gate),
         .bytes = (uint32_t)entity__memory(e),
-        .state_bytes = e->state_bytes,
+        .state_bytes = es->kinds->all[e->kind].format->saved_bytes(e),
     };
     return look_at_lock(e, arena, out) && look_at_extra(e, arena, out);
 }
@@ -168,7 +168,7 @@ bool entities_read_saved(const struct entities *es, struct troupe_bytes kind,
         out->why = "the queried node does not have the kind";
     } else {
         out->kind_version = k->def->state_version;
-        if (form_to_json(k, out->version, row->state, arena, &out->json, why) != 0)
+        if (format_to_json(k, out->version, row->state, arena, &out->json, why) != 0)
             out->why = arena_printf(arena, "%s", why);
     }
     return out->collections != NULL && (out->json.data != NULL || out->why != NULL);

@@ -15,7 +15,7 @@ struct entity_look {
     uint64_t dirty_ns, used_ns; /* 0: no unsaved change; 0: not used since it was loaded */
     uint32_t mailbox, gated;
     uint64_t bytes;
-    uint32_t state_bytes; /* an estimate, unless the kind runs in a worker */
+    uint32_t state_bytes; /* an estimate of the saved state's size */
     const struct entity_look_timer *timers;
     size_t timers_n;
     uint32_t calls_out, owed, reminders, sends, subscriptions, crashes;

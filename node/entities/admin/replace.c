@@ -1,11 +1,11 @@
 /* See replace.h. */
 #include "node/entities/admin/replace.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "node/entities/admin/import_entries.h"
 #include "node/entities/deferred/deferred.h"
+#include "node/entities/format/format.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/rollback/savepoint.h"
 
@@ -18,83 +18,6 @@ bool replace__look_before(struct troupe_ctx *ctx, struct offer *o)
 {
     return ctx->e->absent || context__capture(ctx->es, ctx->e, &ctx->es->scratch, &o->before,
                                               ctx->crash, sizeof ctx->crash) == 0;
-}
-
-/* ---- a kind in C ---- */
-
-/* Turns what would have crashed the entity into a refusal. Returns false. */
-static bool refuse(struct troupe_ctx *ctx, enum troupe_status status, const char *callback)
-{
-    if (ctx->crash[0] != '\0')
-        troupe_fail(ctx, status, "%s", ctx->crash);
-    else if (ctx->status == TROUPE_OK)
-        troupe_fail(ctx, status, "the kind's `%s` rejected the state", callback);
-    ctx->crash[0] = '\0';
-    return false;
-}
-
-static bool start(struct troupe_ctx *ctx, const struct offer *o)
-{
-    struct troupe_bytes saved = o->given;
-    ctx->barred = BAR_REMIND | BAR_SEND;
-    if (!o->gone && state_version__upgrade(ctx, o->version, &saved) != 0)
-        return refuse(ctx, TROUPE_INVALID_ARGUMENT, "upgrade");
-    if (entity__run_start(ctx, saved, o->gone) != 0) {
-        ctx->e->state = NULL; /* start frees what it made when it fails */
-        return refuse(ctx, TROUPE_INVALID_ARGUMENT, "start");
-    }
-    ctx->status = TROUPE_OK;
-    return true;
-}
-
-static bool capture(struct troupe_ctx *ctx, struct troupe_bytes *to)
-{
-    int rc =
-        context__capture(ctx->es, ctx->e, &ctx->es->scratch, to, ctx->crash, sizeof ctx->crash);
-    return rc == 0 ||
-           refuse(ctx, rc == TROUPE_ELIMIT ? TROUPE_RESOURCE_EXHAUSTED : TROUPE_INVALID_ARGUMENT,
-                  "save");
-}
-
-static bool tell(struct troupe_ctx *ctx, const struct offer *o)
-{
-    enum { FIRST_INTERFACE = 6 }; /* older plug-ins would take the news for a timer, say */
-    const uint32_t *interfaces = ctx->es->self->config.kind_interfaces;
-    struct troupe_info info = {
-        .type = o->news, .payload = o->before, .name = "", .kind = "", .method = ""};
-    if (ctx->kind->def->info == NULL || o->first ||
-        (interfaces != NULL && ctx->kind->worker == NULL &&
-         interfaces[ctx->e->kind] < FIRST_INTERFACE))
-        return true;
-    ctx->barred = replace__bars(o);
-    return (handler__call_info(ctx, &info) >= 0 && ctx->status == TROUPE_OK) ||
-           refuse(ctx, TROUPE_INVALID_ARGUMENT, "info");
-}
-
-/* Has the kind make the state, and ends the one of the two that is not kept. */
-static bool run_here(struct troupe_ctx *ctx, struct offer *o)
-{
-    struct entity *e = ctx->e;
-    void *own = e->state;
-    e->state = NULL;
-    bool taken = start(ctx, o) && ((o->keeps && !o->wants_read) || capture(ctx, &o->read)) &&
-                 tell(ctx, o) && capture(ctx, &o->told);
-    void *kept = taken && o->keeps ? e->state : own;
-    if (taken && o->keeps)
-        e->state = own;
-    entity__end_state(ctx->es, e, TROUPE_STOP_REQUEST);
-    e->state = kept;
-    return taken;
-}
-
-static bool run_in_worker(struct troupe_ctx *ctx, struct offer *o)
-{
-    if (!errands__run_offer(ctx, o))
-        return false;
-    if (!o->keeps || errands__keep_offer(ctx, o))
-        return true;
-    troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node has no memory for the state");
-    return false;
 }
 
 /* ---- what the state before had wanted ---- */
@@ -158,7 +81,7 @@ static enum offer_end run(struct troupe_ctx *ctx, struct offer *o, struct savepo
     if (takes)
         end_wishes(ctx, o);
     bool taken = (o->entries == NULL || import_entries__reveal(ctx, o->entries)) &&
-                 (ctx->kind->worker == NULL ? run_here(ctx, o) : run_in_worker(ctx, o));
+                 ctx->kind->format->run_offer(ctx, o);
     ctx->barred = 0;
     ctx->m = m;
     if (taken && o->keeps) {
@@ -185,7 +108,7 @@ enum offer_end replace__offer(struct troupe_ctx *ctx, struct offer *o)
     }
     if (o->given.data == NULL)
         o->given = troupe_bytes("", 0);
-    if (ctx->kind->worker != NULL && !errands__know_offer(es, ctx->e, o))
+    if (!ctx->kind->format->knows_offer(es, ctx->e, o))
         return OFFER_ASKED;
     if (savepoint_take(&before, ctx, SAVEPOINT_EFFECTS) != 0) {
         troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node is out of memory: retry later");

@@ -144,9 +144,3 @@ uint64_t errands__deferred_number(const struct troupe_ctx *ctx)
     const struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
     return a == NULL ? 0 : a->random;
 }
-
-uint32_t errands__state_version(const struct entities *es, const struct entity *e)
-{
-    const struct worker_entity *a = errands__worker_entity(es, e);
-    return a == NULL ? es->kinds->all[e->kind].write_version : a->version;
-}

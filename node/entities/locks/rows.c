@@ -4,6 +4,7 @@
 #include "common/base/section.h"
 #include "node/entities/dedup/joint.h"
 #include "node/entities/errands/errand.h"
+#include "node/entities/format/format.h"
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/tables/tables_out.h"
 
@@ -20,8 +21,7 @@ static bool has_same_state(const struct entities *es, const struct entity *e,
 {
     if (row->deleted || s->recorded.absent)
         return row->deleted == s->recorded.absent;
-    return s->state_version == errands__state_version(es, e) &&
-           troupe_bytes_equal(s->state, row->state);
+    return s->state_version == format_version_of(es, e) && troupe_bytes_equal(s->state, row->state);
 }
 
 /* The tables judge only what the transaction has changed. An unchanged state may be one that they

@@ -61,8 +61,6 @@ bool errands__is_busy(const struct entities *es, const struct entity *e);
 /* Returns the number that the worker uses for the current call's deferred reply. Returns 0 for a
  * kind in C, where the node chooses the number. */
 uint64_t errands__deferred_number(const struct troupe_ctx *ctx);
-/* Returns the state version (format version) to save with the entity's current state. */
-uint32_t errands__state_version(const struct entities *es, const struct entity *e);
 
 /* ---- callbacks ---- */
 

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "common/base/section.h"
+#include "node/entities/format/format.h"
 #include "node/entities/run/dangling.h"
 #include "proto/owned.h"
 #include "proto/unpack.h"
@@ -78,8 +79,7 @@ static int check_readable(struct troupe_ctx *ctx, struct troupe_bytes saved)
 int state_version__save(struct troupe_ctx *ctx, struct troupe_buffer *out)
 {
     const struct troupe_kind *def = ctx->kind->def;
-    /* A worker's state is copied as it is, and has its own version: see errands__state_version. */
-    uint32_t version = ctx->kind->worker != NULL ? def->state_version : ctx->kind->write_version;
+    uint32_t version = ctx->kind->format->version_max(ctx->kind);
     INVARIANT(state_version_can_write(def, version));
     callback_begin(ctx->es, ctx->e, BLACK_BOX_SAVE);
     int rc = TROUPE_EINVAL;

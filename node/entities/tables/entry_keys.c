@@ -3,9 +3,9 @@
 
 #include <stdlib.h>
 
-#include "node/entities/admin/form.h"
 #include "node/entities/admin/replace.h"
 #include "node/entities/errands/errand.h"
+#include "node/entities/format/format.h"
 
 /* Keys that wait for the end of an errand. */
 struct entry_keys {
@@ -48,10 +48,11 @@ static bool make_offer(struct troupe_ctx *ctx, const struct store_row *row, stru
     struct arena *arena = &ctx->es->scratch;
     struct troupe_bytes state, json;
     if (context__capture(ctx->es, ctx->e, arena, &state, why, sizeof why) != 0 ||
-        form_to_json(ctx->kind, o->version, state, arena, &json, why) != 0)
+        format_to_json(ctx->kind, o->version, state, arena, &json, why) != 0)
         return false;
     json = entry_keys__insert(arena, row->entry_keys, row->json, json);
-    return json.len > 0 && form_from_json(ctx->kind, o->version, json, arena, &o->given, why) == 0;
+    return json.len > 0 &&
+           ctx->kind->format->from_json(ctx->kind, o->version, json, arena, &o->given, why) == 0;
 }
 
 /* Restarts a C entity with the keys, unless it may hold data that its saved state lacks. */

@@ -1,8 +1,8 @@
 /* See keeper.h. Here the rows of an entity become the row with which Troupe takes it. */
 #include <stdio.h>
 
-#include "node/entities/admin/form.h"
 #include "node/entities/admin/replace.h"
+#include "node/entities/format/format.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/keeper.h"
 #include "node/entities/tables/tables_in.h"
@@ -58,7 +58,7 @@ static bool make_row(struct troupe_ctx *ctx, const struct offer *o, bool asked,
     if (save__capture(es, e, &es->scratch, row, ctx->crash, sizeof ctx->crash) != 0)
         return false;
     row->stored = tombstone != NULL && tombstone->stored;
-    if (writes && !o->gone && !form_is_same(ctx->kind, row->state, o->given))
+    if (writes && !o->gone && !ctx->kind->format->is_same(row->state, o->given))
         tables_out__say(es, ctx->kind, e, &es->scratch, row);
     return true;
 }

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "node/entities/errands/errand.h"
+#include "node/entities/format/format.h"
 #include "node/entities/tables/entry_keys.h"
 #include "node/entities/tables/rows_warning.h"
 #include "node/entities/tables/tables_out.h"
@@ -120,8 +121,9 @@ static void say_upgraded(struct entities *es, struct entity *e, struct arena *ar
                          struct store_row *row)
 {
     struct store_row now = *row;
-    now.state = errands__worker_entity(es, e)->state;
-    now.dedup = state_version__seal(arena, errands__state_version(es, e), troupe_bytes(NULL, 0));
+    if (!es->kinds->all[e->kind].format->peek(e, &now.state))
+        return;
+    now.dedup = state_version__seal(arena, format_version_of(es, e), troupe_bytes(NULL, 0));
     if (now.dedup.data != NULL &&
         tables_out__say(es, &es->kinds->all[e->kind], e, arena, &now) == 0)
         *row = now;
@@ -175,7 +177,7 @@ static bool prepare(struct entities *es, struct arena *arena, struct store_row *
         save__want_soon(es, e);
     if (tables_out__say(es, k, active ? e : NULL, arena, row) != TROUPE_EVERSION || !named)
         return true;
-    if (active && k->worker != NULL && entity__is_clean(e) && e->version == row->version)
+    if (active && entity__is_clean(e) && e->version == row->version)
         say_upgraded(es, e, arena, row);
     if (active)
         return row->tables == STORE_TABLES_STATE || !errands__is_busy(es, e);

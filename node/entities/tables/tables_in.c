@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/entities/admin/form.h"
 #include "node/entities/admin/purge.h"
 #include "node/entities/admin/replace.h"
 #include "node/entities/errands/errand.h"
+#include "node/entities/format/format.h"
 #include "node/entities/plans/planning.h"
 
 void tables_in__tell_topic(struct entities *es, uint8_t kind, struct troupe_bytes id,
@@ -102,7 +102,7 @@ static bool convert(struct entities *es, const struct entity *e, struct troupe_b
                     struct arena *arena, struct troupe_bytes *saved, char why[JSON_WHY_BYTES])
 {
     const struct kind *k = &es->kinds->all[e->kind];
-    if (form_from_json(k, k->def->state_version, json, arena, saved, why) != 0)
+    if (k->format->from_json(k, k->def->state_version, json, arena, saved, why) != 0)
         return false;
     if (saved->len <= es->self->config.state_bytes_max)
         return true;
@@ -178,7 +178,7 @@ static bool has_state(struct entities *es, struct entity *e, const struct troupe
     if (awaits_worker(es, e) || e->absent != (saved == NULL))
         return false;
     return saved == NULL || (context__capture(es, e, arena, &own, why, sizeof why) == 0 &&
-                             form_is_same(&es->kinds->all[e->kind], own, *saved));
+                             es->kinds->all[e->kind].format->is_same(own, *saved));
 }
 
 static void reread_done(struct entities *es, struct entity *e, enum troupe_status status,

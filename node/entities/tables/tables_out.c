@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "node/entities/admin/form.h"
+#include "node/entities/format/format.h"
 #include "node/entities/tables/entry_keys.h"
 #include "node/entities/tables/rows_warning.h"
 #include "proto/json/type.h"
@@ -20,27 +20,6 @@ static uint64_t hash_of(const struct entities *es, const struct entity *e,
                         es->kinds->all[e->kind].map, es->kinds->maps_changes_n};
     uint64_t hash = name_text_hash(troupe_bytes(parts, sizeof parts)) >> (64 - GIVEN_BITS);
     return hash + (hash == 0);
-}
-
-/* A worker's entity that has only sent messages has no saved bytes. Maps need an object. */
-static struct troupe_bytes or_empty_object(const struct kind *k, struct troupe_bytes saved)
-{
-    return k->worker != NULL && saved.len == 0 ? troupe_bytes_of("{}") : saved;
-}
-
-/* As form_to_json, of a state that the kind's `upgrade` reads first. */
-static int upgraded_to_json(struct entities *es, struct entity *e, uint32_t version,
-                            struct arena *arena, struct store_row *row, char why[JSON_WHY_BYTES])
-{
-    struct troupe_ctx ctx;
-    struct troupe_bytes saved = row->state;
-    context__open(&ctx, es, e, NULL);
-    ctx.callable = false;
-    int rc = state_version__upgrade(&ctx, version, &saved);
-    if (rc == 0)
-        rc = form_to_json(ctx.kind, ctx.kind->def->state_version, saved, arena, &row->json, why);
-    context__close(&ctx);
-    return rc;
 }
 
 static int drop_zone_names(const struct kind *k, struct arena *arena, struct store_row *row,
@@ -62,17 +41,13 @@ static int to_json(struct entities *es, const struct kind *k, struct entity *e, 
     uint32_t version;
     struct troupe_bytes window;
     int rc = state_version__unseal(row->dedup, &version, &window);
-    if (rc == 0 && k->worker != NULL && (k->worker->handles & (1U << WORKER_UPGRADE)) != 0 &&
-        version < k->def->state_version) {
+    if (rc == 0 && k->format->awaits_upgrade(k, version)) {
         snprintf(why, JSON_WHY_BYTES, "the state has version %u, and no worker has upgraded it",
                  version);
         return TROUPE_EVERSION;
     }
     if (rc == 0)
-        rc = form_to_json(k, version, or_empty_object(k, row->state), arena, &row->json, why);
-    /* A kind in C goes on saving in the older version while some node knows only that. */
-    if (rc == TROUPE_EVERSION && e != NULL && k->worker == NULL)
-        rc = upgraded_to_json(es, e, version, arena, row, why);
+        rc = k->format->to_map_json(es, k, e, version, arena, row, why);
     return rc == 0 ? drop_zone_names(k, arena, row, why) : rc;
 }
 
@@ -80,12 +55,10 @@ int tables_out__to_json(struct entities *es, struct entity *e, struct troupe_byt
                         struct troupe_bytes *json)
 {
     const struct kind *k = &es->kinds->all[e->kind];
-    uint32_t version = errands__state_version(es, e);
+    uint32_t version = format_version_of(es, e);
     struct store_row row = {.state = saved};
     char why[JSON_WHY_BYTES];
-    int rc = form_to_json(k, version, or_empty_object(k, saved), &es->scratch, &row.json, why);
-    if (rc == TROUPE_EVERSION && k->worker == NULL)
-        rc = upgraded_to_json(es, e, version, &es->scratch, &row, why);
+    int rc = k->format->to_map_json(es, k, e, version, &es->scratch, &row, why);
     *json = row.json;
     return rc;
 }

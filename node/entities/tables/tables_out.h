@@ -28,7 +28,7 @@ void tables_out__given(struct entities *es, struct entity *e, const struct store
 int tables_out__say(struct entities *es, const struct kind *k, struct entity *e,
                     struct arena *arena, struct store_row *row);
 /* Converts the entity's own saved state to JSON, with zone names, in the scratch memory of an open
- * context. Errors are those of form_to_json. */
+ * context. Errors are those of format_to_json. */
 int tables_out__to_json(struct entities *es, struct entity *e, struct troupe_bytes saved,
                         struct troupe_bytes *json);
 
