@@ -1,6 +1,7 @@
 """Measures workers: calls for each second of a worker's own processor time.
 
     python3 tests/bench.py
+    python3 tests/bench.py --instructions   # for each call; needs valgrind, but no idle machine
 
 Requests have 100 bytes, states 200. Beside the worker of this package runs a bare one, which reads
 errands and answers with the states as they were. So the figures can be compared on any machine.
@@ -13,13 +14,17 @@ import os
 import socket
 import subprocess
 import sys
+import tempfile
 import time
+from collections.abc import Sequence
 from pathlib import Path
 
 from node import SOURCE
 
 ROUNDS = 5  # of which the best counts
 CALLS = 20_000
+COUNTED_CALLS = 2048
+SHAPES = ((1, 64), (1, 16), (64, 1), (1, 1))  # errands in a frame, and calls in an errand
 UNDER_WAY = 4  # frames that are sent before the first answer is read
 
 BARE = """
@@ -40,6 +45,7 @@ while len(head := frames.read(4)) == 4:
 """
 
 KIND = """
+import os
 from troupe import Entity, read, volatile
 
 class Counter(Entity):
@@ -56,6 +62,10 @@ class Counter(Entity):
     @read
     def get(self, by: int, at: float, note: str) -> int:
         return self.value
+
+    @read
+    def mark(self, by: int, at: float, note: str) -> int:
+        return os.getppid()  # callgrind writes its counts here
 """
 
 
@@ -74,15 +84,16 @@ def frame(method: str, errands: int, calls: int) -> bytes:
 
 
 class Worker:
-    def __init__(self, folder: str, *command: str) -> None:
+    def __init__(self, folder: str, *command: str, under: Sequence[str] = ()) -> None:
         with socket.socket(socket.AF_UNIX) as door:
             door.bind(f"{folder}/{len(command)}")
             door.listen()
             self.process = subprocess.Popen(
-                [sys.executable, *command],
+                [*under, sys.executable, *command],
                 env={
                     **os.environ,
                     "PYTHONPATH": str(SOURCE),
+                    "PYTHONHASHSEED": "0",
                     "TROUPE_WORKER_SOCKET": door.getsockname(),
                 },
             )
@@ -92,8 +103,17 @@ class Worker:
         self.frames = self.link.makefile("rb", 1 << 20)
         self.receive()
 
-    def receive(self) -> int:
-        return len(self.frames.read(int.from_bytes(self.frames.read(4), "big")))
+    def receive(self) -> bytes:
+        return self.frames.read(int.from_bytes(self.frames.read(4), "big"))
+
+    def run(self, method: str, errands: int, calls: int, frames: int = 1) -> None:
+        """Send frames one at a time, so that each run needs the same system calls."""
+        data = frame(method, errands, calls)
+        for _ in range(frames):
+            self.link.sendall(data)
+            answered = 0
+            while answered < errands:
+                answered += len(json.loads(self.receive()).get("done", ()))
 
     def measure(self, method: str, errands: int, calls: int) -> float:
         """Return calls for each second of the worker's processor time."""
@@ -116,24 +136,47 @@ class Worker:
         self.process.wait()
 
 
-def main() -> None:
-    import tempfile
+def name_of(errands: int, calls: int) -> str:
+    return f"frames of {errands} errand{'s' * (errands > 1)} of {calls} call{'s' * (calls > 1)}"
 
+
+def count_instructions(folder: str, file: Path) -> None:
+    options = ("--tool=callgrind", "--dump-before=getppid", f"--callgrind-out-file={folder}/counts")
+    worker = Worker(folder, "-m", "troupe", str(file), under=("valgrind", "-q", *options))
+
+    def count(method: str, errands: int, calls: int) -> float:
+        for total in (256, COUNTED_CALLS):  # the first round warms up
+            worker.run(method, errands, calls, total // errands // calls)
+            worker.run("mark", 1, 1)
+        last = max(Path(folder).glob("counts.*"), key=lambda path: int(path.suffix[1:]))
+        return int(last.read_text().rpartition("totals:")[2]) / COUNTED_CALLS
+
+    print(f"{'instructions for each call':42}{'changes':>10}{'reads':>10}")
+    for shape in SHAPES:
+        print(f"{name_of(*shape):42}{count('add', *shape):10,.0f}{count('get', *shape):10,.0f}")
+    worker.end()
+
+
+def main() -> None:
     with tempfile.TemporaryDirectory(prefix="troupe-") as folder:
         file = Path(folder, "counters.py")
         file.write_text(KIND)
+        if "--instructions" in sys.argv:
+            count_instructions(folder, file)
+            return
         bare, package = Worker(folder, "-c", BARE), Worker(folder, "-m", "troupe", str(file))
         print(
             f"{'calls for each second of processor time':42}{'bare':>10}{'changes':>10}{'reads':>10}"
         )
-        for errands, calls in ((1, 64), (1, 16), (64, 1), (1, 1)):
+        for errands, calls in SHAPES:
             figures = (
                 bare.measure("add", errands, calls),
                 package.measure("add", errands, calls),
                 package.measure("get", errands, calls),
             )
-            name = f"frames of {errands} errand{'s' * (errands > 1)} of {calls} call{'s' * (calls > 1)}"
-            print(f"{name:42}" + "".join(f"{figure:10,.0f}" for figure in figures))
+            print(
+                f"{name_of(errands, calls):42}" + "".join(f"{figure:10,.0f}" for figure in figures)
+            )
         bare.end()
         package.end()
 

@@ -11,6 +11,7 @@ from unittest.mock import Mock
 from troupe import Caller, Entity, PermissionDenied, durable, read
 from troupe.entity import kind_of
 from troupe.errands import Errands
+from troupe.frames import errands_of
 from troupe.test import World
 
 
@@ -174,7 +175,9 @@ class Callers(unittest.TestCase):
             ["call", "keep", None, 0, 1, {}, {"name": name, "proof": "jwt"}]
             for name in ("ann", "bob")
         ]
-        Errands({"k": kind_of(Hasty)}, Mock(), Mock()).run([1, "k", "a", None, 0, False, calls])
+        Errands({"k": kind_of(Hasty)}, Mock(), Mock()).run(
+            *errands_of([[1, "k", "a", None, 0, False, calls]])
+        )
         self.assertRaisesRegex(RuntimeError, "after its call ended", LEFT[0].act)
 
     def test_a_thread_does_not_act_as_a_later_synchronous_call(self) -> None:
@@ -189,7 +192,9 @@ class Callers(unittest.TestCase):
                     ["call", "outlast", None, 0, 3, extra, bob],
                 ]
                 errands = Errands({"k": kind_of(Hasty)}, Mock(), Mock())
-                result = json.loads(errands.run([1, "k", "a", None, 0, False, calls]))[1][2]
+                result = json.loads(
+                    errands.run(*errands_of([[1, "k", "a", None, 0, False, calls]]))
+                )[1][2]
                 self.assertEqual(["bob", 1 + (first == "keep"), True], result[1])
                 self.assertEqual([], result[3])
 

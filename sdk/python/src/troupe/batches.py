@@ -7,8 +7,8 @@ A slow method may use an external service, so it stays out of batches.
 from __future__ import annotations
 
 from time import perf_counter
-from typing import Any
 
+from .frames import ErrandCall
 from .turn import SURELY_FITS, Turn
 
 _QUICK = 0.0005  # s
@@ -27,10 +27,18 @@ _UNBATCHED_EFFECTS = tuple(
 )
 
 
+def has_batches(calls: list[ErrandCall]) -> bool:
+    """Tell whether the node offers a batch among these calls."""
+    for call in calls:  # noqa: SIM110  # a generator would cost more for each call
+        if call.extra and call.joins:
+            return True
+    return False
+
+
 class Batches:
     """The batches of one errand."""
 
-    def __init__(self, turn: Turn, calls: list[list[Any]]) -> None:
+    def __init__(self, turn: Turn, calls: list[ErrandCall]) -> None:
         """Prepare to run these calls."""
         self._turn = turn
         self._calls = calls
@@ -47,11 +55,11 @@ class Batches:
     def run(self, index: int) -> str:
         """Run a method call, and return its result."""
         turn, call = self._turn, self._calls[index]
-        method = turn.kind.methods.get(call[1])
+        method = turn.kind.methods.get(call.name)
         turn.preload(call)
         start = perf_counter()
         try:
-            reply = turn.begin(call, method, call[2])
+            reply = turn.begin(call, method, call.request)
         finally:
             if method is not None:
                 method.suits_batches = perf_counter() - start < _QUICK
@@ -66,10 +74,10 @@ class Batches:
         return result
 
     def _is_offered(self, index: int) -> bool:
-        return 0 < index < len(self._calls) and "joins" in (self._calls[index][5] or ())
+        return 0 < index < len(self._calls) and self._calls[index].joins
 
     def _joins(self, index: int) -> bool:
         if not self._is_offered(index):
             return False
-        method = self._turn.kind.methods.get(self._calls[index][1])
+        method = self._turn.kind.methods.get(self._calls[index].name)
         return method is not None and method.suits_batches

@@ -15,6 +15,7 @@ WAKE_S = 1
 """The longest wait for the node. If a signal arrives just before a blocking call, or in another
 thread, Python runs its handler only after that call has returned."""
 _BUFFER = 1 << 20
+_size_in = struct.Struct(">I").unpack_from
 
 
 class Closed(Exception):
@@ -70,12 +71,14 @@ class Connection:
         if n == 0:
             raise Closed
         data = self._rest
+        if not data and n >= 4 and _size_in(self._room)[0] == n - 4:  # usually just one frame
+            return [str(self._room[4:n], "utf-8")]
         data += self._room[:n]
         messages: list[str] = []
         at = 0
         while len(data) - at >= 4:
             begin = at + 4
-            end = begin + int.from_bytes(data[at:begin], "big")
+            end = begin + _size_in(data, at)[0]
             if end - begin > FRAME_MAX:
                 raise Closed(f"the node sent a frame with an invalid size of {end - begin} bytes")
             if end > len(data):

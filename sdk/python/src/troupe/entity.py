@@ -20,6 +20,7 @@ from .durations import Duration, milliseconds
 from .entries.turn import EntriesTurn
 from .errors import Refused
 from .faults import caller
+from .frames import local_errand
 from .kinds import Kind, Options, snake
 from .limits import check_size
 from .methods import Method
@@ -168,15 +169,15 @@ class Entity:
     def __troupe_be__(self, id: str, fields: dict[str, Any], has_entries: bool = False) -> None:
         """Become an entity with these fields, to which nobody listens."""
         kind = kind_of(type(self))
-        errand: list[Any] = [0, kind.name, id, None, 0, False, []]
+        errand = local_errand(kind.name, id, round(time.time() * 1000))
         self.__dict__ = fields
         if has_entries:
-            self._turn = EntriesTurn(kind, errand, _ask_nobody, None)
+            self._turn = EntriesTurn(None).open(kind, errand, _ask_nobody)
             self._turn.entity = self
         else:
-            self._turn = Turn(kind, errand, _ask_nobody)
+            self._turn = Turn().open(kind, errand, _ask_nobody)
         self._turn.effects = []
-        self._turn.call = ["call", "", None, round(time.time() * 1000), 1, {}]
+        (self._turn.call,) = errand.calls
 
     def __repr__(self) -> str:
         """Return the class and the fields."""
@@ -193,8 +194,7 @@ class Entity:
     @property
     def now(self) -> float:
         """The time of the call, in Unix seconds. Use this instead of the system clock."""
-        now_ms: int = self._turn.call[3]
-        return now_ms / 1000
+        return self._turn.call.now_ms / 1000
 
     @property
     def again(self) -> bool:
@@ -373,7 +373,7 @@ class Entity:
         elif at is not None:
             due_ms = milliseconds(at)
         elif after is not None or every is not None:
-            due_ms = self._turn.call[3] + (period_ms if after is None else milliseconds(after))
+            due_ms = self._turn.call.now_ms + (period_ms if after is None else milliseconds(after))
         else:
             raise TypeError("missing time: specify at=…, after=…, every=… or cron=…")
         name, request = self._plan(method, label, args, kwargs)

@@ -7,10 +7,11 @@ from asyncio import CancelledError
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Any, TypeAlias
 
-from .batches import Batches
+from .batches import Batches, has_batches
 from .entries.turn import EntriesTurn, ReadEntries
 from .errors import Refused
 from .faults import Mistake
+from .frames import Errand, ErrandCall
 from .kinds import Kind
 from .turn import PREPARES, SURELY_FITS, Ask, Turn
 from .values.jsontext import write
@@ -37,80 +38,94 @@ class Errands:
         self._wait = wait
         self._read = read
 
-    def waits(self, errand: list[Any]) -> bool:
+    def waits(self, errand: Errand) -> bool:
         """Tell whether an errand may have to wait for something."""
-        kind = self.kinds.get(errand[1])
+        kind = self.kinds.get(errand.kind)
         if kind is None or not kind.waits:
             return False
-        for call in errand[6]:
-            if call[0] in PREPARES:
+        for call in errand.calls:
+            if call.type in PREPARES:
                 continue
             try:
-                method = kind.methods.get(call[1]) if call[0] == "call" else kind.find(call)[0]
+                method = kind.methods.get(call.name) if call.type == "call" else kind.find(call)[0]
             except Mistake:  # raised again when the call runs, and fails it
                 continue
             if method is not None and method.waits:
                 return True
         return False
 
-    def run(self, errand: list[Any]) -> str:
+    def run(self, errand: Errand) -> str:
         """Return the answer to an errand of which ``waits`` is not true."""
-        kind = self.kinds.get(errand[1])
+        kind = self.kinds.get(errand.kind)
         if kind is None:
             return self._refuse(errand)
         self.turn = turn = (
-            EntriesTurn(kind, errand, self._ask, self._read)
+            EntriesTurn(self._read).open(kind, errand, self._ask)
             if kind.collections
-            else Turn(kind, errand, self._ask)
+            else Turn().open(kind, errand, self._ask)
         )
-        methods = kind.methods
+        call = errand.calls[0]
+        if turn.has_several or call.type != "call":
+            results = self._run_calls(turn, errand.calls)
+        else:  # most errands
+            try:
+                results = turn.end(turn.begin(call, kind.methods.get(call.name), call.request))
+            except self.faults as why:
+                results = self._error(turn, why)
+        self.turn = turn.entity = None  # which refers to the turn; no need for a garbage collection
+        return f"[{errand.number},[{results}]]"
+
+    def _run_calls(self, turn: Turn, calls: list[ErrandCall]) -> str:
+        """Return the results of the calls, or of the first ones."""
+        methods = turn.kind.methods
         results: list[str] = []
         size = 0
-        calls = errand[6]
-        joins = len(calls) > 1 and any("joins" in (call[5] or ()) for call in calls)
-        batches = Batches(turn, calls) if joins else None
+        batches = Batches(turn, calls) if has_batches(calls) else None
         for call in calls:
-            if results:
-                turn.hand_over(call)
+            if results and call.origin is not turn.call.origin:
+                turn.hand_over()
             try:
-                if call[0] != "call":
+                if call.type != "call":
                     result = turn.run(call)
                 elif batches is None:
-                    result = turn.end(turn.begin(call, methods.get(call[1]), call[2]))
+                    result = turn.end(turn.begin(call, methods.get(call.name), call.request))
                 elif not batches.can_run(results, size):
                     break
                 else:
                     result = batches.run(len(results))
-            except Refused as why:
-                result = turn.refused(why, self.features)
             except self.faults as why:
-                _logger.exception("%s failed", turn.method.title)
-                result = turn.failed(why)
+                result = self._error(turn, why)
             size += len(result)
             if size > SURELY_FITS and results:
                 break  # the node asks for this call and the rest anew
             results.append(result)
             if turn.participants:
                 break  # the next call has to see whether the transaction commits
-        if len(calls) > 1:
+        if turn.has_several:
             turn.close()
-        self.turn = turn.entity = None  # which refers to the turn; no need for a garbage collection
-        return f"[{errand[0]},[{','.join(results)}]]"
+        return ",".join(results)
 
-    async def run_side_by_side(self, errand: list[Any]) -> str:
+    def _error(self, turn: Turn, why: BaseException) -> str:
+        """Return the result of a call that has raised."""
+        if isinstance(why, Refused):
+            return turn.refused(why, self.features)
+        _logger.error("%s failed", turn.method.title, exc_info=why)
+        return turn.failed(why)
+
+    async def run_side_by_side(self, errand: Errand) -> str:
         """Return the answer to an errand while others run, too."""
-        kind = self.kinds[errand[1]]
+        kind = self.kinds[errand.kind]
         turn = (
-            EntriesTurn(kind, errand, self._ask, self._read)
+            EntriesTurn(self._read).open(kind, errand, self._ask)
             if kind.collections
-            else Turn(kind, errand, self._ask)
+            else Turn().open(kind, errand, self._ask)
         )
         results: list[str] = []
         size = 0
         self.turn = turn
-        for call in errand[6]:
+        for call in errand.calls:
             try:
-                if call[0] in PREPARES:
+                if call.type in PREPARES:
                     result = turn.run(call)
                 else:
                     turn.questions = 0
@@ -119,24 +134,21 @@ class Errands:
             except CancelledError as why:  # by the node, which drops the answer, or by the method
                 results.append(turn.failed(why))
                 break
-            except Refused as why:
-                result = turn.refused(why, self.features)
             except self.faults as why:
                 if isinstance(why, GeneratorExit) and self.turn is not turn:
                     raise  # the coroutine is being closed between two steps
-                _logger.exception("%s failed", turn.method.title)
-                result = turn.failed(why)
+                result = self._error(turn, why)
             size += len(result)
             if size > SURELY_FITS and results:
                 break
             results.append(result)
             if turn.participants:
                 break
-            if len(errand[6]) > 1:
+            if turn.has_several:
                 turn.retire()
         self.turn = turn.entity = None
-        return f"[{errand[0]},[{','.join(results)}]]"
+        return f"[{errand.number},[{','.join(results)}]]"
 
-    def _refuse(self, errand: list[Any]) -> str:
-        why = write(f"this worker has no kind {errand[1]}")
-        return f'[{errand[0]},[["failed",{why}]]]'
+    def _refuse(self, errand: Errand) -> str:
+        why = write(f"this worker has no kind {errand.kind}")
+        return f'[{errand.number},[["failed",{why}]]]'

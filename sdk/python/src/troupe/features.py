@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any
-
 _SINCE = {
     **dict.fromkeys(("redeclare", "unfit", "view", "stale", "reload"), "0.4"),
     **dict.fromkeys(("tasks", "internal", "schedules", "watchers", "entries"), "0.4"),
@@ -33,12 +30,10 @@ def use(feature: str, user: str) -> None:
         raise NodeTooOld(_message(feature, user))
 
 
-def features_of(welcome: Mapping[str, Any]) -> frozenset[str]:
-    """Return a node's features. Raises NodeTooOld."""
-    features = frozenset[str](welcome.get("features", ()))
+def adopt(features: frozenset[str]) -> None:
+    """Note the features of a node that has sent its welcome. Raises NodeTooOld."""
     _missing.update(_SINCE.keys() - features)
     _missing.difference_update(features)
     for feature, message in _needed.items():
         if feature not in features:
             raise NodeTooOld(message)
-    return features

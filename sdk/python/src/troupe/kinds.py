@@ -18,6 +18,7 @@ from .decorators import terms_of
 from .entries.declared import is_entry_upgrader
 from .faults import Mistake, short
 from .fields import WATCHERS, Fields, warnings_of
+from .frames import ErrandCall
 from .methods import Method, no_answer
 from .shared import SharedData
 from .tasks.definition import TaskFunction
@@ -298,9 +299,9 @@ class Kind:
     def _checker(self) -> Method:
         return checker_of(self)
 
-    def find(self, call: list[Any]) -> tuple[Method | None, Any]:
-        """Return the method and the request for a call, which is as docs/reference/worker-protocol.md has it."""
-        reason, name, request = call[0], call[1], call[2]
+    def find(self, call: ErrandCall) -> tuple[Method | None, Any]:
+        """Return the method and the request for a call."""
+        reason, name, request = call.type, call.name, call.request
         if reason == "call":
             return self.methods.get(name), request
         if reason == "event":
@@ -308,10 +309,10 @@ class Kind:
         if reason == "check":
             return self._checker, request
         if reason == "sent":
-            return self.own("on_given_up"), {**call[5], "method": name}
+            return self.own("on_given_up"), call.failed_send()._asdict()
         if reason == "watchers":
-            return self._presence_updater, {key: request[key] for key in ("users", "partial")}
-        if call[5] and "task" in call[5]:
+            return self._presence_updater, call.watchers()._asdict()
+        if call.is_outcome:
             return self.receiver(name), {"outcome": request}
         return self.own(name.partition(" ")[0]), request  # after the method comes a label
 

@@ -63,7 +63,7 @@ class NodeLog(logging.Handler):
             return None
         turn = self._errands.turn if self._errands else None
         if turn and threading.get_ident() == self._thread:
-            return partial(send, self._connection, turn.errand)
+            return partial(send, self._connection, turn.errand.number)
         return attempt_log.get()
 
     def emit(self, record: logging.LogRecord) -> None:

@@ -30,8 +30,8 @@ def add_participant(turn: Turn, kind: str, id: str, method: str, request: str) -
 def _check_place(turn: Turn) -> None:
     """Raise unless the running code can begin or extend a transaction."""
     method = turn.method
-    if turn.call[0] not in ("call", "reminder") or turn.call[1] == WATCHERS:
-        place = "a timer" if turn.call[0] == "timer" else "a hook"
+    if turn.call.type not in ("call", "reminder") or turn.call.name == WATCHERS:
+        place = "a timer" if turn.call.type == "timer" else "a hook"
         raise TypeError(
             f"{method.title} runs as {place} and cannot use `also`; use a method or a reminder"
         )
@@ -52,7 +52,7 @@ def check_no_transaction(turn: Turn, name: str) -> None:
     """Raise if the current call is in a transaction, which rules out the method ``name``."""
     if turn.participants:
         raise _conflict(turn, name)
-    if turn.call[5] and turn.call[5].get("transaction"):
+    if turn.call.in_transaction:
         # Any caller can put a method into a transaction, so the method itself is not wrong.
         raise FailedPrecondition(f"{turn.method.title} cannot use `{name}` in a transaction")
 

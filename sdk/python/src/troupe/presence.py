@@ -26,7 +26,7 @@ def _store(turn: Turn, users: list[str]) -> None:
     if not users:
         turn.effects.append(f'["forget","{WATCHERS}"]')
     else:
-        due_ms = turn.call[3] + _CHECK_MS
+        due_ms = turn.call.now_ms + _CHECK_MS
         turn.effects.append(f'["remind","{WATCHERS}",{due_ms},{_CHECK_MS},"once",null]')
     turn.watchers = users
 
@@ -65,7 +65,7 @@ async def _update_async(entity: Any, users: list[str], partial: bool) -> Any:
 
 def _check(entity: Any) -> Any:
     turn: Turn = entity._turn
-    if turn.call[0] == "timer":
+    if turn.call.type == "timer":
         return UNCHANGED
     if turn.kind.presence and turn.watchers:
         turn.effects.append(f'["timer","{WATCHERS}",{_STAY_MS},null]')

@@ -11,12 +11,11 @@ from typing import Any
 
 from .connection import WAKE_S, Connection
 from .debugging import pauses
-from .errors import refused
-from .features import features_of
+from .features import adopt
+from .frames import Answer, Answers, Leave, Message, Ping, Reload, Unwelcome, Welcome, decode
 from .methods import Method
 from .turn import SURELY_FITS
-from .unreadable import salvage
-from .values.jsontext import read, write
+from .values.jsontext import write
 
 _CALL_TIMEOUT_MS_MAX = 3_600_000
 
@@ -82,13 +81,8 @@ class Session(ABC):
 
     def receive(self) -> None:
         """Wait for messages, and handle them. Raises Closed at the end."""
-        for message in self.node.receive():
-            try:
-                frame = read(message)
-            except ValueError:
-                frame = salvage(message)
-            for name, body in frame.items():
-                self.handle(name, body)
+        for text in self.node.receive():
+            self.handle(decode(text))
 
     async def listen(self) -> None:
         """Call ``receive`` from the event loop until it raises."""
@@ -107,21 +101,22 @@ class Session(ABC):
             await asyncio.wait([over], timeout=WAKE_S)
         over.result()
 
-    def handle(self, name: str, body: Any) -> None:
+    def handle(self, message: Message) -> None:
         """Handle a message from the node."""
-        if name == "answer":
-            self._answered(body)
-        elif name == "ping":
+        if isinstance(message, Answers):
+            self._answered(message.answers)
+        elif isinstance(message, Ping):
             self.node.send('{"pong":[]}')
-        elif name == "leave":
+        elif isinstance(message, Leave):
             self.is_dismissed = True
-        elif name == "welcome":
-            self.features = features_of(body)
+        elif isinstance(message, Welcome):
+            adopt(message.features)
+            self.features = message.features
             self._welcomed()
-        elif name == "reload":
-            self.on_reload(body[0] / 1000)
-        elif name == "refused":
-            raise TurnedAway(body if isinstance(body, str) else write(body))
+        elif isinstance(message, Reload):
+            self.on_reload(message.timeout_ms / 1000)
+        elif isinstance(message, Unwelcome):
+            raise TurnedAway(message.reason)
 
     def _welcomed(self) -> None:
         self.on_welcome()
@@ -143,15 +138,17 @@ class Session(ABC):
         self._asked[n] = future, convert
         return n, future
 
-    def _answered(self, answers: list[list[Any]]) -> None:
-        for n, status, reply in answers:
-            if n not in self._asked or self._asked[n][0].done():
+    def _answered(self, answers: list[Answer]) -> None:
+        for answer in answers:
+            if answer.number not in self._asked:
                 continue  # the caller was cancelled
-            future, convert = self._asked[n]
-            if status != "OK":
-                future.set_exception(refused(status, reply))
+            future, convert = self._asked[answer.number]
+            if future.done():
+                continue
+            if answer.error is not None:
+                future.set_exception(answer.error)
                 continue
             try:
-                future.set_result(convert(reply))
+                future.set_result(convert(answer.reply))
             except Exception as error:  # noqa: BLE001  # also of a validator of the author
                 future.set_exception(error)

@@ -15,17 +15,17 @@ from dataclasses import dataclass
 from marshal import dumps, loads
 from typing import Any, TypeAlias
 
-from .callers import Caller, caller_in, told_in
+from .callers import Caller
 from .connection import FRAME_MAX
 from .durations import seconds
 from .errors import DeadlineExceeded, Refused, ResourceExhausted, Unimplemented
 from .faults import TookTooLong, one_line
 from .fields import WATCHERS, take_hidden
+from .frames import UNREADABLE, WHY, Errand, ErrandCall, local_errand
 from .kinds import Kind
 from .limits import VIEW_BYTES_MAX, check_size
 from .methods import UNCHANGED, Method
 from .reading import Before, before, changed
-from .unreadable import UNREADABLE, WHY
 from .values.jsontext import code, is_whole, read, write, write_line
 from .values.records import Hint, Misfit, Untyped
 from .values.untyped import TOO_DEEP, check_depth
@@ -45,7 +45,7 @@ _USED: Any = object()  # in place of a state that an entity has taken over
 _REFUSED: Any = object()  # in place of a state from outside that the class does not take
 _NOTHING: dict[str, Any] = {}
 _OVER = "over"  # replaces the type of the last call when an errand of several calls has ended
-_NO_CALL: list[Any] = []  # of a turn in which none has begun
+_NO_CALL = local_errand("", "", 0).calls[0]  # of a turn in which none has begun
 
 _logger = logging.getLogger("troupe")
 
@@ -84,7 +84,6 @@ class Turn:
     __slots__ = (
         "_before",
         "_ended",
-        "_errand",
         "_first",
         "_loaded",
         "_made",
@@ -99,16 +98,17 @@ class Turn:
         "ends",
         "entity",
         "errand",
+        "has_several",
         "kind",
         "method",
         "participants",
         "questions",
     )
 
-    def __init__(self, kind: Kind, errand: list[Any], ask: Ask) -> None:
-        """Begin an errand, which is a list as docs/reference/worker-protocol.md describes it."""
+    def open(self, kind: Kind, errand: Errand, ask: Ask) -> Turn:
+        """Begin an errand, and return the turn. An ``__init__`` would cost more for each call."""
         self.kind = kind
-        self.errand: int = errand[0]
+        self.errand = errand
         self.ask = ask
         self.entity: Any = None  # None: has to be made of the state
         self.call = _NO_CALL
@@ -116,41 +116,41 @@ class Turn:
         self.ends = False  # the entity is to be deleted
         self.participants: tuple[str, ...] = ()  # the entities that the call has added by `also`
         self.questions: int  # so many the call has asked other entities; only async methods do
-        self._errand = errand
-        self._state: Any = errand[3]
+        self._state: Any = errand.state
         self._others: dict[str, Any] | None = None  # of the state: what the class has no field for
         self._violations: dict[str, str]  # see Fields.violations; set if there are constraints
         self._loaded: dict[str, Any]  # the fields as they were loaded; set if a call may follow
         self._saved = ""  # the result of the last good call, which has the state after it
-        if len(errand[6]) > 1:
+        self.has_several = len(errand.calls) > 1
+        if self.has_several:
             self._first = dumps(self._state)  # for the others, if the first one does not end well
             self._made: Any = None  # the entity that was loaded last
             self._ended: Turn | None = None  # the turn of earlier ones
+        return self
 
     @property
     def id(self) -> str:
         """The entity's id."""
-        id: str = self._errand[2]
-        return id
+        return self.errand.id
 
     @property
     def again(self) -> bool:
         """Whether some worker may have run the current call before."""
-        return bool(self._errand[5] or (self.current()[5] or _NOTHING).get("again"))
+        return self.errand.again or self.current().again
 
     @property
     def identity(self) -> str:
         """A text that is the same in each run of the current call, and differs for other calls."""
-        return f"{self.kind.name}/{self.id} {self.current()[4]}{getattr(self, '_scope', '')}"
+        return f"{self.kind.name}/{self.id} {self.current().random}{getattr(self, '_scope', '')}"
 
     @property
     def is_over(self) -> bool:
         """Whether `close` has ended the turn."""
-        return self.call[:1] == [_OVER]
+        return self.call.type == _OVER
 
-    def current(self) -> list[Any]:
+    def current(self) -> ErrandCall:
         """Return the current call. Raises RuntimeError if the turn has ended."""
-        if self.call[0] == _OVER:
+        if self.call.type == _OVER:
             raise RuntimeError(
                 f"{self.kind.cls.__name__} was used after its call ended: "
                 "read `caller` and `key` in the method, and pass them on"
@@ -170,7 +170,7 @@ class Turn:
             del others[WATCHERS]
         self._others = others or None
 
-    def begin(self, call: list[Any], method: Method | None, request: Any) -> Any:
+    def begin(self, call: ErrandCall, method: Method | None, request: Any) -> Any:
         """Run a method for a call, and return what it returns. Of an async one it is awaitable."""
         self.call = call
         self.effects: list[str] = []
@@ -182,13 +182,13 @@ class Turn:
         ):
             entity = self._load()
         if method is None:
-            raise Unimplemented(self.kind.lacks(call[1]))
+            raise Unimplemented(self.kind.lacks(call.name))
         self.method = method
         if method.reads:
             self._before: Before = before(method, entity.__dict__, self.kind.strict)
         return method.call(entity, request)
 
-    def preload(self, call: list[Any]) -> None:
+    def preload(self, call: ErrandCall) -> None:
         """Load the entity before ``begin``, so that the method can be timed alone."""
         self.call = call
         if self.entity is None:
@@ -213,7 +213,7 @@ class Turn:
                 ) from None
             if kind.fields.constrained:
                 self._violations = kind.fields.violations(entity)
-        if len(self._errand[6]) > 1:
+        if self.has_several:
             self._replace_made(entity)
             if kind.same_objects:
                 self._loaded = entity.__dict__.copy()
@@ -222,15 +222,11 @@ class Turn:
         self.ends = False
         return entity
 
-    def hand_over(self, call: list[Any]) -> None:
-        """Move the fields to a new object if the next call has another caller than the last one.
+    def hand_over(self) -> None:
+        """Move the fields to a new object, because the next call has another caller.
 
-        A thread that an earlier call has started keeps the old object, and so cannot act as ``call``.
+        A thread that an earlier call has started keeps the old object, and so cannot act for that caller.
         """
-        last, calls = self.call, self._errand[6]
-        told, told_last = call[6] if len(call) > 6 else None, last[6] if len(last) > 6 else None
-        if told is told_last or told_in(call, calls) is told_in(last, calls):
-            return
         old, new = self.entity, None
         if old is not None:
             new = self.entity = object.__new__(self.kind.cls)
@@ -242,7 +238,9 @@ class Turn:
         """Note the object that acts now, and give the previous one a turn that has ended."""
         if self._made is not None:
             if self._ended is None:
-                self._ended = Turn(self.kind, [*self._errand[:6], []], self.ask)
+                self._ended = Turn().open(
+                    self.kind, local_errand(self.kind.name, self.id, 0), self.ask
+                )
                 self._ended.call, self._ended.effects = self.call, []
                 self._ended.close()
             self._made._turn = self._ended
@@ -261,8 +259,7 @@ class Turn:
     def close(self) -> None:
         """End an errand whose calls shared an entity, so that no call is known as the current one."""
         self._made = None
-        over: list[Any] = [_OVER, *self.call[1:6]]
-        self.call = over
+        self.call = self.call.retyped(_OVER)
 
     def end(self, reply: Any) -> str:
         """Return the result of a call that has worked."""
@@ -296,7 +293,7 @@ class Turn:
             self.entity = None
             return '["read",null,null,[]]'
         method, effects = self.method, self.effects
-        keep = "delete" if self.ends else method.keep or _KEEP.get(self.call[0], "durable")
+        keep = "delete" if self.ends else method.keep or _KEEP.get(self.call.type, "durable")
         if self.kind.strict and (mistake := self.kind.shared.changed()):
             raise TypeError(mistake.text)
         told, state = self._write_reply(reply), "null"
@@ -381,9 +378,9 @@ class Turn:
         method.blamed = True
         _logger.error("%s; the change is discarded. Use another decorator (%s)", text, method.where)
 
-    def run(self, call: list[Any]) -> str:
+    def run(self, call: ErrandCall) -> str:
         """Run a call that does not wait, of whatever type, and return its result."""
-        reason = call[0]
+        reason = call.type
         if reason not in PREPARES:
             return self.end(self.begin(call, *self.kind.find(call)))
         if reason == UNREADABLE:
@@ -416,7 +413,7 @@ class Turn:
 
     # ---- calls that prepare an entity ----
 
-    def start(self, call: list[Any]) -> str:
+    def start(self, call: ErrandCall) -> str:
         """Run ``on_start``, whose changes are in memory only."""
         self.call = call
         self.effects = []
@@ -434,7 +431,7 @@ class Turn:
         self._saved = f'["volatile",null,{after},[{effects}]]'
         return self._saved
 
-    def view(self, call: list[Any]) -> str:
+    def view(self, call: ErrandCall) -> str:
         """Compute the view again, because the code has changed."""
         self.call = call
         self.effects = []
@@ -444,12 +441,12 @@ class Turn:
         self.entity = None
         return f'["read",null,null,[{effect}]]'
 
-    def upgrade(self, call: list[Any]) -> str:
+    def upgrade(self, call: ErrandCall) -> str:
         """Make a state of this class of one that an older version has saved."""
         self.call = call
         self.method = self.kind.own("upgrade") or self.method
         hidden = take_hidden(self._state)
-        state = self.kind.cls.upgrade(self._state, self._errand[4])
+        state = self.kind.cls.upgrade(self._state, self.errand.state_version)
         if hidden:
             state = {**state, **hidden}
         return self._upgraded(state)
@@ -461,7 +458,7 @@ class Turn:
 
     # ---- states from outside ----
 
-    def judge(self, call: list[Any]) -> str:
+    def judge(self, call: ErrandCall) -> str:
         """Return the state as the class has it. Raises Misfit if it is not one of the class."""
         self.call = call
         state = read(self._saved)[2] if self._state is _USED else self._state
@@ -469,16 +466,16 @@ class Turn:
         self._state = _USED
         return self._saved
 
-    def hear_of_state(self, call: list[Any]) -> str:
+    def hear_of_state(self, call: ErrandCall) -> str:
         """Run ``on_taken`` or ``on_reread``."""
         self.call = call
         self.effects = []
-        self.method = self.kind.hooks[f"on_{call[0]}"]
+        self.method = self.kind.hooks[f"on_{call.type}"]
         entity = self._load()
-        if call[0] == "taken":
+        if call.type == "taken":
             entity.on_taken()
         else:
-            before = self.kind.fields.load(call[2])[0]
+            before = self.kind.fields.load(call.request)[0]
             before._turn = self
             entity.on_reread(before)
         if self.kind.view:
@@ -488,7 +485,7 @@ class Turn:
 
     def _drops_offer(self) -> bool:
         """Tell whether the errand is about a state from outside, which no further call gets then."""
-        if not any(call[0] in OFFERS for call in self._errand[6]):
+        if not any(call.type in OFFERS for call in self.errand.calls):
             return False
         self._state = _REFUSED
         return True
@@ -497,7 +494,7 @@ class Turn:
 
     def refused(self, why: Refused, features: Container[str] = ()) -> str:
         """Return the result of a call that is refused. Where nobody has called, that is a fault."""
-        if self.call[0] != "call" and not self._drops_offer():
+        if self.call.type != "call" and not self._drops_offer():
             _logger.error(
                 "%s raised Refused, but there is no caller to receive it",
                 self.method.title,
@@ -505,7 +502,7 @@ class Turn:
             )
             return self.failed(why)
         self.entity, self.participants = None, ()
-        if isinstance(why, Misfit) and self.call[0] == "call" and "unfit" in features:
+        if isinstance(why, Misfit) and self.call.type == "call" and "unfit" in features:
             return f'["unfit",{write_line(why.text)}]'
         return f'["refused",{write(why.status)},{write_line(why.text)}]'
 
@@ -514,7 +511,7 @@ class Turn:
         self.entity, self.participants = None, ()
         self._drops_offer()
         method = self.method
-        if isinstance(why, TookTooLong) and self.call[0] == "call":
+        if isinstance(why, TookTooLong) and self.call.type == "call":
             limit = seconds(method.terms.timeout)
             return self.refused(DeadlineExceeded(f"{method.title} timed out after {limit:g} s"))
         return f'["failed",{write_line(one_line(why, method.where))}]'
@@ -523,23 +520,23 @@ class Turn:
 
     def caller(self) -> Caller:
         """Return who has made the call under way."""
-        return caller_in(self.current(), self._errand[6])
+        return self.current().caller
 
     def place(self) -> int | None:
         """Return which of the errand's calls is under way, if that has a caller."""
-        if len(self.call) <= 6:
+        if self.call.origin is None:
             return None
-        return next(i for i, call in enumerate(self._errand[6]) if call is self.call)
+        return self.errand.calls.index(self.call)
 
     def details(self) -> Call:
         """Return what is rarely asked for."""
-        extra: dict[str, Any] = self.call[5] or {}
-        due, left = extra.get("due_ms"), extra.get("left_ms")
+        call = self.call
+        due, left = call.due_ms, call.left_ms
         return Call(
-            number=self.call[4],
-            missed=extra.get("missed"),
+            number=call.random,
+            missed=call.missed,
             due=None if due is None else due / 1000,
             left=None if left is None else left / 1000,
-            trace=extra.get("trace"),
+            trace=call.trace,
             caller=self.caller(),
         )

@@ -13,6 +13,7 @@ from .durations import seconds
 from .errands import Errands
 from .faults import TookTooLong
 from .forks import exit_child
+from .frames import Errand
 from .turn import Turn
 
 
@@ -23,7 +24,7 @@ class Steps(Coroutine[Any, Any, str]):
     this errand: who writes to the log then, or hangs, is known.
     """
 
-    def __init__(self, errands: Errands, errand: list[Any]) -> None:
+    def __init__(self, errands: Errands, errand: Errand) -> None:
         """Begin the errand."""
         self._errands = errands
         self._work = errands.run_side_by_side(errand)

@@ -155,7 +155,7 @@ def watched(
         before, told = 0, False  # the errand of the last look, and whether the node knows of it
         while not over.wait(_PAUSE):
             turn = errands.turn if errands else None
-            errand = turn.errand if turn else 0
+            errand = turn.errand.number if turn else 0
             paused = pauses.is_inspected or at_breakpoint()
             pauses.note(paused=paused)
             if paused or (turn and turn.call) is not call:

@@ -18,6 +18,7 @@ from typing import Any
 
 from .connection import Closed, Connection
 from .errands import Errands
+from .frames import Cancel, Do, Errand, Message, Page, Ping, Welcome, page_of
 from .kinds import Kind
 from .logs import to_node
 from .methods import Method
@@ -67,19 +68,19 @@ class Worker(Session):
         while True:
             self.receive()
 
-    def handle(self, name: str, body: Any) -> None:
+    def handle(self, message: Message) -> None:
         """Handle a message from the node."""
         self._heard = time.monotonic()
-        if name == "do":
-            self._do(body)
+        if isinstance(message, Do):
+            self._do(message.errands)
             return
-        super().handle(name, body)
-        if name == "ping":
+        super().handle(message)
+        if isinstance(message, Ping):
             self._look_at_constants()
-        elif name == "welcome":
+        elif isinstance(message, Welcome):
             self.errands.features = self.features
-        elif name == "cancel":
-            for errand in body:
+        elif isinstance(message, Cancel):
+            for errand in message.numbers:
                 if errand in self._tasks:
                     self._tasks.pop(errand).cancel()
         if self.is_dismissed:
@@ -92,13 +93,13 @@ class Worker(Session):
             if mistake := kind.shared.changed():
                 _logger.warning("%s", mistake)
 
-    def _do(self, errands: list[list[Any]]) -> None:
+    def _do(self, errands: list[Errand]) -> None:
         may_wait, run, answered = self._may_wait, self.errands.run, self._answers.append
         for errand in errands:
             if may_wait and self.errands.waits(errand):
                 task = asyncio.get_running_loop().create_task(Steps(self.errands, errand))
-                self._tasks[errand[0]] = task
-                task.add_done_callback(partial(self._done, errand[0]))
+                self._tasks[errand.number] = task
+                task.add_done_callback(partial(self._done, errand.number))
             else:
                 answered(run(errand))
         self._flush()
@@ -150,16 +151,16 @@ class Worker(Session):
     ) -> Awaitable[Any]:
         """Call another entity."""
         turn.questions += 1
-        key = f"{turn.call[4]}.{turn.questions}"  # the same if this handler runs again
-        members, future = self.question(turn.errand, key, to, method, request, timeout_ms)
+        key = f"{turn.call.random}.{turn.questions}"  # the same if this handler runs again
+        members, future = self.question(turn.errand.number, key, to, method, request, timeout_ms)
         place = turn.place()
         self._calls.append(f"[{members}]" if place is None else f"[{members},{place}]")
         self._flush_soon()
         return future
 
-    def _read(self, errand: int, request: list[Any]) -> asyncio.Future[Any]:
+    def _read(self, errand: int, request: list[Any]) -> asyncio.Future[Page]:
         """Read entries of a collection."""
-        n, future = self._expect(lambda page: page)
+        n, future = self._expect(page_of)
         self._reads.append(write([n, errand, *request]))
         self._flush_soon()
         return future

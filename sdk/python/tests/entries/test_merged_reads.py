@@ -12,6 +12,7 @@ from unittest.mock import Mock, patch
 from troupe import Entity, Log, NotFound, Table, Unavailable, durable
 from troupe.entity import kind_of
 from troupe.errands import Errands
+from troupe.frames import Errand, errands_of, page_of
 
 KEYS = ["", "\0", "a", "a\0", "ab", "b", '"', "é", "\uffff", "😀"]
 scripts: list[Callable[[Any], Awaitable[Any]]] = []
@@ -82,12 +83,13 @@ class MergedReads(unittest.TestCase):
         most = self.random.choice((1, 2, 1000))
         page = {"entries": [[*pair, 0] for pair in found[:most]], "truncated": len(found) > most}
         future = self.loop.create_future()
-        self.loop.call_soon(future.set_result, page)
+        self.loop.call_soon(future.set_result, page_of(page))
         return future
 
-    def errand(self, *calls: tuple[str, str, Any]) -> list[Any]:
+    def errand(self, *calls: tuple[str, str, Any]) -> Errand:
         bounds = {"lines": [self.node.first, self.node.next]}
-        return [1, "box", "a", None, 0, False, [[*c, 0, 1, {"joins": True}] for c in calls], bounds]
+        given = [[*call, 0, 1, {"joins": True}] for call in calls]
+        return errands_of([[1, "box", "a", None, 0, False, given, bounds]])[0]
 
     def invoke(self, *calls: Callable[[Any], Awaitable[Any]]) -> Any:
         scripts[:] = calls

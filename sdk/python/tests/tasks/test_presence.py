@@ -9,6 +9,7 @@ from unittest.mock import Mock
 from troupe import Entity, Internal
 from troupe.entity import kind_of
 from troupe.errands import Errands
+from troupe.frames import errands_of
 from troupe.test import World
 
 
@@ -48,7 +49,7 @@ class Plain(Entity):
 def run(cls: type[Entity], type: str, request: object = None, name: str = "") -> Any:
     """Return the result of a call to an entity that ann is watching."""
     state = {"seen": [], "$watchers": ["ann"]}
-    errand = [1, "k", "1", state, 0, False, [[type, name, request, 0, 1, {}]]]
+    (errand,) = errands_of([[1, "k", "1", state, 0, False, [[type, name, request, 0, 1, {}]]]])
     return json.loads(Errands({"k": kind_of(cls)}, Mock(), Mock()).run(errand))[1][0]
 
 

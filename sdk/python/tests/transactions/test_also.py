@@ -19,6 +19,7 @@ from node import PATIENCE, Node, Refused
 
 from troupe import Entity, NotFound, durable, read, transaction
 from troupe.errands import Errands
+from troupe.frames import errands_of
 from troupe.kinds import Kind
 from troupe.waiting import in_time
 
@@ -77,7 +78,7 @@ class Effects(unittest.TestCase):
         self.addCleanup(logging.disable, logging.NOTSET)
 
     def results(self, *calls: list[Any], kind: str = "shop") -> Any:
-        errand = [1, kind, "1", None, 0, False, list(calls)]
+        (errand,) = errands_of([[1, kind, "1", None, 0, False, list(calls)]])
         if self.errands.waits(errand):
             return json.loads(asyncio.run(self.errands.run_side_by_side(errand)))[1]
         with patch("troupe.batches.perf_counter", Mock(return_value=0.0)):

@@ -10,6 +10,7 @@ from unittest.mock import Mock, patch
 
 from troupe import Entity, NotFound, durable, read
 from troupe.errands import Errands
+from troupe.frames import errands_of
 from troupe.kinds import Kind
 
 EMPTY: list[int] = []
@@ -90,7 +91,9 @@ class Batches(unittest.TestCase):
             for name in methods.split()
         ]
         with patch("troupe.batches.perf_counter", clock):
-            return json.loads(self.errands.run([1, "pile", "1", {"items": []}, 0, False, calls]))[1]
+            return json.loads(
+                self.errands.run(*errands_of([[1, "pile", "1", {"items": []}, 0, False, calls]]))
+            )[1]
 
     def heads(self, methods: str) -> str:
         return " ".join(result[0] for result in self.results(methods))

@@ -7,6 +7,7 @@ from functools import wraps
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast, overload
 
 from ..errors import InvalidArgument, ResourceExhausted
+from ..frames import ErrandCall, Page
 from ..limits import ENTRIES_READ_MAX
 from ..values.jsontext import code
 from .declared import Declared
@@ -40,7 +41,7 @@ class Collection(Generic[K, T]):
     __troupe_unsuitable__ = "a collection can only be the whole type of an entity's field"
     _of: Declared
     _entity: Any
-    _call: list[Any]
+    _call: ErrandCall
 
     def __init__(self) -> None:
         """Raise TypeError, because only a field's annotation creates a collection."""
@@ -63,7 +64,7 @@ class Collection(Generic[K, T]):
     async def get(self, key: K, default: object = None) -> Any:
         """Return an entry's value, or ``default``. To change the entry, call :meth:`set`."""
         row = await read_key(self._of, self._changes(), self._fetch, self._of.key(key))
-        return default if row is None else self._of.decode(*row[:3])
+        return default if row is None else self._of.decode(row.key, row.value, row.version)
 
     @_must_await
     async def has(self, key: K) -> bool:
@@ -124,7 +125,7 @@ class Collection(Generic[K, T]):
         if effect is not None:
             self._entity._turn.effects.append(effect)
 
-    async def _fetch(self, request: list[Any]) -> Any:
+    async def _fetch(self, request: list[Any]) -> Page:
         page = await self._turn().fetch(request)
         self._turn()  # raises if the call has ended meanwhile
         return page
@@ -140,7 +141,7 @@ class Collection(Generic[K, T]):
         after = None if after is None else of.key(after, "`after`")
         before = None if before is None else of.key(before, "`before`")
         rows = await read_range(of, changes, self._fetch, n, after, before, reverse) if n else []
-        return [(row[0], of.decode(*row[:3])) for row in rows]
+        return [(row.key, of.decode(row.key, row.value, row.version)) for row in rows]
 
 
 class Table(Collection[str, T]):

@@ -12,6 +12,7 @@ from typing import Any
 
 from .. import limits
 from ..errors import OutOfRange, ResourceExhausted
+from ..frames import Bounds
 from ..values.jsontext import code, quote
 from .declared import Declared
 
@@ -63,7 +64,7 @@ class Changes:
 class Journal:
     """The invocation's changes to all collections of its entity."""
 
-    def __init__(self, bounds: Mapping[str, list[int]] | None) -> None:
+    def __init__(self, bounds: Mapping[str, Bounds] | None) -> None:
         """Begin with the logs' bounds, or with None for an entity that has no entries."""
         self._bounds = bounds
         self._changes: dict[Declared, Changes] = {}
@@ -74,8 +75,8 @@ class Journal:
     def changes(self, of: Declared) -> Changes:
         """Return the changes to a collection."""
         if of not in self._changes:
-            bounds = (self._bounds or {}).get(of.name, [])
-            self._changes[of] = Changes(*bounds[:2], cleared=self._bounds is None)
+            bounds = (self._bounds or {}).get(of.name, Bounds())
+            self._changes[of] = Changes(bounds.first, bounds.next, cleared=self._bounds is None)
         return self._changes[of]
 
     def put(self, of: Declared, key: Any, text: str) -> str:

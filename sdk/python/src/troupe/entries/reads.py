@@ -7,17 +7,19 @@ before it first waits, so writes that happen meanwhile do not affect it.
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
-from operator import itemgetter
+from operator import attrgetter
 from typing import Any, TypeAlias
 
 from ..errors import ResourceExhausted
+from ..frames import Page, Row
 from ..limits import ENTRIES_READ_BYTES_MAX, ENTRIES_READ_MAX
 from ..values.jsontext import read, write
 from .declared import Declared
 from .journal import Changes
 
-Row: TypeAlias = list[Any]  # a key, a JSON value, and the version that wrote it
-Fetch: TypeAlias = Callable[[list[Any]], Awaitable[Any]]  # sends a `read` request, from its name on
+Fetch: TypeAlias = Callable[
+    [list[Any]], Awaitable[Page]
+]  # sends a `read` request, from its name on
 
 
 async def read_key(of: Declared, changes: Changes, fetch: Fetch, key: Any) -> Row | None:
@@ -26,8 +28,8 @@ async def read_key(of: Declared, changes: Changes, fetch: Fetch, key: Any) -> Ro
         return None
     if key in changes.texts or changes.cleared:
         text = changes.texts.get(key)
-        return None if text is None else [key, read(text), of.version]
-    rows: list[Row] = (await fetch([of.name, key]))["entries"]
+        return None if text is None else Row(key, read(text), of.version)
+    rows = (await fetch([of.name, key])).rows
     return rows[0] if rows else None
 
 
@@ -38,11 +40,11 @@ async def read_range(
     if of.is_log:
         after = max(after or 0, changes.first - 1)
     own = changes.between(after, before, n, reverse)
-    rows = [[key, read(text), of.version] for key, text in own.items() if text is not None]
+    rows = [Row(key, read(text), of.version) for key, text in own.items() if text is not None]
     if changes.cleared:
         return rows
     if len(rows) == n:  # no stored entry beyond the last of these can be in the result
-        after, before = (rows[-1][0], before) if reverse else (after, rows[-1][0])
+        after, before = (rows[-1].key, before) if reverse else (after, rows[-1].key)
     if of.is_log:
         before = changes.stored_next if before is None else min(before, changes.stored_next)
     deleted = len(own) - len(rows)
@@ -51,15 +53,15 @@ async def read_range(
     while len(final) < n and not _is_empty(of, after, before):
         limit = min(n - len(final) + deleted, ENTRIES_READ_MAX)
         page = await fetch([of.name, after, before, limit, reverse])
-        stored, truncated = page["entries"], page.get("truncated", False)
-        rows += (row for row in stored if row[0] not in own)
-        rows.sort(key=itemgetter(0), reverse=reverse)
+        stored, truncated = page.rows, page.truncated
+        rows += (row for row in stored if row.key not in own)
+        rows.sort(key=attrgetter("key"), reverse=reverse)
         del rows[n:]
         if len(stored) < limit and not truncated:
             break
-        edge = stored[-1][0]
+        edge = stored[-1].key
         after, before = (after, edge) if reverse else (edge, before)
-        final = [row for row in rows if (row[0] >= edge if reverse else row[0] <= edge)]
+        final = [row for row in rows if (row.key >= edge if reverse else row.key <= edge)]
         if truncated:  # perhaps only because of entries that are not in the result
             is_large = True
             _check_size(of, final)
@@ -75,7 +77,7 @@ def _is_empty(of: Declared, after: Any, before: Any) -> bool:
 
 
 def _check_size(of: Declared, rows: list[Row]) -> None:
-    if sum(len(write(row[1]).encode()) for row in rows) > ENTRIES_READ_BYTES_MAX:
+    if sum(len(write(row.value).encode()) for row in rows) > ENTRIES_READ_BYTES_MAX:
         raise ResourceExhausted(
             f"{of.title}: a read is limited to {ENTRIES_READ_BYTES_MAX >> 20} MiB; "
             "read fewer entries at once"

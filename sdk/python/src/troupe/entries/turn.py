@@ -9,6 +9,7 @@ from inspect import CORO_CREATED, getcoroutinestate
 from typing import Any, TypeAlias
 
 from ..errors import Refused
+from ..frames import Errand, Page
 from ..kinds import Kind
 from ..turn import PREPARES, Ask, Turn
 from ..values.records import Misfit
@@ -16,7 +17,7 @@ from .journal import Journal
 from .migration import move_entries
 
 # Sends a `read` request for an invocation, and returns the future for the reply.
-ReadEntries: TypeAlias = "Callable[[int, list[Any]], Future[Any]]"
+ReadEntries: TypeAlias = "Callable[[int, list[Any]], Future[Page]]"
 
 
 class EntriesTurn(Turn):
@@ -24,20 +25,23 @@ class EntriesTurn(Turn):
 
     __slots__ = ("_fetches", "_in_view", "_read", "_reads", "journal")
 
-    def __init__(self, kind: Kind, errand: list[Any], ask: Ask, read: ReadEntries | None) -> None:
-        """Begin an invocation. Without ``read``, the collections begin empty."""
-        super().__init__(kind, errand, ask)
-        self.journal = Journal(errand[7] if read and len(errand) > 7 else None)
+    def __init__(self, read: ReadEntries | None) -> None:
+        """Prepare a turn. Without ``read``, the collections begin empty."""
         self._read = read
         self._reads: list[tuple[str, Coroutine[Any, Any, Any]]] = []  # of the current call
         self._fetches: set[Future[Any]] = set()
         self._in_view = False
 
+    def open(self, kind: Kind, errand: Errand, ask: Ask) -> Turn:
+        """Begin an invocation, and return the turn."""
+        self.journal: Journal = Journal(errand.logs if self._read else None)
+        return super().open(kind, errand, ask)
+
     # ---- for tables and logs ----
 
     def check_write(self, title: str) -> None:
         """Raise TypeError unless the running code may write entries."""
-        if self._in_view or self.call[0] in PREPARES:
+        if self._in_view or self.call.type in PREPARES:
             hook = "view" if self._in_view else self.method.name
             raise TypeError(f"`{hook}` cannot change {title}; use a method or a reminder")
         if self.method.reads:
@@ -51,16 +55,16 @@ class EntriesTurn(Turn):
             return
         if self._in_view or not self.method.waits:
             read.close()
-            if self._in_view or self.call[0] in PREPARES:
+            if self._in_view or self.call.type in PREPARES:
                 hook = "view" if self._in_view else self.method.name
                 raise TypeError(f"`{hook}` cannot call {title}; keep what it needs in a field")
             raise TypeError(f"{title} needs `await`: define {self.method.title} with `async def`")
         self._reads.append((title, read))
 
-    async def fetch(self, request: list[Any]) -> Any:
+    async def fetch(self, request: list[Any]) -> Page:
         """Return the node's reply to a read."""
         assert self._read is not None
-        future = self._read(self.errand, request)
+        future = self._read(self.errand.number, request)
         self._fetches.add(future)
         try:
             return await future

@@ -18,12 +18,12 @@ from threading import Event
 from typing import TYPE_CHECKING, Any
 
 from .. import logs
-from ..callers import Caller, caller_from
+from ..callers import Caller
 from ..errors import InvalidArgument, Refused
 from ..faults import one_line
 from ..forks import exit_child
+from ..frames import WHY, Run
 from ..methods import Method
-from ..unreadable import UNREADABLE, WHY
 from ..values.jsontext import code, quote, write, write_line
 from ..values.records import Hint, Misfit
 from ..values.untyped import TOO_DEEP, check_depth
@@ -59,12 +59,11 @@ def _encode(hint: Hint | None, value: Any, what: str) -> str:
 class Attempt:
     """An attempt, from the node's ``run`` until its function has ended."""
 
-    def __init__(self, runner: Runner, task: TaskFunction[..., Any], run: list[Any]) -> None:
+    def __init__(self, runner: Runner, task: TaskFunction[..., Any], run: Run) -> None:
         """Start the attempt that an element of ``run`` describes."""
         self.task = task
-        self.number: int = run[0]
-        self.about: dict[str, Any] = run[1]
-        self._caller = run[2] if len(run) > 2 else None
+        self.number = run.number
+        self.about = run
         self.is_over = False  # the node ignores further messages
         self._runner = runner
         self._loop = asyncio.get_running_loop()
@@ -77,7 +76,7 @@ class Attempt:
     @cached_property
     def caller(self) -> Caller:
         """The caller of the method that started the task."""
-        return caller_from(self._caller)
+        return self.about.caller
 
     @cached_property
     def signal(self) -> Event:
@@ -114,11 +113,11 @@ class Attempt:
 
     async def _result(self) -> str:
         task, about = self.task, self.about
-        if UNREADABLE in about:
+        if not about.is_readable:
             raise InvalidArgument(WHY)
         try:
             t = (Task if task.is_async else BlockingTask)(self)
-            arguments = task.method.read_request({} if about["input"] is None else about["input"])
+            arguments = task.method.read_request({} if about.input is None else about.input)
         except Misfit as why:  # retried, because a deploy may be about to bring the right code
             raise TypeError(f"the input or checkpoint does not match {task.name}: {why}") from None
         call = partial(task.function, t, **arguments)
@@ -136,7 +135,7 @@ class Attempt:
         if isinstance(why, Refused):
             return why.status, why.text
         if not self.is_over or isinstance(why, Exception):
-            place = f"{self.about['kind']}/{self.about['id']}", self.task.name
+            place = self.about.entity, self.task.name
             _logger.error(
                 "the task %s failed", place[1], exc_info=why, extra={"troupe_task": place}
             )

@@ -46,10 +46,10 @@ class TaskContext(Generic[C]):
         """Describe an attempt. Called by the worker."""
         about = attempt.about
         self._attempt = attempt
-        self.key, self.attempt, self.label = about["key"], about["attempt"], about["label"]
-        self.entity = f"{about['kind']}/{about['id']}"
+        self.key, self.attempt, self.label = about.key, about.attempt, about.label
+        self.entity = about.entity
         hint = attempt.task.checkpoints
-        self.resumed = hint.read(about["resumed"]) if "resumed" in about else None
+        self.resumed = hint.read(about.checkpoint) if about.has_checkpoint else None
 
     @property
     def caller(self) -> Caller:

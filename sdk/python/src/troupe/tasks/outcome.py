@@ -7,7 +7,8 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Generic, Literal, TypeVar, cast
 
-from ..errors import Refused, refused
+from ..errors import Refused
+from ..frames import TaskEnd, task_end_of
 from ..methods import Method, type_argument
 from ..values.records import Hint, Misfit
 from .definition import named
@@ -48,29 +49,27 @@ class Outcome(Generic[R]):
     """The number of the last attempt, or 0 if none began."""
 
 
-def _read(kind: Kind, told: dict[str, Any], declared: Hint | None) -> Outcome:
-    input, result, error = told["input"], told.get("result"), told.get("error")
-    if task := kind.started.get(told["name"]) or named(told["name"]):
+def _read(kind: Kind, told: TaskEnd, declared: Hint | None) -> Outcome:
+    input, result = told.input, told.result
+    if task := kind.started.get(told.name) or named(told.name):
         declared = declared or task.method.reply
         with suppress(Misfit):  # an input from older code may be why the task has failed
             input = task.method.request.read(input)
-    if declared and told["status"] == "ok":
+    if declared and told.status == "ok":
         try:
             result = declared.read(result)
         except Misfit as why:
-            raise TypeError(
-                f"the task {told['name']} returned an unexpected value: {why}"
-            ) from None
+            raise TypeError(f"the task {told.name} returned an unexpected value: {why}") from None
     return Outcome(
-        told["status"],
+        told.status,
         result,
-        refused(error["status"], error["message"]) if error else None,
-        told["output"],
+        told.error,
+        told.output,
         input,
-        told["name"],
-        told["label"],
-        told["key"],
-        told["attempt"],
+        told.name,
+        told.label,
+        told.key,
+        told.attempt,
     )
 
 
@@ -79,7 +78,7 @@ def receiver_of(kind: Kind, name: str) -> Method:
     function = getattr(kind.cls, name)
 
     def receive(entity: Any, outcome: Any) -> Any:
-        return function(entity, _read(kind, outcome, declared))
+        return function(entity, _read(kind, task_end_of(outcome), declared))
 
     method = kind.adapter(name, receive)
     try:

@@ -13,6 +13,7 @@ from threading import Event
 from typing import Any
 
 from ..connection import Closed, Connection
+from ..frames import Cancel, Message, Run, Runs, Saved
 from ..logs import to_node
 from ..session import Session, messages_of
 from ..watchdog import watched
@@ -72,27 +73,27 @@ class Runner(Session):
         self.tell("leave")
         self.ended.wait()
 
-    def handle(self, name: str, body: Any) -> None:
+    def handle(self, message: Message) -> None:
         """Handle a message from the node."""
-        if name == "run":
+        if isinstance(message, Runs):
             self._loop, self._thread = asyncio.get_running_loop(), threading.get_ident()
-            for run in body:
+            for run in message.runs:
                 self._start(run)
-        elif name in ("saved", "cancel"):
-            for attempt in filter(None, map(self.attempts.get, body)):
-                (attempt.confirm if name == "saved" else attempt.abort)()
+        elif isinstance(message, (Saved, Cancel)):
+            for attempt in filter(None, map(self.attempts.get, message.numbers)):
+                (attempt.confirm if isinstance(message, Saved) else attempt.abort)()
         else:
-            super().handle(name, body)
+            super().handle(message)
         if self.is_dismissed:
             self._flush()
 
-    def _start(self, run: list[Any]) -> None:
+    def _start(self, run: Run) -> None:
         def forget(work: asyncio.Task[None]) -> None:
-            del self.attempts[run[0]]
+            del self.attempts[run.number]
             if not work.cancelled():
                 work.result()  # raises what is not among `faults`
 
-        attempt = self.attempts[run[0]] = Attempt(self, self.tasks[run[1]["name"]], run)
+        attempt = self.attempts[run.number] = Attempt(self, self.tasks[run.name], run)
         attempt.work.add_done_callback(forget)
 
     def signal_for(self, attempt: Attempt) -> Event:

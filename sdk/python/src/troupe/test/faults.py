@@ -11,10 +11,10 @@ import logging
 from collections.abc import Collection, Generator
 from contextlib import contextmanager
 from dataclasses import dataclass
-from typing import Any
 
 from ..errors import Internal, split_refusal
 from ..faults import begin_with_author, one_line
+from ..frames import Answers, Do, Done, Errand, ErrandCall, Message, Result
 from ..turn import OFFERS
 
 _TEXT_MAX = 400  # of what a caller is told, so much is surely there
@@ -39,7 +39,7 @@ class Faults(logging.Filter):
         self.awaited: list[tuple[str, str]] = []  # calls whose answers are still to be asked for
         self._kinds = kinds
         self._errors: list[BaseException] = []  # logged by the package
-        self._calls: dict[int, tuple[str, list[list[Any]]]] = {}  # by errand: the entity, its calls
+        self._errands: dict[int, Errand] = {}  # errands without results yet
         self._faults: list[Fault] = []
         self._asked: dict[str, BaseException | None] = {}  # of faults that other methods heard of
 
@@ -79,35 +79,36 @@ class Faults(logging.Filter):
 
     # ---- what the worker hears and says ----
 
-    def hear(self, name: str, body: Any) -> None:
-        """Note what is said between the world and its worker."""
-        if name == "do":
-            self._calls |= {errand[0]: (f"{errand[1]}/{errand[2]}", errand[6]) for errand in body}
-        elif name == "done":
-            for errand, results in body:
-                entity, calls = self._calls.pop(errand, ("", []))
-                is_offer = any(call[0] in OFFERS for call in calls)  # the test hears a refusal
-                for call, result in zip(calls, results, strict=False):
-                    if not is_offer or result[0] != "refused":
-                        self._note(entity, call, result)
-        elif name == "answer":
-            for _, status, text in body:
-                fault = self.take(text) if status == Internal.status else None
-                if fault is not None:
-                    self._asked[text] = fault.error
+    def hear(self, message: Message) -> None:
+        """Note what the world says to its worker."""
+        if isinstance(message, Do):
+            self._errands |= {errand.number: errand for errand in message.errands}
+        elif isinstance(message, Answers):
+            for answer in message.answers:
+                if isinstance(answer.error, Internal) and (fault := self.take(answer.error.text)):
+                    self._asked[answer.error.text] = fault.error
 
-    def _note(self, entity: str, call: list[Any], result: list[Any]) -> None:
+    def hear_done(self, done: list[Done]) -> None:
+        """Note the worker's results."""
+        for each in done:
+            errand = self._errands.pop(each.errand)
+            is_offer = any(call.type in OFFERS for call in errand.calls)  # the test hears a refusal
+            for call, result in zip(errand.calls, each.results, strict=False):
+                if not is_offer or result.verdict != "refused":
+                    self._note(f"{errand.kind}/{errand.id}", call, result)
+
+    def _note(self, entity: str, call: ErrandCall, result: Result) -> None:
         """Note the result of a call, if it is a fault: only who is called can refuse."""
-        if result[0] == "failed" or (result[0] == "refused" and call[0] != "call"):
-            text: str = result[-1]
+        if result.verdict == "failed" or (result.verdict == "refused" and call.type != "call"):
+            text = result.text
             error = self._take_error(text)
             if isinstance(error, Internal) and error.__cause__ is None:
                 error.__cause__ = self._asked.pop(error.text, None)
-            self._faults.append(Fault(entity, call[1] or call[0], text, error))
-        for effect in result[3] if result[0] not in ("failed", "refused") else ():
-            if effect[0] in ("send", "cast", "also") and effect[1] not in self._kinds:
-                text = f"this world has no kind {effect[1]}: pass its class to World"
-                self._faults.append(Fault(entity, call[1] or call[0], text))
+            self._faults.append(Fault(entity, call.name or call.type, text, error))
+        for effect in result.effects:
+            if effect.name in ("send", "cast", "also") and effect.subject not in self._kinds:
+                text = f"this world has no kind {effect.subject}: pass its class to World"
+                self._faults.append(Fault(entity, call.name or call.type, text))
 
     # ---- what the test is told ----
 

@@ -1,8 +1,7 @@
 """The program ``troupe-world``: where it is, and the line to it.
 
 A test and its world speak in turn, in frames as docs/reference/c-testing.md describes them. To the worker
-of this package the line is a connection to a node; what the world has to say to the test is kept
-back for it.
+of this package the line is a connection to a node.
 """
 
 from __future__ import annotations
@@ -14,13 +13,11 @@ import subprocess
 from collections.abc import Callable
 from importlib.util import find_spec
 from pathlib import Path
-from typing import Any
 
 from ..connection import Connection
-from ..values.jsontext import read
+from ..frames import Done, done_of
 
 _NAME = "troupe-world"
-_FOR_TESTS = frozenset({"welcome", "refused", "result", "error", "mistake", "task"})
 
 
 def find_program() -> str:
@@ -40,14 +37,14 @@ def find_program() -> str:
 class Line(Connection):
     """The connection to a program that runs a world."""
 
-    def __init__(self, arguments: list[str], hear: Callable[[str, Any], None]) -> None:
-        """Start the program. ``hear`` is told what it says, and what the worker has done."""
+    def __init__(self, arguments: list[str], on_done: Callable[[list[Done]], None]) -> None:
+        """Start the program. ``on_done`` is told what the worker has done."""
         command = [find_program(), *arguments]
         ours, theirs = socket.socketpair()
         with theirs:
             self._process = subprocess.Popen(command, stdin=theirs.fileno(), stdout=theirs.fileno())
         super().__init__(ours)
-        self._hear = hear
+        self._on_done = on_done
 
     def send(self, *messages: str) -> None:
         """Send messages, of the worker or of the test."""
@@ -56,19 +53,9 @@ class Line(Connection):
                 "this world belongs to the parent process; open a new one after a fork"
             )
         for message in messages:
-            if message.startswith('{"done"'):
-                self._hear("done", read(message)["done"])
+            if done := done_of(message):
+                self._on_done(done)
         super().send(*messages)
-
-    def receive(self) -> list[str]:
-        """Wait for messages, and return those that are for the worker."""
-        others: list[str] = []
-        for message in super().receive():
-            ((name, body),) = read(message).items()
-            self._hear(name, body)
-            if name not in _FOR_TESTS:
-                others.append(message)
-        return others
 
     def fate(self) -> str:
         """Return how the program has ended, if the line has."""

@@ -13,6 +13,7 @@ from threading import Event
 from typing import Any
 
 from ..connection import Connection
+from ..frames import Done
 from ..kinds import Kind
 from ..tasks.attempt import Attempt
 from ..tasks.definition import TaskFunction, named
@@ -78,10 +79,10 @@ class WorldRunner(Runner):
         started = (kind.started[name] for kind in self._kinds.values() if name in kind.started)
         return self.tasks.get(name) or next(started, None) or named(name)
 
-    def declare_started(self, done: list[Any]) -> None:
+    def declare_started(self, done: list[Done]) -> None:
         """Declare the new tasks that the results of a ``done`` message start."""
-        results = (result for _, results in done for result in results if len(result) == 4)
-        for name in (effect[1] for r in results for effect in r[3] if effect[0] == "task"):
+        effects = (effect for each in done for result in each.results for effect in result.effects)
+        for name in (effect.subject for effect in effects if effect.name == "task"):
             if name not in self.declared and (task := self._find(name)):
                 self.tasks[name] = task
                 self.declared.add(name)

@@ -21,6 +21,7 @@ from ..entity import Entity, copy_of, kind_of
 from ..errors import Internal, Refused, refused
 from ..faults import Mistake, TookTooLong
 from ..fields import WATCHERS
+from ..frames import Answers, Cancel, Do, Done, Message, Other, Unwelcome, Welcome, message_of
 from ..kinds import Kind
 from ..limits import ENTRIES_READ_MAX
 from ..methods import Method
@@ -39,7 +40,6 @@ E = TypeVar("E", bound=Entity)
 T = TypeVar("T")
 
 __tracebackhide__ = True  # pytest shows tracebacks without this file
-_TO_WORKER = frozenset({"do", "answer", "cancel", "wake", "task"})
 _TASK_PATIENCE_S = 10.0  # real time for which async tasks may wait for a socket or thread
 
 
@@ -136,6 +136,15 @@ class _Entity(Calls):
 class _Hand(Worker):
     """Runs the methods of a world's entities."""
 
+    def __init__(self, kinds: dict[str, Kind], line: Line, hear: Callable[[Message], None]) -> None:
+        super().__init__({}, kinds, line)
+        self._hear = hear
+
+    def handle(self, message: Message) -> None:
+        self._hear(message)
+        if not isinstance(message, (Other, Unwelcome, Welcome)):  # messages for the test
+            super().handle(message)
+
     @property
     def has_tasks(self) -> bool:
         """Whether some async method is not over."""
@@ -195,14 +204,14 @@ class World:
         if now is not None:
             since = now.timestamp() if isinstance(now, datetime) else now
             arguments += ["--now", str(round(since * 1000))]
-        self._line = Line(arguments, self._hear)
+        self._line = Line(arguments, self._hear_done)
         self._runner = WorldRunner(self._kinds, self._line)
         self._runner.tasks |= {task.name: task for task in kinds if isinstance(task, TaskFunction)}
-        self._for_runner: list[tuple[str, Any]] = []
+        self._for_runner: list[Message] = []
         self._waits = any(kind.waits for kind in self._kinds.values())
         self._loop: WorldLoop | None = None
         self._start_loop()
-        self._hand = _Hand({}, self._kinds, self._line)
+        self._hand = _Hand(self._kinds, self._line, self._hear)
         faults = (Exception, CancelledError, GeneratorExit, SystemExit, TookTooLong)
         self._hand.errands.faults = self._runner.faults = faults
         self._closed = False
@@ -216,26 +225,38 @@ class World:
         if self._loop is None and (self._waits or self._runner.declared):
             self._loop = WorldLoop(self._rest, self._runner.threads.busy)
 
-    def _hear(self, name: str, body: Any) -> None:
-        """Note what passes between the world, its worker and the test."""
-        if name in _TO_WORKER:
+    def _hear(self, message: Message) -> None:
+        """Note what the world says to its worker or to the test."""
+        if isinstance(message, (Do, Answers, Cancel)):
+            self._has_to_say = True
+        if isinstance(message, Other):
+            self._hear_for_test(message.name, message.body)
+        elif isinstance(message, Welcome):
+            self._answers.append(("welcome", None))
+        elif isinstance(message, Unwelcome):
+            self._answers.append(("refused", message.reason))
+        elif isinstance(message, Do) and self._loop is not None:
+            self._loop.now = message.errands[0].calls[0].now_ms / 1000
+        self._faults.hear(message)
+
+    def _hear_for_test(self, name: str, body: Any) -> None:
+        """Handle a message of the test protocol (docs/reference/c-testing.md)."""
+        if name in ("wake", "task"):
             self._has_to_say = True
         if name == "mistake":
             where, _, text = body.partition(": ")
             self._mistakes.append(Mistake(text, where))
-        elif name in ("result", "error", "refused", "welcome"):
+        elif name in ("result", "error"):
             self._answers.append((name, body))
-        elif name == "done":
-            self._runner.declare_started(body)
-            self._start_loop()
         elif name == "task":
-            ((name, body),) = body.items()
-            self._for_runner.append((name, body))
-        elif self._loop is not None and name == "wake":
+            self._for_runner.append(message_of(body))
+        elif name == "wake" and self._loop is not None:
             self._loop.now = body[0] / 1000
-        elif self._loop is not None and name == "do":
-            self._loop.now = body[0][6][0][3] / 1000
-        self._faults.hear(name, body)
+
+    def _hear_done(self, done: list[Done]) -> None:
+        self._runner.declare_started(done)
+        self._start_loop()
+        self._faults.hear_done(done)
 
     def _rest(self, timeout: float | None) -> None:
         """Tell the world that async methods or tasks wait, and for how long at most."""
@@ -252,7 +273,7 @@ class World:
             with nullcontext() if self._waits else apart():  # as in a worker without async methods
                 self._hand.receive()
             while self._for_runner:
-                self._runner.handle(*self._for_runner.pop(0))
+                self._runner.handle(self._for_runner.pop(0))
             loop.patience = None if self._hand.has_tasks else _TASK_PATIENCE_S
         if self._runner.attempts:  # lets aborted ones clean up
             await loop.settle()

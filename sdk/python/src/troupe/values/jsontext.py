@@ -103,7 +103,7 @@ def _encoder() -> Callable[[Any, int], Iterable[str]]:
 _encode = _encoder()
 quote: Callable[[str], str] = cast(Any, encoder).encode_basestring
 """Writes a text as JSON. Whoever uses this has to see to halves of surrogate pairs."""
-_decode = json.JSONDecoder().raw_decode
+_scan: Callable[[str, int], tuple[Any, int]] = cast(Any, json.JSONDecoder()).scan_once
 
 
 def write(value: Any) -> str:
@@ -151,8 +151,11 @@ def write_line(text: str) -> str:
 
 
 def read(text: str) -> Any:
-    """Return the value of a JSON text without blanks before it."""
-    return _decode(text)[0]
+    """Return the value of a JSON text without leading whitespace. Raises ValueError."""
+    try:
+        return _scan(text, 0)[0]
+    except StopIteration as stop:
+        raise json.JSONDecodeError("Expecting value", text, stop.value) from None
 
 
 def show(value: object) -> str:

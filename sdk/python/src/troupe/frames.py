@@ -1,0 +1,485 @@
+"""Decodes the frames of the worker protocol (docs/reference/worker-protocol.md) into named values.
+
+No other module knows a frame's positions or keys. Trailing elements that an older node omits get
+defaults, and those that a newer node adds are ignored.
+
+Errands and their calls are on the path of every call. They have no ``__init__``, which would cost
+more than the rest of their decoding, and their optional keys are looked up on demand.
+
+Python refuses an integer of thousands of digits, which is valid JSON. Only the calls, attempts and
+answers that contain one are refused. The rest of the frame is served.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Mapping
+from copy import deepcopy
+from typing import Any, NamedTuple, TypeAlias
+
+from .callers import Caller
+from .errors import InvalidArgument, Refused, refused
+from .values.jsontext import read, write
+
+UNREADABLE = "unreadable"  # replaces the type of a call with such an integer
+WHY = "a number has too many digits for Python"
+
+_Object: TypeAlias = Mapping[str, Any]
+_NOTHING: _Object = {}
+
+
+def _padded(elements: list[Any], *defaults: Any) -> list[Any]:
+    """Return as many elements as there are defaults."""
+    return [*elements[: len(defaults)], *defaults[len(elements) :]]
+
+
+def _caller_of(told: _Object | None) -> Caller:
+    if told is None:
+        return Caller()
+    claims = told.get("claims")  # other calls share them
+    return Caller(
+        told["name"],
+        told["proof"],
+        deepcopy(claims) if claims else {},
+        told.get("through", ""),
+        told.get("on_behalf", False),
+    )
+
+
+# ---- errands ----
+
+
+class ErrandCall:
+    """One call of an errand."""
+
+    __slots__ = ("extra", "name", "now_ms", "origin", "random", "request", "type")
+    type: str
+    name: str
+    request: Any
+    now_ms: int
+    random: int
+    extra: _Object | None  # empty for most calls; the properties below read it
+    origin: _Object | None  # the same object in all calls of one caller; None without a caller
+
+    @property
+    def caller(self) -> Caller:
+        """The identity of the caller."""
+        return _caller_of(self.origin)
+
+    @property
+    def again(self) -> bool:
+        """Whether the call may have run before, on any node."""
+        return bool((self.extra or _NOTHING).get("again"))
+
+    @property
+    def joins(self) -> bool:
+        """Whether the call can join the batch of the previous one."""
+        return "joins" in (self.extra or _NOTHING)
+
+    @property
+    def in_transaction(self) -> bool:
+        """Whether the call is part of a transaction, even without ``also``."""
+        return bool((self.extra or _NOTHING).get("transaction"))
+
+    @property
+    def is_outcome(self) -> bool:
+        """Whether the request is a task's outcome."""
+        return "task" in (self.extra or _NOTHING)
+
+    @property
+    def missed(self) -> int | None:
+        """The skipped periods of a reminder, or the events lost before this one."""
+        return (self.extra or _NOTHING).get("missed")
+
+    @property
+    def due_ms(self) -> int | None:
+        """The time for which a reminder was set."""
+        return (self.extra or _NOTHING).get("due_ms")
+
+    @property
+    def left_ms(self) -> int | None:
+        """The time until the caller's deadline."""
+        return (self.extra or _NOTHING).get("left_ms")
+
+    @property
+    def trace(self) -> str | None:
+        """The caller's ``traceparent``."""
+        return (self.extra or _NOTHING).get("trace")
+
+    def retyped(self, type: str) -> ErrandCall:
+        """Return a copy with another type, and without a caller."""
+        c = ErrandCall()
+        c.type, c.name, c.request, c.origin = type, self.name, self.request, None
+        c.now_ms, c.random, c.extra = self.now_ms, self.random, self.extra
+        return c
+
+    def failed_send(self) -> FailedSend:
+        """Return what a ``sent`` call reports."""
+        told = self.extra or _NOTHING
+        return FailedSend(told["kind"], told["id"], self.name, told["status"], told["text"])
+
+    def watchers(self) -> Watchers:
+        """Return what a ``watchers`` call reports."""
+        return Watchers(self.request["users"], self.request["partial"])
+
+
+class FailedSend(NamedTuple):
+    """A durable message that its recipient has rejected."""
+
+    kind: str
+    id: str
+    method: str
+    status: str
+    text: str
+
+
+class Watchers(NamedTuple):
+    """The users who watch an entity."""
+
+    users: list[str]
+    partial: bool  # others may be watching too
+
+
+class Bounds(NamedTuple):
+    """The sequence numbers of a log."""
+
+    first: int = 1
+    next: int = 1
+
+
+class Errand:
+    """An entity's state and its next calls."""
+
+    __slots__ = ("again", "calls", "id", "kind", "logs", "number", "state", "state_version")
+    number: int
+    kind: str
+    id: str
+    state: Any  # None for a new entity
+    state_version: int
+    again: bool  # this node is repeating the errand
+    calls: list[ErrandCall]
+    logs: Mapping[str, Bounds] | None  # None: the entity has no entries
+
+
+def errands_of(body: list[list[Any]]) -> list[Errand]:
+    """Decode the elements of ``do``, whose lists of calls it takes over."""
+    errands: list[Errand] = []
+    for elements in body:
+        e = Errand()
+        if len(elements) == 7:
+            e.number, e.kind, e.id, e.state, e.state_version, e.again, calls = elements
+            e.logs = None
+        else:
+            e.number, e.kind, e.id, e.state, e.state_version, e.again, calls, logs = elements[:8]
+            e.logs = _logs_of(logs)
+        e.calls, i = calls, 0
+        for call in calls:  # in place, which saves a list
+            c = calls[i] = ErrandCall()
+            i += 1  # noqa: SIM113  # `enumerate` would cost more
+            if len(call) == 6:
+                c.type, c.name, c.request, c.now_ms, c.random, c.extra = call
+                c.origin = None
+            else:
+                c.type, c.name, c.request, c.now_ms, c.random, c.extra, origin = call[:7]
+                c.origin = calls[origin].origin if type(origin) is int else origin
+        errands.append(e)
+    return errands
+
+
+def _logs_of(logs: _Object | None) -> dict[str, Bounds] | None:
+    return None if logs is None else {name: Bounds(*log[:2]) for name, log in logs.items()}
+
+
+def local_errand(kind: str, id: str, now_ms: int) -> Errand:
+    """Return an errand of one nameless call, for an entity that no node runs."""
+    return errands_of([[0, kind, id, None, 0, False, [["call", "", None, now_ms, 1, None]]]])[0]
+
+
+# ---- answers ----
+
+
+class Answer(NamedTuple):
+    """The node's response to a call of another entity, or to a read of entries."""
+
+    number: int
+    reply: Any
+    error: Refused | None
+
+
+def _answer_of(elements: list[Any]) -> Answer:
+    number, status, reply = elements[:3]
+    return (
+        Answer(number, reply, None)
+        if status == "OK"
+        else Answer(number, None, refused(status, reply))
+    )
+
+
+class Row(NamedTuple):
+    """An entry of a collection."""
+
+    key: Any
+    value: Any  # as JSON has it
+    version: int  # of the class that wrote the value
+
+
+class Page(NamedTuple):
+    """The reply to a read of entries."""
+
+    rows: list[Row]
+    truncated: bool  # the next value would exceed the size limit
+
+
+def page_of(reply: _Object) -> Page:
+    """Decode the reply to a read."""
+    rows = [Row._make(row[:3]) for row in reply["entries"]]
+    return Page(rows, reply.get("truncated", False))
+
+
+# ---- tasks ----
+
+
+class Run(NamedTuple):
+    """An attempt of a task."""
+
+    number: int
+    name: str
+    label: str
+    key: str
+    attempt: int
+    input: Any
+    entity: str  # "chat/7"
+    has_checkpoint: bool
+    checkpoint: Any
+    origin: _Object | None
+    is_readable: bool = True
+
+    @property
+    def caller(self) -> Caller:
+        """The caller of the method that started the task."""
+        return _caller_of(self.origin)
+
+
+def _run_of(elements: list[Any]) -> Run:
+    number, task, origin = _padded(elements, None, None, None)
+    return Run(
+        number=number,
+        name=task["name"],
+        label=task["label"],
+        key=task["key"],
+        attempt=task["attempt"],
+        input=task["input"],
+        entity=f"{task['kind']}/{task['id']}",
+        has_checkpoint="resumed" in task,
+        checkpoint=task.get("resumed"),
+        origin=origin,
+    )
+
+
+class TaskEnd(NamedTuple):
+    """A task's outcome, with values as JSON has them."""
+
+    status: Any  # "ok", "failed" or "cancelled"
+    result: Any
+    error: Refused | None
+    output: list[Any]
+    input: Any
+    name: str
+    label: str
+    key: str
+    attempt: int
+
+
+def task_end_of(request: _Object) -> TaskEnd:
+    """Decode the request of a call that delivers an outcome."""
+    error = request.get("error")
+    return TaskEnd(
+        status=request["status"],
+        result=request.get("result"),
+        error=refused(error["status"], error["message"]) if error else None,
+        output=request["output"],
+        input=request["input"],
+        name=request["name"],
+        label=request["label"],
+        key=request["key"],
+        attempt=request["attempt"],
+    )
+
+
+# ---- messages from the node ----
+
+
+class Do:
+    """Errands to run."""
+
+    __slots__ = ("errands",)
+    errands: list[Errand]
+
+
+class Answers(NamedTuple):
+    """Responses to the worker's requests."""
+
+    answers: list[Answer]
+
+
+class Runs(NamedTuple):
+    """Attempts to start."""
+
+    runs: list[Run]
+
+
+class Saved(NamedTuple):
+    """Attempts whose oldest unconfirmed checkpoint is committed."""
+
+    numbers: list[int]
+
+
+class Cancel(NamedTuple):
+    """Errands or attempts whose results the node will ignore."""
+
+    numbers: list[int]
+
+
+class Welcome(NamedTuple):
+    """The node accepts the worker."""
+
+    features: frozenset[str]
+
+
+class Unwelcome(NamedTuple):
+    """The node refuses the worker."""
+
+    reason: str
+
+
+class Reload(NamedTuple):
+    """The node asks for a successor with the code on disk."""
+
+    timeout_ms: int
+
+
+class Ping:
+    """The node asks for a sign of life."""
+
+
+class Leave:
+    """The node sends no more work."""
+
+
+class Other(NamedTuple):
+    """A message that workers ignore: of a newer node, or of ``troupe-world`` for a test."""
+
+    name: str
+    body: Any
+
+
+Message: TypeAlias = (
+    Do | Answers | Runs | Saved | Cancel | Welcome | Unwelcome | Reload | Ping | Leave | Other
+)
+
+_DECODERS: dict[str, Callable[[Any], Message]] = {
+    "answer": lambda body: Answers(list(map(_answer_of, body))),
+    "run": lambda body: Runs(list(map(_run_of, body))),
+    "saved": Saved,
+    "cancel": Cancel,
+    "welcome": lambda body: Welcome(frozenset(body.get("features", ()))),
+    "refused": lambda body: Unwelcome(body if isinstance(body, str) else write(body)),
+    "reload": lambda body: Reload(body[0]),
+    "ping": lambda _: Ping(),
+    "leave": lambda _: Leave(),
+}
+
+
+def decode(text: str) -> Message:
+    """Return the message of a frame. Raises ValueError if it is not JSON."""
+    try:
+        frame = read(text)
+    except ValueError:
+        return _salvage(json.loads(text, parse_int=_integer))
+    return message_of(frame)
+
+
+def message_of(frame: _Object) -> Message:
+    """Return the message of a parsed frame."""
+    if "do" in frame:
+        do = Do()
+        do.errands = errands_of(frame["do"])
+        return do
+    for name, body in frame.items():
+        if name in _DECODERS:
+            return _DECODERS[name](body)
+    return Other(*next(iter(frame.items()), ("", None)))
+
+
+def _integer(digits: str) -> Any:
+    try:
+        return int(digits)
+    except ValueError:
+        return ...
+
+
+def _has_gap(value: Any) -> bool:
+    if value.__class__ is dict:
+        return any(map(_has_gap, value.values()))
+    return any(map(_has_gap, value)) if value.__class__ is list else value is ...
+
+
+def _salvage(frame: _Object) -> Message:
+    """Return a message in which whatever contains an unreadable integer is marked."""
+    message = message_of(frame)
+    if isinstance(message, Do):
+        for errand in message.errands:
+            in_state = _has_gap(errand.state)
+            for call in errand.calls:
+                if in_state or _has_gap([call.request, call.extra, call.origin]):
+                    call.type = UNREADABLE
+    elif isinstance(message, Runs):
+        return Runs([run._replace(is_readable=not _has_gap(list(run))) for run in message.runs])
+    elif isinstance(message, Answers):
+        text = f"the call was executed, but in its reply {WHY}"
+        return Answers(
+            [
+                Answer(each.number, None, InvalidArgument(text)) if _has_gap(each.reply) else each
+                for each in message.answers
+            ]
+        )
+    return message
+
+
+# ---- messages from the worker, which a test's world observes ----
+
+
+class Effect(NamedTuple):
+    """An effect of a successful call."""
+
+    name: str
+    subject: Any  # the first argument, such as a message's kind or a task's name
+
+
+class Result(NamedTuple):
+    """The result of a call."""
+
+    verdict: str  # a `keep`, "batched", "refused", "unfit" or "failed"
+    text: str  # of an error
+    effects: list[Effect]
+
+
+class Done(NamedTuple):
+    """The response to an errand."""
+
+    errand: int
+    results: list[Result]
+
+
+def _result_of(elements: list[Any]) -> Result:
+    verdict = elements[0]
+    if verdict in ("refused", "unfit", "failed"):
+        return Result(verdict, elements[2 if verdict == "refused" else 1], [])
+    effects = elements[2 if verdict == "batched" else 3]
+    return Result(verdict, "", [Effect(*_padded(effect, "", None)) for effect in effects])
+
+
+def done_of(text: str) -> list[Done]:
+    """Decode a worker's frame if it is ``done``. Returns an empty list for any other."""
+    body: list[Any] = read(text)["done"] if text.startswith('{"done"') else []
+    return [Done(errand, list(map(_result_of, results))) for errand, results in body]
