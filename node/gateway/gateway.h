@@ -56,6 +56,9 @@ struct gateway_request {
     struct troupe_bytes content_encoding, access_control_request_method;
     uint64_t now_ms; /* since 1970 */
     bool tls;
+    /* The request may use the login of `troupe dev`. The driver has checked its host and origin, so
+     * the configuration's `cors` does not apply. */
+    bool has_dev_login;
 };
 
 struct gateway_field {

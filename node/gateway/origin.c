@@ -28,11 +28,17 @@ static struct troupe_bytes trim(struct troupe_bytes text)
     return text;
 }
 
-/* The entry of the list that allows the origin; .len 0: none. */
-static struct troupe_bytes find_allowed(const struct gateway_config *config,
-                                        struct troupe_bytes origin)
+static struct troupe_bytes allowed_origins(const struct gateway_config *config,
+                                           const struct gateway_request *request)
 {
-    struct troupe_bytes list = troupe_bytes_of(config->cors);
+    return troupe_bytes_of(request->has_dev_login ? "*" : config->cors);
+}
+
+/* Returns the entry of the list that allows the request's origin; .len 0: none. */
+static struct troupe_bytes find_allowed(const struct gateway_config *config,
+                                        const struct gateway_request *request)
+{
+    struct troupe_bytes list = allowed_origins(config, request), origin = request->origin;
     while (list.len > 0) {
         struct troupe_bytes entry = trim(gateway__take(&list, ','));
         if (entry.len > 0 &&
@@ -56,8 +62,7 @@ static bool is_own(const struct gateway_request *request)
 
 bool gateway__is_welcome(const struct gateway_config *config, const struct gateway_request *request)
 {
-    return request->origin.len == 0 || is_own(request) ||
-           find_allowed(config, request->origin).len > 0;
+    return request->origin.len == 0 || is_own(request) || find_allowed(config, request).len > 0;
 }
 
 /* An address in digits, or localhost: nobody else can own these. */
@@ -76,7 +81,7 @@ bool gateway__is_named(const struct gateway_config *config, const struct gateway
 {
     if (!config->trusts_machine || is_machine(request->host))
         return true;
-    struct troupe_bytes list = troupe_bytes_of(config->cors);
+    struct troupe_bytes list = allowed_origins(config, request);
     while (list.len > 0) {
         struct gateway_request known = {.origin = trim(gateway__take(&list, ',')),
                                         .host = request->host};
@@ -89,9 +94,9 @@ bool gateway__is_named(const struct gateway_config *config, const struct gateway
 void gateway__add_cors(const struct gateway_config *config, const struct gateway_request *request,
                        struct gateway_response *r)
 {
-    if (config->cors == NULL || config->cors[0] == '\0')
+    if (allowed_origins(config, request).len == 0)
         return;
-    struct troupe_bytes allowed = find_allowed(config, request->origin);
+    struct troupe_bytes allowed = find_allowed(config, request);
     gateway__add_field(r, "Vary", troupe_bytes_of("Origin"));
     if (request->origin.len == 0 || allowed.len == 0)
         return;

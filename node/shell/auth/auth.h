@@ -74,12 +74,13 @@ void auth_count(const struct auth *auth, uint64_t *refused, uint64_t *checked);
 const char *auth_take_claimed_caller(struct rpc_request *rpc, bool from_peer);
 /* Refuses the calls that the caller may not make. name: who the connection is, as in acl.h. Leaves
  * in rpc who calls: caller, proof, claims, through and roles, which are empty if his token is
- * refused. rpc->user stays only if he may not call in that name. *session is NULL at first. */
+ * refused. rpc->user stays only if he may not call in that name. *session is NULL at first.
+ * has_dev_login: the request may use the development login (dev_login.h). */
 void auth_check(struct auth *auth, struct auth_session **session, const char *name,
-                struct runtime_request *request, struct rpc_request *rpc);
+                bool has_dev_login, struct runtime_request *request, struct rpc_request *rpc);
 /* Stands in for auth_check on a node without an ACL: refuses calls in a user's name, and leaves in
  * rpc who has shown a certificate or runs as a user of this machine. */
-void auth_check_without_rules(const char *name, struct runtime_request *request,
+void auth_check_without_rules(const char *name, bool has_dev_login, struct runtime_request *request,
                               struct rpc_request *rpc);
 /* Returns when the token ends that the last look has accepted, in ms since 1970; 0: never. */
 int64_t auth_token_ends_ms(const struct auth_session *session);

@@ -81,6 +81,7 @@ struct auth_session {
     struct auth_caller other;    /* of the last forwarded request, or who was impersonated last */
     struct cached_token *cached; /* the last one that was accepted, perhaps by earlier rules */
     const struct auth_caller *caller; /* of the request being looked at; NULL: not proved */
+    bool has_dev_login;               /* of the same request */
     struct auth_poller pollers[AUTH_POLLERS];
     int64_t crowded_until_ms; /* polls may wait with more tokens than pollers has */
 };

@@ -6,7 +6,6 @@
 #include "common/base/name.h"
 #include "node/shell/auth/auth_impl.h"
 #include "node/shell/auth/dev_login.h"
-#include "node/shell/config/development.h"
 #include "proto/transaction.h"
 #include "proto/unpack.h"
 #include "topic.pb-c.h"
@@ -110,16 +109,16 @@ static bool is_unknown(const struct auth_caller *c)
            (strcmp(c->name, ACL_SECRET) == 0 && c->has.roles == 0);
 }
 
-/* Returns whether the caller has no credentials under `troupe dev`. Such a client may impersonate
- * users and use the tools; the ACL decides everything else. */
-static bool is_developer(const struct auth_caller *c)
+/* Returns whether the caller has the development login and no credentials. Such a client may
+ * impersonate users and use the tools; the ACL decides everything else. */
+static bool is_developer(const struct auth_session *s, const struct auth_caller *c)
 {
-    return c->proof == TROUPE_PROOF_NONE && development_is_on();
+    return c->proof == TROUPE_PROOF_NONE && s->has_dev_login;
 }
 
-static bool is_exempt(const struct auth_caller *c, const struct acl_call *call)
+static bool is_exempt(const struct auth_session *s, const struct acl_call *call)
 {
-    return is_developer(c) && dev_login_is_tooling(call);
+    return is_developer(s, s->caller) && dev_login_is_tooling(call);
 }
 
 /* advice: appended to the message; may be empty. */
@@ -127,7 +126,7 @@ static void refuse_with(const struct auth_session *s, struct runtime_request *r,
                         const struct acl_call *call, const char *advice)
 {
     char id[ID_SHOWN_BYTES], roles[ROLES_SHOWN_BYTES];
-    if (advice[0] == '\0' && is_developer(s->caller)) {
+    if (advice[0] == '\0' && is_developer(s, s->caller)) {
         runtime_request_refuse(r, i, TROUPE_UNAUTHENTICATED,
                                "not executed: authentication required. Under `troupe dev`, use "
                                "--user NAME or the token dev:NAME");
@@ -174,7 +173,7 @@ static void refuse(const struct auth_session *s, struct runtime_request *r, size
 static enum acl_verdict decide(const struct auth_session *s, const struct acl_call *call)
 {
     const struct auth_caller *c = s->caller;
-    if (is_exempt(c, call))
+    if (is_exempt(s, call))
         return ACL_ALLOWED;
     enum acl_verdict verdict = acl_decide(s->rules->acl, c->name, &c->has, call);
     return verdict == ACL_DEPENDS && c->has.withheld != 0 ? ACL_DENIED : verdict;
@@ -196,11 +195,10 @@ static bool may(const struct auth_session *s, const struct acl_call *call)
 static void authorize(const struct auth_session *s, struct runtime_request *r, size_t i,
                       const struct acl_call *call, bool outdated)
 {
-    const struct auth_caller *c = s->caller;
     enum acl_verdict verdict = decide(s, call);
     if (verdict == ACL_DENIED) {
         refuse(s, r, i, call);
-    } else if (verdict == ACL_DEPENDS || (outdated && !is_exempt(c, call))) {
+    } else if (verdict == ACL_DEPENDS || (outdated && !is_exempt(s, call))) {
         r->calls[i].denied_if_read = !allows_if(s, call, true);
         r->calls[i].denied_if_write = !allows_if(s, call, false);
     }
@@ -227,7 +225,7 @@ static bool may_participate(const struct auth *g, const struct auth_session *s,
     if (verdict == ACL_DENIED)
         return false;
     if (verdict == ACL_ALLOWED &&
-        (!outdated || is_exempt(s->caller, call) || built_in_named(call->method) >= 0))
+        (!outdated || is_exempt(s, call) || built_in_named(call->method) >= 0))
         return true;
     const struct troupe_method *method = find_method(g, call);
     if (method != NULL)
@@ -258,7 +256,7 @@ static bool authorize_part(const struct auth *g, const struct auth_session *s,
                            const struct acl_call *call)
 {
     const struct auth_caller *c = s->caller;
-    if (is_exempt(c, call))
+    if (is_exempt(s, call))
         return true;
     enum acl_verdict verdict = acl_decide_transaction(s->rules->acl, c->name, &c->has, call);
     if (verdict == ACL_DENIED) {
@@ -342,7 +340,7 @@ static const struct auth_caller *impersonate(struct auth_session *s, struct runt
                                              struct rpc_request *rpc,
                                              const struct auth_caller *server)
 {
-    if (!is_developer(server) && !acl_may_impersonate(s->rules->acl, server->has.roles)) {
+    if (!is_developer(s, server) && !acl_may_impersonate(s->rules->acl, server->has.roles)) {
         refuse_all(r, is_unknown(server) ? TROUPE_UNAUTHENTICATED : TROUPE_PERMISSION_DENIED,
                    arena_printf(r->arena,
                                 "not executed: %s may not impersonate users: bind the built-in "
@@ -357,7 +355,7 @@ static const struct auth_caller *impersonate(struct auth_session *s, struct runt
     }
     const struct auth_caller *user =
         by_word(s, rpc->user, TROUPE_PROOF_IMPERSONATED, troupe_bytes(NULL, 0));
-    rpc->through = is_developer(server) ? troupe_bytes_of(DEV_LOGIN_THROUGH) : rpc->caller;
+    rpc->through = is_developer(s, server) ? troupe_bytes_of(DEV_LOGIN_THROUGH) : rpc->caller;
     rpc->user = rpc->claims = rpc->roles = troupe_bytes(NULL, 0);
     rpc->proof = TROUPE_PROOF_IMPERSONATED;
     if (tell_name(r->arena, user, rpc))
@@ -372,6 +370,11 @@ static const struct auth_caller *by_proof(struct auth *g, struct auth_session *s
 {
     struct auth_refusal refusal;
     bool has_token = rpc->token.len > 0;
+    /* Before the cache, which has the tokens that other requests were allowed to use. */
+    if (!s->has_dev_login && dev_login_is_withheld(rpc->token)) {
+        refuse_all(r, TROUPE_UNAUTHENTICATED, DEV_LOGIN_WITHHELD);
+        return NULL;
+    }
     if (has_token && !auth__show(g, s, rpc->token, &refusal)) {
         refuse_all(r, refusal.temporary ? TROUPE_UNAVAILABLE : TROUPE_UNAUTHENTICATED,
                    arena_printf(r->arena, "not executed: %s", refusal.text));
@@ -386,7 +389,7 @@ static const struct auth_caller *by_proof(struct auth *g, struct auth_session *s
     return rpc->user.len == 0 ? c : impersonate(s, r, rpc, c);
 }
 
-void auth_check(struct auth *g, struct auth_session **session, const char *name,
+void auth_check(struct auth *g, struct auth_session **session, const char *name, bool has_dev_login,
                 struct runtime_request *r, struct rpc_request *rpc)
 {
     /* A request without calls has no refusal that would slow down who sends bad signatures. */
@@ -396,6 +399,7 @@ void auth_check(struct auth *g, struct auth_session **session, const char *name,
         refuse_all(r, TROUPE_RESOURCE_EXHAUSTED, NULL);
     if (s == NULL)
         return;
+    s->has_dev_login = has_dev_login;
     s->caller =
         r->from_peer ? by_word(s, rpc->caller, rpc->proof, rpc->roles) : by_proof(g, s, r, rpc);
     if (s->caller == NULL)

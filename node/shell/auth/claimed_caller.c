@@ -4,7 +4,6 @@
 #include "common/base/utf8.h"
 #include "node/shell/auth/auth_impl.h"
 #include "node/shell/auth/dev_login.h"
-#include "node/shell/config/development.h"
 
 enum troupe_proof auth__proof_of(const char *name)
 {
@@ -88,12 +87,18 @@ static void check_dev_login(struct runtime_request *r, struct rpc_request *rpc)
 }
 
 /* A token would count before the connection's name, and nobody here can tell whose it is. */
-void auth_check_without_rules(const char *name, struct runtime_request *r, struct rpc_request *rpc)
+void auth_check_without_rules(const char *name, bool has_dev_login, struct runtime_request *r,
+                              struct rpc_request *rpc)
 {
     if (r->from_peer)
         return;
-    if (development_is_on() && (rpc->user.len > 0 || dev_login_is_token(rpc->token))) {
+    if (has_dev_login && (rpc->user.len > 0 || dev_login_is_token(rpc->token))) {
         check_dev_login(r, rpc);
+        return;
+    }
+    if (dev_login_is_withheld(rpc->token)) {
+        for (size_t i = 0; i < r->reply.results_n; i++)
+            runtime_request_refuse(r, i, TROUPE_UNAUTHENTICATED, DEV_LOGIN_WITHHELD);
         return;
     }
     for (size_t i = 0; rpc->user.len > 0 && i < r->reply.results_n; i++)

@@ -82,6 +82,11 @@ static const char *read_query(char *query, struct jwt_identity *who)
     return NULL;
 }
 
+bool dev_login_is_withheld(struct troupe_bytes token)
+{
+    return development_is_on() && dev_login_is_token(token);
+}
+
 const char *dev_login_read(struct troupe_bytes token, struct jwt_identity *who)
 {
     char text[JWT_TOKEN_BYTES_MAX + 1] = "", *rest = text + sizeof PREFIX - 1;

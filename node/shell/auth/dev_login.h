@@ -9,8 +9,14 @@
 
 /* The `through` of a caller whom an anonymous client impersonates. */
 #define DEV_LOGIN_THROUGH "dev"
+#define DEV_LOGIN_WITHHELD                                                                         \
+    "not executed: development tokens work only on this machine, but the request's Host, Origin "  \
+    "or proxy headers name another one. Use localhost without a proxy, or another token"
 
 bool dev_login_is_token(struct troupe_bytes token);
+/* Returns whether a request without the login (web/development.h) must be refused with
+ * DEV_LOGIN_WITHHELD for this token. */
+bool dev_login_is_withheld(struct troupe_bytes token);
 /* Reads a token that dev_login_is_token has recognized. Returns NULL, or why it is refused. Outside
  * development mode, all tokens are refused. */
 const char *dev_login_read(struct troupe_bytes token, struct jwt_identity *who);

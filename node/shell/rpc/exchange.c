@@ -311,9 +311,9 @@ static void look_and_translate(struct rpc_exchange *e)
     struct auth *auth = c->server->options.auth;
     const char *name = rpc__conn_name(c);
     if (auth != NULL)
-        auth_check(auth, &c->session, name, &e->request, &e->rpc);
+        auth_check(auth, &c->session, name, development_is_on(), &e->request, &e->rpc);
     else
-        auth_check_without_rules(name, &e->request, &e->rpc);
+        auth_check_without_rules(name, development_is_on(), &e->request, &e->rpc);
     count_for_user(e);
     json_calls_in(c->server->core->rt, &e->request, &e->rpc);
     if (auth != NULL)

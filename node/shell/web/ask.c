@@ -2,7 +2,6 @@
 #include <string.h>
 
 #include "node/shell/auth/audit.h"
-#include "node/shell/config/development.h"
 #include "node/shell/core/json_calls.h"
 #include "node/shell/system/clock.h"
 #include "node/shell/web/web_impl.h"
@@ -70,13 +69,13 @@ static uint32_t wait_for(struct web *w, struct runtime_request *r, const uint8_t
 }
 
 /* name: the connection's. */
-static void look(struct web *w, const char *name, struct runtime_request *r,
+static void look(struct web *w, const char *name, bool has_dev_login, struct runtime_request *r,
                  struct rpc_request *rpc)
 {
     if (w->security->auth != NULL)
-        auth_check(w->security->auth, session_for(w, name), name, r, rpc);
+        auth_check(w->security->auth, session_for(w, name), name, has_dev_login, r, rpc);
     else
-        auth_check_without_rules(name, r, rpc);
+        auth_check_without_rules(name, has_dev_login, r, rpc);
 }
 
 void web__ask(struct web_job *e, struct arena *arena, const atomic_bool *left)
@@ -98,14 +97,14 @@ void web__ask(struct web_job *e, struct arena *arena, const atomic_bool *left)
     e->request.caller_left = left;
     e->request.arrived_ns = e->arrived_ns;
     if (!e->trusted)
-        look(w, e->caller, &e->request, e->rpc);
+        look(w, e->caller, e->has_dev_login, &e->request, e->rpc);
     if (!e->trusted && !e->of_streams)
         shares_take_calls(w->security->shares, NULL, &e->request, &e->counted);
     json_calls_in(w->core->rt, &e->request, e->rpc);
     if (auth != NULL)
         auth_check_topics(w->session, &e->request, e->rpc);
     e->wait_ms = auth == NULL ? 0 : wait_for(w, &e->request, e->host);
-    if (auth != NULL || development_is_on())
+    if (auth != NULL || e->has_dev_login)
         gateway_bind(e->rpc);
     core_push_request(w->core, &e->request);
     w->pushed = true;
@@ -122,7 +121,7 @@ void web__look(struct web_call *c)
         return;
     }
     r->from_web = true;
-    look(w, c->caller, r, &c->route.rpc);
+    look(w, c->caller, c->job.has_dev_login, r, &c->route.rpc);
     if (c->route.rpc.token.len > 0)
         c->route.token_ends_ms = auth_token_ends_ms(w->session);
     if (c->route.rpc.user.len > 0) /* he may not call in that name */
@@ -142,7 +141,7 @@ bool web__may_watch(struct web_call *c)
         runtime_request_init(r, &c->arena, rpc) != 0)
         return true; /* its polls are looked at, too */
     r->from_web = true;
-    look(w, c->caller, r, rpc);
+    look(w, c->caller, c->job.has_dev_login, r, rpc);
     auth_check_topics(w->session, r, rpc);
     record(w, r, c->caller, c->http->host);
     if (r->reply.results[0].status == TROUPE_OK)
@@ -165,7 +164,7 @@ void web__look_at_socket(struct web_call *c)
     rpc->calls[0].kind = troupe_bytes_of("$topic");
     rpc->calls[0].method = troupe_bytes_of("poll"); /* of no topic, which everybody may */
     r->from_web = true;
-    look(w, c->caller, r, rpc);
+    look(w, c->caller, c->job.has_dev_login, r, rpc);
     c->route.token_ends_ms = auth_token_ends_ms(w->session);
     http_hold(c->http, wait_for(w, r, c->http->host));
 }
@@ -183,7 +182,7 @@ bool web__has_lost_token(struct web *w, struct web_origin *o)
     struct rpc_request rpc = {.token = o->token, .calls = &call, .calls_n = 1};
     if (runtime_request_init(&r, &w->scratch, &rpc) != 0)
         return false;
-    look(w, o->caller, &r, &rpc);
+    look(w, o->caller, o->asked.has_dev_login, &r, &rpc);
     if (r.reply.results[0].status != TROUPE_UNAVAILABLE) /* else a download of keys decides */
         o->rules = rules;
     return r.reply.results[0].status == TROUPE_UNAUTHENTICATED;

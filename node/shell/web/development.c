@@ -24,9 +24,8 @@ static bool are_loopback(struct troupe_bytes list)
     return true;
 }
 
-/* Returns the name of a header that points to another machine, or NULL. Forwarded and Via always
- * do, because their values are not plain hosts. */
-static const char *find_foreign_header(const struct http_request *http)
+/* Forwarded and Via always point to another machine, because their values are not plain hosts. */
+static bool has_foreign_header(const struct http_request *http)
 {
     static const char *const names[] = {
         "host",      "origin", "x-forwarded-for", "x-forwarded-host", "x-real-ip",
@@ -35,8 +34,13 @@ static const char *find_foreign_header(const struct http_request *http)
         for (size_t k = 0; k < sizeof names / sizeof names[0]; k++)
             if (troupe_bytes_equal(http->fields[i].name, troupe_bytes_of(names[k])) &&
                 !are_loopback(http->fields[i].value))
-                return names[k];
-    return NULL;
+                return true;
+    return false;
+}
+
+bool web__has_dev_login(const struct http_request *http)
+{
+    return development_is_on() && !has_foreign_header(http);
 }
 
 static bool needs_bundler(const struct web_call *c)
@@ -53,8 +57,10 @@ static bool needs_bundler(const struct web_call *c)
 }
 
 /* Sends a script that shows a message, because the page would otherwise stay blank. */
-static void explain_bundler(struct web_call *c)
+bool web__explain_bundler(struct web_call *c)
 {
+    if (!needs_bundler(c))
+        return false;
     static const char script[] =
         "document.documentElement.append(Object.assign(document.createElement('p'), {role: "
         "'alert', textContent: 'troupe dev cannot compile a script of this page. Serve the page "
@@ -69,23 +75,5 @@ static void explain_bundler(struct web_call *c)
     };
     log_line(LOG_LEVEL_INFO, "a page needs a bundler", "file", c->route.file, NULL);
     web__finish(c, &r);
-}
-
-bool web__intercept_in_development(struct web_call *c)
-{
-    const char *header = find_foreign_header(c->http);
-    if (header != NULL) {
-        char why[256];
-        snprintf(why, sizeof why,
-                 "not executed: the development login is only for this machine, but the request's "
-                 "%s header points elsewhere. Use localhost without a proxy, or run `troupe dev "
-                 "--no-login`",
-                 header);
-        web__refuse(c, TROUPE_PERMISSION_DENIED, why);
-        return true;
-    }
-    if (!needs_bundler(c))
-        return false;
-    explain_bundler(c);
     return true;
 }

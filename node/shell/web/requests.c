@@ -1,7 +1,6 @@
 /* Requests of the web port: a route for each, which is carried out here. */
 #include <string.h>
 
-#include "node/shell/config/development.h"
 #include "node/shell/system/clock.h"
 #include "node/shell/web/development.h"
 #include "node/shell/web/web_impl.h"
@@ -55,7 +54,7 @@ static void read_fields(const struct http_request *http, struct gateway_request 
 }
 
 static struct web_call *begin(struct web *w, struct http_request *http,
-                              const struct gateway_config *config)
+                              const struct gateway_config *config, bool has_dev_login)
 {
     struct web_call *c = web__new_call(w);
     if (c == NULL) {
@@ -68,6 +67,7 @@ static struct web_call *begin(struct web *w, struct http_request *http,
     c->stream = NULL;
     c->job.host = http->host;
     c->job.caller = c->caller;
+    c->job.has_dev_login = has_dev_login;
     c->job.on_done = on_called;
     security_name_caller(http->peer, c->caller);
     c->asked = (struct gateway_request){
@@ -77,6 +77,7 @@ static struct web_call *begin(struct web *w, struct http_request *http,
         .body = http->body,
         .now_ms = clock_now().wall_ms,
         .tls = http->tls,
+        .has_dev_login = has_dev_login,
     };
     read_fields(http, &c->asked);
     gateway_route(config, &c->arena, &c->asked, &c->route);
@@ -114,8 +115,8 @@ static void call(struct web_call *c)
 void web__request(void *web, struct http_request *http)
 {
     struct web *w = web;
-    struct web_call *c = begin(w, http, &w->gateway);
-    if (c == NULL || (development_is_on() && web__intercept_in_development(c)))
+    struct web_call *c = begin(w, http, &w->gateway, web__has_dev_login(http));
+    if (c == NULL || (c->job.has_dev_login && web__explain_bundler(c)))
         return;
     switch (c->route.what) {
     case GATEWAY_ANSWER:
@@ -151,7 +152,7 @@ void web__probe(void *web, struct http_request *http)
         web__wait_for_stop(w, http);
         return;
     }
-    struct web_call *c = begin(w, http, &w->open);
+    struct web_call *c = begin(w, http, &w->open, false);
     if (c == NULL)
         return;
     if (c->route.what == GATEWAY_PROBE)

@@ -27,6 +27,7 @@ struct web_origin *web__new_origin(const struct web_call *c)
         at += from[i].len;
     }
     o->asked.tls = c->asked.tls;
+    o->asked.has_dev_login = c->asked.has_dev_login;
     o->token_ends_ms = c->route.token_ends_ms;
     memcpy(o->caller, c->caller, sizeof o->caller);
     memcpy(o->host, c->http->host, sizeof o->host);
@@ -100,6 +101,7 @@ static void call(struct web_stream *s, struct web_call *c)
     memcpy(c->caller, o->caller, sizeof c->caller);
     c->job.rpc = &c->said.call.rpc;
     c->job.caller = c->caller;
+    c->job.has_dev_login = s->has_dev_login;
     memcpy(c->host, o->host, sizeof c->host);
     c->job.host = c->host;
     c->job.on_done = on_called;

@@ -89,6 +89,7 @@ static void begin(struct web_call *c, struct web_stream *s)
 {
     struct web *w = c->job.web;
     s->web = w;
+    s->has_dev_login = c->job.has_dev_login;
     list_init(&s->group_link);
     list_push(&w->streams, &s->link);
     s->written_ms = uv_now(&w->loop);

@@ -16,12 +16,13 @@ static uint64_t hash_of(struct troupe_bytes state, const char *caller, bool sock
 }
 
 static struct web_group **find(struct web *w, uint64_t hash, struct troupe_bytes state,
-                               const char *caller, bool sockets)
+                               const char *caller, bool sockets, bool has_dev_login)
 {
     struct web_group **g = &w->groups[hash % WEB_GROUPS];
     while (*g != NULL &&
            ((*g)->hash != hash || (*g)->sockets != sockets ||
-            !troupe_bytes_equal((*g)->state, state) || strcmp((*g)->caller, caller) != 0))
+            (*g)->poll.has_dev_login != has_dev_login || !troupe_bytes_equal((*g)->state, state) ||
+            strcmp((*g)->caller, caller) != 0))
         g = &(*g)->next;
     return g;
 }
@@ -181,7 +182,7 @@ void web__watch(struct web_stream *s, struct troupe_bytes state, const char *cal
     struct web *w = s->web;
     bool sockets = s->origin != NULL;
     uint64_t hash = hash_of(state, caller, sockets);
-    struct web_group *g = *find(w, hash, state, caller, sockets);
+    struct web_group *g = *find(w, hash, state, caller, sockets, s->has_dev_login);
     if (g != NULL && g == s->group)
         return;
     bool is_new = g == NULL;
@@ -196,6 +197,7 @@ void web__watch(struct web_stream *s, struct troupe_bytes state, const char *cal
         http_stream_end(s->http); /* the client comes back */
         return;
     }
+    g->poll.has_dev_login = s->has_dev_login;
     if (sockets) { /* of others it was asked before whether they may watch */
         memcpy(g->host, s->origin->host, sizeof g->host);
         g->poll.host = g->host;
@@ -237,7 +239,8 @@ void web__move(struct web_group *g, struct troupe_bytes state, uint32_t again_ms
     struct web *w = g->poll.web;
     uint64_t hash = hash_of(state, g->caller, g->sockets);
     if (!troupe_bytes_equal(state, g->state)) {
-        struct web_group *other = *find(w, hash, state, g->caller, g->sockets);
+        struct web_group *other =
+            *find(w, hash, state, g->caller, g->sockets, g->poll.has_dev_login);
         take_out(w, g);
         if (other != NULL) {
             merge(g, other);

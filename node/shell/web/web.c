@@ -7,7 +7,6 @@
 #include <string.h>
 #include <time.h>
 
-#include "node/shell/config/development.h"
 #include "node/shell/log/log.h"
 #include "node/shell/system/clock.h"
 #include "node/shell/system/siblings.h"
@@ -185,8 +184,6 @@ static int init(struct web *w, const struct web_options *o, char errmsg[HTTP_ERR
     };
     w->open = w->gateway;
     w->open.trusts_machine = false;
-    if (development_is_on()) /* development.c refuses origins and hosts that are not loopback */
-        w->gateway.cors = "*";
     list_init(&w->streams);
     list_init(&w->again);
     arena_init(&w->scratch, WEB_ARENA_BYTES, WEB_ARENA_BYTES_MAX);

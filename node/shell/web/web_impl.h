@@ -36,6 +36,7 @@ struct web_job {
     struct web *web;
     struct rpc_request *rpc;
     const char *caller;  /* the connection's, as in common/acl/acl.h */
+    bool has_dev_login;  /* see development.h */
     bool trusted;        /* needs no authorization */
     const uint8_t *host; /* for auditors; NULL: it concerns none */
     bool of_streams;     /* a poll: the caller's share counts its streams instead */
@@ -91,6 +92,7 @@ struct web_stream {
     struct list link; /* web.streams: who was written to least lately is first */
     uint64_t written_ms;
     struct web_origin *origin; /* of a WebSocket */
+    bool has_dev_login;        /* of the request that opened the stream */
     struct share *seat;        /* for whom it is counted; NULL: nobody */
 };
 

@@ -1,9 +1,12 @@
 #!/usr/bin/env python3
 """The options and the development login of `troupe dev`: dev_options.py BUILD [TEST...]"""
 
+import hashlib
 import json
 import shutil
+import socket
 import subprocess
+from typing import Any
 from urllib.parse import urlencode
 
 from dev_project import BUILD, ENV, READY, Case, Project, main
@@ -25,7 +28,44 @@ class Box(Entity):
     def who(self) -> str:
         return f"{self.caller.name}|{self.caller.proof}|{self.caller.claims.get('org', '')}"
 """
-ACL = "bind user *\nallow user box ${sub} *\nallow admin box *\n"
+ACL = "bind user *\nallow user box ${sub} *\nallow user $topic box:${sub} poll\nallow admin box *\n"
+UNAUTHENTICATED = 16
+PROXY = {"X-Forwarded-For": "192.0.2.7"}
+DEV_TOKEN = {"Authorization": "Bearer dev:ann"}
+WHO = {"call": {"kind": "box", "id": "ann", "method": "who", "timeout_ms": 60000}, "n": 1}
+
+
+class Socket:
+    """A WebSocket to the node, for short messages."""
+
+    def __init__(self, dev: Project, headers: dict[str, str]) -> None:
+        self.link = socket.create_connection(("127.0.0.1", dev.http_port), DEADLINE_S)
+        self.input = self.link.makefile("rb")
+        handshake = {"Host": "localhost", "Upgrade": "websocket", "Connection": "Upgrade", "Sec-WebSocket-Version": "13"}
+        handshake |= {"Sec-WebSocket-Key": "A" * 22 + "=="} | headers
+        lines = ["GET /v1/socket HTTP/1.1", *(f"{name}: {value}" for name, value in handshake.items()), "", ""]
+        self.link.sendall("\r\n".join(lines).encode())
+        assert b" 101 " in self.input.readline()
+        while self.input.readline().strip():
+            pass
+
+    def __enter__(self) -> "Socket":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.input.close()
+        self.link.close()
+
+    def say(self, message: object) -> Any:
+        """Send a message, and return the next one from the node."""
+        text = json.dumps(message).encode()
+        assert len(text) < 126
+        self.link.sendall(bytes([0x81, 0x80 | len(text), 0, 0, 0, 0]) + text)
+        while True:
+            opcode, size = self.input.read(2)
+            text = self.input.read(size if size < 126 else int.from_bytes(self.input.read(2), "big"))
+            if opcode == 0x81:
+                return json.loads(text)
 
 
 def who(dev: Project, token: str, headers: dict[str, str] | None = None) -> object:
@@ -65,13 +105,60 @@ class Login(Case):
             ("Origin", "https://example.org"),
             ("Origin", "http://localhost.example.org"),
             ("Origin", "null"),
-            ("Host", "127.0.0.1.example.org"),
-            ("Host", "192.0.2.1:5173"),
-            ("X-Forwarded-For", "127.0.0.1, 192.0.2.1"),
-            ("Forwarded", "for=192.0.2.1"),
         ):
-            self.assertEqual(who(dev, "dev:ann", {name: value}), 403, value)
-            self.assertEqual(dev.http("GET", "/v1/whoami", {name: value})[0], 403, value)
+            for token in ("dev:ann", ""):
+                self.assertEqual(who(dev, token, {name: value}), 403, value)
+            self.assertEqual(dev.http("GET", "/v1/whoami", {name: value} | DEV_TOKEN)[0], 401, value)
+            dev.http("GET", "/v1/call/box/ann/$get", {name: value})
+            self.assertNotIn("Access-Control-Allow-Origin", dev.headers, value)
+        self.assertIn(who(dev, "dev:ann", {"Host": "127.0.0.1.example.org"}), (401, 403))
+        for headers in ({"Host": "192.0.2.1:5173"}, {"X-Forwarded-For": "127.0.0.1, 192.0.2.1"}, {"Forwarded": "for=192.0.2.1"}):
+            self.assertEqual(who(dev, "dev:ann", headers), 401, headers)
+        for token in (DEV_TOKEN, {"Cookie": "troupe-token=dev:ann"}):
+            for path in ("/v1/whoami", "/v1/watch?topic=box:ann", "/metrics", "/v1/call/box/ann/$get"):
+                status, body = dev.http("GET", path, PROXY | token)
+                self.assertEqual(status, 401, path)
+                self.assertIn("only on this machine", body)
+            with Socket(dev, token) as local, Socket(dev, PROXY | token) as proxied:
+                self.assertEqual(local.say(WHO)["reply"], "ann|jwt|")
+                self.assertEqual(proxied.say(WHO)["problem"]["code"], UNAUTHENTICATED)
+            self.check_watch_is_not_shared(dev, token, "box:ann")
+
+    def check_watch_is_not_shared(self, dev: Project, headers: dict[str, str], topic: str) -> None:
+        """Streams of one caller at one position share a poll, but a proxied stream must be authorized by itself."""
+        with Socket(dev, headers) as local, Socket(dev, PROXY | headers) as proxied:
+            position = local.say({"watch": [topic], "ids": "sparse"})
+            self.assertNotIn("problem", position)
+            refusal = proxied.say({"watch": [topic], "ids": "sparse", "id": position["id"]})
+            self.assertEqual(refusal["problem"]["code"], UNAUTHENTICATED)
+
+    def test_proxy_without_acl(self) -> None:
+        dev = self.start(self.app("app.py", APP), "--set", "http-origins=https://tunnel.example")
+        tunnel = PROXY | {"Host": "tunnel.example", "Origin": "https://tunnel.example"}
+        for headers in (PROXY, tunnel):
+            self.assertEqual(who(dev, "", headers), "|none|")
+            self.assertEqual(who(dev, "other", headers), "|none|")
+            self.assertEqual(who(dev, "dev:ann", headers), 401)
+            self.assertEqual(who(dev, "", headers | {"Troupe-User": "ann"}), 403)
+            self.assertEqual(dev.http("GET", "/", headers)[0], 200)
+            with Socket(dev, headers) as proxied:
+                self.assertEqual(proxied.say(WHO)["reply"], "|none|")
+                self.assertIn("id", proxied.say({"watch": ["box:ann"], "ids": "sparse"}))
+        self.assertEqual(who(dev, "", PROXY | {"Host": "other.example"}), 403)
+
+    def test_proxy_with_acl(self) -> None:
+        app = self.app("app.py", APP)
+        digest = hashlib.sha256(b"secret-of-ann").hexdigest()
+        app.with_name("acl").write_text(ACL + f"token {digest} ann\nbind guest @anybody\nallow guest box hook add\n")
+        dev = self.start(app, "--acl", "acl")
+        self.assertEqual(dev.http("POST", "/v1/call/box/hook/add?timeout_ms=60000", PROXY), (200, "1"))
+        self.assertEqual(who(dev, "secret-of-ann", PROXY), "ann|token|")
+        for path, headers in (("/v1/cluster/members", {}), ("/metrics", {}), ("/v1/whoami", {"Troupe-User": "ann"})):
+            self.assertEqual(dev.http("GET", path, headers)[0], 200, path)
+            self.assertEqual(dev.http("GET", path, PROXY | headers)[0], 401, path)
+        with Socket(dev, PROXY | {"Troupe-User": "ann"}) as proxied:
+            self.assertEqual(proxied.say(WHO)["problem"]["code"], UNAUTHENTICATED)
+        self.check_watch_is_not_shared(dev, {}, "dev:pages")
 
     def test_with_acl(self) -> None:
         app = self.app("app.py", APP)

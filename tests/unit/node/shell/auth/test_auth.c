@@ -113,7 +113,7 @@ static enum troupe_status look(const struct ask *ask)
     arena_init(&arena, 0, 0);
     assert_int_equal(runtime_request_init(&request, &arena, &rpc), 0);
     request.from_peer = ask->from_peer;
-    auth_check(auth, &session, ask->name, &request, &rpc);
+    auth_check(auth, &session, ask->name, false, &request, &rpc);
     auth_check_topics(session, &request, &rpc);
     enum troupe_status status = request.reply.results[0].status;
     checked = request.calls[0];

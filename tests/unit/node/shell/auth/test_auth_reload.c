@@ -122,7 +122,7 @@ static enum troupe_status look(const char *name, struct rpc_request sent, const 
     r.from_peer = strcmp(name, PEER) == 0;
     if (auth_take_claimed_caller(&rpc, r.from_peer) != NULL)
         return TROUPE_INVALID_ARGUMENT;
-    auth_check(auth, &session, name, &r, &rpc);
+    auth_check(auth, &session, name, false, &r, &rpc);
     rpc.calls = NULL;
     return r.reply.results[0].status;
 }

@@ -108,7 +108,7 @@ static enum troupe_status look(const char *name, struct rpc_request sent, const 
     r.from_peer = strcmp(name, "node:n2") == 0;
     if (auth_take_claimed_caller(&rpc, r.from_peer) != NULL)
         return TROUPE_INVALID_ARGUMENT;
-    auth_check(auth, &session, name, &r, &rpc);
+    auth_check(auth, &session, name, false, &r, &rpc);
     rpc.calls = NULL;
     message = (const char *)arena_copy(&arena, r.reply.results[0].message).data;
     return r.reply.results[0].status;
