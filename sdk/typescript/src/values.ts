@@ -223,6 +223,13 @@ function revive(value: any): unknown {
   return isBare && Object.getPrototypeOf(made) === Object.prototype ? Object.setPrototypeOf(made, null) : made;
 }
 
+/** Returns whether a value contains a number that was too large to read. */
+export function hasInfinity(value: unknown): boolean {
+  if (typeof value !== "object" || value === null) return value === Infinity || value === -Infinity;
+  if (value instanceof Uint8Array) return false;
+  return (value instanceof Map || value instanceof Set ? [...value] : Object.values(value)).some(hasInfinity);
+}
+
 /** Sets a member, also if it is called `__proto__`. */
 export function put(object: object, key: string, value: unknown): void {
   Object.defineProperty(object, key, { value, enumerable: true, writable: true, configurable: true });

@@ -3,26 +3,14 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { format } from "node:util";
 import { Refused } from "../errors.ts";
 import type { KindClass } from "../types.ts";
-import { write } from "../values.ts";
+import { hasInfinity, write } from "../values.ts";
 import { callerOf } from "../worker/caller.ts";
 import { askStandIn } from "../worker/calls.ts";
 import { oneLine, whole } from "../worker/faults.ts";
-import { type CallerFrame, isTooLarge, writeLine } from "../worker/frames.ts";
+import { isTooLarge, writeLine } from "../worker/frames.ts";
 import type { Level } from "../worker/logs.ts";
-import { hasInfinity } from "../worker/unreadable.ts";
+import type { Run } from "../worker/protocol/messages.ts";
 import type { Task, TaskDefinition } from "./task.ts";
-
-/** An element of `run`. */
-export type RunFrame = [
-  number: number,
-  task: Pick<Task, "key" | "label" | "attempt" | "resumed"> & {
-    name: string;
-    kind: string;
-    id: string;
-    input: unknown;
-  },
-  caller?: CallerFrame,
-];
 
 /** The worker, as its attempts use it. */
 export interface Runner {
@@ -47,18 +35,18 @@ export class Attempt {
   readonly number: number;
   readonly name: string;
   readonly entity: string;
-  readonly #frame: RunFrame;
+  readonly #order: Run;
   readonly #run: TaskDefinition["run"];
   readonly #runner: Runner;
   readonly #checkpoints: { resolve: () => void; reject: (why: Error) => void }[] = [];
   #aborter: AbortController | undefined; // created on demand, because an abort costs more than a short task
   #endedBecause: string | undefined;
 
-  constructor(frame: RunFrame, run: TaskDefinition["run"], runner: Runner) {
-    this.number = frame[0];
-    this.name = frame[1].name;
-    this.entity = `${frame[1].kind}/${frame[1].id}`;
-    this.#frame = frame;
+  constructor(order: Run, run: TaskDefinition["run"], runner: Runner) {
+    this.number = order.number;
+    this.name = order.name;
+    this.entity = order.entity;
+    this.#order = order;
     this.#run = run;
     this.#runner = runner;
   }
@@ -69,7 +57,7 @@ export class Attempt {
 
   /** Runs the task's function and reports its result. Never rejects. */
   async start(): Promise<void> {
-    const { input } = this.#frame[1];
+    const { input } = this.#order;
     try {
       if (hasInfinity(input)) throw new Refused("INVALID_ARGUMENT", "a number is too large for JavaScript");
       const result: unknown = await current.run(this, this.#run, input ?? undefined, this.#context());
@@ -110,7 +98,7 @@ export class Attempt {
   }
 
   #context(): Task {
-    const [, { key, attempt, label, resumed }, caller] = this.#frame;
+    const { key, attempt, label, resumed, caller } = this.#order;
     const signal = () => {
       this.#aborter ??= new AbortController();
       if (!this.isRunning) this.#aborter.abort(this.#reason());

@@ -3,9 +3,10 @@ import { Refused } from "../errors.ts";
 import { whole } from "../worker/faults.ts";
 import { framesOf } from "../worker/frames.ts";
 import { takeConsole } from "../worker/logs.ts";
+import type { Message, Run } from "../worker/protocol/messages.ts";
 import { Questions } from "../worker/protocol/questions.ts";
 import { type Channel, Session } from "../worker/protocol/session.ts";
-import { Attempt, currentAttempt, type RunFrame, type Runner } from "./attempt.ts";
+import { Attempt, currentAttempt, type Runner } from "./attempt.ts";
 import { describeTasks, type Tasks } from "./naming.ts";
 import type { TaskDefinition } from "./task.ts";
 
@@ -42,27 +43,27 @@ export class TaskWorker extends Session implements Runner {
     this.#hasAskedToLeave = true;
   }
 
-  protected override hear(name: string, body: any): void {
-    switch (name) {
+  protected override hear(message: Message): void {
+    switch (message.type) {
       case "run":
-        for (const frame of body as RunFrame[]) this.start(frame, this.#tasks.get(frame[1].name)?.run ?? unknownTask);
+        for (const order of message.runs) this.start(order, this.#tasks.get(order.name)?.run ?? unknownTask);
         break;
       case "saved":
-        for (const n of body as number[]) this.attempts.get(n)?.saved();
+        for (const n of message.numbers) this.attempts.get(n)?.saved();
         break;
       case "cancel":
-        for (const n of body as number[]) this.attempts.get(n)?.end("the attempt was cancelled, timed out or was lost");
+        for (const n of message.numbers) this.attempts.get(n)?.end("the attempt was cancelled, timed out or was lost");
         break;
       case "answer":
-        this.questions.answer(body, (status, text) => this.refusal(status, text));
+        this.questions.answer(message.answers, (status, text) => this.refusal(status, text));
         break;
       default:
-        super.hear(name, body);
+        super.hear(message);
     }
   }
 
-  protected start(frame: RunFrame, run: TaskDefinition["run"]): void {
-    const attempt = new Attempt(frame, run, this);
+  protected start(order: Run, run: TaskDefinition["run"]): void {
+    const attempt = new Attempt(order, run, this);
     this.attempts.set(attempt.number, attempt);
     void attempt.start();
   }

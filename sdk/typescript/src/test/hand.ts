@@ -2,8 +2,8 @@
 import type { Refused } from "../errors.ts";
 import type { Connection } from "../worker/protocol/connection.ts";
 import { oneLine } from "../worker/faults.ts";
-import type { ErrandFrame } from "../worker/frames.ts";
 import type { Kind } from "../worker/kind.ts";
+import type { Message } from "../worker/protocol/messages.ts";
 import type { Turn } from "../worker/turn.ts";
 import { Worker } from "../worker/worker.ts";
 import { Clock, sleep } from "./clock.ts";
@@ -19,22 +19,17 @@ export class Hand extends Worker {
   readonly tasks: WorldTasks;
   readonly #clock = new Clock();
   readonly #faults: Faults;
-  readonly #others: (name: string, body: any) => void;
+  readonly #others: (message: Message) => void;
   #owes = false; // whether the world waits for this worker
   #settles = false;
 
   /** `others` hears what the world has to say to the test. */
-  constructor(
-    kinds: ReadonlyMap<string, Kind>,
-    node: Connection,
-    faults: Faults,
-    others: (name: string, body: any) => void,
-  ) {
+  constructor(kinds: ReadonlyMap<string, Kind>, node: Connection, faults: Faults, others: (message: Message) => void) {
     super({}, kinds, node);
     this.#faults = faults;
     this.tasks = new WorldTasks(node, this.#clock, faults);
     this.#others = others;
-    node.hear((messages) => this.take(messages));
+    node.hear((frames) => this.take(frames));
     this.greet();
   }
 
@@ -43,17 +38,17 @@ export class Hand extends Worker {
     return this.errands.turn !== undefined || this.#clock.isHere;
   }
 
-  protected override hear(name: string, body: any): void {
-    if (EXPECTS_ANSWER.has(name)) this.#owes = true;
-    if (name === "do") this.#clock.goOn(Math.max(...(body as ErrandFrame[]).map((errand) => errand[6][0]![3])));
-    if (name === "wake") this.#clock.goOn(body[0]);
-    if (name === "task") this.tasks.receive(body);
-    super.hear(name, body);
-    this.#others(name, body);
+  protected override hear(message: Message): void {
+    if (EXPECTS_ANSWER.has(message.type)) this.#owes = true;
+    if (message.type === "do") this.#clock.goOn(Math.max(...message.errands.map(({ calls }) => calls[0]!.now)));
+    if (message.type === "wake") this.#clock.goOn(message.now);
+    if (message.type === "task") this.tasks.receive(message.messages);
+    super.hear(message);
+    this.#others(message);
   }
 
-  protected override take(messages: string[]): void {
-    super.take(messages);
+  protected override take(frames: string[]): void {
+    super.take(frames);
     if (this.#owes && !this.#settles) void this.#settle();
   }
 
@@ -112,7 +107,7 @@ export class Hand extends Worker {
 
   /** Keeps a fault for the test, which shows it. */
   override failed(turn: Turn, thrown: unknown): void {
-    const method = turn.call[1] || turn.call[0];
+    const method = turn.call.name || turn.call.type;
     this.#faults.add(`${turn.kind.name}/${turn.id} ${method}`, oneLine(thrown, turn.about), thrown);
   }
 

@@ -1,9 +1,10 @@
 /** Runs a world's tasks in virtual time. Their frames share the connection for kinds (sdk/testkit/remote.h). */
 import type { Refused } from "../errors.ts";
-import type { Attempt, RunFrame } from "../tasks/attempt.ts";
+import type { Attempt } from "../tasks/attempt.ts";
 import { describeTasks } from "../tasks/naming.ts";
 import type { TaskDefinition } from "../tasks/task.ts";
 import { TaskWorker } from "../tasks/worker.ts";
+import type { Message, Run } from "../worker/protocol/messages.ts";
 import type { Channel } from "../worker/protocol/session.ts";
 import type { Clock } from "./clock.ts";
 import type { Faults } from "./faults.ts";
@@ -31,12 +32,12 @@ export class WorldTasks extends TaskWorker {
   }
 
   /** Handles the content of a `task` frame. */
-  receive(frame: Record<string, unknown>): void {
-    for (const name in frame) this.hear(name, frame[name]);
+  receive(messages: readonly Message[]): void {
+    for (const message of messages) this.hear(message);
   }
 
-  protected override start(frame: RunFrame): void {
-    this.#clock.within(frame[0], () => super.start(frame, this.#functions.get(frame[1].name)!));
+  protected override start(order: Run): void {
+    this.#clock.within(order.number, () => super.start(order, this.#functions.get(order.name)!));
   }
 
   /** Reports a failed assertion to the test. Other errors are retried, as in production. */

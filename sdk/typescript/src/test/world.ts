@@ -13,6 +13,7 @@ import { whyMissing } from "../worker/features.ts";
 import type { Kind } from "../worker/kind.ts";
 import { kindOf } from "../worker/kinds.ts";
 import { WATCHERS } from "../worker/presence.ts";
+import type { Message } from "../worker/protocol/messages.ts";
 import { strict } from "../worker/strict.ts";
 import { Begun } from "./begun.ts";
 import { allEntries, type Ask, copyEntries } from "./entries.ts";
@@ -160,7 +161,7 @@ export class World extends Opaque {
   readonly #hand: Hand;
   readonly #names = new WeakMap<object, { name: string; kind: Kind }>();
   readonly #awaited: string[] = []; // calls whose answers are still to be asked for
-  #hear: (name: string, body: any) => void = () => {};
+  #hear: (message: Message) => void = () => {};
   #last: Promise<unknown>;
   #closed = false;
 
@@ -175,7 +176,7 @@ export class World extends Opaque {
     const named = nameTasks(Object.entries(tasks));
     this.#program = new Program(["--seed", String(seed), ...(now === undefined ? [] : ["--now", String(Number(now))])]);
     this.#last = this.#answer(); // the world's answer to hello
-    this.#hand = new Hand(this.#kinds, this.#program.connection, this.#faults, (name, body) => this.#hear(name, body));
+    this.#hand = new Hand(this.#kinds, this.#program.connection, this.#faults, (message) => this.#hear(message));
     for (const [name, task] of named) this.#declare(name, task);
   }
 
@@ -184,11 +185,12 @@ export class World extends Opaque {
   /** Waits for the next answer of the world. */
   async #answer(): Promise<any> {
     const answer = new Promise<any>((resolve, reject) => {
-      this.#hear = (name, body) => {
-        if (name === "result" || name === "welcome") resolve(body);
-        else if (name === "error") reject(new Error(body));
-        else if (name === "refused") reject(new Error(`troupe-world: ${body}`));
-        else if (name === "mistake") this.#faults.add("an error", body, undefined);
+      this.#hear = (message) => {
+        if (message.type === "result") resolve(message.value);
+        else if (message.type === "welcome") resolve(undefined);
+        else if (message.type === "error") reject(new Error(message.text));
+        else if (message.type === "refused") reject(new Error(`troupe-world: ${message.reason}`));
+        else if (message.type === "mistake") this.#faults.add("an error", message.text, undefined);
       };
     });
     this.#program.busy(true);

@@ -1,5 +1,5 @@
 /** The caller of an entity. */
-import type { CallerFrame, CallFrame } from "./frames.ts";
+import type { Identity } from "./protocol/messages.ts";
 
 /** The method by which the caller was authenticated. */
 export type Proof = "none" | "certificate" | "token" | "jwt" | "uid" | "secret" | "impersonated" | "unknown";
@@ -17,19 +17,9 @@ export interface Caller {
   readonly onBehalf: boolean;
 }
 
-/** Returns the caller of one of an errand's calls. */
-export function callerIn(call: CallFrame, calls: readonly CallFrame[]): Caller {
-  return callerOf(callerFrameIn(call, calls));
-}
-
-/** Returns a call's caller as the node has sent it, following a reference to an earlier call. */
-export function callerFrameIn(call: CallFrame, calls: readonly CallFrame[]): CallFrame[6] {
-  return typeof call[6] === "number" ? calls[call[6]]?.[6] : call[6];
-}
-
-/** Converts a caller of the worker protocol. Anything else is an anonymous caller. */
-export function callerOf(told: CallerFrame | number | undefined): Caller {
-  if (typeof told !== "object") return { name: "", proof: "none", claims: {}, through: "", onBehalf: false };
+/** Converts a caller of the worker protocol. Without one, the caller is anonymous. */
+export function callerOf(told: Identity | undefined): Caller {
+  if (told === undefined) return { name: "", proof: "none", claims: {}, through: "", onBehalf: false };
   return {
     name: told.name,
     proof: told.proof as Proof,

@@ -51,7 +51,7 @@ function* checkState(kind: Kind, { json, version }: Request): Generator<Finding>
   const { cls, fields, stateSchema } = kind;
   let state = read(json) as State | null;
   if (state !== null) Reflect.deleteProperty(state, WATCHERS);
-  if (version < cls.version) state = read(kind.upgrade(state, version, new Writes({}, () => {}))) as State;
+  if (version < cls.version) state = read(kind.upgrade(state, version, new Writes(new Map(), () => {}))) as State;
   state = fields.collections?.loadable(state) ?? state;
   const known = { ...fields.initial };
   for (const [name, value] of Object.entries((state ??= {}))) {

@@ -121,7 +121,7 @@ export class Entity {
 
   /** The time of the call, in ms since the Unix epoch. Use this instead of the system clock. */
   get now(): number {
-    return this.#live.call[3];
+    return this.#live.call.now;
   }
 
   /**
@@ -130,7 +130,7 @@ export class Entity {
    * The flag can be true on a first run, for example if the caller gave an idempotency key.
    */
   get again(): boolean {
-    return this.#live.again || this.#live.call[5]["again"] === true;
+    return this.#live.again || this.#live.call.extra.again === true;
   }
 
   /**
@@ -141,7 +141,7 @@ export class Entity {
    */
   get key(): string {
     const { call, scope } = this.#live;
-    const name = `${kindOf(this.constructor as EntityClass).name}/${this.id} ${call[4]}${scope}`;
+    const name = `${kindOf(this.constructor as EntityClass).name}/${this.id} ${call.random}${scope}`;
     return createHash("sha256").update(name).digest("hex").slice(0, 32);
   }
 

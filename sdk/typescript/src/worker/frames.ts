@@ -1,4 +1,4 @@
-/** The frames of docs/reference/worker-protocol.md, as far as their size and place in a list matter. */
+/** Writes the worker's frames within the size limits of docs/reference/worker-protocol.md. */
 import { toWellFormed } from "../unicode.ts";
 
 export const FRAME_MAX = 16 << 20;
@@ -39,38 +39,3 @@ export function framesOf(name: string, items: string[]): string[] {
 export function isTooLarge(text: string): boolean {
   return text.length > SURELY_FITS && Buffer.byteLength(text) > FRAME_MAX - 1000;
 }
-
-/** A caller in the format of docs/reference/worker-protocol.md. */
-export interface CallerFrame {
-  name: string;
-  proof: string;
-  claims?: Record<string, unknown>;
-  through?: string;
-  on_behalf?: boolean;
-}
-
-/** A call as docs/reference/worker-protocol.md has it: type, name, request, time, random number, and more. */
-export type CallFrame = [
-  type: string,
-  name: string,
-  request: any,
-  now: number,
-  random: number,
-  extra: Record<string, any>,
-  caller?: CallerFrame | number, // a number: that of the errand's call at this place
-];
-
-/** The bounds of an entity's logs, by name. */
-export type LogBounds = Record<string, [first: number, next: number]>;
-
-/** An errand as docs/reference/worker-protocol.md has it. */
-export type ErrandFrame = [
-  number: number,
-  kind: string,
-  id: string,
-  state: Record<string, unknown> | null,
-  version: number,
-  again: boolean,
-  calls: CallFrame[],
-  bounds?: LogBounds,
-];

@@ -26,8 +26,8 @@ export function askAfterAlso(turn: Turn): Refused {
 export function checkMayAdd(turn: Turn): void {
   const { call, method, isInView } = turn;
   const title = isInView ? `${turn.kind.cls.name}.view` : turn.title;
-  if (isInView || method === undefined || (call[0] !== "call" && call[0] !== "reminder")) {
-    const place = call[0] === "timer" && !isInView ? `${title} runs as a timer and` : title;
+  if (isInView || method === undefined || (call.type !== "call" && call.type !== "reminder")) {
+    const place = call.type === "timer" && !isInView ? `${title} runs as a timer and` : title;
     throw new TypeError(`${place} cannot use \`also\`: only callable methods and reminders can start a transaction`);
   }
   if (method.terms.keep === "read") throw new TypeError(`${title} is "read" in \`calls\` and cannot use \`also\``);

@@ -44,7 +44,7 @@ async function announce(turn: Turn, ...changes: [Method | undefined, string[]][]
 
 /** Handles the hidden reminder and timer. */
 export function recheckPresence(turn: Turn): void {
-  const isTimer = turn.call[0] === "timer";
+  const isTimer = turn.call.type === "timer";
   turn.method = turn.kind.builtIn("onWatch", isTimer ? "read" : "durable");
   if (isTimer) return;
   if (turn.kind.hasPresence && turn.watchers.length > 0) turn.add(`["timer","${WATCHERS}",${STAY},null]`);
@@ -54,7 +54,7 @@ export function recheckPresence(turn: Turn): void {
 function remember(turn: Turn, users: string[]): void {
   turn.watchers = users;
   if (users.length === 0) turn.add(`["forget","${WATCHERS}"]`);
-  else turn.add(`["remind","${WATCHERS}",${turn.call[3] + RECHECK},${RECHECK},"once",null]`);
+  else turn.add(`["remind","${WATCHERS}",${turn.call.now + RECHECK},${RECHECK},"once",null]`);
 }
 
 /** Applies a function to a state without showing it the hidden member. */

@@ -15,7 +15,7 @@ import { setFlagsFromString } from "node:v8";
 import { Script } from "node:vm";
 import { Worker as Thread } from "node:worker_threads";
 import { isOwn } from "./faults.ts";
-import type { ErrandFrame } from "./frames.ts";
+import type { Errand } from "./protocol/messages.ts";
 import type { Kind } from "./kind.ts";
 import { placeIn } from "./places.ts";
 import type { Turn } from "./turn.ts";
@@ -74,13 +74,12 @@ export class Watchdog {
   }
 
   /** Sets the limit for native code to the longest timeout among the calls of an errand that is about to run. */
-  enter(errand: ErrandFrame): void {
+  enter({ calls }: Errand): void {
     if (!this.#varies) return;
-    const calls = errand[6];
     let limit = 0;
     for (let i = 0; i < calls.length; i++) {
       const call = calls[i]!;
-      const timeout = (call[0] === "call" ? this.#timeouts[call[1]] : undefined) ?? this.#longest;
+      const timeout = (call.type === "call" ? this.#timeouts[call.name] : undefined) ?? this.#longest;
       if (timeout > limit) limit = timeout;
     }
     this.#limit[0] = limit;

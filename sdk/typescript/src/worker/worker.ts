@@ -5,10 +5,11 @@
 import type { Connection } from "./protocol/connection.ts";
 import { Errands } from "./errands.ts";
 import { whole } from "./faults.ts";
-import { type ErrandFrame, framesOf, writeLine } from "./frames.ts";
+import { framesOf, writeLine } from "./frames.ts";
 import { describe } from "./hello.ts";
 import type { Kind } from "./kind.ts";
 import { currentTurn, type Level, takeConsole, within } from "./logs.ts";
+import type { Message } from "./protocol/messages.ts";
 import { Questions } from "./protocol/questions.ts";
 import { Session } from "./protocol/session.ts";
 import type { Surroundings } from "./surroundings.ts";
@@ -76,37 +77,37 @@ export class Worker extends Session implements Surroundings {
 
   // ---- messages ----
 
-  protected override take(messages: string[]): void {
+  protected override take(frames: string[]): void {
     this.#heard = performance.now();
-    super.take(messages);
+    super.take(frames);
   }
 
-  protected override hear(name: string, body: any): void {
-    switch (name) {
+  protected override hear(message: Message): void {
+    switch (message.type) {
       case "do":
         if (!this.node.isOpen) break; // the node gives unanswered errands to another worker
-        for (const errand of body as ErrandFrame[]) {
+        for (const errand of message.errands) {
           this.#watchdog.enter(errand);
           const answer = this.errands.run(errand, this.#answerLater);
-          if (answer !== undefined) this.answer(errand[0], answer);
+          if (answer !== undefined) this.answer(errand.number, answer);
         }
         this.#watchdog.leave();
         break;
       case "ping":
-        super.hear(name, body);
+        super.hear(message);
         this.#lookAtStatics();
         break;
       case "answer":
-        this.questions.answer(body, (status, text) => this.refusal(status, text));
+        this.questions.answer(message.answers, (status, text) => this.refusal(status, text));
         break;
       case "cancel":
-        for (const errand of body as number[]) {
+        for (const errand of message.numbers) {
           this.errands.cancel(errand);
           this.#dropQuestions(errand);
         }
         break;
       default:
-        super.hear(name, body);
+        super.hear(message);
     }
   }
 
@@ -177,7 +178,7 @@ export class Worker extends Session implements Surroundings {
   // ---- what turns need ----
 
   ask(turn: Turn, to: string, method: string, request: string, timeout: number): Promise<unknown> {
-    const key = `${turn.call[4]}.${turn.questions}`; // the same if this handler runs again
+    const key = `${turn.call.random}.${turn.questions}`; // the same if this handler runs again
     const place = turn.place();
     const behalf = place === undefined ? "" : `,${place}`;
     this.flushSoon();

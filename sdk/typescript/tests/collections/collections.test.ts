@@ -6,8 +6,8 @@ import { Entity, log, notFound, table, unavailable } from "../../src/index.ts";
 import { read } from "../../src/values.ts";
 import type { EntityClass } from "../../src/worker/entity.ts";
 import { Errands } from "../../src/worker/errands.ts";
-import type { CallFrame } from "../../src/worker/frames.ts";
 import { kindOf } from "../../src/worker/kinds.ts";
+import { type CallFrame, decodeErrand } from "../../src/worker/protocol/messages.ts";
 import { NOBODY } from "../../src/worker/surroundings.ts";
 
 type Script = (box: Box) => unknown;
@@ -66,7 +66,7 @@ function invoke(calls: CallFrame[], stored?: Model, cls: EntityClass = Box, stat
   });
   return new Promise<string>((resolve) => {
     const l: [number, number] = [stored?.first ?? 1, stored?.next ?? 5];
-    const text = errands.run([1, "k", "a", state, 0, false, calls, { l }], (_, later) => resolve(later));
+    const text = errands.run(decodeErrand([1, "k", "a", state, 0, false, calls, { l }]), (_, later) => resolve(later));
     if (text !== undefined) resolve(text);
   }).then((text) => read(text)[1]);
 }

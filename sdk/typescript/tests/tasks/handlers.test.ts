@@ -5,8 +5,8 @@ import { type Call, type Calls, Entity, onUnwatch, onWatch, type When } from "..
 import type { EntityClass } from "../../src/worker/entity.ts";
 import { Errands } from "../../src/worker/errands.ts";
 import type { State } from "../../src/worker/fields.ts";
-import type { CallFrame } from "../../src/worker/frames.ts";
 import { kindOf } from "../../src/worker/kinds.ts";
+import { type CallFrame, decodeErrand } from "../../src/worker/protocol/messages.ts";
 import { NOBODY } from "../../src/worker/surroundings.ts";
 
 function worker(cls: EntityClass, features = ["tasks", "schedules"]) {
@@ -16,7 +16,13 @@ function worker(cls: EntityClass, features = ["tasks", "schedules"]) {
   const run = (state: State | null, type: string, name = "", request: unknown = null, extra = {}) =>
     new Promise<any[]>((resolve) => {
       const done = (_: number, text?: string) => text && resolve(JSON.parse(text)[1][0]);
-      done(1, errands.run([1, "a", "1", structuredClone(state), 0, false, [[type, name, request, 0, 1, extra]]], done));
+      done(
+        1,
+        errands.run(
+          decodeErrand([1, "a", "1", structuredClone(state), 0, false, [[type, name, request, 0, 1, extra]]]),
+          done,
+        ),
+      );
     });
   return { run, errands, timeouts };
 }
@@ -77,7 +83,10 @@ test("code that a call has left running does not act as the next call", async ()
     }
   }
   const by = (name: string, method: string): CallFrame => ["call", method, null, 0, 1, {}, { name, proof: "jwt" }];
-  worker(Hasty).errands.run([1, "a", "1", null, 0, false, [by("ann", "leave"), by("bob", "hold")]], () => {});
+  worker(Hasty).errands.run(
+    decodeErrand([1, "a", "1", null, 0, false, [by("ann", "leave"), by("bob", "hold")]]),
+    () => {},
+  );
   assert.match(await seen, /Hasty was used after its call finished/);
 });
 
@@ -107,7 +116,7 @@ for (const [when, second, earlier, extra] of [
       ["call", "hold", true, 0, 2, extra, second === 0 ? 0 : { name: second, proof: "jwt" }],
     ];
     const answer = await new Promise<string>((resolve) => {
-      errands.run([1, "a", "1", { log: [] }, 0, false, calls], (_, text) => resolve(text));
+      errands.run(decodeErrand([1, "a", "1", { log: [] }, 0, false, calls]), (_, text) => resolve(text));
     });
     assert.match(await seen, /Hasty was used after its call finished/);
     assert.deepEqual(JSON.parse(answer)[1][1][2], { log: ["left", second || "ann"] });

@@ -6,9 +6,9 @@ import { test } from "node:test";
 import { type Calls, Entity, notFound } from "../../src/index.ts";
 import type { EntityClass } from "../../src/worker/entity.ts";
 import { Errands } from "../../src/worker/errands.ts";
-import type { CallFrame } from "../../src/worker/frames.ts";
 import { describe } from "../../src/worker/hello.ts";
 import { kindOf } from "../../src/worker/kinds.ts";
+import { type CallFrame, decodeErrand } from "../../src/worker/protocol/messages.ts";
 import { NOBODY } from "../../src/worker/surroundings.ts";
 import { Node } from "../node.ts";
 
@@ -63,7 +63,7 @@ function worker(cls: EntityClass = Shop, features = ["transactions"]) {
   const run = (...calls: CallFrame[]) =>
     new Promise<any[][]>((resolve) => {
       const done = (_: number, text?: string) => text && resolve(JSON.parse(text)[1]);
-      done(1, errands.run([1, "a", "1", null, 0, false, calls], done));
+      done(1, errands.run(decodeErrand([1, "a", "1", null, 0, false, calls]), done));
     });
   return { run, asked, faults };
 }

@@ -3,8 +3,9 @@ import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { Entity, Refused } from "../../src/index.ts";
 import { Errands } from "../../src/worker/errands.ts";
-import { type CallFrame, SURELY_FITS } from "../../src/worker/frames.ts";
+import { SURELY_FITS } from "../../src/worker/frames.ts";
 import { kindOf } from "../../src/worker/kinds.ts";
+import { type CallFrame, decodeErrand } from "../../src/worker/protocol/messages.ts";
 import { NOBODY } from "../../src/worker/surroundings.ts";
 
 const EMPTY: number[] = [];
@@ -63,7 +64,9 @@ async function run(methods: string): Promise<any[][]> {
     .split(" ")
     .map((name): CallFrame => ["call", name.replace("+", ""), null, 0, 1, name[0] === "+" ? { joins: true } : {}]);
   const answer = await new Promise<string>((resolve) => {
-    const text = errands.run([1, "list", "1", { items: [] }, 0, false, calls], (_, later) => resolve(later));
+    const text = errands.run(decodeErrand([1, "list", "1", { items: [] }, 0, false, calls]), (_, later) =>
+      resolve(later),
+    );
     if (text !== undefined) resolve(text);
   });
   return JSON.parse(answer)[1];

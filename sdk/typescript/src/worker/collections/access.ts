@@ -1,13 +1,14 @@
 /** Connects an entity's collections to its turn: which call may use them, and the reads that wait for the node. */
 import type { Entity } from "../entity.ts";
 import { UsedTooLate } from "../faults.ts";
-import type { LogBounds } from "../frames.ts";
+import { decodePage, type LogBounds, type Page } from "../protocol/messages.ts";
 import type { Surroundings } from "../surroundings.ts";
 import type { Turn } from "../turn.ts";
 import type { CollectionField } from "./field.ts";
 import type { Host, Use } from "./handle.ts";
-import type { Page } from "./reads.ts";
 import { Writes } from "./writes.ts";
+
+const NO_LOGS: LogBounds = new Map();
 
 /** The result of a read. It is a subclass because `await` does not call the `then` of a plain promise. */
 class Read<T> extends Promise<T> {
@@ -36,7 +37,7 @@ export class Access implements Host {
   readonly #open = new Map<Read<unknown>, CollectionField>(); // the reads whose results the call has not received
   #hasFailedRead = false;
 
-  constructor(turn: Turn, around: Surroundings, bounds: LogBounds = {}) {
+  constructor(turn: Turn, around: Surroundings, bounds: LogBounds = NO_LOGS) {
     this.#turn = turn;
     this.#around = around;
     this.writes = new Writes(bounds, (effect) => turn.add(effect));
@@ -65,7 +66,7 @@ export class Access implements Host {
       this.#waiting.set(reject, field);
       void this.#around
         .read(turn, `${field.storedJson},${JSON.stringify(query).slice(1, -1)}`)
-        .then((page) => resolve(page as Page), reject)
+        .then((reply) => resolve(decodePage(reply)), reject)
         .then(() => this.#waiting.delete(reject));
     });
   }

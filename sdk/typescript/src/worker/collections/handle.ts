@@ -4,8 +4,9 @@
  */
 import type { StandardSchema } from "../../schemas.ts";
 import { COLLECTION } from "../../values.ts";
+import type { Page } from "../protocol/messages.ts";
 import { CollectionField } from "./field.ts";
-import { type Page, readKey, readRange, type Source } from "./reads.ts";
+import { readKey, readRange, type Source } from "./reads.ts";
 import { Writes } from "./writes.ts";
 
 export type Use = "read" | "write" | "next";
@@ -23,7 +24,7 @@ export interface Host {
 
 /** Returns a host without a node, whose collections start empty. */
 export function inMemory(): Host {
-  return { writes: new Writes(), allow: () => {}, fetch: () => Promise.resolve({ entries: [] }) };
+  return { writes: new Writes(), allow: () => {}, fetch: () => Promise.resolve({ rows: [], truncated: false }) };
 }
 
 interface Binding {
@@ -95,7 +96,9 @@ export class TableHandle {
   }
 
   get(key: unknown): Promise<any> {
-    return this.#read((source) => readKey(source, key).then((row) => row && source.field.upgrade(row[1], row[2])));
+    return this.#read((source) =>
+      readKey(source, key).then((row) => row && source.field.upgrade(row.value, row.version)),
+    );
   }
 
   has(key: unknown): Promise<boolean> {

@@ -19,7 +19,7 @@ export class Overlay {
   readonly #changes = new Map<Key, Change>();
   #sorted: Key[] | undefined; // the changed keys, once a range has been read
 
-  constructor(isLog: boolean, hasStored: boolean, [first, next]: readonly [number, number] = [1, 1]) {
+  constructor(isLog: boolean, hasStored: boolean, { first, next } = { first: 1, next: 1 }) {
     this.#isLog = isLog;
     this.#hasStored = hasStored;
     this.first = first;

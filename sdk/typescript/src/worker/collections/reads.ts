@@ -4,20 +4,12 @@
  */
 import { invalidArgument, resourceExhausted } from "../../errors.ts";
 import { read, write } from "../../values.ts";
+import type { Page, Row } from "../protocol/messages.ts";
 import { type CollectionField, compareKeys, type Key, shown } from "./field.ts";
 import type { Change, Overlay } from "./overlay.ts";
 
 export const READ_MAX = 1000;
 const READ_BYTES_MAX = 4 << 20;
-
-/** An entry, with the state version that wrote it. */
-export type Row = [key: Key, value: unknown, version: number];
-
-/** The node's reply to a read. */
-export interface Page {
-  entries: Row[];
-  truncated?: boolean;
-}
 
 /** The collection that is read. */
 export interface Source {
@@ -28,13 +20,13 @@ export interface Source {
 }
 
 function rowOf({ key, text }: Change): Row | undefined {
-  return text === undefined ? undefined : [key, read(text), Infinity];
+  return text === undefined ? undefined : { key, value: read(text), version: Infinity };
 }
 
 /** Returns the entry with this key, if it exists. */
 export async function readKey({ field, overlay, fetch }: Source, key: unknown): Promise<Row | undefined> {
   const own = overlay.find(field.key(key));
-  return own === undefined ? (await fetch(key)).entries[0] : rowOf(own);
+  return own === undefined ? (await fetch(key)).rows[0] : rowOf(own);
 }
 
 /** Returns the first `n` entries of a range, or with `reverse` the last, in ascending order. */
@@ -58,18 +50,18 @@ export async function readRange(
   let wasTruncated = false;
   while (rest !== undefined && merge.missing > 0) {
     const limit = Math.min(merge.missing + deleted, READ_MAX);
-    const { entries, truncated = false } = await fetch(rest.after, rest.before, limit, reverse);
-    for (const row of entries) merge.addStored(row);
+    const { rows, truncated } = await fetch(rest.after, rest.before, limit, reverse);
+    for (const row of rows) merge.addStored(row);
     wasTruncated ||= truncated;
     // Own changes may have replaced the large values, so that the result fits after all.
     if (wasTruncated && (own.length === 0 || merge.bytes() > READ_BYTES_MAX))
       throw resourceExhausted(`${field.title}: a read is limited to 4 MiB of values; read fewer than ${n} entries`);
-    if (entries.length < limit && !truncated) break;
-    rest[start] = entries.at(-1)![0];
+    if (rows.length < limit && !truncated) break;
+    rest[start] = rows.at(-1)!.key;
   }
   merge.addOwn();
   if (reverse) merge.rows.reverse();
-  return merge.rows.map(([key, value, version]) => field.entry(key, field.upgrade(value, version)));
+  return merge.rows.map(({ key, value, version }) => field.entry(key, field.upgrade(value, version)));
 }
 
 /** Collects up to `n` entries in reading order. */
@@ -96,8 +88,8 @@ class Merge {
   }
 
   addStored(row: Row): void {
-    this.addOwn(row[0]);
-    if (this.#own[this.#used - 1]?.key !== row[0]) this.#add(row);
+    this.addOwn(row.key);
+    if (this.#own[this.#used - 1]?.key !== row.key) this.#add(row);
   }
 
   #add(row: Row | undefined): void {
@@ -107,6 +99,6 @@ class Merge {
   }
 
   bytes(): number {
-    return this.rows.reduce((sum, [, value]) => sum + Buffer.byteLength(write(value, "an entry")), 0);
+    return this.rows.reduce((sum, { value }) => sum + Buffer.byteLength(write(value, "an entry")), 0);
   }
 }

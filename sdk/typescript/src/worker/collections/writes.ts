@@ -1,6 +1,6 @@
 /** An invocation's writes to its entity's collections: checked, added as effects, and undone if their call fails. */
 import { outOfRange, resourceExhausted } from "../../errors.ts";
-import type { LogBounds } from "../frames.ts";
+import type { LogBounds } from "../protocol/messages.ts";
 import type { CollectionField, Key } from "./field.ts";
 import { type Change, Overlay } from "./overlay.ts";
 
@@ -29,8 +29,7 @@ export class Writes {
     let overlay = this.#overlays.get(field);
     if (overlay === undefined) {
       const stored = this.#stored;
-      const bounds = stored !== undefined && Object.hasOwn(stored, field.stored) ? stored[field.stored] : undefined;
-      overlay = new Overlay(field.isLog, stored !== undefined, bounds);
+      overlay = new Overlay(field.isLog, stored !== undefined, stored?.get(field.stored));
       this.#overlays.set(field, overlay);
     }
     return overlay;
@@ -66,7 +65,7 @@ export class Writes {
 
   clear(field: CollectionField): void {
     const old = this.overlay(field);
-    this.#overlays.set(field, new Overlay(field.isLog, false, [old.next, old.next]));
+    this.#overlays.set(field, new Overlay(field.isLog, false, { first: old.next, next: old.next }));
     this.#record(`["clear",${field.storedJson}]`, () => this.#overlays.set(field, old));
   }
 

@@ -1,4 +1,5 @@
 /** A connection's unanswered calls to entities and reads of entries. */
+import type { Answer } from "./messages.ts";
 
 interface Question {
   /** The number of the errand or attempt that asked. */
@@ -28,10 +29,10 @@ export class Questions {
   }
 
   /** Handles an `answer` message. */
-  answer(answers: [number, string, unknown][], refusal: (status: string, text: string) => Error): void {
-    for (const [n, status, reply] of answers) {
-      const question = this.#open.get(n);
-      this.#open.delete(n);
+  answer(answers: readonly Answer[], refusal: (status: string, text: string) => Error): void {
+    for (const { number, status, reply } of answers) {
+      const question = this.#open.get(number);
+      this.#open.delete(number);
       if (status === "OK") question?.resolve(reply ?? undefined);
       else question?.reject(refusal(status, String(reply)));
     }

@@ -3,7 +3,7 @@ import { Refused } from "../../errors.ts";
 import type { Connection } from "./connection.ts";
 import { Mistake } from "../faults.ts";
 import { whyTooOld } from "../features.ts";
-import { readFrame } from "../unreadable.ts";
+import { decodeFrame, type Message } from "./messages.ts";
 
 /** A connection, or the share of one that a world's tasks use. */
 export type Channel = Pick<Connection, keyof Connection>;
@@ -28,7 +28,7 @@ export abstract class Session {
 
   /** Serves until the connection ends. Returns the error, if any. Throws a Mistake if the node is too old. */
   async run(): Promise<string | undefined> {
-    this.node.hear((messages) => this.take(messages));
+    this.node.hear((frames) => this.take(frames));
     this.greet();
     const error = await this.node.ended;
     if (this.#tooOld !== undefined) throw new Mistake(this.#tooOld);
@@ -57,17 +57,16 @@ export abstract class Session {
   }
 
   /** Handles frames that arrived together, and responds. */
-  protected take(messages: string[]): void {
-    for (const message of messages) {
+  protected take(frames: string[]): void {
+    for (const frame of frames) {
       if (this.#tooOld !== undefined) return;
-      const all = readFrame(message);
-      for (const name in all) this.hear(name, all[name]);
+      for (const message of decodeFrame(frame)) this.hear(message);
     }
     this.flush();
   }
 
-  protected hear(name: string, body: any): void {
-    switch (name) {
+  protected hear(message: Message): void {
+    switch (message.type) {
       case "ping":
         this.node.send('{"pong":[]}');
         break;
@@ -75,16 +74,16 @@ export abstract class Session {
         this.isDismissed = true;
         break;
       case "welcome":
-        this.features = new Set((body as { features?: string[] }).features);
+        this.features = message.features;
         this.#tooOld = whyTooOld(this.features);
         if (this.#tooOld !== undefined) this.node.end();
         else this.onWelcome();
         break;
       case "reload":
-        this.onReload(body[0]);
+        this.onReload(message.timeout);
         break;
       case "refused":
-        this.#refused = typeof body === "string" ? body : JSON.stringify(body);
+        this.#refused = message.reason;
         this.node.end();
         break;
     }

@@ -1,0 +1,50 @@
+/** Frames of older and newer nodes decode to the same values. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { decodeFrame, decodePage, type Errand } from "../src/worker/protocol/messages.ts";
+
+const ANN = { name: "ann", proof: "jwt" };
+const CALL = ["call", "add", { by: 2 }, 1000, 81723];
+const DECODED = { type: "call", name: "add", request: { by: 2 }, now: 1000, random: 81723, extra: {} };
+
+const decode = (frame: object) => decodeFrame(JSON.stringify(frame));
+
+function errandOf(calls: unknown[][], ...rest: unknown[]): Errand {
+  const [message] = decode({ do: [[7, "counter", "a", { value: 1 }, 3, true, calls, ...rest]] });
+  assert.equal(message?.type, "do");
+  return message.errands[0]!;
+}
+
+test("elements that an older node omits get defaults", () => {
+  assert.deepEqual(errandOf([CALL]), {
+    ...{ number: 7, kind: "counter", id: "a", state: { value: 1 }, version: 3, again: true, logs: undefined },
+    calls: [{ ...DECODED, caller: undefined }],
+  });
+  assert.deepEqual(decode({ welcome: {} }), [{ type: "welcome", features: new Set() }]);
+  assert.deepEqual(decodePage({ entries: [["a", 1, 0]] }), {
+    rows: [{ key: "a", value: 1, version: 0 }],
+    truncated: false,
+  });
+});
+
+test("elements, keys and messages of a newer node are ignored", () => {
+  const newer = errandOf([[...CALL, {}, ANN, "new"]], { log: [2, 5, "new"] }, "new");
+  assert.deepEqual(newer, errandOf([[...CALL, {}, ANN]], { log: [2, 5] }));
+  assert.deepEqual(newer.logs, new Map([["log", { first: 2, next: 5 }]]));
+  assert.deepEqual(errandOf([[...CALL, {}, null, "new"]], null, "new"), errandOf([CALL]));
+  assert.deepEqual(decode({ new: [1], ping: ["new"] }), [{ type: "ping" }]);
+  assert.deepEqual(decode({ answer: [[1, "OK", 2, {}, "new"]] }), decode({ answer: [[1, "OK", 2]] }));
+});
+
+test("a reference to a caller is resolved", () => {
+  const { calls } = errandOf([CALL, [...CALL, {}, ANN], [...CALL, {}, 1]]);
+  assert.deepEqual(calls[1]!.caller, ANN);
+  assert.equal(calls[2]!.caller, calls[1]!.caller);
+});
+
+test("a world's frame for tasks is decoded with its content", () => {
+  const task = { name: "reply", label: "", key: "k", attempt: 1, input: 5, resumed: 6 };
+  assert.deepEqual(decode({ task: { run: [[4, { ...task, kind: "chat", id: "a", new: 1 }, ANN, "new"]] } }), [
+    { type: "task", messages: [{ type: "run", runs: [{ ...task, number: 4, entity: "chat/a", caller: ANN }] }] },
+  ]);
+});
