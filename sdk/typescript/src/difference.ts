@@ -1,5 +1,13 @@
 /** Compares a value with what was read back of it. Members that are `undefined` count as missing. */
-import { read } from "./values.ts";
+import { baseOf, describeConversion } from "./subclasses.ts";
+import { classOf, read } from "./values.ts";
+
+let refusesSubclasses = false;
+
+/** Makes each later comparison in this process throw for an instance of a subclass, whose methods are not stored. */
+export function refuseStoredSubclasses(): void {
+  refusesSubclasses = true;
+}
 
 /** Throws a TypeError if a value differs from what its JSON `text` is read as. */
 export function checkReadBack(value: unknown, text: string, name: string, what: "state" | "entry"): void {
@@ -11,6 +19,7 @@ export function checkReadBack(value: unknown, text: string, name: string, what: 
 export function difference(before: unknown, after: unknown, path: string): string | undefined {
   if (typeof before !== "object" || before === null || typeof after !== "object" || after === null)
     return Object.is(before, after) ? undefined : path;
+  if (refusesSubclasses && classOf(before) === undefined) throw new TypeError(describeConversion(before, path));
   if (tagOf(before) !== tagOf(after)) return path;
   if (before instanceof Date && Number(before) !== Number(after)) return path;
   if (before instanceof Map || before instanceof Set) {
@@ -27,7 +36,7 @@ export function difference(before: unknown, after: unknown, path: string): strin
 /** Returns the type by its name, since test runners have an `Object` and an `Array` of their own. */
 function tagOf(value: object): string {
   return "constructor" in Object(Object.getPrototypeOf(value) ?? Object.create(null))
-    ? Object.prototype.toString.call(value)
+    ? (baseOf(value) ?? Object.prototype.toString.call(value))
     : "no prototype";
 }
 

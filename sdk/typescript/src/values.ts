@@ -13,10 +13,14 @@
  * The last one has no form of its own, so that other languages, SQL and older workers still see the same object. Nodes pass
  * JSON on as it is. A plain object that looks like one of the forms has one more `$` in JSON.
  *
+ * An instance of a subclass of `Array`, `Date`, `Map` or `Set` is converted to that class, with a warning, unless it has
+ * members of its own, which would be lost.
+ *
  * Members that are `undefined` are left out, and an object that is in two places becomes two equal ones. Keys that are
  * symbols, and what a list has beside its items, are too slow to look for here: strict mode finds them (`difference.ts`).
  */
 import { fromBase64, toBase64 } from "./base64.ts";
+import { baseOf, warnOfConversion } from "./subclasses.ts";
 import { isWellFormed } from "./unicode.ts";
 
 const DEPTH_MAX = 100; // of objects and lists in each other; a node's frame may have 128
@@ -103,14 +107,14 @@ function spellObject(value: object, name: string, around: object[]): string {
   return text;
 }
 
-function spellMembers(value: object, name: string, around: object[]): string {
+function spellMembers(value: object, name: string, around: object[], cls = classOf(value)): string {
   const item = (member: unknown, i: number) => spell(member, `${name}.${i}`, around);
-  switch (classOf(value)) {
+  switch (cls) {
     case "Array":
       return `[${Array.from(value as unknown[], item).join()}]`;
     case "Date":
       if (Number.isNaN(Number(value))) throw new TypeError(`${name} is an invalid Date`);
-      return `{"$date":"${(value as Date).toISOString()}"}`;
+      return `{"$date":"${new Date(Number(value)).toISOString()}"}`;
     case "Set":
       return `{"$set":[${Array.from(value as Set<unknown>, item).join()}]}`;
     case "Map": {
@@ -124,24 +128,43 @@ function spellMembers(value: object, name: string, around: object[]): string {
     case "":
       return `${BARE}${spellEntries(value, name, around).join()}}`;
     default:
-      throw new TypeError(`${name} is ${described(value)}`);
+      return spellSubclass(value, name, around);
   }
+}
+
+/** Writes an object as the built-in class that its own class extends. Throws for other classes. */
+function spellSubclass(value: object, name: string, around: object[]): string {
+  const base = baseOf(value);
+  if (base === undefined) throw new TypeError(`${name} is ${described(value)}`);
+  const { toJSON } = value as { toJSON?: unknown };
+  const form: unknown = base === "Array" && typeof toJSON === "function" ? toJSON.call(value) : value;
+  const items = base === "Array" ? (value as unknown[]).length : 0;
+  const lost = Object.entries(value).find(([, member], i) => i >= items && member !== undefined);
+  if (form === value && lost !== undefined) {
+    throw new TypeError(
+      `${name} is an instance of a subclass of ${base}, whose member ${lost[0]} would be lost: use a plain ${base} or object`,
+    );
+  }
+  const text = form === value ? spellMembers(value, name, around, base) : spell(form, name, around);
+  warnOfConversion(value, name);
+  return text;
 }
 
 /**
  * Returns the name of the built-in class that an object is directly of, or "" if it inherits nothing. Goes by names, since
  * test runners and frames have built-in classes of their own.
  */
-function classOf(value: object): string | undefined {
+export function classOf(value: object): string | undefined {
   const prototype = Object.getPrototypeOf(value) as object | null;
-  if (prototype === null) return "";
+  if (prototype === null) return Array.isArray(value) ? "Array" : "";
   const above = Object.getPrototypeOf(prototype) as object | null;
   if (above === null && Reflect.ownKeys(prototype).length === 0) return ""; // as parsers of query strings make them
   const tag = Object.prototype.toString.call(value).slice("[object ".length, -1);
   const own: unknown = Object.hasOwn(prototype, "constructor") ? prototype.constructor : undefined;
   if (typeof own !== "function") return undefined;
+  if (above === null) return own.name === "Object" ? "Object" : undefined;
   if (tag === "Date" && (own === Date || FAKE_DATE.test(own.name))) return tag;
-  return own.name === tag && (tag !== "Object" || above === null) ? tag : undefined;
+  return own.name === tag && tag !== "Object" ? tag : undefined;
 }
 
 /** Returns the members of an object as JSON has them: `"seat":7`. Those that are `undefined` are left out. */
@@ -167,10 +190,9 @@ function described(value: object): string {
   if (value instanceof Promise) return "a Promise: an `await` is missing";
   if (value instanceof Uint8Array || value instanceof ArrayBuffer)
     return `an instance of ${name}: use new Uint8Array(value)`;
-  const instead =
-    Array.isArray(value) || ArrayBuffer.isView(value)
-      ? "a plain array, such as [...value]"
-      : "a plain object, such as {...value}";
+  const instead = ArrayBuffer.isView(value)
+    ? "a plain array, such as [...value]"
+    : "a plain object, such as {...value}";
   return `an instance of ${name}, whose methods would be lost: use ${instead}`;
 }
 

@@ -80,11 +80,11 @@ test("a field that is cleared while another is set", async () => {
     assert.match((await node.call("odd/e", "swap", request))[1], /Odd\.anything is undefined/);
 });
 
-test("static data gets warnings", async () => {
+test("static data gets a warning only when it changes", async () => {
   await node.call("odd/a", "widen");
   node.send({ ping: [] });
-  for (const text of ["Odd.seen is shared by all", "Odd.limits has changed"])
-    await until(() => node.printed.includes(text), text);
+  await until(() => node.printed.includes("Odd.limits has changed"), "the warning");
+  assert.doesNotMatch(node.printed, /Odd\.seen/);
 });
 
 const scalars = fc.oneof(

@@ -2,6 +2,7 @@
 import { fromBase64 } from "../base64.ts";
 import { Refused } from "../errors.ts";
 import { issuesText, type StandardSchema } from "../schemas.ts";
+import { baseOf } from "../subclasses.ts";
 import { put } from "../values.ts";
 
 type Members = Readonly<Record<string, unknown>>;
@@ -53,7 +54,6 @@ export function typeOf(value: unknown): string {
   if (value === null) return "null";
   if (typeof value !== "object") return `a ${typeof value}`;
   if (Array.isArray(value)) return "a list";
-  return value instanceof Date || value instanceof Map || value instanceof Set || value instanceof Uint8Array
-    ? `a ${value.constructor.name}`
-    : "an object";
+  const cls = value instanceof Uint8Array ? "Uint8Array" : baseOf(value);
+  return cls === undefined ? "an object" : `a ${cls}`;
 }

@@ -1,6 +1,7 @@
 #!/usr/bin/env node
 /** Runs authors' kinds: `troupe-worker app.ts`. A node starts this, and finds it connected. */
 import { parseArgs } from "node:util";
+import { refuseStoredSubclasses } from "../difference.ts";
 import { currentAttempt } from "../tasks/attempt.ts";
 import { Mistake, UsedTooLate, whole } from "./faults.ts";
 import { InspectedTaskWorker, InspectedWorker, openInspector } from "./inspecting.ts";
@@ -63,9 +64,11 @@ async function main(): Promise<number> {
     throw new Mistake(
       `${files.join(" ")}: only tasks are exported; add a file with kinds, or use --task-worker instead of --worker`,
     );
-  if (values.strict) for (const [name, kind] of kinds) kinds.set(name, strict(kind));
-  for (const kind of kinds.values())
-    for (const { message } of [...kind.warnings, ...kind.statics.mistakes]) say(`warning: ${message}`);
+  if (values.strict) {
+    refuseStoredSubclasses();
+    for (const [name, kind] of kinds) kinds.set(name, strict(kind));
+  }
+  for (const kind of kinds.values()) for (const { message } of kind.warnings) say(`warning: ${message}`);
   const address = process.env[ADDRESS];
   if (!address) {
     const names = [...kinds.keys(), ...tasks.keys()].join(", ");

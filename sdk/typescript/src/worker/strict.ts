@@ -4,11 +4,9 @@ import { Kind, type Method } from "./kind.ts";
 
 /**
  * Returns the kind in strict mode. Each state is read back and compared. A call fails if it changes a static member, or its
- * entity in a `read` method. Throws a Mistake.
+ * entity in a `read` method.
  */
 export function strict(kind: Kind): Kind {
-  const [shared] = kind.statics.mistakes;
-  if (shared !== undefined) throw shared;
   const watched = new Kind(kind.cls, Entity, watchReader);
   watched.comments = kind.comments;
   watched.isStrict = watched.fields.verifies = true;

@@ -99,11 +99,7 @@ describe("states", needs("troupe-world"), () => {
     for (const [action, why] of cases) await assert.rejects(run("a", action), why);
   });
 
-  test("static data is an error, and a constant must not change", async () => {
-    class Cached extends Entity {
-      static readonly seen = new Set();
-    }
-    assert.throws(() => new World(Cached), /Cached\.seen is shared by all entities.*remove `static`/);
+  test("a constant must not change", async () => {
     const { run } = start();
     await assert.rejects(
       run("a", () => User.prices.seat++),
@@ -122,11 +118,24 @@ describe("states", needs("troupe-world"), () => {
       await assert.rejects(run("a", change), /User\.(opening|flags) has changed/);
   });
 
-  test("freezing a Map does not make it a constant", () => {
+  test("an empty static member is an error only when a handler changes it", async () => {
     class Cached extends Entity {
-      static readonly seen = Object.freeze(new Map());
+      static override calls = { size: "durable", add: "durable" } satisfies Calls<Cached>;
+      static readonly seen = Object.freeze(new Set<string>());
+      static readonly none = [];
+      static readonly options = {};
+      size() {
+        return Cached.seen.size;
+      }
+      add() {
+        Cached.seen.add(this.id);
+      }
     }
-    assert.throws(() => new World(Cached), /Cached\.seen is shared by all entities/);
+    const cached = new World(Cached).get(Cached, "a");
+    assert.equal(await cached.size(), 0);
+    Cached.seen.add("by the test");
+    assert.equal(await cached.size(), 1);
+    await assert.rejects(cached.add(), /Cached\.seen has changed, but is shared by all entities.*remove `static`/);
   });
 });
 
