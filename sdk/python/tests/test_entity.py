@@ -7,6 +7,8 @@ from typing import Any, ClassVar, Final
 
 from troupe import Entity, InvalidArgument, durable, volatile
 from troupe.entity import kind_of
+from troupe.kinds import _HOOKS
+from troupe.presence import HOOKS
 
 
 class Cart(Entity, idle=timedelta(minutes=5), request_window=60, mailbox_max=7):
@@ -132,3 +134,21 @@ class Entities(unittest.TestCase):
 
 if __name__ == "__main__":
     unittest.main()
+
+
+class Names(unittest.TestCase):
+    """A new member or hook would collide with a name in some application, so these lists are closed."""
+
+    def test_the_members_are_those_of_release_0_4(self) -> None:
+        members = """
+            _Entity__schedule _plan _plan_name _turn again also answer ask call caller cancel_task
+            cast delete forget id key later log now on_event on_given_up on_reread on_start on_taken
+            on_unwatch on_watch publish refuse remind send start_task start_timer stop stop_timer
+            subscribe unsubscribe upgrade upgrade_entry view"""
+        found = {name for name in dir(Entity) if not name.endswith("__")}
+        self.assertEqual(set(members.split()), found)
+
+    def test_the_hooks_are_those_of_release_0_4(self) -> None:
+        hooks = """
+            on_event on_given_up on_reread on_start on_taken on_unwatch on_watch upgrade view"""
+        self.assertEqual(set(hooks.split()), {*_HOOKS, *HOOKS})

@@ -32,6 +32,7 @@ from .turn import LATER, Call, Turn
 from .values.hints import hint_of
 from .values.jsontext import code, write, write_line
 from .values.records import Hint, Misfit, Unsuitable
+from .values.saved import write_outgoing
 from .values.untyped import ANYTHING
 
 if TYPE_CHECKING:
@@ -494,7 +495,7 @@ class Entity:
         hint = turn.kind.events
         if topic is not None or turn.kind.options.events is None:
             hint = _hint_of_event(cast(Any, type(event)))
-        text = turn.outgoing(hint, event, f"an event of {turn.method.title}")
+        text = write_outgoing(f"an event of {turn.method.title}", hint, event)
         if text is None:
             raise TypeError(f"{code(event)} is not of type {hint.code}, the class's `events`")
         check_size(text, limits.EVENT_BYTES_MAX, "the event")
@@ -532,7 +533,7 @@ class Entity:
         check_no_transaction(turn, "answer")
         hints = (method.reply for method in turn.kind.methods.values())  # of whichever was called
         hint = next((hint for hint in hints if hint.keeps(reply)), ANYTHING)
-        text = turn.outgoing(hint, reply, f"an answer of {turn.method.title}")
+        text = write_outgoing(f"an answer of {turn.method.title}", hint, reply)
         turn.effects.append(f'["answer",{write(number)},{text}]')
 
     def refuse(self, number: int, why: Refused) -> None:

@@ -56,7 +56,8 @@ def _leads_to_author(code: CodeType) -> bool:
     return is_ours(code) or code.co_filename == CALLER
 
 
-def _is_authors(file: str) -> bool:
+def is_authors(file: str) -> bool:
+    """Tell whether a file is outside of this package, the standard library and installed packages."""
     return not file.startswith((_HERE, "<", *_OTHERS))
 
 
@@ -69,7 +70,7 @@ def short(file: str) -> str:
 def authors_line(error: BaseException) -> str:
     """Return the file and line of the author's code that an exception comes from, or ""."""
     for frame in reversed(traceback.extract_tb(error.__traceback__)):
-        if _is_authors(frame.filename):
+        if is_authors(frame.filename):
             return f"{short(frame.filename)}:{frame.lineno}"
     return ""
 

@@ -14,6 +14,7 @@ from .limits import COLLECTION_NAME_BYTES_MAX, COLLECTIONS_MAX
 from .renames import stored_names
 from .values.classes import Makers, hints_of, maker_of_default
 from .values.compiled import identity_test_of, maker_of, writer_of
+from .values.conversions import Use
 from .values.hints import hint_of
 from .values.jsontext import code, read, write
 from .values.models import with_field_info
@@ -220,12 +221,14 @@ class Fields:
     # ---- writing ----
 
     def write(
-        self, entity: Any, others: dict[str, Any] | None, violations: Mapping[str, str]
+        self, entity: Any, others: dict[str, Any] | None, violations: Mapping[str, str], use: Use
     ) -> str:
         """Return an entity's state as JSON. Raises TypeError, which names the field."""
         values: dict[str, Any] = entity.__dict__
         title = self._cls.__name__
-        texts = {key: self._write_field(n, values, violations) for n, key in self._keys.items()}
+        texts = {
+            key: self._write_field(n, values, violations, use) for n, key in self._keys.items()
+        }
         for name in values.keys() - self.members.keys():
             raise TypeError(
                 f"{title} has no field {name}: declare it in the class with a type, `{name}: … = …`"
@@ -233,11 +236,13 @@ class Fields:
         texts |= {name: write(value) for name, value in (others or {}).items()}
         return "{" + ",".join(f"{write(name)}:{text}" for name, text in texts.items()) + "}"
 
-    def _write_field(self, name: str, values: dict[str, Any], violations: Mapping[str, str]) -> str:
+    def _write_field(
+        self, name: str, values: dict[str, Any], violations: Mapping[str, str], use: Use
+    ) -> str:
         title, hint = f"{self._cls.__name__}.{name}", self.members[name]
         if name not in values:
             raise TypeError(f"{title} was deleted; assign a value instead")
-        return write_checked(title, hint, values[name], violations.get(name))
+        return write_checked(title, hint, values[name], use, tolerated=violations.get(name))
 
     def verify(self, entity: Any, text: str) -> None:
         """Read a written state back. Raises TypeError if a value or a type differs."""

@@ -106,10 +106,10 @@ class Kind:
         self.started: dict[str, TaskFunction[..., Any]] = {}
         self.warnings = [
             *self.fields.warnings,
+            *self.shared.warnings,
             *(warning for method in self.methods.values() for warning in method.warnings),
             *(self.mistake(f"has ambiguous events: {w}") for w in warnings_of(self.events)),
         ]
-        self.blamed: set[str] = set()  # places already logged as losing a type
         self.hooks = {name: self._hook(name) for name in _HOOKS if self._is_hook(name)}
         self.presence = self._presence_hooks()
         # Even the default `upgrade` moves lists and dicts into collections.
@@ -144,13 +144,11 @@ class Kind:
         return {**method.describe(), "batch_bytes": _BATCH_BYTES}
 
     def make_strict(self) -> None:
-        """Check more, at the cost of time, as in tests and ``troupe dev``. Raises Mistake.
+        """Check more, at the cost of time, as in tests and ``troupe dev``.
 
         Each state is read back and compared. A call fails if it changes class data, changes its
-        entity in a @read method, or gives out a value that loses its type.
+        entity in a @read method, or stores a value that loses its type.
         """
-        for mistake in self.shared.mistakes:
-            raise mistake
         self.strict = True
         for method in self.methods.values():
             method.answer = no_answer

@@ -33,7 +33,7 @@ class Application:
     @property
     def warnings(self) -> list[Mistake]:
         """The mistakes that do not prevent serving."""
-        found = [w for kind in self.kinds.values() for w in (*kind.warnings, *kind.shared.mistakes)]
+        found = [w for kind in self.kinds.values() for w in kind.warnings]
         return found + [w for task in self.tasks.values() for w in task.method.warnings]
 
 
@@ -56,6 +56,7 @@ def load(names: list[str], *, strict: bool = False) -> Application:
         if (other.file, other.where) != (task.file, task.where) or _is_twin(task, other):
             raise task.mistake(f'is also defined in {other.where}; set `name="…"` for one of them')
         task.check()
+        task.strict = strict
         need("tasks", f"the task {task.name}")
     return Application(kinds, tasks)
 

@@ -16,8 +16,9 @@ from .faults import Mistake, short
 from .fields import warnings_of
 from .values.classes import Makers, hints_of, maker_of_default, with_defaults
 from .values.compiled import caller_of
+from .values.conversions import UNFIT, Use, prepare
 from .values.examples import example_of
-from .values.hints import hint_of
+from .values.hints import hint_of, public_hint_of
 from .values.jsontext import code, dump_model, read, write
 from .values.models import is_field_info, with_field_info
 from .values.records import Hint, Misfit, Record, Schema, Unsuitable, Violation
@@ -114,7 +115,7 @@ class Method:
         self._finite = {name: check_finite for name, hint in members.items() if takes_floats(hint)}
         reader = self.read_request if self._defaults or self._finite else self.request.read
         self.call = caller_of(self.function, self.request, self.places, reader, self._finite)
-        self.reply = hint_of(hints.get("return", Any), open=True)
+        self.reply = public_hint_of(hints.get("return", Any))
         self._reply_has_floats = takes_floats(self.reply)
         # Writes the result of a call that has nothing special, of the reply and the entity's fields.
         self.answer: Callable[[Any, Any], str | None] = no_answer
@@ -160,7 +161,7 @@ class Method:
         def read_and_check(request: Any) -> dict[str, Any]:
             given = self.read_request(request)
             for name, hint in self.request.members.items():
-                self._check(name, hint, given[name])
+                self._checked(name, hint, given[name])
             return given
 
         self.call = caller_of(self.function, self.request, self.places, read_and_check, {})
@@ -179,8 +180,7 @@ class Method:
             if hint is None:
                 raise TypeError(f"{self.title} has no parameter {name}")
             if type(value) not in hint.types:
-                self._check(name, hint, value)
-                given[name] = _without_unset(hint, value)
+                given[name] = _without_unset(hint, self._checked(name, hint, value))
         for name in self.request.required - given.keys():
             raise TypeError(f"{self.title} needs {name}")
         try:
@@ -188,10 +188,11 @@ class Method:
         except ValueError as why:
             raise ValueError(f"{self.title}: {_unwritable(given)}: {why}") from None
 
-    def _check(self, name: str, hint: Hint, value: Any) -> None:
+    def _checked(self, name: str, hint: Hint, value: Any) -> Any:
+        """Return what to write for an argument."""
         try:
-            if hint.fits(value):
-                return
+            if (prepared := prepare(hint, value, Use.SENT, f"{self.title}: {name}")) is not UNFIT:
+                return prepared
         except Violation as why:
             raise InvalidArgument(f"{name}: {why}") from None
         except RecursionError:

@@ -1,7 +1,7 @@
 """Finds mutable class attributes. All entities of a worker share them, and they are never saved.
 
-One that is empty or has a lower-case name is reported when the class is loaded. Others are taken for
-constants, and reported if they change. ``ClassVar`` says that the sharing is meant.
+They are taken for constants, and reported if they change. An empty one also gets a warning when the
+class is loaded, because it is probably a field without a type. ``ClassVar`` says that the sharing is meant.
 """
 
 from __future__ import annotations
@@ -15,21 +15,11 @@ from .faults import Mistake
 from .fields import Blame, origin_of
 
 _CONTAINERS = (list, dict, set, bytearray, deque)
-_WATCHED = (tuple, MappingProxyType, SimpleNamespace, ChainMap, UserDict, UserList)
-
-
-def _is_mutable(value: Any) -> bool:
-    if isinstance(value, type):
-        return False
-    if hasattr(value.__class__, "__dataclass_params__"):
-        return not value.__dataclass_params__.frozen
-    if hasattr(value.__class__, "__pydantic_fields_set__"):
-        return not value.model_config.get("frozen")
-    return isinstance(value, _CONTAINERS)
+_WATCHED = (*_CONTAINERS, tuple, MappingProxyType, SimpleNamespace, ChainMap, UserDict, UserList)
 
 
 def _may_change(value: Any) -> bool:
-    """Tell whether a likely constant can still change, such as a frozen dataclass with a list."""
+    """Tell whether a constant can change. A frozen dataclass can, if it has a list."""
     marks = ("__dataclass_params__", "__pydantic_fields_set__")
     return any(hasattr(value.__class__, mark) for mark in marks) or isinstance(value, _WATCHED)
 
@@ -40,18 +30,17 @@ class SharedData:
     def __init__(self, cls: type[Any], annotations: Mapping[str, Any], mistake: Blame) -> None:
         """Look at the class and its bases."""
         self._cls, self._mistake = cls, mistake
-        self.mistakes: list[Mistake] = []
+        self.warnings: list[Mistake] = []
         self._constants: dict[str, str] = {}  # the repr of each
         attributes = {n: v for owner in reversed(cls.__mro__) for n, v in vars(owner).items()}
         for name, value in attributes.items():
             is_final = origin_of(annotations.get(name)) is Final
             if name.endswith("__") or (name in annotations and not is_final):
                 continue
-            is_mutable = _is_mutable(value)
-            if is_mutable and not (value and (is_final or name.isupper())):
-                self.mistakes.append(self._blame("is", name))
-            elif is_mutable or _may_change(value):
+            if _may_change(value):
                 self._constants[name] = repr(value)
+            if isinstance(value, _CONTAINERS) and (not value or name == "renamed"):
+                self.warnings.append(self._blame("is", name))
 
     def _blame(self, how: str, name: str) -> Mistake:
         keyword = f". To rename fields, write `class {self._cls.__name__}(Entity, renamed={{…}})`"

@@ -26,9 +26,10 @@ from .kinds import Kind
 from .limits import VIEW_BYTES_MAX, check_size
 from .methods import UNCHANGED, Method
 from .reading import Before, before, changed
-from .values.jsontext import code, is_whole, read, write, write_line
-from .values.records import Hint, Misfit, Untyped
-from .values.untyped import TOO_DEEP, check_depth
+from .values.conversions import storage
+from .values.jsontext import code, is_whole, read, write, write_line, write_public
+from .values.records import Misfit
+from .values.saved import write_outgoing
 
 # Calls another entity: who asks, the other one's kind and id as JSON, the method, the request as
 # JSON, and after how many ms an answer is of no use.
@@ -302,9 +303,12 @@ class Turn:
                 self._end_reading()
             self.entity = None  # the next call starts from what is saved
         else:
-            state = self._write_state()
+            usual = self._write_usual_state()
+            state = usual or self._write_any_state()
             if self.kind.view:
                 effects.append(self._view())
+            if usual is None and self._others is None:
+                self.entity = None  # the next call sees converted values as they are saved
         result = f'["{keep}",{told},{state},[{",".join(effects)}]]'
         if len(result) > SURELY_FITS and len(result.encode()) > FRAME_MAX - 1000:
             raise ResourceExhausted(
@@ -315,50 +319,37 @@ class Turn:
         return result
 
     def _write_state(self) -> str:
+        return self._write_usual_state() or self._write_any_state()
+
+    def _write_usual_state(self) -> str | None:
+        """Return the state as JSON, or None if it needs a conversion or a closer check."""
         entity, fields = self.entity, self.kind.fields
         text = _quickly(fields.text, entity.__dict__) if self._others is None else None
-        if text is None:
-            text = fields.write(entity, self._others, getattr(self, "_violations", _NOTHING))
-        if self.kind.strict:
+        if text is not None and self.kind.strict:
+            fields.verify(entity, text)
+        return text
+
+    def _write_any_state(self) -> str:
+        entity, fields, strict = self.entity, self.kind.fields, self.kind.strict
+        violations = getattr(self, "_violations", _NOTHING)
+        text = fields.write(entity, self._others, violations, storage(strict=strict))
+        if strict:
             fields.verify(entity, text)
         return text
 
     def _write_reply(self, reply: Any) -> str:
         method, hint = self.method, self.method.reply
         text = _quickly(hint.text, reply)
-        text = text or self.outgoing(hint, reply, f"the return value of {method.title}")
+        text = text or write_outgoing(f"the return value of {method.title}", hint, reply)
         if text is None and LATER not in self.effects:
             raise TypeError(
                 f"{method.title} returns {code(reply)}, which is not of type {hint.code}"
             )
         return text or "null"
 
-    def outgoing(self, hint: Hint, value: Any, what: str) -> str | None:
-        """Return a reply or an event as JSON, or None if it is not of the type. Raises TypeError.
-
-        Callers that read plain JSON rely on values under ``Any`` that lose their type, such as a tuple.
-        So outside of strict mode these leave as JSON, and the log is told once.
-        """
-        try:
-            try:
-                return write(value) if hint.fits(value) else None
-            except Untyped as why:
-                if self.kind.strict:
-                    raise
-                text = write(value)
-                check_depth(text)
-                if what not in self.kind.blamed:
-                    self.kind.blamed.add(what)
-                    _logger.warning("%s: %s (%s)", what, why, self.method.where)
-                return text
-        except RecursionError:
-            raise TypeError(f"{what}: {TOO_DEEP}") from None
-        except (TypeError, ValueError) as why:
-            raise TypeError(f"{what}: {why}") from None
-
     def _view(self) -> str:
         participants = self.participants
-        text = write(self.entity.view())
+        text = write_public(self.entity.view())
         if self.participants is not participants:
             raise TypeError("`view` cannot use `also`; use a method or a reminder")
         check_size(text, VIEW_BYTES_MAX, "the return value of", f"{self.kind.cls.__name__}.view")

@@ -103,7 +103,7 @@ class TaskWorker(unittest.TestCase):
                 ("__import__('sys').exit(3)", "INTERNAL", "SystemExit"),
                 ("next(iter([]))", "INTERNAL", "StopIteration"),
                 ("exec('raise GeneratorExit')", "INTERNAL", "GeneratorExit"),
-                ("(1, 2)", "INVALID_ARGUMENT", "would come back as a list"),
+                ("b'x'", "INVALID_ARGUMENT", "would come back as a str"),
                 ("t.emit(float('nan'))", "INTERNAL", "the emitted item"),
                 ("'x' * (3 << 20)", "INVALID_ARGUMENT", "256 KiB"),
                 (7, "INTERNAL", "code: 7 is not a string"),

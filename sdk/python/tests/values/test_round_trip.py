@@ -19,6 +19,8 @@ from hypothesis import strategies as st
 
 from troupe import Entity, durable
 from troupe.entity import kind_of
+from troupe.values import conversions
+from troupe.values.conversions import Use
 from troupe.values.jsontext import read
 
 SEED = int(os.environ.get("TEST_SEED", "1"))
@@ -176,20 +178,30 @@ class RoundTrip(unittest.TestCase):
         value, kind = data.draw(values), kind_with(hint)
         entity, put = kind.cls(items=[value]), kind.methods["put"]
         try:
-            state = kind.fields.write(entity, None, {})
+            state = kind.fields.write(entity, None, {}, Use.STRICT)
         except TypeError as error:
             self.assertTrue(risky, error)
             self.assertIn("Box.items", str(error))
             with suppress(TypeError, ValueError):  # the compiled writer refuses in either way
                 self.assertIsNone(kind.fields.text(entity.__dict__))
-            with self.assertRaisesRegex((TypeError, ValueError), "item"):
-                put.bind((value,), {})
+            self.check_refused_or_converted(put, value)
             return
         self.assertIn(kind.fields.text(entity.__dict__), (state, None))
         self.assertEqual(picture([value]), picture(kind.fields.load(read(state))[0].items))
         request = put.request.read(read(put.bind((value,), {})))
         self.assertEqual(picture(value), picture(request["item"]))
         kind.fields.verify(entity, state)
+
+    def check_refused_or_converted(self, put, value):
+        """An argument that would not survive leaves only if it is under Any, and with a warning."""
+        conversions._warned.clear()
+        try:
+            with self.assertLogs("troupe") as logs:
+                put.bind((value,), {})
+        except (TypeError, ValueError) as error:
+            self.assertIn("item", str(error))
+        else:
+            self.assertRegex(logs.output[0], "Box.put: item: .* use a type without Any")
 
     @seed(SEED)
     @SETTINGS

@@ -21,8 +21,8 @@ from typing_extensions import NotRequired, Required, TypedDict
 
 from troupe import Entity, Internal, InvalidArgument, durable, read
 from troupe.entity import kind_of
-from troupe.faults import Mistake
 from troupe.test import World
+from troupe.values import conversions
 from troupe.values.hints import hint_of
 from troupe.values.jsontext import TEXT_OF, write
 from troupe.values.records import Lossy, Misfit
@@ -338,16 +338,12 @@ class Tree:
 
 
 class Messages(Case):
-    def test_nothing_leaves_that_would_change(self):
+    def test_no_argument_leaves_whose_keys_would_change(self):
         def take(self, item: Any) -> None: ...
 
         cls = kind({}, take=durable(take))
         self.start(cls)
         for text, function in (
-            ("return value of Box.run: the key 1", lambda box: {1: 2}),
-            ("an event of Box.run: the key 1", lambda box: box.publish({1: 2})),
-            ("an event of Box.run: the key 1", lambda box: box.publish({1: 2}, "topic")),
-            ("an answer of Box.run: the key 1", lambda box: box.answer(5, {1: 2})),
             ("Box.take: item: the key 1", lambda box: box.send(cls, "b").take({1: 2})),
             ("Box.take: item: the key 1", lambda box: box.remind(box.take, after=1, item={1: 2})),
         ):
@@ -355,6 +351,20 @@ class Messages(Case):
         with self.assertRaisesRegex(TypeError, "Box.take: item: the key 1"):
             self.box.take({1: 2})
         self.assertEqual([], self.world.published + self.world.sent)
+
+    def test_keys_in_replies_and_events_leave_with_a_warning(self):
+        self.start(kind({}))
+        for text, function in (
+            ("return value of Box.run: the key 1", lambda box: {1: 2}),
+            ("an event of Box.run: the key 1", lambda box: box.publish({1: 2})),
+            ("an event of Box.run: the key 1", lambda box: box.publish({1: 2}, "topic")),
+            ("an answer of Box.run: the key 1", lambda box: box.answer(5, {1: 2})),
+        ):
+            conversions._warned.clear()
+            with self.assertLogs("troupe") as logs:
+                self.run_in(function)
+            self.assertIn(text, logs.output[0])
+        self.assertEqual([{"1": 2}] * 2, [each.event for each in self.world.published])
 
     def test_events_and_answers_of_a_known_class_leave(self):
         def wait(self) -> dict[int, int]:
@@ -571,15 +581,26 @@ class Sharing(Case):
         kind_of(cls).methods["add"].call(cls(), {"inner": {}, "pair": []})
         self.assertEqual({"cards": []}, shared)
 
-    def test_class_data_is_an_error_in_a_world(self):
-        for annotations, members in (
-            ({}, {"seen": [1]}),
-            ({}, {"last": Deposit(1)}),
-            ({}, {"SEEN": {}}),
-            ({"s": Final}, {"s": []}),
+    def test_class_data_is_an_error_only_when_it_is_changed(self):
+        for constant, change in (
+            ([1], list.clear),
+            ({"stalls": 30}, dict.clear),
+            (Deposit(1), lambda deposit: setattr(deposit, "amount", 2)),
         ):
-            with self.assertRaisesRegex(Mistake, r"is shared by all entities.*: ClassVar = "):
-                World(kind(annotations, **members))
+            with self.subTest(constant), warnings.catch_warnings():
+                warnings.simplefilter("error")
+                self.start(kind({}, plan=constant))
+                self.assertTrue(self.run_in(lambda box: bool(box.plan)))
+                self.assert_refused(
+                    "Box.plan has changed", self.run_in, lambda b, f=change: f(b.plan)
+                )
+
+    def test_empty_class_data_also_warns(self):
+        for annotations in ({}, {"seen": Final}):
+            with self.assertWarnsRegex(UserWarning, r"is shared by all entities.*: ClassVar = "):
+                self.start(kind(annotations, seen=[]))
+            self.assertEqual([], self.run_in(lambda box: box.seen))
+            self.assert_refused("Box.seen has changed", self.run_in, lambda box: box.seen.append(1))
 
     def test_a_constant_must_not_change(self):
         cls = kind({"cache": ClassVar[list[int]]}, cache=[], PRICES={"a": 1})

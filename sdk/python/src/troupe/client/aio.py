@@ -11,7 +11,7 @@ from ..durations import Duration
 from ..entity import Entity, kind_of
 from ..errors import Refused
 from ..methods import Method
-from ..values.jsontext import write
+from ..values.jsontext import write_public
 from .call import (
     Ack,
     Call,
@@ -85,7 +85,7 @@ class AsyncClient(Options):
         durable: bool = False,
     ) -> Any:
         """Call a method by name: ``await troupe.call("venue/opera", "book", {"seat": 7})``."""
-        request = "" if arguments is None else write(arguments)
+        request = "" if arguments is None else write_public(arguments)
         body = body_of(entity, method, request, level_of(ack, durable=durable))
         return await self._call(body, self._time(timeout), on_ack, on_warning)
 

@@ -9,6 +9,7 @@ from typing import Any
 
 from ..errors import InvalidArgument, ResourceExhausted
 from ..limits import ENTRY_KEY_BYTES_MAX, check_size
+from ..values.conversions import storage
 from ..values.jsontext import code, is_whole, read, write
 from ..values.records import Hint, Misfit, Schema
 from ..values.saved import check_same, write_checked
@@ -49,7 +50,7 @@ class Declared:
     def encode(self, key: Any, value: Any, strict: bool) -> str:
         """Return a value as JSON. Raises TypeError if it would not read back the same."""
         title = f"{self.title}[{code(key)}]"
-        text = write_checked(title, self.hint, value)
+        text = write_checked(title, self.hint, value, storage(strict=strict), place=self.title)
         if strict:
             check_same(title, value, self.decode(key, read(text), self.version))
         return text

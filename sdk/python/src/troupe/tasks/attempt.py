@@ -24,7 +24,8 @@ from ..faults import one_line
 from ..forks import exit_child
 from ..frames import WHY, Run
 from ..methods import Method
-from ..values.jsontext import code, quote, write, write_line
+from ..values.conversions import UNFIT, Use, prepare, storage
+from ..values.jsontext import code, quote, write, write_line, write_public
 from ..values.records import Hint, Misfit
 from ..values.untyped import TOO_DEEP, check_depth
 from .context import BlockingTask, Task
@@ -40,12 +41,13 @@ _LIMITS = "results and checkpoints are limited to 256 KiB, items to 60 KiB, and 
 _logger = logging.getLogger("troupe")
 
 
-def _encode(hint: Hint | None, value: Any, what: str) -> str:
-    """Return a value as JSON. With a hint, it must also read back the same. Raises TypeError."""
+def _encode(hint: Hint | None, value: Any, use: Use, what: str) -> str:
+    """Return a value as JSON. With a hint, it must also be of that type. Raises TypeError."""
     try:
-        if hint is not None and not hint.fits(value):
+        prepared = value if hint is None else prepare(hint, value, use, what)
+        if hint is not None and prepared is UNFIT:
             raise TypeError(f"{code(value)} is not of type {hint.code}")
-        text = write(value)
+        text = (write_public if use is Use.PUBLIC else write)(prepared)
         check_depth(text)
     except RecursionError:
         raise TypeError(f"{what}: {TOO_DEEP}") from None
@@ -127,7 +129,7 @@ class Attempt:
             self._end_forked_child()
         self._check()
         try:
-            return _encode(task.method.reply, result, f"the result of {task.name}")
+            return _encode(task.method.reply, result, Use.SENT, f"the result of {task.name}")
         except TypeError as why:  # permanent, because a retry would repeat work that has succeeded
             raise InvalidArgument(self._failure(why)[1]) from None
 
@@ -164,7 +166,7 @@ class Attempt:
     def emit(self, item: object) -> None:
         """Send an output item. Any thread may call this."""
         self._check()
-        text = _encode(None, item, "the emitted item")
+        text = _encode(None, item, Use.PUBLIC, "the emitted item")
         self._emitted += len(text) + 1
         if self._emitted > _CHARACTERS_MAX:
             raise InvalidArgument(f"the output is too large: {_LIMITS}")
@@ -173,7 +175,9 @@ class Attempt:
     async def checkpoint(self, value: object) -> None:
         """Send a checkpoint, and wait for its commit."""
         self._check()
-        text = _encode(self.task.checkpoints, value, "the checkpoint of `t: Task[…]`")
+        task = self.task
+        what = f"the checkpoint of {task.name}'s `t: Task[…]`"
+        text = _encode(task.checkpoints, value, storage(strict=task.strict), what)
         self._runner.post("checkpoint", f"[{self.number},{text}]")
         self._unsaved.append(saved := self._loop.create_future())
         await self._track(saved)

@@ -26,7 +26,7 @@ from ..kinds import Kind
 from ..limits import ENTRIES_READ_MAX
 from ..methods import Method
 from ..tasks.definition import TaskFunction
-from ..values.jsontext import read, write
+from ..values.jsontext import read, write, write_public
 from ..worker import Worker
 from .faults import Faults
 from .loop import WorldLoop, apart
@@ -584,7 +584,7 @@ class World:
 
     def publish(self, topic: str, event: object) -> None:
         """Publish an event as an external client would."""
-        self._do("publish", write(topic), write(event))
+        self._do("publish", write(topic), write_public(event))
 
     def watch(self, entity: Entity, user: str) -> None:
         """Open one watch of an entity as a user. The user's first one runs ``on_watch``."""

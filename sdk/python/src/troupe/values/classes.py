@@ -7,6 +7,7 @@ import dataclasses
 import sys
 import typing
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from copy import deepcopy
 from functools import cached_property, partial
 from inspect import getattr_static
@@ -14,6 +15,7 @@ from types import MemberDescriptorType
 from typing import Any, TypeAlias
 
 from .compiled import maker_of, test_of, writer_of
+from .derived import Derivation, derivation_of
 from .jsontext import show
 from .models import is_field_info, with_field_info
 from .records import Hint, Lossy, Misfit, Record, Unsuitable
@@ -25,6 +27,7 @@ Look: TypeAlias = Callable[[Any], Hint]  # returns the hint of a member's type
 Makers: TypeAlias = dict[str, Callable[[], Any]]
 
 KEY_QUALIFIERS = ("Required", "NotRequired", "ReadOnly")  # of a TypedDict
+_SCALARS = (str, int, float, bool)
 _FRESH: tuple[Any, ...] = (list, dict, set)
 
 
@@ -125,11 +128,39 @@ class _Dataclass:
                 else is_mutable(self.members[field.name])
             )
         }
+        self.derived, doubtful = self._derivation(hints)
+        self.warning = "; ".join(_doubt(kind, name) for name in doubtful)
+
+    def _derivation(self, hints: Mapping[str, Any]) -> Derivation:
+        if not hasattr(self.kind, "__post_init__"):
+            return Derivation(frozenset(), [])
+        fields = self.members | self.late
+        flat = {n for n, hint in fields.items() if _is_flat(hint)}
+        scalar = {
+            *(name for name, hint in fields.items() if not is_mutable(hint)),
+            *(n for n in flat if dataclasses.is_dataclass(hints[n]) and _is_frozen(hints[n])),
+            *(
+                n
+                for n in dir(self.kind)
+                if n not in fields and type(getattr_static(self.kind, n, None)) in _SCALARS
+            ),
+        }
+        flat = {n for n in flat - scalar if "properties" not in fields[n].schema}
+        return derivation_of(self.kind, self.members, self.late, flat, scalar)
+
+    def derive(self, value: Any) -> bool:
+        """Bring the derived attributes up to date, as the next read will. Returns True."""
+        with suppress(ValueError, TypeError):  # the trial reports why the value cannot be read
+            fresh = self.kind(**{name: getattr(value, name) for name in self.members})
+            for name in self.derived:
+                if hasattr(fresh, name):
+                    object.__setattr__(value, name, getattr(fresh, name))
+        return True
 
     def others_fit(self, value: Any) -> bool:
         """Check the attributes that are no fields. Returns True, or raises Lossy."""
         held: dict[str, Any] = getattr(value, "__dict__", {})
-        for name in held.keys() - self.members.keys() - self.late.keys():
+        for name in held.keys() - self.members.keys() - self.late.keys() - self.derived:
             if not hasattr(self.kind, name):
                 ANYTHING.fits(held[name])
             elif not isinstance(getattr(self.kind, name), cached_property):
@@ -138,9 +169,10 @@ class _Dataclass:
 
     def read(self, value: Any) -> Any:
         late: dict[str, Any] = {}
-        if self.late and value.__class__ is dict:
-            late = {name: value[name] for name in self.late if name in value}
-            value = {name: item for name, item in value.items() if name not in late}
+        if (self.late or self.derived) and value.__class__ is dict:
+            late = {n: value[n] for n in self.late if n in value and n not in self.derived}
+            made_here = (self.late.keys() | self.derived) - self.members.keys()
+            value = {name: item for name, item in value.items() if name not in made_here}
         given = self.record.read(value)
         others: Mapping[str, Any] = {}
         if not given.keys() <= self.members.keys():
@@ -171,6 +203,20 @@ class _Dataclass:
             raise Misfit("is set by the class, and cannot be given", name)
 
 
+def _is_flat(hint: Hint) -> bool:
+    """Tell whether a hint is of a container or class whose parts cannot change in place."""
+    parts = list(hint.parts())
+    return "anyOf" not in hint.schema and bool(parts) and not any(map(is_mutable, parts))
+
+
+def _doubt(kind: type[Any], name: str) -> str:
+    return (
+        f"{kind.__name__}.{name} keeps its stored value, although `__post_init__` may derive it from "
+        "other fields. If it must follow them, make it a @property; otherwise remove `init=False`, "
+        "and set it only where it has no value yet"
+    )
+
+
 def _or_anything(look: Look, hint: Any) -> Hint:
     try:
         return look(hint)
@@ -184,14 +230,16 @@ def dataclass_of(kind: type[Any], look: Look, open: bool) -> Hint:
     members, has_dict = about.members, kind.__dictoffset__ != 0
     usual = f"len(v.__dict__) == {len(members)}" if has_dict else "True"
     begin = f"type(v) is kind and ({'False' if about.late else usual} or others_fit(v))"
+    fits = test_of(members, begin, "v.{}", kind=kind, others_fit=about.others_fit)
     hint = Hint(
         f"an object ({kind.__name__})",
         about.record.schema(),
-        test_of(members, begin, "v.{}", kind=kind, others_fit=about.others_fit),
+        (lambda value: fits(value) and about.derive(value)) if about.derived else fits,
         about.read,
         writes=writer_of(members, kind) if has_dict else None,
         parts=lambda: [*members.values(), *about.late.values()],
         members=frozenset(members),
+        warning=about.warning,
     )
     if _runs_own_code(kind):
         return with_trial(hint, f"{kind.__name__}(…) runs each time that the value is read")

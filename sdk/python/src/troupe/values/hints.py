@@ -19,7 +19,7 @@ from typing import Any, Literal, Union, cast
 
 from .classes import KEY_QUALIFIERS, dataclass_of, named_tuple_of, typed_dict_of
 from .constraints import constrained
-from .jsontext import write
+from .jsontext import write, write_public
 from .models import is_pydantic, model_of
 from .records import Hint, Unsuitable
 from .shapes import ATOMS, dict_of, enum_of, list_of, literal_of, tuple_of
@@ -50,6 +50,18 @@ def hint_of(hint: Any, *, open: bool) -> Hint:
         return True
 
     return dataclasses.replace(found, fits=fits, writes=None, takes=found.accepts)
+
+
+def public_hint_of(hint: Any) -> Hint:
+    """Look at the hint of a reply, whose times are written without a zone's name."""
+    found = hint_of(hint, open=True)
+    if all(part.schema.get("format") != "date-time" for part in found.walk()):
+        return found
+
+    def writes(value: Any) -> str | None:
+        return write_public(value) if found.fits(value) else None
+
+    return dataclasses.replace(found, writes=writes)
 
 
 def _cached(hint: Any, open: bool) -> Hint:
@@ -149,7 +161,7 @@ def _class(kind: type[Any], open: bool) -> Hint:
     if is_pydantic(kind) and kind.__name__ in _MOMENT_MARKERS:
         return constrained(look(datetime), datetime, [kind], open=open)
     if is_pydantic(kind):
-        return model_of(kind)
+        return model_of(kind, look)
     raise Unsuitable(f"{kind.__name__}; use {_instead(kind)}")
 
 

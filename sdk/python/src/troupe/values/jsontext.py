@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import fields
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
@@ -31,7 +31,7 @@ TEXT_OF: dict[type, Callable[[Any], str]] = {
 }
 
 
-def _stand_in(value: Any) -> Any:
+def stand_in(value: Any) -> Any:
     """Return what stands in JSON for a value of a type that JSON does not have."""
     kind: type[object] = value.__class__
     if hasattr(value, "__dataclass_fields__") and not isinstance(value, type):
@@ -69,54 +69,80 @@ def dump_model(value: Any, *, exclude_unset: bool = False) -> Any:
         raise TypeError(f"{code(value)} is not JSON serializable: {error}") from None
 
 
-def _with_text_keys(value: Any) -> Any:
+def _public_stand_in(value: Any) -> Any:
+    return value.isoformat() if isinstance(value, datetime) else stand_in(value)
+
+
+def _with_text_keys(value: Any, default: Callable[[Any], Any]) -> Any:
     """Return a value with keys that ``json`` takes. It has no hook for keys such as UUIDs."""
     if value is None or isinstance(value, (str, int, float)):
         return value
     given: Any = value
     if issubclass(given.__class__, dict):
-        return {_key(key): _with_text_keys(item) for key, item in given.items()}
+        return {
+            default(key) if isinstance(key, (Enum, *TEXT_OF)) else key: _with_text_keys(
+                item, default
+            )
+            for key, item in given.items()
+        }
     if isinstance(value, (list, tuple)):
-        return list(map(_with_text_keys, cast("list[Any]", value)))
-    return _with_text_keys(_stand_in(value))
+        return [_with_text_keys(item, default) for item in given]
+    return _with_text_keys(default(value), default)
 
 
-def _key(key: Any) -> Any:
-    return _stand_in(key) if isinstance(key, (Enum, *TEXT_OF)) else key
+def replace_texts(value: Any, texts: Mapping[str, str]) -> Any:
+    """Return a value with the same JSON, except that strings are replaced as ``texts`` says."""
+    given: Any = value
+    if isinstance(value, str):
+        return texts.get(value, value)
+    if value is None or isinstance(value, (int, float, datetime)):
+        return value
+    if isinstance(value, (list, tuple)):
+        return [replace_texts(item, texts) for item in given]
+    if isinstance(value, dict):
+        return {key: replace_texts(item, texts) for key, item in given.items()}
+    return replace_texts(stand_in(value), texts)
 
 
-def _encoder() -> Callable[[Any, int], Iterable[str]]:
+def _encoder(default: Callable[[Any], Any]) -> Callable[[Any, int], Iterable[str]]:
     """Return an encoder to be used again and again. ``JSONEncoder.encode`` makes one each time."""
     module: Any = encoder
     try:
         quick: Callable[[Any, int], Iterable[str]] = module.c_make_encoder(
-            None, _stand_in, module.encode_basestring, None, ":", ",", False, False, False
+            None, default, module.encode_basestring, None, ":", ",", False, False, False
         )
         return quick
     except (AttributeError, TypeError):  # a Python whose json has no such function
         slow = json.JSONEncoder(
-            ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_stand_in
+            ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=default
         )
         return lambda value, _level: slow.iterencode(value)
 
 
-_encode = _encoder()
+def _writer(default: Callable[[Any], Any]) -> Callable[[Any], str]:
+    encode = _encoder(default)
+
+    def write(value: Any) -> str:
+        try:
+            text = "".join(encode(value, 0))
+        except TypeError as error:
+            if not str(error).startswith("keys must be"):
+                raise
+            text = "".join(encode(_with_text_keys(value, default), 0))
+        if not text.isascii():
+            _check(text)
+        return text
+
+    return write
+
+
+write = _writer(stand_in)
+"""Returns the JSON text of a value. Raises TypeError, ValueError or RecursionError."""
+write_public = _writer(_public_stand_in)
+"""Like ``write``, for readers in any language: times are RFC 3339, without a zone's name."""
 quote: Callable[[str], str] = cast(Any, encoder).encode_basestring
 """Writes a text as JSON. Whoever uses this has to see to halves of surrogate pairs."""
 _scan: Callable[[str, int], tuple[Any, int]] = cast(Any, json.JSONDecoder()).scan_once
-
-
-def write(value: Any) -> str:
-    """Return the JSON text of a value. Raises TypeError, ValueError or RecursionError."""
-    try:
-        text = "".join(_encode(value, 0))
-    except TypeError as error:
-        if not str(error).startswith("keys must be"):
-            raise
-        text = "".join(_encode(_with_text_keys(value), 0))
-    if not text.isascii():
-        _check(text)
-    return text
 
 
 def _check(text: str) -> None:

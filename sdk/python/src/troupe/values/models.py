@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from contextlib import suppress
 from importlib import import_module
 from typing import Annotated, Any, cast
 
+from .conversions import current
 from .jsontext import write
 from .records import Hint, Misfit, Schema, Unsuitable
 from .roundtrip import with_trial
@@ -80,7 +83,14 @@ def _inline(value: Any, definitions: Schema, inside: tuple[str, ...]) -> Any:
     return schema
 
 
-def model_of(kind: type[Any]) -> Hint:
+def _note_conversions(model: Any, look: Callable[[Any], Hint]) -> None:
+    """Check a model's fields as those of a dataclass, which notes the values under ``Any``."""
+    for name, field in model.__class__.model_fields.items():
+        with suppress(Unsuitable, TypeError, ValueError):  # the trial of the model decides
+            look(field.annotation).fits(getattr(model, name, None))
+
+
+def model_of(kind: type[Any], look: Callable[[Any], Hint]) -> Hint:
     """Return the hint of a model, or of a type such as ``EmailStr``."""
     adapter = adapter_of(kind)
     schema = schema_of(adapter) or {}
@@ -94,6 +104,8 @@ def model_of(kind: type[Any]) -> Hint:
 
     def fits(value: Any) -> bool:
         if is_model:
+            if current.conversion and type(value) is kind:
+                _note_conversions(value, look)
             return type(value) is kind
         try:
             adapter.validate_python(value, strict=True)

@@ -14,6 +14,7 @@ from functools import cached_property, partial
 from threading import local
 from typing import Any
 
+from .conversions import current
 from .jsontext import code, read, write
 from .records import Hint, Lossy, Misfit
 from .scalars import zone_of
@@ -41,6 +42,9 @@ def _is_record(kind: type[Any]) -> bool:
 def same(before: Any, after: Any) -> bool:
     """Tell whether two values are equal, with the same types and time zones throughout."""
     kind: type[Any] = before.__class__
+    conversion = current.conversion
+    if conversion and id(before) in conversion.parts:
+        return True
     if kind is not after.__class__:
         return kind is int and type(after) is float and before == after  # pydantic's `x: float = 0`
     if kind is deque and before.maxlen != after.maxlen:
@@ -53,7 +57,8 @@ def same(before: Any, after: Any) -> bool:
             return False
         return not issubclass(kind, dict) or all(same(before[k], after[k]) for k in before)
     if issubclass(kind, (datetime, time)):
-        if issubclass(kind, datetime) and zone_of(before) != zone_of(after):
+        keeps_zone = issubclass(kind, datetime) and not (conversion and conversion.drops_zones)
+        if keeps_zone and zone_of(before) != zone_of(after):
             return False
         return bool(before.isoformat() == after.isoformat())
     if _is_record(kind):

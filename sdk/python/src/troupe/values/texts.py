@@ -11,6 +11,7 @@ from typing import Any
 from uuid import UUID
 
 from . import scalars
+from .conversions import current
 from .jsontext import TEXT_OF, code, quote, show
 from .records import Hint, Lossy, Misfit
 
@@ -49,6 +50,8 @@ def _text_hint(
 def _check_zone(moment: datetime | time) -> None:
     zone = moment.tzinfo
     if zone is None or (isinstance(moment, datetime) and scalars.zone_of(moment)):
+        return
+    if isinstance(moment, datetime) and current.conversion and current.conversion.drops_zones:
         return
     if zone.utcoffset(None) is None:  # the offset changes during the year
         fix = 'ZoneInfo("Area/City") in a datetime, or a fixed offset'

@@ -1,13 +1,17 @@
-"""Values without a type hint. Nothing says how to restore them, so they must be plain JSON."""
+"""Values without a type hint. Nothing says how to restore them, so they come back as plain JSON."""
 
 from __future__ import annotations
 
 from collections.abc import Collection
+from datetime import datetime
+from enum import Enum
 from math import isinf
 from typing import Any
 
-from .jsontext import code, quote, read, write
+from .conversions import Conversion, Use, current
+from .jsontext import code, quote, read, stand_in, write
 from .records import Hint, Lossy, Misfit, Untyped
+from .scalars import write_datetime, zone_of
 
 DEPTH_MAX = 100  # of lists and objects in each other; a node closes the connection at 128
 _SCALARS = frozenset((str, int, float, bool, type(None)))
@@ -22,19 +26,61 @@ def _is_plain(value: object, depth: int = DEPTH_MAX) -> bool:
         return True
     given: Any = value
     items: Collection[Any] = given
-    if kind is dict:
-        if not _TEXT.issuperset(map(type, items)):
-            key = next(key for key in items if type(key) is not str)
-            raise Untyped(f"the key {code(key)} would come back as a str")
+    if kind is dict and _TEXT.issuperset(map(type, items)):
         items = given.values()
     elif kind is not list:
-        raise Untyped(f"{code(value)} would come back as a {type(read(write(value))).__name__}")
+        items = _convert(value, current.conversion)
     if depth == 0:
         raise Lossy(TOO_DEEP)
     if not _SCALARS.issuperset(map(type, items)):
         for item in items:
             _is_plain(item, depth - 1)
     return True
+
+
+def _changed(value: Any) -> Untyped:
+    if value.__class__ is dict:
+        return _changed_key(next(key for key in value if type(key) is not str))
+    return Untyped(f"{code(value)} would come back as a {type(read(write(value))).__name__}")
+
+
+def _changed_key(key: object) -> Untyped:
+    return Untyped(f"the key {code(key)} would come back as a str")
+
+
+def _convert(value: Any, conversion: Conversion | None) -> Collection[Any]:
+    """Note a value that JSON changes, and return the values inside of it. Raises Untyped."""
+    if conversion is None or (conversion.use is not Use.PUBLIC and _loses_data(value)):
+        raise _changed(value)
+    conversion.parts[id(value)] = value
+    kind: type[object] = value.__class__
+    if issubclass(kind, dict):
+        for key in value if conversion.use is not Use.PUBLIC else ():
+            if not isinstance(key, str):  # a lookup of this key would miss
+                raise _changed_key(key)
+        return list(value.values())
+    if issubclass(kind, (list, tuple, set, frozenset)):
+        return list(value)
+    if issubclass(kind, datetime) and zone_of(value):
+        conversion.texts[write_datetime(value)] = value.isoformat()
+    if issubclass(kind, (str, int, float)):
+        return ()
+    plain = stand_in(value)
+    return list(plain.values()) if plain.__class__ is dict else [plain]
+
+
+def _loses_data(value: Any) -> bool:
+    """Tell whether a value's JSON leaves something out, or does not show what the value is."""
+    if isinstance(value, Enum):
+        return False
+    if issubclass(value.__class__, (dict, list, tuple, set, frozenset, str, int, float)):
+        return bool(getattr(value, "__dict__", None))  # the attributes of a subclass
+    if hasattr(value, "model_validate_json"):
+        try:
+            return bool(value.model_validate_json(write(value)) != value)
+        except ValueError:
+            return True
+    return isinstance(value, bytes) or hasattr(value, "get_secret_value")
 
 
 def _writes(value: Any) -> str | None:

@@ -1,0 +1,314 @@
+"""Values that JSON changes: which are converted with a warning, and which are refused."""
+
+import json
+import logging
+import unittest
+from collections import Counter, OrderedDict, defaultdict
+from collections.abc import Callable
+from dataclasses import dataclass
+from datetime import date, datetime, timedelta, tzinfo
+from decimal import Decimal
+from enum import Enum, IntEnum
+from logging.handlers import BufferingHandler
+from typing import Any, NamedTuple
+from unittest.mock import Mock
+from uuid import UUID
+from zoneinfo import ZoneInfo
+
+import packages  # noqa: F401
+import pydantic
+from typing_extensions import TypedDict
+
+from troupe import Entity, Internal, Outcome, Table, Task, durable, task
+from troupe.client.transactions import Transaction
+from troupe.entity import kind_of
+from troupe.errands import Errands
+from troupe.frames import errands_of
+from troupe.test import World
+from troupe.values import conversions
+
+EVE = datetime(2030, 12, 24, 18, tzinfo=ZoneInfo("Europe/Berlin"))
+PLAIN, ZONED = "2030-12-24T18:00:00+01:00", "2030-12-24T18:00:00+01:00[Europe/Berlin]"
+
+
+class Status(str, Enum):
+    PAID = "paid"
+
+
+class Colour(Enum):
+    RED = "red"
+
+
+class Level(IntEnum):
+    LOW = 1
+
+
+class Point(NamedTuple):
+    x: int
+
+
+class Rows(list[int]):
+    total: int
+
+
+class Summer(tzinfo):
+    def utcoffset(self, moment: datetime | None) -> timedelta | None:
+        return None if moment is None else timedelta(hours=1)
+
+    def dst(self, _: object) -> None: ...
+
+    def tzname(self, _: object) -> None: ...
+
+
+@dataclass
+class Note:
+    at: datetime
+    meta: dict[str, Any]
+
+    def __post_init__(self) -> None:
+        pass
+
+
+class Model(pydantic.BaseModel):
+    at: datetime | None = None
+    meta: dict[str, Any] = {}
+
+
+class Login(pydantic.BaseModel):
+    password: pydantic.SecretStr
+
+
+class Row(TypedDict):
+    any: Any
+    n: int
+
+
+COUNTED = Rows([1])
+COUNTED.total = 1
+OBVIOUS = [
+    (EVE, PLAIN),
+    (date(2030, 1, 2), "2030-01-02"),
+    (Status.PAID, "paid"),
+    (Colour.RED, "red"),
+    (Level.LOW, 1),
+    (UUID(int=0), str(UUID(int=0))),
+    (Decimal("1.50"), "1.50"),
+    ((1, (EVE,)), [1, [PLAIN]]),
+    ({2, 1}, [1, 2]),
+    (Point(1), [1]),
+    (Rows([1]), [1]),
+    (OrderedDict(a=1), {"a": 1}),
+    (Counter("aa"), {"a": 2}),
+    (defaultdict(list, a=[]), {"a": []}),
+    ({Status.PAID: 1}, {"paid": 1}),
+    (Note(EVE, {}), {"at": PLAIN, "meta": {}}),
+    (Model(), {"at": None, "meta": {}}),
+]
+LOSSY = [
+    b"x",
+    COUNTED,
+    Login(password=pydantic.SecretStr("x")),
+    ({1: "a", "1": "b"},),
+    (float("nan"),),
+    (object(),),
+]
+
+script: list[Any] = [None]
+
+
+@task
+async def work(t: Task, given: Any) -> Any:
+    t.emit(EVE)
+    return given, Status.PAID
+
+
+@task
+async def pause(t: Task) -> None:
+    await t.checkpoint(EVE)
+
+
+class Box(Entity):
+    any: Any
+    at: datetime | None
+    note: Note | None
+    model: Model | None
+    row: Row | None
+    table: Table[Any]
+
+    @durable
+    def run(self) -> Any:
+        return script[0](self)
+
+    @durable
+    def take(self, given: Any = None, when: datetime | None = None) -> None:
+        self.any, self.at = given, when
+
+    @durable
+    def note_of(self) -> dict[datetime, list[Note]]:
+        return {EVE: [Note(EVE, {})]}
+
+    @durable
+    def moment(self) -> datetime:
+        moment: datetime = script[0](self)
+        return moment
+
+    @durable
+    def model_of(self) -> Model:
+        return Model(at=EVE)
+
+    def finished(self, outcome: Outcome) -> None:
+        self.any = [outcome.result, outcome.output, outcome.error and outcome.error.text]
+
+
+class Shown(Entity, events=Note):
+    at: datetime | None
+
+    @durable
+    def run(self) -> None:
+        self.at = EVE
+        self.publish(Note(EVE, {}))
+        self.publish(Note(EVE, {}), "other")
+        self.answer(1, EVE)
+
+    def view(self) -> Any:
+        return {"at": self.at}
+
+
+def results(cls: type[Entity], *methods: str) -> Any:
+    calls: list[Any] = [["call", method, None, 0, 1, {}] for method in methods]
+    (errand,) = errands_of([[1, "k", "a", None, 0, False, calls, {}]])
+    return json.loads(Errands({"k": kind_of(cls)}, Mock(), Mock()).run(errand))[1]
+
+
+class Case(unittest.TestCase):
+    def setUp(self) -> None:
+        conversions._warned.clear()
+        handler = BufferingHandler(10_000)
+        self.logged = handler.buffer
+        logging.getLogger("troupe").addHandler(handler)
+        self.addCleanup(logging.getLogger("troupe").removeHandler, handler)
+        self.addCleanup(setattr, kind_of(Box), "strict", False)
+
+    @property
+    def warnings(self) -> list[str]:
+        return [r.getMessage() for r in self.logged if r.levelno == logging.WARNING]
+
+    def run_in(self, function: Callable[..., object], method: str = "run") -> Any:
+        script[0] = function
+        return results(Box, method)[0]
+
+    def store(self, field: str, value: object) -> Any:
+        result = self.run_in(lambda box: setattr(box, field, value))
+        return result[2][field] if result[0] == "durable" else result[0]
+
+
+class OutsideStrictMode(Case):
+    def test_obvious_forms_are_converted_with_one_warning_for_each_place(self) -> None:
+        def everywhere(box: Box) -> object:
+            box.any = {"v": value}
+            box.table.set(str(len(self.logged)), value)
+            box.send(Box, "b").take(value)
+            box.remind(box.take, after=1, given=value)
+            box.start_task(work, given=value)
+            box.publish([value])
+            return [value]
+
+        for value, form in OBVIOUS:
+            with self.subTest(value):
+                result = self.run_in(everywhere)
+                self.assertEqual("durable", result[0], result)
+                _, reply, state, (put, send, remind, start, event) = result
+                self.assertEqual([{"v": form}, form], [state["any"], put[3]])
+                self.assertEqual([{"given": form}] * 3, [send[4], remind[5], start[3]])
+                self.assertEqual([[form]] * 2, [reply, event[2]])
+        places = ["Box.table", "Box.take", "work", "an event of Box.run"]
+        places += ["the return value of Box.run", "Box.any"]
+        self.assertEqual(places, [warning.partition(":")[0] for warning in self.warnings])
+
+    def test_a_loss_is_refused(self) -> None:
+        for value in LOSSY:
+            with self.subTest(value):
+                self.assertEqual("failed", self.store("any", value))
+                sent = self.run_in(lambda box, value=value: box.send(Box, "b").take(value))
+                self.assertEqual("failed", sent[0])
+
+    def test_a_key_is_converted_only_in_replies_and_events(self) -> None:
+        for key, text in ((7, "7"), (Colour.RED, "red"), (EVE, PLAIN)):
+            value = [Status.PAID, {key: 1}]
+            self.assertEqual("failed", self.store("any", value))
+            self.assertEqual("failed", self.run_in(lambda b, v=value: b.table.set("k", v))[0])
+            self.assertEqual("failed", self.run_in(lambda b, v=value: b.send(Box, "b").take(v))[0])
+            self.assertEqual(["paid", {text: 1}], self.run_in(lambda _, v=value: v)[1])
+
+    def test_any_inside_of_a_class(self) -> None:
+        meta, form = {"at": EVE}, {"at": PLAIN}
+        self.assertEqual({"at": ZONED, "meta": form}, self.store("note", Note(EVE, meta)))
+        self.assertEqual({"at": None, "meta": form}, self.store("model", Model(meta=meta)))
+        self.assertEqual({"any": PLAIN, "n": 1}, self.store("row", {"any": EVE, "n": 1}))
+        self.assertEqual("failed", self.store("row", {"any": EVE, "n": "1"}))
+
+    def test_the_next_call_sees_the_converted_value(self) -> None:
+        def swap(box: Box) -> str:
+            before, box.any = box.any, EVE
+            return repr(before)
+
+        script[0] = swap
+        self.assertEqual(repr(PLAIN), results(Box, "run", "run")[1][1])
+
+
+class Zones(Case):
+    def test_replies_views_and_events_have_no_zone_name(self) -> None:
+        note = {"at": PLAIN, "meta": {}}
+        self.assertEqual(PLAIN, self.run_in(lambda _: EVE, "moment")[1])
+        self.assertEqual({PLAIN: [note]}, results(Box, "note_of")[0][1])
+        self.assertEqual(PLAIN, results(Box, "model_of")[0][1]["at"])
+        self.assertEqual([], self.warnings)
+        ((_, _, state, effects),) = results(Shown, "run")
+        self.assertEqual({"at": ZONED}, state)
+        self.assertEqual([note, note, PLAIN, {"at": PLAIN}], [effect[-1] for effect in effects])
+
+    def test_a_declared_argument_keeps_its_zone(self) -> None:
+        (send,) = self.run_in(lambda box: box.send(Box, "b").take(EVE, EVE))[3]
+        self.assertEqual({"given": PLAIN, "when": ZONED}, send[4])
+
+    def test_a_call_by_name_has_no_zone_name(self) -> None:
+        run = Mock()
+        with Transaction(run) as t:
+            t.call("box/a", "take", {"at": EVE})
+        self.assertEqual({"at": PLAIN}, json.loads(run.call_args[0][0][0].request))
+
+    def test_a_zone_of_another_library_can_leave_but_cannot_be_stored(self) -> None:
+        moment = EVE.replace(tzinfo=Summer())
+        self.assertEqual(PLAIN, self.run_in(lambda _: moment, "moment")[1])
+        (send,) = self.run_in(lambda box: box.send(Box, "b").take(when=moment))[3]
+        self.assertEqual({"when": PLAIN}, send[4])
+        self.assertEqual("failed", self.store("at", moment))
+
+
+class InStrictMode(Case):
+    def setUp(self) -> None:
+        super().setUp()
+        self.world = World(Box)
+        self.addCleanup(self.world.close)
+        self.box = self.world(Box, "a")
+
+    def test_values_that_leave_are_converted(self) -> None:
+        script[0] = lambda box: [box.publish({"at": EVE}), box.send(Box, "b").take(EVE), EVE][2]
+        self.assertEqual(PLAIN, self.box.run())
+        self.assertEqual({"at": PLAIN}, self.world.published[0].event)
+        self.assertEqual(PLAIN, self.world.state(self.world(Box, "b")).any)
+        self.box.take(Status.PAID)
+
+    def test_a_task_gets_and_returns_converted_values(self) -> None:
+        script[0] = lambda box: box.start_task(work, done=box.finished, given=EVE)
+        self.box.run()
+        self.world.advance(seconds=1)
+        self.assertEqual([[PLAIN, "paid"], [PLAIN], None], self.world.state(self.box).any)
+
+    def test_values_that_are_stored_are_refused(self) -> None:
+        for script[0] in (lambda b: setattr(b, "any", EVE), lambda b: b.table.set("k", EVE)):
+            self.assertRaisesRegex(Internal, "would come back as a str", self.box.run)
+        script[0] = lambda box: box.start_task(pause, done=box.finished)
+        self.box.run()
+        self.world.advance(hours=1)
+        self.assertIn("would come back as a str", self.world.state(self.box).any[2])
