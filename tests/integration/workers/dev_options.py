@@ -6,6 +6,7 @@ import json
 import shutil
 import socket
 import subprocess
+from contextlib import closing
 from typing import Any
 from urllib.parse import urlencode
 
@@ -49,10 +50,7 @@ class Socket:
         while self.input.readline().strip():
             pass
 
-    def __enter__(self) -> "Socket":
-        return self
-
-    def __exit__(self, *_: object) -> None:
+    def close(self) -> None:
         self.input.close()
         self.link.close()
 
@@ -119,14 +117,14 @@ class Login(Case):
                 status, body = dev.http("GET", path, PROXY | token)
                 self.assertEqual(status, 401, path)
                 self.assertIn("only on this machine", body)
-            with Socket(dev, token) as local, Socket(dev, PROXY | token) as proxied:
+            with closing(Socket(dev, token)) as local, closing(Socket(dev, PROXY | token)) as proxied:
                 self.assertEqual(local.say(WHO)["reply"], "ann|jwt|")
                 self.assertEqual(proxied.say(WHO)["problem"]["code"], UNAUTHENTICATED)
             self.check_watch_is_not_shared(dev, token, "box:ann")
 
     def check_watch_is_not_shared(self, dev: Project, headers: dict[str, str], topic: str) -> None:
         """Streams of one caller at one position share a poll, but a proxied stream must be authorized by itself."""
-        with Socket(dev, headers) as local, Socket(dev, PROXY | headers) as proxied:
+        with closing(Socket(dev, headers)) as local, closing(Socket(dev, PROXY | headers)) as proxied:
             position = local.say({"watch": [topic], "ids": "sparse"})
             self.assertNotIn("problem", position)
             refusal = proxied.say({"watch": [topic], "ids": "sparse", "id": position["id"]})
@@ -141,7 +139,7 @@ class Login(Case):
             self.assertEqual(who(dev, "dev:ann", headers), 401)
             self.assertEqual(who(dev, "", headers | {"Troupe-User": "ann"}), 403)
             self.assertEqual(dev.http("GET", "/", headers)[0], 200)
-            with Socket(dev, headers) as proxied:
+            with closing(Socket(dev, headers)) as proxied:
                 self.assertEqual(proxied.say(WHO)["reply"], "|none|")
                 self.assertIn("id", proxied.say({"watch": ["box:ann"], "ids": "sparse"}))
         self.assertEqual(who(dev, "", PROXY | {"Host": "other.example"}), 403)
@@ -156,7 +154,7 @@ class Login(Case):
         for path, headers in (("/v1/cluster/members", {}), ("/metrics", {}), ("/v1/whoami", {"Troupe-User": "ann"})):
             self.assertEqual(dev.http("GET", path, headers)[0], 200, path)
             self.assertEqual(dev.http("GET", path, PROXY | headers)[0], 401, path)
-        with Socket(dev, PROXY | {"Troupe-User": "ann"}) as proxied:
+        with closing(Socket(dev, PROXY | {"Troupe-User": "ann"})) as proxied:
             self.assertEqual(proxied.say(WHO)["problem"]["code"], UNAUTHENTICATED)
         self.check_watch_is_not_shared(dev, {}, "dev:pages")
 
