@@ -17,6 +17,7 @@ int store__fail(struct store_request *request, int error, const char *format, ..
     vsnprintf(request->errmsg, sizeof request->errmsg, format, args);
     va_end(args);
     request->error = error;
+    request->obstacle = STORE_OBSTACLE_UNKNOWN;
     return error;
 }
 

@@ -41,27 +41,16 @@ static bool has_expired(const struct ops *ops)
 
 /* ---- the store ---- */
 
-/* Knows a full disk by the words of our SQLite store, of PostgreSQL, and of the C library. In
- * another language it is a store that fails. */
-static bool tells_of_full_disk(const char *why)
+/* A database that reports waiting is reachable, even if no lease can be renewed. */
+static enum cause store_cause(const struct ops *ops)
 {
-    return strstr(why, "disk is full") != NULL || strstr(why, "free disk space") != NULL ||
-           strstr(why, "No space left on device") != NULL;
-}
-
-/* A database that tells of a lock or of a standby is there, though no lease can be renewed. */
-static bool tells_of_waiting(const char *why)
-{
-    return strstr(why, " lock") != NULL || strstr(why, "standby") != NULL;
-}
-
-static enum cause store_cause(const struct ops *ops, const Troupe__Rpc__NodeStatus *s)
-{
+    struct store_trouble all[STORE_OPS];
+    size_t n = health_troubles(ops->view, all);
     bool away = health_is_away(ops->view);
-    for (size_t i = 0; i < s->n_store_troubles; i++) {
-        if (tells_of_full_disk(s->store_troubles[i]->why))
+    for (size_t i = 0; i < n; i++) {
+        if (all[i].obstacle == STORE_OBSTACLE_DISK_FULL)
             return CAUSE_STORE_FULL;
-        away = away && !tells_of_waiting(s->store_troubles[i]->why);
+        away = away && all[i].obstacle != STORE_OBSTACLE_WAITING;
     }
     return away ? CAUSE_STORE_AWAY : CAUSE_STORE_FAILS;
 }
@@ -70,7 +59,7 @@ static enum cause store_cause(const struct ops *ops, const Troupe__Rpc__NodeStat
 static void diagnose_serving(const struct ops *ops, const Troupe__Rpc__NodeStatus *s,
                              struct troubles *list)
 {
-    enum cause store = store_cause(ops, s);
+    enum cause store = store_cause(ops);
     bool name_taken = s->n_waits > 0 && s->waits[s->n_waits - 1]->partitions == 0;
     enum cause why_not = s->n_store_troubles > 0 && !s->store_ok ? store : CAUSE_NOT_SERVING;
     bool drained = s->drain_asked && strcmp(s->state, "draining") == 0;

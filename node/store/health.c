@@ -135,6 +135,7 @@ static void failed(struct store_view *view, const struct store_request *request,
         h->since_ns = view->fx->now.mono_ns;
     h->failed_ns = view->fx->now.mono_ns;
     h->refused = refused;
+    h->obstacle = request->obstacle;
     h->row = request->op == STORE_SAVE && request->refused && request->u.save.rows_n == 1;
     snprintf(h->why, sizeof h->why, "%s", request->errmsg);
     view->health.well = false;
@@ -336,13 +337,26 @@ static const char *lateness(enum store_op op)
                : "no answer within the lease period";
 }
 
-static const char *why_of(const struct store_view *view, enum store_op op)
+/* Returns whether the store has recently told what such a request waits for. */
+static bool is_explained(const struct store_view *view, enum store_op op)
 {
     const struct store_health *health = &view->health;
     bool fresh = view->fx->now.mono_ns - health->why_ns < 2 * ASK_MS * NS_PER_MS;
-    if (health->why[0] != '\0' && fresh && (op == STORE_SAVE || op == STORE_RENEW))
-        return health->why;
-    return health->ops[op].since_ns != 0 ? health->ops[op].why : lateness(op);
+    return health->why[0] != '\0' && fresh && (op == STORE_SAVE || op == STORE_RENEW);
+}
+
+static const char *why_of(const struct store_view *view, enum store_op op)
+{
+    if (is_explained(view, op))
+        return view->health.why;
+    return fails(view, op) ? view->health.ops[op].why : lateness(op);
+}
+
+static enum store_obstacle obstacle_of(const struct store_view *view, enum store_op op)
+{
+    if (is_explained(view, op))
+        return STORE_OBSTACLE_WAITING;
+    return fails(view, op) ? view->health.ops[op].obstacle : STORE_OBSTACLE_UNKNOWN;
 }
 
 size_t health_troubles(const struct store_view *view, struct store_trouble out[STORE_OPS])
@@ -357,6 +371,7 @@ size_t health_troubles(const struct store_view *view, struct store_trouble out[S
             .doing = store__purpose((enum store_op)op),
             .why = why_of(view, (enum store_op)op),
             .for_ms = (view->fx->now.mono_ns - since) / NS_PER_MS,
+            .obstacle = obstacle_of(view, (enum store_op)op),
         };
     }
     if (is_lock_kept(view)) /* there is room: several operations never count as failed */
@@ -364,6 +379,7 @@ size_t health_troubles(const struct store_view *view, struct store_trouble out[S
             .doing = "saving with the advisory lock",
             .why = view->health.lock.why,
             .for_ms = (view->fx->now.mono_ns - view->health.lock.since_ns) / NS_PER_MS,
+            .obstacle = STORE_OBSTACLE_WAITING,
         };
     return n;
 }

@@ -61,6 +61,7 @@ struct store_trouble {
     const char *doing; /* "saving entities" */
     const char *why;   /* valid until the next answer */
     uint64_t for_ms;
+    enum store_obstacle obstacle;
 };
 
 /* Returns whether nothing that the node needs fails. False before the first answer. */
@@ -119,6 +120,7 @@ struct store_op_health {
     bool refused;       /* the store answers, but not what was asked */
     bool told;          /* by the log */
     char why[STORE_ERRMSG_BYTES];
+    enum store_obstacle obstacle;
     bool row; /* a single row cannot be written, which says nothing of others */
 };
 

@@ -75,6 +75,23 @@ const struct pg_verdict *pg_verdict_of(const char *severity, const char *sqlstat
     return best;
 }
 
+enum store_obstacle pg_verdict_obstacle(const char *sqlstate)
+{
+    static const struct {
+        const char *sqlstate;
+        enum store_obstacle obstacle;
+    } OBSTACLES[] = {
+        {"53100", STORE_OBSTACLE_DISK_FULL},
+        {"55P03", STORE_OBSTACLE_WAITING}, /* lock_timeout */
+        {"40P01", STORE_OBSTACLE_WAITING}, /* deadlock */
+    };
+    for (size_t i = 0; sqlstate != NULL && i < sizeof OBSTACLES / sizeof OBSTACLES[0]; i++) {
+        if (strcmp(sqlstate, OBSTACLES[i].sqlstate) == 0)
+            return OBSTACLES[i].obstacle;
+    }
+    return STORE_OBSTACLE_UNKNOWN;
+}
+
 int pg_verdict_error(const struct pg_verdict *v, bool writes)
 {
     return writes && v->refused == PG_IN_DOUBT ? TROUPE_EOUTCOME : v->error;

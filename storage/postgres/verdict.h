@@ -37,6 +37,9 @@ struct pg_verdict {
  * server's own answer. Never NULL; static. */
 const struct pg_verdict *pg_verdict_of(const char *severity, const char *sqlstate);
 
+/* Returns the obstacle that a code names, at any severity. sqlstate may be NULL. */
+enum store_obstacle pg_verdict_obstacle(const char *sqlstate);
+
 /* The error of a request, of which the server said that. */
 int pg_verdict_error(const struct pg_verdict *v, bool writes);
 

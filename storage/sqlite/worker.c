@@ -144,6 +144,7 @@ static void fail_all(struct store_request *first, size_t n, const struct store_r
             continue;
         memcpy(r->errmsg, like->errmsg, sizeof r->errmsg);
         r->error = like->error;
+        r->obstacle = like->obstacle;
     }
 }
 

@@ -405,6 +405,7 @@ void pg_op_fail(struct store_request *r, const struct pg_verdict *v, const char 
     store__fail(r, pg_verdict_error(v, store_op_writes(r->op)), "%s%s%.*s (%s)",
                 v->advice == NULL ? "" : v->advice, v->advice == NULL ? "" : ": ",
                 (int)strcspn(text, "\n"), text, sqlstate == NULL ? "no code" : sqlstate);
+    r->obstacle = pg_verdict_obstacle(sqlstate);
 }
 
 int pg_op_fail_row(struct store_request *r, const char *table, const char *key)

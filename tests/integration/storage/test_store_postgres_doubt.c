@@ -94,6 +94,7 @@ static void an_ended_session_leaves_doubt_and_a_lock_timeout_none(void **state)
     begin_claim(&s, &q, &PID);
     assert_int_equal(contract_wait(&s, &q), TROUPE_EUNAVAILABLE);
     assert_non_null(strstr(q.r.errmsg, "55P03"));
+    assert_int_equal(q.r.obstacle, STORE_OBSTACLE_WAITING);
     contract_free(&q);
     PQfinish(other);
     assert_true(contract_must_claim(&s, "a", 1, PID) > 0);

@@ -443,10 +443,11 @@ static struct node_info *share_with_neighbour(void)
     return members_node(&parts->members, node);
 }
 
-static void fail_at(enum store_op op, const char *why)
+static void fail_at(enum store_op op, enum store_obstacle obstacle, const char *why)
 {
     struct store_op_health *h = &parts->view.health.ops[op];
     h->since_ns = parts->fx.now.mono_ns;
+    h->obstacle = obstacle;
     snprintf(h->why, sizeof h->why, "%s", why);
     parts->view.ok = false;
 }
@@ -457,18 +458,15 @@ static void a_store_that_fails_is_one_cause(void **state)
     expect_troubles("{cause=\"partitions_unowned\"}", "partitions have no owner");
     share_with_neighbour();
     expect_troubles("", NULL);
-    fail_at(STORE_SAVE, "lock timeout");
+    fail_at(STORE_SAVE, STORE_OBSTACLE_WAITING, "lock timeout");
     expect_troubles("{cause=\"store_fails\"}", "saving entities is failing (for 100 ms): lock");
-    fail_at(STORE_RENEW, "the database is locked by another program");
+    fail_at(STORE_SAVE, STORE_OBSTACLE_UNKNOWN, "no answer");
+    fail_at(STORE_RENEW, STORE_OBSTACLE_WAITING, "Zeitüberschreitung einer Sperre");
     expect_troubles("{cause=\"store_fails\"}", "is failing");
-    fail_at(STORE_RENEW, "the server is a standby");
-    expect_troubles("{cause=\"store_fails\"}", "is failing");
-    fail_at(STORE_RENEW, "connection refused");
+    fail_at(STORE_RENEW, STORE_OBSTACLE_UNKNOWN, "no route to standby-db, whose disk is full");
     parts->self.phase = RUNTIME_SUSPENDED;
     expect_troubles("{cause=\"store_away\"}", "is failing");
-    fail_at(STORE_SAVE, "could not extend file: No space left on device");
-    expect_troubles("{cause=\"store_full\"}", "is failing");
-    fail_at(STORE_SAVE, "database or disk is full");
+    fail_at(STORE_SAVE, STORE_OBSTACLE_DISK_FULL, "kein Speicherplatz mehr verfügbar");
     expect_troubles("{cause=\"store_full\"}", "is failing");
     parts->self.phase = RUNTIME_SERVING;
 }

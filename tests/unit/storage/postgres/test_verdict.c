@@ -120,6 +120,16 @@ static void a_row_may_be_to_blame(void **state)
         assert_int_equal(pg_verdict_of("ERROR", NOBODYS[i])->refused, PG_REFUSED);
 }
 
+static void codes_name_obstacles(void **state)
+{
+    (void)state;
+    assert_int_equal(pg_verdict_obstacle("53100"), STORE_OBSTACLE_DISK_FULL);
+    assert_int_equal(pg_verdict_obstacle("55P03"), STORE_OBSTACLE_WAITING);
+    assert_int_equal(pg_verdict_obstacle("40P01"), STORE_OBSTACLE_WAITING);
+    assert_int_equal(pg_verdict_obstacle("53200"), STORE_OBSTACLE_UNKNOWN);
+    assert_int_equal(pg_verdict_obstacle(NULL), STORE_OBSTACLE_UNKNOWN);
+}
+
 /* A change that was made and not understood is not "nothing was changed". */
 static void an_answer_that_cannot_be_read_leaves_doubt(void **state)
 {
@@ -187,6 +197,7 @@ int main(void)
         cmocka_unit_test(a_missing_right_is_named),
         cmocka_unit_test(every_code_means_what_the_table_says),
         cmocka_unit_test(a_row_may_be_to_blame),
+        cmocka_unit_test(codes_name_obstacles),
         cmocka_unit_test(an_answer_that_cannot_be_read_leaves_doubt),
         cmocka_unit_test(a_commit_without_standbys_is_known_in_any_language),
     };

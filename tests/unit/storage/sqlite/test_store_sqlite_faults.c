@@ -185,6 +185,7 @@ static void a_disk_that_stays_full(void **state)
         int rc = contract_wait(&s, &j.q);
         assert_true(rc == TROUPE_EUNAVAILABLE || rc == TROUPE_EOUTCOME);
         assert_non_null(strstr(j.q.r.errmsg, "disk is full"));
+        assert_int_equal(j.q.r.obstacle, STORE_OBSTACLE_DISK_FULL);
         contract_free(&j.q);
         assert_true(contract_must_load(&other, &q, 5, "7")); /* reading goes on */
         assert_int_equal(q.r.u.load.rows[0].version, 1);

@@ -352,6 +352,9 @@ static void a_locked_file_is_busy_but_can_be_read(void **state)
     assert_int_equal(sqlite3_exec(db, "BEGIN IMMEDIATE", NULL, NULL, NULL), SQLITE_OK);
 
     assert_register_fails(&s, TROUPE_EUNAVAILABLE, "locked by another program");
+    assert_int_equal(try_register(&s, &q), TROUPE_EUNAVAILABLE);
+    assert_int_equal(q.r.obstacle, STORE_OBSTACLE_WAITING);
+    contract_free(&q);
     struct store_row row = contract_row(5, "y", 1, 1, "s");
     contract_init(&q, STORE_SAVE);
     q.r.u.save = (struct store_save){.name = "a", .generation = 1, .rows = &row, .rows_n = 1};
