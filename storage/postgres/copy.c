@@ -305,35 +305,10 @@ static const struct copy_ops ops = {
     .finish = finish,
 };
 
-static void count_steps(void *data, const char *line)
-{
-    *(int *)data += strstr(line, "would be applied") != NULL;
-}
-
-static void say_nothing(void *data, const char *line)
-{
-    (void)data, (void)line;
-}
-
-/* Both stores must have the tables as this program knows them. An empty database gets them. */
-static int check_schema(const char *url, bool fresh, char errmsg[STORE_ERRMSG_BYTES])
-{
-    int steps = 0;
-    int rc = fresh ? store_postgres_migrate_if_empty(url, say_nothing, NULL, errmsg) : 0;
-    if (rc == 0)
-        rc = store_postgres_migrate(url, true, STORE_LOCK_WAIT_MS, count_steps, &steps, errmsg);
-    if (rc != 0 || steps == 0)
-        return rc;
-    snprintf(
-        errmsg, STORE_ERRMSG_BYTES,
-        "the database's schema is older than this program: run `troupe-node migrate --store URL`");
-    return TROUPE_EVERSION;
-}
-
 int store_postgres_copy_open(struct copy_side **side, const char *url, bool fresh,
                              char errmsg[STORE_ERRMSG_BYTES])
 {
-    int rc = check_schema(url, fresh, errmsg);
+    int rc = store_postgres_require_schema(url, fresh, errmsg);
     if (rc != 0)
         return rc;
     struct pg_side *s = calloc(1, sizeof *s);

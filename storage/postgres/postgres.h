@@ -586,6 +586,10 @@ int pg_connect_now(PGconn **pg, const char *url, const char *application,
  * older than this program needs. */
 int store_postgres_migrate_if_empty(const char *url, void (*report)(void *data, const char *line),
                                     void *data, char errmsg[STORE_ERRMSG_BYTES]);
+/* Returns TROUPE_EVERSION unless the schema has exactly this program's version. With may_create, an
+ * empty database gets the schema first. */
+int store_postgres_require_schema(const char *url, bool may_create,
+                                  char errmsg[STORE_ERRMSG_BYTES]);
 
 /* ---- log.c ---- */
 uint64_t pg_now_ms(const struct pg_store *s);

@@ -83,7 +83,7 @@ static enum sqlite_outcome refuse(struct sqlite_refusal *refusal, const char *ta
 {
     snprintf(refusal->table, sizeof refusal->table, "%s", table);
     snprintf(refusal->why, sizeof refusal->why, "%s", why);
-    refusal->foreign_key = refusal->duplicate = refusal->overdue = false;
+    refusal->constraint = refusal->foreign_key = refusal->duplicate = refusal->overdue = false;
     return SQLITE_MAP_REFUSED;
 }
 
@@ -93,6 +93,7 @@ static enum sqlite_outcome judge(const struct sqlite_map *map, const char *table
 {
     int code = sqlite3_extended_errcode(map->db);
     refuse(refusal, table, sqlite3_errmsg(map->db));
+    refusal->constraint = (code & 0xFF) == SQLITE_CONSTRAINT;
     refusal->foreign_key = code == SQLITE_CONSTRAINT_FOREIGNKEY;
     refusal->duplicate = code == SQLITE_CONSTRAINT_UNIQUE || code == SQLITE_CONSTRAINT_PRIMARYKEY ||
                          code == SQLITE_CONSTRAINT_ROWID;
@@ -242,7 +243,7 @@ enum sqlite_outcome sqlite_map_write_checked(struct sqlite_map *map, struct trou
     if (open == NULL || map->guard->defers_keys)
         return SQLITE_MAP_DONE;
     refuse(refusal, open, "FOREIGN KEY constraint failed (a deferred one)");
-    refusal->foreign_key = true;
+    refusal->constraint = refusal->foreign_key = true;
     return SQLITE_MAP_REFUSED;
 }
 

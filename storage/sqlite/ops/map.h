@@ -20,6 +20,7 @@ enum {
 struct sqlite_refusal {
     char table[SQLITE_TABLE_BYTES]; /* "": not known */
     char why[SQLITE_WHY_BYTES];
+    bool constraint;  /* by any constraint or trigger */
     bool foreign_key; /* the rows of another entity may put it right */
     bool duplicate;   /* by a unique constraint */
     bool overdue;

@@ -40,7 +40,7 @@ static int write_and_compare(struct comparison *x, struct arena *arena)
                          SQLITE_VALUES(KEY(&row->key), VALUE(before), VALUE(row->json)), &more);
     if (after.data != NULL)
         x->verdict = more || !troupe_bytes_equal(before, after) ? DIFFERENT : SAME;
-    else if (strstr(x->refusal.why, "constraint failed") != NULL)
+    else if (x->refusal.constraint)
         x->verdict = DIFFERENT;
     return rc;
 }

@@ -55,6 +55,9 @@ def set_up(t: Tables) -> None:
           "CREATE TABLE tags (wallet_id integer NOT NULL REFERENCES wallet, position integer NOT NULL,"
           " tag text NOT NULL, PRIMARY KEY (wallet_id, position));"
           "INSERT INTO wallet VALUES " + ", ".join(f"({n}, '{'a' * n}', 100)" for n in range(1, WALLETS + 1)))
+    if not t.postgres:  # a refusal shows that the rows differ from a restored state, whatever its message
+        t.sql("CREATE TRIGGER floor BEFORE UPDATE ON wallet WHEN old.id = 3 AND old.cents = 600 AND new.cents < 600"
+              " BEGIN SELECT RAISE(ABORT, 'the balance may not fall'); END")
     draft = subprocess.check_output([f"{t.build}/bin/troupe", "map", "draft", "wallet", "--table", "wallet",
                                      "--timeout", "60s"], env=t.environment())
     t.troupe("map", "use", write("wallet.sql", draft))

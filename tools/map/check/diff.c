@@ -32,7 +32,7 @@ bool check__rows(struct check *c, size_t table, const char *ids, struct db_rows 
         PAGE_TEXT("SELECT (%s)%s FROM %s %s WHERE (%s) %s", r->id, columns, t->sql, r->alias, r->id,
                   c->sqlite ? "IN (SELECT value FROM json_each($1))" : "= ANY ($1)");
     return db_query(c->db, sql, DB_PARAMS(ids), rows) ||
-           db_fail(c->db, "line %u: %s", r->line, c->db->error);
+           db_fail_at(c->db, r->line, "%s", c->db->error);
 }
 
 #define NO_ROW SIZE_MAX

@@ -62,7 +62,7 @@ bool check__find_tables(struct check *c)
 {
     for (size_t i = 0; i < c->map.rows_n; i++)
         if ((c->rows[i] = table_named(c, &c->tables, c->map.rows[i].table)) == NULL)
-            return db_fail(c->db, "line %u: %s", c->map.rows[i].line, c->db->error);
+            return db_fail_at(c->db, c->map.rows[i].line, "%s", c->db->error);
     add_written(c, &c->map, &c->tables);
     return true;
 }

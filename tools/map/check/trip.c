@@ -99,8 +99,8 @@ bool check__write(struct check *c, const char *ids, const char *states, const ch
     bool ok = run_out(c, ids, states, gone);
     sqlite3_progress_handler(c->db->sqlite, 0, NULL, NULL);
     if (!ok && !c->db->busy && is_over(&until_ms))
-        return db_fail(c->db, "%s after %d s: make the statement faster", c->db->error,
-                       SQLITE_LOCK_MS_MAX / 1000);
+        return db_extend_error(c->db, " after %d s: make the statement faster",
+                               SQLITE_LOCK_MS_MAX / 1000);
     if (!ok)
         return false;
     int open = 0, most;

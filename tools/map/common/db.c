@@ -131,6 +131,29 @@ bool db_fail(struct db *db, const char *format, ...)
     vsnprintf(error, sizeof error, format, args);
     va_end(args);
     memcpy(db->error, error, sizeof error);
+    db->names_line = false;
+    return false;
+}
+
+bool db_fail_at(struct db *db, unsigned line, const char *format, ...)
+{
+    char why[DB_ERROR_BYTES];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(why, sizeof why, format, args);
+    va_end(args);
+    db_fail(db, "line %u: %s", line, why);
+    db->names_line = true;
+    return false;
+}
+
+bool db_extend_error(struct db *db, const char *format, ...)
+{
+    size_t len = strlen(db->error);
+    va_list args;
+    va_start(args, format);
+    vsnprintf(db->error + len, sizeof db->error - len, format, args);
+    va_end(args);
     return false;
 }
 

@@ -21,6 +21,7 @@ struct db {
     char code[6];    /* PostgreSQL's SQLSTATE; else "" */
     char table[130]; /* as far as the database tells; else "" */
     size_t position; /* 1 + the byte of the statement at which it is; 0: not known */
+    bool names_line; /* `error` begins with "line N: ", a line of the map file */
     bool busy;       /* others held a lock: the transaction may succeed another time */
     bool denied;     /* the role lacks a privilege, or the database is read-only */
 };
@@ -72,6 +73,11 @@ void db_rollback(struct db *db);
 
 /* Sets `error`, which may be among the arguments. Returns false. */
 bool db_fail(struct db *db, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Works like db_fail, for an error in that line of the map file. */
+bool db_fail_at(struct db *db, unsigned line, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* Appends to the last error, which the arguments must not refer to. Returns false. */
+bool db_extend_error(struct db *db, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 char *db_printf(struct db *db, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Returns one name, in double quotes. */

@@ -38,7 +38,7 @@ bool map_find_cluster(struct map_session *session);
 /* Reads a map in the database's dialect; "-" is standard input. False after saying what is wrong:
  * EXIT_USAGE. */
 bool map_read(struct map_session *session, const char *path, struct sqlmap *map);
-/* Prints db.error on stderr, with the file if the error begins with "line ". path may be NULL.
+/* Prints db.error on stderr, with the file if the error names one of its lines. path may be NULL.
  * Returns EXIT_ANSWERED. */
 int map_failed(struct map_session *session, const char *path);
 

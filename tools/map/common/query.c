@@ -12,7 +12,7 @@ bool query_blame(struct db *db, const struct sqlmap_statement *statement, const 
         for (const char *at = statement->sql; at < end; at++)
             line += *at == '\n';
     }
-    return db_fail(db, "line %u: %s", line, db->error);
+    return db_fail_at(db, line, "%s", db->error);
 }
 
 bool query_create(struct db *db, const struct sqlmap *map)
@@ -35,10 +35,9 @@ static bool postgres_in(struct db *db, const struct sqlmap *map, unsigned id_typ
     if (in->id_type == NULL)
         return false;
     if (in->id_type[0] == '\0')
-        return db_fail(db,
-                       "line %u: id must be a single value, not a row or array: concatenate a "
-                       "composite key, as in a || ':' || b AS id",
-                       map->in.line);
+        return db_fail_at(db, map->in.line,
+                          "id must be a single value, not a row or array: concatenate a "
+                          "composite key, as in a || ':' || b AS id");
     in->all =
         db_printf(db, "SELECT q.id::text AS id, (to_jsonb(q.*) - 'id')::text AS state FROM (%s) q",
                   map->in.sql);
@@ -126,7 +125,7 @@ bool query_in(struct db *db, const struct sqlmap *map, struct query_in *in)
     unsigned id_type = id < 0 ? 0 : rows.types[id];
     db_rows_free(&rows);
     if (id < 0)
-        return db_fail(db, "line %u: %s", map->in.line, db->error);
+        return db_fail_at(db, map->in.line, "%s", db->error);
     if (db->dialect == SQL_POSTGRES)
         return postgres_in(db, map, id_type, in);
     sqlite_in(db, map, in);

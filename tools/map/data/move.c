@@ -116,6 +116,7 @@ static bool pretend(struct move *m)
                 !keepers_has_rows(&m->session, kind, e->id, &has_rows))
                 return false;
             e->end = has_rows ? MOVE_MOVED : MOVE_REFUSED;
+            e->lacks_rows = !has_rows;
             e->why = KEEPERS_NO_ROWS;
         }
     }
@@ -130,9 +131,8 @@ static void refuse_missing(struct move *m)
         const struct chosen *kind = &m->choice.kinds[k];
         for (size_t i = 0; kind->ids_n > 0 && i < m->lists[k].n; i++) {
             struct kept *e = &m->lists[k].all[i];
-            bool is_suspect = m->to_troupe
-                                  ? e->end == MOVE_REFUSED && strcmp(e->why, KEEPERS_NO_ROWS) == 0
-                                  : e->end == MOVE_BEFORE;
+            bool is_suspect =
+                m->to_troupe ? e->end == MOVE_REFUSED && e->lacks_rows : e->end == MOVE_BEFORE;
             const char *why = is_suspect ? keepers_missing(&m->session, kind, e->id) : NULL;
             if (why != NULL) {
                 e->end = MOVE_REFUSED;

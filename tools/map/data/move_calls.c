@@ -69,6 +69,7 @@ static void take_reply(struct move *m, struct kept *e, const Troupe__Rpc__Keeper
         break;
     case TROUPE__RPC__KEEPER__OUTCOME__NO_ROWS:
         e->end = kind->ids_n > 0 ? MOVE_REFUSED : MOVE_NO_ROWS;
+        e->lacks_rows = true;
         e->why = KEEPERS_NO_ROWS;
         break;
     default:

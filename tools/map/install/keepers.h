@@ -30,6 +30,7 @@ struct kept {
     bool by_troupe;
     /* For the caller; zeroed when the entity is added. */
     uint8_t end;
+    bool lacks_rows; /* the reason in `why` */
     const char *why;
 };
 

@@ -236,7 +236,7 @@ static bool advise_on_calls(struct db *db, const struct sqlmap *map, const char 
         const char *found = db_value(db, "SELECT 1 WHERE to_regclass($1) = ANY ($2::regclass[])",
                                      DB_PARAMS(instead->table, tables));
         if (found == NULL)
-            return db_fail(db, "line %u: %s", instead->line, db->error);
+            return db_fail_at(db, instead->line, "%s", db->error);
         if (found[0] == '\0')
             installed->advice =
                 db_printf(db, "%sLine %u has no effect: `-- rows:` does not name %s.\n",

@@ -49,7 +49,7 @@ static bool try_in(struct db *db, const struct sqlmap *map, struct sqlite_map *r
         return query_blame(db, &map->in, sql);
     if (sqlite_map_read(run, troupe_bytes_of(id), uv_hrtime() + TRY_MS * UINT64_C(1000000),
                         &db->arena, &json, &refusal) != SQLITE_MAP_DONE)
-        return db_fail(db, "line %u: reading one entity: %s", map->in.line, refusal.why);
+        return db_fail_at(db, map->in.line, "reading one entity: %s", refusal.why);
     int passed = sqlite3_stmt_status(run->in, SQLITE_STMTSTATUS_FULLSCAN_STEP, 0) +
                  sqlite3_stmt_status(run->in, SQLITE_STMTSTATUS_AUTOINDEX, 0);
     if (passed > SCAN_ROWS_MAX)
@@ -85,7 +85,7 @@ static bool make_out(struct db *db, const struct sqlmap_statement *statement,
     if (sqlite_map_prepare_out(run, sql, &refusal) != SQLITE_MAP_DONE)
         return fail_at(db, statement, sql, &refusal);
     if (sqlite3_bind_parameter_count(run->out[0].statement) != 2)
-        return db_fail(db, "line %u: a map cannot have parameters (?, :name)", statement->line);
+        return db_fail_at(db, statement->line, "a map cannot have parameters (?, :name)");
     sqlite_map_close(run);
     made->out = made->out == NULL ? sql : db_printf(db, "%s\n%s", made->out, sql);
     return true;

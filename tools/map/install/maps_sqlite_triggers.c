@@ -328,7 +328,7 @@ bool maps__sqlite_triggers(struct map_session *session, const struct sqlmap *map
                           .map_id = id,
                           .prefix = db_printf(db, "troupe_map_%s_%zu", id, i + 1)};
         if (!watch_table(&t))
-            return db_fail(db, "line %u: %s", t.rows->line, db->error);
+            return db_fail_at(db, t.rows->line, "%s", db->error);
         for (size_t k = 0; k < map->instead_n; k++)
             used[k] |= is_about(db, &map->instead[k], t.name);
     }

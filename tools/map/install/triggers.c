@@ -144,7 +144,7 @@
 
 static bool blame(struct db *db, const struct sqlmap_rows *rows, const char *advice)
 {
-    return db_fail(db, "line %u: %s%s", rows->line, db->error, advice);
+    return db_fail_at(db, rows->line, "%s%s", db->error, advice);
 }
 
 /* ---- checking ---- */

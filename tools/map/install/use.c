@@ -31,12 +31,10 @@ struct use {
     struct maps_installed installed;
 };
 
-static bool refuse_stale(struct db *db, const char *why)
+static bool refuse_stale(struct db *db)
 {
-    return db_fail(db,
-                   "%s, so values could be rounded. Repeat `troupe map draft` or fix the file. "
-                   "If the file is right, add --accept-types",
-                   why);
+    return db_extend_error(db, ", so values could be rounded. Repeat `troupe map draft` or fix the "
+                               "file. If the file is right, add --accept-types");
 }
 
 /* Compares the new map with what has changed under the one that it replaces. */
@@ -56,7 +54,7 @@ static bool review_changes(struct map_session *s, struct use *use, const char *f
             : "The tables were migrated. The states of entities that Troupe owns now replace any\n"
               "changes to their rows that bypassed the triggers.\n";
     bool ok = use->accept_types || stale_check(db, &use->map, former_source, &changes) ||
-              refuse_stale(db, db->error);
+              refuse_stale(db);
     db_rows_free(&changes);
     return ok && (!compares || schema_request_comparison(s, use->map.kind));
 }
@@ -68,7 +66,7 @@ static bool review_casts(struct map_session *s, struct use *use, bool upgraded)
     if (cast == NULL || cast[0] == '\0')
         return cast != NULL;
     if (upgraded || use->warnings[0] != '\0')
-        return refuse_stale(&s->db, cast);
+        return db_fail(&s->db, "%s", cast) || refuse_stale(&s->db);
     use->warnings = db_printf(&s->db, "Warning: %s, so values could be rounded.\n", cast);
     return true;
 }

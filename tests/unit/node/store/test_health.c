@@ -218,7 +218,8 @@ static void the_store_is_asked_what_a_save_waits_for_while_it_waits(void **state
     assert_int_equal(health_troubles(&a.p.view, troubles), 1);
     assert_string_equal(troubles[0].why, "lock timeout");
     assert_int_equal(troubles[0].obstacle, STORE_OBSTACLE_UNKNOWN); /* whatever the text says */
-    const struct store_request full = {.op = STORE_SAVE, .error = TROUPE_EUNAVAILABLE, .obstacle = STORE_OBSTACLE_DISK_FULL};
+    const struct store_request full = {
+        .op = STORE_SAVE, .error = TROUPE_EUNAVAILABLE, .obstacle = STORE_OBSTACLE_DISK_FULL};
     health_answered(&a.p.view, &full, &a.wants);
     assert_int_equal(health_troubles(&a.p.view, troubles), 1);
     assert_int_equal(troubles[0].obstacle, STORE_OBSTACLE_DISK_FULL);
