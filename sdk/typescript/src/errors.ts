@@ -1,4 +1,5 @@
-import { splitRefusal } from "./refusal.ts";
+import { type Cause, readCause } from "./causes.ts";
+import { write } from "./values.ts";
 
 /** The status codes of failed calls. Newer nodes may return others. */
 export type Status =
@@ -20,12 +21,37 @@ export type Status =
   | "UNKNOWN"
   | (string & {});
 
+/** The application's own additions to a refusal. They reach the caller as members of its error. */
+export interface RefusalOptions {
+  /** A code for programs, such as `"sold_out"`, of 1 to 64 bytes. */
+  code?: string | undefined;
+  /** Any value that a reply can have, of up to 2,048 bytes as JSON. */
+  data?: unknown;
+}
+
+// The SDK reads only hidden members, since a subclass may have given the public ones another meaning. Every copy of
+// this package in a process knows the symbols.
+const GIVEN = Symbol.for("troupe.given");
+const CAUSE = Symbol.for("troupe.cause");
+
+/* eslint-disable @typescript-eslint/no-unsafe-declaration-merging, @typescript-eslint/no-empty-object-type --
+   A subclass may declare the members of a mapped type in its own way, and needs no `override` for them. */
+export interface Refused extends Partial<Record<"code" | "data" | "reason" | "applicationMessage" | "errorId", any>> {}
+
 /**
  * An error that a handler throws to reject a call, and that the caller receives.
  *
  * ```ts
  * if (this.booked[seat]) throw alreadyExists(`seat ${seat} is taken`);
+ * if (this.free === 0) throw failedPrecondition("sold out", { code: "sold_out", data: { next } });
  * ```
+ *
+ * The caller's error has these members where they apply:
+ *
+ * - `code` and `data`: as the handler gave them.
+ * - `applicationMessage`: the handler's own text, without the additions that `message` may have.
+ * - `reason`: `"APPLICATION"` for a handler's refusal, `"FAULT"` for a bug in a handler, or one of the node's reasons.
+ * - `errorId`: the ID under which the node has logged a message that it hides from end users.
  *
  * For `UNAVAILABLE`, `DEADLINE_EXCEEDED` and `UNKNOWN`, the message states whether the call may have been executed.
  */
@@ -39,13 +65,48 @@ export class Refused extends Error {
    */
   declare readonly refusedBy?: string;
 
-  /** Creates an error. `text` is the message for the caller. */
-  constructor(status: Status, text = "") {
+  /** Creates an error. `text` is the message for the caller. Throws a TypeError if `data` cannot be serialized. */
+  constructor(status: Status, text = "", options?: RefusalOptions) {
     super(text);
     this.status = status;
-    const refusal = splitRefusal(this.message);
-    if (refusal) this.refusedBy = refusal[0];
+    const { code, data } = options ?? {};
+    if (code === undefined && data === undefined) return;
+    if (code !== undefined && typeof code !== "string") throw new TypeError("the code of a refusal must be a string");
+    hide(this, GIVEN, { code, json: data === undefined ? undefined : write(data, "the data of a refusal") });
+    Object.assign(this, defined({ code, data }));
   }
+}
+
+function hide(error: Error, key: string | symbol, value: unknown): void {
+  Object.defineProperty(error, key, { value, writable: true, configurable: true });
+}
+
+/** Returns the members that are not `undefined`. */
+export function defined<T extends object>(members: T): Partial<T> {
+  return Object.fromEntries(Object.entries(members).filter(([, value]) => value !== undefined)) as Partial<T>;
+}
+
+/** Returns the error for a node's status, text and cause. An older node sends no cause. */
+export function receivedRefusal(status: Status, text: string, sent?: Cause | null): Refused {
+  const cause = readCause(status, text, sent);
+  const { reason, application, refused_by: refusedBy, error_id: errorId } = cause;
+  const error = new Refused(status, text);
+  Object.assign(error, defined({ code: application?.code, data: application?.data, refusedBy, errorId }));
+  // Like `message`, these are not enumerable, so the error still equals one with the same status and text.
+  for (const [name, value] of Object.entries(defined({ reason, applicationMessage: application?.message })))
+    hide(error, name, value);
+  hide(error, CAUSE, cause);
+  return error;
+}
+
+/** Returns the cause of an error that has come from a node. */
+export function causeOf(error: Error): Cause | undefined {
+  return Reflect.get(error, CAUSE);
+}
+
+/** Returns the code, and the data as JSON, that were passed to the constructor of a refusal. */
+export function givenTo(error: Error): { code?: string; json?: string } | undefined {
+  return Reflect.get(error, GIVEN);
 }
 
 /** No reply arrived before the deadline. */
@@ -57,28 +118,32 @@ export class Unanswered extends Error {
    */
   readonly maybeExecuted: boolean;
 
-  /** Creates an error. `text` explains why no reply arrived. */
-  constructor(text = "", maybeExecuted = true) {
-    super(text);
+  /** Creates an error. `text` explains why no reply arrived. `cause` is the handler's refusal of an earlier attempt. */
+  constructor(text = "", maybeExecuted = true, cause?: Refused) {
+    super(text, cause && { cause });
     this.maybeExecuted = maybeExecuted;
   }
 }
 
 /** The request is invalid, regardless of the state. */
-export const invalidArgument = (text?: string) => new Refused("INVALID_ARGUMENT", text);
+export const invalidArgument = (text?: string, options?: RefusalOptions) =>
+  new Refused("INVALID_ARGUMENT", text, options);
 /** The requested item does not exist. */
-export const notFound = (text?: string) => new Refused("NOT_FOUND", text);
+export const notFound = (text?: string, options?: RefusalOptions) => new Refused("NOT_FOUND", text, options);
 /** The item to be created already exists. */
-export const alreadyExists = (text?: string) => new Refused("ALREADY_EXISTS", text);
+export const alreadyExists = (text?: string, options?: RefusalOptions) => new Refused("ALREADY_EXISTS", text, options);
 /** The caller does not have permission. */
-export const permissionDenied = (text?: string) => new Refused("PERMISSION_DENIED", text);
+export const permissionDenied = (text?: string, options?: RefusalOptions) =>
+  new Refused("PERMISSION_DENIED", text, options);
 /** The current state does not allow the operation. */
-export const failedPrecondition = (text?: string) => new Refused("FAILED_PRECONDITION", text);
+export const failedPrecondition = (text?: string, options?: RefusalOptions) =>
+  new Refused("FAILED_PRECONDITION", text, options);
 /** A value is outside the valid range. */
-export const outOfRange = (text?: string) => new Refused("OUT_OF_RANGE", text);
+export const outOfRange = (text?: string, options?: RefusalOptions) => new Refused("OUT_OF_RANGE", text, options);
 /** A limit was reached. */
-export const resourceExhausted = (text?: string) => new Refused("RESOURCE_EXHAUSTED", text);
+export const resourceExhausted = (text?: string, options?: RefusalOptions) =>
+  new Refused("RESOURCE_EXHAUSTED", text, options);
 /** The call conflicted with a concurrent operation. Retry it. */
-export const aborted = (text?: string) => new Refused("ABORTED", text);
+export const aborted = (text?: string, options?: RefusalOptions) => new Refused("ABORTED", text, options);
 /** The service is temporarily unavailable. Retry later. */
-export const unavailable = (text?: string) => new Refused("UNAVAILABLE", text);
+export const unavailable = (text?: string, options?: RefusalOptions) => new Refused("UNAVAILABLE", text, options);

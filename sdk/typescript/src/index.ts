@@ -11,7 +11,21 @@ export {
   type TableEntry,
 } from "./worker/collections/api.ts";
 export { Entity, type GivenUp, type When } from "./worker/entity.ts";
-export * from "./errors.ts";
+export {
+  aborted,
+  alreadyExists,
+  failedPrecondition,
+  invalidArgument,
+  notFound,
+  outOfRange,
+  permissionDenied,
+  type RefusalOptions,
+  Refused,
+  resourceExhausted,
+  type Status,
+  Unanswered,
+  unavailable,
+} from "./errors.ts";
 export { onUnwatch, onWatch } from "./worker/presence.ts";
 export {
   type Outcome,

@@ -19,6 +19,7 @@
  * Members that are `undefined` are left out, and an object that is in two places becomes two equal ones. Keys that are
  * symbols, and what a list has beside its items, are too slow to look for here: strict mode finds them (`difference.ts`).
  */
+import { BadValue } from "./badvalue.ts";
 import { fromBase64, toBase64 } from "./base64.ts";
 import { baseOf, warnOfConversion } from "./subclasses.ts";
 import { isWellFormed } from "./unicode.ts";
@@ -86,7 +87,8 @@ function spell(value: unknown, name: string, around: object[]): string {
       return Object.is(value, -0) ? "-0" : JSON.stringify(value);
     case "bigint": {
       const digits = String(value);
-      if (digits.length > DIGITS_MAX) throw new TypeError(`${name} has more than ${DIGITS_MAX} digits`);
+      if (digits.length > DIGITS_MAX)
+        throw new BadValue(`${name} has more than ${DIGITS_MAX} digits`, "RESOURCE_EXHAUSTED");
       return isHeld(digits) ? `{"$bigint":"${digits}"}` : digits;
     }
     case "undefined":
@@ -100,7 +102,8 @@ function spell(value: unknown, name: string, around: object[]): string {
 
 function spellObject(value: object, name: string, around: object[]): string {
   if (around.includes(value)) throw new TypeError(`${name} contains itself and cannot be serialized`);
-  if (around.length > DEPTH_MAX) throw new TypeError(`${name} is nested more than ${DEPTH_MAX} levels deep`);
+  if (around.length > DEPTH_MAX)
+    throw new BadValue(`${name} is nested more than ${DEPTH_MAX} levels deep`, "RESOURCE_EXHAUSTED");
   around.push(value);
   const text = spellMembers(value, name, around);
   around.pop();

@@ -25,6 +25,8 @@ export interface Told {
   code?: number;
   message?: string;
   sequenceFrom?: bigint;
+  /** An encoded `Cause`. */
+  cause?: Buffer;
   payload?: Buffer;
   /** The entity's owner. Mocks are of the cluster "uid". */
   owner?: { node: string; address: string; uid?: string; epoch?: number };
@@ -82,7 +84,7 @@ function readCall(body: Buffer, message: Message): Asked {
   return call;
 }
 
-function pack({ value = null, code = 0, message = "", sequenceFrom = 0n, payload, owner }: Told): Buffer {
+function pack({ value = null, code = 0, message = "", sequenceFrom = 0n, payload, owner, cause }: Told): Buffer {
   const told = new Writer()
     .number(1, code)
     .bytes(2, payload ?? Buffer.from(JSON.stringify(value)))
@@ -91,6 +93,7 @@ function pack({ value = null, code = 0, message = "", sequenceFrom = 0n, payload
     const { node, address, uid = "uid", epoch = 1 } = owner;
     told.bytes(6, new Writer().text(1, node).text(2, address).number(3, epoch).number(4, 256).text(5, uid).finish());
   }
+  if (cause) told.bytes(8, cause);
   return told.fixed64(7, sequenceFrom).finish();
 }
 

@@ -36,7 +36,7 @@ test("a request with everything", () => {
 
 test("the refusal of a request is that of each call", () => {
   const reply = new Writer().number(2, Code.INVALID_ARGUMENT).text(3, "why").finish();
-  const refused = result(Code.INVALID_ARGUMENT, "why");
+  const refused = result(Code.INVALID_ARGUMENT, "why", { reason: "NODE", execution: "NOT_STARTED" });
   assert.deepEqual(readReply(reply, 2), [refused, refused]);
 });
 

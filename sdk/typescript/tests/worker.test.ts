@@ -196,11 +196,9 @@ describe("effects", () => {
     argument: /Box\.put: name: /,
     method: /due is not a function/,
     name: /box\.put","x: invalid method name/,
-    id: /an id must be a string of 1 to 255 bytes/,
     ask: /Box\.wrong asks another entity: an `await` is missing/,
     event: /Box published an event that does not match its `events` schema/,
     plan: /expected a method of this entity, such as this\.lapse/,
-    time: /`after` is NaN: expected a time in ms/,
     value: /TypeError: event\.at is NaN/,
   };
   for (const [how, text] of Object.entries(mistakes)) {
@@ -209,6 +207,18 @@ describe("effects", () => {
       assert.equal(end, "failed");
       assert.match(why, text);
       assert.match(why, /\(.*trouble\.ts:\d+\)$/);
+    });
+  }
+
+  const badValues = {
+    id: /^an id must be a string of 1 to 255 bytes/,
+    time: /^`after` is NaN: expected a time in ms$/,
+  };
+  for (const [how, text] of Object.entries(badValues)) {
+    test(`a value that may be the caller's is refused: ${how}`, async () => {
+      const [end, status, why] = await node.call("box/a", "wrong", { how });
+      assert.deepEqual([end, status], ["refused", "INVALID_ARGUMENT"]);
+      assert.match(why, text);
     });
   }
 

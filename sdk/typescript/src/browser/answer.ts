@@ -1,5 +1,6 @@
 /** Answers of nodes, whichever way they come. */
-import { Refused } from "../errors.ts";
+import type { Cause } from "../causes.ts";
+import { receivedRefusal, type Refused } from "../errors.ts";
 import type { Ack } from "../types.ts";
 
 /** The outcome of a question that was asked once. */
@@ -19,13 +20,13 @@ export interface Answer {
 }
 
 /** An error as nodes tell it (RFC 9457). */
-export interface Problem {
+export interface Problem extends Cause {
   /** The name of the status. */
   title?: string;
   detail?: string;
 }
 
 /** Returns the refusal that a node tells. */
-export function refusalOf({ title = "UNKNOWN", detail = "the node gave no reason" }: Problem): Refused {
-  return new Refused(title, detail);
+export function refusalOf({ title = "UNKNOWN", detail = "the node gave no reason", ...cause }: Problem): Refused {
+  return receivedRefusal(title, detail, cause);
 }

@@ -1,6 +1,6 @@
 /** Calls that are repeated until there is an answer, over lost connections and nodes that die. */
 import { ackOf } from "../acks.ts";
-import { type Refused, Unanswered } from "../errors.ts";
+import { causeOf, type Refused, Unanswered } from "../errors.ts";
 import type { Answer } from "./answer.ts";
 import { ageOf, distrustClock, newKey } from "./keys.ts";
 import type { PageCallOptions } from "./options.ts";
@@ -16,9 +16,13 @@ const PAUSE_MS_MAX = 5_000;
 const LAST_MS = 1_000;
 /** So wrong may a clock be. */
 const CLOCK_MS = 30_000;
+/** The first new key has the nodes' time, and the second has none. */
+const RENEWALS_MAX = 2;
 
 /** Refusals after which the same call may well succeed. */
 const passing = new Set(["UNAVAILABLE", "DEADLINE_EXCEEDED", "ABORTED", "UNKNOWN", "CANCELLED"]);
+/** Passing refusals that leave no doubt about the outcome if a handler throws them. */
+const certain = new Set(["UNAVAILABLE", "ABORTED"]);
 
 /** Returns the reply. Throws `Refused` if the call was not done, and `Unanswered` if nobody can tell. */
 export async function insist(attempt: Attempt, timeout: number, options: PageCallOptions): Promise<unknown> {
@@ -49,7 +53,9 @@ class Tries {
   readonly #end: number; // not by the clock, which may be set meanwhile
   #attemptMs = ATTEMPT_MS;
   #pauseMs = PAUSE_MS;
+  #renewals = 0;
   #mayBeDone = false;
+  #refusal: Refused | undefined; // the latest of the application
 
   constructor(key: string | undefined, timeout: number) {
     this.key = key ?? newKey();
@@ -75,13 +81,16 @@ class Tries {
   /** Returns for how long to wait before the next attempt. Throws if there is to be none. */
   judge(answer: Answer): number {
     const { refused, afterMs = 0, late = false } = answer;
-    if (refused?.status === "OUT_OF_RANGE" && refused.message.includes("request id")) return this.#renew(refused);
+    const { reason, execution, refused_by } = (refused && causeOf(refused)) ?? {};
+    if (reason === "APPLICATION") this.#refusal = refused;
+    if (reason === "REQUEST_ID_RANGE") return this.#renew(refused!);
     if (refused?.status === "UNAUTHENTICATED" && this.#mayBeDone)
-      throw new Unanswered(
+      throw this.#unanswered(
         `an earlier attempt may have been executed; the last attempt failed with: ${refused.message}`,
       );
-    if (refused && !passing.has(refused.status)) throw refused;
-    this.#mayBeDone ||= !refused?.refusedBy && !refused?.message.startsWith("not executed");
+    if (refused && (!passing.has(refused.status) || reason === "TIME_LIMIT")) throw refused;
+    const isRolledBack = refused_by !== undefined || (reason === "APPLICATION" && certain.has(refused!.status));
+    this.#mayBeDone ||= execution !== "NOT_STARTED" && !isRolledBack;
     if (late || refused?.status === "DEADLINE_EXCEEDED") this.#attemptMs *= 2;
     const pauseMs = this.#pauseMs * (0.5 + Math.random());
     const lastMs = this.timeMs - LAST_MS;
@@ -91,8 +100,9 @@ class Tries {
 
   /** The key was refused for its time: it is too old to be recognised, or the browser's clock is wrong. */
   #renew(refused: Refused): number {
-    if (this.#mayBeDone) throw new Unanswered(refused.message);
-    if (!this.#isOwnKey) throw refused;
+    if (this.#mayBeDone) throw this.#unanswered(refused.message);
+    if (this.#refusal) throw this.#refusal; // under a new key, the handler would repeat what it has asked of others
+    if (!this.#isOwnKey || this.#renewals++ === RENEWALS_MAX) throw refused;
     if (Math.abs(ageOf(this.key)) < CLOCK_MS) distrustClock(); // the answer has not told the time
     this.key = newKey();
     return 0;
@@ -100,6 +110,10 @@ class Tries {
 
   /** Returns what the caller is to know when there is no time left. */
   lastWord({ refused, lost }: Answer): Error {
-    return refused && !this.#mayBeDone ? refused : new Unanswered(refused?.message ?? lost);
+    return refused && !this.#mayBeDone ? refused : this.#unanswered(refused?.message ?? lost);
+  }
+
+  #unanswered(text: string | undefined): Unanswered {
+    return new Unanswered(text, true, this.#refusal);
   }
 }

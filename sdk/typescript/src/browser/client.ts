@@ -127,7 +127,7 @@ export class Client<Kinds = AnyKinds> extends Opaque {
       body: request === undefined ? "" : write(request, "the request"),
       ack: ackOf(options),
     };
-    const attempt = (key: string, ms: number | undefined, signal: AbortSignal) => this.#ways.ask(call, key, ms, signal);
+    const attempt = this.#ways.attemptsOf(call, options.key === undefined);
     return (await this.#insist(attempt, options)) as Reply;
   }
 
@@ -155,7 +155,7 @@ export class Client<Kinds = AnyKinds> extends Opaque {
       withRequest({ ...partsOf(entity), method }, body),
     );
     const transaction = { calls: `[${calls.join()}]` };
-    const attempt: Attempt = (key, ms, signal) => this.#ways.ask(transaction, key, ms, signal);
+    const attempt = this.#ways.attemptsOf(transaction, options.key === undefined);
     return ((await this.#insist(attempt, options)) as { results: TransactionResults<List> }).results;
   }
 

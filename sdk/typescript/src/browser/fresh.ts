@@ -1,5 +1,5 @@
 /** Questions and streams of a client whose token comes from a function. */
-import { Refused } from "../errors.ts";
+import { receivedRefusal, Refused } from "../errors.ts";
 import type { Renewal } from "../renewal.ts";
 import type { Answer } from "./answer.ts";
 import type { Attempt } from "./call.ts";
@@ -10,6 +10,7 @@ import { pause, within } from "./pause.ts";
 /** Timers stand still while a machine sleeps, so the clock is looked at this often. */
 const LOOK_MS = 5_000;
 const WHOAMI_MS = 3_000;
+const NOT_SENT = { reason: "NODE", execution: "NOT_STARTED" } as const;
 
 /** Waits until there is a token, or `signal` aborts. Returns why there is none. */
 export async function awaitToken(renewal: Renewal, signal: AbortSignal): Promise<Refused | undefined> {
@@ -31,7 +32,7 @@ export function withToken(renewal: Renewal | undefined, attempt: Attempt): Attem
   let wasRefused = false;
   const run: Attempt = async (key, ms, signal): Promise<Answer> => {
     const failure = await awaitToken(renewal, signal);
-    if (failure) return { refused: new Refused(failure.status, `not executed: ${failure.message}`) };
+    if (failure) return { refused: receivedRefusal(failure.status, `not executed: ${failure.message}`, NOT_SENT) };
     const { generation } = renewal;
     const answer = await attempt(key, ms, signal);
     if (answer.refused?.status !== "UNAUTHENTICATED" || wasRefused) return answer;

@@ -44,7 +44,7 @@ const isJson = (response: Response) => /json/.test(response.headers.get("Content
 
 /** Reads a refusal. What stands before the nodes may refuse, too, and does so in other words. */
 export async function refusedBy(response: Response): Promise<Answer> {
-  const problem = isJson(response) ? ((await response.json()) as Problem) : {};
+  const problem = isJson(response) ? (read(await response.text()) as Problem) : {};
   const afterMs = 1000 * (Number(response.headers.get("Retry-After")) || 0);
   if (problem.title) return { refused: refusalOf(problem), afterMs };
   const text = `unexpected HTTP response: ${response.status} ${response.statusText}`.trim();

@@ -4,7 +4,7 @@ import { read } from "../values.ts";
 import { type Answer, type Problem, refusalOf } from "./answer.ts";
 import type { Nodes } from "./nodes.ts";
 import { bytesOf } from "./told.ts";
-import type { Call, TransactionCalls } from "./ways.ts";
+import type { Call, Terms, TransactionCalls } from "./ways.ts";
 
 /** A node takes no more of a WebSocket at a time. */
 const CALLS_MAX = 64;
@@ -54,12 +54,7 @@ export class Socket {
   }
 
   /** Makes a call once. Returns undefined if it has not been sent. */
-  ask(
-    call: Call | TransactionCalls,
-    key: string,
-    ms: number | undefined,
-    signal: AbortSignal,
-  ): Promise<Answer | undefined> {
+  ask(call: Call | TransactionCalls, key: string, terms: Terms, signal: AbortSignal): Promise<Answer | undefined> {
     const n = ++this.#last;
     return new Promise((resolve) => {
       const answer = (given?: Answer) => {
@@ -74,7 +69,7 @@ export class Socket {
         if (Date.now() - this.#heardAt > SILENCE_MS) this.#socket?.close();
       };
       signal.addEventListener("abort", end);
-      this.#waiting.set(n, { text: textOf(n, call, key, ms), answer });
+      this.#waiting.set(n, { text: textOf(n, call, key, terms), answer });
       this.#send();
     });
   }
@@ -140,8 +135,8 @@ export class Socket {
   }
 }
 
-function textOf(n: number, call: Call | TransactionCalls, key: string, ms: number | undefined): string {
-  const options = { key, ...(ms && { timeout_ms: ms }) };
+function textOf(n: number, call: Call | TransactionCalls, key: string, terms: Terms): string {
+  const options = { key, ...terms };
   if ("calls" in call) return `{"n":${n},"call":{"transaction":${call.calls},${JSON.stringify(options).slice(1)}}`;
   const { kind, id, method, body, ack } = call;
   return `{"n":${n},"call":${withRequest({ kind, id, method, ...options, ...(ack !== "memory" && { ack }) }, body)}}`;

@@ -1,6 +1,8 @@
 /** The way that a call takes. */
+import { causeOf } from "../errors.ts";
 import type { Ack } from "../types.ts";
 import type { Answer } from "./answer.ts";
+import type { Attempt } from "./call.ts";
 import { ask, type Question } from "./http.ts";
 import type { Nodes } from "./nodes.ts";
 import { Socket } from "./socket.ts";
@@ -21,6 +23,13 @@ export interface TransactionCalls {
   calls: string;
 }
 
+/** The parameters of one attempt, under their names in a query and in a WebSocket's message. */
+export interface Terms {
+  timeout_ms?: number;
+  /** Present if the key has never been sent, so that no method can have run for it. */
+  attempt?: 1;
+}
+
 /** Browsers have six connections for all pages of an address; some are for streams, and for what pages are made of. */
 const REQUESTS_MAX = 3;
 const SOCKET_BYTES_MAX = 200_000;
@@ -34,19 +43,33 @@ export class Ways {
   readonly #nodes: Nodes;
   readonly #socket: Socket;
   #requests = 0; // under way
+  #hasOlderNode = false; // a node has refused the `attempt` parameter
 
   constructor(nodes: Nodes) {
     this.#nodes = nodes;
     this.#socket = new Socket(nodes);
   }
 
-  /** Makes one attempt. */
-  async ask(call: Call | TransactionCalls, key: string, ms: number | undefined, signal: AbortSignal): Promise<Answer> {
-    const answer = this.#takesSocket(call) && (await this.#socket.ask(call, key, ms, signal));
+  /** Returns the attempts of one call. `isOwnKey` says that this client makes its keys, so it knows which are new. */
+  attemptsOf(call: Call | TransactionCalls, isOwnKey: boolean): Attempt {
+    let sent: string | undefined;
+    return async (key, ms, signal) => {
+      const terms = ms ? { timeout_ms: ms } : {};
+      const isFirst = isOwnKey && key !== sent && !this.#hasOlderNode;
+      sent = key;
+      const answer = await this.#ask(call, key, isFirst ? { ...terms, attempt: 1 } : terms, signal);
+      if (!isFirst || !answer.refused || !causeOf(answer.refused)?.lacksAttempt) return answer;
+      this.#hasOlderNode = true;
+      return this.#ask(call, key, terms, signal);
+    };
+  }
+
+  async #ask(call: Call | TransactionCalls, key: string, terms: Terms, signal: AbortSignal): Promise<Answer> {
+    const answer = this.#takesSocket(call) && (await this.#socket.ask(call, key, terms, signal));
     if (answer) return answer;
     this.#requests++;
     try {
-      return await ask(this.#nodes, { ...questionOf(call, ms), key }, signal);
+      return await ask(this.#nodes, { ...questionOf(call, terms), key }, signal);
     } finally {
       this.#requests--;
     }
@@ -66,12 +89,16 @@ export class Ways {
   }
 }
 
-function questionOf(call: Call | TransactionCalls, ms: number | undefined): Question {
-  if (!("calls" in call)) return { path: pathOf(call, ms), body: call.body };
-  return { path: `/v1/transaction${ms ? `?timeout_ms=${ms}` : ""}`, body: `{"calls":${call.calls}}` };
+function questionOf(call: Call | TransactionCalls, terms: Terms): Question {
+  if ("calls" in call) return { path: `/v1/transaction${queryOf(terms)}`, body: `{"calls":${call.calls}}` };
+  const { kind, id, method, ack, body } = call;
+  const query = queryOf({ ...(ack !== "memory" && { ack }), ...terms });
+  return { path: `/v1/call/${[kind, id, method].map(encodeURIComponent).join("/")}${query}`, body };
 }
 
-function pathOf({ kind, id, method, ack }: Call, ms: number | undefined): string {
-  const query = [...(ack === "memory" ? [] : [`ack=${ack}`]), ...(ms ? [`timeout_ms=${ms}`] : [])].join("&");
-  return `/v1/call/${[kind, id, method].map(encodeURIComponent).join("/")}${query && "?"}${query}`;
+function queryOf(parameters: object): string {
+  const query = Object.entries(parameters)
+    .map(([name, value]) => `${name}=${value}`)
+    .join("&");
+  return query && `?${query}`;
 }

@@ -1,6 +1,6 @@
 /** A call: what it is made of, what becomes of it on its way, and how it ends for the caller. */
 import { ACKS } from "../acks.ts";
-import { Refused, Unanswered } from "../errors.ts";
+import { receivedRefusal, Refused, type Unanswered } from "../errors.ts";
 import type { Ack, CallOptions } from "../types.ts";
 import { read } from "../values.ts";
 import type { Span } from "./ids.ts";
@@ -38,6 +38,8 @@ export class Call {
   renewed = false;
   done = false;
   result: Result = result();
+  /** The latest attempt that the application has refused. */
+  refusal: Result | undefined;
   error: Unanswered | undefined;
 
   constructor(target: Target, body: Buffer, timeout: number, onDone: () => void, isPoll = false) {
@@ -73,10 +75,19 @@ export function answerOf(call: Call, options: CallOptions = {}): unknown {
 export function payloadOf(call: Call, { onAck, onWarning = console.warn }: CallOptions): Buffer {
   if (call.error) throw call.error;
   const { code, message, payload, ack } = call.result;
-  if (code !== Code.OK) throw new Refused(statusOf(code), message);
+  if (code !== Code.OK) {
+    const error = errorOf(call.result);
+    if (call.refusal !== undefined && call.refusal !== call.result) error.cause = errorOf(call.refusal);
+    throw error;
+  }
   onAck?.(ACKS[ack] ?? "durable");
   if (message) onWarning(message);
   return payload;
+}
+
+/** Returns the error for a result that is not OK. */
+export function errorOf({ code, message, cause }: Result): Refused {
+  return receivedRefusal(statusOf(code), message, cause);
 }
 
 /** Parses the JSON of a reply. */

@@ -5,7 +5,8 @@
  * own, so that none waits for the answer to another; beyond that they share requests, which is much cheaper for nodes.
  *
  * Until its deadline a call is repeated when its answer is lost, or when it is UNAVAILABLE, ABORTED or UNKNOWN. Its
- * request id ensures that it is executed once (docs/reference/c-client.md, "Retries").
+ * request id ensures that it is executed once (docs/reference/c-client.md, "Retries"). A transaction that has exceeded
+ * its time limit would do so again, and is not repeated.
  *
  * A call that is refused for its token is repeated once, if there is another one. Calls wait while a token is fetched.
  *
@@ -13,7 +14,7 @@
  */
 import { type Refused, Unanswered } from "../errors.ts";
 import { textOf, type Address } from "./address.ts";
-import type { Call } from "./call.ts";
+import { type Call, errorOf } from "./call.ts";
 import { Ids } from "./ids.ts";
 import type { Keys } from "./keys.ts";
 import type { Link } from "./link.ts";
@@ -238,6 +239,7 @@ export class Core {
   /** Takes a result that is not OK. Says whether to try again, if there is time. */
   #wantsRepeat(call: Call, result: rpc.Result, token: string): boolean {
     const { unknown, result: before } = call;
+    if (result.cause?.reason === "APPLICATION") call.refusal = result;
     if (unknown && rpc.isRefusal(result)) {
       const latest = `${rpc.statusOf(result.code)}: ${result.message}`;
       const text = `an earlier attempt may have been executed; the last attempt failed with: ${latest}`;
@@ -248,7 +250,7 @@ export class Core {
     }
     if (result.code === Code.UNAUTHENTICATED && rpc.isRefusal(result) && !call.renewed)
       return (call.renewed = this.#keys.replace(token));
-    if (call.isPoll) return false;
+    if (call.isPoll || result.cause?.reason === "TIME_LIMIT") return false;
     if (REPEATED.has(result.code)) return true;
     // The id is refused for its time. If no other attempt left, nobody has executed the call.
     const isFirst = !unknown && UNTRIED.has(before.code);
@@ -319,7 +321,7 @@ export class Core {
     if (call.done) return;
     const maybe = call.unknown || call.flies !== undefined;
     const outcome = maybe ? "the call may have been executed" : "the call was not executed";
-    call.error = new Unanswered(`${text}; ${outcome}`, maybe);
+    call.error = new Unanswered(`${text}; ${outcome}`, maybe, call.refusal && errorOf(call.refusal));
     this.#finish(call);
   }
 

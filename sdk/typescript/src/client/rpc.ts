@@ -2,6 +2,8 @@
  * The messages between a client and a node: those of `proto/rpc.proto`, and of `proto/status.proto` what a client has
  * to know of a node. docs/reference/wire-protocol.md tells how they travel.
  */
+import { type Cause, REASONS } from "../causes.ts";
+import { read as readJson } from "../values.ts";
 import { Malformed, NOTHING, Reader, Writer } from "./wire.ts";
 
 export const FRAME_BYTES_MAX = 32 << 20;
@@ -104,11 +106,13 @@ export interface Result {
   /** An `Owner` as it came; empty if the node that was asked is it. */
   owner: Buffer;
   sequenceFrom: bigint;
+  /** Why the call failed, unless the node is too old to say. */
+  cause: Cause | undefined;
 }
 
 /** Returns a result with nothing in it but these. */
-export function result(code: number = Code.OK, message = ""): Result {
-  return { code, payload: NOTHING, message, version: 0, ack: 0, owner: NOTHING, sequenceFrom: 0n };
+export function result(code: number = Code.OK, message = "", cause?: Cause): Result {
+  return { code, payload: NOTHING, message, version: 0, ack: 0, owner: NOTHING, sequenceFrom: 0n, cause };
 }
 
 const REFUSALS = new Set<number>([
@@ -126,9 +130,11 @@ const REFUSALS = new Set<number>([
  * well. Then there is a version; or nothing is to be saved, and the answer is durable.
  */
 export function isRefusal(of: Result): boolean {
-  return of.version === 0 && of.ack !== ACK_DURABLE && REFUSALS.has(of.code);
+  return of.version === 0 && of.ack !== ACK_DURABLE && REFUSALS.has(of.code) && of.cause?.reason !== "TIME_LIMIT";
 }
 
+const NOT_STARTED: Cause = { reason: "NODE", execution: "NOT_STARTED" };
+const EXECUTIONS = [undefined, "NOT_STARTED", "MAY_HAVE_RUN"] as const;
 const TOO_OLD = "not executed: this node is too old to support impersonation; upgrade it";
 
 /** Reads the results of so many calls. A refusal of the whole request is that of each call. */
@@ -141,14 +147,16 @@ export function readReply(message: Buffer, calls: number, forUser = false): Resu
     else if (of.field === 2) code = of.number();
     else if (of.field === 3) why = of.text();
   }
-  if (code !== Code.OK) return Array.from({ length: calls }, () => result(code, why));
-  if (forUser && results.length === 0) return Array.from({ length: calls }, () => result(Code.UNAVAILABLE, TOO_OLD));
+  if (code !== Code.OK) return Array.from({ length: calls }, () => result(code, why, NOT_STARTED));
+  if (forUser && results.length === 0)
+    return Array.from({ length: calls }, () => result(Code.UNAVAILABLE, TOO_OLD, NOT_STARTED));
   if (results.length !== calls) throw new Malformed(`got ${results.length} results for ${calls} calls`);
   return results;
 }
 
 function readResult(message: Buffer): Result {
   const read = result();
+  let cause: Buffer | undefined;
   for (const of = new Reader(message); of.next();) {
     if (of.field === 1) read.code = of.number();
     else if (of.field === 2) read.payload = of.bytes();
@@ -157,8 +165,26 @@ function readResult(message: Buffer): Result {
     else if (of.field === 5) read.ack = of.number();
     else if (of.field === 6) read.owner = of.bytes();
     else if (of.field === 7) read.sequenceFrom = of.fixed64();
+    else if (of.field === 8) cause = of.bytes();
   }
+  if (cause !== undefined) read.cause = readCause(cause, read.message);
   return read;
+}
+
+function readCause(message: Buffer, text: string): Cause {
+  const cause: Cause = {};
+  const application: Cause["application"] = { message: text };
+  for (const of = new Reader(message); of.next();) {
+    if (of.field === 1) cause.reason = REASONS[of.number() - 1] ?? "NODE";
+    else if (of.field === 2) cause.execution = EXECUTIONS[of.number()];
+    else if (of.field === 3) cause.refused_by = of.text();
+    else if (of.field === 4) cause.error_id = of.text();
+    else if (of.field === 5) application.code = of.text();
+    else if (of.field === 6) application.data = readJson(of.text());
+    else if (of.field === 7) application.message = of.text();
+  }
+  if (cause.reason === "APPLICATION") cause.application = application;
+  return cause;
 }
 
 /** The node that owns an entity, and its partition since `epoch`. */

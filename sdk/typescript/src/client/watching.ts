@@ -10,11 +10,11 @@
  * A watcher whose owner does not keep up is not polled until enough is read. The node keeps some events meanwhile, and
  * says if that was not enough.
  */
-import { Refused } from "../errors.ts";
-import { Call } from "./call.ts";
+import type { Refused } from "../errors.ts";
+import { Call, errorOf } from "./call.ts";
 import type { Core } from "./core.ts";
 import { pollRequest, readPollReply, type TopicNews } from "./polls.ts";
-import { callBody, Code, statusOf } from "./rpc.ts";
+import { callBody, Code } from "./rpc.ts";
 import { targetOf } from "./target.ts";
 
 /** A node takes no more in a poll. */
@@ -164,9 +164,9 @@ export class Watching {
     this.#polls--;
     const states = [...taken.values()].flat().flatMap((watcher) => this.#all.get(watcher) ?? []);
     for (const state of states) state.polled = false;
-    const { code, message, payload } = call.result;
+    const { code, payload } = call.result;
     if (!call.error && FINAL.has(code) && !this.#waitsForToken(code, taken)) {
-      this.#takeRefusal(taken, new Refused(statusOf(code), message));
+      this.#takeRefusal(taken, errorOf(call.result));
       return;
     }
     let all: TopicNews[] | undefined;

@@ -10,10 +10,13 @@ import { oneLine, whole } from "../worker/faults.ts";
 import { isTooLarge, writeLine } from "../worker/frames.ts";
 import type { Level } from "../worker/logs.ts";
 import type { Run } from "../worker/protocol/messages.ts";
+import { Fault, isRefusal, writeRefusal } from "../worker/refusals.ts";
 import type { Task, TaskDefinition } from "./task.ts";
 
 /** The worker, as its attempts use it. */
 export interface Runner {
+  /** The node's features. */
+  readonly features: ReadonlySet<string>;
   /** Queues an element of a message. Elements are sent in order. */
   send(message: string, element: string): void;
   /** Calls an entity. `call` is the JSON of the kind, ID, method and request. */
@@ -61,7 +64,7 @@ export class Attempt {
     try {
       if (hasInfinity(input)) throw new Refused("INVALID_ARGUMENT", "a number is too large for JavaScript");
       const result: unknown = await current.run(this, this.#run, input ?? undefined, this.#context());
-      this.#finish("OK", this.#writeResult(result));
+      this.#finish(`"OK",${this.#writeResult(result)}`);
     } catch (thrown) {
       this.#fail(thrown);
     }
@@ -145,9 +148,9 @@ export class Attempt {
     try {
       return this.#write(result, "result");
     } catch (thrown) {
-      if (thrown instanceof Refused || !this.isRunning) throw thrown;
+      if (isRefusal(thrown) || !this.isRunning) throw thrown;
       this.#runner.failed(this, thrown);
-      throw new Refused("INVALID_ARGUMENT", oneLine(thrown, this.#run));
+      throw new Fault("INVALID_ARGUMENT", oneLine(thrown, this.#run));
     }
   }
 
@@ -155,18 +158,18 @@ export class Attempt {
     if (this.isRunning) this.#runner.send(message, `[${this.number},${members}]`);
   }
 
-  #finish(status: string, result: string): void {
-    this.#send("finish", `${writeLine(status)},${result}`);
+  #finish(elements: string): void {
+    this.#send("finish", elements);
     this.end("the attempt has ended");
   }
 
   #fail(thrown: unknown): void {
     if (!this.isRunning) return;
-    if (thrown instanceof Refused && thrown.status !== "OK") {
-      this.#finish(thrown.status, writeLine(thrown.message));
+    if (isRefusal(thrown) && thrown.status !== "OK") {
+      this.#finish(writeRefusal(thrown, this.#runner.features));
     } else {
       this.#runner.failed(this, thrown);
-      this.#finish("INTERNAL", writeLine(oneLine(thrown, this.#run)));
+      this.#finish(writeRefusal(new Fault("INTERNAL", oneLine(thrown, this.#run)), this.#runner.features));
     }
   }
 }

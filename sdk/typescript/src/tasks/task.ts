@@ -70,7 +70,11 @@ export type Outcome<T = TaskDefinition> = {
   readonly output: Types<T>["item"][];
 } & (
   | { readonly status: "ok"; readonly result: Types<T>["result"]; readonly error?: undefined }
-  | { readonly status: "failed"; readonly result?: undefined; readonly error: { status: Status; message: string } }
+  | {
+      readonly status: "failed";
+      readonly result?: undefined;
+      readonly error: { status: Status; message: string; code?: string; data?: any };
+    }
   | { readonly status: "cancelled"; readonly result?: undefined; readonly error?: undefined }
 );
 

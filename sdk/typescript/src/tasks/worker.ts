@@ -55,7 +55,7 @@ export class TaskWorker extends Session implements Runner {
         for (const n of message.numbers) this.attempts.get(n)?.end("the attempt was cancelled, timed out or was lost");
         break;
       case "answer":
-        this.questions.answer(message.answers, (status, text) => this.refusal(status, text));
+        this.questions.answer(message.answers, (...error) => this.refusal(...error));
         break;
       default:
         super.hear(message);

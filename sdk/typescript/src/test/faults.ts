@@ -3,8 +3,8 @@
  * error again, so that the test shows the author's line. And what nobody hears of, such as a fault in a reminder, is kept
  * for the test.
  */
-import { Refused } from "../errors.ts";
-import { splitRefusal } from "../refusal.ts";
+import type { Cause } from "../causes.ts";
+import { receivedRefusal, type Refused } from "../errors.ts";
 
 const TEXT_MAX = 400; // of what a caller is told, so much is surely there
 
@@ -13,6 +13,8 @@ interface Fault {
   readonly text: string; // as its caller is told
   readonly error: unknown;
 }
+
+const keyOf = ({ text }: Fault) => text.slice(0, TEXT_MAX);
 
 export class Faults {
   #faults: Fault[] = [];
@@ -23,12 +25,11 @@ export class Faults {
   }
 
   /** Returns what a caller is told of a refusal, with the error behind it if there is one. It counts as told then. */
-  refusal(status: string, text: string): Refused {
-    const key = (splitRefusal(text)?.[1] ?? text).slice(0, TEXT_MAX);
-    const at = this.#faults.findIndex((fault) => fault.text.slice(0, TEXT_MAX) === key);
-    if (at >= 0) this.#told.set(key, this.#faults.splice(at, 1)[0]!.error);
-    const refusal = new Refused(status, text);
-    if (this.#told.has(key)) refusal.cause = this.#told.get(key);
+  refusal(status: string, text: string, cause?: Cause): Refused {
+    const at = this.#faults.findIndex((fault) => text.includes(keyOf(fault)));
+    if (at >= 0) for (const fault of this.#faults.splice(at, 1)) this.#told.set(keyOf(fault), fault.error);
+    const refusal = receivedRefusal(status, text, cause);
+    for (const [key, error] of this.#told) if (text.includes(key)) refusal.cause = error;
     return refusal;
   }
 

@@ -1,4 +1,5 @@
 /** Runs the handlers of a world's entities, in the test's own process: breakpoints and mocks work in them. */
+import type { Cause } from "../causes.ts";
 import type { Refused } from "../errors.ts";
 import type { Connection } from "../worker/protocol/connection.ts";
 import { oneLine } from "../worker/faults.ts";
@@ -42,6 +43,7 @@ export class Hand extends Worker {
     if (EXPECTS_ANSWER.has(message.type)) this.#owes = true;
     if (message.type === "do") this.#clock.goOn(Math.max(...message.errands.map(({ calls }) => calls[0]!.now)));
     if (message.type === "wake") this.#clock.goOn(message.now);
+    if (message.type === "welcome") this.tasks.features = message.features;
     if (message.type === "task") this.tasks.receive(message.messages);
     if (message.type === "do" && this.errands.waiting.size === 0) this.#acceptStatics();
     super.hear(message);
@@ -117,8 +119,8 @@ export class Hand extends Worker {
     this.#faults.add(`${turn.kind.name}/${turn.id} ${method}`, oneLine(thrown, turn.about), thrown);
   }
 
-  protected override refusal(status: string, text: string): Refused {
-    return this.#faults.refusal(status, text);
+  protected override refusal(status: string, text: string, cause?: Cause): Refused {
+    return this.#faults.refusal(status, text, cause);
   }
 }
 

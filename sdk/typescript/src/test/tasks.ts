@@ -1,11 +1,12 @@
 /** Runs a world's tasks in virtual time. Their frames share the connection for kinds (sdk/testkit/remote.h). */
+import type { Cause } from "../causes.ts";
 import type { Refused } from "../errors.ts";
 import type { Attempt } from "../tasks/attempt.ts";
 import { describeTasks } from "../tasks/naming.ts";
 import type { TaskDefinition } from "../tasks/task.ts";
 import { TaskWorker } from "../tasks/worker.ts";
 import type { Message, Run } from "../worker/protocol/messages.ts";
-import type { Channel } from "../worker/protocol/session.ts";
+import { type Channel, writeHello } from "../worker/protocol/session.ts";
 import type { Clock } from "./clock.ts";
 import type { Faults } from "./faults.ts";
 
@@ -26,8 +27,7 @@ export class WorldTasks extends TaskWorker {
 
   /** Declares a task, or replaces its function for later attempts. */
   declare(name: string, task: TaskDefinition): void {
-    if (!this.#functions.has(name))
-      this.node.send(JSON.stringify({ hello: { protocol: 1, tasks: describeTasks(new Map([[name, task]])) } }));
+    if (!this.#functions.has(name)) this.node.send(writeHello({ tasks: describeTasks(new Map([[name, task]])) }));
     this.#functions.set(name, task.run);
   }
 
@@ -46,8 +46,8 @@ export class WorldTasks extends TaskWorker {
       this.#faults.add(`the task ${name} of ${entity}`, thrown.message, thrown);
   }
 
-  protected override refusal(status: string, text: string): Refused {
-    return this.#faults.refusal(status, text);
+  protected override refusal(status: string, text: string, cause?: Cause): Refused {
+    return this.#faults.refusal(status, text, cause);
   }
 }
 

@@ -13,7 +13,7 @@ import { whyMissing } from "../worker/features.ts";
 import type { Kind } from "../worker/kind.ts";
 import { kindOf } from "../worker/kinds.ts";
 import { WATCHERS } from "../worker/presence.ts";
-import type { Message } from "../worker/protocol/messages.ts";
+import { decodeEnding, type Message } from "../worker/protocol/messages.ts";
 import { strict } from "../worker/strict.ts";
 import { Begun } from "./begun.ts";
 import { allEntries, type Ask, copyEntries } from "./entries.ts";
@@ -273,10 +273,10 @@ export class World extends Opaque {
     const number = this.#tell("begin", write(name, "a name"), `"${method}"`, request, ...wordsOf(terms));
     this.#awaited.push(...titles);
     return new Begun(async () => {
-      const [status, reply] = await this.#tell("wait", String(await number));
+      const { status, reply, cause } = decodeEnding(await this.#tell("wait", String(await number)));
       for (const title of titles) this.#awaited.splice(this.#awaited.indexOf(title), 1);
       if (status !== "OK") {
-        const refusal = this.#faults.refusal(status, reply);
+        const refusal = this.#faults.refusal(status, reply, cause);
         if (refusal.cause === undefined) this.#faults.check(this.#awaited);
         throw refusal;
       }
@@ -550,8 +550,10 @@ export class World extends Opaque {
   }
 
   async #give(command: string, entity: AnyInWorld, state: object | null): Promise<void> {
-    const [status, text] = await this.#tell(command, this.#nameOf(entity), write(state, "a state"));
-    if (status !== "OK") throw this.#faults.refusal(status, text);
+    const { status, reply, cause } = decodeEnding(
+      await this.#tell(command, this.#nameOf(entity), write(state, "a state")),
+    );
+    if (status !== "OK") throw this.#faults.refusal(status, reply, cause);
     this.#faults.check(this.#awaited);
   }
 

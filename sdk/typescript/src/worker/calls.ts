@@ -1,4 +1,5 @@
 /** Other entities as authors see them: objects with the methods of their class. */
+import { BadValue } from "../badvalue.ts";
 import { Handle, isElementTest, isMethodName, newHandle } from "../handle.ts";
 import { NAME, snake } from "../names.ts";
 import { unwrap } from "../opaque.ts";
@@ -39,7 +40,8 @@ const made = new WeakMap<Kind, typeof StandIn>();
 /** Returns what stands for an entity: each call of a method becomes a request, and leaves. */
 export function standIn(of: KindClass | Kind | string, id: string, leave: Leave): object {
   if (typeof id !== "string" || id === "" || (id.length > ID_BYTES_MAX / 3 && Buffer.byteLength(id) > ID_BYTES_MAX)) {
-    throw new TypeError(`an id must be a string of 1 to ${ID_BYTES_MAX} bytes, not ${JSON.stringify(id)}`);
+    const text = `an id must be a string of 1 to ${ID_BYTES_MAX} bytes, not ${JSON.stringify(id)}`;
+    throw typeof id === "string" ? new BadValue(text) : new TypeError(text);
   }
   if (typeof of === "string") return standInByName(of, id, leave);
   const kind = of instanceof Kind ? of : kindOf(of);
@@ -62,7 +64,10 @@ export function askStandIn(
   return standIn(of, id, (to, method, given) => {
     const request = requestOf(method, given);
     if (isTooLarge(request))
-      throw new TypeError(`the request to ${method.outside} is ${request.length >> 20} MiB; the limit is 15 MiB`);
+      throw new BadValue(
+        `the request to ${method.outside} is ${request.length >> 20} MiB; the limit is 15 MiB`,
+        "RESOURCE_EXHAUSTED",
+      );
     return ask(to, method.outside, request, timeout);
   });
 }

@@ -1,5 +1,6 @@
 /** The base class of entities: what a handler can know, and do. */
 import { createHash } from "node:crypto";
+import { BadValue } from "../badvalue.ts";
 import type { Refused } from "../errors.ts";
 import type { StandardSchema } from "../schemas.ts";
 import { nameOf } from "../tasks/naming.ts";
@@ -8,7 +9,7 @@ import type { InternalProxy, Keep, KindClass, Receiver, Terms } from "../types.t
 import { write } from "../values.ts";
 import type { Caller } from "./caller.ts";
 import { askStandIn, requestOf, standIn } from "./calls.ts";
-import { wholeMs, writeLine } from "./frames.ts";
+import { wholeMs } from "./frames.ts";
 import { kindOf } from "./kinds.ts";
 import { type Call, Turn } from "./turn.ts";
 
@@ -40,6 +41,12 @@ export interface GivenUp {
   method: string;
   status: string;
   text: string;
+  /** The message's request, if it had one. */
+  request?: any;
+  /** The code of the recipient's refusal, if it gave one. */
+  code?: string;
+  /** The data of the recipient's refusal, if it gave any. */
+  data?: any;
 }
 
 let next: Turn | undefined; // of the entity that is made next
@@ -290,6 +297,7 @@ export class Entity {
     const every = wholeMs(when.every ?? 0, "every");
     if (when.at !== undefined && when.after !== undefined) throw new TypeError("specify `at` or `after`, not both");
     if (when.at === undefined && when.after === undefined && every === 0) {
+      if (when.every !== undefined) throw new BadValue("`every` must be at least 1 ms");
       throw new TypeError("missing time: specify { at: … }, { after: … }, { every: … } or { cron: … }");
     }
     const due = when.at === undefined ? this.now + wholeMs(when.after ?? every, "after") : wholeMs(when.at, "at");
@@ -370,9 +378,9 @@ export class Entity {
 
   /** Rejects a deferred call. */
   refuse(number: number, why: Refused): void {
-    const [status, text] = [why.status, why.message].map(writeLine);
     this.#live.forbidTransaction("refuse");
-    this.#live.add(`["refuse",${write(number, "the number of a call")},${status},${text}]`);
+    if (this.#live.isByHand) return;
+    this.#live.add(`["refuse",${write(number, "the number of a call")},${this.#live.writeRefusal(why)}]`);
   }
 
   // ---- the entity's life ----

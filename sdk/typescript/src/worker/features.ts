@@ -12,6 +12,7 @@ const SINCE = {
   watchers: "0.4",
   entries: "0.4",
   transactions: "0.4",
+  causes: "0.5",
 };
 export type Feature = keyof typeof SINCE;
 const needed = new Map<Feature, string>();

@@ -98,7 +98,7 @@ export class Worker extends Session implements Surroundings {
         this.#lookAtStatics();
         break;
       case "answer":
-        this.questions.answer(message.answers, (status, text) => this.refusal(status, text));
+        this.questions.answer(message.answers, (...error) => this.refusal(...error));
         break;
       case "cancel":
         for (const errand of message.numbers) {

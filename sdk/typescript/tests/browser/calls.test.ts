@@ -13,13 +13,13 @@ interface Kinds {
 
 test("a call is a method of its entity", async (t) => {
   const node = await MockNode.start(t);
-  node.answer = ({ response, path }) => reply(response, path.endsWith("free") ? [1, 2] : { number: "7" });
+  node.answer = ({ response, path }) => reply(response, path.includes("free") ? [1, 2] : { number: "7" });
   const opera = new Client<Kinds>(node.url, { token: "secret" }).get("venue", "café 7/8");
   assert.deepEqual(await opera.bookSeat({ seat: 7 }), { number: "7" });
   assert.deepEqual(await opera.free(), [1, 2]);
   assert.equal(await Promise.resolve(opera), opera); // no promise, though it has all methods
   const [first, second] = node.asked;
-  assert.equal(first?.path, "/v1/call/venue/caf%C3%A9%207%2F8/book_seat");
+  assert.equal(first?.path, "/v1/call/venue/caf%C3%A9%207%2F8/book_seat?attempt=1");
   assert.equal(first.body, '{"seat":7}');
   assert.equal(first.token, "secret");
   assert.equal(second?.body, "");
@@ -72,7 +72,7 @@ test("a level is asked for, and the one that was reached is told", async (t) => 
   const opera = new Client(node.url).get("venue", "opera", { ack: "replica", onAck: (ack) => told.push(ack) });
   await opera.book({});
   await opera.book({});
-  assert.equal(node.asked[0]?.path, "/v1/call/venue/opera/book?ack=replica");
+  assert.equal(node.asked[0]?.path, "/v1/call/venue/opera/book?ack=replica&attempt=1");
   assert.deepEqual(told, ["durable", "replica"]);
   await assert.rejects(opera.book({}, { ack: "Replica" as "replica" }), /expected memory, replica or durable/);
 });

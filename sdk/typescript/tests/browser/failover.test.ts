@@ -40,7 +40,7 @@ test("a WebSocket moves to the next node after UNAVAILABLE", async (t) => {
   Object.assign(globalThis, { WebSocket: MockSocket });
   const socket = new Socket(twoNodes());
   t.after(() => socket.close());
-  const ask = () => socket.ask({ kind: "a", id: "1", method: "b", body: "", ack: "memory" }, "key", undefined, signal);
+  const ask = () => socket.ask({ kind: "a", id: "1", method: "b", body: "", ack: "memory" }, "key", {}, signal);
   assert.equal((await ask())?.refused?.status, "UNAVAILABLE");
   assert.equal((await ask())?.reply, 1);
 });

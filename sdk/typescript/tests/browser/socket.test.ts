@@ -9,7 +9,7 @@ installSteadyClock();
 
 interface Said {
   n: number;
-  call: { kind: string; id: string; key: string; request: unknown };
+  call: { kind: string; id: string; key: string; request: unknown; attempt?: number };
 }
 
 class MockSocket {
@@ -144,4 +144,20 @@ test("where WebSockets do not get through, calls take their turn", async (t) => 
   await free();
   assert.deepEqual(await Promise.all(calls), ["by HTTP", "by HTTP"]);
   assert.equal(MockSocket.all.length, 1);
+});
+
+test("a socket marks a first attempt, unless the node is too old for that", async (t) => {
+  const { troupe, free } = await busy(t);
+  const call = troupe.call("venue/4", "book", {}, { once: true });
+  await until(() => MockSocket.all[0]?.said.length === 1, "the call");
+  const socket = MockSocket.all[0]!;
+  const problem = { title: "INVALID_ARGUMENT", detail: 'not executed: "attempt" is not allowed' };
+  socket.answer(socket.said[0]!, { problem });
+  await until(() => socket.said.length === 2, "the call without the mark");
+  assert.deepEqual(socket.said[0]!.call, { ...socket.said[1]!.call, attempt: 1 });
+  assert.equal(socket.said[1]!.call.attempt, undefined);
+  const application = { message: "sold out", code: "sold_out", data: [1] };
+  socket.answer(socket.said[1]!, { problem: { title: "NOT_FOUND", code: 5, reason: "APPLICATION", application } });
+  await assert.rejects(call, { code: "sold_out", data: [1] });
+  await free();
 });

@@ -6,7 +6,7 @@ import { partsOfTransaction } from "../../src/transaction.ts";
 import { Client } from "../../src/client/index.ts";
 import { Code } from "../../src/client/rpc.ts";
 import { Writer } from "../../src/client/wire.ts";
-import { Refused } from "../../src/errors.ts";
+import { receivedRefusal } from "../../src/errors.ts";
 import type { Transaction } from "../../src/types.ts";
 import { MockNode as Gateway, open, refuse, reply } from "../browser/mock_node.ts";
 import { MockNode, readMessage, type Told } from "../client_mock.ts";
@@ -78,10 +78,10 @@ test("invalid transactions are not sent", async (t) => {
   assert.deepEqual([node.asked, gateway.asked], [[], []]);
 });
 
-test("refusedBy is set only by the prefix of a refused transaction", () => {
-  assert.equal(new Refused("INTERNAL", `team/a b refused the transaction: ${REFUSAL}`).refusedBy, "team/a b");
+test("for an older node, refusedBy is set only by the prefix of a refused transaction", () => {
+  assert.equal(receivedRefusal("INTERNAL", `team/a b refused the transaction: ${REFUSAL}`).refusedBy, "team/a b");
   for (const text of ["no funds", `not executed: ${REFUSAL}`, "the bank refused the transaction: no"])
-    assert.ok(!("refusedBy" in new Refused("INTERNAL", text)), text);
+    assert.ok(!("refusedBy" in receivedRefusal("INTERNAL", text)), text);
 });
 
 test("the browser client posts the calls, and retries ABORTED with the same key", async (t) => {
@@ -91,8 +91,8 @@ test("the browser client posts the calls, and retries ABORTED with the same key"
   const results = await open(t, gateway).transaction((t) => [t("venue", "42").bookSeat({ seat: 7 }), t.state("a/b/c")]);
   assert.deepEqual(results, [7, {}]);
   const [first, second] = gateway.asked.map(({ path, key, body }) => ({ path, key, body }));
-  assert.deepEqual(second, first);
-  assert.deepEqual([first!.path, first!.key.length], ["/v1/transaction", 36]);
+  assert.deepEqual(second, { ...first, path: "/v1/transaction" });
+  assert.deepEqual([first!.path, first!.key.length], ["/v1/transaction?attempt=1", 36]);
   assert.deepEqual(JSON.parse(first!.body), {
     calls: [
       { kind: "venue", id: "42", method: "book_seat", request: { seat: 7 } },

@@ -4,8 +4,11 @@
  * Trailing elements that an older node omits get their defaults. Unknown messages, keys and elements are ignored.
  * A number that JavaScript cannot hold, such as 1e999, costs only the call or answer that contains it.
  */
+import type { Cause } from "../../causes.ts";
+import { defined } from "../../errors.ts";
 import { hasInfinity, isReady, readCarefully } from "../../values.ts";
 import type { Key } from "../collections/field.ts";
+import type { GivenUp } from "../entity.ts";
 import type { State } from "../fields.ts";
 
 /** A message from a node, or from the world of a test (sdk/testkit/remote.h). */
@@ -99,6 +102,7 @@ export interface Answer {
   readonly status: string;
   /** An error message, unless the status is `"OK"`. */
   readonly reply: unknown;
+  readonly cause: Cause | undefined;
 }
 
 /** The reply to a read of entries. */
@@ -142,12 +146,13 @@ type RunFrame = [
   task: Omit<Run, "number" | "entity" | "caller"> & { kind: string; id: string },
   caller?: Identity,
 ];
-type AnswerFrame = [number: number, status: string, reply: unknown];
+type AnswerFrame = [number: number, status: string, reply: unknown, cause?: Cause];
 type RowFrame = [key: Key, value: unknown, version: number];
 
 /** Replaces the type of a call that cannot run. Its name becomes the reason. */
 export const UNREADABLE = "unreadable";
 const TOO_LARGE = "a number is too large for JavaScript";
+const UNREADABLE_REPLY: Cause = { reason: "NODE", execution: "MAY_HAVE_RUN" };
 const NO_EXTRA: Extra = {};
 
 /** Returns the known messages of a frame. */
@@ -239,16 +244,42 @@ function decodeRun([number, { name, label, key, attempt, kind, id, input, resume
   return { number, name, label, key, attempt, entity: `${kind}/${id}`, input, resumed, caller: caller ?? undefined };
 }
 
-function decodeAnswer([number, status, reply]: AnswerFrame, mayOverflow: boolean): Answer {
+function decodeAnswer([number, status, reply, cause]: AnswerFrame, mayOverflow: boolean): Answer {
   return mayOverflow && hasInfinity(reply)
-    ? { number, status: "INVALID_ARGUMENT", reply: `the call was executed, but in its reply ${TOO_LARGE}` }
-    : { number, status, reply };
+    ? {
+        number,
+        status: "INVALID_ARGUMENT",
+        reply: `the call was executed, but in its reply ${TOO_LARGE}`,
+        cause: UNREADABLE_REPLY,
+      }
+    : { number, status, reply, cause: status === "OK" ? undefined : cause };
 }
 
 /** Decodes the reply of an answer to a read. Only the one who asked knows that it is a page. */
 export function decodePage(reply: unknown): Page {
   const { entries, truncated = false } = reply as { entries: RowFrame[]; truncated?: boolean };
   return { rows: entries.map(([key, value, version]) => ({ key, value, version })), truncated };
+}
+
+/** Decodes the result of a world's command that waits for a call. */
+export function decodeEnding([status, reply, cause]: [string, any, Cause?]) {
+  return { status, reply, cause };
+}
+
+/** Returns the argument of `onGivenUp` for a `sent` call. An older node sends neither the request nor a cause. */
+export function decodeGivenUp({ name, request: sent, extra }: ErrandCall): GivenUp {
+  const { request, cause } = (sent ?? {}) as { request?: unknown; cause?: Cause };
+  const { code, data } = cause?.application ?? {};
+  return { ...extra, method: name, ...defined({ request: request ?? undefined, code, data }) } as GivenUp;
+}
+
+/** Converts a task's outcome, in place, to the argument of its `done` method. */
+export function decodeOutcome(outcome: { input: unknown; result: unknown; error?: Pick<Cause, "application"> }): void {
+  outcome.input ??= undefined;
+  outcome.result ??= undefined;
+  if (!outcome.error?.application) return;
+  const { application, ...error } = outcome.error;
+  Object.assign(outcome, { error: { ...error, ...defined({ code: application.code, data: application.data }) } });
 }
 
 function refuseOverflows({ state, calls }: Errand): void {

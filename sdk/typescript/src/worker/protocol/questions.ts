@@ -1,4 +1,5 @@
 /** A connection's unanswered calls to entities and reads of entries. */
+import type { Cause } from "../../causes.ts";
 import type { Answer } from "./messages.ts";
 
 interface Question {
@@ -29,12 +30,12 @@ export class Questions {
   }
 
   /** Handles an `answer` message. */
-  answer(answers: readonly Answer[], refusal: (status: string, text: string) => Error): void {
-    for (const { number, status, reply } of answers) {
+  answer(answers: readonly Answer[], refusal: (status: string, text: string, cause?: Cause) => Error): void {
+    for (const { number, status, reply, cause } of answers) {
       const question = this.#open.get(number);
       this.#open.delete(number);
       if (status === "OK") question?.resolve(reply ?? undefined);
-      else question?.reject(refusal(status, String(reply)));
+      else question?.reject(refusal(status, String(reply), cause));
     }
   }
 

@@ -1,5 +1,6 @@
 /** The handshake and control messages, which the connections for kinds and for tasks have in common. */
-import { Refused } from "../../errors.ts";
+import type { Cause } from "../../causes.ts";
+import { receivedRefusal, type Refused } from "../../errors.ts";
 import type { Connection } from "./connection.ts";
 import { Mistake } from "../faults.ts";
 import { whyTooOld } from "../features.ts";
@@ -7,6 +8,11 @@ import { decodeFrame, type Message } from "./messages.ts";
 
 /** A connection, or the share of one that a world's tasks use. */
 export type Channel = Pick<Connection, keyof Connection>;
+
+/** Returns the `hello` frame with these members. */
+export function writeHello(members: object): string {
+  return JSON.stringify({ hello: { protocol: 1, causes: true, ...members } });
+}
 
 export abstract class Session {
   /** The node's features, known before any work arrives. */
@@ -37,7 +43,7 @@ export abstract class Session {
 
   /** Sends `hello`. */
   greet(): void {
-    this.node.send(JSON.stringify({ hello: { protocol: 1, ...this.#hello } }));
+    this.node.send(writeHello(this.#hello));
   }
 
   /** Asks for no more work, and closes the connection when the current work is done. */
@@ -90,7 +96,7 @@ export abstract class Session {
   }
 
   /** Returns the error that `ask` throws for a rejected call. */
-  protected refusal(status: string, text: string): Refused {
-    return new Refused(status, text);
+  protected refusal(status: string, text: string, cause?: Cause): Refused {
+    return receivedRefusal(status, text, cause);
   }
 }
